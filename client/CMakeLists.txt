@@ -5,7 +5,7 @@ target_precompile_headers(jangada_client_grpc REUSE_FROM jangada_grpc_headers)
 
 jangada_library(jangada_client
   SOURCES client.cc consumer.cc consumer_impl.cc
-    identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc produce_lanes.cc producer.cc read_ahead.cc
+    identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc node_streams.cc producer.cc read_ahead.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
   PRIVATE jangada_proto jangada_thread_executor)

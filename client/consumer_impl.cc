@@ -126,7 +126,7 @@ void Consumer::Impl::AssignTopic(const std::string& topic, const Start& start) {
   topics_.emplace(topic, Topic{.start = start});
   core_.metadata.Follow(topic);
   core_.metadata.Want(topic);
-  UnfoldTopic(topic, false);
+  ExpandTopic(topic, false);
 }
 
 void Consumer::Impl::Unassign(const TopicPartition& where) {
@@ -420,7 +420,7 @@ void Consumer::Impl::OnMetadata(const std::string& name) {
       Continue(where, &partition);
     }
   }
-  UnfoldTopic(name, gone);
+  ExpandTopic(name, gone);
 }
 
 /// Why the partition can't be read any more, if so.
@@ -445,7 +445,7 @@ std::optional<Error> Consumer::Impl::Lost(const TopicPartition& where, Partition
 }
 
 /// Assigns the partitions of a topic that is read as a whole, once they are known.
-void Consumer::Impl::UnfoldTopic(const std::string& name, bool gone) {
+void Consumer::Impl::ExpandTopic(const std::string& name, bool gone) {
   const auto it = topics_.find(name);
   if (it == topics_.end()) return;
   Topic& topic = it->second;

@@ -78,7 +78,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
   void Fail(const TopicPartition& where, const Error& error);
   void Polled(const TopicPartition& where, uint64_t generation, size_t bytes);
   void OnMetadata(const std::string& name);
-  void UnfoldTopic(const std::string& name, bool gone);
+  void ExpandTopic(const std::string& name, bool gone);
   std::optional<Error> Lost(const TopicPartition& where, Partition* partition, bool gone);
   int32_t FetchBytes() const;
   void Free(size_t bytes);

@@ -13,8 +13,8 @@
 #include "client/core.h"
 #include "client/identity_source.h"
 #include "client/intake.h"
+#include "client/node_streams.h"
 #include "client/partition_queue.h"
-#include "client/produce_lanes.h"
 #include "client/waits.h"
 #include "jangada/client.h"
 
@@ -38,7 +38,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
         intake_(options.buffer_bytes),
         identities_(std::make_shared<IdentitySource>(core, options.max_retry_backoff_ms,
                                                      [this] { OnIdentity(); })),
-        lanes_(
+        streams_(
             core.loop, *core.wire,
             {.on_answer = [this](
                               const TopicPartition& where, int64_t number,
@@ -112,7 +112,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   const std::shared_ptr<IdentitySource> identities_;
   Metadata::ListenerId listener_ = 0;
   bool closed_ = false;
-  ProduceLanes lanes_;
+  NodeStreams streams_;
 };
 
 Intake::Pending Producer::Impl::MakePending(const std::string& topic, Record record,
@@ -240,7 +240,7 @@ void Producer::Impl::OnMetadata(const std::string& name) {
   PlaceWaiting(name, &topic);
   for (const auto& partition : topic.partitions) {
     const std::string leader = core_.metadata.LeaderOf(partition->where);
-    if (!leader.empty()) lanes_.LeaderIs(partition->where, leader);
+    if (!leader.empty()) streams_.LeaderIs(partition->where, leader);
     if (!partition->queue.empty()) Pump(partition.get());
   }
 }
@@ -370,7 +370,7 @@ void Producer::Impl::Pump(Partition* partition) {
   if (queue.needs_identity()) GiveIdentity(partition);
   const std::string leader = core_.metadata.LeaderOf(partition->where);
   if (!leader.empty()) {
-    while (const auto what = queue.Next(now_us)) lanes_.Send(leader, partition->where, *what);
+    while (const auto what = queue.Next(now_us)) streams_.Send(leader, partition->where, *what);
   } else if (const auto gone = Gone(*partition)) {
     queue.GiveUpWaiting(*gone);
   } else if (!queue.empty()) {

@@ -52,7 +52,7 @@ void Raft::HandleAppendRequest(const Message& message, AppendRequest& request) {
     return;
   }
   if (request.prev.index < log_.terms().base().index) {
-    // The front of it is folded into the snapshot already.
+    // The front of it is covered by the snapshot already.
     const auto known = log_.terms().base().index - request.prev.index;
     request.entries.erase(request.entries.begin(),
                           request.entries.begin() + static_cast<std::ptrdiff_t>(known));
@@ -138,7 +138,7 @@ void Raft::HandleHeartbeat(const Message& message, const Heartbeat& heartbeat) {
   // what was verified since.
   LearnCommit(follower, heartbeat.commit,
               IsDamaged() ? std::max(follower.verified, log_.commit()) : log_.last().index);
-  if (IsDamaged() && heartbeat.whole == loss_.id) EndRefill(follower);
+  if (IsDamaged() && heartbeat.repaired == loss_.id) EndRepair(follower);
 }
 
 void Raft::HandleInstallSnapshot(const Message& message, InstallSnapshot& snapshot) {
@@ -154,13 +154,13 @@ void Raft::HandleInstallSnapshot(const Message& message, InstallSnapshot& snapsh
   const bool keep_suffix = log_.terms().Contains(last);
   memberships_.Install(snapshot.meta, keep_suffix);
   log_.Install(last, keep_suffix);
-  // Entries that were not yet handed over and that the snapshot folds in need no writing. If there
+  // Entries that were not yet handed over and that the snapshot covers need no writing. If there
   // were any, what is on disk behind them is not the log's continuation, so the disk keeps nothing.
-  const size_t folded = std::erase_if(
+  const size_t covered = std::erase_if(
       next_.entries, [&](const Entry& e) { return !keep_suffix || e.index <= last.index; });
   next_.install = Ready::Install{.meta = snapshot.meta,
                                  .data = std::move(snapshot.data),
-                                 .keep_suffix = keep_suffix && folded == 0};
+                                 .keep_suffix = keep_suffix && covered == 0};
   Verified(follower, last.index);
   LearnCommit(follower, last.index, last.index);
 }

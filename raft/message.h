@@ -29,7 +29,7 @@ struct AppendRequest {
 };
 
 /// What every answer of a damaged replica says, until its leader tells it that it holds again what
-/// it lost (refill.cc).
+/// it lost (repair.cc).
 struct Loss {
   /// Of this loss and no other, so that nothing said of an earlier one is taken for news of it;
   /// 0: nothing is lost.
@@ -51,9 +51,9 @@ struct AppendReply {
 };
 
 struct Heartbeat {
-  Index commit = 0;      // never beyond what this follower is known to hold
-  uint64_t read_id = 0;  // the newest read that waits for this round; 0: none
-  uint64_t whole = 0;    // Loss::id: the follower holds again what it lost; 0: nothing is said
+  Index commit = 0;       // never beyond what this follower is known to hold
+  uint64_t read_id = 0;   // the newest read that waits for this round; 0: none
+  uint64_t repaired = 0;  // Loss::id: the follower holds again what it lost; 0: nothing is said
 };
 
 struct HeartbeatReply {

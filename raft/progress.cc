@@ -101,7 +101,7 @@ void Progress::Probe(Index next) {
   snapshot_ordered_ = false;
 }
 
-void Progress::Refill(Index next) {
+void Progress::Repair(Index next) {
   match_ = 0;
   Probe(next);
 }
@@ -126,7 +126,7 @@ void Progress::AskIfOverdue(Index last_synced, Ticks now, Ticks append_patience,
   if (mode_ == Mode::kSnapshot) {
     snapshot_ordered_ = false;
   } else if (last_synced < match_) {
-    Refill(last_synced + 1);
+    Repair(last_synced + 1);
   } else if (waiting_ || match_ + 1 < next_) {
     ask_due_ = true;
   }

@@ -71,7 +71,7 @@ class Progress {
   // ---- changes of mode ----
   void Probe(Index next);
   /// It lost entries that it had acknowledged: what it matched is forgotten.
-  void Refill(Index next);
+  void Repair(Index next);
   void NeedSnapshot();
   /// Messages to it may have been lost. Nothing is sent until it is heard again, and nothing but a
   /// question then, until it has said what it holds.

@@ -82,7 +82,7 @@ Raft::Raft(const Options& options, Restored restored, Ticks now)
   CHECK_GT(options_.max_inflight_entries, 0u);
   CHECK_GT(options_.max_append_bytes, 0u);
   // The seed differs at every start and the clock moves on between them: no two losses get one id.
-  if (restored.refill) loss_ = {Random(options_.seed + now).Next() | 1, restored.forgot_votes};
+  if (restored.repair) loss_ = {Random(options_.seed + now).Next() | 1, restored.forgot_votes};
   election_timeout_ = RandomElectionTimeout();
   // Nobody else can lead a group of one voter, so there is nobody to wait for.
   election_deadline_ = IsAloneVoter() ? now_ : now_ + election_timeout_;
@@ -299,7 +299,7 @@ PeerStatus Raft::DescribePeer(NodeId node, const PeerState& peer) const {
           .voter = membership().IsVoter(node),
           .recently_active = Since(peer.progress.heard_at()) < options_.election_ticks,
           .needs_snapshot = peer.progress.mode() == Progress::Mode::kSnapshot,
-          .whole = peer.loss.id == 0 || peer.answered_whole};
+          .intact = peer.loss.id == 0 || peer.answered_repaired};
 }
 
 RaftStatus Raft::status() const {
@@ -316,7 +316,7 @@ RaftStatus Raft::status() const {
   status.first_index = log_.first_index();
   status.membership = memberships_.InForce();
   status.membership_committed = IsMembershipCommitted();
-  status.refilling = IsDamaged();
+  status.repairing = IsDamaged();
   VisitPeers([&status](const PeerStatus& peer) { status.peers.push_back(peer); });
   return status;
 }

@@ -49,7 +49,7 @@ struct Options {
 /// nothing at all for a replica that will be added as a learner by a leader it has not met.
 struct Restored {
   HardState hard_state;
-  SnapshotMeta snapshot;  // what the trimmed prefix folds into; {0,0} when nothing was trimmed
+  SnapshotMeta snapshot;  // what the trimmed prefix results in; {0,0} when nothing was trimmed
   Index first_index = 1;  // of the entries on disk (snapshot.last.index may lie above it:
                           // checkpoints are not trims)
   /// The last entry on disk, or snapshot.last. A store that had to cut its log below the checkpoint
@@ -59,13 +59,13 @@ struct Restored {
   std::vector<MembershipAt> memberships;  // of the entries after snapshot.last, oldest first
   Index applied = 0;  // state machine's; entries up to here are known to be committed
   /// Entries that this replica had acknowledged are lost or damaged. It follows, but neither grants
-  /// votes nor campaigns until it was refilled from a leader (refill.cc).
-  bool refill = false;
-  /// With `refill`: the hard state, too, may be older than what this replica once told.
+  /// votes nor campaigns until it was repaired from a leader (repair.cc).
+  bool repair = false;
+  /// With `repair`: the hard state, too, may be older than what this replica once told.
   bool forgot_votes = false;
 };
 
-/// The terms of the log on disk. Entries that the snapshot folds in may still be there; without any
+/// The terms of the log on disk. Entries that the snapshot covers may still be there; without any
 /// entry after a damage below the snapshot, the snapshot alone is the log.
 TermHistory RestoreTerms(const Restored& restored);
 
@@ -76,7 +76,7 @@ struct PeerStatus {
   bool voter = false;
   bool recently_active = false;
   bool needs_snapshot = false;
-  bool whole = true;  // false: it lost entries, and has not said since that it votes
+  bool intact = true;  // false: it lost entries, and has not said since that it votes
 };
 
 struct RaftStatus {
@@ -91,7 +91,7 @@ struct RaftStatus {
   Index first_index = 1;
   MembershipAt membership;  // in force (appended)
   bool membership_committed = true;
-  bool refilling = false;
+  bool repairing = false;
   std::vector<PeerStatus> peers;  // at the leader
 };
 
@@ -151,7 +151,7 @@ class Raft {
   /// A fresh id each call; answered by one ReadGrant with it. kNotLeader at once when not leading;
   /// kUnavailable before this term's no-op is committed.
   Result<uint64_t> ReadIndex();
-  /// Starts a (pre-vote) election now, unless leading, refilling or no voter. One that is under way
+  /// Starts a (pre-vote) election now, unless leading, repairing or no voter. One that is under way
   /// asks for its pre-votes again.
   void Campaign();
 
@@ -166,7 +166,7 @@ class Raft {
   /// A hint that messages to (and from) `peer` were lost, and that it may be dead. A follower whose
   /// leader it is campaigns soon; pre-vote makes a wrong hint harmless.
   void OnUnreachable(NodeId peer);
-  /// The shell dropped entries below `first_index`, which its durable checkpoint `snapshot` folds
+  /// The shell dropped entries below `first_index`, which its durable checkpoint `snapshot` applies
   /// in.
   void OnTrimmed(const SnapshotMeta& snapshot, Index first_index);
 
@@ -195,7 +195,7 @@ class Raft {
   Index membership_index() const { return memberships_.InForce().index; }
   /// Term of a retained entry (or of the trimmed prefix's last); nullopt outside.
   std::optional<Term> TermAt(Index index) const { return log_.terms().TermAt(index); }
-  /// What a checkpoint that folds in the entries up to `index` must say of itself.
+  /// What a checkpoint that covers the entries up to `index` must say of itself.
   /// REQUIRES: index is retained (or the trimmed prefix's last), and at most commit().
   SnapshotMeta SnapshotAt(Index index) const;
 
@@ -311,12 +311,12 @@ class Raft {
   void LeaveGroup();
   void NameSuccessor();
 
-  // ---- refill.cc ----
+  // ---- repair.cc ----
   bool IsDamaged() const { return loss_.id != 0; }
-  void EndRefill(const FollowerState& follower);
+  void EndRepair(const FollowerState& follower);
   bool LearnOfLoss(PeerState& peer, const Loss& loss, Index next);
   Position AppendMark();
-  uint64_t TellIfWhole(PeerState& peer);
+  uint64_t TellIfRepaired(PeerState& peer);
   bool MayHaveForgottenVotes(const PeerState& peer) const;
   Index ReachedByQuorum() const;
 
@@ -341,7 +341,7 @@ class Raft {
   Ticks election_deadline_ = 0;
   Ticks disk_heard_at_ = 0;
   std::optional<NodeId> suspect_;  // was the leader of this term, and reported unreachable
-  Loss loss_;                      // of this replica, while it is being refilled
+  Loss loss_;                      // of this replica, while it is being repaired
   uint64_t last_read_id_ = 0;
 
   // R5. next_.entries are consecutive and end at log_.last().

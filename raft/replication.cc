@@ -100,7 +100,7 @@ void Raft::HeardFollower(NodeId node, Ticks at) {
   if (peer == nullptr) return;
   peer->progress.HeardAt(at);
   peer->vouched_at = std::max(peer->vouched_at.value_or(at), at);
-  peer->answered_whole = peer->told_whole;  // nobody vouches that he lacks nothing before
+  peer->answered_repaired = peer->told_repaired;  // nobody vouches that he lacks nothing before
   CheckInvariants();
 }
 
@@ -126,7 +126,8 @@ void Raft::SendDueHeartbeats() {
 
 void Raft::SendHeartbeat(NodeId node, PeerState& peer, uint64_t read_id) {
   peer.commit_told = std::min(peer.progress.match(), log_.commit());
-  Send(node, Heartbeat{.commit = peer.commit_told, .read_id = read_id, .whole = TellIfWhole(peer)});
+  Send(node,
+       Heartbeat{.commit = peer.commit_told, .read_id = read_id, .repaired = TellIfRepaired(peer)});
 }
 
 // ---- proposals ----

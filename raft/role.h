@@ -42,13 +42,13 @@ struct PeerState {
   Index commit_told = 0;
   /// When it last said, by no message of the group, that it follows and lacks nothing.
   std::optional<Ticks> vouched_at{};
-  /// What this peer lost while this leader knew it. It is whole again once it holds the entry at
-  /// `whole_at`, which was appended when the leader learned of the loss, and that entry is
+  /// What this peer lost while this leader knew it. It is repaired once it holds the entry at
+  /// `repaired_at`, which was appended when the leader learned of the loss, and that entry is
   /// committed. Remembered afterwards, so that a late echo of it is not taken for a new loss.
   Loss loss{};
-  Index whole_at = 0;
-  bool told_whole = false;      // from then on it may answer without naming the loss ...
-  bool answered_whole = false;  // ... and has done so: it knows, and votes
+  Index repaired_at = 0;
+  bool told_repaired = false;      // from then on it may answer without naming the loss ...
+  bool answered_repaired = false;  // ... and has done so: it knows, and votes
 };
 
 struct Transfer {

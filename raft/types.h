@@ -110,7 +110,7 @@ struct TermRun {
 
 /// What the core needs to know of a checkpoint; its bytes are the shell's.
 struct SnapshotMeta {
-  Position last;            // the last entry that the checkpoint folds in
+  Position last;            // the last entry that the checkpoint covers
   MembershipAt membership;  // in force at `last`
   friend bool operator==(const SnapshotMeta&, const SnapshotMeta&) = default;
 };

@@ -45,7 +45,7 @@ bool Ballast::Take() {
   const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
   if (file < 0) return false;
   bool taken = ::fallocate(file, 0, 0, bytes_) == 0;
-  // Some file systems only look whether there is room.
+  // Some file systems only look whether there is space.
   if (taken ? BlocksOf(path_) < bytes_ : errno == EOPNOTSUPP) taken = Write(file, bytes_);
   ::close(file);
   held_ = BlocksOf(path_);

@@ -34,7 +34,7 @@ std::string Encode(const DataFolderMeta& meta) {
   AppendBig(&body, meta.node.value());
   body += meta.disk_id.Raw();
   body += meta.cluster_id.Raw();
-  AppendSized(&body, meta.founding);
+  AppendSized(&body, meta.seed_disks);
   std::string bytes(kMagic);
   AppendBig(&bytes, Crc32c(body));
   return bytes + body;
@@ -63,7 +63,7 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
   meta.node = NodeId(reader.Big<int32_t>());
   const auto disk_id = Uuid::FromRaw(reader.Take(16));
   const auto cluster_id = Uuid::FromRaw(reader.Take(16));
-  meta.founding = std::string(reader.Sized());
+  meta.seed_disks = std::string(reader.Sized());
   if (!reader.AtEnd() || !disk_id || !cluster_id) return damaged;
   meta.disk_id = *disk_id;
   meta.cluster_id = *cluster_id;
@@ -141,7 +141,7 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
                        " holds a log but no file \"meta\"; restore that file from a copy, "
                        "or empty the folder"};
     }
-    return Save({.node = node, .disk_id = new_disk_id, .cluster_id = Uuid(), .founding = ""});
+    return Save({.node = node, .disk_id = new_disk_id, .cluster_id = Uuid(), .seed_disks = ""});
   }
   std::ifstream file(meta_path, std::ios::binary);
   std::ostringstream bytes;

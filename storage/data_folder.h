@@ -19,14 +19,14 @@ struct DataFolderMeta {
   static constexpr uint32_t kFormatVersion = 1;
 
   NodeId node;
-  Uuid disk_id;          // made with the folder
-  Uuid cluster_id;       // zero: belongs to no cluster yet
-  std::string founding;  // the controller's own encoding of whom it was founded with; empty: not
-                         // founded here
+  Uuid disk_id;            // made with the folder
+  Uuid cluster_id;         // zero: belongs to no cluster yet
+  std::string seed_disks;  // the controller's own encoding of whom it was bootstrapped with; empty:
+                           // not bootstrapped here
 
-  /// The node has founded or joined a cluster: from then on its log may hold votes and
+  /// The node has bootstrapped or joined a cluster: from then on its log may hold votes and
   /// acknowledgements.
-  bool HasHistory() const { return !cluster_id.IsZero() || !founding.empty(); }
+  bool HasHistory() const { return !cluster_id.IsZero() || !seed_disks.empty(); }
 };
 
 /// Whether a node may open its log store. `log_is_new`: the store holds nothing yet, not even that

@@ -39,7 +39,7 @@ std::optional<DiskSpace::Room> AskFileSystem(const std::string& path) {
       .total_bytes = static_cast<int64_t>(space.f_blocks) * static_cast<int64_t>(space.f_frsize)};
 }
 
-/// Whether so much room is enough. Once it was not, it must be a good deal more.
+/// Whether so much space is enough. Once it was not, it must be a good deal more.
 bool IsEnough(int64_t free, int64_t limit, std::atomic<bool>* refuses) {
   const int64_t again = std::min(limit / kAgainDivisor, kMostAgain);
   const bool enough = free >= limit + (*refuses ? again : 0);

@@ -1,10 +1,10 @@
-// DiskSpace: how much room the disk of a folder has, and what that allows. Three limits: below
+// DiskSpace: how much space the disk of a folder has, and what that allows. Three limits: below
 // min_free_bytes no client may add records (the node still votes, replicates, trims and serves);
 // below three eighths of that it takes no records from other leaders either; below a quarter none
 // are written at all, so that RocksDB never meets a full disk, after which nothing would be known.
 // On a small disk all three are higher: never is less spared than the store may still have to
 // write. What a group lives by (terms, votes, entries without records, checkpoints) is always
-// written: it is small, and it is how room is made. Where others fill the disk, the ballast is
+// written: it is small, and it is how space is made. Where others fill the disk, the ballast is
 // given up for it. Any thread; usage() never waits for the disk.
 #pragma once
 
@@ -33,7 +33,7 @@ class DiskSpace {
 
   /// `min_free_bytes` 0: the smaller of 1 GiB and 5 % of the disk. `still_to_write`: what the store
   /// may have to write when it takes no more records; as much ballast lies in `path`, once Tend has
-  /// found room for it.
+  /// found space for it.
   DiskSpace(const std::string& path, int64_t min_free_bytes, int64_t still_to_write);
   /// A disk that needs no sparing: it is asked each time, and has no ballast.
   DiskSpace(AskRoom ask, int64_t min_free_bytes);
@@ -51,8 +51,8 @@ class DiskSpace {
   bool MakeRoom(int64_t bytes, bool must = false);
   /// Before each write of the store: `bytes` are written now, and a buffer may be at any time.
   void BeforeWrite(size_t bytes);
-  /// Once a second or so: takes the ballast again where there is room. It is given up only for a
-  /// write of the store's own, or else whoever fills the disk would have that room, too.
+  /// Once a second or so: takes the ballast again where there is space. It is given up only for a
+  /// write of the store's own, or else whoever fills the disk would have that space, too.
   void Tend();
   /// What compactions need for a while, beside what the store has to write anyway.
   void SetToCompact(int64_t bytes) { to_compact_ = bytes; }

@@ -20,7 +20,7 @@
 
 namespace jangada::storage {
 
-/// Everything that a group's log folds into up to an index: from here a restart replays, and this
+/// Everything that a group's log results in up to an index: from here a restart replays, and this
 /// is what a follower behind the trimmed prefix gets. Kilobytes, not gigabytes: records are not in
 /// it.
 struct Checkpoint {
@@ -39,7 +39,7 @@ Result<Checkpoint> DecodeCheckpoint(std::string_view bytes);
 /// One group's part of an atomic, synced write. The steps happen in the order of the fields.
 struct GroupWrite {
   GroupId group;
-  /// First: everything the group ever had is removed (its topic is gone, or it will be refilled).
+  /// First: everything the group ever had is removed (its topic is gone, or it will be repaired).
   /// Where nothing comes after, WasErased is true from then on.
   bool erase = false;
   /// The group is made by this write, by a replica that joins it: it is marked as `damaged` with
@@ -62,7 +62,7 @@ struct GroupWrite {
   /// Entries below this index are dropped (0: none). REQUIRES: a checkpoint at or after trim_below
   /// - 1.
   raft::Index trim_below = 0;
-  /// The refill of a damaged group is complete: the mark that makes `damaged` true goes.
+  /// The repair of a damaged group is complete: the mark that makes `damaged` true goes.
   bool clear_damaged = false;
 };
 
@@ -77,7 +77,7 @@ struct GroupState {
   std::vector<raft::TermRun> terms;  // of the entries held
   std::vector<raft::MembershipAt> memberships;  // of the entries held
   /// Entries below the last synced position are damaged or missing: this replica must not vote or
-  /// lead until refilled. The store has already cut the log before the damage. The mark is durable.
+  /// lead until repaired. The store has already cut the log before the damage. The mark is durable.
   bool damaged = false;
   /// With `damaged`: hard_state, too, may be older than what this replica once told, for the newest
   /// writes of the store are gone, or the group itself was. As durable as the mark.

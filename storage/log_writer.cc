@@ -63,7 +63,7 @@ void LogWriter::Drain() {
     queue_.clear();
   }
   RunTasks();
-  NoteWriting(true);  // to ask how much room there is takes the disk, too
+  NoteWriting(true);  // to ask how much space there is takes the disk, too
   TakeRound();
   Commit();
   bool post = false;

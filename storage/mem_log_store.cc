@@ -188,7 +188,7 @@ void MemLogStore::MarkDamaged(Group* group, raft::Index first_bad) {
   group->rotten.clear();
   KeepFirst(group, first_bad - group->first);
   if (!group->checkpoint || group->checkpoint->meta.last.index < first_bad) return;
-  // What is left ends before the checkpoint, so it must be folded anew, from the very start or not
+  // What is left ends before the checkpoint, so it must be applied anew, from the very start or not
   // at all.
   group->checkpoint.reset();
   if (group->first == 1) return;

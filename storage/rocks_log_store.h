@@ -50,9 +50,9 @@ class RocksLogStore final : public LogStore {
 
   /// Opens or makes the store. `writer`: a thread of its own, where every write and sync happens.
   /// Refused, with nothing changed on the disk: kUnsupportedVersion, something newer wrote it;
-  /// kFailedPrecondition, it belongs to another disk; kDiskFull, there is no room to open it.
+  /// kFailedPrecondition, it belongs to another disk; kDiskFull, there is no space to open it.
   static Result<std::unique_ptr<RocksLogStore>> Open(const RocksOptions& options, Executor& writer);
-  /// On a database, a mark and readers of the caller's; room that is trimmed is not reclaimed.
+  /// On a database, a mark and readers of the caller's; space that is trimmed is not reclaimed.
   static Result<std::unique_ptr<RocksLogStore>> OpenOn(StoreParts parts, Executor& writer);
   ~RocksLogStore() override;
 

@@ -50,7 +50,7 @@ void SpaceReclaimer::Look() {
   const LogStore::Usage usage = space_.usage();
   const bool full = !usage.accepts_produce;
   const auto keys = static_cast<int64_t>(family.size);
-  // Keys are written anew, step by step, before the old ones go, and a write without room ends the
+  // Keys are written anew, step by step, before the old ones go, and a write without space ends the
   // node.
   const int64_t waiting =
       family.levels.empty() ? 0 : static_cast<int64_t>(family.levels.front().size);
@@ -69,7 +69,7 @@ void SpaceReclaimer::Look() {
     if (full) FlushPace::Lift(*db_.db->GetDBOptions().rate_limiter);
     DropKeys(needed);
     const bool gave_back = CopyOutOfGarbage();
-    searched_ = full && !gave_back;  // else there may be room for more now
+    searched_ = full && !gave_back;  // else there may be space for more now
   }
   thread_.After(kLookEveryUs, [this] { Look(); });
 }

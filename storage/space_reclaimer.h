@@ -1,8 +1,8 @@
-// SpaceReclaimer: gives the room of trimmed entries back to the disk. Trimming writes a range
-// tombstone; the room returns when a compaction drops the keys and every value of a blob file is
+// SpaceReclaimer: gives the space of trimmed entries back to the disk. Trimming writes a range
+// tombstone; the space returns when a compaction drops the keys and every value of a blob file is
 // garbage. Files where trimmed values lie among kept ones (topics keep their data for different
 // times) are emptied by copying the kept values, but only while that copies no more than it frees.
-// It also sees to it that RocksDB compacts nothing by itself where there is no room for the
+// It also sees to it that RocksDB compacts nothing by itself where there is no space for the
 // results, and tends the ballast. On a thread of its own; it touches no state of the store.
 #pragma once
 
@@ -33,7 +33,7 @@ class SpaceReclaimer {
   /// Keys that cut all others into ranges of a step each.
   std::vector<std::string> StepBorders() const;
   /// Drops the keys of what was trimmed, and with them the blob files that hold nothing else; a
-  /// step at a time, as long as there is room for one.
+  /// step at a time, as long as there is space for one.
   void DropKeys(int64_t room_for_a_step);
   /// Copies the kept values out of the oldest blob files where garbage outweighs them. False: of
   /// none.

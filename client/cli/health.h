@@ -37,7 +37,7 @@ std::vector<std::string> WhatIsMissing(const ClusterView& cluster,
                                        const std::vector<PartitionStateView>& partitions,
                                        bool all_caught_up);
 
-/// What a person should know of a node beside whether it lives: "disk full, refilling 3 replicas".
+/// What a person should know of a node beside whether it lives: "disk full, repairing 3 replicas".
 /// Empty: nothing.
 std::string NoteOf(const NodeView& node);
 

@@ -40,7 +40,7 @@ const v1::SurveyedReplica* ReplicaOf(const v1::SurveyResponse& survey, uint64_t 
   return nullptr;
 }
 
-/// The one whose image is the controller's own, or nullptr.
+/// The one whose metadata is the controller's own, or nullptr.
 const v1::SurveyResponse* LeaderAmong(const std::vector<v1::SurveyResponse>& surveys) {
   for (const v1::SurveyResponse& survey : surveys) {
     const v1::SurveyedReplica* controller = ReplicaOf(survey, 0);

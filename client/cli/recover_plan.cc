@@ -91,7 +91,7 @@ const v1::SurveyedReplica* ControllerOf(const v1::SurveyResponse& survey) {
 bool IsZero(const std::string& uuid) { return uuid.find_first_not_of("0-") == std::string::npos; }
 
 /// Nodes that wait to be admitted, with empty disks, know nothing of the cluster; nor is there one
-/// before it is founded.
+/// before it is bootstrapped.
 std::vector<const v1::SurveyResponse*> Members(const std::vector<v1::SurveyResponse>& surveys) {
   std::vector<const v1::SurveyResponse*> members;
   for (const v1::SurveyResponse& survey : surveys) {

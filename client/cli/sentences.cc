@@ -46,7 +46,7 @@ Error UnknownTopic(const Error& error, const Command& command, const Context& co
 }
 
 /// Perhaps something answers there that is no gRPC server.
-bool IsStranger(const std::string& message) {
+bool IsOtherProtocol(const std::string& message) {
   return message.find("http1.x") != std::string::npos ||
          message.find("Socket closed") != std::string::npos;
 }
@@ -62,12 +62,13 @@ Error Unreachable(const Error& error, const Context& context) {
     message = message.substr(0, open) + " (" +
               (last == std::string::npos ? story : story.substr(last + 2)) + ")";
   }
-  return {error.code, message +
-                          (IsStranger(message) ? "; is it a node's gRPC port (7092 unless "
-                                                 "configured otherwise), and does the node run?"
-                                               : "; start it, or name others with -b") +
-                          "; asked: " + Joined(context.connection.bootstrap, ",") + " (" +
-                          context.connection.because + ")"};
+  return {error.code,
+          message +
+              (IsOtherProtocol(message) ? "; is it a node's gRPC port (7092 unless "
+                                          "configured otherwise), and does the node run?"
+                                        : "; start it, or name others with -b") +
+              "; asked: " + Joined(context.connection.bootstrap, ",") + " (" +
+              context.connection.because + ")"};
 }
 
 }  // namespace

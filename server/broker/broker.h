@@ -74,7 +74,7 @@ class Broker {
   virtual void HandOver(TopicPartition where, NodeId to, Callback<Status> done) = 0;
 
   // ---- soft state of this node; immediate ----
-  virtual ClusterMetadataPtr image() const = 0;
+  virtual ClusterMetadataPtr metadata() const = 0;
   virtual NodeId self() const = 0;
   /// Where this node believes the leader to be.
   virtual std::optional<KnownLeader> KnownLeaderOf(const TopicPartition& where) const = 0;

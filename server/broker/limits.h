@@ -22,7 +22,7 @@ inline constexpr size_t kMaxStreamRequestsInFlight = 4096;
 static_assert(kMaxStreamBytesInFlight >= kMaxGrpcMessageBytes, "the largest message must fit");
 
 /// Requests of one stream to one partition that are handed to the log before the first is answered.
-inline constexpr size_t kMaxLaneWindow = 256;
+inline constexpr size_t kMaxPartitionWindow = 256;
 
 /// Of one Consume call: stored bytes fetched ahead over all its partitions, each of which may hold
 /// kMinFetchBytes (or one batch) in any case.
@@ -43,8 +43,8 @@ static_assert(kMaxFetchBytes * 2 < kMaxGrpcMessageBytes, "a batch more and plain
 inline constexpr size_t kPlainResponseBytes = 1 << 20;
 /// One record that is answered plain, with what surrounds it in the message.
 inline constexpr size_t kMaxPlainRecordBytes = kMaxGrpcMessageBytes - (64 << 10);
-/// A compressed batch may unfold to this much when it is answered as plain records.
-inline constexpr size_t kMaxUnfoldedBatchBytes = 32 << 20;
+/// A compressed batch may expand to this much when it is answered as plain records.
+inline constexpr size_t kMaxExpandedBatchBytes = 32 << 20;
 
 // ---- the Kafka API ----
 

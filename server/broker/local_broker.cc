@@ -40,14 +40,14 @@ LocalBroker::LocalBroker(const Context& context)
       data_folder_(std::filesystem::absolute(context.config.data_dir).string()),
       replicas_(context.replicas),
       leaders_(context.leaders),
-      image_(context.image),
+      metadata_(context.metadata),
       store_(context.store),
       transport_(context.transport),
       date_(context.date),
       groups_({.broker = *this,
                .replicas = context.replicas,
                .leaders = context.leaders,
-               .image = context.image,
+               .metadata = context.metadata,
                .partitions = static_cast<int32_t>(context.config.groups.partitions)}) {}
 
 void LocalBroker::SetController(Controller* controller) { controller_ = controller; }
@@ -58,8 +58,8 @@ void LocalBroker::SetNodes(std::map<NodeId, NodeView> nodes) {
 }
 
 Result<GroupId> LocalBroker::GroupOf(const TopicPartition& where) const {
-  const ClusterMetadataPtr image = image_.Get();
-  const auto topic = image->FindTopic(where.topic);
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  const auto topic = metadata->FindTopic(where.topic);
   if (topic == nullptr) {
     return Error{ErrorCode::kUnknownTopic,
                  "there is no topic \"" + where.topic + "\"; create it first"};
@@ -135,7 +135,7 @@ void LocalBroker::DescribePartition(TopicPartition where, Callback<Result<Partit
     return;
   }
   PartitionView outside{.where = where, .group = *group};
-  outside.desired_replicas = image_.Get()->FindGroup(*group)->replicas;
+  outside.desired_replicas = metadata_.Get()->FindGroup(*group)->replicas;
   if (const auto hint = leaders_.Find(*group)) {
     outside.leader = hint->leader;
     outside.leader_epoch = hint->term;
@@ -254,7 +254,7 @@ std::map<NodeId, NodeView> LocalBroker::Nodes() const {
   return nodes_;
 }
 
-UpgradeView LocalBroker::Upgrade() const { return ExamineUpgrade(*image_.Get(), Nodes()); }
+UpgradeView LocalBroker::Upgrade() const { return ExamineUpgrade(*metadata_.Get(), Nodes()); }
 
 int64_t LocalBroker::DateMs() const { return date_.NowMs(replicas_.controller_host().shard()); }
 
@@ -264,8 +264,8 @@ LogDirView LocalBroker::LogDir() const {
                   .total_bytes = usage.disk_total_bytes,
                   .usable_bytes = usage.disk_free_bytes,
                   .replicas = {}};
-  const ClusterMetadataPtr image = image_.Get();
-  for (const auto& [name, topic] : image->topics) {
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  for (const auto& [name, topic] : metadata->topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       const std::optional<int64_t> bytes = store_.LogBytes(partition.group);
       if (bytes) view.replicas.push_back({{name, partition.partition}, *bytes});

@@ -1,4 +1,4 @@
-// LocalBroker: the Broker of this node. Looks a partition up in the image, posts the call to the
+// LocalBroker: the Broker of this node. Looks a partition up in the metadata, posts the call to the
 // shard that owns it, and answers kNotLeader for what is led elsewhere; what concerns the cluster
 // it hands to the controller's front. Any thread.
 #pragma once
@@ -25,7 +25,7 @@ class LocalBroker final : public Broker {
     const Config& config;
     ReplicaManager& replicas;
     const PartitionLeaders& leaders;
-    const MetadataCache& image;
+    const MetadataCache& metadata;
     const storage::LogStore& store;
     Transport& transport;
     const ClusterClock& date;
@@ -46,7 +46,7 @@ class LocalBroker final : public Broker {
   void TransferLeadership(TopicPartition where, NodeId to, Callback<Status> done) override;
 
   GroupBroker& groups() override { return groups_; }
-  ClusterMetadataPtr image() const override { return image_.Get(); }
+  ClusterMetadataPtr metadata() const override { return metadata_.Get(); }
   NodeId self() const override { return self_; }
   void FindEpochEnd(TopicPartition where, int32_t epoch, Callback<Result<EpochEnd>> done) override;
   void InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) override;
@@ -93,7 +93,7 @@ class LocalBroker final : public Broker {
   const std::string data_folder_;
   ReplicaManager& replicas_;
   const PartitionLeaders& leaders_;
-  const MetadataCache& image_;
+  const MetadataCache& metadata_;
   const storage::LogStore& store_;
   Transport& transport_;
   const ClusterClock& date_;

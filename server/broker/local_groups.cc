@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "server/groups/coordinator.h"
-#include "server/groups/shard_of.h"
+#include "server/groups/offsets_partition.h"
 
 namespace jangada::server {
 namespace {
@@ -27,24 +27,26 @@ Answer Refuse(GroupError error) {
 
 // ---- finding ----
 
-std::optional<GroupId> LocalGroups::ShardOf(const std::string& group) const {
-  const ClusterMetadataPtr image = context_.image.Get();
-  const auto topic = image->FindTopic(kGroupsTopic);
+std::optional<GroupId> LocalGroups::OffsetsPartitionOf(const std::string& group) const {
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  const auto topic = metadata->FindTopic(kGroupsTopic);
   if (topic == nullptr || topic->kind != TopicKind::kGroups) return std::nullopt;
-  const int32_t shard = groups::ShardOf(group, static_cast<int32_t>(topic->partitions.size()));
+  const int32_t shard =
+      groups::OffsetsPartitionOf(group, static_cast<int32_t>(topic->partitions.size()));
   return topic->partitions[static_cast<size_t>(shard)].group;
 }
 
 FoundCoordinator LocalGroups::KnownCoordinator(const std::string& group) const {
   if (group.size() > kMaxGroupIdBytes) return {.error = GroupError::kInvalidGroupId};
-  const std::optional<GroupId> shard = ShardOf(group);
+  const std::optional<GroupId> shard = OffsetsPartitionOf(group);
   const auto hint = shard ? context_.leaders.Find(*shard) : std::nullopt;
   if (!hint) return {.error = GroupError::kNotAvailable};
   return {.node = hint->leader};
 }
 
 void LocalGroups::FindCoordinator(std::string group, Callback<FoundCoordinator> done) {
-  if (group.size() > kMaxGroupIdBytes || ShardOf(group)) return done(KnownCoordinator(group));
+  if (group.size() > kMaxGroupIdBytes || OffsetsPartitionOf(group))
+    return done(KnownCoordinator(group));
   {
     const std::lock_guard lock(mutex_);
     waiting_.emplace_back(std::move(group), std::move(done));
@@ -54,7 +56,7 @@ void LocalGroups::FindCoordinator(std::string group, Callback<FoundCoordinator> 
 }
 
 void LocalGroups::MakeTopic() {
-  if (context_.image.Get()->FindTopic(kGroupsTopic) != nullptr) {
+  if (context_.metadata.Get()->FindTopic(kGroupsTopic) != nullptr) {
     return OnTopicMade(Error{ErrorCode::kAlreadyExists,
                              std::string("there is an ordinary topic '") + kGroupsTopic +
                                  "'; delete it, and consumer groups can be kept"});
@@ -89,7 +91,7 @@ void LocalGroups::OnTopicMade(const Result<Uuid>& made) {
 
 template <class Answer, class Call>
 void LocalGroups::OnCoordinator(const std::string& group, Callback<Answer> done, Call call) {
-  const std::optional<GroupId> shard = ShardOf(group);
+  const std::optional<GroupId> shard = OffsetsPartitionOf(group);
   if (!shard) return done(Refuse<Answer>(GroupError::kNotCoordinator));
   ShardReplicas& host = context_.replicas.HostOf(*shard);
   host.shard().Post(

@@ -22,7 +22,7 @@ class LocalGroups final : public GroupBroker {
     Broker& broker;
     ReplicaManager& replicas;
     const PartitionLeaders& leaders;
-    const MetadataCache& image;
+    const MetadataCache& metadata;
     int32_t partitions = 16;  // of the topic, if it is to be made
   };
 
@@ -44,7 +44,7 @@ class LocalGroups final : public GroupBroker {
   using Waiting = std::pair<std::string, Callback<FoundCoordinator>>;
 
   /// The Raft group that keeps a consumer group; nullopt while there is no such topic.
-  std::optional<GroupId> ShardOf(const std::string& group) const;
+  std::optional<GroupId> OffsetsPartitionOf(const std::string& group) const;
   /// Runs `call(coordinator, done)` on the shard that owns it, or answers why it cannot.
   template <class Answer, class Call>
   void OnCoordinator(const std::string& group, Callback<Answer> done, Call call);

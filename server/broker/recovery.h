@@ -23,7 +23,7 @@ struct LogPlace {
   uint64_t term = 0;
 };
 
-/// One replica of this node as it stands, whether it runs or waits for an image that names it.
+/// One replica of this node as it stands, whether it runs or waits for metadata that names it.
 struct SurveyedReplica {
   GroupId group;
   LogPlace last;
@@ -48,7 +48,7 @@ struct NodeSurvey {
   Uuid cluster_id;  // zero: it has not found its cluster; then nothing below is known
   std::vector<NodeId> heard;
   /// What all of this node's log of the controller makes of the cluster, committed or not.
-  ClusterMetadataPtr image = std::make_shared<const ClusterMetadata>();
+  ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
   std::vector<SurveyedReplica> replicas;
   CommittedOffsets committed;
 };

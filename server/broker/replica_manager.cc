@@ -105,9 +105,9 @@ void ReplicaManager::HandOver(bool try_now, Callback<size_t> done) {
                try_now ? 1 : 0, std::move(done));
 }
 
-void ReplicaManager::AreWhole(size_t partitions, Callback<bool> done) {
+void ReplicaManager::AreInSync(size_t partitions, Callback<bool> done) {
   SumOverHosts(
-      [](ShardReplicas& host, size_t) { return host.IsRefilling() ? 0 : host.replica_count(); }, 0,
+      [](ShardReplicas& host, size_t) { return host.IsRepairing() ? 0 : host.replica_count(); }, 0,
       [partitions, done = std::move(done)](size_t whole) mutable { done(whole >= partitions); });
 }
 
@@ -210,7 +210,7 @@ ReplicaOptions ReplicaManager::OptionsOf(GroupId group) const {
   options.raft.disk_stall_ticks = static_cast<raft::Ticks>(config.raft.disk_stall_ms / kTickMs);
   options.raft.max_inflight_bytes = static_cast<size_t>(config.raft.max_inflight_bytes);
   options.raft.max_uncommitted_bytes = static_cast<size_t>(config.raft.max_uncommitted_bytes);
-  // Every node folds the controller's log: what is committed is news at once.
+  // Every node applies the controller's log: what is committed is news at once.
   options.raft.eager_commit = group == kControllerGroup;
   return options;
 }
@@ -245,14 +245,14 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   replica.preferred =
       !partition.replicas.empty() && partition.replicas.front() == context_.config.self();
   storage::GroupState state = TakeLoaded(group);
-  // An image that has it founded here once more is of before it was erased: with its power, or to
-  // a damaged disk, the node lost the end of the controller's log, which says so.
-  const bool founds = bootstrap && !context_.store.WasErased(group);
+  // The metadata that has it bootstrapped here once more is of before it was erased: with its
+  // power, or to a damaged disk, the node lost the end of the controller's log, which says so.
+  const bool bootstraps = bootstrap && !context_.store.WasErased(group);
   // The first voters are part of no entry: a damaged replica whose log begins anew must be told
   // them again.
   raft::Membership voters;
-  if (founds || (state.damaged && !state.checkpoint)) {
-    voters.voters = partition.founders;
+  if (bootstraps || (state.damaged && !state.checkpoint)) {
+    voters.voters = partition.first_voters;
     std::sort(voters.voters.begin(), voters.voters.end());
   }
   const TopicPartition where{.topic = topic->name, .partition = partition.partition};
@@ -285,7 +285,7 @@ groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicParti
                    .initial_delay_us = config.initial_rebalance_delay_ms * 1000,
                    .max_members = static_cast<size_t>(config.max_members)};
   options.offsets_retention_ms = config.offsets_retention_minutes * 60'000;
-  options.image = [&image = context_.image] { return image.Get(); };
+  options.metadata = [&metadata = context_.metadata] { return metadata.Get(); };
   return options;
 }
 
@@ -296,15 +296,15 @@ void ReplicaManager::ErasePartition(GroupId group) {
 }
 
 void ReplicaManager::UpdateConfig(GroupId group, std::shared_ptr<const TopicInfo> topic) {
-  With(group, [topic = std::move(topic)](ReplicatedLog* hosted) {
-    if (hosted != nullptr) hosted->UpdateConfig(ConfigOf(*topic));
+  With(group, [topic = std::move(topic)](ReplicatedLog* replicated) {
+    if (replicated != nullptr) replicated->UpdateConfig(ConfigOf(*topic));
   });
 }
 
 void ReplicaManager::QueryStatus(GroupId group, Callback<std::optional<raft::RaftStatus>> done) {
-  With(group, [this, done = std::move(done)](ReplicatedLog* hosted) mutable {
+  With(group, [this, done = std::move(done)](ReplicatedLog* replicated) mutable {
     std::optional<raft::RaftStatus> status;
-    if (hosted != nullptr) status = hosted->replica().status();
+    if (replicated != nullptr) status = replicated->replica().status();
     controller_executor().Post([status = std::move(status), done = std::move(done)]() mutable {
       done(std::move(status));
     });
@@ -319,12 +319,12 @@ void ReplicaManager::ProposeMembership(GroupId group, raft::MembershipTarget tar
     });
   };
   With(group,
-       [target = std::move(target), reply = std::move(reply)](ReplicatedLog* hosted) mutable {
-         if (hosted == nullptr) {
+       [target = std::move(target), reply = std::move(reply)](ReplicatedLog* replicated) mutable {
+         if (replicated == nullptr) {
            reply(Error{ErrorCode::kNotLeader, "this node has no replica of the group"});
            return;
          }
-         hosted->replica().ProposeMembership(
+         replicated->replica().ProposeMembership(
              target, [reply = std::move(reply)](const Result<Proposed>& proposed) mutable {
                reply(proposed.ok() ? Status() : Status(proposed.error()));
              });
@@ -332,11 +332,11 @@ void ReplicaManager::ProposeMembership(GroupId group, raft::MembershipTarget tar
 }
 
 void ReplicaManager::TransferLeadership(GroupId group, NodeId to, Callback<Status> done) {
-  With(group, [this, to, done = std::move(done)](ReplicatedLog* hosted) mutable {
+  With(group, [this, to, done = std::move(done)](ReplicatedLog* replicated) mutable {
     Status status =
-        hosted == nullptr
+        replicated == nullptr
             ? Status(Error{ErrorCode::kNotLeader, "this node has no replica of the group"})
-            : hosted->TransferLeadership(to);
+            : replicated->TransferLeadership(to);
     controller_executor().Post([status = std::move(status), done = std::move(done)]() mutable {
       done(std::move(status));
     });

@@ -23,7 +23,7 @@ class ReplicaManager final : public LocalReplicas {
     storage::LogStore& store;
     Transport& transport;
     ReplicasObserver& observer;
-    const MetadataCache& image;
+    const MetadataCache& metadata;
     const ClusterClock& date;
     uint64_t seed = 0;              // of the ids of groups' members
     std::vector<Executor*> shards;  // not empty; the first is the controller's executor
@@ -42,14 +42,14 @@ class ReplicaManager final : public LocalReplicas {
   /// over. `done` on an unspecified thread.
   void HandOver(bool try_now, Callback<size_t> done);
 
-  /// Whether `partitions` replicas run here and none of them is being refilled. `done` on an
+  /// Whether `partitions` replicas run here and none of them is being repaired. `done` on an
   /// unspecified thread.
-  void AreWhole(size_t partitions, Callback<bool> done);
+  void AreInSync(size_t partitions, Callback<bool> done);
 
   /// How those of the replicas `expected` here are. `done` on an unspecified thread.
   void Tally(const std::vector<GroupId>& expected, Callback<ReplicaTally> done);
 
-  /// All partitions' replicas on this node, those included that no image has named yet. On the
+  /// All partitions' replicas on this node, those included that no metadata has named yet. On the
   /// controller's executor; `done` on an unspecified thread.
   void Survey(Callback<ReplicaSurvey> done);
 

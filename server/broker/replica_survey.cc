@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "server/groups/shard_state.h"
+#include "server/groups/coordinator_state.h"
 #include "server/replication/checkpoint_state.h"
 
 namespace jangada::server {
@@ -26,7 +26,7 @@ void ReplicaSurvey::Add(ReplicaSurvey other) {
   }
 }
 
-void ReplicaSurvey::AddCommitted(const groups::ShardState& state) {
+void ReplicaSurvey::AddCommitted(const groups::CoordinatorState& state) {
   for (const auto& [id, group] : state.groups()) {
     for (const auto& [topic, offsets] : group.topics) {
       for (const auto& [partition, record] : offsets.partitions) {
@@ -43,7 +43,7 @@ SurveyedReplica SurveyOf(GroupId group, const Replica& replica) {
                          .last = {status.last.index, status.last.term},
                          .term = status.term,
                          .leads = status.role == raft::Role::kLeader,
-                         .damaged = status.refilling,
+                         .damaged = status.repairing,
                          .end_offset = replica.log_end_offset()};
   SetMembers(status.membership.membership, &survey);
   return survey;

@@ -1,5 +1,5 @@
 // What a node tells of its replicas to `jangada recover`: of those that run, and of those that it
-// found on its disk and that no image has named yet.
+// found on its disk and that no metadata has named yet.
 #pragma once
 
 #include <vector>
@@ -10,7 +10,7 @@
 namespace jangada::server {
 
 namespace groups {
-class ShardState;
+class CoordinatorState;
 }
 
 struct ReplicaSurvey {
@@ -19,7 +19,7 @@ struct ReplicaSurvey {
 
   void Add(ReplicaSurvey other);
   /// What the groups of one shard have committed.
-  void AddCommitted(const groups::ShardState& state);
+  void AddCommitted(const groups::CoordinatorState& state);
 };
 
 /// Its offsets but the end are its partition's to fill in.

@@ -8,7 +8,7 @@ void ReplicaTotals::Add(const ReplicaTotals& other) {
   replicas += other.replicas;
   leaders += other.leaders;
   leaderless += other.leaderless;
-  refilling += other.refilling;
+  repairing += other.repairing;
   behind += other.behind;
   replay_bytes += other.replay_bytes;
   waiting_fetches += other.waiting_fetches;

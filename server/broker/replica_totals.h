@@ -15,7 +15,7 @@ struct ReplicaTotals {
   size_t replicas = 0;
   size_t leaders = 0;     // and ready to serve
   size_t leaderless = 0;  // know no leader
-  size_t refilling = 0;
+  size_t repairing = 0;
   size_t behind =
       0;  // more than kCaughtUpEntries of what they know to be committed are not applied
   size_t replay_bytes = 0;
@@ -30,7 +30,7 @@ struct ReplicaTotals {
     ++replicas;
     if (vitals.leads) ++leaders;
     if (!vitals.has_leader) ++leaderless;
-    if (vitals.refilling) ++refilling;
+    if (vitals.repairing) ++repairing;
     if (vitals.lag_entries > kCaughtUpEntries) ++behind;
     replay_bytes += vitals.replay_bytes;
     waiting_fetches += vitals.waiting_fetches;
@@ -42,15 +42,15 @@ struct ReplicaTotals {
 struct ReplicaTally {
   size_t expected = 0;
   size_t missing = 0;     // not started
-  size_t refilling = 0;   // damaged
+  size_t repairing = 0;   // damaged
   size_t leaderless = 0;  // know no leader
   size_t behind = 0;      // have not caught up
 
-  bool whole() const { return missing + refilling + leaderless + behind == 0; }
+  bool in_sync() const { return missing + repairing + leaderless + behind == 0; }
   void Add(const ReplicaTally& other) {
     expected += other.expected;
     missing += other.missing;
-    refilling += other.refilling;
+    repairing += other.repairing;
     leaderless += other.leaderless;
     behind += other.behind;
   }

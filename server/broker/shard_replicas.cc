@@ -45,7 +45,7 @@ void ShardReplicas::StartPartition(const PartitionOptions& options,
   if (!MayStart(group, [=, this] { StartPartition(options, state, bootstrap); })) return;
   auto partition = std::make_unique<Partition>(options, context(), *this);
   Partition* const here = partition.get();
-  Start(group, {.hosted = std::move(partition), .partition = here}, state, bootstrap);
+  Start(group, {.replicated = std::move(partition), .partition = here}, state, bootstrap);
 }
 
 void ShardReplicas::StartCoordinator(const groups::CoordinatorOptions& options,
@@ -55,13 +55,13 @@ void ShardReplicas::StartCoordinator(const groups::CoordinatorOptions& options,
   if (!MayStart(group, [=, this] { StartCoordinator(options, state, bootstrap); })) return;
   auto coordinator = std::make_unique<groups::Coordinator>(options, context(), *this);
   groups::Coordinator* const here = coordinator.get();
-  Start(group, {.hosted = std::move(coordinator), .coordinator = here}, state, bootstrap);
+  Start(group, {.replicated = std::move(coordinator), .coordinator = here}, state, bootstrap);
 }
 
 /// Two replicas of one group would write into each other's log, and the erasure of the old one take
 /// what the new one has promised: `later` is called once that is done.
 bool ShardReplicas::MayStart(GroupId group, std::function<void()> later) {
-  if (stopping_ || hosted_.contains(group)) return false;
+  if (stopping_ || logs_.contains(group)) return false;
   const auto erasing = erasing_.find(group);
   if (erasing == erasing_.end()) return true;
   erasing->second = std::move(later);
@@ -70,8 +70,8 @@ bool ShardReplicas::MayStart(GroupId group, std::function<void()> later) {
 
 void ShardReplicas::Start(GroupId group, Slot slot, const storage::GroupState& state,
                           const raft::Membership& bootstrap) {
-  ReplicatedLog& started = *slot.hosted;
-  hosted_.emplace(group, std::move(slot));
+  ReplicatedLog& started = *slot.replicated;
+  logs_.emplace(group, std::move(slot));
   if (const Status status = started.Start(state, bootstrap); !status.ok()) {
     OnFatal(group, status.error());
     return;
@@ -84,8 +84,8 @@ void ShardReplicas::ErasePartition(GroupId group) {
     erasing->second = nullptr;  // what was to start after it has gone again
     return;
   }
-  const auto found = hosted_.find(group);
-  if (found == hosted_.end()) {
+  const auto found = logs_.find(group);
+  if (found == logs_.end()) {
     store_.Persist({.group = group, .erase = true}, shard_, [this, group](const Status& status) {
       if (status.ok()) return;
       log::Error("cannot erase group={} error=\"{}\"", group.value(), status.error().message);
@@ -94,76 +94,77 @@ void ShardReplicas::ErasePartition(GroupId group) {
     return;
   }
   // Kept alive by the callback: what is posted to it still finds it.
-  auto hosted = std::shared_ptr<ReplicatedLog>(std::move(found->second.hosted));
-  hosted_.erase(found);
-  counters_of_erased_.Add(hosted->counters());
-  if (hosted->replica().status().refilling) OnRefill(group, RefillEvent::kDropped);
+  auto replicated = std::shared_ptr<ReplicatedLog>(std::move(found->second.replicated));
+  logs_.erase(found);
+  counters_of_erased_.Add(replicated->counters());
+  if (replicated->replica().status().repairing) OnRepair(group, RepairEvent::kDropped);
   erasing_.emplace(group, nullptr);
-  hosted->Remove([this, group, hosted](const Status& status) {
+  replicated->Remove([this, group, replicated](const Status& status) {
     if (!status.ok()) {
       OnFatal(group, status.error());
       return;
     }
     log::Info("erased replica group={}", group.value());
-    shard_.Post([hosted] {});  // destroyed in a later turn: its own call may be above us
+    shard_.Post([replicated] {});  // destroyed in a later turn: its own call may be above us
     const std::function<void()> start = std::move(erasing_.extract(group).mapped());
     if (start) start();
   });
 }
 
 ReplicatedLog* ShardReplicas::Find(GroupId group) {
-  const auto found = hosted_.find(group);
-  return found == hosted_.end() ? nullptr : found->second.hosted.get();
+  const auto found = logs_.find(group);
+  return found == logs_.end() ? nullptr : found->second.replicated.get();
 }
 
 Partition* ShardReplicas::FindPartition(GroupId group) {
-  const auto found = hosted_.find(group);
-  return found == hosted_.end() ? nullptr : found->second.partition;
+  const auto found = logs_.find(group);
+  return found == logs_.end() ? nullptr : found->second.partition;
 }
 
 groups::Coordinator* ShardReplicas::FindCoordinator(GroupId group) {
-  const auto found = hosted_.find(group);
-  return found == hosted_.end() ? nullptr : found->second.coordinator;
+  const auto found = logs_.find(group);
+  return found == logs_.end() ? nullptr : found->second.coordinator;
 }
 
 std::vector<groups::Coordinator*> ShardReplicas::Coordinators() {
   std::vector<groups::Coordinator*> all;
-  for (const auto& [group, slot] : hosted_) {
+  for (const auto& [group, slot] : logs_) {
     if (slot.coordinator != nullptr) all.push_back(slot.coordinator);
   }
   return all;
 }
 
 void ShardReplicas::Step(GroupId group, raft::Message message) {
-  if (ReplicatedLog* hosted = Find(group)) hosted->Step(std::move(message));
+  if (ReplicatedLog* replicated = Find(group)) replicated->Step(std::move(message));
 }
 
 void ShardReplicas::OnPeerUnreachable(NodeId peer, bool refused) {
-  for (const auto& [group, slot] : hosted_) {
+  for (const auto& [group, slot] : logs_) {
     // A leader must know that messages were lost. A follower campaigns upon it, so it is told only
     // of a peer that is surely gone.
-    if (refused || slot.hosted->replica().IsReadyLeader()) slot.hosted->OnPeerUnreachable(peer);
+    if (refused || slot.replicated->replica().IsReadyLeader())
+      slot.replicated->OnPeerUnreachable(peer);
   }
 }
 
 void ShardReplicas::StopAll(Callback<> done) {
   stopping_ = true;
-  auto left = std::make_shared<size_t>(hosted_.size() + 1);
+  auto left = std::make_shared<size_t>(logs_.size() + 1);
   auto finish = std::make_shared<Callback<>>(std::move(done));
   const auto one_less = [left, finish] {
     if (--*left == 0) (*finish)();
   };
-  for (const auto& [group, slot] : hosted_) slot.hosted->Stop(one_less);
+  for (const auto& [group, slot] : logs_) slot.replicated->Stop(one_less);
   one_less();
 }
 
 ReplicaTotals ShardReplicas::stats(bool per_partition) const {
   ReplicaTotals stats{.counters = counters_of_erased_, .cache = cache_.stats()};
-  for (const auto& [group, slot] : hosted_) {
-    stats.Count(slot.hosted->vitals());
-    stats.counters.Add(slot.hosted->counters());
-    slot.hosted->replica().AddLagOfPeers(stats.peers);
-    if (per_partition) stats.partitions.push_back(slot.hosted->gauges());
+  for (const auto& [group, slot] : logs_) {
+    stats.Count(slot.replicated->vitals());
+    stats.counters.Add(slot.replicated->counters());
+    slot.replicated->replica().AddLagOfPeers(stats.peers);
+    if (per_partition) stats.partitions.push_back(slot.replicated->gauges());
   }
   return stats;
 }
@@ -171,14 +172,14 @@ ReplicaTotals ShardReplicas::stats(bool per_partition) const {
 ReplicaTally ShardReplicas::Tally(const std::vector<GroupId>& expected) const {
   ReplicaTally tally{.expected = expected.size()};
   for (const GroupId group : expected) {
-    const auto found = hosted_.find(group);
-    if (found == hosted_.end()) {
+    const auto found = logs_.find(group);
+    if (found == logs_.end()) {
       ++tally.missing;
       continue;
     }
-    const ReplicaVitals vitals = found->second.hosted->vitals();
-    if (vitals.refilling) {
-      ++tally.refilling;
+    const ReplicaVitals vitals = found->second.replicated->vitals();
+    if (vitals.repairing) {
+      ++tally.repairing;
     } else if (!vitals.has_leader) {
       ++tally.leaderless;
     } else if (vitals.lag_entries > kCaughtUpEntries) {
@@ -190,8 +191,8 @@ ReplicaTally ShardReplicas::Tally(const std::vector<GroupId>& expected) const {
 
 ReplicaSurvey ShardReplicas::Survey() const {
   ReplicaSurvey survey;
-  for (const auto& [group, slot] : hosted_) {
-    SurveyedReplica replica = SurveyOf(group, slot.hosted->replica());
+  for (const auto& [group, slot] : logs_) {
+    SurveyedReplica replica = SurveyOf(group, slot.replicated->replica());
     if (slot.partition != nullptr) {
       replica.log_start_offset = slot.partition->log_start_offset();
       replica.high_watermark = slot.partition->high_watermark();
@@ -202,22 +203,22 @@ ReplicaSurvey ShardReplicas::Survey() const {
   return survey;
 }
 
-bool ShardReplicas::IsRefilling() const {
-  return std::any_of(hosted_.begin(), hosted_.end(), [](const auto& entry) {
-    return entry.second.hosted->replica().status().refilling;
+bool ShardReplicas::IsRepairing() const {
+  return std::any_of(logs_.begin(), logs_.end(), [](const auto& entry) {
+    return entry.second.replicated->replica().status().repairing;
   });
 }
 
 size_t ShardReplicas::HandOver(bool try_now) {
   size_t led = 0;
-  for (const auto& [group, slot] : hosted_) {
-    if (!slot.hosted->replica().IsReadyLeader()) continue;
-    const raft::RaftStatus status = slot.hosted->replica().status();
+  for (const auto& [group, slot] : logs_) {
+    if (!slot.replicated->replica().IsReadyLeader()) continue;
+    const raft::RaftStatus status = slot.replicated->replica().status();
     const std::optional<NodeId> to = Successor(status);
     if (!to) continue;  // alone, or the others are gone: nobody could take over
     ++led;
     // Refused (another transfer is under way): the next round tries again.
-    if (try_now) (void)slot.hosted->TransferLeadership(*to);
+    if (try_now) (void)slot.replicated->TransferLeadership(*to);
   }
   return led;
 }
@@ -226,7 +227,7 @@ void ShardReplicas::OnRoleChange(GroupId group, const raft::RoleChange& change, 
   observer_.OnLeadership(group, change, ready);
 }
 
-void ShardReplicas::OnRefill(GroupId group, RefillEvent event) { observer_.OnRefill(group, event); }
+void ShardReplicas::OnRepair(GroupId group, RepairEvent event) { observer_.OnRepair(group, event); }
 
 void ShardReplicas::OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) {
   observer_.OnLagging(group, term, nodes);
@@ -241,11 +242,11 @@ void ShardReplicas::BoundReplay() {
   if (stopping_) return;
   size_t total = 0;
   ReplicatedLog* largest = nullptr;
-  for (const auto& [group, slot] : hosted_) {
-    const size_t bytes = slot.hosted->replica().replay_bytes();
+  for (const auto& [group, slot] : logs_) {
+    const size_t bytes = slot.replicated->replica().replay_bytes();
     total += bytes;
     if (largest == nullptr || bytes > largest->replica().replay_bytes())
-      largest = slot.hosted.get();
+      largest = slot.replicated.get();
   }
   if (total > options_.max_replay_bytes) largest->replica().TakeCheckpoint(nullptr);
   shard_.After(options_.checkpoint_check_us, [this] { BoundReplay(); });

@@ -32,7 +32,7 @@ class ReplicasObserver {
  public:
   virtual ~ReplicasObserver() = default;
   virtual void OnLeadership(GroupId group, const raft::RoleChange& change, bool ready) = 0;
-  virtual void OnRefill(GroupId group, RefillEvent event) = 0;
+  virtual void OnRepair(GroupId group, RepairEvent event) = 0;
   /// Of a group that is led here: see ReplicaObserver.
   virtual void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) = 0;
   /// Nothing is known of the disk any more: the node must stop at once.
@@ -87,22 +87,22 @@ class ShardReplicas final : public ReplicaObserver {
   ReplicaTotals stats(bool per_partition) const;
   ReplicaTally Tally(const std::vector<GroupId>& expected) const;
   ReplicaSurvey Survey() const;
-  /// Whether a replica here is still being refilled after damage.
-  bool IsRefilling() const;
-  size_t replica_count() const { return hosted_.size(); }
+  /// Whether a replica here is still being repaired after damage.
+  bool IsRepairing() const;
+  size_t replica_count() const { return logs_.size(); }
   /// How many groups with another live voter are led here. With `try_now` each is handed to the
   /// voter that is furthest.
   size_t HandOver(bool try_now);
 
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
-  void OnRefill(GroupId group, RefillEvent event) override;
+  void OnRepair(GroupId group, RepairEvent event) override;
   void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) override;
   void OnFatal(GroupId group, const Error& error) override;
 
  private:
-  /// What runs for a group; one of the two below `hosted`, which are the same object.
+  /// What runs for a group; one of the two below `held`, which are the same object.
   struct Slot {
-    std::unique_ptr<ReplicatedLog> hosted;
+    std::unique_ptr<ReplicatedLog> replicated;
     Partition* partition = nullptr;
     groups::Coordinator* coordinator = nullptr;
   };
@@ -123,7 +123,7 @@ class ShardReplicas final : public ReplicaObserver {
   storage::EntryCache cache_;
   WriteBacklog backlog_;
   BatchedHeartbeats batched_heartbeats_;
-  std::map<GroupId, Slot> hosted_;
+  std::map<GroupId, Slot> logs_;
   ReplicaCounters counters_of_erased_;
   /// Groups whose old replica still erases what it wrote, and how each is to start anew after that,
   /// if it came back meanwhile.

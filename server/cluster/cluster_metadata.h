@@ -27,13 +27,13 @@ struct Endpoint {
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-/// A line of `cluster.founders`: one of the nodes that found the cluster, and where the others
+/// A line of `cluster.seed_nodes`: one of the nodes that found the cluster, and where the others
 /// reach it.
-struct Founder {
+struct SeedNode {
   NodeId node;
   Endpoint peer;
   static void Fields(auto& m, auto& v) { v(m.node), v(m.peer); }
-  friend bool operator==(const Founder&, const Founder&) = default;
+  friend bool operator==(const SeedNode&, const SeedNode&) = default;
 };
 
 struct NodeInfo {
@@ -41,7 +41,7 @@ struct NodeInfo {
   Uuid disk_id;  // zero: added by the operator, has not registered yet
   /// The operator removes it: no new replicas; it goes for good when no group has it as a member.
   bool removing = false;
-  /// The groups below were made before this disk was the node's: it is no founder of theirs, even
+  /// The groups below were made before this disk was the node's: it is no seed node of theirs, even
   /// where the node was one.
   GroupId first_group;
   std::string rack;  // empty: none
@@ -59,7 +59,7 @@ struct PartitionInfo {
   std::vector<NodeId> replicas;
   /// The voters that the group was created with: only they bootstrap it, each when it first hears
   /// of it, unless its disk is a newer one (NodeInfo::first_group).
-  std::vector<NodeId> founders;
+  std::vector<NodeId> first_voters;
   uint64_t revision = 0;  // kFirstRevision at creation; grows with each change of `replicas`
   /// Taken out of `replicas`, but perhaps still a member of the group, until its leader reports
   /// that its committed membership excludes them. As long as a node is here or in `replicas` it is
@@ -99,12 +99,12 @@ inline int32_t ReplicationFactorOf(const TopicInfo& topic, const PartitionInfo& 
 }
 
 /// One of the nodes that made the cluster, and the disk that it did so with.
-struct FounderDisk {
+struct SeedDisk {
   NodeId node;
   Endpoint peer;
   Uuid disk_id;
   static void Fields(auto& m, auto& v) { v(m.node), v(m.peer), v(m.disk_id); }
-  friend bool operator==(const FounderDisk&, const FounderDisk&) = default;
+  friend bool operator==(const SeedDisk&, const SeedDisk&) = default;
 };
 
 /// More than anybody deletes while one creation is being repeated.
@@ -112,10 +112,10 @@ inline constexpr size_t kMaxDeletedTopics = 1'024;
 
 struct ClusterMetadata {
   Uuid cluster_id;
-  uint64_t version = 0;  // index of the last controller entry folded in
+  uint64_t version = 0;  // index of the last controller entry applied
   /// What the nodes may use of what their programs know; never falls.
   uint32_t feature_level = kFirstFeatureLevel;
-  std::vector<FounderDisk> founders;  // as they were: never changes
+  std::vector<SeedDisk> seed_nodes;  // as they were: never changes
   std::map<NodeId, NodeInfo> nodes;
   std::map<std::string, std::shared_ptr<const TopicInfo>> topics;
   std::map<GroupId, std::pair<std::string, int32_t>>
@@ -138,7 +138,7 @@ struct ClusterMetadata {
     auto it = nodes.find(node);
     return it == nodes.end() ? nullptr : &it->second;
   }
-  /// The partition of a group, valid as long as this image; nullptr if there is none.
+  /// The partition of a group, valid as long as this metadata; nullptr if there is none.
   const PartitionInfo* FindGroup(GroupId group) const {
     auto it = groups.find(group);
     if (it == groups.end()) return nullptr;

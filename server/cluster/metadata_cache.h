@@ -10,19 +10,21 @@ namespace jangada::server {
 
 class MetadataCache {
  public:
-  /// Never nullptr: before the first image an empty one.
-  ClusterMetadataPtr Get() const { return image_.load(std::memory_order_acquire); }
-  void Set(ClusterMetadataPtr image) { image_.store(std::move(image), std::memory_order_release); }
+  /// Never nullptr: before the first metadata an empty one.
+  ClusterMetadataPtr Get() const { return metadata_.load(std::memory_order_acquire); }
+  void Set(ClusterMetadataPtr metadata) {
+    metadata_.store(std::move(metadata), std::memory_order_release);
+  }
 
-  /// Whether group 0 has a leader whose connections this node takes, and the image holds all that
-  /// was decided before its term. What it says against a peer counts only then: else the peer may
-  /// be the leader, whose disk was replaced, and from whom alone this node could learn that.
+  /// Whether group 0 has a leader whose connections this node takes, and the metadata holds all
+  /// that was decided before its term. What it says against a peer counts only then: else the peer
+  /// may be the leader, whose disk was replaced, and from whom alone this node could learn that.
   bool IsCurrent() const { return current_.load(std::memory_order_acquire); }
   void SetCurrent(bool current) { current_.store(current, std::memory_order_release); }
 
  private:
   std::atomic<bool> current_ = false;
-  std::atomic<ClusterMetadataPtr> image_{std::make_shared<const ClusterMetadata>()};
+  std::atomic<ClusterMetadataPtr> metadata_{std::make_shared<const ClusterMetadata>()};
 };
 
 }  // namespace jangada::server

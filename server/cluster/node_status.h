@@ -16,10 +16,10 @@ struct NodeCondition {
   int64_t disk_total_bytes = 0;
   bool accepts_produce = true;  // false below storage.min_free_bytes
   bool draining = false;        // it is being stopped
-  /// Groups whose replica on this node was found damaged and is being refilled from its peers; at
-  /// most kMaxRefillingTold of them.
-  std::vector<GroupId> refilling;
-  uint64_t refilled = 0;       // refills that have ended, since the node's process began
+  /// Groups whose replica on this node was found damaged and is being repaired from its peers; at
+  /// most kMaxRepairingTold of them.
+  std::vector<GroupId> repairing;
+  uint64_t repaired = 0;       // repairs that have ended, since the node's process began
   std::string version;         // of its program
   uint32_t feature_level = 1;  // the newest that its program knows
   int64_t date_ms = 0;         // its wall clock as it told this; 0: an older program does not say
@@ -30,7 +30,7 @@ struct NodeCondition {
 };
 
 /// A bound on one status: with more damage than this the disk is to be replaced, not read about.
-inline constexpr size_t kMaxRefillingTold = 1024;
+inline constexpr size_t kMaxRepairingTold = 1024;
 
 struct LeaderHint {
   GroupId group;

@@ -23,8 +23,9 @@ namespace {
 
 using Problems = std::vector<std::string>;
 
-/// A founder in the file is `{id: 1, address: host:port}` or "1@host:port"; both become the latter.
-std::string FounderText(const YAML::Node& item, const std::string& key, Problems& problems) {
+/// A seed node in the file is `{id: 1, address: host:port}` or "1@host:port"; both become the
+/// latter.
+std::string SeedNodeText(const YAML::Node& item, const std::string& key, Problems& problems) {
   if (item.IsScalar()) return item.Scalar();
   if (item.IsMap() && item.size() == 2 && item["id"] && item["address"] && item["id"].IsScalar() &&
       item["address"].IsScalar()) {
@@ -62,7 +63,7 @@ void Flatten(const YAML::Node& node, const std::string& key,
     const size_t before = problems.size();
     for (const auto& item : node) {
       if (!text.empty()) text += ',';
-      text += FounderText(item, key, problems);
+      text += SeedNodeText(item, key, problems);
     }
     if (problems.size() != before) return;
   }
@@ -221,33 +222,33 @@ void CheckListeners(Config& config, Problems& problems) {
   }
 }
 
-void CheckFounders(Config& config, Problems& problems) {
+void CheckSeedNodes(Config& config, Problems& problems) {
   Config::Cluster& cluster = config.cluster;
   const std::string self = std::to_string(config.node.id);
-  if (cluster.founders.empty()) {
+  if (cluster.seed_nodes.empty()) {
     if (cluster.join) {
       problems.push_back(
           "cluster.join: a joining node needs cluster.founders, to know whom to ask.");
     }
-    cluster.founders.push_back({config.self(), *config.peer.advertised});
+    cluster.seed_nodes.push_back({config.self(), *config.peer.advertised});
     return;
   }
   std::set<NodeId> ids;
   std::map<std::string, NodeId> addresses;
   bool listed = false;
-  for (const Founder& founder : cluster.founders) {
-    if (!ids.insert(founder.node).second) {
-      problems.push_back("cluster.founders: lists node " + std::to_string(founder.node.value()) +
+  for (const SeedNode& seed_node : cluster.seed_nodes) {
+    if (!ids.insert(seed_node.node).second) {
+      problems.push_back("cluster.founders: lists node " + std::to_string(seed_node.node.value()) +
                          " twice.");
     }
-    if (!addresses.emplace(founder.peer.ToString(), founder.node).second) {
-      problems.push_back("cluster.founders: gives " + founder.peer.ToString() + " to two nodes.");
+    if (!addresses.emplace(seed_node.peer.ToString(), seed_node.node).second) {
+      problems.push_back("cluster.founders: gives " + seed_node.peer.ToString() + " to two nodes.");
     }
-    if (founder.node != config.self()) continue;
+    if (seed_node.node != config.self()) continue;
     listed = true;
-    if (founder.peer != *config.peer.advertised) {
+    if (seed_node.peer != *config.peer.advertised) {
       problems.push_back("cluster.founders: lists this node (" + self + ") at " +
-                         founder.peer.ToString() + ", but peer.advertised is " +
+                         seed_node.peer.ToString() + ", but peer.advertised is " +
                          config.peer.advertised->ToString() + "; make them the same.");
     }
   }
@@ -337,7 +338,7 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   ApplySettings(loaded.config, settings, loaded.problems);
   FitElectionTimeout(loaded.config.raft);
   CheckListeners(loaded.config, loaded.problems);
-  CheckFounders(loaded.config, loaded.problems);
+  CheckSeedNodes(loaded.config, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);
   CheckSizes(loaded.config, loaded.problems);
   CheckPaths(loaded.config, loaded.problems);

@@ -28,7 +28,7 @@ struct Config {
 
   struct Cluster {
     /// After LoadConfig never empty: by default this node alone.
-    std::vector<Founder> founders;
+    std::vector<SeedNode> seed_nodes;
     bool join = false;
     int64_t finalize_upgrade_after_minutes = 24 * 60;
   } cluster;

@@ -75,7 +75,7 @@ Result<Endpoint> ReadEndpoint(std::string_view text) {
   return Endpoint{std::move(address->host), address->port};
 }
 
-Result<Founder> ReadFounder(std::string_view text) {
+Result<SeedNode> ReadSeedNode(std::string_view text) {
   const size_t at = text.find('@');
   const auto id = at == std::string_view::npos ? std::nullopt : ReadInteger(text.substr(0, at));
   if (!id || *id < 1 || *id > std::numeric_limits<int32_t>::max()) {
@@ -83,7 +83,7 @@ Result<Founder> ReadFounder(std::string_view text) {
                  "' is not a founder; write id@host:port with an id of 1 or more.");
   }
   TRY_ASSIGN(Endpoint peer, ReadEndpoint(text.substr(at + 1)));
-  return Founder{NodeId(static_cast<int32_t>(*id)), std::move(peer)};
+  return SeedNode{NodeId(static_cast<int32_t>(*id)), std::move(peer)};
 }
 
 std::string Range(const Option& option) {
@@ -160,16 +160,16 @@ Status Set(const Option&, std::optional<Endpoint>& field, const std::string& tex
   return {};
 }
 
-Status Set(const Option&, std::vector<Founder>& field, const std::string& text) {
-  std::vector<Founder> founders;
+Status Set(const Option&, std::vector<SeedNode>& field, const std::string& text) {
+  std::vector<SeedNode> seed_nodes;
   for (size_t begin = 0; begin < text.size();) {
     const size_t comma = std::min(text.find(',', begin), text.size());
     const std::string_view one = std::string_view(text).substr(begin, comma - begin);
-    TRY_ASSIGN(Founder founder, ReadFounder(Trimmed(one)));
-    founders.push_back(std::move(founder));
+    TRY_ASSIGN(SeedNode seed_node, ReadSeedNode(Trimmed(one)));
+    seed_nodes.push_back(std::move(seed_node));
     begin = comma + 1;
   }
-  field = std::move(founders);
+  field = std::move(seed_nodes);
   return {};
 }
 
@@ -183,11 +183,11 @@ std::string Text(const Option&, const Endpoint& field) { return field.ToString()
 std::string Text(const Option&, const std::optional<Endpoint>& field) {
   return field ? field->ToString() : "";
 }
-std::string Text(const Option&, const std::vector<Founder>& field) {
+std::string Text(const Option&, const std::vector<SeedNode>& field) {
   std::string text;
-  for (const Founder& founder : field) {
+  for (const SeedNode& seed_node : field) {
     if (!text.empty()) text += ',';
-    text += std::to_string(founder.node.value()) + "@" + founder.peer.ToString();
+    text += std::to_string(seed_node.node.value()) + "@" + seed_node.peer.ToString();
   }
   return text;
 }
@@ -219,7 +219,7 @@ std::vector<Option> NodeRows() {
        "The nodes that found the cluster, with their peer addresses; the same list on each of "
        "them. "
        "By default this node alone. On a command line: 1@host:port,2@host:port.",
-       FIELD(cluster.founders)},
+       FIELD(cluster.seed_nodes)},
       {"cluster.join", "true or false",
        "This node is no founder: it was, or will be, admitted by `jangada node add`.",
        FIELD(cluster.join)},

@@ -21,7 +21,7 @@ template <class T>
 using FieldOf = T& (*)(Config&);
 using OptionField =
     std::variant<FieldOf<std::string>, FieldOf<int64_t>, FieldOf<bool>, FieldOf<Endpoint>,
-                 FieldOf<std::optional<Endpoint>>, FieldOf<std::vector<Founder>>>;
+                 FieldOf<std::optional<Endpoint>>, FieldOf<std::vector<SeedNode>>>;
 
 struct Option {
   const char* key;

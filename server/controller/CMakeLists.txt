@@ -23,7 +23,7 @@ jangada_library(jangada_controller
     controller.cc
     controller_leader.cc
     controller_machine.cc
-    fold.cc
+    apply_record.cc
     bootstrap.cc
     bootstrap_driver.cc
     liveness.cc
@@ -32,7 +32,7 @@ jangada_library(jangada_controller
     removal.cc
     reconciler.cc
     records.cc
-    request_router.cc
+    controller_client.cc
     requests.cc
     upgrade.cc
   PUBLIC jangada_base jangada_cluster

@@ -10,13 +10,13 @@ namespace {
 
 std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
 
-std::string Name(const Founder& founder) {
-  return Name(founder.node) + " at " + founder.peer.ToString();
+std::string Name(const SeedNode& seed_node) {
+  return Name(seed_node.node) + " at " + seed_node.peer.ToString();
 }
 
-const FounderDisk* Find(const std::vector<FounderDisk>& founders, NodeId node) {
-  for (const FounderDisk& founder : founders) {
-    if (founder.node == node) return &founder;
+const SeedDisk* Find(const std::vector<SeedDisk>& seed_nodes, NodeId node) {
+  for (const SeedDisk& seed_node : seed_nodes) {
+    if (seed_node.node == node) return &seed_node;
   }
   return nullptr;
 }
@@ -33,13 +33,13 @@ BootstrapRefuse Denied(std::string sentence) {
 
 }  // namespace
 
-std::string EncodeBootstrap(const std::vector<FounderDisk>& founders) {
-  return founders.empty() ? std::string() : fields::Encode(founders).ToString();
+std::string EncodeBootstrap(const std::vector<SeedDisk>& seed_nodes) {
+  return seed_nodes.empty() ? std::string() : fields::Encode(seed_nodes).ToString();
 }
 
-Result<std::vector<FounderDisk>> DecodeBootstrap(std::string_view bytes) {
-  if (bytes.empty()) return std::vector<FounderDisk>();
-  return fields::Decode<std::vector<FounderDisk>>(bytes);
+Result<std::vector<SeedDisk>> DecodeBootstrap(std::string_view bytes) {
+  if (bytes.empty()) return std::vector<SeedDisk>();
+  return fields::Decode<std::vector<SeedDisk>>(bytes);
 }
 
 Bytes EncodeProbeQuestion(const ProbeQuestion& question) { return fields::Encode(question); }
@@ -51,23 +51,23 @@ Result<ProbeAnswer> DecodeProbeAnswer(std::string_view bytes) {
   return fields::Decode<ProbeAnswer>(bytes);
 }
 
-ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<Founder>& founders,
-                        const ClusterMetadata* image, const ProbeQuestion& question) {
+ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<SeedNode>& seed_nodes,
+                        const ClusterMetadata* metadata, const ProbeQuestion& question) {
   ProbeAnswer answer;
   answer.node = self.node;
   answer.disk_id = self.disk_id;
-  answer.founders = founders;
-  answer.founding = self.founding;
+  answer.seed_nodes = seed_nodes;
+  answer.seed_disks = self.seed_disks;
   answer.cluster_id = self.cluster_id;
-  if (image == nullptr || image->cluster_id.IsZero()) return answer;
-  answer.cluster_id = image->cluster_id;
-  answer.founding = image->founders;
-  answer.image_version = image->version;
-  answer.founders.clear();
-  for (const auto& [id, node] : image->nodes) {
-    if (node.peer.port != 0) answer.founders.push_back({id, node.peer});
+  if (metadata == nullptr || metadata->cluster_id.IsZero()) return answer;
+  answer.cluster_id = metadata->cluster_id;
+  answer.seed_disks = metadata->seed_nodes;
+  answer.metadata_version = metadata->version;
+  answer.seed_nodes.clear();
+  for (const auto& [id, node] : metadata->nodes) {
+    if (node.peer.port != 0) answer.seed_nodes.push_back({id, node.peer});
   }
-  const NodeInfo* asker = image->FindNode(question.node);
+  const NodeInfo* asker = metadata->FindNode(question.node);
   if (asker == nullptr) {
     answer.standing = Standing::kUnknown;
   } else if (asker->removing) {
@@ -81,18 +81,18 @@ ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<Founder>& fo
   return answer;
 }
 
-Bootstrap::Bootstrap(NodeIdentity self, std::vector<Founder> founders)
-    : self_(std::move(self)), founders_(std::move(founders)) {
+Bootstrap::Bootstrap(NodeIdentity self, std::vector<SeedNode> seed_nodes)
+    : self_(std::move(self)), seed_nodes_(std::move(seed_nodes)) {
   CHECK(self_.IsEmpty());
 }
 
-std::vector<Founder> Bootstrap::Peers() const {
-  std::vector<Founder> peers = founders_;
-  std::erase_if(peers, [this](const Founder& founder) { return founder.node == self_.node; });
+std::vector<SeedNode> Bootstrap::Peers() const {
+  std::vector<SeedNode> peers = seed_nodes_;
+  std::erase_if(peers, [this](const SeedNode& seed_node) { return seed_node.node == self_.node; });
   return peers;
 }
 
-ProbeQuestion Bootstrap::Question() const { return {self_.node, self_.disk_id, founders_}; }
+ProbeQuestion Bootstrap::Question() const { return {self_.node, self_.disk_id, seed_nodes_}; }
 
 BootstrapDecision Bootstrap::DecideRound(const std::map<NodeId, ProbeAnswer>& answers) {
   BootstrapDecision decision = Decide(answers);
@@ -114,26 +114,26 @@ BootstrapDecision Bootstrap::Decide(const std::map<NodeId, ProbeAnswer>& answers
   }
   const auto has_cluster = [](const auto& entry) { return !entry.second.cluster_id.IsZero(); };
   const bool cluster_exists = std::any_of(answers.begin(), answers.end(), has_cluster);
-  const auto knows_all = [](const auto& entry) { return entry.second.image_version > 0; };
+  const auto knows_all = [](const auto& entry) { return entry.second.metadata_version > 0; };
   if (std::none_of(answers.begin(), answers.end(), knows_all)) {
-    if (const ProbeAnswer* with_this_disk = FoundedWithThisDisk(answers)) {
-      return BootstrapStart{with_this_disk->founding, with_this_disk->cluster_id};
+    if (const ProbeAnswer* with_this_disk = BootstrappedWithThisDisk(answers)) {
+      return BootstrapStart{with_this_disk->seed_disks, with_this_disk->cluster_id};
     }
   }
-  return cluster_exists ? DecideToJoin(answers) : DecideToFound(answers);
+  return cluster_exists ? DecideToJoin(answers) : DecideToBootstrap(answers);
 }
 
-/// Whoever founds has fixed the disks that vote in group 0. If this one is among them, the others
-/// may have no majority without it: it must not wait for them. It has voted for nobody yet, or it
-/// would know that it founds.
-const ProbeAnswer* Bootstrap::FoundedWithThisDisk(
+/// Whoever bootstraps has fixed the disks that vote in group 0. If this one is among them, the
+/// others may have no majority without it: it must not wait for them. It has voted for nobody yet,
+/// or it would know that it bootstraps.
+const ProbeAnswer* Bootstrap::BootstrappedWithThisDisk(
     const std::map<NodeId, ProbeAnswer>& answers) const {
   const ProbeAnswer* found = nullptr;
   for (const auto& [node, answer] : answers) {
-    if (answer.founding.empty()) continue;
-    const FounderDisk* self = Find(answer.founding, self_.node);
+    if (answer.seed_disks.empty()) continue;
+    const SeedDisk* self = Find(answer.seed_disks, self_.node);
     if (self == nullptr || self->disk_id != self_.disk_id) return nullptr;
-    if (found != nullptr && found->founding != answer.founding) return nullptr;
+    if (found != nullptr && found->seed_disks != answer.seed_disks) return nullptr;
     if (found == nullptr || !answer.cluster_id.IsZero()) found = &answer;
   }
   return found;
@@ -141,33 +141,33 @@ const ProbeAnswer* Bootstrap::FoundedWithThisDisk(
 
 /// Nobody who answered belongs to a cluster. Only if *everybody* answered is there none: whoever is
 /// silent may hold the cluster that this node lost.
-BootstrapDecision Bootstrap::DecideToFound(const std::map<NodeId, ProbeAnswer>& answers) const {
-  std::vector<FounderDisk> disks;
-  for (const Founder& founder : founders_) {
-    if (founder.node == self_.node) {
-      disks.push_back({self_.node, founder.peer, self_.disk_id});
+BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswer>& answers) const {
+  std::vector<SeedDisk> disks;
+  for (const SeedNode& seed_node : seed_nodes_) {
+    if (seed_node.node == self_.node) {
+      disks.push_back({self_.node, seed_node.peer, self_.disk_id});
       continue;
     }
-    auto it = answers.find(founder.node);
+    auto it = answers.find(seed_node.node);
     if (it == answers.end()) {
-      return BootstrapWait{Name(founder) +
+      return BootstrapWait{Name(seed_node) +
                            " has not answered: every founder must, before a cluster is founded"};
     }
-    if (it->second.founders != founders_) {
-      return BootstrapWait{Name(founder) +
+    if (it->second.seed_nodes != seed_nodes_) {
+      return BootstrapWait{Name(seed_node) +
                            " has another list cluster.founders: make the lists equal and restart"};
     }
-    disks.push_back({founder.node, founder.peer, it->second.disk_id});
+    disks.push_back({seed_node.node, seed_node.peer, it->second.disk_id});
   }
   if (Find(disks, self_.node) == nullptr) {
     return BootstrapWait{
         "none of cluster.founders belongs to a cluster yet, and this node is not "
         "one of them"};
   }
-  // Who already founds has fixed the disks that vote in group 0. An empty disk that came later
-  // under a founder's id must not vote a second time in its name.
+  // Who already bootstraps has fixed the disks that vote in group 0. An empty disk that came later
+  // under a seed node's id must not vote a second time in its name.
   for (const auto& [node, answer] : answers) {
-    if (answer.founding.empty() || answer.founding == disks) continue;
+    if (answer.seed_disks.empty() || answer.seed_disks == disks) continue;
     return BootstrapWait{Name(node) +
                          " began to found the cluster with other disks than those that answer now: "
                          "start the nodes with those disks, or, if no cluster came of it, empty "
@@ -184,20 +184,20 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
       return Denied(Name(best->node) + " and " + Name(node) +
                     " belong to different clusters: correct cluster.founders");
     }
-    if (best == nullptr || answer.image_version > best->image_version) best = &answer;
+    if (best == nullptr || answer.metadata_version > best->metadata_version) best = &answer;
   }
-  if (best->image_version == 0) {
+  if (best->metadata_version == 0) {
     return BootstrapWait{Name(best->node) +
                          " belongs to a cluster, but can't tell yet whether this node does"};
   }
   switch (best->standing) {
     case Standing::kAdmitted: return BootstrapJoin{best->cluster_id};
     case Standing::kSameDisk: {
-      // A founder that was slower than the others. Its disk never voted: had it founded, it would
-      // say so.
-      const FounderDisk* founder = Find(best->founding, self_.node);
-      if (founder != nullptr && founder->disk_id == self_.disk_id) {
-        return BootstrapStart{best->founding, best->cluster_id};
+      // A seed node that was slower than the others. Its disk never voted: had it bootstrapped, it
+      // would say so.
+      const SeedDisk* seed_node = Find(best->seed_disks, self_.node);
+      if (seed_node != nullptr && seed_node->disk_id == self_.disk_id) {
+        return BootstrapStart{best->seed_disks, best->cluster_id};
       }
       return BootstrapJoin{best->cluster_id};
     }
@@ -217,7 +217,8 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
                 std::to_string(self_.node.value()) + "`, then start it again");
 }
 
-Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* image, const PeerIdentity& peer) {
+Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
+                 const PeerIdentity& peer) {
   constexpr uint32_t kNewestProtocol = FeaturesOf(kNewestFeatureLevel).peer_protocol;
   const auto denied = [](std::string sentence) {
     return Error{ErrorCode::kPermissionDenied, std::move(sentence)};
@@ -233,10 +234,10 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* image, const P
     return denied("two processes call themselves " + Name(self.node) +
                   ": give each its own node.id");
   }
-  if (image != nullptr && peer.feature_level < image->feature_level) {
+  if (metadata != nullptr && peer.feature_level < metadata->feature_level) {
     return denied(Name(peer.node) + " runs a program that knows feature levels up to " +
                   std::to_string(peer.feature_level) + ", and this cluster uses level " +
-                  std::to_string(image->feature_level) +
+                  std::to_string(metadata->feature_level) +
                   " since its upgrade was finalized: start " + Name(peer.node) +
                   " with the program that the other nodes run");
   }
@@ -246,8 +247,8 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* image, const P
                   Name(self.node) + " to " + self.cluster_id.ToString() +
                   ": correct cluster.founders, or the data_dir of one of them");
   }
-  if (image != nullptr && !image->cluster_id.IsZero()) {
-    const NodeInfo* known = image->FindNode(peer.node);
+  if (metadata != nullptr && !metadata->cluster_id.IsZero()) {
+    const NodeInfo* known = metadata->FindNode(peer.node);
     if (known == nullptr) {
       return denied(Name(peer.node) +
                     " is not a member of this cluster (any more): run `jangada node add " +
@@ -260,8 +261,8 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* image, const P
     return {};
   }
   if (!self.cluster_id.IsZero()) return {};
-  const FounderDisk* founder = Find(self.founding, peer.node);
-  if (founder != nullptr && founder->disk_id != peer.disk_id) {
+  const SeedDisk* seed_node = Find(self.seed_disks, peer.node);
+  if (seed_node != nullptr && seed_node->disk_id != peer.disk_id) {
     return denied(Name(peer.node) + " has another disk than the one that " + Name(self.node) +
                   " founds a cluster with");
   }

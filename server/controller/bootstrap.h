@@ -1,8 +1,8 @@
-// Bootstrap: how an empty node decides between founding a cluster, joining one and refusing to
-// start. An empty node founds only after every founder has answered that it is empty too and has
-// the same list, so that two wiped nodes of three can't found a second, empty cluster. Bootstrap is
-// the pure decision, fed with answers; BootstrapDriver asks the questions on an executor. docs:
-// ARCHITECTURE.md, "Bootstrap".
+// Bootstrap: how an empty node decides between creating a cluster, joining one and refusing to
+// start. An empty node bootstraps only after every seed node has answered that it is empty too and
+// has the same list, so that two wiped nodes of three can't bootstrap a second, empty cluster.
+// Bootstrap is the pure decision, fed with answers; BootstrapDriver asks the questions on an
+// executor. docs: ARCHITECTURE.md, "Bootstrap".
 #pragma once
 
 #include <cstdint>
@@ -25,24 +25,25 @@
 
 namespace jangada::server {
 
-/// What a node's data folder says of it. Empty: `founding` is empty and `cluster_id` is zero.
+/// What a node's data folder says of it. Empty: `seed_disks` is empty and `cluster_id` is zero.
 struct NodeIdentity {
   NodeId node;
   Uuid disk_id;
-  std::vector<FounderDisk> founding;  // it founds or founded with these; group 0's first voters
+  std::vector<SeedDisk>
+      seed_disks;  // it bootstraps or bootstrapped with these; group 0's first voters
   Uuid cluster_id;
-  bool IsEmpty() const { return founding.empty() && cluster_id.IsZero(); }
+  bool IsEmpty() const { return seed_disks.empty() && cluster_id.IsZero(); }
 };
 
-/// `founding` as the data folder keeps it: versioned, empty for none.
-std::string EncodeBootstrap(const std::vector<FounderDisk>& founders);
-Result<std::vector<FounderDisk>> DecodeBootstrap(std::string_view bytes);
+/// `seed_disks` as the data folder keeps it: versioned, empty for none.
+std::string EncodeBootstrap(const std::vector<SeedDisk>& seed_nodes);
+Result<std::vector<SeedDisk>> DecodeBootstrap(std::string_view bytes);
 
 /// Where identity is kept. Synced before it returns.
 class IdentityStore {
  public:
   virtual ~IdentityStore() = default;
-  virtual Status SaveBootstrap(const std::vector<FounderDisk>& founders) = 0;
+  virtual Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) = 0;
   virtual Status SaveCluster(const Uuid& cluster_id) = 0;
 };
 
@@ -58,21 +59,22 @@ enum class Standing : uint8_t {
 struct ProbeQuestion {
   NodeId node;
   Uuid disk_id;
-  std::vector<Founder> founders;
-  static void Fields(auto& m, auto& v) { v(m.node), v(m.disk_id), v(m.founders); }
+  std::vector<SeedNode> seed_nodes;
+  static void Fields(auto& m, auto& v) { v(m.node), v(m.disk_id), v(m.seed_nodes); }
 };
 
 struct ProbeAnswer {
   NodeId node;
   Uuid disk_id;
-  std::vector<Founder> founders;  // the answerer's list; where it knows the cluster, its members
-  std::vector<FounderDisk>
-      founding;                // not empty: it founds, or its cluster was founded, with these
-  Uuid cluster_id;             // not zero: the cluster that it belongs to
-  uint64_t image_version = 0;  // 0: it can't tell yet how the asker stands
+  std::vector<SeedNode> seed_nodes;  // the answerer's list; where it knows the cluster, its members
+  std::vector<SeedDisk>
+      seed_disks;   // not empty: it bootstraps, or its cluster was bootstrapped, with these
+  Uuid cluster_id;  // not zero: the cluster that it belongs to
+  uint64_t metadata_version = 0;  // 0: it can't tell yet how the asker stands
   Standing standing = Standing::kUnknown;
   static void Fields(auto& m, auto& v) {
-    v(m.node), v(m.disk_id), v(m.founders), v(m.founding), v(m.cluster_id), v(m.image_version);
+    v(m.node), v(m.disk_id), v(m.seed_nodes), v(m.seed_disks), v(m.cluster_id),
+        v(m.metadata_version);
     v(m.standing);
   }
 };
@@ -82,20 +84,20 @@ Result<ProbeQuestion> DecodeProbeQuestion(std::string_view bytes);
 Bytes EncodeProbeAnswer(const ProbeAnswer& answer);
 Result<ProbeAnswer> DecodeProbeAnswer(std::string_view bytes);
 
-/// What a node answers to "founding.probe". `image`: nullptr until group 0's log said something.
-ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<Founder>& founders,
-                        const ClusterMetadata* image, const ProbeQuestion& question);
+/// What a node answers to "founding.probe". `metadata`: nullptr until group 0's log said something.
+ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<SeedNode>& seed_nodes,
+                        const ClusterMetadata* metadata, const ProbeQuestion& question);
 
-inline constexpr const char* kFoundingProbe = "founding.probe";
+inline constexpr const char* kBootstrapProbe = "founding.probe";
 
-/// Found nothing yet; the sentence says for whom or what the node waits.
+/// Bootstrap nothing yet; the sentence says for whom or what the node waits.
 struct BootstrapWait {
   std::string why;
 };
 /// Bootstrap group 0 with these as voters. `cluster_id` is zero unless the others have already
 /// fixed it.
 struct BootstrapStart {
-  std::vector<FounderDisk> founders;
+  std::vector<SeedDisk> seed_nodes;
   Uuid cluster_id;
 };
 /// Register this disk with the cluster, then start group 0 without members and wait to be made a
@@ -116,22 +118,22 @@ class Bootstrap {
   static constexpr int kRefusalRounds = 7;
 
   /// REQUIRES: `self` is empty.
-  Bootstrap(NodeIdentity self, std::vector<Founder> founders);
+  Bootstrap(NodeIdentity self, std::vector<SeedNode> seed_nodes);
 
-  /// The nodes to ask in each round: the founders but oneself.
-  std::vector<Founder> Peers() const;
+  /// The nodes to ask in each round: the seed nodes but oneself.
+  std::vector<SeedNode> Peers() const;
   ProbeQuestion Question() const;
   /// One round: whoever answered. Decides from this round's answers alone.
   BootstrapDecision DecideRound(const std::map<NodeId, ProbeAnswer>& answers);
 
  private:
   BootstrapDecision Decide(const std::map<NodeId, ProbeAnswer>& answers) const;
-  const ProbeAnswer* FoundedWithThisDisk(const std::map<NodeId, ProbeAnswer>& answers) const;
-  BootstrapDecision DecideToFound(const std::map<NodeId, ProbeAnswer>& answers) const;
+  const ProbeAnswer* BootstrappedWithThisDisk(const std::map<NodeId, ProbeAnswer>& answers) const;
+  BootstrapDecision DecideToBootstrap(const std::map<NodeId, ProbeAnswer>& answers) const;
   BootstrapDecision DecideToJoin(const std::map<NodeId, ProbeAnswer>& answers) const;
 
   NodeIdentity self_;
-  std::vector<Founder> founders_;
+  std::vector<SeedNode> seed_nodes_;
   int refusals_ = 0;
 };
 
@@ -139,29 +141,29 @@ class Bootstrap {
 /// executor.
 class BootstrapDriver {
  public:
-  /// The first round; each lasts twice as long as the one before, up to kRoundUs. Founders rarely
+  /// The first round; each lasts twice as long as the one before, up to kRoundUs. Seed nodes rarely
   /// begin in the same moment, and mostly soon after one another.
   static constexpr int64_t kFirstRoundUs = 20'000;
   static constexpr int64_t kRoundUs = 250'000;
   static constexpr int64_t kLogEveryUs = 5'000'000;
-  /// A node that would found a cluster by itself listens for so long first: the nodes of a cluster
-  /// that it was a member of, and lost with its disk, dial it every half a second while its machine
-  /// refuses them.
+  /// A node that would bootstrap a cluster by itself listens for so long first: the nodes of a
+  /// cluster that it was a member of, and lost with its disk, dial it every half a second while its
+  /// machine refuses them.
   static constexpr int64_t kListenUs = 520'000;
 
   /// `on_member`: a member of the cluster was named, and the transport must know where it is.
   BootstrapDriver(Executor& executor, Transport& transport, IdentityStore& store, NodeIdentity self,
-                  std::vector<Founder> founders,
-                  std::function<void(const Founder&)> on_member = nullptr);
+                  std::vector<SeedNode> seed_nodes,
+                  std::function<void(const SeedNode&)> on_member = nullptr);
   ~BootstrapDriver();
 
-  /// `done` once, perhaps inside the call, with the identity as it is stored now. `founding` not
+  /// `done` once, perhaps inside the call, with the identity as it is stored now. `seed_disks` not
   /// empty: group 0 starts with those voters. Empty: this disk is registered with the cluster, and
   /// group 0 starts without members. An error (kPermissionDenied, or the store's) must end the
   /// process.
   void Start(Callback<Result<NodeIdentity>> done);
   /// A node of some cluster has connected to this one, so it takes this one for a member: it is
-  /// asked, too, whoever the founders are.
+  /// asked, too, whoever the seed nodes are.
   void OnCaller(NodeId node);
 
   struct Impl;
@@ -171,9 +173,10 @@ class BootstrapDriver {
 };
 
 /// Whether a peer may connect; PeerSink::CheckPeer asks it. A peer without a cluster may: it only
-/// asks. `image`: nullptr unless group 0's replica here follows a leader (or leads) at this moment.
-/// A stale image must not shut out a node that was added since, which may be the very leader to
-/// catch up from.
-Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* image, const PeerIdentity& peer);
+/// asks. `metadata`: nullptr unless group 0's replica here follows a leader (or leads) at this
+/// moment. Stale metadata must not shut out a node that was added since, which may be the very
+/// leader to catch up from.
+Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
+                 const PeerIdentity& peer);
 
 }  // namespace jangada::server

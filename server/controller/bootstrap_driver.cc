@@ -1,5 +1,5 @@
-// BootstrapDriver: asks the founders round after round on an executor, until Bootstrap decides, and
-// stores the decision before anybody acts on it.
+// BootstrapDriver: asks the seed nodes round after round on an executor, until Bootstrap decides,
+// and stores the decision before anybody acts on it.
 
 #include <algorithm>
 #include <set>
@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
 #include "server/controller/bootstrap.h"
-#include "server/controller/request_router.h"
+#include "server/controller/controller_client.h"
 
 namespace jangada::server {
 namespace {
@@ -19,14 +19,14 @@ constexpr int64_t kRegisterPatienceUs = 5'000'000;
 
 struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Impl> {
   Impl(Executor& executor, Transport& transport, IdentityStore& store, NodeIdentity self,
-       const std::vector<Founder>& founders, std::function<void(const Founder&)> on_member)
+       const std::vector<SeedNode>& seed_nodes, std::function<void(const SeedNode&)> on_member)
       : executor(executor),
         transport(transport),
         store(store),
         identity(self),
-        founding(std::move(self), founders),
+        seed_disks(std::move(self), seed_nodes),
         on_member(std::move(on_member)) {
-    for (const Founder& peer : founding.Peers()) peers.insert(peer.node);
+    for (const SeedNode& peer : seed_disks.Peers()) peers.insert(peer.node);
   }
 
   // Constant after construction.
@@ -36,9 +36,9 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
 
   // Owned by the executor.
   NodeIdentity identity;
-  Bootstrap founding;
+  Bootstrap seed_disks;
   std::set<NodeId> peers;  // whom to ask
-  const std::function<void(const Founder&)> on_member;
+  const std::function<void(const SeedNode&)> on_member;
   int64_t started_us = 0;
   Callback<Result<NodeIdentity>> done;
   uint64_t round = 0;
@@ -48,7 +48,7 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
   std::map<NodeId, ProbeAnswer> answers;
   Executor::TimerId timer = 0;
   LogRateLimiter waits{kLogEveryUs};
-  std::shared_ptr<RequestRouter> router;  // to register when joining
+  std::shared_ptr<ControllerClient> router;  // to register when joining
   bool joining = false;
   bool finished = false;
 
@@ -71,9 +71,9 @@ void BootstrapDriver::Impl::StartRound() {
   if (unanswered == 0) {
     DecideRound();
   } else {
-    const Bytes question = EncodeProbeQuestion(founding.Question());
+    const Bytes question = EncodeProbeQuestion(seed_disks.Question());
     for (const NodeId peer : peers) {
-      transport.Call(peer, {kFoundingProbe, question}, kRoundUs,
+      transport.Call(peer, {kBootstrapProbe, question}, kRoundUs,
                      [weak = weak_from_this(), &executor = executor, of_round = round,
                       from = peer](Result<Bytes> reply) {
                        executor.Post([weak, of_round, from, reply = std::move(reply)] {
@@ -104,10 +104,10 @@ void BootstrapDriver::Impl::OnReply(uint64_t of_round, NodeId from, const Result
   if (--unanswered == 0) DecideRound();
 }
 
-/// The controller's leader, at whom this node must register, may be none of the founders.
+/// The controller's leader, at whom this node must register, may be none of the seed_nodes.
 void BootstrapDriver::Impl::LearnMembers(const ProbeAnswer& answer) {
-  if (answer.image_version == 0) return;
-  for (const Founder& member : answer.founders) {
+  if (answer.metadata_version == 0) return;
+  for (const SeedNode& member : answer.seed_nodes) {
     if (member.node == identity.node || !peers.insert(member.node).second) continue;
     if (on_member) on_member(member);
   }
@@ -122,13 +122,13 @@ void BootstrapDriver::Impl::OnRoundTimer() {
 void BootstrapDriver::Impl::DecideRound() {
   decided_round = true;
   if (joining) return;
-  const bool alone = founding.Peers().empty() && answers.empty();
+  const bool alone = seed_disks.Peers().empty() && answers.empty();
   if (alone && peers.empty() && executor.NowUs() - started_us < kListenUs) return;
   BootstrapDecision decision =
       alone && !peers.empty()
           ? BootstrapWait{"node " + std::to_string(peers.begin()->value()) +
                           " belongs to a cluster and has called this node, but does not answer"}
-          : founding.DecideRound(answers);
+          : seed_disks.DecideRound(answers);
   if (const auto* wait = std::get_if<BootstrapWait>(&decision)) {
     if (waits.Note("", executor.NowUs()) == 0) return;
     log::Info("waiting to found or join a cluster node={} reason=\"{}\"", identity.node.value(),
@@ -142,12 +142,12 @@ void BootstrapDriver::Impl::DecideRound() {
 
 /// Stored before anything is sent in group 0's name: from here on this node is no empty one.
 void BootstrapDriver::Impl::FinishFound(BootstrapStart found) {
-  if (const Status saved = store.SaveBootstrap(found.founders); !saved.ok()) {
+  if (const Status saved = store.SaveBootstrap(found.seed_nodes); !saved.ok()) {
     return Finish(saved.error());
   }
-  identity.founding = std::move(found.founders);
+  identity.seed_disks = std::move(found.seed_nodes);
   log::Info("founding a cluster node={} founders={}", identity.node.value(),
-            identity.founding.size());
+            identity.seed_disks.size());
   if (found.cluster_id.IsZero()) return Finish(identity);
   SaveCluster(found.cluster_id);
 }
@@ -156,7 +156,7 @@ void BootstrapDriver::Impl::FinishFound(BootstrapStart found) {
 /// may answer to the node's name in any group. Where it listens, the node says when it runs.
 void BootstrapDriver::Impl::Register(const BootstrapJoin& join) {
   joining = true;
-  router = std::make_shared<RequestRouter>(
+  router = std::make_shared<ControllerClient>(
       identity.node, std::vector<NodeId>(peers.begin(), peers.end()), executor, transport);
   NodeInfo self;
   self.id = identity.node;
@@ -191,9 +191,9 @@ void BootstrapDriver::Impl::Finish(Result<NodeIdentity> result) {
 }
 
 BootstrapDriver::BootstrapDriver(Executor& executor, Transport& transport, IdentityStore& store,
-                                 NodeIdentity self, std::vector<Founder> founders,
-                                 std::function<void(const Founder&)> on_member)
-    : impl_(std::make_shared<Impl>(executor, transport, store, std::move(self), founders,
+                                 NodeIdentity self, std::vector<SeedNode> seed_nodes,
+                                 std::function<void(const SeedNode&)> on_member)
+    : impl_(std::make_shared<Impl>(executor, transport, store, std::move(self), seed_nodes,
                                    std::move(on_member))) {}
 
 BootstrapDriver::~BootstrapDriver() {

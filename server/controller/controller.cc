@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/controller/controller_client.h"
 #include "server/controller/controller_leader.h"
 #include "server/controller/placement.h"
-#include "server/controller/request_router.h"
 #include "server/controller/upgrade.h"
 
 namespace jangada::server {
@@ -30,7 +30,7 @@ constexpr int64_t kProducerIdsPerBlock = 1'000;
 }  // namespace
 
 struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
-  /// A done change that this node's image and leader table must show before it is answered.
+  /// A done change that this node's metadata and leader table must show before it is answered.
   struct Waiting {
     uint64_t version = 0;
     int64_t deadline_us = 0;
@@ -41,20 +41,20 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   Impl(Options options, const Context& context)
       : options(std::move(options)),
         context(context),
-        router(std::make_shared<RequestRouter>(this->options.self.id, this->options.first_peers,
-                                               context.executor, context.transport)),
+        client(std::make_shared<ControllerClient>(this->options.self.id, this->options.first_peers,
+                                                  context.executor, context.transport)),
         random(this->options.seed) {}
 
   // Constant after construction (group, machine, leader: after Start).
   const Options options;
   const Context context;
-  const std::shared_ptr<RequestRouter> router;
+  const std::shared_ptr<ControllerClient> client;
   ControllerGroup* group = nullptr;
   std::unique_ptr<ControllerLeader> leader;
 
   // Owned by the executor.
   Random random;
-  ClusterMetadataPtr image = std::make_shared<const ClusterMetadata>();
+  ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
   std::list<Waiting> waiting;
   Executor::TimerId wait_timer = 0;
   Executor::TimerId maintenance_timer = 0;
@@ -120,7 +120,7 @@ void Controller::Impl::SubmitAndShow(request::Request request, int64_t timeout_u
                                      std::function<bool()> shows, const char* unfinished,
                                      Callback<Status> done) {
   const int64_t deadline_us = Now() + timeout_us;
-  router->Submit(std::move(request), timeout_us,
+  client->Submit(std::move(request), timeout_us,
                  [this, deadline_us, shows = std::move(shows), unfinished,
                   done = std::move(done)](Answer answer) mutable {
                    if (answer.error) return done(Error{*answer.error, std::move(answer.message)});
@@ -144,7 +144,7 @@ void Controller::Impl::WaitFor(Waiting wait) {
 void Controller::Impl::CheckWaiting() {
   std::list<std::pair<Callback<bool>, bool>> finished;  // called when the list is no longer walked
   for (auto it = waiting.begin(); it != waiting.end();) {
-    const bool shown = image->version >= it->version && (!it->shows || it->shows());
+    const bool shown = metadata->version >= it->version && (!it->shows || it->shows());
     if (shown || Now() >= it->deadline_us) {
       finished.emplace_back(std::move(it->done), shown);
       it = waiting.erase(it);
@@ -170,7 +170,7 @@ bool Controller::Impl::HasLeaders(const TopicInfo& topic) const {
 
 /// All its partitions have leaders; or the topic is gone again, so that waiting is useless.
 bool Controller::Impl::ShowsTopic(const std::string& name, const Uuid& id) const {
-  const auto topic = image->FindTopic(name);
+  const auto topic = metadata->FindTopic(name);
   return !topic || topic->id != id || HasLeaders(*topic);
 }
 
@@ -182,7 +182,7 @@ void Controller::Impl::InitProducer(Callback<Result<ProducerIdentity>> done) {
   }
   producers.push_back(std::move(done));
   if (std::exchange(block_asked, true)) return;
-  router->Submit(request::AllotProducerIds{{}, kProducerIdsPerBlock}, options.default_timeout_us,
+  client->Submit(request::AllotProducerIds{{}, kProducerIdsPerBlock}, options.default_timeout_us,
                  [this](const Answer& answer) { OnBlock(answer); });
 }
 
@@ -202,7 +202,7 @@ void Controller::Impl::OnBlock(const Answer& answer) {
 
 /// Until the cluster has it, or refuses it for good: that ends the process.
 void Controller::Impl::Register() {
-  router->Submit(request::RegisterNode{{}, options.self}, kRegisterPatienceUs,
+  client->Submit(request::RegisterNode{{}, options.self}, kRegisterPatienceUs,
                  [this](const Answer& answer) {
                    if (!answer.error) {
                      registered = true;
@@ -227,28 +227,28 @@ void Controller::Impl::Register() {
 /// A node that was removed, and added again before it noticed and ended, is waited for: nothing is
 /// placed on it until it registers.
 void Controller::Impl::RegisterIfAddedAnew() {
-  if (!registered || image->version < current_from) return;
-  const NodeInfo* known = image->FindNode(options.self.id);
+  if (!registered || metadata->version < current_from) return;
+  const NodeInfo* known = metadata->FindNode(options.self.id);
   if (known == nullptr || !known->disk_id.IsZero()) return;
   registered = false;
   Register();
 }
 
 /// A leader that had applied all that was committed before its term answered the registration. So
-/// an image of that version lacks nothing of what was decided before this node started.
+/// metadata of that version lacks nothing of what was decided before this node started.
 void Controller::Impl::NoteVersion() {
-  if (current || !registered || image->version < current_from) return;
+  if (current || !registered || metadata->version < current_from) return;
   current = true;
   context.host.OnCurrent();
 }
 
-/// The last image that a removed node sees says so: it is not in it, or holds no partition.
+/// The last metadata that a removed node sees says so: it is not in it, or holds no partition.
 bool Controller::Impl::HoldsNothing() const {
   const NodeId self = options.self.id;
-  const NodeInfo* known = image->FindNode(self);
-  if (known == nullptr) return registered && image->version >= current_from;
+  const NodeInfo* known = metadata->FindNode(self);
+  if (known == nullptr) return registered && metadata->version >= current_from;
   return known->removing && known->disk_id == options.self.disk_id &&
-         image->version >= replay_until && !HoldsPartitions(*image, self);
+         metadata->version >= replay_until && !HoldsPartitions(*metadata, self);
 }
 
 /// It may end when it is no member of group 0 any more, which its own log may never tell it. The
@@ -257,7 +257,7 @@ bool Controller::Impl::HoldsNothing() const {
 void Controller::Impl::EndIfForgotten() {
   if (asks_forgotten || !HoldsNothing()) return;
   asks_forgotten = true;
-  router->Submit(
+  client->Submit(
       request::RegisterNode{{}, options.self}, kForgottenPatienceUs, [this](const Answer& answer) {
         const bool before = std::exchange(forgotten, answer.error == ErrorCode::kPermissionDenied);
         if (forgotten && before) return EndForgotten();
@@ -295,7 +295,7 @@ void Controller::Impl::Stop() {
   if (std::exchange(stopped, true)) return;
   context.executor.Cancel(wait_timer);
   context.executor.Cancel(maintenance_timer);
-  router->Stop();
+  client->Stop();
   for (Waiting& wait : std::exchange(waiting, {})) wait.done(false);
 }
 
@@ -311,7 +311,7 @@ void Controller::Start(ControllerGroup& group, ControllerMachine& machine) {
   impl_->leader =
       std::make_unique<ControllerLeader>(impl_->options, impl_->context, group, machine);
   impl_->replay_until = group.status().last.index;
-  impl_->router->Attach(group, *impl_->leader);
+  impl_->client->Attach(group, *impl_->leader);
   impl_->ArmMaintenance();
   impl_->Register();
 }
@@ -354,7 +354,7 @@ void Controller::DeleteTopic(std::string name, Callback<Status> done) {
 void Controller::CreatePartitions(NewPartitions request, Callback<Status> done) {
   impl_->Post([request = std::move(request), done = std::move(done)](Impl& self) mutable {
     auto shows = [&self, topic = request.topic, total = static_cast<size_t>(request.total)] {
-      const auto info = self.image->FindTopic(topic);
+      const auto info = self.metadata->FindTopic(topic);
       return !info || (info->partitions.size() >= total && self.HasLeaders(*info));
     };
     self.SubmitAndShow(
@@ -402,7 +402,7 @@ void Controller::RemoveNode(NodeId node, Callback<Status> done) {
   impl_->Post([node, done = std::move(done)](Impl& self) mutable {
     auto shows = [&self, node] {
       // The node that is removed sees no more of the log once it is out of group 0.
-      return self.image->FindNode(node) == nullptr ||
+      return self.metadata->FindNode(node) == nullptr ||
              (node == self.options.self.id && self.forgotten);
     };
     self.SubmitAndShow(request::RemoveNode{{}, node}, self.options.default_timeout_us,
@@ -417,19 +417,19 @@ void Controller::FinalizeUpgrade(Callback<Result<uint32_t>> done) {
   impl_->Post([done = std::move(done)](Impl& self) mutable {
     const auto nodes = KnownNodes(self.context.liveness, self.options.self.id, self.Now());
     if (IsOlderThanUpgrades(self.group->status().leader, nodes)) {
-      return done(CannotFinalize(ExamineUpgrade(*self.image, nodes)));
+      return done(CannotFinalize(ExamineUpgrade(*self.metadata, nodes)));
     }
     self.SubmitAndShow(request::FinalizeUpgrade(), self.options.default_timeout_us, nullptr,
                        "the upgrade is finalized, but this node has not heard of it yet",
                        [&self, done = std::move(done)](Status status) mutable {
                          if (!status.ok()) return done(status.error());
-                         done(self.image->feature_level);
+                         done(self.metadata->feature_level);
                        });
   });
 }
 
 void Controller::ReportSettled(GroupId group, uint64_t revision, Callback<Status> done) {
-  impl_->router->Submit(request::SettleReplicas{{}, group, revision},
+  impl_->client->Submit(request::SettleReplicas{{}, group, revision},
                         impl_->options.default_timeout_us,
                         [done = std::move(done)](Answer answer) mutable {
                           if (!answer.error) return done(Status());
@@ -469,17 +469,17 @@ std::optional<NodeId> Controller::leader() const {
   return impl_->group == nullptr ? std::nullopt : impl_->group->status().leader;
 }
 
-void Controller::OnImage(ClusterMetadataPtr image) {
-  impl_->image = image;
+void Controller::OnMetadata(ClusterMetadataPtr metadata) {
+  impl_->metadata = metadata;
   if (impl_->group != nullptr) {
-    // A tail that was never committed may be cut off: no image will ever speak of it.
+    // A tail that was never committed may be cut off: no metadata will ever speak of it.
     impl_->replay_until =
         std::min<uint64_t>(impl_->replay_until, impl_->group->status().last.index);
   }
-  impl_->router->SetNodes(*image);
-  impl_->context.host.OnImage(std::move(image));
+  impl_->client->SetNodes(*metadata);
+  impl_->context.host.OnMetadata(std::move(metadata));
   impl_->NoteVersion();
-  // After the fold: what waits may ask for more.
+  // After Apply: what waits may ask for more.
   impl_->Post([](Impl& self) {
     if (self.stopped) return;
     self.CheckWaiting();

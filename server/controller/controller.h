@@ -1,7 +1,7 @@
 // Controller: the cluster's front, on every node. A request of any node travels to the leader of
-// group 0, becomes a record in its log, and is answered when this node's own image shows it. Where
-// group 0 is led it also does the leader's chores: founds the cluster, seats nodes in group 0,
-// fills up partitions, finishes removals.
+// group 0, becomes a record in its log, and is answered when this node's own metadata shows it.
+// Where group 0 is led it also does the leader's maintenance: bootstraps the cluster, adds nodes to
+// group 0, fills up partitions, finishes removals.
 //
 // Threads: requests from any thread; everything else on its executor, group 0's shard. `done` runs
 // there. Errors of every request: its own; kUnavailable: no leader was found, surely not done;
@@ -51,9 +51,9 @@ class ControllerGroup {
 class ControllerHost {
  public:
   virtual ~ControllerHost() = default;
-  /// Each new image. The node publishes it, tells transport and reconciler, and stores the cluster
-  /// id.
-  virtual void OnImage(ClusterMetadataPtr image) = 0;
+  /// Each new metadata. The node publishes it, tells transport and reconciler, and stores the
+  /// cluster id.
+  virtual void OnMetadata(ClusterMetadataPtr metadata) = 0;
   /// Once: Controller::is_current() holds from now on.
   virtual void OnCurrent() = 0;
   /// Some node told that it is ready to lead the group.
@@ -62,7 +62,7 @@ class ControllerHost {
   virtual Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                                       int32_t replication_factor) const = 0;
   /// The node must stop, with this sentence: the cluster refuses it, or group 0's log can't be
-  /// folded.
+  /// applied.
   virtual void OnRefused(const Error& error) = 0;
 };
 
@@ -70,9 +70,9 @@ class Controller final : public MachineListener, public ReconcilerFront {
  public:
   struct Options {
     NodeInfo self;  // as it registers
-    std::vector<FounderDisk>
-        founding;  // from the data folder: what the first leader makes the cluster of
-    std::vector<NodeId> first_peers;  // whom to ask while there is no image: cluster.founders
+    std::vector<SeedDisk>
+        seed_disks;  // from the data folder: what the first leader makes the cluster of
+    std::vector<NodeId> first_peers;  // whom to ask while there is no metadata: cluster.seed_nodes
     uint64_t seed = 0;
     int64_t maintenance_us = 500'000;
     int64_t default_timeout_us = 10'000'000;
@@ -119,14 +119,14 @@ class Controller final : public MachineListener, public ReconcilerFront {
 
   /// This node registered with the cluster since it started.
   bool registered() const;
-  /// The image holds all that was decided before this node started. Before that, what it lacks may
-  /// be there all the same. Any thread.
+  /// The metadata holds all that was decided before this node started. Before that, what it lacks
+  /// may be there all the same. Any thread.
   bool is_current() const;
   /// Who leads group 0, as far as its replica here knows.
   std::optional<NodeId> leader() const;
 
   // ---- MachineListener, ReconcilerFront ----
-  void OnImage(ClusterMetadataPtr image) override;
+  void OnMetadata(ClusterMetadataPtr metadata) override;
   void OnLeading(bool ready) override;
   void OnCannotCheckpoint(const Error& error) override;
   Uuid disk_id() const override;

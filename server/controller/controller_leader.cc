@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "server/controller/fold.h"
+#include "server/controller/apply_record.h"
 #include "server/controller/membership_driver.h"
 #include "server/controller/placement.h"
 #include "server/controller/removal.h"
@@ -30,17 +30,17 @@ Error OwnTopic(std::string sentence) { return {ErrorCode::kPermissionDenied, std
 
 Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
 
-Result<TopicPtr> FindTopic(const ClusterMetadata& image, const std::string& name) {
-  TopicPtr topic = image.FindTopic(name);
+Result<TopicPtr> FindTopic(const ClusterMetadata& metadata, const std::string& name) {
+  TopicPtr topic = metadata.FindTopic(name);
   if (topic) return topic;
   return Error{ErrorCode::kUnknownTopic, "there is no topic '" + name + "'"};
 }
 
 /// An earlier attempt made the topic of that id, whether it is still there or was deleted since:
 /// whatever would speak against it now is no refusal.
-bool WasMadeBefore(const ClusterMetadata& image, const std::string& name, const Uuid& id) {
-  const TopicPtr topic = image.FindTopic(name);
-  return (topic && topic->id == id) || image.WasDeleted(id);
+bool WasMadeBefore(const ClusterMetadata& metadata, const std::string& name, const Uuid& id) {
+  const TopicPtr topic = metadata.FindTopic(name);
+  return (topic && topic->id == id) || metadata.WasDeleted(id);
 }
 
 /// Changes nothing where it was made before.
@@ -74,7 +74,7 @@ std::vector<Candidate> ControllerLeader::FitCandidates() const {
   std::erase_if(fit, [this](NodeId node) {
     return !context_.liveness.IsFit(node, context_.executor.NowUs());
   });
-  return Candidates(image(), fit);
+  return Candidates(metadata(), fit);
 }
 
 // ---- requests ----
@@ -83,7 +83,7 @@ void ControllerLeader::Handle(const request::Request& request, Callback<request:
   Handle(request, /*confirmed=*/false, std::move(done));
 }
 
-/// What makes a record is decided by the log. What is answered from the image alone, such as a
+/// What makes a record is decided by the log. What is answered from the metadata alone, such as a
 /// refusal, could be of the past where this leader was replaced without knowing it yet: so it is
 /// answered only once it is `confirmed` that this replica leads.
 void ControllerLeader::Handle(const request::Request& request, bool confirmed, Answered done) {
@@ -94,29 +94,29 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
     if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
     return done(std::move(answer));
   }
-  // The first topic may be asked for before the next look at the chores.
-  if (NeverHeldATopic(image())) FinalizeIfDue();
+  // The first topic may be asked for before the next look at the maintenance.
+  if (NeverHeldATopic(metadata())) FinalizeIfDue();
   Result<record::Body> body =
       std::visit([this](const auto& asked) { return Plan(asked); }, request);
   const auto* create = std::get_if<request::CreateTopic>(&request);
   const auto* registration = std::get_if<request::RegisterNode>(&request);
-  const NodeInfo* known = registration ? image().FindNode(registration->node.id) : nullptr;
+  const NodeInfo* known = registration ? metadata().FindNode(registration->node.id) : nullptr;
   const bool nothing_new =
       body.ok() && known != nullptr && *known == std::get<record::RegisterNode>(*body).node;
   const auto* level = body.ok() ? std::get_if<record::SetFeatureLevel>(&*body) : nullptr;
-  const bool has_level = level != nullptr && level->level == image().feature_level;
-  const bool by_image =
+  const bool has_level = level != nullptr && level->level == metadata().feature_level;
+  const bool by_metadata =
       !body.ok() || nothing_new || has_level || (create != nullptr && create->validate_only);
-  if (by_image && !confirmed) {
+  if (by_metadata && !confirmed) {
     return group_.ConfirmLeads(
         [this, request, done = std::move(done)](const Status& leads) mutable {
           if (leads.ok()) return Handle(request, /*confirmed=*/true, std::move(done));
           done(request::Refusal({ErrorCode::kNotLeader, leads.error().message}));
         });
   }
-  if (by_image) {
+  if (by_metadata) {
     request::Answer answer = body.ok() ? request::Answer() : request::Refusal(body.error());
-    if (body.ok()) answer.version = image().version;
+    if (body.ok()) answer.version = metadata().version;
     return done(std::move(answer));
   }
   std::list<Assignment>& under_way = state_->assignments_under_way;
@@ -127,14 +127,14 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
             if (!outcome.ok()) return done(request::Refusal(outcome.error()));
             request::Answer answer;
             answer.value = *outcome;
-            answer.version = image().version;
+            answer.version = metadata().version;
             done(std::move(answer));
           });
 }
 
 /// Whether the cluster bears so many partitions more.
 Status ControllerLeader::CheckRoomFor(size_t partitions) const {
-  size_t present = image().groups.size();
+  size_t present = metadata().groups.size();
   for (const Assignment& assignment : state_->assignments_under_way) present += assignment.size();
   if (present + partitions <= kMaxPartitionsOfCluster) return {};
   return Invalid("a cluster can have at most " + std::to_string(kMaxPartitionsOfCluster) +
@@ -144,8 +144,9 @@ Status ControllerLeader::CheckRoomFor(size_t partitions) const {
 
 Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request) const {
   TRY(CheckTopicName(request.name));
-  if (WasMadeBefore(image(), request.name, request.id)) return SameAgain(request.name, request.id);
-  if (image().FindTopic(request.name)) {
+  if (WasMadeBefore(metadata(), request.name, request.id))
+    return SameAgain(request.name, request.id);
+  if (metadata().FindTopic(request.name)) {
     return Error{ErrorCode::kAlreadyExists,
                  "topic '" + request.name +
                      "' already exists; choose another name, or use the one that is there"};
@@ -170,13 +171,13 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
     }
     TRY(CheckRoomFor(static_cast<size_t>(std::max(request.partitions, 0))));
     TRY_ASSIGN(body.assignment,
-               PlacePartitions(image(), FitCandidates(), request.partitions,
+               PlacePartitions(metadata(), FitCandidates(), request.partitions,
                                request.replication_factor, state_->assignments_under_way));
     return record::Body(std::move(body));
   }
   TRY(CheckRoomFor(request.assignment.size()));
   for (const std::vector<NodeId>& replicas : request.assignment) {
-    TRY(CheckReplicas(image(), replicas));
+    TRY(CheckReplicas(metadata(), replicas));
     if (replicas.size() != request.assignment.front().size()) {
       return Invalid("every partition of a topic must have the same number of replicas");
     }
@@ -186,8 +187,9 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::CreateGroupsTopic& request) const {
-  if (WasMadeBefore(image(), kGroupsTopic, request.id)) return SameAgain(kGroupsTopic, request.id);
-  if (image().FindTopic(kGroupsTopic)) {
+  if (WasMadeBefore(metadata(), kGroupsTopic, request.id))
+    return SameAgain(kGroupsTopic, request.id);
+  if (metadata().FindTopic(kGroupsTopic)) {
     return Error{ErrorCode::kAlreadyExists,
                  std::string("topic '") + kGroupsTopic + "' already exists"};
   }
@@ -195,17 +197,17 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateGroupsTopic& re
   body.name = kGroupsTopic;
   body.id = request.id;
   body.kind = TopicKind::kGroups;
-  // Founders count from the beginning: whoever asks while they start must wait for them.
-  const auto nodes = std::count_if(image().nodes.begin(), image().nodes.end(),
+  // Seed nodes count from the beginning: whoever asks while they start must wait for them.
+  const auto nodes = std::count_if(metadata().nodes.begin(), metadata().nodes.end(),
                                    [](const auto& node) { return !node.second.removing; });
   body.replication_factor = std::clamp(static_cast<int32_t>(nodes), 1, kGroupsReplicas);
-  TRY_ASSIGN(body.assignment, PlacePartitions(image(), FitCandidates(), request.partitions,
+  TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
                                               body.replication_factor));
   return record::Body(std::move(body));
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::DeleteTopic& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(image(), request.name));
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.name));
   if (topic->kind == TopicKind::kGroups) {
     return OwnTopic("the topic '" + request.name +
                     "' holds the consumer groups and cannot be deleted; delete single groups");
@@ -214,7 +216,7 @@ Result<record::Body> ControllerLeader::Plan(const request::DeleteTopic& request)
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(image(), request.topic));
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
   if (topic->kind == TopicKind::kGroups) {
     return OwnTopic("the partitions of '" + request.topic +
                     "' cannot become more: consumer groups would lose their place");
@@ -235,7 +237,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
   body.first = present;
   if (request.assignment.empty()) {
     TRY_ASSIGN(body.assignment,
-               PlacePartitions(image(), FitCandidates(), request.total - present,
+               PlacePartitions(metadata(), FitCandidates(), request.total - present,
                                topic->replication_factor, state_->assignments_under_way));
     return record::Body(std::move(body));
   }
@@ -250,7 +252,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
                      std::to_string(topic->replication_factor) +
                      " replicas of each partition: name as many nodes");
     }
-    TRY(CheckReplicas(image(), replicas));
+    TRY(CheckReplicas(metadata(), replicas));
     const auto lives = [this](NodeId node) {
       return context_.liveness.IsLive(node, context_.executor.NowUs());
     };
@@ -263,7 +265,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterTopicConfigs& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(image(), request.topic));
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
   std::map<std::string, std::string> changed;  // what is taken back needs no check of its value
   for (const auto& [key, value] : request.changes) {
     if (value) changed[key] = *value;
@@ -277,7 +279,7 @@ Result<record::Body> ControllerLeader::Plan(const request::AllotProducerIds& req
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::MovePartition& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(image(), request.topic));
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
   const auto number = static_cast<size_t>(request.partition);
   if (request.partition < 0 || number >= topic->partitions.size()) {
     return Error{ErrorCode::kUnknownTopic, "topic '" + request.topic + "' has no partition " +
@@ -288,7 +290,7 @@ Result<record::Body> ControllerLeader::Plan(const request::MovePartition& reques
     TRY(context_.host.ValidateTopicConfigs(topic->configs,
                                            static_cast<int32_t>(request.replicas.size())));
   }
-  TRY(CheckReplicas(image(), request.replicas, partition.replicas));
+  TRY(CheckReplicas(metadata(), request.replicas, partition.replicas));
   for (const NodeId node : request.replicas) {
     if (Contains(partition.replicas, node) || Contains(partition.leaving, node) ||
         context_.liveness.IsLive(node, context_.executor.NowUs())) {
@@ -308,7 +310,7 @@ Result<record::Body> ControllerLeader::Plan(const request::AddNode& request) con
 Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) const {
   const std::vector<NodeId> live = context_.liveness.LiveNodes(context_.executor.NowUs());
   const raft::Membership& controller = group_.status().membership.membership;
-  TRY(CheckRemoval(request.node, {.image = image(),
+  TRY(CheckRemoval(request.node, {.metadata = metadata(),
                                   .candidates = FitCandidates(),
                                   .live = live,
                                   .controller_voters = controller.voters,
@@ -320,7 +322,7 @@ Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) 
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {
   record::RegisterNode body{request.node};
-  const NodeInfo* known = image().FindNode(request.node.id);
+  const NodeInfo* known = metadata().FindNode(request.node.id);
   if (known != nullptr) {  // what the node cannot know
     body.node.removing = known->removing;
     body.node.first_group = known->first_group;
@@ -334,7 +336,7 @@ Result<record::Body> ControllerLeader::Plan(const request::SettleReplicas& reque
 
 Result<record::Body> ControllerLeader::Plan(const request::FinalizeUpgrade&) const {
   const UpgradeView upgrade = ExamineUpgrade(
-      image(), KnownNodes(context_.liveness, options_.self.id, context_.executor.NowUs()));
+      metadata(), KnownNodes(context_.liveness, options_.self.id, context_.executor.NowUs()));
   if (!upgrade.hindrance.empty()) return CannotFinalize(upgrade);
   return record::Body(record::SetFeatureLevel{std::max(upgrade.next, upgrade.feature_level)});
 }
@@ -343,7 +345,7 @@ Result<record::Body> ControllerLeader::Plan(const request::FinalizeUpgrade&) con
 /// the controller is destroyed.
 void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done) {
   const uint64_t id = random_.Next();
-  Result<Bytes> command = record::EncodeFor(image().feature_level, {id, std::move(body)});
+  Result<Bytes> command = record::EncodeFor(metadata().feature_level, {id, std::move(body)});
   if (!command.ok()) return done(command.error());
   machine_.Expect(id);
   group_.Propose(*std::move(command), [this, id, done = std::move(done)](Status proposed) mutable {
@@ -356,18 +358,18 @@ void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done
   });
 }
 
-// ---- chores ----
+// ---- maintenance ----
 
 void ControllerLeader::DoMaintenance(bool news) {
   if (!group_.IsReadyLeader()) return;
-  SeatGroup();
+  AdjustMembership();
   FinalizeIfDue();
-  // A refused record makes an image too: it must not be tried again at once because of that.
+  // A refused record makes metadata too: it must not be tried again at once because of that.
   if (state_->task_under_way || (news && state_->task_failed)) return;
-  std::optional<record::Body> chore = NextTask();
-  if (!chore) return;
+  std::optional<record::Body> task = NextTask();
+  if (!task) return;
   state_->task_under_way = true;
-  Propose(*std::move(chore), [state = state_](Result<int64_t> outcome) {
+  Propose(*std::move(task), [state = state_](Result<int64_t> outcome) {
     state->task_under_way = false;
     state->task_failed = !outcome.ok();
     if (!outcome.ok()) {
@@ -380,11 +382,11 @@ void ControllerLeader::DoMaintenance(bool news) {
 /// anybody want to go back.
 bool ControllerLeader::IsUpgradeDue(const UpgradeView& upgrade) const {
   if (upgrade.next == 0 || !upgrade.hindrance.empty()) return false;
-  if (NeverHeldATopic(image())) return true;
+  if (NeverHeldATopic(metadata())) return true;
   if (options_.finalize_upgrade_after_us < 0) return false;
   const int64_t now_us = context_.executor.NowUs();
   int64_t quiet_us = now_us - started_us_;
-  for (const auto& [id, node] : image().nodes) {
+  for (const auto& [id, node] : metadata().nodes) {
     if (id == options_.self.id || node.disk_id.IsZero()) continue;
     quiet_us = std::min(quiet_us, context_.liveness.KnowsLevelForUs(id, upgrade.next, now_us));
   }
@@ -392,9 +394,9 @@ bool ControllerLeader::IsUpgradeDue(const UpgradeView& upgrade) const {
 }
 
 void ControllerLeader::FinalizeIfDue() {
-  if (state_->upgrade_under_way || image().cluster_id.IsZero()) return;
+  if (state_->upgrade_under_way || metadata().cluster_id.IsZero()) return;
   const UpgradeView upgrade = ExamineUpgrade(
-      image(), KnownNodes(context_.liveness, options_.self.id, context_.executor.NowUs()));
+      metadata(), KnownNodes(context_.liveness, options_.self.id, context_.executor.NowUs()));
   if (!IsUpgradeDue(upgrade)) return;
   log::Info("finalizing an upgrade feature_level={}", upgrade.next);
   state_->upgrade_under_way = true;
@@ -408,51 +410,52 @@ void ControllerLeader::FinalizeIfDue() {
 
 /// In the order of need; the next look finds what is left.
 std::optional<record::Body> ControllerLeader::NextTask() {
-  if (image().cluster_id.IsZero()) {
-    if (options_.founding.empty()) return std::nullopt;
+  if (metadata().cluster_id.IsZero()) {
+    if (options_.seed_disks.empty()) return std::nullopt;
     const Uuid cluster_id = Uuid::Make(random_);
-    log::Info("founding cluster={} founders={}", cluster_id.ToString(), options_.founding.size());
-    return record::FoundCluster{cluster_id, options_.founding};
+    log::Info("founding cluster={} founders={}", cluster_id.ToString(), options_.seed_disks.size());
+    return record::FoundCluster{cluster_id, options_.seed_disks};
   }
   const std::vector<Candidate> candidates = FitCandidates();
   const raft::RaftStatus status = group_.status();
   const raft::Membership& membership = status.membership.membership;
   const bool is_final = status.membership_committed && membership.outgoing.empty();
-  for (const auto& [id, node] : image().nodes) {
+  for (const auto& [id, node] : metadata().nodes) {
     if (!node.removing) continue;
     std::vector<record::ReplicaChange> changes =
-        PlanRemoval(image(), candidates, id, kChangesPerRecord);
+        PlanRemoval(metadata(), candidates, id, kChangesPerRecord);
     if (!changes.empty()) {
       log::Info("moving replicas off a removed node node={} partitions={}", id.value(),
                 changes.size());
       return record::ChangeReplicas{std::move(changes)};
     }
     const bool is_member = Contains(membership.voters, id) || Contains(membership.learners, id);
-    if (is_final && !is_member && !HoldsPartitions(image(), id)) {
+    if (is_final && !is_member && !HoldsPartitions(metadata(), id)) {
       log::Info("removed node={}", id.value());
       return record::ForgetNode{id};
     }
   }
-  std::vector<record::ReplicaChange> changes = PlanFillUp(image(), candidates, kChangesPerRecord);
+  std::vector<record::ReplicaChange> changes =
+      PlanFillUp(metadata(), candidates, kChangesPerRecord);
   if (changes.empty()) return std::nullopt;
   log::Info("filling up partitions={}", changes.size());
   return record::ChangeReplicas{std::move(changes)};
 }
 
-void ControllerLeader::SeatGroup() {
-  if (state_->seat_under_way || image().cluster_id.IsZero()) return;
+void ControllerLeader::AdjustMembership() {
+  if (state_->membership_change_under_way || metadata().cluster_id.IsZero()) return;
   const int64_t now_us = context_.executor.NowUs();
   const raft::RaftStatus status = group_.status();
-  ControllerSeats seats = SeatController(image(), status.membership.membership.voters,
-                                         context_.liveness.LiveNodes(now_us));
-  if (seats.voters.empty()) return;
+  ControllerMembers members = PlaceController(metadata(), status.membership.membership.voters,
+                                              context_.liveness.LiveNodes(now_us));
+  if (members.voters.empty()) return;
   const auto is_live = [&](NodeId node) { return context_.liveness.IsLive(node, now_us); };
   const MembershipStep step = NextMembershipStep(
-      options_.self.id, {std::move(seats.voters), std::move(seats.learners)}, status, is_live);
+      options_.self.id, {std::move(members.voters), std::move(members.learners)}, status, is_live);
   if (const auto* propose = std::get_if<StepPropose>(&step)) {
-    state_->seat_under_way = true;
+    state_->membership_change_under_way = true;
     group_.ProposeMembership(propose->target, [state = state_](Status proposed) {
-      state->seat_under_way = false;
+      state->membership_change_under_way = false;
       if (!proposed.ok()) {
         log::Info("controller membership change put off reason=\"{}\"", proposed.error().message);
       }

@@ -1,8 +1,8 @@
 // ControllerLeader: what a node does while it leads group 0. It turns requests into records
-// (checked against its image, which is current there; the fold checks again) and does the chores:
-// founds the cluster, seats nodes in group 0, empties removed nodes and forgets them, fills up
-// partitions. Everything it knows is in the image, in group 0's status and in liveness, so that a
-// new leader just goes on. Runs on group 0's shard.
+// (checked against its metadata, which is current there; Apply checks again) and does the
+// maintenance: bootstraps the cluster, adds nodes to group 0, empties removed nodes and forgets
+// them, fills up partitions. Everything it knows is in the metadata, in group 0's status and in
+// liveness, so that a new leader just goes on. Runs on group 0's shard.
 #pragma once
 
 #include <cstdint>
@@ -20,13 +20,13 @@ namespace jangada::server {
 
 class ControllerLeader {
  public:
-  /// Partitions changed by one record of a chore.
+  /// Partitions changed by one record of a task.
   static constexpr size_t kChangesPerRecord = 100;
 
   ControllerLeader(const Controller::Options& options, const Controller::Context& context,
                    ControllerGroup& group, ControllerMachine& machine);
 
-  /// Answers once the request's record is folded here; kNotLeader where group 0 is not led.
+  /// Answers once the request's record is applied here; kNotLeader where group 0 is not led.
   void Handle(const request::Request& request, Callback<request::Answer> done);
 
   /// One look at what is to do; starts at most one record and one step of group 0's membership.
@@ -37,7 +37,7 @@ class ControllerLeader {
   struct State {
     bool task_under_way = false;
     bool task_failed = false;
-    bool seat_under_way = false;
+    bool membership_change_under_way = false;
     bool upgrade_under_way = false;
     std::list<Assignment> assignments_under_way;  // proposed and not applied
   };
@@ -62,9 +62,9 @@ class ControllerLeader {
   bool IsUpgradeDue(const UpgradeView& upgrade) const;
   void FinalizeIfDue();
   std::optional<record::Body> NextTask();
-  void SeatGroup();
+  void AdjustMembership();
 
-  const ClusterMetadata& image() const { return *machine_.image(); }
+  const ClusterMetadata& metadata() const { return *machine_.metadata(); }
   std::vector<Candidate> FitCandidates() const;
 
   const Controller::Options& options_;

@@ -3,17 +3,18 @@
 #include <utility>
 
 #include "base/log.h"
-#include "server/controller/fold.h"
+#include "server/controller/apply_record.h"
 
 namespace jangada::server {
 
 ControllerMachine::ControllerMachine(MachineListener& listener)
-    : listener_(listener), image_(std::make_shared<const ClusterMetadata>()) {}
+    : listener_(listener), metadata_(std::make_shared<const ClusterMetadata>()) {}
 
 void ControllerMachine::Apply(const raft::Entry& entry) {
   if (stuck_) return;
-  ClusterMetadata image = *image_;  // topics are shared: the copy costs pointers, not partitions
-  image.version = entry.index;
+  ClusterMetadata metadata =
+      *metadata_;  // topics are shared: the copy costs pointers, not partitions
+  metadata.version = entry.index;
   applied_term_ = entry.term;
   if (entry.type == raft::EntryType::kCommand) {
     const Result<record::Command> command = record::DecodeCommand(entry.payload.view());
@@ -22,18 +23,18 @@ void ControllerMachine::Apply(const raft::Entry& entry) {
       listener_.OnCannotCheckpoint(command.error());
       return;
     }
-    Result<int64_t> outcome = Fold(command->body, &image);
-    if (image.feature_level != image_->feature_level) {
-      log::Info("feature level of the cluster rose before={} now={}", image_->feature_level,
-                image.feature_level);
+    Result<int64_t> outcome = ApplyRecord(command->body, &metadata);
+    if (metadata.feature_level != metadata_->feature_level) {
+      log::Info("feature level of the cluster rose before={} now={}", metadata_->feature_level,
+                metadata.feature_level);
     }
     auto it = expected_.find(command->request);
     if (it != expected_.end()) it->second = std::move(outcome);
   }
-  Publish(std::move(image));
+  Publish(std::move(metadata));
 }
 
-Bytes ControllerMachine::EncodeState() const { return record::EncodeImage(*image_); }
+Bytes ControllerMachine::EncodeState() const { return record::EncodeMetadata(*metadata_); }
 
 Status ControllerMachine::RestoreState(std::string_view state, int64_t, int64_t) {
   applied_term_ = 0;
@@ -41,13 +42,13 @@ Status ControllerMachine::RestoreState(std::string_view state, int64_t, int64_t)
     Publish(ClusterMetadata());
     return {};
   }
-  Result<ClusterMetadata> image = record::DecodeImage(state);
-  if (!image.ok()) {
+  Result<ClusterMetadata> metadata = record::DecodeMetadata(state);
+  if (!metadata.ok()) {
     stuck_ = true;
-    listener_.OnCannotCheckpoint(image.error());
-    return image.error();
+    listener_.OnCannotCheckpoint(metadata.error());
+    return metadata.error();
   }
-  Publish(*std::move(image));
+  Publish(*std::move(metadata));
   return {};
 }
 
@@ -63,9 +64,9 @@ std::optional<Result<int64_t>> ControllerMachine::TakeOutcome(uint64_t request) 
   return std::move(node.mapped());
 }
 
-void ControllerMachine::Publish(ClusterMetadata image) {
-  image_ = std::make_shared<const ClusterMetadata>(std::move(image));
-  listener_.OnImage(image_);
+void ControllerMachine::Publish(ClusterMetadata metadata) {
+  metadata_ = std::make_shared<const ClusterMetadata>(std::move(metadata));
+  listener_.OnMetadata(metadata_);
 }
 
 }  // namespace jangada::server

@@ -42,7 +42,7 @@ bool IsMajorityOf(const Nodes& voters, const std::function<bool(NodeId)>& is_so)
 bool IsCaughtUp(const raft::RaftStatus& status, NodeId node) {
   for (const raft::PeerStatus& peer : status.peers) {
     if (peer.node != node) continue;
-    return peer.recently_active && !peer.needs_snapshot && peer.whole &&
+    return peer.recently_active && !peer.needs_snapshot && peer.intact &&
            peer.match >= status.membership.index &&
            peer.match + kMayVoteWithin >= status.last.index;
   }
@@ -70,7 +70,7 @@ MembershipStep NextMembershipStep(NodeId self, const DesiredMembers& desired,
   const auto lags = [&status](NodeId node) { return !IsCaughtUp(status, node); };
   if (std::any_of(missing.begin(), missing.end(), lags)) return StepWait{};
 
-  // With a majority that could not vote (it is being refilled, say) nobody could be elected any
+  // With a majority that could not vote (it is being repaired, say) nobody could be elected any
   // more, should this leader be lost.
   const auto may_elect = [&](NodeId node) {
     return is_live(node) && (node == self || IsCaughtUp(status, node));

@@ -14,10 +14,10 @@ bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
 /// What every node already carries, kept up to date while more is placed.
 class Load {
  public:
-  Load(const ClusterMetadata& image, const std::vector<Candidate>& candidates)
+  Load(const ClusterMetadata& metadata, const std::vector<Candidate>& candidates)
       : candidates_(candidates) {
-    for (const auto& [id, node] : image.nodes) racks_[id] = RackOf(node.id, node.rack);
-    for (const auto& [name, topic] : image.topics) {
+    for (const auto& [id, node] : metadata.nodes) racks_[id] = RackOf(node.id, node.rack);
+    for (const auto& [name, topic] : metadata.topics) {
       for (const PartitionInfo& partition : topic->partitions) Add(partition.replicas);
     }
   }
@@ -108,16 +108,16 @@ class Load {
 
 }  // namespace
 
-std::vector<Candidate> Candidates(const ClusterMetadata& image, const std::vector<NodeId>& fit) {
+std::vector<Candidate> Candidates(const ClusterMetadata& metadata, const std::vector<NodeId>& fit) {
   std::vector<Candidate> candidates;
-  for (const auto& [id, node] : image.nodes) {
+  for (const auto& [id, node] : metadata.nodes) {
     if (node.removing || node.disk_id.IsZero() || !Contains(fit, id)) continue;
     candidates.push_back({id, node.rack});
   }
   return candidates;
 }
 
-Result<Assignment> PlacePartitions(const ClusterMetadata& image,
+Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    const std::vector<Candidate>& candidates, int32_t partitions,
                                    int32_t replication_factor,
                                    const std::list<Assignment>& under_way) {
@@ -128,7 +128,7 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& image,
     return Error{ErrorCode::kInvalidArgument, "the number of replicas must be 1 or more"};
   }
   if (static_cast<size_t>(replication_factor) > candidates.size()) {
-    const auto nodes = std::count_if(image.nodes.begin(), image.nodes.end(),
+    const auto nodes = std::count_if(metadata.nodes.begin(), metadata.nodes.end(),
                                      [](const auto& node) { return !node.second.removing; });
     return Error{
         replication_factor > nodes ? ErrorCode::kInvalidArgument : ErrorCode::kFailedPrecondition,
@@ -136,7 +136,7 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& image,
             std::to_string(candidates.size()) +
             " are up: ask for fewer replicas or start more nodes"};
   }
-  Load load(image, candidates);
+  Load load(metadata, candidates);
   for (const Assignment& assignment : under_way) {
     for (const std::vector<NodeId>& replicas : assignment) load.Add(replicas);
   }
@@ -158,12 +158,12 @@ record::ReplicaChange ChangeTo(const PartitionInfo& partition, std::vector<NodeI
   return {partition.group, partition.revision, std::move(replicas), returns};
 }
 
-std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& image,
+std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
                                                const std::vector<Candidate>& candidates,
                                                NodeId node, size_t max_changes) {
-  Load load(image, candidates);
+  Load load(metadata, candidates);
   std::vector<record::ReplicaChange> changes;
-  for (const auto& [name, topic] : image.topics) {
+  for (const auto& [name, topic] : metadata.topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == max_changes) return changes;
       if (!Contains(partition.replicas, node)) continue;
@@ -187,17 +187,17 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& image,
   return changes;
 }
 
-std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& image,
+std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
                                               const std::vector<Candidate>& candidates,
                                               size_t max_changes) {
   std::optional<Load> load;  // made when it is needed: nearly always nothing is to do
   std::vector<record::ReplicaChange> changes;
-  for (const auto& [name, topic] : image.topics) {
+  for (const auto& [name, topic] : metadata.topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == max_changes) return changes;
       const auto wanted = static_cast<size_t>(ReplicationFactorOf(*topic, partition));
       if (partition.replicas.size() >= wanted) continue;
-      if (!load) load.emplace(image, candidates);
+      if (!load) load.emplace(metadata, candidates);
       load->Take(partition.replicas);
       std::vector<NodeId> replicas = partition.replicas;
       while (replicas.size() < wanted) {
@@ -214,8 +214,8 @@ std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& image,
   return changes;
 }
 
-bool HoldsPartitions(const ClusterMetadata& image, NodeId node) {
-  for (const auto& [name, topic] : image.topics) {
+bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node) {
+  for (const auto& [name, topic] : metadata.topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (Contains(partition.replicas, node) || Contains(partition.leaving, node)) return true;
     }
@@ -223,38 +223,38 @@ bool HoldsPartitions(const ClusterMetadata& image, NodeId node) {
   return false;
 }
 
-ControllerSeats SeatController(const ClusterMetadata& image,
-                               const std::vector<NodeId>& present_voters,
-                               const std::vector<NodeId>& fit) {
-  std::vector<NodeId> members;
+ControllerMembers PlaceController(const ClusterMetadata& metadata,
+                                  const std::vector<NodeId>& present_voters,
+                                  const std::vector<NodeId>& fit) {
+  std::vector<NodeId> staying;
   std::vector<NodeId> handing_over;
-  for (const auto& [id, node] : image.nodes) {
+  for (const auto& [id, node] : metadata.nodes) {
     if (node.disk_id.IsZero()) continue;
     if (!node.removing) {
-      members.push_back(id);
-    } else if (HoldsPartitions(image, id)) {
+      staying.push_back(id);
+    } else if (HoldsPartitions(metadata, id)) {
       handing_over.push_back(id);
     }
   }
-  size_t wanted = std::min(members.size(), kMaxControllerVoters);
+  size_t wanted = std::min(staying.size(), kMaxControllerVoters);
   if (wanted % 2 == 0 && wanted > 0) --wanted;  // an even voter adds no fault that can be survived
 
-  ControllerSeats seats;
-  for (const NodeId node : members) {
-    if (seats.voters.size() == kMaxControllerVoters) break;
-    if (Contains(present_voters, node)) seats.voters.push_back(node);
+  ControllerMembers members;
+  for (const NodeId node : staying) {
+    if (members.voters.size() == kMaxControllerVoters) break;
+    if (Contains(present_voters, node)) members.voters.push_back(node);
   }
-  for (const NodeId node : members) {
-    if (seats.voters.size() >= wanted) break;
-    if (!Contains(seats.voters, node) && Contains(fit, node)) seats.voters.push_back(node);
+  for (const NodeId node : staying) {
+    if (members.voters.size() >= wanted) break;
+    if (!Contains(members.voters, node) && Contains(fit, node)) members.voters.push_back(node);
   }
-  std::sort(seats.voters.begin(), seats.voters.end());
-  for (const NodeId node : members) {
-    if (!Contains(seats.voters, node)) seats.learners.push_back(node);
+  std::sort(members.voters.begin(), members.voters.end());
+  for (const NodeId node : staying) {
+    if (!Contains(members.voters, node)) members.learners.push_back(node);
   }
-  seats.learners.insert(seats.learners.end(), handing_over.begin(), handing_over.end());
-  std::sort(seats.learners.begin(), seats.learners.end());
-  return seats;
+  members.learners.insert(members.learners.end(), handing_over.begin(), handing_over.end());
+  std::sort(members.learners.begin(), members.learners.end());
+  return members;
 }
 
 }  // namespace jangada::server

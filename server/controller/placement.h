@@ -23,49 +23,49 @@ struct Candidate {
   std::string rack;
 };
 
-/// The candidates of an image among `fit` nodes, sorted by id.
-std::vector<Candidate> Candidates(const ClusterMetadata& image, const std::vector<NodeId>& fit);
+/// The candidates of metadata among `fit` nodes, sorted by id.
+std::vector<Candidate> Candidates(const ClusterMetadata& metadata, const std::vector<NodeId>& fit);
 
 using Assignment = std::vector<std::vector<NodeId>>;  // the replicas of some partitions
 
-/// `partitions` lists of `replication_factor` nodes each, in view of what the image already placed,
-/// and of what is `under_way` to be placed. kInvalidArgument when there are fewer candidates than
-/// replicas.
-Result<Assignment> PlacePartitions(const ClusterMetadata& image,
+/// `partitions` lists of `replication_factor` nodes each, in view of what the metadata already
+/// placed, and of what is `under_way` to be placed. kInvalidArgument when there are fewer
+/// candidates than replicas.
+Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
                                    const std::vector<Candidate>& candidates, int32_t partitions,
                                    int32_t replication_factor,
                                    const std::list<Assignment>& under_way = {});
 
-/// The change of a partition's replicas to these, from what the image says of it now.
+/// The change of a partition's replicas to these, from what the metadata says of it now.
 record::ReplicaChange ChangeTo(const PartitionInfo& partition, std::vector<NodeId> replicas);
 
 /// For every partition that has `node`: another node in its place where one is free, one that is
-/// leaving where no other is (what it was to make room for may never come), none where not. A
+/// leaving where no other is (what it was to make space for may never come), none where not. A
 /// partition whose only replica it is and for which no other node is free stays as it is.
-std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& image,
+std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
                                                const std::vector<Candidate>& candidates,
                                                NodeId node, size_t max_changes);
 
 /// For partitions with fewer replicas than their topic asks for: candidates that are neither
 /// replicas nor leaving, appended at the end.
-std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& image,
+std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
                                               const std::vector<Candidate>& candidates,
                                               size_t max_changes);
 
 /// Whether some partition has `node` as a replica, or as one that is leaving.
-bool HoldsPartitions(const ClusterMetadata& image, NodeId node);
+bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node);
 
 /// Who should belong to group 0: every registered node, up to kMaxControllerVoters of them as
 /// voters. Voters stay voters while they can; a voter is added only to reach an odd number (or to
 /// replace one). A node that is being removed stays a learner while it holds partitions: it must
 /// see what to hand over.
-struct ControllerSeats {
+struct ControllerMembers {
   std::vector<NodeId> voters;
   std::vector<NodeId> learners;
 };
 inline constexpr size_t kMaxControllerVoters = 5;
-ControllerSeats SeatController(const ClusterMetadata& image,
-                               const std::vector<NodeId>& present_voters,
-                               const std::vector<NodeId>& fit);
+ControllerMembers PlaceController(const ClusterMetadata& metadata,
+                                  const std::vector<NodeId>& present_voters,
+                                  const std::vector<NodeId>& fit);
 
 }  // namespace jangada::server

@@ -17,7 +17,8 @@ constexpr const char* kExcludedMethod = "reconciler.excluded";
 constexpr int64_t kExcludedTimeoutUs = 2'000'000;
 /// Replicas that are no longer wanted here are looked at in every so many rounds.
 constexpr uint64_t kRetiredEveryRounds = 4;
-/// A preferred leader whose disk was full must have had room for this long: what it leads fills it.
+/// A preferred leader whose disk was full must have had space for this long: what it leads fills
+/// it.
 constexpr int64_t kHadRoomUs = 60'000'000;
 
 /// "Does the committed membership of this group exclude me?"
@@ -58,9 +59,9 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   const Context context;
 
   // Owned by the executor.
-  ClusterMetadataPtr image = std::make_shared<const ClusterMetadata>();
-  bool acted = false;           // on some image: from then on only what changed is looked at
-  std::set<GroupId> on_disk;    // data here, not running: no image has told its topic yet
+  ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
+  bool acted = false;           // on some metadata: from then on only what changed is looked at
+  std::set<GroupId> on_disk;    // data here, not running: no metadata has told its topic yet
   std::set<GroupId> running;    // commanded to start
   std::set<GroupId> led;        // led here
   std::set<GroupId> unsettled;  // led here, perhaps not with the desired members
@@ -70,7 +71,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   std::set<GroupId> busy;       // a question or a step of the group is under way
   GroupId last_looked_at;       // unsettled groups take turns
   GroupId last_returned;        // leaderships of other nodes, too
-  GroupId last_given_away;      // led groups, too, while there is no room
+  GroupId last_given_away;      // led groups, too, while there is no space
   std::map<NodeId, int64_t> last_full_us;  // of preferred leaders
   uint64_t rounds = 0;
   Executor::TimerId timer = 0;
@@ -79,8 +80,8 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   void ArmTimer();
   void Round();
 
-  // image -> replicas
-  void OnImage(ClusterMetadataPtr next);
+  // metadata -> replicas
+  void OnMetadata(ClusterMetadataPtr next);
   void ReconcileTopic(const TopicPtr& before, const TopicPtr& topic);
   void ReconcilePartition(const PartitionInfo& partition, const TopicPtr& topic);
   bool MayFound(const PartitionInfo& partition) const;
@@ -104,7 +105,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   void OnExcludedAnswer(GroupId group, const Result<Bytes>& reply);
   bool MayErase(GroupId group) const;
 
-  bool IsPartition(GroupId group) const { return image->FindGroup(group) != nullptr; }
+  bool IsPartition(GroupId group) const { return metadata->FindGroup(group) != nullptr; }
   int64_t Now() const { return context.executor.NowUs(); }
 
   /// A callback that runs `method` on this Impl with `args`, unless it is gone or stopped.
@@ -138,29 +139,29 @@ void Reconciler::Impl::Round() {
   ArmTimer();
 }
 
-// ---- image -> replicas ----
+// ---- metadata -> replicas ----
 
-void Reconciler::Impl::OnImage(ClusterMetadataPtr next) {
+void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
   const NodeInfo* self = next->FindNode(options.self);
   if (self == nullptr || self->disk_id != context.settle.disk_id()) return;
   if (next->version < context.settle.replay_until()) return;
-  const ClusterMetadataPtr before = acted ? std::exchange(image, next) : image;
-  image = std::move(next);
+  const ClusterMetadataPtr before = acted ? std::exchange(metadata, next) : metadata;
+  metadata = std::move(next);
   acted = true;
 
   for (const auto& [name, topic] : before->topics) {
-    if (image->FindTopic(name) == topic) continue;
+    if (metadata->FindTopic(name) == topic) continue;
     for (const PartitionInfo& partition : topic->partitions) {
       if (!IsPartition(partition.group)) DropGroup(partition.group);
     }
   }
-  for (const auto& [name, topic] : image->topics) {
+  for (const auto& [name, topic] : metadata->topics) {
     const TopicPtr old = before->FindTopic(name);
     if (old != topic) ReconcileTopic(old, topic);
   }
-  // What is on disk and in no topic was deleted, unless this image is too old to know of it.
+  // What is on disk and in no topic was deleted, unless this metadata is too old to know of it.
   for (const GroupId group : std::vector<GroupId>(on_disk.begin(), on_disk.end())) {
-    if (!IsPartition(group) && group.value() < image->next_group) DropGroup(group);
+    if (!IsPartition(group) && group.value() < metadata->next_group) DropGroup(group);
   }
 }
 
@@ -182,10 +183,10 @@ void Reconciler::Impl::ReconcilePartition(const PartitionInfo& partition, const 
   const bool wanted = Contains(partition.replicas, options.self);
   if (!running.contains(group)) {
     const bool exists = on_disk.erase(group) > 0;
-    const bool founds = !exists && MayFound(partition);
-    if (!exists && !wanted && !founds) return;
+    const bool bootstraps = !exists && MayFound(partition);
+    if (!exists && !wanted && !bootstraps) return;
     running.insert(group);
-    context.host.StartPartition(partition, topic, founds);
+    context.host.StartPartition(partition, topic, bootstraps);
   }
   if (wanted) {
     retired.erase(group);
@@ -197,14 +198,14 @@ void Reconciler::Impl::ReconcilePartition(const PartitionInfo& partition, const 
 
 /// Whoever was to be among its first voters and never heard of it has voted for nobody yet, and the
 /// others may need its vote, however often the replicas were changed meanwhile: without it, the
-/// group may never have a leader that could carry out the change. What voted and was erased founds
-/// nothing, nor does a disk that came in place of one that may have voted.
+/// group may never have a leader that could carry out the change. What voted and was erased
+/// bootstraps nothing, nor does a disk that came in place of one that may have voted.
 bool Reconciler::Impl::MayFound(const PartitionInfo& partition) const {
   const bool may_be_member =
       Contains(partition.replicas, options.self) || Contains(partition.leaving, options.self);
-  return may_be_member && Contains(partition.founders, options.self) &&
+  return may_be_member && Contains(partition.first_voters, options.self) &&
          !dropped.contains(partition.group) &&
-         partition.group >= image->FindNode(options.self)->first_group;
+         partition.group >= metadata->FindNode(options.self)->first_group;
 }
 
 void Reconciler::Impl::DropGroup(GroupId group) {
@@ -224,7 +225,7 @@ void Reconciler::Impl::DropGroup(GroupId group) {
 /// Where a group that is led here has to be looked at.
 void Reconciler::Impl::SortLed(GroupId group) {
   unsettled.insert(group);
-  const PartitionInfo* partition = image->FindGroup(group);
+  const PartitionInfo* partition = metadata->FindGroup(group);
   if (partition != nullptr && partition->replicas.front() != options.self) {
     to_return.insert(group);
   } else {
@@ -250,7 +251,7 @@ void Reconciler::Impl::AskInTurns(const std::set<GroupId>& groups, GroupId* last
 void Reconciler::Impl::OnUnsettledStatus(GroupId group,
                                          const std::optional<raft::RaftStatus>& status) {
   busy.erase(group);
-  const PartitionInfo* partition = image->FindGroup(group);
+  const PartitionInfo* partition = metadata->FindGroup(group);
   if (partition == nullptr || !status || !led.contains(group)) return;
   const auto is_live = [this](NodeId node) { return context.liveness.IsLive(node, Now()); };
   MembershipStep step =
@@ -272,7 +273,7 @@ void Reconciler::Impl::OnSettled(GroupId group, const PartitionInfo& partition) 
     unsettled.erase(group);
     return;
   }
-  busy.insert(group);  // it stays unsettled until an image shows that nobody is leaving
+  busy.insert(group);  // it stays unsettled until metadata shows that nobody is leaving
   context.settle.ReportSettled(group, partition.revision,
                                Then(&Impl::OnStepDone, group, "report settled"));
 }
@@ -284,7 +285,7 @@ void Reconciler::Impl::ReturnLeaderships() {
     if (started == options.transfers_per_round) return;
     if (next == to_return.end()) next = to_return.begin();
     const GroupId group = *next;
-    const PartitionInfo* partition = image->FindGroup(group);
+    const PartitionInfo* partition = metadata->FindGroup(group);
     if (partition == nullptr || unsettled.contains(group) || busy.contains(group)) continue;
     const NodeId preferred = partition->replicas.front();
     const bool fit = context.liveness.IsFit(preferred, Now());
@@ -301,7 +302,7 @@ void Reconciler::Impl::ReturnLeaderships() {
   }
 }
 
-/// A leader whose disk is full refuses every record, though the other replicas may have room.
+/// A leader whose disk is full refuses every record, though the other replicas may have space.
 void Reconciler::Impl::OnStatusWithoutRoom(GroupId group,
                                            const std::optional<raft::RaftStatus>& status) {
   std::vector<NodeId> voters;
@@ -348,12 +349,12 @@ void Reconciler::Impl::OnRetiredStatus(GroupId group,
   busy.erase(group);
   if (!status || !MayErase(group)) return;
   // A damaged log may end in a membership of long ago: then others know better.
-  const bool knows = !status->refilling && IsFinal(*status);
+  const bool knows = !status->repairing && IsFinal(*status);
   if (knows && !HasMember(status->membership.membership, options.self)) {
     return DropGroup(group);
   }
   // A removed member often never hears that it was: nobody sends to it any more. It asks.
-  const PartitionInfo* partition = image->FindGroup(group);
+  const PartitionInfo* partition = metadata->FindGroup(group);
   const auto& replicas = partition->replicas;
   const NodeId whom =
       status->leader.value_or(replicas[rounds / kRetiredEveryRounds % replicas.size()]);
@@ -408,8 +409,8 @@ void Reconciler::Stop() {
   impl_->context.executor.Cancel(impl_->timer);
 }
 
-void Reconciler::OnImage(ClusterMetadataPtr image) {
-  if (!impl_->stopped) impl_->OnImage(std::move(image));
+void Reconciler::OnMetadata(ClusterMetadataPtr metadata) {
+  if (!impl_->stopped) impl_->OnMetadata(std::move(metadata));
 }
 
 void Reconciler::OnLeadership(GroupId group, bool leading) {

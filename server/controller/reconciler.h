@@ -1,8 +1,8 @@
-// Reconciler: makes this node's replicas what the cluster image says. Diffs each new image against
-// what runs here, moves the memberships of the groups led here towards the desired replicas, and
-// gives leaderships back to preferred leaders, gently, or away while this node's disk is full. Soft
-// state only: a restart starts over from image and disk. Runs on the controller's executor (group
-// 0's shard).
+// Reconciler: makes this node's replicas what the cluster metadata says. Diffs each new metadata
+// against what runs here, moves the memberships of the groups led here towards the desired
+// replicas, and gives leaderships back to preferred leaders, gently, or away while this node's disk
+// is full. Soft state only: a restart starts over from metadata and disk. Runs on the controller's
+// executor (group 0's shard).
 #pragma once
 
 #include <cstdint>
@@ -31,14 +31,14 @@ class LocalReplicas {
   virtual ~LocalReplicas() = default;
 
   /// Starts the partition's replica from what is on disk, or new. `bootstrap`: the group is being
-  /// created and partition.founders are its first voters; otherwise, and where it was erased here
+  /// created and partition.first_voters vote in it; otherwise, and where it was erased here
   /// before, a new one starts empty and waits for a leader.
   virtual void StartPartition(const PartitionInfo& partition,
                               std::shared_ptr<const TopicInfo> topic, bool bootstrap) = 0;
   /// Stops the replica, if it runs, and erases all of the group's data.
   virtual void ErasePartition(GroupId group) = 0;
   virtual void UpdateConfig(GroupId group, std::shared_ptr<const TopicInfo> topic) = 0;
-  /// Whether this node's disk has room for produced records.
+  /// Whether this node's disk has space for produced records.
   virtual bool HasRoom() const = 0;
 
   /// nullopt: no such replica runs here.
@@ -52,12 +52,12 @@ class LocalReplicas {
 class ReconcilerFront {
  public:
   virtual ~ReconcilerFront() = default;
-  /// This node's disk. Images in which it has another one are of a past that this disk had no part
-  /// in.
+  /// This node's disk. Metadata in which it has another one are of a past that this disk had no
+  /// part in.
   virtual Uuid disk_id() const = 0;
-  /// Last index of group 0's log on this disk when the node started. Images before it are replayed
-  /// history: what this node did then must not be done again (a group that it erased must not be
-  /// bootstrapped).
+  /// Last index of group 0's log on this disk when the node started. Metadata before it are
+  /// replayed history: what this node did then must not be done again (a group that it erased must
+  /// not be bootstrapped).
   virtual uint64_t replay_until() const = 0;
   /// Tells the controller's leader that the group's committed membership is the desired one.
   virtual void ReportSettled(GroupId group, uint64_t revision, Callback<Status> done) = 0;
@@ -81,13 +81,13 @@ class Reconciler {
   };
 
   /// `on_disk`: every partition group that the store holds. None of them runs yet: the reconciler
-  /// starts them when an image tells it their topic.
+  /// starts them when metadata tells it their topic.
   Reconciler(const Options& options, const Context& context, std::vector<GroupId> on_disk);
   ~Reconciler();
   Reconciler(const Reconciler&) = delete;
   Reconciler& operator=(const Reconciler&) = delete;
 
-  void OnImage(ClusterMetadataPtr image);
+  void OnMetadata(ClusterMetadataPtr metadata);
   /// A replica here became ready to lead `group`, or leads it no longer.
   void OnLeadership(GroupId group, bool leading);
   /// Peer calls whose method begins with kCallPrefix.

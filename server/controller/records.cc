@@ -17,7 +17,7 @@ namespace pb = jangada::v1::controller;
 
 // ---- shared parts: ToProto writes, FromProto reads ----
 // Reading is lenient about values: a record was checked before it was proposed and is checked again
-// when it is folded. Only the shape of a UUID is checked here, by the caller of ReadUuid.
+// when it is applied. Only the shape of a UUID is checked here, by the caller of ReadUuid.
 
 void ToProto(const Uuid& id, pb::Uuid* out) { out->set_raw(id.Raw()); }
 
@@ -46,13 +46,13 @@ std::vector<NodeId> FromProto(const pb::Replicas& in) {
   return nodes;
 }
 
-void ToProto(const FounderDisk& founder, pb::FounderDisk* out) {
-  out->set_node(founder.node.value());
-  ToProto(founder.peer, out->mutable_peer());
-  ToProto(founder.disk_id, out->mutable_disk_id());
+void ToProto(const SeedDisk& seed_node, pb::FounderDisk* out) {
+  out->set_node(seed_node.node.value());
+  ToProto(seed_node.peer, out->mutable_peer());
+  ToProto(seed_node.disk_id, out->mutable_disk_id());
 }
 
-FounderDisk FromProto(const pb::FounderDisk& in, bool* good) {
+SeedDisk FromProto(const pb::FounderDisk& in, bool* good) {
   return {NodeId(in.node()), FromProto(in.peer()), ReadUuid(in.disk_id(), good)};
 }
 
@@ -97,14 +97,14 @@ std::map<std::string, std::string> FromProtoMap(const ProtoMap& in) {
 void Write(const FoundCluster& body, pb::Command* out) {
   pb::FoundCluster* to = out->mutable_found_cluster();
   ToProto(body.cluster_id, to->mutable_cluster_id());
-  for (const FounderDisk& founder : body.founders) ToProto(founder, to->add_founders());
+  for (const SeedDisk& seed_node : body.seed_nodes) ToProto(seed_node, to->add_founders());
 }
 
 Body Read(const pb::FoundCluster& in, bool* good) {
   FoundCluster body;
   body.cluster_id = ReadUuid(in.cluster_id(), good);
-  for (const pb::FounderDisk& founder : in.founders()) {
-    body.founders.push_back(FromProto(founder, good));
+  for (const pb::FounderDisk& seed_node : in.founders()) {
+    body.seed_nodes.push_back(FromProto(seed_node, good));
   }
   return body;
 }
@@ -262,7 +262,7 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
   return std::nullopt;
 }
 
-// ---- the image ----
+// ---- the metadata ----
 
 void ToProto(const TopicInfo& topic, pb::Topic* out) {
   out->set_name(topic.name);
@@ -272,7 +272,7 @@ void ToProto(const TopicInfo& topic, pb::Topic* out) {
     pb::Partition* to = out->add_partitions();
     to->set_group(partition.group.value());
     ToProto(partition.replicas, to->mutable_replicas());
-    ToProto(partition.founders, to->mutable_founders());
+    ToProto(partition.first_voters, to->mutable_founders());
     to->set_revision(partition.revision);
     ToProto(partition.leaving, to->mutable_leaving());
     to->set_replication_factor(partition.replication_factor);
@@ -292,7 +292,7 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
     partition.partition = static_cast<int32_t>(topic.partitions.size());
     partition.group = GroupId(from.group());
     partition.replicas = FromProto(from.replicas());
-    partition.founders = FromProto(from.founders());
+    partition.first_voters = FromProto(from.founders());
     partition.revision = from.revision();
     partition.leaving = FromProto(from.leaving());
     partition.replication_factor = from.replication_factor();
@@ -429,55 +429,55 @@ Result<Command> DecodeCommand(std::string_view bytes) {
   return Command{in.request(), *std::move(body)};
 }
 
-Bytes EncodeImage(const ClusterMetadata& image) {
+Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   pb::Image out;
-  out.set_version(image.feature_level);
-  ToProto(image.cluster_id, out.mutable_cluster_id());
-  out.set_applied(image.version);
-  for (const FounderDisk& founder : image.founders) ToProto(founder, out.add_founders());
-  for (const auto& [id, node] : image.nodes) ToProto(node, out.add_nodes());
-  for (const auto& [name, topic] : image.topics) ToProto(*topic, out.add_topics());
-  for (const Uuid& id : image.deleted_topics) ToProto(id, out.add_deleted_topics());
-  out.set_next_group(image.next_group);
-  out.set_next_producer_id(image.next_producer_id);
-  ToProto(image.cluster_configs, out.mutable_cluster_configs());
-  // A record of an older kind was folded into something that older programs cannot read.
-  DCHECK(LevelOf(out) <= image.feature_level);
+  out.set_version(metadata.feature_level);
+  ToProto(metadata.cluster_id, out.mutable_cluster_id());
+  out.set_applied(metadata.version);
+  for (const SeedDisk& seed_node : metadata.seed_nodes) ToProto(seed_node, out.add_founders());
+  for (const auto& [id, node] : metadata.nodes) ToProto(node, out.add_nodes());
+  for (const auto& [name, topic] : metadata.topics) ToProto(*topic, out.add_topics());
+  for (const Uuid& id : metadata.deleted_topics) ToProto(id, out.add_deleted_topics());
+  out.set_next_group(metadata.next_group);
+  out.set_next_producer_id(metadata.next_producer_id);
+  ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
+  // A record of an older kind was turned into something that older programs cannot read.
+  DCHECK(LevelOf(out) <= metadata.feature_level);
   return Serialize(out);
 }
 
-Result<ClusterMetadata> DecodeImage(std::string_view bytes) {
+Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
   constexpr const char* kWhat = "a checkpoint of the controller";
   pb::Image in;
   if (!in.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return Corrupt(kWhat);
   TRY(CheckShape(in, kWhat, in.version()));
   for (const pb::Topic& topic : in.topics()) TRY(CheckKind(topic.kind(), kWhat));
   bool good = true;
-  ClusterMetadata image;
-  image.cluster_id = ReadUuid(in.cluster_id(), &good);
-  image.version = in.applied();
-  image.feature_level = in.version();
-  for (const pb::FounderDisk& founder : in.founders()) {
-    image.founders.push_back(FromProto(founder, &good));
+  ClusterMetadata metadata;
+  metadata.cluster_id = ReadUuid(in.cluster_id(), &good);
+  metadata.version = in.applied();
+  metadata.feature_level = in.version();
+  for (const pb::FounderDisk& seed_node : in.founders()) {
+    metadata.seed_nodes.push_back(FromProto(seed_node, &good));
   }
   for (const pb::NodeInfo& node : in.nodes()) {
-    image.nodes[NodeId(node.node())] = FromProto(node, &good);
+    metadata.nodes[NodeId(node.node())] = FromProto(node, &good);
   }
   for (const pb::Topic& from : in.topics()) {
     auto topic = std::make_shared<const TopicInfo>(FromProto(from, &good));
     for (const PartitionInfo& partition : topic->partitions) {
-      image.groups[partition.group] = {topic->name, partition.partition};
+      metadata.groups[partition.group] = {topic->name, partition.partition};
     }
-    image.topics[topic->name] = std::move(topic);
+    metadata.topics[topic->name] = std::move(topic);
   }
   for (const pb::Uuid& id : in.deleted_topics()) {
-    image.deleted_topics.push_back(ReadUuid(id, &good));
+    metadata.deleted_topics.push_back(ReadUuid(id, &good));
   }
-  image.next_group = in.next_group();
-  image.next_producer_id = in.next_producer_id();
-  image.cluster_configs = FromProtoMap(in.cluster_configs());
+  metadata.next_group = in.next_group();
+  metadata.next_producer_id = in.next_producer_id();
+  metadata.cluster_configs = FromProtoMap(in.cluster_configs());
   if (!good) return Corrupt(kWhat);
-  return image;
+  return metadata;
 }
 
 }  // namespace jangada::server::record

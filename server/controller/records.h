@@ -1,7 +1,7 @@
 // The controller's records: every change of the cluster, as plain structs, and their bytes in group
 // 0's log and checkpoints (proto/jangada/v1/controller_records.proto; formats are versioned and
 // never change silently). A record that this version of the program doesn't know is refused with a
-// sentence: a node that cannot fold an entry must stop, not guess. Pure; any thread.
+// sentence: a node that cannot apply an entry must stop, not guess. Pure; any thread.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ namespace jangada::server::record {
 /// The first record of group 0. Every later one of its kind is refused.
 struct FoundCluster {
   Uuid cluster_id;
-  std::vector<FounderDisk> founders;
+  std::vector<SeedDisk> seed_nodes;
   friend bool operator==(const FoundCluster&, const FoundCluster&) = default;
 };
 
@@ -148,7 +148,7 @@ Bytes EncodeCommand(const Command& command);
 Result<Command> DecodeCommand(std::string_view bytes);
 
 /// The state of group 0 in its checkpoints.
-Bytes EncodeImage(const ClusterMetadata& image);
-Result<ClusterMetadata> DecodeImage(std::string_view bytes);
+Bytes EncodeMetadata(const ClusterMetadata& metadata);
+Result<ClusterMetadata> DecodeMetadata(std::string_view bytes);
 
 }  // namespace jangada::server::record

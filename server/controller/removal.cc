@@ -76,20 +76,20 @@ Status CheckPartition(NodeId node, const RemovalView& view, const std::string& w
 }
 
 Status CheckController(NodeId node, const RemovalView& view) {
-  ClusterMetadata without = view.image;
+  ClusterMetadata without = view.metadata;
   const auto leaving = without.nodes.find(node);
   if (leaving == without.nodes.end() || !Contains(view.controller_voters, node)) return {};
   leaving->second.removing = true;
-  const ControllerSeats seats = SeatController(without, view.controller_voters, view.live);
-  const Quorum later(seats.voters, view.live);
-  if (seats.voters.empty() || later.holds()) return {};
+  const ControllerMembers members = PlaceController(without, view.controller_voters, view.live);
+  const Quorum later(members.voters, view.live);
+  if (members.voters.empty() || later.holds()) return {};
   return NoMajorityWithout(node, later.Of("voters of the controller"));
 }
 
 }  // namespace
 
 Status CheckRemoval(NodeId node, const RemovalView& view) {
-  for (const auto& [name, topic] : view.image.topics) {
+  for (const auto& [name, topic] : view.metadata.topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       const std::string which = "partition " + name + "/" + std::to_string(partition.partition);
       TRY(CheckPartition(node, view, which, partition));

@@ -14,7 +14,7 @@
 namespace jangada::server {
 
 struct RemovalView {
-  const ClusterMetadata& image;
+  const ClusterMetadata& metadata;
   const std::vector<Candidate>& candidates;  // for replicas in the node's place
   const std::vector<NodeId>& live;
   const std::vector<NodeId>& controller_voters;

@@ -114,7 +114,7 @@ struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done
   std::string message;
   int64_t value = 0;             // the first of the producer ids; the cluster's feature level
-  uint64_t version = 0;          // done: visible in images from this version on
+  uint64_t version = 0;          // done: visible in metadata from this version on
   std::optional<NodeId> leader;  // kNotLeader: who may lead
   static void Fields(auto& m, auto& v) {
     v(m.error), v(m.message), v(m.value), v(m.version), v(m.leader);

@@ -27,17 +27,18 @@ std::string HindranceBy(const NodeInfo& node, const NodeView& view, uint32_t lev
 
 }  // namespace
 
-UpgradeView ExamineUpgrade(const ClusterMetadata& image, const std::map<NodeId, NodeView>& nodes) {
-  UpgradeView upgrade{.feature_level = image.feature_level, .next = 0, .hindrance = ""};
+UpgradeView ExamineUpgrade(const ClusterMetadata& metadata,
+                           const std::map<NodeId, NodeView>& nodes) {
+  UpgradeView upgrade{.feature_level = metadata.feature_level, .next = 0, .hindrance = ""};
   uint32_t newest = 0;
   for (const auto& [id, node] : nodes) {
-    if (node.live && image.FindNode(id) != nullptr) {
+    if (node.live && metadata.FindNode(id) != nullptr) {
       newest = std::max(newest, node.condition.feature_level);
     }
   }
-  if (newest <= image.feature_level) return upgrade;
+  if (newest <= metadata.feature_level) return upgrade;
   upgrade.next = newest;
-  for (const auto& [id, node] : image.nodes) {
+  for (const auto& [id, node] : metadata.nodes) {
     if (node.disk_id.IsZero()) continue;  // it never started: it has no program to go back to
     const auto view = nodes.find(id);
     const std::string one =
@@ -64,8 +65,8 @@ std::map<NodeId, NodeView> KnownNodes(const Liveness& liveness, NodeId self, int
   return nodes;
 }
 
-bool NeverHeldATopic(const ClusterMetadata& image) {
-  return image.next_group == ClusterMetadata().next_group;
+bool NeverHeldATopic(const ClusterMetadata& metadata) {
+  return metadata.next_group == ClusterMetadata().next_group;
 }
 
 }  // namespace jangada::server

@@ -14,7 +14,8 @@ namespace jangada::server {
 
 /// `nodes` holds the node that asks, too. Every member of the cluster must live and know the level
 /// that waits: one that is down may be started with the program that it had.
-UpgradeView ExamineUpgrade(const ClusterMetadata& image, const std::map<NodeId, NodeView>& nodes);
+UpgradeView ExamineUpgrade(const ClusterMetadata& metadata,
+                           const std::map<NodeId, NodeView>& nodes);
 
 /// The refusal where there is a hindrance.
 Error CannotFinalize(const UpgradeView& upgrade);
@@ -26,6 +27,6 @@ bool IsOlderThanUpgrades(std::optional<NodeId> leader, const std::map<NodeId, No
 std::map<NodeId, NodeView> KnownNodes(const Liveness& liveness, NodeId self, int64_t now_us);
 
 /// Nobody can want to go back to an older program for the sake of what is in it.
-bool NeverHeldATopic(const ClusterMetadata& image);
+bool NeverHeldATopic(const ClusterMetadata& metadata);
 
 }  // namespace jangada::server

@@ -2,10 +2,10 @@
 
 # What the APIs know of groups, too.
 jangada_library(jangada_consumer_protocol
-  SOURCES assignor.cc consumer_protocol.cc shard_of.cc
+  SOURCES assignor.cc consumer_protocol.cc offsets_partition.cc
   PUBLIC jangada_base)
 
 jangada_library(jangada_groups
-  SOURCES coordinator.cc coordinator_offsets.cc group.cc group_join.cc records.cc shard_state.cc
+  SOURCES coordinator.cc coordinator_offsets.cc group.cc group_join.cc records.cc coordinator_state.cc
   PUBLIC jangada_replication jangada_base jangada_consumer_protocol
   PRIVATE jangada_log)

@@ -26,7 +26,7 @@ class Coordinator::Machine final : public StateMachine {
 
   void Apply(const raft::Entry& entry) override { coordinator_.Apply(entry); }
   Bytes EncodeState() const override { return coordinator_.state_.Encode(); }
-  bool IsWhole() const override { return !coordinator_.stuck_; }
+  bool AppliedEverything() const override { return !coordinator_.stuck_; }
   Status RestoreState(std::string_view state, int64_t, int64_t) override {
     coordinator_.used_us_.clear();
     return coordinator_.state_.Restore(state);
@@ -94,7 +94,7 @@ void Coordinator::OnLeaderReady() {
               options_.replica.group.value(), options_.where.partition, state_.groups().size(),
               members);
   }
-  image_looked_at_ = 0;
+  metadata_looked_at_ = 0;
   ArmHousekeeping();
 }
 
@@ -195,7 +195,7 @@ void Coordinator::OnRecorded(const std::string& id, uint64_t incarnation, uint64
 }
 
 void Coordinator::Propose(const Command& command, Callback<GroupError> done) {
-  CHECK_LE(LevelOf(command), options_.image()->feature_level);
+  CHECK_LE(LevelOf(command), options_.metadata()->feature_level);
   Bytes payload = EncodeCommand(command);
   if (payload.size() > kMaxCommandBytes + kMaxGroupBytes) return done(GroupError::kTooLarge);
   replica_.Append(raft::EntryType::kCommand, std::move(payload), 0,

@@ -1,7 +1,7 @@
-// Coordinator: one shard of the consumer groups on this node: a Replica whose log folds into groups
-// and committed offsets (ShardState). Where it leads, it also holds the live groups: their sessions
-// and rebalances are soft state that begins anew with each leader, from what the log says of them,
-// so that members whose sessions allow it don't notice the change.
+// Coordinator: one shard of the consumer groups on this node: a Replica whose log results in groups
+// and committed offsets (CoordinatorState). Where it leads, it also holds the live groups: their
+// sessions and rebalances are soft state that begins anew with each leader, from what the log says
+// of them, so that members whose sessions allow it don't notice the change.
 //
 // All calls on the shard that owns it; each ends in one call of its `done`, there too, possibly
 // before it returns. A `done` must not destroy the coordinator. See GroupBroker for the calls.
@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/groups/coordinator_state.h"
 #include "server/groups/group.h"
-#include "server/groups/shard_state.h"
 #include "server/replication/replicated_log.h"
 
 namespace jangada::server::groups {
@@ -43,7 +43,7 @@ struct CoordinatorOptions {
   int64_t offsets_retention_ms = int64_t{7} * 24 * 3600 * 1000;
   int64_t housekeeping_us = 10'000'000;  // how often a leader looks what has expired
   uint64_t seed = 0;                     // of member ids
-  std::function<ClusterMetadataPtr()> image;
+  std::function<ClusterMetadataPtr()> metadata;
 };
 
 class Coordinator final : public ReplicatedLog {
@@ -82,7 +82,7 @@ class Coordinator final : public ReplicatedLog {
   void DeleteGroup(const std::string& group, Callback<GroupError> done);
 
   /// What the log says, applied so far.
-  const ShardState& state() const { return state_; }
+  const CoordinatorState& state() const { return state_; }
 
  private:
   class Machine;
@@ -116,7 +116,7 @@ class Coordinator final : public ReplicatedLog {
   void Propose(const Command& command, Callback<GroupError> done);
 
   GroupError CheckCommitter(const GroupMembership& member);
-  GroupError CheckOffset(const ClusterMetadata& image, const std::string& group,
+  GroupError CheckOffset(const ClusterMetadata& metadata, const std::string& group,
                          const OffsetToCommit& offset) const;
   FetchedOffsets Read(const FetchOffsets& request) const;
   void ArmHousekeeping();
@@ -138,8 +138,8 @@ class Coordinator final : public ReplicatedLog {
   const ReplicaContext context_;
   ReplicaObserver& observer_;
 
-  ShardState state_;    // the machine's; above the replica, which restores it
-  bool stuck_ = false;  // an entry could not be folded: nothing after it may be
+  CoordinatorState state_;  // the machine's; above the replica, which restores it
+  bool stuck_ = false;      // an entry could not be applied: nothing after it may be
   Random random_;
   raft::Index replayed_until_ = 0;  // entries up to here were applied before, perhaps long ago
   /// When groups of state_ were last used, by this machine's monotonic clock and as far as it saw
@@ -156,7 +156,7 @@ class Coordinator final : public ReplicatedLog {
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = kNever;
   Executor::TimerId housekeeping_timer_ = 0;
-  uint64_t image_looked_at_ = 0;  // version of the image whose topics were compared last
+  uint64_t metadata_looked_at_ = 0;  // version of the metadata whose topics were compared last
 
   std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
   Replica replica_;  // last: it calls the machine, which uses all of the above

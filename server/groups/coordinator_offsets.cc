@@ -16,9 +16,9 @@ constexpr size_t kExpireAtOnce = 1000;  // groups in one entry
 constexpr int64_t kKeepWithoutOffsetsMs = 600'000;
 
 /// The topic of that partition; nullptr if there is none.
-const TopicInfo* TopicOf(const ClusterMetadata& image, const TopicPartition& where) {
-  const auto found = image.topics.find(where.topic);
-  if (found == image.topics.end()) return nullptr;
+const TopicInfo* TopicOf(const ClusterMetadata& metadata, const TopicPartition& where) {
+  const auto found = metadata.topics.find(where.topic);
+  if (found == metadata.topics.end()) return nullptr;
   const TopicInfo& topic = *found->second;
   const bool has =
       where.partition >= 0 && static_cast<size_t>(where.partition) < topic.partitions.size();
@@ -41,9 +41,9 @@ GroupError Coordinator::CheckCommitter(const GroupMembership& member) {
 }
 
 /// Where the shard is full, what is there may still move on.
-GroupError Coordinator::CheckOffset(const ClusterMetadata& image, const std::string& group,
+GroupError Coordinator::CheckOffset(const ClusterMetadata& metadata, const std::string& group,
                                     const OffsetToCommit& offset) const {
-  const TopicInfo* const topic = TopicOf(image, offset.where);
+  const TopicInfo* const topic = TopicOf(metadata, offset.where);
   if (topic == nullptr) return GroupError::kUnknownTopic;
   if (offset.metadata.size() > kMaxOffsetMetadataBytes) return GroupError::kMetadataTooLarge;
   if (state_.bytes() < kMaxShardBytes) return GroupError::kNone;
@@ -53,9 +53,9 @@ GroupError Coordinator::CheckOffset(const ClusterMetadata& image, const std::str
 }
 
 void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
-  const ClusterMetadataPtr image = options_.image();
+  const ClusterMetadataPtr metadata = options_.metadata();
   GroupError error = CheckGroup(request.member.group);
-  if (error == GroupError::kNone && image->version < state_.image_version()) {
+  if (error == GroupError::kNone && metadata->version < state_.metadata_version()) {
     error = GroupError::kLoading;
   }
   if (error == GroupError::kNone) error = CheckCommitter(request.member);
@@ -64,15 +64,15 @@ void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
   OffsetErrors answer;
   CommitCommand command{.group = request.member.group,
                         .at_ms = context_.DateMs(),
-                        .image_version = image->version,
+                        .metadata_version = metadata->version,
                         .topics = {}};
   size_t bytes = 0;
   for (OffsetToCommit& offset : request.offsets) {
-    answer.each.push_back(CheckOffset(*image, command.group, offset));
+    answer.each.push_back(CheckOffset(*metadata, command.group, offset));
     if (answer.each.back() != GroupError::kNone) continue;
     bytes += offset.metadata.size() + sizeof(OffsetRecord);
     TopicOffsets& topic = command.topics[offset.where.topic];
-    topic.topic_id = TopicOf(*image, offset.where)->id;
+    topic.topic_id = TopicOf(*metadata, offset.where)->id;
     topic.partitions[offset.where.partition] = {.offset = offset.offset,
                                                 .leader_epoch = offset.leader_epoch,
                                                 .metadata = std::move(offset.metadata),
@@ -105,8 +105,8 @@ void Coordinator::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
 
 /// Offsets of a topic that is gone are as if they were gone already.
 FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
-  const ClusterMetadataPtr image = options_.image();
-  if (image->version < state_.image_version()) {
+  const ClusterMetadataPtr metadata = options_.metadata();
+  if (metadata->version < state_.metadata_version()) {
     return {.error = GroupError::kLoading, .offsets = {}};
   }
   std::vector<TopicPartition> asked;
@@ -119,7 +119,7 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
   }
   FetchedOffsets answer;
   for (TopicPartition& where : asked) {
-    const TopicInfo* topic = TopicOf(*image, where);
+    const TopicInfo* topic = TopicOf(*metadata, where);
     const OffsetRecord* kept =
         topic == nullptr ? nullptr : state_.FindOffset(request.group, where, topic->id);
     if (kept == nullptr && !request.where) continue;
@@ -243,11 +243,11 @@ void Coordinator::ExpireIdleGroups() {
 }
 
 void Coordinator::DropDeletedTopics() {
-  const ClusterMetadataPtr image = options_.image();
-  if (image->version < state_.image_version()) return;  // what is missing there may be new
-  if (image->version == image_looked_at_) return;
+  const ClusterMetadataPtr metadata = options_.metadata();
+  if (metadata->version < state_.metadata_version()) return;  // what is missing there may be new
+  if (metadata->version == metadata_looked_at_) return;
   std::set<Uuid> there;
-  for (const auto& [name, topic] : image->topics) there.insert(topic->id);
+  for (const auto& [name, topic] : metadata->topics) there.insert(topic->id);
   std::set<Uuid> gone;
   for (const auto& [id, kept] : state_.groups()) {
     for (const auto& [name, topic] : kept.topics) {
@@ -255,7 +255,7 @@ void Coordinator::DropDeletedTopics() {
     }
   }
   if (gone.empty()) {
-    image_looked_at_ = image->version;
+    metadata_looked_at_ = metadata->version;
     return;
   }
   log::Info("offsets of deleted topics go group={} topics={}", options_.replica.group.value(),

@@ -84,9 +84,11 @@ struct SetGroup {
 struct CommitCommand {
   std::string group;
   int64_t at_ms = 0;
-  uint64_t image_version = 0;  // of the cluster image that named the topics' ids
+  uint64_t metadata_version = 0;  // of the cluster metadata that named the topics' ids
   std::map<std::string, TopicOffsets> topics;
-  static void Fields(auto& m, auto& v) { v(m.group), v(m.at_ms), v(m.image_version), v(m.topics); }
+  static void Fields(auto& m, auto& v) {
+    v(m.group), v(m.at_ms), v(m.metadata_version), v(m.topics);
+  }
   friend bool operator==(const CommitCommand&, const CommitCommand&) = default;
 };
 

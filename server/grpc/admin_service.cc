@@ -34,10 +34,10 @@ bool Checked(UnaryCall* call, const Status& status) {
   return status.ok();
 }
 
-void AddNodes(const Broker& broker, const ClusterMetadata& image,
+void AddNodes(const Broker& broker, const ClusterMetadata& metadata,
               google::protobuf::RepeatedPtrField<v1::Node>* out) {
   const std::map<NodeId, NodeView> known = broker.Nodes();
-  for (const auto& [id, node] : image.nodes) {
+  for (const auto& [id, node] : metadata.nodes) {
     const auto view = known.find(id);
     ToProto(node, view == known.end() ? NodeView() : view->second, out->Add());
   }
@@ -59,7 +59,7 @@ grpc::ServerUnaryReactor* AdminService::CreateTopic(grpc::CallbackServerContext*
     return call;
   }
   if (create->replication_factor == 0) {
-    const auto nodes = static_cast<int32_t>(shared_.broker.image()->nodes.size());
+    const auto nodes = static_cast<int32_t>(shared_.broker.metadata()->nodes.size());
     create->replication_factor = std::clamp(nodes, 1, kDefaultReplicationFactor);
   }
   create->timeout_us = std::clamp<int64_t>(call->scope().MicrosLeft(), 1, create->timeout_us);
@@ -85,7 +85,7 @@ grpc::ServerUnaryReactor* AdminService::ListTopics(grpc::CallbackServerContext* 
                                                    const v1::ListTopicsRequest*,
                                                    v1::ListTopicsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kListTopics, *context, kDefaultCallUs);
-  for (const auto& [name, topic] : shared_.broker.image()->topics) {
+  for (const auto& [name, topic] : shared_.broker.metadata()->topics) {
     auto* entry = response->add_topics();
     entry->set_name(name);
     entry->set_topic_id(topic->id.ToString());
@@ -101,18 +101,18 @@ grpc::ServerUnaryReactor* AdminService::DescribeTopics(grpc::CallbackServerConte
                                                        v1::DescribeTopicsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeTopics, *context, kDefaultCallUs);
   auto describe = [this, request, response](Callback<Result<bool>> tried) {
-    const ClusterMetadataPtr image = shared_.broker.image();
+    const ClusterMetadataPtr metadata = shared_.broker.metadata();
     response->Clear();
     for (const std::string& name : request->names()) {
-      const auto topic = image->FindTopic(name);
+      const auto topic = metadata->FindTopic(name);
       if (topic == nullptr) return tried(NoTopic(name));
       ToProto(*topic, shared_.broker, response->add_topics());
     }
     if (request->names().empty()) {
-      for (const auto& [name, topic] : image->topics)
+      for (const auto& [name, topic] : metadata->topics)
         ToProto(*topic, shared_.broker, response->add_topics());
     }
-    AddNodes(shared_.broker, *image, response->mutable_nodes());
+    AddNodes(shared_.broker, *metadata, response->mutable_nodes());
     response->set_controller_node_id(ControllerOf(shared_.broker));
     tried(true);
   };
@@ -156,11 +156,11 @@ grpc::ServerUnaryReactor* AdminService::DescribeCluster(grpc::CallbackServerCont
                                                         const v1::DescribeClusterRequest*,
                                                         v1::DescribeClusterResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeCluster, *context, kDefaultCallUs);
-  const ClusterMetadataPtr image = shared_.broker.image();
-  response->set_cluster_id(image->cluster_id.ToString());
+  const ClusterMetadataPtr metadata = shared_.broker.metadata();
+  response->set_cluster_id(metadata->cluster_id.ToString());
   response->set_node_id(shared_.broker.self().value());
   response->set_controller_node_id(ControllerOf(shared_.broker));
-  AddNodes(shared_.broker, *image, response->mutable_nodes());
+  AddNodes(shared_.broker, *metadata, response->mutable_nodes());
   const UpgradeView upgrade = shared_.broker.Upgrade();
   response->set_feature_level(upgrade.feature_level);
   response->set_next_feature_level(upgrade.next);
@@ -176,8 +176,8 @@ grpc::ServerUnaryReactor* AdminService::TransferLeadership(
   if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
   if (!Checked(call, CheckNodeId("to_node_id", request->to_node_id()))) return call;
   const TopicPartition where{request->topic(), request->partition()};
-  shared_.router.TransferLeadership(where, NodeId(request->to_node_id()), call->scope(),
-                                    AnswerTo(call, where));
+  shared_.forwarding.TransferLeadership(where, NodeId(request->to_node_id()), call->scope(),
+                                        AnswerTo(call, where));
   return call;
 }
 
@@ -208,14 +208,14 @@ grpc::ServerUnaryReactor* AdminService::DeleteRecords(grpc::CallbackServerContex
     call->Answer();
   };
   if (request->before_offset() >= 0) {
-    shared_.router.DeleteRecords(where, request->before_offset(), call->scope(), deleted);
+    shared_.forwarding.DeleteRecords(where, request->before_offset(), call->scope(), deleted);
   } else if (request->before_offset() == -1) {
-    shared_.router.ListOffset(where, kLatestOffset, call->scope(),
-                              [this, call, where, deleted](Result<ListedOffset> latest) {
-                                if (!latest.ok()) return call->Fail(latest.error(), where);
-                                shared_.router.DeleteRecords(where, latest->offset, call->scope(),
-                                                             deleted);
-                              });
+    shared_.forwarding.ListOffset(where, kLatestOffset, call->scope(),
+                                  [this, call, where, deleted](Result<ListedOffset> latest) {
+                                    if (!latest.ok()) return call->Fail(latest.error(), where);
+                                    shared_.forwarding.DeleteRecords(where, latest->offset,
+                                                                     call->scope(), deleted);
+                                  });
   } else {
     call->Fail({ErrorCode::kInvalidArgument, "before_offset is " +
                                                  std::to_string(request->before_offset()) +

@@ -1,6 +1,6 @@
 // AdminService: the calls of the service Admin. Changes of the cluster go to the broker, which
-// passes them to the controller; questions about one partition go to its leader through the router.
-// Runs on gRPC's threads; never blocks.
+// passes them to the controller; questions about one partition go to its leader through the
+// forwarding broker. Runs on gRPC's threads; never blocks.
 #pragma once
 
 #include "jangada/v1/admin.grpc.pb.h"

@@ -39,7 +39,7 @@ void AtCoordinator(const GroupCall<Request, Response>& asked,
                   tried = std::move(tried)](const FoundCoordinator& coordinator) mutable {
       if (coordinator.error != GroupError::kNone) return tried(ErrorOf(coordinator.error, group));
       const bool is_here = coordinator.node == shared.broker.self() || scope.local_only();
-      auto peer = is_here ? nullptr : shared.router.PeerOf(coordinator.node);
+      auto peer = is_here ? nullptr : shared.forwarding.PeerOf(coordinator.node);
       if (peer == nullptr) return here(std::move(tried));
       auto* stub = peer->groups.async();
       Forward<GroupAsync, Request, Response>(
@@ -55,7 +55,7 @@ void AtCoordinator(const GroupCall<Request, Response>& asked,
   };
   WithRetry<bool>(scope, asked.repeatable, once, [asked, &shared](const Result<bool>& done) {
     if (done.ok()) return asked.call->Answer();
-    asked.call->Fail(done.error(), ShardOf(asked.request->group(), shared.broker));
+    asked.call->Fail(done.error(), OffsetsPartitionOf(asked.request->group(), shared.broker));
   });
 }
 

@@ -50,8 +50,9 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
     self_.reset();
   }
 
-  // A cursor belongs to one of: its one question to the router (FindStart, FindEnd, Fetch), the
-  // queue of ready ones, or the pump that cuts a response from it. So its fields need no lock.
+  // A cursor belongs to one of: its one question to the forwarding broker (FindStart, FindEnd,
+  // Fetch), the queue of ready ones, or the pump that cuts a response from it. So its fields need
+  // no lock.
   void FindCursors(TimePoint began);
   void Advance(size_t i);
   void FindStart(Cursor* cursor, size_t i);
@@ -90,10 +91,10 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
   std::optional<grpc::Status> failure_;
 };
 
-/// Topics are unfolded to partitions. One that this node does not know yet is waited for, for a
+/// Topics are expanded to partitions. One that this node does not know yet is waited for, for a
 /// moment.
 void ConsumeCall::FindCursors(TimePoint began) {
-  auto cursors = CursorsFrom(request_, *shared_.broker.image());
+  auto cursors = CursorsFrom(request_, *shared_.broker.metadata());
   if (!cursors.ok()) {
     if (!MayTryAgain(cursors.error().code, scope_, began, false)) {
       Fail(cursors.error(), nullptr);
@@ -130,7 +131,7 @@ void ConsumeCall::FindStart(Cursor* cursor, size_t i) {
   BeginWork();
   const bool by_time = *cursor->start_at >= 0;
   const bool finds_end = by_time && !cursor->end_at_start;
-  shared_.router.ListOffset(
+  shared_.forwarding.ListOffset(
       cursor->where, finds_end ? kLatestOffset : *cursor->start_at, scope_,
       [self = shared_from_this(), cursor, i, finds_end](Result<ListedOffset> listed) {
         if (!listed.ok()) {
@@ -150,18 +151,18 @@ void ConsumeCall::FindStart(Cursor* cursor, size_t i) {
 
 void ConsumeCall::FindEnd(Cursor* cursor, size_t i) {
   BeginWork();
-  shared_.router.ListOffset(cursor->where, kLatestOffset, scope_,
-                            [self = shared_from_this(), cursor, i](Result<ListedOffset> listed) {
-                              if (!listed.ok()) {
-                                self->Fail(listed.error(), &cursor->where);
-                                return self->EndWork();
-                              }
-                              cursor->find_end = false;
-                              cursor->end_offset = std::min(
-                                  listed->offset, cursor->end_offset.value_or(listed->offset));
-                              self->Advance(i);
-                              self->EndWork();
-                            });
+  shared_.forwarding.ListOffset(
+      cursor->where, kLatestOffset, scope_,
+      [self = shared_from_this(), cursor, i](Result<ListedOffset> listed) {
+        if (!listed.ok()) {
+          self->Fail(listed.error(), &cursor->where);
+          return self->EndWork();
+        }
+        cursor->find_end = false;
+        cursor->end_offset = std::min(listed->offset, cursor->end_offset.value_or(listed->offset));
+        self->Advance(i);
+        self->EndWork();
+      });
 }
 
 void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
@@ -178,11 +179,11 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .max_bytes = max_bytes,
                              .min_bytes = 1,
                              .max_wait_us = kConsumePollUs};
-  shared_.router.Fetch(std::move(fetch), scope_,
-                       [self = shared_from_this(), i](Result<FetchResult> result) {
-                         self->OnFetched(i, std::move(result));
-                         self->EndWork();
-                       });
+  shared_.forwarding.Fetch(std::move(fetch), scope_,
+                           [self = shared_from_this(), i](Result<FetchResult> result) {
+                             self->OnFetched(i, std::move(result));
+                             self->EndWork();
+                           });
 }
 
 void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {

@@ -89,9 +89,9 @@ bool IsIdempotent(const Bytes& batch) {
   return header.ok() && header->producer_id != storage::kNoProducerId;
 }
 
-Result<int32_t> PartitionFor(const v1::ProduceRequest& request, const ClusterMetadata& image,
+Result<int32_t> PartitionFor(const v1::ProduceRequest& request, const ClusterMetadata& metadata,
                              uint64_t turn) {
-  const auto topic = image.FindTopic(request.topic());
+  const auto topic = metadata.FindTopic(request.topic());
   if (topic == nullptr || topic->partitions.empty()) return Unknown(request.topic());
   const auto partitions = static_cast<int32_t>(topic->partitions.size());
   if (!request.has_partition() || request.partition() < 0)
@@ -133,7 +133,7 @@ Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t 
                                size_t max_bytes,
                                google::protobuf::RepeatedPtrField<v1::Record>* out) {
   TRY_ASSIGN(std::vector<storage::Record> records,
-             storage::DecodeRecords(batch.bytes.view(), batch.base_offset, kMaxUnfoldedBatchBytes));
+             storage::DecodeRecords(batch.bytes.view(), batch.base_offset, kMaxExpandedBatchBytes));
   TRY_ASSIGN(const int64_t end, EndOffsetOf(batch));
   Appended appended{.bytes = 0, .next_offset = std::min(end, to)};
   for (auto& record : records) {
@@ -237,8 +237,8 @@ void ToProto(const NodeInfo& node, const NodeView& view, v1::Node* out) {
   out->set_disk_full(!condition.accepts_produce);
   out->set_disk_free_bytes(condition.disk_free_bytes);
   out->set_disk_total_bytes(condition.disk_total_bytes);
-  out->set_refilling_replicas(static_cast<int32_t>(condition.refilling.size()));
-  out->set_refilled_replicas(static_cast<int64_t>(condition.refilled));
+  out->set_refilling_replicas(static_cast<int32_t>(condition.repairing.size()));
+  out->set_refilled_replicas(static_cast<int64_t>(condition.repaired));
   out->set_version(condition.version);
   out->set_feature_level(condition.feature_level);
   out->set_disk_stalled_ms(condition.disk_stalled_ms);

@@ -21,8 +21,8 @@ Result<Bytes> BatchFrom(const v1::ProduceRequest& request, int64_t now_ms);
 bool IsIdempotent(const Bytes& batch);
 
 /// The partition of a checked request: the one it names, or by key, or (`turn` mod partitions).
-/// kUnknownTopic if topic or partition is not in the image.
-Result<int32_t> PartitionFor(const v1::ProduceRequest& request, const ClusterMetadata& image,
+/// kUnknownTopic if topic or partition is not in the metadata.
+Result<int32_t> PartitionFor(const v1::ProduceRequest& request, const ClusterMetadata& metadata,
                              uint64_t turn);
 
 void ToProto(const ProduceResult& result, int32_t partition, v1::ProduceResponse* out);

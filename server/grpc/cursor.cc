@@ -49,7 +49,7 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
         if (!appended.ok()) return appended.error();
         plain_bytes += appended->bytes;
         cursor->next_offset = appended->next_offset;
-        // What is left of a batch that unfolds to more than one response waits for the next one.
+        // What is left of a batch that expands to more than one response waits for the next one.
         if (appended->next_offset < std::min(end, limit)) break;
       }
     }
@@ -68,11 +68,11 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
 }
 
 Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
-                                       const ClusterMetadata& image) {
+                                       const ClusterMetadata& metadata) {
   std::deque<Cursor> cursors;
   std::set<TopicPartition> seen;
   for (const auto& asked : request.partitions()) {
-    const auto topic = image.FindTopic(asked.topic());
+    const auto topic = metadata.FindTopic(asked.topic());
     const auto count = topic == nullptr ? 0 : static_cast<int32_t>(topic->partitions.size());
     if (asked.has_partition() ? asked.partition() >= count : count == 0) {
       return Error{ErrorCode::kUnknownTopic,

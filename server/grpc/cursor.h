@@ -36,9 +36,9 @@ struct Cursor {
 /// about kPlainResponseBytes; batches at the fetch's end. kDataCorrupt, kCorruptRecord.
 Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format);
 
-/// The cursors of a checked request, with whole topics unfolded. kUnknownTopic, kInvalidArgument
+/// The cursors of a checked request, with whole topics expanded. kUnknownTopic, kInvalidArgument
 /// for too many or for one named twice.
 Result<std::deque<Cursor>> CursorsFrom(const v1::ConsumeRequest& request,
-                                       const ClusterMetadata& image);
+                                       const ClusterMetadata& metadata);
 
 }  // namespace jangada::server::grpc_api

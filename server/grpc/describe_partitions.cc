@@ -17,11 +17,11 @@ namespace jangada::server::grpc_api {
 namespace {
 
 Result<std::vector<TopicPartition>> PartitionsAskedFor(const v1::DescribePartitionsRequest& request,
-                                                       const ClusterMetadata& image) {
+                                                       const ClusterMetadata& metadata) {
   std::vector<TopicPartition> wanted;
   for (const auto& id : request.partitions()) {
     TRY(CheckWhere(id.topic(), id.partition()));
-    const auto topic = image.FindTopic(id.topic());
+    const auto topic = metadata.FindTopic(id.topic());
     if (topic == nullptr || static_cast<size_t>(id.partition()) >= topic->partitions.size()) {
       return Error{ErrorCode::kUnknownTopic, "There is no partition " +
                                                  std::to_string(id.partition()) + " of a topic \"" +
@@ -34,22 +34,22 @@ Result<std::vector<TopicPartition>> PartitionsAskedFor(const v1::DescribePartiti
       wanted.push_back({topic.name, partition.partition});
   };
   for (const std::string& name : request.topics()) {
-    const auto topic = image.FindTopic(name);
+    const auto topic = metadata.FindTopic(name);
     if (topic == nullptr)
       return Error{ErrorCode::kUnknownTopic, "There is no topic \"" + name + "\"."};
     add_topic(*topic);
   }
   if (request.partitions().empty() && request.topics().empty()) {
-    for (const auto& [name, topic] : image.topics) add_topic(*topic);
+    for (const auto& [name, topic] : metadata.topics) add_topic(*topic);
   }
   return wanted;
 }
 
 /// What this node knows of a partition whose leader did not answer.
-PartitionView ViewFromImage(const TopicPartition& where, const Broker& broker) {
+PartitionView ViewFromMetadata(const TopicPartition& where, const Broker& broker) {
   PartitionView view{.where = where};
   view.leader = broker.LeaderOf(where);
-  const auto topic = broker.image()->FindTopic(where.topic);
+  const auto topic = broker.metadata()->FindTopic(where.topic);
   if (topic != nullptr && static_cast<size_t>(where.partition) < topic->partitions.size()) {
     const PartitionInfo& info = topic->partitions[static_cast<size_t>(where.partition)];
     view.group = info.group;
@@ -70,19 +70,19 @@ void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_
         // Only now: while a leader was waited for, it was perhaps noticed that its node is dead.
         const Broker& broker = call->shared().broker;
         const std::map<NodeId, NodeView> nodes = broker.Nodes();
-        const ClusterMetadataPtr image = broker.image();
+        const ClusterMetadataPtr metadata = broker.metadata();
         for (const PartitionView& view : *views) {
           v1::PartitionState* state = response->add_partitions();
           ToProto(view, state);
-          ToProto(JudgePartition(view, *image, nodes), state);
+          ToProto(JudgePartition(view, *metadata, nodes), state);
         }
         call->Answer();
       });
   for (size_t i = 0; i < wanted.size(); ++i) {
-    shared.router.DescribePartition(
+    shared.forwarding.DescribePartition(
         wanted[i], scope,
         [&shared, where = wanted[i], latch, view = &(*views)[i]](Result<PartitionView> answer) {
-          *view = answer.ok() ? *std::move(answer) : ViewFromImage(where, shared.broker);
+          *view = answer.ok() ? *std::move(answer) : ViewFromMetadata(where, shared.broker);
           latch->Done();
         });
   }
@@ -103,7 +103,7 @@ grpc::ServerUnaryReactor* AdminService::DescribePartitions(
   WithRetry<std::vector<TopicPartition>>(
       call->scope(), true,
       [this, request](Callback<Result<std::vector<TopicPartition>>> tried) {
-        tried(PartitionsAskedFor(*request, *shared_.broker.image()));
+        tried(PartitionsAskedFor(*request, *shared_.broker.metadata()));
       },
       [call, wait_us = *wait_us, response](Result<std::vector<TopicPartition>> wanted) {
         wanted.ok() ? Describe(call, *wanted, wait_us, response) : call->Fail(wanted.error());

@@ -22,22 +22,22 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   void AskStart() {
     partition_->set_lag_records(-1);
     partition_->set_lag_ms(-1);
-    shared_.router.ListOffset(where_, kEarliestOffset, scope_,
-                              [self = shared_from_this()](const Result<ListedOffset>& start) {
-                                if (!start.ok()) return self->Fail(start.error());
-                                self->partition_->set_log_start_offset(start->offset);
-                                self->AskEnd();
-                              });
+    shared_.forwarding.ListOffset(where_, kEarliestOffset, scope_,
+                                  [self = shared_from_this()](const Result<ListedOffset>& start) {
+                                    if (!start.ok()) return self->Fail(start.error());
+                                    self->partition_->set_log_start_offset(start->offset);
+                                    self->AskEnd();
+                                  });
   }
 
  private:
   void AskEnd() {
-    shared_.router.ListOffset(where_, kLatestOffset, scope_,
-                              [self = shared_from_this()](const Result<ListedOffset>& end) {
-                                if (!end.ok()) return self->Fail(end.error());
-                                self->partition_->set_log_end_offset(end->offset);
-                                self->Count();
-                              });
+    shared_.forwarding.ListOffset(where_, kLatestOffset, scope_,
+                                  [self = shared_from_this()](const Result<ListedOffset>& end) {
+                                    if (!end.ok()) return self->Fail(end.error());
+                                    self->partition_->set_log_end_offset(end->offset);
+                                    self->Count();
+                                  });
   }
 
   void Count() {
@@ -49,11 +49,12 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
       return done_();
     }
     // One batch is enough: it holds the first record that was not read yet.
-    shared_.router.Fetch({.where = where_, .offset = next, .max_bytes = 1, .min_bytes = 0}, scope_,
-                         [self = shared_from_this(), next](const Result<FetchResult>& fetched) {
-                           if (fetched.ok()) self->Date(*fetched, next);
-                           self->done_();
-                         });
+    shared_.forwarding.Fetch({.where = where_, .offset = next, .max_bytes = 1, .min_bytes = 0},
+                             scope_,
+                             [self = shared_from_this(), next](const Result<FetchResult>& fetched) {
+                               if (fetched.ok()) self->Date(*fetched, next);
+                               self->done_();
+                             });
   }
 
   void Date(const FetchResult& fetched, int64_t offset) {

@@ -21,8 +21,8 @@ constexpr const char* kSticky = "sticky";
 constexpr int64_t kRetryUs = 100'000;
 constexpr int kMaxTries = 100;
 
-int32_t PartitionsOf(const ClusterMetadata& image, const std::string& topic) {
-  const auto found = image.FindTopic(topic);
+int32_t PartitionsOf(const ClusterMetadata& metadata, const std::string& topic) {
+  const auto found = metadata.FindTopic(topic);
   const bool read = found != nullptr && found->kind == TopicKind::kRecords;
   return read ? static_cast<int32_t>(found->partitions.size()) : 0;
 }
@@ -180,11 +180,11 @@ GroupMembership GroupMember::membership() const {
 }
 
 std::string GroupMember::PartitionCounts() const {
-  const ClusterMetadataPtr image = broker_.image();
+  const ClusterMetadataPtr metadata = broker_.metadata();
   std::string counts;
   for (const std::string& topic : topics_) {
     AppendSized(&counts, topic);
-    AppendVarint(&counts, PartitionsOf(*image, topic));
+    AppendVarint(&counts, PartitionsOf(*metadata, topic));
   }
   return counts;
 }
@@ -248,13 +248,14 @@ void GroupMember::OnJoined(JoinedGroup joined) {
 
 /// Thousands of partitions take a while to divide: not on the thread that answers for a shard.
 void GroupMember::Divide(const JoinedGroup& joined) {
-  const ClusterMetadataPtr image = broker_.image();
+  const ClusterMetadataPtr metadata = broker_.metadata();
   std::vector<groups::AssignedMember> members;
   std::map<std::string, int32_t> partitions;
   for (const JoinedGroup::Member& member : joined.members) {
     auto says = groups::DecodeSubscription(member.metadata);
     if (!says) says.emplace();
-    for (const std::string& topic : says->topics) partitions[topic] = PartitionsOf(*image, topic);
+    for (const std::string& topic : says->topics)
+      partitions[topic] = PartitionsOf(*metadata, topic);
     members.push_back({.member_id = member.member_id,
                        .topics = std::move(says->topics),
                        .reading = std::move(says->owned)});

@@ -52,7 +52,7 @@ void ListHere(ServiceContext& shared, Callback<Result<v1::ListGroupsResponse>> d
 void ListAt(ServiceContext& shared, NodeId node, const CallScope& scope,
             Callback<Result<v1::ListGroupsResponse>> done) {
   if (node == shared.broker.self()) return ListHere(shared, std::move(done));
-  auto peer = shared.router.PeerOf(node);
+  auto peer = shared.forwarding.PeerOf(node);
   if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "It has no address yet."});
   auto* stub = peer->groups.async();
   Forward<GroupAsync, v1::ListGroupsRequest, v1::ListGroupsResponse>(
@@ -147,8 +147,8 @@ grpc::ServerUnaryReactor* GroupService::FindCoordinator(grpc::CallbackServerCont
       [this, call, response](const Result<NodeId>& node) {
         if (!node.ok()) return call->Fail(node.error());
         response->set_node_id(node->value());
-        const ClusterMetadataPtr image = shared_.broker.image();
-        const NodeInfo* info = image->FindNode(*node);
+        const ClusterMetadataPtr metadata = shared_.broker.metadata();
+        const NodeInfo* info = metadata->FindNode(*node);
         if (info != nullptr && info->grpc.port != 0) {
           response->set_grpc_address(info->grpc.ToString());
         }
@@ -169,10 +169,10 @@ grpc::ServerUnaryReactor* GroupService::ListGroups(grpc::CallbackServerContext* 
     });
     return call;
   }
-  const ClusterMetadataPtr image = shared_.broker.image();
+  const ClusterMetadataPtr metadata = shared_.broker.metadata();
   auto listing = std::make_shared<Listing>();
   listing->response = response;
-  auto latch = std::make_shared<Latch>(static_cast<int>(image->nodes.size()), [call, response] {
+  auto latch = std::make_shared<Latch>(static_cast<int>(metadata->nodes.size()), [call, response] {
     auto* groups = response->mutable_groups();
     std::sort(groups->begin(), groups->end(),
               [](const auto& a, const auto& b) { return a.group() < b.group(); });
@@ -180,7 +180,7 @@ grpc::ServerUnaryReactor* GroupService::ListGroups(grpc::CallbackServerContext* 
               response->mutable_unanswered_node_ids()->end());
     call->Answer();
   });
-  for (const auto& [id, node] : image->nodes) {
+  for (const auto& [id, node] : metadata->nodes) {
     ListAt(shared_, id, call->scope(),
            [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
              listing->Add(node, part);

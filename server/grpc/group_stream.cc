@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/groups/shard_of.h"
+#include "server/groups/offsets_partition.h"
 #include "server/grpc/forwarded_member.h"
 #include "server/grpc/group_arguments.h"
 #include "server/grpc/group_errors.h"
@@ -140,7 +140,7 @@ void GroupStreamCall::OnFound(const Result<NodeId>& node) {
   std::shared_ptr<MemberEnd> found;
   if (here) {
     found = std::make_shared<GroupMember>(shared_.broker, client_host_, Voice(), RunAfter);
-  } else if (auto peer = scope_.local_only() ? nullptr : shared_.router.PeerOf(*node)) {
+  } else if (auto peer = scope_.local_only() ? nullptr : shared_.forwarding.PeerOf(*node)) {
     found = ForwardMember(std::move(peer), Voice());
   } else {
     return GiveUp(ErrorOf(GroupError::kNotCoordinator, group_));
@@ -253,7 +253,7 @@ void GroupStreamCall::FinishIfOver() {
     if (gone_) {
       status = grpc::Status::CANCELLED;
     } else if (!ending_->ok()) {
-      const TopicPartition shard = ShardOf(group_, shared_.broker);
+      const TopicPartition shard = OffsetsPartitionOf(group_, shared_.broker);
       status = StatusOf(ending_->error(), &shard, shared_.broker);
     }
   }
@@ -270,10 +270,11 @@ grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>* StartG
   return call.get();
 }
 
-TopicPartition ShardOf(const std::string& group, const Broker& broker) {
-  const auto topic = broker.image()->FindTopic(kGroupsTopic);
+TopicPartition OffsetsPartitionOf(const std::string& group, const Broker& broker) {
+  const auto topic = broker.metadata()->FindTopic(kGroupsTopic);
   const size_t shards = topic == nullptr ? 0 : topic->partitions.size();
-  return {kGroupsTopic, shards == 0 ? 0 : groups::ShardOf(group, static_cast<int32_t>(shards))};
+  return {kGroupsTopic,
+          shards == 0 ? 0 : groups::OffsetsPartitionOf(group, static_cast<int32_t>(shards))};
 }
 
 std::string HostOf(const std::string& peer) {

@@ -15,7 +15,7 @@ grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>* StartG
     ServiceContext& shared, const grpc::CallbackServerContext& context);
 
 /// The partition of the groups' topic that keeps a group: where to look for its coordinator.
-TopicPartition ShardOf(const std::string& group, const Broker& broker);
+TopicPartition OffsetsPartitionOf(const std::string& group, const Broker& broker);
 
 /// "127.0.0.1" of "ipv4:127.0.0.1:4711", as the Kafka API shows it: "/127.0.0.1".
 std::string HostOf(const std::string& peer);

@@ -151,7 +151,7 @@ GrpcStats GrpcServer::stats() const {
           .produce_limit_bytes = shared.produce_bytes.limit(),
           .throttled = shared.throttled,
           .consume_bytes = shared.consume_bytes.used(),
-          .forwarded = shared.router.forwarded(),
+          .forwarded = shared.forwarding.forwarded(),
           .groups = lag_watch ? lag_watch->stats() : std::vector<GroupLagStats>()};
 }
 

@@ -81,7 +81,7 @@ void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& 
   auto batch = BatchFrom(request, call->shared().broker.DateMs());
   if (!batch.ok()) return done(batch.error());
   ProduceRequest produce{.where = std::move(where), .batch = std::move(*batch)};
-  call->shared().router.Produce(std::move(produce), call->scope(), std::move(done));
+  call->shared().forwarding.Produce(std::move(produce), call->scope(), std::move(done));
 }
 
 }  // namespace
@@ -129,7 +129,7 @@ grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* conte
   WithRetry<int32_t>(
       call->scope(), false,
       [this, request, turn = shared_.turn++](Callback<Result<int32_t>> tried) {
-        tried(PartitionFor(*request, *shared_.broker.image(), turn));
+        tried(PartitionFor(*request, *shared_.broker.metadata(), turn));
       },
       [call, request, finish](Result<int32_t> partition) mutable {
         if (!partition.ok())
@@ -167,17 +167,18 @@ grpc::ServerUnaryReactor* LogService::Fetch(grpc::CallbackServerContext* context
                              .min_bytes = static_cast<size_t>(request->min_bytes()),
                              .max_wait_us = wait_us};
   fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
-  shared_.router.Fetch(std::move(fetch), call->scope(),
-                       [call, request, response, where](Result<FetchResult> result) mutable {
-                         if (!result.ok()) return call->Fail(result.error(), where);
-                         call->Hold(CutToRoom(call->shared().consume_bytes, &*result));
-                         // Decoding and copying megabytes is not for the thread that answers for a
-                         // shard.
-                         RunAfter(0, [call, request, response, where, result = std::move(*result)] {
-                           const Status filled = FillFetch(*request, result, response);
-                           filled.ok() ? call->Answer() : call->Fail(filled.error(), where);
-                         });
-                       });
+  shared_.forwarding.Fetch(std::move(fetch), call->scope(),
+                           [call, request, response, where](Result<FetchResult> result) mutable {
+                             if (!result.ok()) return call->Fail(result.error(), where);
+                             call->Hold(CutToRoom(call->shared().consume_bytes, &*result));
+                             // Decoding and copying megabytes is not for the thread that answers
+                             // for a shard.
+                             RunAfter(
+                                 0, [call, request, response, where, result = std::move(*result)] {
+                                   const Status filled = FillFetch(*request, result, response);
+                                   filled.ok() ? call->Answer() : call->Fail(filled.error(), where);
+                                 });
+                           });
   return call;
 }
 
@@ -194,7 +195,7 @@ grpc::ServerUnaryReactor* LogService::ListOffsets(grpc::CallbackServerContext* c
   for (int i = 0; i < request->queries_size(); ++i) {
     const auto& query = request->queries(i);
     const TopicPartition where{query.topic(), query.partition()};
-    shared_.router.ListOffset(
+    shared_.forwarding.ListOffset(
         where, TimestampOf(query), call->scope(),
         [this, where, latch, answer = response->mutable_answers(i)](Result<ListedOffset> listed) {
           FillAnswer(shared_, where, listed, answer);

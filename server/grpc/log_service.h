@@ -1,5 +1,6 @@
-// LogService: the calls of the service Log, each checked and handed to the router. Streams have
-// files of their own (produce_stream, consume_call). Runs on gRPC's threads; never blocks.
+// LogService: the calls of the service Log, each checked and handed to the forwarding broker.
+// Streams have files of their own (produce_stream, consume_call). Runs on gRPC's threads; never
+// blocks.
 #pragma once
 
 #include "jangada/v1/log.grpc.pb.h"

@@ -13,8 +13,8 @@ NodeView Known(const std::map<NodeId, NodeView>& nodes, NodeId node) {
   return found == nodes.end() ? NodeView() : found->second;
 }
 
-bool IsRefilling(const NodeView& node, GroupId group) {
-  const std::vector<GroupId>& groups = node.condition.refilling;
+bool IsRepairing(const NodeView& node, GroupId group) {
+  const std::vector<GroupId>& groups = node.condition.repairing;
   return std::find(groups.begin(), groups.end(), group) != groups.end();
 }
 
@@ -33,10 +33,10 @@ uint64_t LagOf(const PartitionView& view, const ReplicaView& replica) {
 }
 
 v1::ReplicaCondition ConditionOf(const PartitionView& view, NodeId node,
-                                 const ClusterMetadata& image, const NodeView& known) {
-  if (!image.nodes.contains(node)) return v1::REPLICA_NODE_UNKNOWN;
+                                 const ClusterMetadata& metadata, const NodeView& known) {
+  if (!metadata.nodes.contains(node)) return v1::REPLICA_NODE_UNKNOWN;
   if (!known.live) return v1::REPLICA_NODE_DEAD;
-  if (IsRefilling(known, view.group)) return v1::REPLICA_REFILLING;
+  if (IsRepairing(known, view.group)) return v1::REPLICA_REFILLING;
   const bool disk_full = !known.condition.accepts_produce;
   if (!view.from_leader) {
     if (known.condition.disk_stalled_ms > 0) return v1::REPLICA_NOT_HEARD;  // nor can it vote
@@ -78,9 +78,9 @@ std::string Sentence(const std::vector<ReplicaVerdict>& problems) {
 
 /// Empty: it has as many replicas as its topic is to have, and all of them are whole.
 std::string WhyShort(const PartitionView& view, const std::vector<ReplicaVerdict>& problems,
-                     const ClusterMetadata& image) {
+                     const ClusterMetadata& metadata) {
   const std::string broken = Sentence(problems);
-  const auto topic = image.FindTopic(view.where.topic);
+  const auto topic = metadata.FindTopic(view.where.topic);
   const size_t has = view.desired_replicas.size();
   const auto number = static_cast<size_t>(view.where.partition);
   if (topic == nullptr || number >= topic->partitions.size()) return broken;
@@ -119,12 +119,12 @@ std::string WhyWithoutLeader(const PartitionView& view, const PartitionVerdict& 
 
 }  // namespace
 
-PartitionVerdict JudgePartition(const PartitionView& view, const ClusterMetadata& image,
+PartitionVerdict JudgePartition(const PartitionView& view, const ClusterMetadata& metadata,
                                 const std::map<NodeId, NodeView>& nodes) {
   PartitionVerdict verdict;
   bool leader_is_full = false;
   for (const NodeId node : view.desired_replicas) {
-    const v1::ReplicaCondition condition = ConditionOf(view, node, image, Known(nodes, node));
+    const v1::ReplicaCondition condition = ConditionOf(view, node, metadata, Known(nodes, node));
     if (condition == v1::REPLICA_CONDITION_UNSPECIFIED) continue;
     ReplicaVerdict problem{.node = node, .condition = condition};
     const ReplicaView* member = MemberOf(view, node);
@@ -141,7 +141,7 @@ PartitionVerdict JudgePartition(const PartitionView& view, const ClusterMetadata
   } else if (leader_is_full) {
     verdict.health = v1::PARTITION_READ_ONLY;
     verdict.why = "Records are refused: " + Sentence(verdict.problems) + ".";
-  } else if (const std::string why = WhyShort(view, verdict.problems, image); !why.empty()) {
+  } else if (const std::string why = WhyShort(view, verdict.problems, metadata); !why.empty()) {
     verdict.health = v1::PARTITION_SHORT_OF_REPLICAS;
     verdict.why = "Short of replicas: " + why + ".";
   }

@@ -26,7 +26,7 @@ struct PartitionVerdict {
 
 /// `view`: the leader's, or what this node knows of a partition whose leader did not answer.
 /// `nodes`: what each node told last; one that is missing was never heard from.
-PartitionVerdict JudgePartition(const PartitionView& view, const ClusterMetadata& image,
+PartitionVerdict JudgePartition(const PartitionView& view, const ClusterMetadata& metadata,
                                 const std::map<NodeId, NodeView>& nodes);
 
 void ToProto(const PartitionVerdict& verdict, v1::PartitionState* out);

@@ -7,7 +7,7 @@
 
 #include "server/grpc/arguments.h"
 #include "server/grpc/convert.h"
-#include "server/grpc/produce_lane.h"
+#include "server/grpc/produce_queue.h"
 #include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
@@ -44,8 +44,8 @@ class ProduceStreamCall final
     TimePoint until = read_at;  // it is given up then
     TopicPartition where;
   };
-  struct Lane {
-    std::shared_ptr<ProduceLane> lane;
+  struct OpenQueue {
+    std::shared_ptr<ProduceQueue> queue;
     size_t unanswered = 0;
   };
   struct Ack {
@@ -82,7 +82,7 @@ class ProduceStreamCall final
 
   // Under mutex_.
   std::mutex mutex_;
-  std::map<TopicPartition, Lane> lanes_;
+  std::map<TopicPartition, OpenQueue> queues_;
   std::deque<Ack> acks_;  // the front is being written if writing_
   size_t requests_ = 0;   // read, ack not written
   size_t bytes_ = 0;      // of those
@@ -142,7 +142,7 @@ void ProduceStreamCall::TakeRoom(Ticket ticket) {
 /// Finds the request's partition. A topic that is not known yet holds up the reading for a moment,
 /// since without its partition the request's place in the order is not known either.
 void ProduceStreamCall::Take(Ticket ticket, TimePoint began, uint64_t turn) {
-  const Result<int32_t> partition = PartitionFor(read_.produce(), *shared_.broker.image(), turn);
+  const Result<int32_t> partition = PartitionFor(read_.produce(), *shared_.broker.metadata(), turn);
   if (partition.ok()) {
     ticket.where.partition = *partition;
     Append(std::move(ticket));
@@ -161,24 +161,24 @@ void ProduceStreamCall::Append(Ticket ticket) {
                             ? BatchFrom(read_.produce(), shared_.broker.DateMs())
                             : Bytes(std::move(*read_.mutable_produce()->mutable_batch()));
   if (!batch.ok()) return Answer(std::move(ticket), batch.error());
-  std::shared_ptr<ProduceLane> lane;
+  std::shared_ptr<ProduceQueue> queue;
   {
     const std::lock_guard lock(mutex_);
-    Lane& entry = lanes_[ticket.where];
-    if (entry.lane == nullptr)
-      entry.lane = std::make_shared<ProduceLane>(shared_.router, ticket.where, scope_);
+    OpenQueue& entry = queues_[ticket.where];
+    if (entry.queue == nullptr)
+      entry.queue = std::make_shared<ProduceQueue>(shared_.forwarding, ticket.where, scope_);
     ++entry.unanswered;
-    lane = entry.lane;
+    queue = entry.queue;
   }
-  lane->Add(std::move(*batch), ticket.until,
-            [self = shared_from_this(), ticket](Result<ProduceResult> result) mutable {
-              {
-                const std::lock_guard lock(self->mutex_);
-                auto entry = self->lanes_.find(ticket.where);
-                if (--entry->second.unanswered == 0) self->lanes_.erase(entry);
-              }
-              self->Answer(std::move(ticket), std::move(result));
-            });
+  queue->Add(std::move(*batch), ticket.until,
+             [self = shared_from_this(), ticket](Result<ProduceResult> result) mutable {
+               {
+                 const std::lock_guard lock(self->mutex_);
+                 auto entry = self->queues_.find(ticket.where);
+                 if (--entry->second.unanswered == 0) self->queues_.erase(entry);
+               }
+               self->Answer(std::move(ticket), std::move(result));
+             });
 }
 
 void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {

@@ -1,6 +1,6 @@
 // ProduceStream: the server's end of one pipelined produce stream. It reads requests as long as
-// their bytes fit its bound, sorts them into lanes by partition, and writes each ack when its lane
-// answers.
+// their bytes fit its bound, sorts them into queues by partition, and writes each ack when its
+// queue answers.
 #pragma once
 
 #include <grpcpp/grpcpp.h>

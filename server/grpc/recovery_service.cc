@@ -15,15 +15,15 @@ void AddAll(const std::vector<NodeId>& nodes, To* to) {
   for (const NodeId node : nodes) to->Add(node.value());
 }
 
-void ToProto(const ClusterMetadata& image, v1::SurveyResponse* out) {
-  for (const auto& [id, node] : image.nodes) {
+void ToProto(const ClusterMetadata& metadata, v1::SurveyResponse* out) {
+  for (const auto& [id, node] : metadata.nodes) {
     auto* to = out->add_nodes();
     to->set_node_id(id.value());
     to->set_disk_id(node.disk_id.ToString());
     if (node.grpc.port != 0) to->set_grpc_address(node.grpc.ToString());
     to->set_removing(node.removing);
   }
-  for (const auto& [name, topic] : image.topics) {
+  for (const auto& [name, topic] : metadata.topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       auto* to = out->add_partitions();
       to->set_topic(name);
@@ -55,7 +55,7 @@ void ToProto(const NodeSurvey& survey, v1::SurveyResponse* out) {
   out->set_disk_id(survey.disk_id.ToString());
   out->set_cluster_id(survey.cluster_id.ToString());
   AddAll(survey.heard, out->mutable_heard());
-  ToProto(*survey.image, out);
+  ToProto(*survey.metadata, out);
   for (const SurveyedReplica& replica : survey.replicas) ToProto(replica, out->add_replicas());
   for (const auto& [where, offset] : survey.committed) {
     auto* to = out->add_committed();

@@ -10,8 +10,8 @@
 #include "base/memory_budget.h"
 #include "server/broker/broker.h"
 #include "server/grpc/call_meter.h"
+#include "server/grpc/forwarding_broker.h"
 #include "server/grpc/grpc_server.h"
-#include "server/grpc/router.h"
 
 namespace jangada::server::grpc_api {
 
@@ -19,13 +19,13 @@ struct ServiceContext {
   ServiceContext(Broker& its_broker, const GrpcServerOptions& its_options)
       : broker(its_broker),
         options(its_options),
-        router(its_broker, its_options.max_message_bytes),
+        forwarding(its_broker, its_options.max_message_bytes),
         produce_bytes(its_options.max_produce_bytes_in_flight),
         consume_bytes(its_options.max_consume_bytes_in_flight) {}
 
   Broker& broker;
   const GrpcServerOptions options;
-  Router router;
+  ForwardingBroker forwarding;
   MemoryBudget produce_bytes;
   MemoryBudget consume_bytes;
   /// Requests that were refused because produce_bytes had no room.

@@ -19,9 +19,9 @@ void NameLeader(v1::ErrorDetail* detail, const TopicPartition& where, const Brok
   const std::optional<NodeId> leader = broker.LeaderOf(where);
   if (!leader) return;
   detail->set_leader_node_id(leader->value());
-  const ClusterMetadataPtr image = broker.image();
-  const auto node = image->nodes.find(*leader);
-  if (node == image->nodes.end() || node->second.grpc.port == 0) return;
+  const ClusterMetadataPtr metadata = broker.metadata();
+  const auto node = metadata->nodes.find(*leader);
+  if (node == metadata->nodes.end() || node->second.grpc.port == 0) return;
   detail->set_leader_grpc_address(node->second.grpc.ToString());
 }
 

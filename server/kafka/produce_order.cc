@@ -10,31 +10,31 @@ ProduceOrder::Place ProduceOrder::Enter(const TopicPartition& where) {
   place.abandoned_ = abandoned;
   const std::lock_guard lock(mutex_);
   place.number_ = ++last_number_;
-  Lane& lane = lanes_[where];
-  if (lane.refused != kNone) abandoned->Cancel();
-  lane.under_way.emplace(place.number_, abandoned);
+  Stream& stream = streams_[where];
+  if (stream.refused != kNone) abandoned->Cancel();
+  stream.under_way.emplace(place.number_, abandoned);
   return place;
 }
 
-/// Its answer has left. Once nothing of a lane is under way, its client knows of every refusal.
+/// Its answer has left. Once nothing of a stream is under way, its client knows of every refusal.
 void ProduceOrder::Leave(const Place& place) {
   const std::lock_guard lock(mutex_);
-  const auto lane = lanes_.find(place.where_);
-  lane->second.under_way.erase(place.number_);
-  if (lane->second.under_way.empty()) {
-    lanes_.erase(lane);
-  } else if (lane->second.refused != kNone && ++lane->second.told >= kMostTold) {
-    lane->second.refused = kNone;
-    lane->second.told = 0;
+  const auto stream = streams_.find(place.where_);
+  stream->second.under_way.erase(place.number_);
+  if (stream->second.under_way.empty()) {
+    streams_.erase(stream);
+  } else if (stream->second.refused != kNone && ++stream->second.told >= kMostTold) {
+    stream->second.refused = kNone;
+    stream->second.told = 0;
   }
 }
 
 void ProduceOrder::Refuse(const Place& place) {
   const std::lock_guard lock(mutex_);
-  Lane& lane = lanes_.at(place.where_);
-  if (lane.refused <= place.number_) return;
-  lane.refused = place.number_;
-  for (auto behind = lane.under_way.upper_bound(place.number_); behind != lane.under_way.end();
+  Stream& stream = streams_.at(place.where_);
+  if (stream.refused <= place.number_) return;
+  stream.refused = place.number_;
+  for (auto behind = stream.under_way.upper_bound(place.number_); behind != stream.under_way.end();
        ++behind) {
     behind->second->Cancel();
   }
@@ -42,12 +42,12 @@ void ProduceOrder::Refuse(const Place& place) {
 
 uint64_t ProduceOrder::FirstRefused(const Place& place) const {
   const std::lock_guard lock(mutex_);
-  return lanes_.at(place.where_).refused;
+  return streams_.at(place.where_).refused;
 }
 
 size_t ProduceOrder::size() const {
   const std::lock_guard lock(mutex_);
-  return lanes_.size();
+  return streams_.size();
 }
 
 ProduceOrder::Place::~Place() {

@@ -18,7 +18,7 @@ namespace jangada::server::kafka {
 
 class ProduceOrder : public std::enable_shared_from_this<ProduceOrder> {
  public:
-  /// So many refusals are told in a row; then the lane opens again for clients that never pause.
+  /// So many refusals are told in a row; then the stream opens again for clients that never pause.
   static constexpr int kMostTold = 1'000;
 
   /// `gone`: set when the connection is closed.
@@ -65,7 +65,7 @@ class ProduceOrder : public std::enable_shared_from_this<ProduceOrder> {
  private:
   static constexpr uint64_t kNone = std::numeric_limits<uint64_t>::max();
   /// Of one partition, while anything is under way for it.
-  struct Lane {
+  struct Stream {
     std::map<uint64_t, std::shared_ptr<CancellationToken>> under_way;
     uint64_t refused = kNone;  // the first one
     int told = 0;              // answers that left since
@@ -77,8 +77,8 @@ class ProduceOrder : public std::enable_shared_from_this<ProduceOrder> {
 
   const std::shared_ptr<const CancellationToken> gone_;
   mutable std::mutex mutex_;
-  std::map<TopicPartition, Lane> lanes_;  // guarded by mutex_
-  uint64_t last_number_ = 0;              // guarded by mutex_
+  std::map<TopicPartition, Stream> streams_;  // guarded by mutex_
+  uint64_t last_number_ = 0;                  // guarded by mutex_
 };
 
 }  // namespace jangada::server::kafka

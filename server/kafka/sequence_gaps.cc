@@ -19,30 +19,30 @@ Code SequenceGaps::CodeFor(const std::string& topic, int32_t partition, const Ba
                            Code code, int64_t now_us) {
   const bool gap = code == Code::kOutOfOrderSequence;
   if (batch.producer_id < 0 || (!gap && !any_)) return code;
-  const std::pair lane(batch.producer_id, TopicPartition{topic, partition});
+  const std::pair key(batch.producer_id, TopicPartition{topic, partition});
   const std::lock_guard lock(mutex_);
-  if (!gap) Close(lane, now_us);
-  const bool hides = gap && Hides(lane, batch, now_us);
+  if (!gap) Close(key, now_us);
+  const bool hides = gap && Hides(key, batch, now_us);
   any_ = !gaps_.empty();
   return hides ? Code::kNotLeaderOrFollower : code;
 }
 
 /// What comes next was appended; or refused, for a full disk say, and will come again.
-void SequenceGaps::Close(const std::pair<int64_t, TopicPartition>& lane, int64_t now_us) {
-  gaps_.erase(lane);
+void SequenceGaps::Close(const std::pair<int64_t, TopicPartition>& key, int64_t now_us) {
+  gaps_.erase(key);
   if (now_us - last_gap_us_ > kRememberedUs) gaps_.clear();
 }
 
-bool SequenceGaps::Hides(const std::pair<int64_t, TopicPartition>& lane, const Batch& batch,
+bool SequenceGaps::Hides(const std::pair<int64_t, TopicPartition>& key, const Batch& batch,
                          int64_t now_us) {
   last_gap_us_ = now_us;
   if (gaps_.size() >= kMaxGaps) gaps_.clear();
-  Gap& gap = gaps_[lane];
+  Gap& gap = gaps_[key];
   if (gap.epoch != batch.epoch) gap = {.epoch = batch.epoch};
   if (gap.sequence != batch.sequence) gap.in_a_row = 0;
   gap.sequence = batch.sequence;
   if (gap.in_a_row++ < kMostInARow && gap.hidden++ < kMostHidden) return true;
-  gaps_.erase(lane);
+  gaps_.erase(key);
   return false;
 }
 

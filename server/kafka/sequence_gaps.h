@@ -42,8 +42,8 @@ class SequenceGaps {
   };
 
   // With mutex_ held.
-  void Close(const std::pair<int64_t, TopicPartition>& lane, int64_t now_us);
-  bool Hides(const std::pair<int64_t, TopicPartition>& lane, const Batch& batch, int64_t now_us);
+  void Close(const std::pair<int64_t, TopicPartition>& key, int64_t now_us);
+  bool Hides(const std::pair<int64_t, TopicPartition>& key, const Batch& batch, int64_t now_us);
 
   std::mutex mutex_;
   std::map<std::pair<int64_t, TopicPartition>, Gap> gaps_;  // guarded by mutex_

@@ -1,5 +1,6 @@
-// TopicIds: finds topics by their ids; the cluster's image knows them by name. Each index belongs
-// to one image and is made at the first question after a change. Any thread.
+// TopicIds: finds topics by their ids; the cluster's metadata knows them by name. Each index
+// belongs to one version of the metadata and is made at the first question after a change. Any
+// thread.
 #pragma once
 
 #include <map>
@@ -14,15 +15,15 @@ namespace jangada::server::kafka {
 class TopicIds {
  public:
   struct Index {
-    ClusterMetadataPtr image;
+    ClusterMetadataPtr metadata;
     std::map<Uuid, const TopicInfo*> topics;
   };
 
-  std::shared_ptr<const Index> IndexOf(const ClusterMetadataPtr& image) {
+  std::shared_ptr<const Index> IndexOf(const ClusterMetadataPtr& metadata) {
     const std::lock_guard lock(mutex_);
-    if (newest_ != nullptr && newest_->image == image) return newest_;
-    auto index = std::make_shared<Index>(Index{.image = image, .topics = {}});
-    for (const auto& [name, topic] : image->topics) index->topics[topic->id] = topic.get();
+    if (newest_ != nullptr && newest_->metadata == metadata) return newest_;
+    auto index = std::make_shared<Index>(Index{.metadata = metadata, .topics = {}});
+    for (const auto& [name, topic] : metadata->topics) index->topics[topic->id] = topic.get();
     return newest_ = std::move(index);
   }
 

@@ -136,11 +136,11 @@ void AddDamage(const NodeStats& stats, Families& out) {
       .Add(Number(stats.replicas.counters.damage_found));
   Counter(out, "jangada_refills_started_total",
           "Damaged replicas of this node whose refill from their peers began.")
-      .Add(Number(stats.refills.started));
+      .Add(Number(stats.repairs.started));
   Counter(out, "jangada_refills_ended_total", "Damaged replicas of this node that are whole again.")
-      .Add(Number(stats.refills.ended));
+      .Add(Number(stats.repairs.ended));
   Gauge(out, "jangada_replicas_refilling", "Replicas of this node that are being refilled now.")
-      .Add(Number(stats.refills.now));
+      .Add(Number(stats.repairs.now));
   Counter(out, "jangada_store_damaged_entries_total",
           "Entries that failed their checks when the store read them.")
       .Add(Number(stats.store.writer.damage_found));
@@ -262,7 +262,7 @@ void AddTransport(const TransportStats& transport, Families& out) {
     }
   };
   each(Gauge(out, "jangada_peer_lanes", "Of three connections to the peer: those that stand."),
-       &PeerTraffic::lanes);
+       &PeerTraffic::connected);
   each(Counter(out, "jangada_peer_connects_total", "Connections to the peer that came up."),
        &PeerTraffic::connections);
   each(Counter(out, "jangada_peer_sent_bytes_total", "Bytes sent to the peer."),

@@ -37,8 +37,8 @@ struct ClusterSample {
   size_t partitions = 0;
 };
 
-struct RefillSample {
-  size_t now = 0;        // replicas being refilled
+struct RepairSample {
+  size_t now = 0;        // replicas being repaired
   uint64_t started = 0;  // since the process began
   uint64_t ended = 0;
 };
@@ -52,7 +52,7 @@ struct NodeStats {
   NodeCondition condition;
   int64_t clock_ahead_ms = 0;  // see NodeView
   ClusterSample cluster;
-  RefillSample refills;
+  RepairSample repairs;
   std::vector<ShardSample> shards;
   ReplicaTotals replicas;  // of the shards that answered, and of group 0
   storage::StoreStats store;

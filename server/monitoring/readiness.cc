@@ -32,7 +32,7 @@ std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
   }
   const ReplicaTally& tally = look.replicas;
   AddReplicas(reasons, tally, tally.missing, "have not started.");
-  AddReplicas(reasons, tally, tally.refilling, "were damaged and are being refilled.");
+  AddReplicas(reasons, tally, tally.repairing, "were damaged and are being refilled.");
   AddReplicas(reasons, tally, tally.leaderless, "know no leader.");
   AddReplicas(reasons, tally, tally.behind, "have not caught up with their leaders.");
   return reasons;

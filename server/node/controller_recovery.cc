@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/controller/fold.h"
+#include "server/controller/apply_record.h"
 #include "server/controller/placement.h"
 #include "server/node/controller_services.h"
 
@@ -14,30 +14,32 @@ constexpr size_t kSliceBytes = 1 << 20;  // of the log, read at once
 
 }  // namespace
 
-void ControllerServices::ForeseeImage(Callback<Result<ClusterMetadataPtr>> done) {
-  FoldOn(*machine_->image(), std::move(done));
+void ControllerServices::ForeseeMetadata(Callback<Result<ClusterMetadataPtr>> done) {
+  ApplyRest(*machine_->metadata(), std::move(done));
 }
 
-/// Folds what comes after `image` in the log, in slices. (Its version is that of its last entry.)
-void ControllerServices::FoldOn(ClusterMetadata image, Callback<Result<ClusterMetadataPtr>> done) {
+/// Applies what comes after `metadata` in the log, in slices. (Its version is that of its last
+/// entry.)
+void ControllerServices::ApplyRest(ClusterMetadata metadata,
+                                   Callback<Result<ClusterMetadataPtr>> done) {
   const raft::Index last = replica_->status().durable;
-  if (image.version >= last) {
-    return done(ClusterMetadataPtr(std::make_shared<const ClusterMetadata>(std::move(image))));
+  if (metadata.version >= last) {
+    return done(ClusterMetadataPtr(std::make_shared<const ClusterMetadata>(std::move(metadata))));
   }
-  const raft::IndexRange range{image.version + 1, last};
+  const raft::IndexRange range{metadata.version + 1, last};
   context_.replicas.controller_host().context().store.Read(
       kControllerGroup, range, kSliceBytes, executor_,
-      [this, image = std::move(image),
+      [this, metadata = std::move(metadata),
        done = std::move(done)](Result<std::vector<raft::Entry>> read) mutable {
         if (!read.ok()) return done(read.error());
         for (const raft::Entry& entry : *read) {
-          image.version = entry.index;
+          metadata.version = entry.index;
           if (entry.type != raft::EntryType::kCommand) continue;
           const Result<record::Command> command = record::DecodeCommand(entry.payload.view());
           if (!command.ok()) return done(command.error());
-          (void)Fold(command->body, &image);  // what it refuses changes nothing
+          (void)ApplyRecord(command->body, &metadata);  // what it refuses changes nothing
         }
-        FoldOn(std::move(image), std::move(done));
+        ApplyRest(std::move(metadata), std::move(done));
       });
 }
 
@@ -46,7 +48,7 @@ void ControllerServices::PlaceReplicas(GroupId group, uint64_t revision,
   if (!replica_->IsReadyLeader()) {
     return done(Error{ErrorCode::kNotLeader, "this node does not lead the controller"});
   }
-  const PartitionInfo* partition = machine_->image()->FindGroup(group);
+  const PartitionInfo* partition = machine_->metadata()->FindGroup(group);
   if (partition == nullptr) {
     return done(Error{ErrorCode::kUnknownTopic, "the partition's topic was deleted meanwhile"});
   }

@@ -7,20 +7,20 @@
 namespace jangada::server {
 namespace {
 
-/// With thousands of partitions each record takes a millisecond to fold, and a node that starts
-/// folds all since the last checkpoint before it serves.
+/// With thousands of partitions each record takes a millisecond to apply, and a node that starts
+/// applies all since the last checkpoint before it serves.
 constexpr size_t kCheckpointBytes = 256 << 10;
 
 constexpr int64_t kMinuteUs = 60'000'000;
 
 Controller::Options FrontOptions(const Config& config, const NodeInfo& self,
-                                 const NodeIdentity& identity, const std::vector<Founder>& founders,
-                                 uint64_t seed) {
+                                 const NodeIdentity& identity,
+                                 const std::vector<SeedNode>& seed_nodes, uint64_t seed) {
   Controller::Options options;
   options.self = self;
-  options.founding = identity.founding;
-  for (const Founder& founder : founders) {
-    if (founder.node != self.id) options.first_peers.push_back(founder.node);
+  options.seed_disks = identity.seed_disks;
+  for (const SeedNode& seed_node : seed_nodes) {
+    if (seed_node.node != self.id) options.first_peers.push_back(seed_node.node);
   }
   options.seed = seed;
   options.finalize_upgrade_after_us =
@@ -38,12 +38,12 @@ Callback<Result<Proposed>> StatusOnly(Callback<Status> done) {
 
 ControllerServices::ControllerServices(const Context& context, const NodeInfo& self,
                                        const NodeIdentity& identity,
-                                       const std::vector<Founder>& founders, uint64_t seed)
+                                       const std::vector<SeedNode>& seed_nodes, uint64_t seed)
     : context_(context),
       identity_(identity),
       executor_(context.replicas.controller_host().shard()),
       liveness_(self.id),
-      controller_(FrontOptions(context.config, self, identity, founders, seed),
+      controller_(FrontOptions(context.config, self, identity, seed_nodes, seed),
                   {.executor = executor_,
                    .transport = context.transport,
                    .liveness = liveness_,
@@ -59,7 +59,7 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
   machine_ = machine.get();
   ReplicaOptions options = context.replicas.OptionsOf(kControllerGroup);
   options.checkpoint_every_bytes = std::min(options.checkpoint_every_bytes, kCheckpointBytes);
-  options.preferred = !identity.founding.empty() && identity.founding.front().node == self.id;
+  options.preferred = !identity.seed_disks.empty() && identity.seed_disks.front().node == self.id;
   replica_ = std::make_unique<Replica>(options, context.replicas.controller_host().context(),
                                        std::move(machine), *this);
 }
@@ -67,19 +67,20 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
 ControllerServices::~ControllerServices() = default;
 
 void ControllerServices::Start(const storage::GroupState& state) {
-  raft::Membership founders;
-  for (const FounderDisk& founder : identity_.founding) founders.voters.push_back(founder.node);
-  std::sort(founders.voters.begin(), founders.voters.end());
-  if (const Status status = replica_->Start(state, founders); !status.ok()) {
+  raft::Membership seed_nodes;
+  for (const SeedDisk& seed_node : identity_.seed_disks)
+    seed_nodes.voters.push_back(seed_node.node);
+  std::sort(seed_nodes.voters.begin(), seed_nodes.voters.end());
+  if (const Status status = replica_->Start(state, seed_nodes); !status.ok()) {
     context_.observer.OnMustStop(status.error());
     return;
   }
-  // A checkpoint at the log's end: the image's last entry is the log's.
-  if (machine_->image()->version == state.last.index) start_term_ = state.last.term;
+  // A checkpoint at the log's end: the metadata's last entry is the log's.
+  if (machine_->metadata()->version == state.last.index) start_term_ = state.last.term;
   controller_.Start(*this, *machine_);
-  // A checkpoint at the log's end is the present image, and there may be no entry for long that
+  // A checkpoint at the log's end is the present metadata, and there may be no entry for long that
   // brings another.
-  reconciler_->OnImage(context_.image.Get());
+  reconciler_->OnMetadata(context_.metadata.Get());
 }
 
 void ControllerServices::Stop(Callback<> done) {
@@ -136,18 +137,18 @@ Status ControllerServices::TransferLeadership(NodeId to) {
   return replica_->TransferLeadership(to);
 }
 
-void ControllerServices::OnImage(ClusterMetadataPtr image) {
-  context_.image.Set(image);
+void ControllerServices::OnMetadata(ClusterMetadataPtr metadata) {
+  context_.metadata.Set(metadata);
   NoteCurrency();
-  context_.observer.OnNewImage(*image);
-  reconciler_->OnImage(std::move(image));
+  context_.observer.OnNewMetadata(*metadata);
+  reconciler_->OnMetadata(std::move(metadata));
 }
 
 void ControllerServices::NoteCurrency() {
   if (replica_ == nullptr) return;
   const raft::RaftStatus status = replica_->status();
   const raft::Term applied = machine_->applied_term() > 0 ? machine_->applied_term() : start_term_;
-  context_.image.SetCurrent(status.leader.has_value() && applied == status.term);
+  context_.metadata.SetCurrent(status.leader.has_value() && applied == status.term);
 }
 
 bool ControllerServices::HasReadyLeader(GroupId group) const {
@@ -167,8 +168,8 @@ void ControllerServices::OnRoleChange(GroupId group, const raft::RoleChange& cha
   context_.observer.OnControllerLeadership(change, ready);
 }
 
-void ControllerServices::OnRefill(GroupId group, RefillEvent event) {
-  context_.observer.OnControllerRefill(event);
+void ControllerServices::OnRepair(GroupId group, RepairEvent event) {
+  context_.observer.OnControllerRepair(event);
 }
 
 void ControllerServices::OnFatal(GroupId group, const Error& error) {

@@ -1,6 +1,7 @@
 // ControllerServices: group 0 on this node, with all that works on its shard: the replica and its
-// machine, the controller's front, the reconciler, who is alive. Publishes each image to the node.
-// Everything on group 0's shard, but for the constructor and what says otherwise.
+// machine, the controller's front, the reconciler, who is alive. Publishes each version of the
+// metadata to the node. Everything on group 0's shard, but for the constructor and what says
+// otherwise.
 #pragma once
 
 #include <memory>
@@ -23,11 +24,11 @@ class ControllerServicesObserver {
  public:
   virtual ~ControllerServicesObserver() = default;
   /// Published already; nodes may have come, moved or gone.
-  virtual void OnNewImage(const ClusterMetadata& image) = 0;
+  virtual void OnNewMetadata(const ClusterMetadata& metadata) = 0;
   /// Once: the node has registered, and knows all that the cluster had decided by then.
   virtual void OnCurrent() = 0;
   virtual void OnControllerLeadership(const raft::RoleChange& change, bool ready) = 0;
-  virtual void OnControllerRefill(RefillEvent event) = 0;
+  virtual void OnControllerRepair(RepairEvent event) = 0;
   /// The cluster refuses this node, or its disk failed: it must stop with this sentence.
   virtual void OnMustStop(const Error& error) = 0;
 };
@@ -41,15 +42,15 @@ class ControllerServices final : public ControllerGroup,
     Transport& transport;
     ReplicaManager& replicas;
     PartitionLeaders& leaders;
-    MetadataCache& image;
+    MetadataCache& metadata;
     ControllerServicesObserver& observer;
   };
 
   ControllerServices(const Context& context, const NodeInfo& self, const NodeIdentity& identity,
-                     const std::vector<Founder>& founders, uint64_t seed);
+                     const std::vector<SeedNode>& seed_nodes, uint64_t seed);
   ~ControllerServices() override;
 
-  /// Group 0 starts from `state`; founding nodes bootstrap it with each other.
+  /// Group 0 starts from `state`; seed nodes bootstrap it with each other.
   void Start(const storage::GroupState& state);
   void Stop(Callback<> done);
 
@@ -63,9 +64,9 @@ class ControllerServices final : public ControllerGroup,
   ReplicaCounters counters() const { return replica_->counters(); }
   bool IsReadyLeader() const override;
 
-  /// The image that all of this node's log of group 0 makes, also the part of which it does not
+  /// The metadata that all of this node's log of group 0 makes, also the part of which it does not
   /// know whether it is committed. `done` on this shard.
-  void ForeseeImage(Callback<Result<ClusterMetadataPtr>> done);
+  void ForeseeMetadata(Callback<Result<ClusterMetadataPtr>> done);
   /// See Recovery::PlaceReplicas.
   void PlaceReplicas(GroupId group, uint64_t revision, std::vector<NodeId> replicas,
                      Callback<Status> done);
@@ -74,8 +75,8 @@ class ControllerServices final : public ControllerGroup,
   void OnPeerUnreachable(NodeId peer, bool refused);
   void OnPeerStatus(const NodeStatus& status);
   void OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply);
-  /// Tells the image's holder whether it is current. Now and then: a leader may be lost without a
-  /// change of role.
+  /// Tells the metadata's holder whether it is current. Now and then: a leader may be lost without
+  /// a change of role.
   void NoteCurrency();
   /// A partition's leadership changed here.
   void OnLeadership(GroupId group, bool ready);
@@ -87,7 +88,7 @@ class ControllerServices final : public ControllerGroup,
   Status TransferLeadership(NodeId to) override;
 
   // ControllerHost
-  void OnImage(ClusterMetadataPtr image) override;
+  void OnMetadata(ClusterMetadataPtr metadata) override;
   void OnCurrent() override { context_.observer.OnCurrent(); }
   bool HasReadyLeader(GroupId group) const override;
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
@@ -96,11 +97,11 @@ class ControllerServices final : public ControllerGroup,
 
   // ReplicaObserver, for group 0
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
-  void OnRefill(GroupId group, RefillEvent event) override;
+  void OnRepair(GroupId group, RepairEvent event) override;
   void OnFatal(GroupId group, const Error& error) override;
 
  private:
-  void FoldOn(ClusterMetadata image, Callback<Result<ClusterMetadataPtr>> done);
+  void ApplyRest(ClusterMetadata metadata, Callback<Result<ClusterMetadataPtr>> done);
 
   const Context context_;
   const NodeIdentity identity_;
@@ -110,7 +111,7 @@ class ControllerServices final : public ControllerGroup,
   Controller controller_;
   std::unique_ptr<Reconciler> reconciler_;
   ControllerMachine* machine_;  // owned by replica_
-  raft::Term start_term_ = 0;   // of the entry that the image began with
+  raft::Term start_term_ = 0;   // of the entry that the metadata began with
   uint64_t last_placement_ = 0;
   std::unique_ptr<Replica> replica_;
 };

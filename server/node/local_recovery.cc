@@ -22,10 +22,10 @@ void LocalRecovery::Survey(Callback<Result<NodeSurvey>> done) {
     if (controller_services == nullptr) return done(std::move(survey));
     survey.heard = controller_services->liveness().LiveNodes(executor().NowUs());
     survey.replicas.push_back(SurveyOf(kControllerGroup, controller_services->replica()));
-    controller_services->ForeseeImage([this, survey = std::move(survey), done = std::move(done)](
-                                          Result<ClusterMetadataPtr> image) mutable {
-      if (!image.ok()) return done(image.error());
-      survey.image = *std::move(image);
+    controller_services->ForeseeMetadata([this, survey = std::move(survey), done = std::move(done)](
+                                             Result<ClusterMetadataPtr> metadata) mutable {
+      if (!metadata.ok()) return done(metadata.error());
+      survey.metadata = *std::move(metadata);
       context_.replicas.Survey(
           [survey = std::move(survey), done = std::move(done)](ReplicaSurvey found) mutable {
             std::move(found.replicas.begin(), found.replicas.end(),

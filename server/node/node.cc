@@ -138,7 +138,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
     surroundings.shards.push_back(shards.back().get());
   }
-  services->Furnish(surroundings, std::move(loaded));
+  services->Assemble(surroundings, std::move(loaded));
 }
 
 Status Node::Impl::Start() {

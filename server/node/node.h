@@ -2,8 +2,8 @@
 // so that no acknowledged record is left behind. One thread starts and stops it; the rest happens
 // on the threads that it made: shards, the log writer, gRPC's.
 //
-// Order of life: data folder, store, shards, transport, founding (finding out which cluster this
-// is), group 0, the partitions that its image names, the clients' API.
+// Order of life: data folder, store, shards, transport, bootstrap (finding out which cluster this
+// is), group 0, the partitions that its metadata names, the clients' API.
 #pragma once
 
 #include <functional>

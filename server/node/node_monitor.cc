@@ -78,8 +78,8 @@ void NodeMonitor::Drain() {
 std::vector<GroupId> NodeMonitor::ExpectedReplicas() const {
   std::vector<GroupId> expected;
   const NodeId self = context_.config.self();
-  const ClusterMetadataPtr image = context_.services.broker().image();
-  for (const auto& [name, topic] : image->topics) {
+  const ClusterMetadataPtr metadata = context_.services.broker().metadata();
+  for (const auto& [name, topic] : metadata->topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       const std::vector<NodeId>& nodes = partition.replicas;
       if (std::find(nodes.begin(), nodes.end(), self) != nodes.end()) {
@@ -99,7 +99,7 @@ void NodeMonitor::Look() {
   if (controller_services == nullptr || look.disk_stalled_ms > 0) return Observe(look);
   const ReplicaVitals vitals = controller_services->vitals();
   look.controller_known = vitals.has_leader;
-  look.controller_behind = vitals.refilling || vitals.lag_entries > kCaughtUpEntries;
+  look.controller_behind = vitals.repairing || vitals.lag_entries > kCaughtUpEntries;
   look.registered = controller_services->controller().registered();
   context_.services.replicas().Tally(ExpectedReplicas(), [this,
                                                           look](const ReplicaTally& tally) mutable {
@@ -189,7 +189,7 @@ void NodeMonitor::AskShards(const std::shared_ptr<Gathering>& gathering) {
                             per_partition = gathering->stats.per_partition] {
       ReplicaTotals stats = host.stats(per_partition);
       ClusterSample controller;
-      RefillSample refills;
+      RepairSample repairs;
       if (i == 0) {  // group 0's shard
         if (ControllerServices* const controller_services =
                 context_.services.controller_services()) {
@@ -197,17 +197,17 @@ void NodeMonitor::AskShards(const std::shared_ptr<Gathering>& gathering) {
           controller.controller_leads = controller_services->IsReadyLeader();
           controller.controller_known = controller_services->vitals().has_leader;
         }
-        const StatusPublisher::Refills told = context_.services.publisher().refills();
-        refills = {.now = told.now, .started = told.begun, .ended = told.ended};
+        const StatusPublisher::Repairs told = context_.services.publisher().repairs();
+        repairs = {.now = told.now, .started = told.begun, .ended = told.ended};
       }
-      thread_.Post([this, gathering, i, controller, refills, stats = std::move(stats)] {
+      thread_.Post([this, gathering, i, controller, repairs, stats = std::move(stats)] {
         ShardSample& shard = gathering->stats.shards[i];
         shard.responding = true;
         shard.response_seconds = static_cast<double>(thread_.NowUs() - gathering->asked_us) / 1e6;
         last_hosts_[i] = stats;
         if (i == 0) {
           last_controller_ = controller;
-          last_refills_ = refills;
+          last_repairs_ = repairs;
         }
         if (--gathering->missing == 0) FinishMetrics(gathering);
       });
@@ -221,7 +221,7 @@ void NodeMonitor::FinishMetrics(const std::shared_ptr<Gathering>& gathering) {
   NodeStats& stats = gathering->stats;
   for (const ReplicaTotals& host : last_hosts_) stats.replicas.Add(host);
   stats.cluster = last_controller_;
-  stats.refills = last_refills_;
+  stats.repairs = last_repairs_;
   FillRest(stats);
   for (ShardSample& shard : stats.shards) {
     if (shard.responding) continue;
@@ -259,13 +259,13 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.grpc = context_.grpc.stats();
   stats.kafka = context_.kafka.stats();
   stats.oldest_produce_seconds = static_cast<double>(context_.produce_waits.LongestUs()) / 1e6;
-  const ClusterMetadataPtr image = context_.services.broker().image();
-  stats.cluster.nodes = image->nodes.size();
-  stats.cluster.topics = image->topics.size();
-  stats.cluster.partitions = image->groups.size();
+  const ClusterMetadataPtr metadata = context_.services.broker().metadata();
+  stats.cluster.nodes = metadata->nodes.size();
+  stats.cluster.topics = metadata->topics.size();
+  stats.cluster.partitions = metadata->groups.size();
   for (const auto& [id, node] : context_.services.broker().Nodes()) {
     if (id == stats.node) stats.clock_ahead_ms = node.clock_ahead_ms;
-    if (node.live && image->nodes.contains(id)) ++stats.cluster.live_nodes;
+    if (node.live && metadata->nodes.contains(id)) ++stats.cluster.live_nodes;
   }
 }
 

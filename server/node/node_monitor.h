@@ -91,7 +91,7 @@ class NodeMonitor {
   /// would look like a restart.
   std::vector<ReplicaTotals> last_hosts_;
   ClusterSample last_controller_;
-  RefillSample last_refills_;
+  RepairSample last_repairs_;
   MemoryTrimmer spare_memory_;
   Executor::TimerId overdue_ = 0;  // fires where no look has ended for long
 

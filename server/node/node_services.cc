@@ -25,13 +25,13 @@ NodeServices::NodeServices(const Config& config, SavedIdentity& identity, uint64
       identity_(identity),
       seed_(seed),
       on_fatal_(std::move(on_fatal)),
-      router_(config, identity, image_, leaders_),
-      peers_(config.cluster.founders) {}
+      dispatcher_(config, identity, metadata_, leaders_),
+      peers_(config.cluster.seed_nodes) {}
 
 NodeServices::~NodeServices() = default;
 
-void NodeServices::Furnish(const Surroundings& surroundings,
-                           std::vector<storage::GroupState> loaded) {
+void NodeServices::Assemble(const Surroundings& surroundings,
+                            std::vector<storage::GroupState> loaded) {
   store_ = &surroundings.store;
   network_ = &surroundings.network;
   on_status_round_ = surroundings.on_status_round;
@@ -41,7 +41,7 @@ void NodeServices::Furnish(const Surroundings& surroundings,
                                                                .store = *store_,
                                                                .transport = *network_,
                                                                .observer = *this,
-                                                               .image = image_,
+                                                               .metadata = metadata_,
                                                                .date = date_,
                                                                .seed = seed_,
                                                                .shards = surroundings.shards,
@@ -50,7 +50,7 @@ void NodeServices::Furnish(const Surroundings& surroundings,
   broker_ = std::make_unique<LocalBroker>(LocalBroker::Context{.config = config_,
                                                                .replicas = *replicas_,
                                                                .leaders = leaders_,
-                                                               .image = image_,
+                                                               .metadata = metadata_,
                                                                .store = *store_,
                                                                .transport = *network_,
                                                                .date = date_});
@@ -59,12 +59,12 @@ void NodeServices::Furnish(const Surroundings& surroundings,
                                .executor = controller_shard(),
                                .transport = *network_,
                                .leaders = leaders_,
-                               .image = image_,
+                               .metadata = metadata_,
                                .store = *store_,
                                .disk_stall_ms = config_.raft.disk_stall_ms},
       [this] { OnStatusRound(); });
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
-  router_.Attach(*replicas_, *publisher_, *broker_,
+  dispatcher_.Attach(*replicas_, *publisher_, *broker_,
                  [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); });
 }
 
@@ -73,16 +73,16 @@ void NodeServices::OnStatusRound() {
   if (!controller_services_) return;
   controller_services_->NoteCurrency();
   broker_->SetNodes(LookAtNodes());
-  if (store_->may_have_lost_groups()) CheckIfWholeAgain();
+  if (store_->may_have_lost_groups()) CheckIfInSyncAgain();
 }
 
 std::map<NodeId, NodeView> NodeServices::LookAtNodes() {
   std::map<NodeId, NodeView> nodes =
       controller_services_->liveness().Nodes(controller_shard().NowUs());
   nodes[config_.self()] = {.live = true, .condition = publisher_->Condition()};
-  // An image that is old may know too few nodes.
-  clocks_->Look(&nodes,
-                controller_services_->controller().is_current() ? image_.Get()->nodes.size() : 0);
+  // The metadata that is old may know too few nodes.
+  clocks_->Look(
+      &nodes, controller_services_->controller().is_current() ? metadata_.Get()->nodes.size() : 0);
   return nodes;
 }
 
@@ -100,7 +100,7 @@ void NodeServices::FindCluster() {
   }
   bootstrap_ =
       std::make_unique<BootstrapDriver>(controller_shard(), *network_, identity_, known,
-                                        config_.cluster.founders, [this](const Founder& member) {
+                                        config_.cluster.seed_nodes, [this](const SeedNode& member) {
                                           peers_.OnHeard(member.node, member.peer);
                                           network_->SetPeers(peers_.Addresses());
                                         });
@@ -120,10 +120,10 @@ void NodeServices::StartController(const NodeIdentity& known) {
                                                                        .transport = *network_,
                                                                        .replicas = *replicas_,
                                                                        .leaders = leaders_,
-                                                                       .image = image_,
+                                                                       .metadata = metadata_,
                                                                        .observer = *this},
-                                           Self(), known, config_.cluster.founders, seed_);
-  router_.SetControllerServices(controller_services_.get());
+                                           Self(), known, config_.cluster.seed_nodes, seed_);
+  dispatcher_.SetControllerServices(controller_services_.get());
   const storage::GroupState loaded = replicas_->TakeLoaded(kControllerGroup);
   const raft::Index applied = loaded.checkpoint ? loaded.checkpoint->meta.last.index : 0;
   LearnPeersFromLog({std::max(applied + 1, loaded.first_index), loaded.last.index});
@@ -131,16 +131,16 @@ void NodeServices::StartController(const NodeIdentity& known) {
   broker_->SetController(&controller_services_->controller());
 }
 
-void NodeServices::CheckIfWholeAgain() {
-  if (controller_services_->status().refilling || !controller_services_->controller().is_current())
+void NodeServices::CheckIfInSyncAgain() {
+  if (controller_services_->status().repairing || !controller_services_->controller().is_current())
     return;
-  const ClusterMetadataPtr now = image_.Get();
+  const ClusterMetadataPtr now = metadata_.Get();
   const auto here = static_cast<size_t>(
       std::count_if(now->groups.begin(), now->groups.end(), [&](const auto& group) {
         const std::vector<NodeId>& replicas = now->FindGroup(group.first)->replicas;
         return std::find(replicas.begin(), replicas.end(), config_.self()) != replicas.end();
       }));
-  replicas_->AreWhole(here, [this, next = GroupId(now->next_group)](bool whole) {
+  replicas_->AreInSync(here, [this, next = GroupId(now->next_group)](bool whole) {
     if (!whole) return;
     store_->ForgetLostGroups(next, controller_shard(), [this](const Status& status) {
       if (!status.ok()) return Fatal(status.error());
@@ -164,7 +164,7 @@ void NodeServices::Drain(Callback<> done) {
 void NodeServices::Close(Callback<> done) {
   closed_ = true;
   publisher_->Stop();
-  router_.SetControllerServices(nullptr);
+  dispatcher_.SetControllerServices(nullptr);
   broker_->SetController(nullptr);
   bootstrap_.reset();
   if (controller_services_) {
@@ -193,7 +193,7 @@ NodeInfo NodeServices::Self() const {
 
 PeerIdentity NodeServices::IdentityForPeers() const {
   const NodeIdentity known = identity_.Get();
-  return {.protocol_version = FeaturesOf(image_.Get()->feature_level).peer_protocol,
+  return {.protocol_version = FeaturesOf(metadata_.Get()->feature_level).peer_protocol,
           .cluster_id = known.cluster_id,
           .node = known.node,
           .disk_id = known.disk_id,
@@ -253,7 +253,7 @@ void NodeServices::OnControllerLeadership(const raft::RoleChange& change, bool r
   }
 }
 
-void NodeServices::OnNewImage(const ClusterMetadata& next) {
+void NodeServices::OnNewMetadata(const ClusterMetadata& next) {
   if (identity_.Get().cluster_id.IsZero() && !next.cluster_id.IsZero()) {
     if (const Status saved = identity_.SaveCluster(next.cluster_id); !saved.ok()) {
       Fatal(saved.error());
@@ -262,7 +262,7 @@ void NodeServices::OnNewImage(const ClusterMetadata& next) {
     log::Info("belongs to cluster cluster={}", next.cluster_id.ToString());
   }
   network_->SetIdentity(IdentityForPeers());
-  peers_.OnImage(next, image_.IsCurrent());
+  peers_.OnMetadata(next, metadata_.IsCurrent());
   network_->SetPeers(peers_.Addresses());
   leaders_.EraseIf([&next](GroupId group) {
     return group.value() < next.next_group && group != kControllerGroup &&

@@ -1,9 +1,9 @@
 // NodeServices: the services of one node, composed: what comes in from peers, its partitions, its
-// broker, what it tells the others, founding, group 0. It makes no thread and opens no file and no
+// broker, what it tells the others, bootstrap, group 0. It makes no thread and opens no file and no
 // port; executors, store and network are its surroundings: Node makes them of the real things, the
 // simulator of virtual ones.
 //
-// Threads: the first shard's executor is the controller's. The constructor, Furnish and the
+// Threads: the first shard's executor is the controller's. The constructor, Assemble and the
 // destructor run while none of the executors does, or none does any more.
 #pragma once
 
@@ -50,12 +50,12 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
   ~NodeServices() override;
 
   /// For the network, which is made before the services are furnished and speaks after.
-  PeerSink& sink() { return router_; }
+  PeerSink& sink() { return dispatcher_; }
   /// As whom this node speaks to its peers.
   PeerIdentity IdentityForPeers() const;
 
   /// `loaded`: what the store found at start.
-  void Furnish(const Surroundings& surroundings, std::vector<storage::GroupState> loaded);
+  void Assemble(const Surroundings& surroundings, std::vector<storage::GroupState> loaded);
   LocalBroker& broker() { return *broker_; }
   ReplicaManager& replicas() { return *replicas_; }
   const StatusPublisher& publisher() const { return *publisher_; }
@@ -66,7 +66,7 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
   Executor& controller_shard() { return replicas_->controller_host().shard(); }
 
   // ---- on the controller's executor ----
-  /// Dials the founders and begins to look for the cluster; what it finds it goes on with.
+  /// Dials the seed nodes and begins to look for the cluster; what it finds it goes on with.
   void Open();
   /// Hands over what is led here; `done` when nothing is, or patience is at its end.
   void Drain(Callback<> done);
@@ -75,17 +75,17 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
 
   // ReplicasObserver (any shard)
   void OnLeadership(GroupId group, const raft::RoleChange& change, bool ready) override;
-  void OnRefill(GroupId group, RefillEvent event) override {
-    controller_shard().Post([this, group, event] { publisher_->OnRefill(group, event); });
+  void OnRepair(GroupId group, RepairEvent event) override {
+    controller_shard().Post([this, group, event] { publisher_->OnRepair(group, event); });
   }
   void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) override;
   void OnStoreFailed(const Error& error) override { Fatal(error); }
 
   // ControllerServicesObserver (the controller's executor)
-  void OnNewImage(const ClusterMetadata& image) override;
+  void OnNewMetadata(const ClusterMetadata& metadata) override;
   void OnCurrent() override;
   void OnControllerLeadership(const raft::RoleChange& change, bool ready) override;
-  void OnControllerRefill(RefillEvent event) override { OnRefill(kControllerGroup, event); }
+  void OnControllerRepair(RepairEvent event) override { OnRepair(kControllerGroup, event); }
   void OnMustStop(const Error& error) override { Fatal(error); }
 
  private:
@@ -94,9 +94,9 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
   void OnStatusRound();
   /// What each node told last, this one included, and whose clock is off.
   std::map<NodeId, NodeView> LookAtNodes();
-  /// After the disk lost whole groups: once all that the cluster knows of here are refilled, a new
+  /// After the disk lost whole groups: once all that the cluster knows of here are repaired, a new
   /// group is only new again.
-  void CheckIfWholeAgain();
+  void CheckIfInSyncAgain();
   void Fatal(const Error& error);
   NodeInfo Self() const;
   /// A node of this cluster connected, or of the one that this node may belong to: it knows where
@@ -106,7 +106,7 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
   /// committed before they are reached.
   void LearnPeersFromLog(raft::IndexRange range);
 
-  // Constant after Furnish.
+  // Constant after Assemble.
   const Config& config_;
   SavedIdentity& identity_;
   const uint64_t seed_;
@@ -118,10 +118,10 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
   std::atomic<bool> fatal_said_{false};
 
   // In the order of construction; each outlives what stands below it.
-  MetadataCache image_;
+  MetadataCache metadata_;
   PartitionLeaders leaders_;
   ClusterClock date_;
-  PeerDispatcher router_;
+  PeerDispatcher dispatcher_;
   std::unique_ptr<ReplicaManager> replicas_;
   std::unique_ptr<LocalBroker> broker_;
   std::unique_ptr<StatusPublisher> publisher_;

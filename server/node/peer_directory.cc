@@ -7,8 +7,8 @@
 
 namespace jangada::server {
 
-PeerDirectory::PeerDirectory(const std::vector<Founder>& configured) {
-  for (const Founder& founder : configured) configured_[founder.node] = founder.peer;
+PeerDirectory::PeerDirectory(const std::vector<SeedNode>& configured) {
+  for (const SeedNode& seed_node : configured) configured_[seed_node.node] = seed_node.peer;
 }
 
 bool PeerDirectory::OnHeard(NodeId node, const Endpoint& address) {
@@ -28,20 +28,20 @@ bool PeerDirectory::OnLogged(const raft::Entry& entry) {
     logged_[registration->node.id] = registration->node.peer;
     return true;
   }
-  const auto* founding = std::get_if<record::FoundCluster>(&command->body);
-  if (founding == nullptr) return false;
-  for (const FounderDisk& founder : founding->founders) logged_[founder.node] = founder.peer;
+  const auto* seed_disks = std::get_if<record::FoundCluster>(&command->body);
+  if (seed_disks == nullptr) return false;
+  for (const SeedDisk& seed_node : seed_disks->seed_nodes) logged_[seed_node.node] = seed_node.peer;
   return true;
 }
 
-void PeerDirectory::OnImage(const ClusterMetadata& image, bool current) {
+void PeerDirectory::OnMetadata(const ClusterMetadata& metadata, bool current) {
   registered_.clear();
   members_.clear();
-  for (const auto& [id, node] : image.nodes) {
+  for (const auto& [id, node] : metadata.nodes) {
     members_.insert(id);
     if (node.peer.port != 0) registered_[id] = node.peer;
   }
-  // Before the founders are in it, it is current too, for whoever leads.
+  // Before the seed nodes are in it, it is current too, for whoever leads.
   if (!current || members_.empty()) return;
   knows_all_ = true;
   for (Book* book : {&heard_, &logged_}) {
@@ -54,7 +54,7 @@ PeerAddresses PeerDirectory::Addresses() const {
   // The surest first.
   for (const Book* book : {&heard_, &registered_, &logged_, &configured_}) {
     for (const auto& [node, address] : *book) {
-      // Whoever was let in since is a member of which the image does not know yet.
+      // Whoever was let in since is a member of which the metadata does not know yet.
       if (knows_all_ && book != &heard_ && !members_.contains(node)) continue;
       std::vector<Endpoint>& addresses = all[node];
       if (std::find(addresses.begin(), addresses.end(), address) == addresses.end()) {

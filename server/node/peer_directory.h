@@ -17,14 +17,14 @@ namespace jangada::server {
 
 class PeerDirectory {
  public:
-  explicit PeerDirectory(const std::vector<Founder>& configured);
+  explicit PeerDirectory(const std::vector<SeedNode>& configured);
 
   /// A node of this cluster said so of itself. True: that is news.
   bool OnHeard(NodeId node, const Endpoint& address);
   /// An entry of the controller's log that may never be committed. True: it holds an address.
   bool OnLogged(const raft::Entry& entry);
-  /// `current`: the image holds all that was decided. From then on only its nodes are peers.
-  void OnImage(const ClusterMetadata& image, bool current);
+  /// `current`: the metadata holds all that was decided. From then on only its nodes are peers.
+  void OnMetadata(const ClusterMetadata& metadata, bool current);
 
   PeerAddresses Addresses() const;
 
@@ -34,9 +34,9 @@ class PeerDirectory {
   Book configured_;
   Book heard_;
   Book logged_;
-  Book registered_;  // in the image
+  Book registered_;  // in the metadata
   bool knows_all_ = false;
-  std::set<NodeId> members_;  // of the image
+  std::set<NodeId> members_;  // of the metadata
 };
 
 }  // namespace jangada::server

@@ -7,8 +7,8 @@
 namespace jangada::server {
 
 PeerDispatcher::PeerDispatcher(const Config& config, const SavedIdentity& identity,
-                               const MetadataCache& image, PartitionLeaders& leaders)
-    : config_(config), identity_(identity), image_(image), leaders_(leaders) {}
+                               const MetadataCache& metadata, PartitionLeaders& leaders)
+    : config_(config), identity_(identity), metadata_(metadata), leaders_(leaders) {}
 
 void PeerDispatcher::Attach(ReplicaManager& replicas, StatusPublisher& publisher,
                             LocalBroker& broker,
@@ -30,15 +30,15 @@ void PeerDispatcher::WithControllerServices(Task task) {
   });
 }
 
-ClusterMetadataPtr PeerDispatcher::KnownImage() const {
-  ClusterMetadataPtr image = image_.Get();
-  // The image may be of a past in which a peer had another disk.
-  return image->version > 0 && image_.IsCurrent() ? image : nullptr;
+ClusterMetadataPtr PeerDispatcher::KnownMetadata() const {
+  ClusterMetadataPtr metadata = metadata_.Get();
+  // The metadata may be of a past in which a peer had another disk.
+  return metadata->version > 0 && metadata_.IsCurrent() ? metadata : nullptr;
 }
 
 Status PeerDispatcher::CheckPeer(const PeerIdentity& peer) {
-  const ClusterMetadataPtr image = KnownImage();
-  return AdmitPeer(identity_.Get(), image.get(), peer);
+  const ClusterMetadataPtr metadata = KnownMetadata();
+  return AdmitPeer(identity_.Get(), metadata.get(), peer);
 }
 
 void PeerDispatcher::OnPeerMessage(GroupId group, raft::Message message) {
@@ -77,8 +77,8 @@ void PeerDispatcher::OnPeerHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats
 }
 
 void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Bytes>> reply) {
-  if (call.method == kFoundingProbe) {
-    reply(AnswerFoundingProbe(call));
+  if (call.method == kBootstrapProbe) {
+    reply(AnswerBootstrapProbe(call));
     return;
   }
   if (peer_calls::IsOne(call)) return broker_->AnswerPeer(call, std::move(reply));
@@ -92,11 +92,11 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
       });
 }
 
-Result<Bytes> PeerDispatcher::AnswerFoundingProbe(const PeerCall& call) const {
+Result<Bytes> PeerDispatcher::AnswerBootstrapProbe(const PeerCall& call) const {
   TRY_ASSIGN(const ProbeQuestion question, DecodeProbeQuestion(call.payload.view()));
-  const ClusterMetadataPtr image = KnownImage();
+  const ClusterMetadataPtr metadata = KnownMetadata();
   return EncodeProbeAnswer(
-      AnswerProbe(identity_.Get(), config_.cluster.founders, image.get(), question));
+      AnswerProbe(identity_.Get(), config_.cluster.seed_nodes, metadata.get(), question));
 }
 
 void PeerDispatcher::OnPeerUnreachable(NodeId peer, bool refused) {

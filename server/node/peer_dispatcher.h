@@ -17,7 +17,7 @@ namespace jangada::server {
 
 class PeerDispatcher final : public PeerSink {
  public:
-  PeerDispatcher(const Config& config, const SavedIdentity& identity, const MetadataCache& image,
+  PeerDispatcher(const Config& config, const SavedIdentity& identity, const MetadataCache& metadata,
                  PartitionLeaders& leaders);
 
   /// REQUIRES: before the transport starts. All outlive the transport.
@@ -43,13 +43,13 @@ class PeerDispatcher final : public PeerSink {
   /// Runs `task` with the controller's services on their shard; drops it while there are none.
   template <class Task>
   void WithControllerServices(Task task);
-  Result<Bytes> AnswerFoundingProbe(const PeerCall& call) const;
+  Result<Bytes> AnswerBootstrapProbe(const PeerCall& call) const;
   /// nullptr unless group 0 follows a leader and its log said something.
-  ClusterMetadataPtr KnownImage() const;
+  ClusterMetadataPtr KnownMetadata() const;
 
   const Config& config_;
   const SavedIdentity& identity_;
-  const MetadataCache& image_;
+  const MetadataCache& metadata_;
   PartitionLeaders& leaders_;
   ReplicaManager* replicas_ = nullptr;
   StatusPublisher* publisher_ = nullptr;

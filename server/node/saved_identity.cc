@@ -15,7 +15,7 @@ SavedIdentity::SavedIdentity(storage::DataFolderMeta meta, Save save)
   // The folder's meta has a version and a CRC of its own: bytes that are not ours can't come here.
   identity_ = {.node = meta_.node,
                .disk_id = meta_.disk_id,
-               .founding = DecodeBootstrap(meta_.founding).value(),
+               .seed_disks = DecodeBootstrap(meta_.seed_disks).value(),
                .cluster_id = meta_.cluster_id};
 }
 
@@ -24,13 +24,13 @@ NodeIdentity SavedIdentity::Get() const {
   return identity_;
 }
 
-Status SavedIdentity::SaveBootstrap(const std::vector<FounderDisk>& founders) {
+Status SavedIdentity::SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) {
   storage::DataFolderMeta next = meta_;
-  next.founding = EncodeBootstrap(founders);
+  next.seed_disks = EncodeBootstrap(seed_nodes);
   TRY(save_(next));
   meta_ = std::move(next);
   const std::lock_guard lock(mutex_);
-  identity_.founding = founders;
+  identity_.seed_disks = seed_nodes;
   return {};
 }
 

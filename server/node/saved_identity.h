@@ -22,7 +22,7 @@ class SavedIdentity final : public IdentityStore {
 
   NodeIdentity Get() const;
 
-  Status SaveBootstrap(const std::vector<FounderDisk>& founders) override;
+  Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) override;
   Status SaveCluster(const Uuid& cluster_id) override;
 
  private:

@@ -38,14 +38,14 @@ void StatusPublisher::Drain() {
   on_round_();
 }
 
-void StatusPublisher::OnRefill(GroupId group, RefillEvent event) {
-  if (event == RefillEvent::kBegan) {
-    ++refills_begun_;
-    refilling_.insert(group);
+void StatusPublisher::OnRepair(GroupId group, RepairEvent event) {
+  if (event == RepairEvent::kBegan) {
+    ++repairs_begun_;
+    repairing_.insert(group);
     return;
   }
-  if (event == RefillEvent::kEnded) ++refills_ended_;
-  refilling_.erase(group);
+  if (event == RepairEvent::kEnded) ++repairs_ended_;
+  repairing_.erase(group);
 }
 
 void StatusPublisher::TellAll(NodeId to) {
@@ -127,15 +127,15 @@ NodeCondition StatusPublisher::Condition() const {
                           .disk_total_bytes = usage.disk_total_bytes,
                           .accepts_produce = usage.accepts_produce,
                           .draining = draining_,
-                          .refilling = {},
-                          .refilled = refills_ended_,
+                          .repairing = {},
+                          .repaired = repairs_ended_,
                           .version = std::string(Version()),
                           .feature_level = kNewestFeatureLevel,
                           .date_ms = context_.executor.WallNowMs(),
                           .disk_stalled_ms = StalledMs(usage)};
-  for (const GroupId group : refilling_) {
-    if (condition.refilling.size() == kMaxRefillingTold) break;
-    condition.refilling.push_back(group);
+  for (const GroupId group : repairing_) {
+    if (condition.repairing.size() == kMaxRepairingTold) break;
+    condition.repairing.push_back(group);
   }
   return condition;
 }
@@ -148,8 +148,8 @@ NodeStatus StatusPublisher::Full() const {
 }
 
 void StatusPublisher::TellEveryone(const NodeStatus& status) {
-  const ClusterMetadataPtr image = context_.image.Get();
-  for (const auto& [id, node] : image->nodes) {
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  for (const auto& [id, node] : metadata->nodes) {
     if (id != context_.self) context_.transport.SendStatus(id, status);
   }
   context_.transport.Flush();

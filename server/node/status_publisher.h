@@ -29,7 +29,7 @@ class StatusPublisher {
     Executor& executor;
     Transport& transport;
     const PartitionLeaders& leaders;
-    const MetadataCache& image;
+    const MetadataCache& metadata;
     const storage::LogStore& store;
     int64_t disk_stall_ms;  // raft.disk_stall_ms
   };
@@ -48,18 +48,18 @@ class StatusPublisher {
   /// From now on the node is being stopped: it wants no leaderships.
   void Drain();
   /// A replica of this node, group 0's included, that was found damaged.
-  void OnRefill(GroupId group, RefillEvent event);
+  void OnRepair(GroupId group, RepairEvent event);
   /// A node was reached (again): it hears everything now.
   void TellAll(NodeId to);
 
   /// This node's own, as of now.
   NodeCondition Condition() const;
-  struct Refills {
-    size_t now = 0;      // replicas being refilled
+  struct Repairs {
+    size_t now = 0;      // replicas being repaired
     uint64_t begun = 0;  // since this process began
     uint64_t ended = 0;
   };
-  Refills refills() const { return {refilling_.size(), refills_begun_, refills_ended_}; }
+  Repairs repairs() const { return {repairing_.size(), repairs_begun_, repairs_ended_}; }
 
  private:
   static constexpr int64_t kRoundUs = 1'000'000;
@@ -91,9 +91,9 @@ class StatusPublisher {
   int first_rounds_left_ = 0;
   Executor::TimerId round_timer_ = 0;
   bool draining_ = false;
-  std::set<GroupId> refilling_;
-  uint64_t refills_begun_ = 0;
-  uint64_t refills_ended_ = 0;
+  std::set<GroupId> repairing_;
+  uint64_t repairs_begun_ = 0;
+  uint64_t repairs_ended_ = 0;
   bool had_room_ = true;
   std::optional<int64_t> stalled_since_us_;  // as the log was told
   bool stopped_ = true;

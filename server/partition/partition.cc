@@ -25,7 +25,7 @@ class Partition::Machine final : public StateMachine {
     partition_.OnApplied(entry, old_log_start);
   }
   Bytes EncodeState() const override { return partition_.state_.Encode(); }
-  bool IsWhole() const override { return !stuck_; }
+  bool AppliedEverything() const override { return !stuck_; }
   int64_t log_start_offset() const override { return partition_.state_.log_start_offset(); }
   Status RestoreState(std::string_view state, int64_t next_offset,
                       int64_t log_start_offset) override {
@@ -37,7 +37,7 @@ class Partition::Machine final : public StateMachine {
  private:
   Partition& partition_;
   ReplicaObserver& observer_;
-  bool stuck_ = false;  // an entry could not be folded: nothing after it may be
+  bool stuck_ = false;  // an entry could not be applied: nothing after it may be
 };
 
 Partition::Partition(const PartitionOptions& options, const ReplicaContext& context,

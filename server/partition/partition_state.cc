@@ -63,7 +63,7 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
   return expire;
 }
 
-// ---- the fold ----
+// ---- applying entries ----
 
 std::optional<ProducerBatch> PartitionState::ProducerOf(const raft::Entry& entry) {
   const Result<storage::BatchHeader> header = storage::ReadBatchHeader(entry.payload.view());

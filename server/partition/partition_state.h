@@ -1,5 +1,5 @@
-// PartitionState: what a partition's log folds into: where it starts and ends, which term wrote
-// what, and its idempotent producers. A pure fold of committed entries: equal logs give equal
+// PartitionState: what a partition's log results in: where it starts and ends, which term wrote
+// what, and its idempotent producers. A pure function of committed entries: equal logs give equal
 // states, whether applied live, replayed after a restart or taken from a checkpoint. No clock; time
 // comes in with entries only. Owned by a shard.
 #pragma once

@@ -1,7 +1,7 @@
 // Producers: what makes a retried batch harmless. For each idempotent producer it keeps the last
 // five batches with their offsets; a repeated batch is answered with the offset that it got, any
 // other batch must carry the sequence number that comes next. Part of a partition's replicated
-// state: a pure fold of committed batches, without a clock, equal on every replica and in every
+// state: a pure function of committed batches, without a clock, equal on every replica and in every
 // checkpoint.
 //
 // A leader looks through ProducersInFlight, which adds what it has proposed and not yet applied, so

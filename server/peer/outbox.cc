@@ -35,19 +35,20 @@ struct BodyBytes {
 
 }  // namespace
 
-const char* LaneName(Lane lane) {
-  switch (lane) {
-    case Lane::kControl: return "control";
-    case Lane::kBulk: return "bulk";
-    case Lane::kSnapshot: return "snapshot";
+const char* ConnectionClassName(ConnectionClass kind) {
+  switch (kind) {
+    case ConnectionClass::kControl: return "control";
+    case ConnectionClass::kBulk: return "bulk";
+    case ConnectionClass::kSnapshot: return "snapshot";
   }
   return "unknown";
 }
 
-Lane LaneOf(const raft::Message& message) {
-  if (std::holds_alternative<raft::AppendRequest>(message.body)) return Lane::kBulk;
-  if (std::holds_alternative<raft::InstallSnapshot>(message.body)) return Lane::kSnapshot;
-  return Lane::kControl;
+ConnectionClass ConnectionClassOf(const raft::Message& message) {
+  if (std::holds_alternative<raft::AppendRequest>(message.body)) return ConnectionClass::kBulk;
+  if (std::holds_alternative<raft::InstallSnapshot>(message.body))
+    return ConnectionClass::kSnapshot;
+  return ConnectionClass::kControl;
 }
 
 size_t WireBytes(const Outgoing& item) {
@@ -60,7 +61,7 @@ size_t WireBytes(const Outgoing& item) {
   }
   const auto& status = std::get<NodeStatus>(item.content);
   return kMessageBytes + kHintBytes * status.leaders.size() +
-         kGroupBytes * status.condition.refilling.size() + status.condition.version.size();
+         kGroupBytes * status.condition.repairing.size() + status.condition.version.size();
 }
 
 Outbox::Pushed Outbox::Push(Outgoing item) {

@@ -1,5 +1,5 @@
-// Outbox: what waits to leave for one peer on one lane. Bounded in bytes; what does not fit is
-// dropped, and the caller is told, for a transport that blocks or grows would take its node down
+// Outbox: what waits to leave for one peer on one connection. Bounded in bytes; what does not fit
+// is dropped, and the caller is told, for a transport that blocks or grows would take its node down
 // with a slow peer. What one group sends leaves in its order; a group of which little waits need
 // not wait for the megabytes of others. Any thread; the small mutex is one of the stated places
 // where threads meet.
@@ -20,13 +20,14 @@
 
 namespace jangada::server {
 
-/// Each lane has a connection of its own, so that a vote never queues behind megabytes.
-enum class Lane : uint8_t { kControl = 0, kBulk = 1, kSnapshot = 2 };
+/// Each class has a connection of its own, so that a vote never queues behind megabytes.
+enum class ConnectionClass : uint8_t { kControl = 0, kBulk = 1, kSnapshot = 2 };
 
-inline constexpr Lane kLanes[] = {Lane::kControl, Lane::kBulk, Lane::kSnapshot};
-inline constexpr size_t kLaneCount = std::size(kLanes);
+inline constexpr ConnectionClass kConnectionClasses[] = {
+    ConnectionClass::kControl, ConnectionClass::kBulk, ConnectionClass::kSnapshot};
+inline constexpr size_t kConnectionClassCount = std::size(kConnectionClasses);
 
-const char* LaneName(Lane lane);
+const char* ConnectionClassName(ConnectionClass kind);
 
 /// A frame is closed at this size; a larger message has a frame to itself.
 inline constexpr size_t kFrameBytes = 256 << 10;
@@ -35,22 +36,24 @@ inline constexpr size_t kMaxMessageBytes = 64 << 20;
 /// What the frame around one largest message may add to it.
 inline constexpr size_t kFrameOverheadBytes = 1 << 20;
 
-/// What a lane may hold. Control messages are small and stale within a second; appends are bounded
-/// by the windows of the groups long before this; a checkpoint is kilobytes as a rule.
-constexpr size_t LaneBytes(Lane lane) {
-  switch (lane) {
-    case Lane::kControl: return 16 << 20;
-    case Lane::kBulk:
-    case Lane::kSnapshot: return 128 << 20;
+/// What a connection may hold. Control messages are small and stale within a second; appends are
+/// bounded by the windows of the groups long before this; a checkpoint is kilobytes as a rule.
+constexpr size_t OutboxBytes(ConnectionClass kind) {
+  switch (kind) {
+    case ConnectionClass::kControl: return 16 << 20;
+    case ConnectionClass::kBulk:
+    case ConnectionClass::kSnapshot: return 128 << 20;
   }
   return 0;
 }
-static_assert(LaneBytes(Lane::kBulk) >= kMaxMessageBytes, "the largest append must fit");
-static_assert(LaneBytes(Lane::kSnapshot) >= kMaxMessageBytes, "the largest checkpoint must fit");
+static_assert(OutboxBytes(ConnectionClass::kBulk) >= kMaxMessageBytes,
+              "the largest append must fit");
+static_assert(OutboxBytes(ConnectionClass::kSnapshot) >= kMaxMessageBytes,
+              "the largest checkpoint must fit");
 static_assert(kFrameBytes <= kMaxMessageBytes);
 
-/// With so much on its bulk lane a peer's line is slower than what is sent: more would only wait. A
-/// fast line takes it in milliseconds, and each answer asks for more.
+/// With so much on its bulk connection a peer's line is slower than what is sent: more would only
+/// wait. A fast line takes it in milliseconds, and each answer asks for more.
 inline constexpr size_t kCongestedBytes = 8 << 20;
 
 /// One message on its way out. The payload bytes are shared with whoever else holds them.
@@ -59,7 +62,7 @@ struct Outgoing {
   std::variant<raft::Message, NodeStatus, HeartbeatBatch> content;
 };
 
-Lane LaneOf(const raft::Message& message);
+ConnectionClass ConnectionClassOf(const raft::Message& message);
 /// About the bytes that it takes on the wire; never less.
 size_t WireBytes(const Outgoing& item);
 

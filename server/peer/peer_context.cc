@@ -64,10 +64,10 @@ std::vector<std::pair<const char*, int>> CommonChannelArguments() {
   };
 }
 
-grpc::ChannelArguments DialerArguments(Lane lane) {
+grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
   grpc::ChannelArguments arguments;
   for (const auto& [name, value] : CommonChannelArguments()) arguments.SetInt(name, value);
-  if (lane == Lane::kControl) {
+  if (kind == ConnectionClass::kControl) {
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   }
   // Channels with equal arguments would share one connection, and a vote would queue behind

@@ -18,10 +18,10 @@
 
 namespace jangada::server {
 
-/// A silently dead peer is noticed after at most the sum of both, by the control lane.
+/// A silently dead peer is noticed after at most the sum of both, by the control connection.
 inline constexpr int kKeepaliveTimeMs = 2'000;
 inline constexpr int kKeepaliveTimeoutMs = 2'000;
-/// On the other lanes a question waits behind megabytes, which take seconds on a slow line.
+/// On the other connections a question waits behind megabytes, which take seconds on a slow line.
 inline constexpr int kPatientKeepaliveTimeoutMs = 10'000;
 
 struct PeerContext {
@@ -51,7 +51,7 @@ struct PeerContext {
 
   /// Of one peer; as long-lived as the context.
   struct PeerCounters {
-    std::atomic<size_t> lanes = 0;
+    std::atomic<size_t> connected = 0;
     std::atomic<uint64_t> connections = 0;
     std::atomic<uint64_t> sent_bytes = 0;
     std::atomic<uint64_t> received_bytes = 0;
@@ -77,6 +77,6 @@ struct PeerContext {
 /// {name, value} of the channel arguments that both ends set.
 std::vector<std::pair<const char*, int>> CommonChannelArguments();
 /// Those of a dialer: a connection of its own, quick to fail and to try again.
-grpc::ChannelArguments DialerArguments(Lane lane);
+grpc::ChannelArguments DialerArguments(ConnectionClass kind);
 
 }  // namespace jangada::server

@@ -33,25 +33,25 @@ PeerLink::PeerLink(PeerContext& context, NodeId peer, std::vector<Endpoint> addr
       counters_(context.CountersOf(peer)),
       unavailable_("node " + std::to_string(peer.value()) + " was not dialed yet"),
       addresses_(std::move(addresses)) {
-  for (Lane lane : kLanes) {
-    lanes_[static_cast<size_t>(lane)] = std::make_unique<LaneState>(lane);
+  for (ConnectionClass kind : kConnectionClasses) {
+    connections_[static_cast<size_t>(kind)] = std::make_unique<Connection>(kind);
   }
 }
 
 void PeerLink::Start() {
-  for (Lane lane : kLanes) Dial(lane);
+  for (ConnectionClass kind : kConnectionClasses) Dial(kind);
 }
 
 void PeerLink::Stop(Callback<> on_stopped) {
   CHECK(!stopped_);
   stopped_ = true;
   SetUnavailable("node " + std::to_string(peer_.value()) + " is no peer of this node any more");
-  for (Lane lane : kLanes) {
-    LaneState& lane_state = state(lane);
-    context_.executor.Cancel(std::exchange(lane_state.redial_timer, 0));
-    context_.executor.Cancel(std::exchange(lane_state.handshake_timer, 0));
-    context_.messages_dropped += lane_state.outbox.Close();
-    if (const auto live = stream(lane)) live->Cancel();
+  for (ConnectionClass kind : kConnectionClasses) {
+    Connection& connection = state(kind);
+    context_.executor.Cancel(std::exchange(connection.redial_timer, 0));
+    context_.executor.Cancel(std::exchange(connection.handshake_timer, 0));
+    context_.messages_dropped += connection.outbox.Close();
+    if (const auto live = stream(kind)) live->Cancel();
   }
   if (live_streams_ == 0) {
     on_stopped();
@@ -62,33 +62,34 @@ void PeerLink::Stop(Callback<> on_stopped) {
 
 void PeerLink::Nudge() {
   if (stopped_) return;
-  for (Lane lane : kLanes) {
-    if (state(lane).redial_timer == 0 || state(lane).refused) continue;
-    context_.executor.Cancel(std::exchange(state(lane).redial_timer, 0));
-    Dial(lane);
+  for (ConnectionClass kind : kConnectionClasses) {
+    if (state(kind).redial_timer == 0 || state(kind).refused) continue;
+    context_.executor.Cancel(std::exchange(state(kind).redial_timer, 0));
+    Dial(kind);
   }
 }
 
 void PeerLink::SetAddresses(std::vector<Endpoint> addresses) {
   if (stopped_) return;
-  if (!addresses_.Set(std::move(addresses), /*keep=*/state(Lane::kControl).connected)) return;
-  for (Lane lane : kLanes) {
-    const LaneState& lane_state = state(lane);
-    const bool stays = lane_state.connected ? addresses_.Contains(lane_state.dialed)
-                                            : lane_state.dialed == addresses_.current();
-    if (const auto live = stream(lane); live != nullptr && !stays) live->Cancel();
+  if (!addresses_.Set(std::move(addresses), /*keep=*/state(ConnectionClass::kControl).connected))
+    return;
+  for (ConnectionClass kind : kConnectionClasses) {
+    const Connection& connection = state(kind);
+    const bool stays = connection.connected ? addresses_.Contains(connection.dialed)
+                                            : connection.dialed == addresses_.current();
+    if (const auto live = stream(kind); live != nullptr && !stays) live->Cancel();
   }
   Nudge();
 }
 
-void PeerLink::Send(Lane lane, Outgoing item) {
+void PeerLink::Send(ConnectionClass kind, Outgoing item) {
   const bool too_large = WireBytes(item) > kMaxMessageBytes;
   const Outbox::Pushed pushed =
-      too_large ? Outbox::Pushed::kFull : state(lane).outbox.Push(std::move(item));
+      too_large ? Outbox::Pushed::kFull : state(kind).outbox.Push(std::move(item));
   if (pushed == Outbox::Pushed::kQueued) return;
   ++context_.messages_dropped;
-  // While the control lane is down, every failed dial tells of it.
-  if (pushed == Outbox::Pushed::kFull || lane != Lane::kControl) NoteDrop();
+  // While the control connection is down, every failed dial tells of it.
+  if (pushed == Outbox::Pushed::kFull || kind != ConnectionClass::kControl) NoteDrop();
 }
 
 void PeerLink::NoteDrop() {
@@ -102,8 +103,8 @@ void PeerLink::NoteDrop() {
 }
 
 void PeerLink::Flush() {
-  for (Lane lane : kLanes) {
-    if (const auto live = stream(lane)) live->Kick();
+  for (ConnectionClass kind : kConnectionClasses) {
+    if (const auto live = stream(kind)) live->Kick();
   }
 }
 
@@ -113,15 +114,15 @@ Result<std::shared_ptr<v1::Peer::Stub>> PeerLink::stub() const {
   return stub_;
 }
 
-void PeerLink::Dial(Lane lane) {
-  LaneState& lane_state = state(lane);
-  CHECK(stream(lane) == nullptr);
-  const uint64_t attempt = ++lane_state.attempt;
-  lane_state.refused = false;
-  lane_state.dialed = addresses_.current();
+void PeerLink::Dial(ConnectionClass kind) {
+  Connection& connection = state(kind);
+  CHECK(stream(kind) == nullptr);
+  const uint64_t attempt = ++connection.attempt;
+  connection.refused = false;
+  connection.dialed = addresses_.current();
   auto channel = grpc::CreateCustomChannel(
-      lane_state.dialed.ToString(), grpc::InsecureChannelCredentials(), DialerArguments(lane));
-  if (lane == Lane::kControl) {
+      connection.dialed.ToString(), grpc::InsecureChannelCredentials(), DialerArguments(kind));
+  if (kind == ConnectionClass::kControl) {
     const std::lock_guard lock(stub_mutex_);
     if (stub_ == nullptr) unavailable_.clear();  // questions wait for the connection
     stub_ = v1::Peer::NewStub(channel);
@@ -129,37 +130,37 @@ void PeerLink::Dial(Lane lane) {
   v1::PeerHello hello;
   wire::EncodeIdentity(context_.identity(), hello.mutable_from());
   hello.set_to(peer_.value());
-  hello.set_lane(wire::EncodeLane(lane));
+  hello.set_lane(wire::EncodeConnectionClass(kind));
   const auto self = shared_from_this();
   PeerStream::Events events{
-      .on_reply = [self, lane, attempt](const auto& reply) { self->OnReply(lane, attempt, reply); },
-      .on_end = [self, lane, attempt](const auto& status) { self->OnEnd(lane, attempt, status); }};
+      .on_reply = [self, kind, attempt](const auto& reply) { self->OnReply(kind, attempt, reply); },
+      .on_end = [self, kind, attempt](const auto& status) { self->OnEnd(kind, attempt, status); }};
   ++live_streams_;
-  const auto dialed = PeerStream::Dial(std::move(channel), hello, lane_state.outbox, context_,
+  const auto dialed = PeerStream::Dial(std::move(channel), hello, connection.outbox, context_,
                                        counters_, std::move(events));
-  SetStream(lane, dialed);
-  lane_state.handshake_timer =
+  SetStream(kind, dialed);
+  connection.handshake_timer =
       context_.executor.After(kHandshakeTimeoutUs, [dialed] { dialed->Cancel(); });
 }
 
-void PeerLink::OnReply(Lane lane, uint64_t attempt, const v1::PeerHelloReply& reply) {
-  LaneState& lane_state = state(lane);
-  if (stopped_ || attempt != lane_state.attempt) return;
-  const auto live = stream(lane);
+void PeerLink::OnReply(ConnectionClass kind, uint64_t attempt, const v1::PeerHelloReply& reply) {
+  Connection& connection = state(kind);
+  if (stopped_ || attempt != connection.attempt) return;
+  const auto live = stream(kind);
   if (live == nullptr) return;
-  context_.executor.Cancel(std::exchange(lane_state.handshake_timer, 0));
-  const Status judged = JudgeReply(reply, lane_state.dialed);
+  context_.executor.Cancel(std::exchange(connection.handshake_timer, 0));
+  const Status judged = JudgeReply(reply, connection.dialed);
   if (judged.ok()) {
-    OnConnected(lane);
+    OnConnected(kind);
     live->Admit();
     return;
   }
-  lane_state.refused = true;
-  NoteRefusal(judged.error(), lane_state.dialed);
+  connection.refused = true;
+  NoteRefusal(judged.error(), connection.dialed);
   // A peer that refused us ends the stream itself; one that we refuse is told why, and should it
   // not end the stream then, this does.
   if (reply.refusal().empty()) live->Refuse(judged.error().message);
-  lane_state.handshake_timer =
+  connection.handshake_timer =
       context_.executor.After(kHandshakeTimeoutUs, [live] { live->Cancel(); });
 }
 
@@ -190,101 +191,102 @@ void PeerLink::NoteRefusal(const Error& reason, const Endpoint& address) {
   context_.sink.OnPeerRefused(peer_, reason);
 }
 
-void PeerLink::OnConnected(Lane lane) {
-  LaneState& lane_state = state(lane);
-  lane_state.connected = true;
-  ++counters_.lanes;
+void PeerLink::OnConnected(ConnectionClass kind) {
+  Connection& connection = state(kind);
+  connection.connected = true;
+  ++counters_.connected;
   ++counters_.connections;
-  lane_state.connected_at_us = context_.executor.NowUs();
-  lane_state.outbox.Open();
-  if (lane != Lane::kControl) return;
+  connection.connected_at_us = context_.executor.NowUs();
+  connection.outbox.Open();
+  if (kind != ConnectionClass::kControl) return;
   reached_ = true;
   last_refusal_.clear();
   SetUnavailable("");
   addresses_.OnReached();
-  log::Info("peer connected peer={} address={}", peer_.value(), lane_state.dialed.ToString());
-  // The other lanes need not wait for their turn, and what is sent on them from here on waits for
-  // them.
-  for (Lane other : kLanes) {
+  log::Info("peer connected peer={} address={}", peer_.value(), connection.dialed.ToString());
+  // The other connections need not wait for their turn, and what is sent on them from here on waits
+  // for them.
+  for (ConnectionClass other : kConnectionClasses) {
     state(other).outbox.Open();
     const auto live = stream(other);
-    if (live != nullptr && state(other).dialed != lane_state.dialed) live->Cancel();
+    if (live != nullptr && state(other).dialed != connection.dialed) live->Cancel();
   }
   Nudge();
   context_.sink.OnPeerConnected(peer_);
 }
 
-void PeerLink::OnEnd(Lane lane, uint64_t attempt, const grpc::Status& status) {
-  LaneState& lane_state = state(lane);
-  CHECK_EQ(attempt, lane_state.attempt);  // a lane is dialed again only after this
-  SetStream(lane, nullptr);
-  context_.executor.Cancel(std::exchange(lane_state.handshake_timer, 0));
+void PeerLink::OnEnd(ConnectionClass kind, uint64_t attempt, const grpc::Status& status) {
+  Connection& connection = state(kind);
+  CHECK_EQ(attempt, connection.attempt);  // a connection is dialed again only after this
+  SetStream(kind, nullptr);
+  context_.executor.Cancel(std::exchange(connection.handshake_timer, 0));
   --live_streams_;
-  if (lane_state.connected) --counters_.lanes;
+  if (connection.connected) --counters_.connected;
   if (stopped_) {
     if (live_streams_ == 0) on_stopped_();
     return;
   }
-  if (std::exchange(lane_state.connected, false)) {
-    OnLost(lane, status);
+  if (std::exchange(connection.connected, false)) {
+    OnLost(kind, status);
   } else {
-    OnDialFailed(lane, status);
+    OnDialFailed(kind, status);
   }
 }
 
-void PeerLink::OnLost(Lane lane, const grpc::Status& status) {
-  LaneState& lane_state = state(lane);
-  log::Info("peer stream lost peer={} lane={} reason=\"{}\"", peer_.value(), LaneName(lane),
-            status.error_message());
+void PeerLink::OnLost(ConnectionClass kind, const grpc::Status& status) {
+  Connection& connection = state(kind);
+  log::Info("peer stream lost peer={} lane={} reason=\"{}\"", peer_.value(),
+            ConnectionClassName(kind), status.error_message());
   // What waits belongs to a conversation that has a gap now; what comes from here on waits for the
   // next.
-  context_.messages_dropped += lane_state.outbox.Close();
-  lane_state.outbox.Open();
-  // The other lanes notice a dead peer late: they are slow where much waits.
-  for (Lane other : kLanes) {
-    if (const auto live = stream(other); lane == Lane::kControl && live != nullptr) live->Cancel();
+  context_.messages_dropped += connection.outbox.Close();
+  connection.outbox.Open();
+  // The other connections notice a dead peer late: they are slow where much waits.
+  for (ConnectionClass other : kConnectionClasses) {
+    if (const auto live = stream(other); kind == ConnectionClass::kControl && live != nullptr)
+      live->Cancel();
   }
-  if (context_.executor.NowUs() - lane_state.connected_at_us >= kStableUs) {
-    lane_state.backoff_us = 0;
-    Dial(lane);  // at once: a refusal tells that the process is gone
+  if (context_.executor.NowUs() - connection.connected_at_us >= kStableUs) {
+    connection.backoff_us = 0;
+    Dial(kind);  // at once: a refusal tells that the process is gone
   } else {
-    DialLater(lane, TakeBackoff(lane_state));
+    DialLater(kind, TakeBackoff(connection));
   }
   context_.sink.OnPeerUnreachable(peer_, false);
 }
 
-void PeerLink::OnDialFailed(Lane lane, const grpc::Status& status) {
-  LaneState& lane_state = state(lane);
-  context_.messages_dropped += lane_state.outbox.Close();
-  if (lane_state.dialed != addresses_.current()) return Dial(lane);  // it was given up for another
+void PeerLink::OnDialFailed(ConnectionClass kind, const grpc::Status& status) {
+  Connection& connection = state(kind);
+  context_.messages_dropped += connection.outbox.Close();
+  if (connection.dialed != addresses_.current()) return Dial(kind);  // it was given up for another
   AddressRound::Failed failed;
-  if (lane == Lane::kControl) {
+  if (kind == ConnectionClass::kControl) {
     const bool nobody_listens = IsConnectionRefused(status);
     failed = addresses_.OnFailed(nobody_listens);
-    if (!lane_state.refused) {
-      SetUnavailable(Where(lane_state.dialed) + " cannot be reached: " + status.error_message());
+    if (!connection.refused) {
+      SetUnavailable(Where(connection.dialed) + " cannot be reached: " + status.error_message());
       if (std::exchange(reached_, false)) {
         log::Warn("peer unreachable peer={} address={} refused={} reason=\"{}\"", peer_.value(),
-                  lane_state.dialed.ToString(), nobody_listens, status.error_message());
+                  connection.dialed.ToString(), nobody_listens, status.error_message());
       }
     }
   }
   if (failed.again) {
-    Dial(lane);
+    Dial(kind);
   } else {
-    DialLater(lane, lane_state.refused ? kRefusedBackoffUs : TakeBackoff(lane_state));
+    DialLater(kind, connection.refused ? kRefusedBackoffUs : TakeBackoff(connection));
   }
-  if (lane == Lane::kControl) context_.sink.OnPeerUnreachable(peer_, failed.gone);
+  if (kind == ConnectionClass::kControl) context_.sink.OnPeerUnreachable(peer_, failed.gone);
 }
 
-void PeerLink::DialLater(Lane lane, int64_t delay_us) {
-  state(lane).redial_timer = context_.executor.After(delay_us, [self = shared_from_this(), lane] {
-    self->state(lane).redial_timer = 0;
-    self->Dial(lane);
+void PeerLink::DialLater(ConnectionClass kind, int64_t delay_us) {
+  state(kind).redial_timer = context_.executor.After(delay_us, [self = shared_from_this(), kind] {
+    self->state(kind).redial_timer = 0;
+    self->Dial(kind);
   });
 }
 
-int64_t PeerLink::TakeBackoff(LaneState& state) {
+int64_t PeerLink::TakeBackoff(Connection& state) {
   state.backoff_us = std::clamp(state.backoff_us * 2, kFirstBackoffUs, kLongestBackoffUs);
   return state.backoff_us;
 }
@@ -294,24 +296,25 @@ void PeerLink::SetUnavailable(std::string why) {
   unavailable_ = std::move(why);
 }
 
-void PeerLink::SetStream(Lane lane, std::shared_ptr<PeerStream> stream) {
-  LaneState& lane_state = state(lane);
-  const std::lock_guard lock(lane_state.mutex);
-  lane_state.stream.swap(stream);  // the old one dies after the mutex is free
+void PeerLink::SetStream(ConnectionClass kind, std::shared_ptr<PeerStream> stream) {
+  Connection& connection = state(kind);
+  const std::lock_guard lock(connection.mutex);
+  connection.stream.swap(stream);  // the old one dies after the mutex is free
 }
 
-std::shared_ptr<PeerStream> PeerLink::stream(Lane lane) const {
-  LaneState& lane_state = state(lane);
-  const std::lock_guard lock(lane_state.mutex);
-  return lane_state.stream;
+std::shared_ptr<PeerStream> PeerLink::stream(ConnectionClass kind) const {
+  Connection& connection = state(kind);
+  const std::lock_guard lock(connection.mutex);
+  return connection.stream;
 }
 
 PeerTraffic PeerLink::traffic() const {
-  PeerTraffic traffic{.lanes = counters_.lanes,
+  PeerTraffic traffic{.connected = counters_.connected,
                       .sent_bytes = counters_.sent_bytes,
                       .received_bytes = counters_.received_bytes,
                       .connections = counters_.connections};
-  for (const Lane lane : kLanes) traffic.queued_bytes += state(lane).outbox.bytes();
+  for (const ConnectionClass kind : kConnectionClasses)
+    traffic.queued_bytes += state(kind).outbox.bytes();
   return traffic;
 }
 

@@ -1,6 +1,7 @@
-// PeerLink: everything between this node and one peer. Keeps three streams dialed (one a lane), and
-// tells the sink when the peer is reached, lost, gone or refuses us. A peer may be believed at
-// several addresses: the control lane tries one after the other, the other lanes follow it.
+// PeerLink: everything between this node and one peer. Keeps three streams dialed (one of each
+// class), and tells the sink when the peer is reached, lost, gone or refuses us. A peer may be
+// believed at several addresses: the control connection tries one after the other, the other
+// connections follow it.
 //
 // Send, Flush and stub: any thread. Start, Stop, SetAddresses and everything private: the
 // transport's executor.
@@ -34,17 +35,20 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void Start();
   /// No notices after this; `on_stopped` when the last stream has ended. Once.
   void Stop(Callback<> on_stopped);
-  /// There is reason to believe that the peer is back: lanes that wait to be dialed are dialed now.
+  /// There is reason to believe that the peer is back: connections that wait to be dialed are
+  /// dialed now.
   void Nudge();
   /// The peer may listen at these from now on. A stream to any other address is dialed anew.
   void SetAddresses(std::vector<Endpoint> addresses);
 
-  void Send(Lane lane, Outgoing item);
-  /// Writes what waits, on every lane that is free to.
+  void Send(ConnectionClass kind, Outgoing item);
+  /// Writes what waits, on every connection that is free to.
   void Flush();
 
   /// See Transport.
-  bool IsCongested() const { return state(Lane::kBulk).outbox.bytes() >= kCongestedBytes; }
+  bool IsCongested() const {
+    return state(ConnectionClass::kBulk).outbox.bytes() >= kCongestedBytes;
+  }
 
   /// For a question to the peer. An error where the last dial failed, or the peer refused us.
   Result<std::shared_ptr<v1::Peer::Stub>> stub() const;
@@ -53,8 +57,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   PeerTraffic traffic() const;
 
  private:
-  struct LaneState {
-    explicit LaneState(Lane lane) : outbox(LaneBytes(lane)) {}
+  struct Connection {
+    explicit Connection(ConnectionClass kind) : outbox(OutboxBytes(kind)) {}
 
     Outbox outbox;
     mutable std::mutex mutex;
@@ -71,34 +75,34 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     Executor::TimerId handshake_timer = 0;
   };
 
-  void Dial(Lane lane);
-  void OnReply(Lane lane, uint64_t attempt, const v1::PeerHelloReply& reply);
-  void OnEnd(Lane lane, uint64_t attempt, const grpc::Status& status);
-  void OnConnected(Lane lane);
-  void OnLost(Lane lane, const grpc::Status& status);
-  void OnDialFailed(Lane lane, const grpc::Status& status);
-  void DialLater(Lane lane, int64_t delay_us);
+  void Dial(ConnectionClass kind);
+  void OnReply(ConnectionClass kind, uint64_t attempt, const v1::PeerHelloReply& reply);
+  void OnEnd(ConnectionClass kind, uint64_t attempt, const grpc::Status& status);
+  void OnConnected(ConnectionClass kind);
+  void OnLost(ConnectionClass kind, const grpc::Status& status);
+  void OnDialFailed(ConnectionClass kind, const grpc::Status& status);
+  void DialLater(ConnectionClass kind, int64_t delay_us);
   Status JudgeReply(const v1::PeerHelloReply& reply, const Endpoint& address);
   void NoteRefusal(const Error& reason, const Endpoint& address);
   void NoteDrop();
   void SetUnavailable(std::string why);
-  void SetStream(Lane lane, std::shared_ptr<PeerStream> stream);
-  std::shared_ptr<PeerStream> stream(Lane lane) const;
-  int64_t TakeBackoff(LaneState& state);
+  void SetStream(ConnectionClass kind, std::shared_ptr<PeerStream> stream);
+  std::shared_ptr<PeerStream> stream(ConnectionClass kind) const;
+  int64_t TakeBackoff(Connection& state);
 
-  LaneState& state(Lane lane) const { return *lanes_[static_cast<size_t>(lane)]; }
+  Connection& state(ConnectionClass kind) const { return *connections_[static_cast<size_t>(kind)]; }
   std::string Where(const Endpoint& address) const;  // "node 3 at 10.0.0.3:6092"
 
   // Constant after construction.
   PeerContext& context_;
   const NodeId peer_;
   PeerContext::PeerCounters& counters_;
-  std::array<std::unique_ptr<LaneState>, kLaneCount> lanes_;
+  std::array<std::unique_ptr<Connection>, kConnectionClassCount> connections_;
 
   std::atomic<bool> drop_notice_pending_ = false;
 
   mutable std::mutex stub_mutex_;
-  std::shared_ptr<v1::Peer::Stub> stub_;  // on the control lane's connection
+  std::shared_ptr<v1::Peer::Stub> stub_;  // on the control connection
   std::string unavailable_;               // not empty: why no question can be asked just now
 
   // Executor only.

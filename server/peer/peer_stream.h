@@ -1,8 +1,8 @@
-// PeerStream: one stream that we dialed, from the hello to its end. Takes what waits in its lane's
-// outbox and writes it, one frame at a time: what queues while a frame is on its way leaves as the
-// next frame. gRPC encodes and sends on the thread that gives it a frame, which for a megabyte
-// takes longer than a shard may be away: whoever kicks writes a small frame itself, and leaves a
-// large one to the transport's executor.
+// PeerStream: one stream that we dialed, from the hello to its end. Takes what waits in its
+// connection's outbox and writes it, one frame at a time: what queues while a frame is on its way
+// leaves as the next frame. gRPC encodes and sends on the thread that gives it a frame, which for a
+// megabyte takes longer than a shard may be away: whoever kicks writes a small frame itself, and
+// leaves a large one to the transport's executor.
 //
 // Kick, Admit, Refuse and Cancel may come from any thread; the events come on gRPC's threads,
 // `on_reply` at most once, `on_end` exactly once and last.

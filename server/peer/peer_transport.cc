@@ -45,8 +45,9 @@ ConnectionAcceptor::Options PeerPort() {
 struct PeerTransport::Impl {
   Impl(const PeerIdentity& identity, PeerSink& sink)
       : context(identity, sink, executor),
-        service(context, {.on_admitted = [this](NodeId peer) { OnAdmitted(peer); },
-                          .on_known = [this](const std::string& far) { door.OnAdmitted(far); }}) {}
+        service(context,
+                {.on_admitted = [this](NodeId peer) { OnAdmitted(peer); },
+                 .on_known = [this](const std::string& far) { listener.OnAdmitted(far); }}) {}
 
   std::shared_ptr<const Links> links() const {
     const std::lock_guard lock(mutex);
@@ -66,13 +67,13 @@ struct PeerTransport::Impl {
     }
   }
 
-  void Queue(NodeId to, Lane lane, Outgoing item) {
+  void Queue(NodeId to, ConnectionClass kind, Outgoing item) {
     const auto link = FindLink(to);
     if (link == nullptr) {
       ++context.messages_dropped;
       return;
     }
-    link->Send(lane, std::move(item));
+    link->Send(kind, std::move(item));
     waiting = true;
     if (flush_armed.exchange(true)) return;
     executor.Post([this] {
@@ -107,7 +108,7 @@ struct PeerTransport::Impl {
 
   Shard executor{"peers"};
   PeerContext context;
-  ConnectionAcceptor door{PeerPort()};
+  ConnectionAcceptor listener{PeerPort()};
   RaftService service;
   PeerCalls calls{context};
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;
@@ -132,7 +133,7 @@ PeerTransport::~PeerTransport() { Shutdown(); }
 
 Status PeerTransport::Start(const Endpoint& listen) {
   CHECK(impl_->server == nullptr);
-  if (const Status opened = impl_->door.Open(listen.host, listen.port); !opened.ok()) {
+  if (const Status opened = impl_->listener.Open(listen.host, listen.port); !opened.ok()) {
     return Error{opened.error().code,
                  "cannot listen for peers on " + listen.ToString() + " (" + opened.error().message +
                      "); stop the process that holds the port, or set another one"};
@@ -149,7 +150,7 @@ Status PeerTransport::Start(const Endpoint& listen) {
   if (impl_->server == nullptr) {
     return Error{ErrorCode::kInternal, "gRPC could not start a server for the peers"};
   }
-  impl_->door.Start([impl = impl_.get()](int fd) {
+  impl_->listener.Start([impl = impl_.get()](int fd) {
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = fd;
     impl->acceptor->HandleNewConnection(&connection);
@@ -160,14 +161,14 @@ Status PeerTransport::Start(const Endpoint& listen) {
 
 uint16_t PeerTransport::port() const {
   CHECK(impl_->server != nullptr);
-  return impl_->door.port();
+  return impl_->listener.port();
 }
 
-size_t PeerTransport::pending() const { return impl_->door.pending(); }
+size_t PeerTransport::pending() const { return impl_->listener.pending(); }
 
 void PeerTransport::Shutdown() {
   if (impl_->stopping.exchange(true)) return;
-  impl_->door.Stop();
+  impl_->listener.Stop();
   SetPeers({});
   {
     std::unique_lock lock(impl_->mutex);
@@ -212,8 +213,8 @@ void PeerTransport::Send(GroupId group, raft::Message message) {
   const NodeId to = message.to;
   if (to == impl_->context.self)
     return impl_->context.sink.OnPeerMessage(group, std::move(message));
-  const Lane lane = LaneOf(message);
-  impl_->Queue(to, lane, Outgoing{group, std::move(message)});
+  const ConnectionClass kind = ConnectionClassOf(message);
+  impl_->Queue(to, kind, Outgoing{group, std::move(message)});
 }
 
 void PeerTransport::Flush() { impl_->Flush(); }
@@ -226,12 +227,12 @@ bool PeerTransport::IsCongested(NodeId to) const {
 void PeerTransport::SendStatus(NodeId to, const NodeStatus& status) {
   if (impl_->stopping) return;
   if (to == impl_->context.self) return impl_->context.sink.OnPeerStatus(status);
-  impl_->Queue(to, Lane::kControl, Outgoing{GroupId(), status});
+  impl_->Queue(to, ConnectionClass::kControl, Outgoing{GroupId(), status});
 }
 
 void PeerTransport::SendHeartbeatBatch(NodeId to, HeartbeatBatch heartbeats) {
   if (impl_->stopping) return;
-  impl_->Queue(to, Lane::kControl, Outgoing{GroupId(), std::move(heartbeats)});
+  impl_->Queue(to, ConnectionClass::kControl, Outgoing{GroupId(), std::move(heartbeats)});
 }
 
 void PeerTransport::Call(NodeId to, PeerCall call, int64_t timeout_us,

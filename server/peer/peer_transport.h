@@ -1,5 +1,5 @@
 // PeerTransport: the Transport over gRPC. Each node dials each peer three times (control, bulk and
-// snapshot lane, a connection each) and speaks on the streams that it dialed; what the peers have
+// snapshot connection) and speaks on the streams that it dialed; what the peers have
 // to say comes in on theirs. Both ends say who they are first and ask their PeerSink whether that
 // will do. A broken stream is dialed again at once; a peer that is gone is told apart from a slow
 // one by its machine's refusal. Any thread, but for Start and Shutdown: one thread, in that order.

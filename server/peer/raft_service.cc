@@ -66,7 +66,7 @@ class RaftService::Stream final
     StartRead(&frame_);
   }
 
-  /// Every lane of the peer comes here once a second.
+  /// Every connection of the peer comes here once a second.
   void NoteOften(const char* event, const std::string& reason) {
     if (const uint64_t times = NoteRefusal(context_, peer_.node.value(), event + reason)) {
       log::Warn("{} peer={} times={} reason=\"{}\"", event, peer_.node.value(), times, reason);
@@ -85,7 +85,7 @@ class RaftService::Stream final
     wire::EncodeIdentity(context_.identity(), reply_.mutable_identity());
     const Result<PeerIdentity> judged =
         JudgeCaller(context_, frame_.hello().from(), frame_.hello().to());
-    if (judged.ok() && !wire::DecodeLane(frame_.hello().lane())) {
+    if (judged.ok() && !wire::DecodeConnectionClass(frame_.hello().lane())) {
       return Refuse({ErrorCode::kUnsupportedVersion, "the hello names no lane that is known here"});
     }
     if (!judged.ok()) return Refuse(judged.error());

@@ -89,7 +89,7 @@ void EncodeMessage(GroupId group, const raft::Message& message, v1::PeerFrame* f
     all->add_term(message.term);
     all->add_commit(heartbeat->commit);
     all->add_read_id(heartbeat->read_id);
-    SetLast(all->mutable_whole(), all->group_size(), heartbeat->whole);
+    SetLast(all->mutable_whole(), all->group_size(), heartbeat->repaired);
   } else if (const auto* reply = std::get_if<raft::HeartbeatReply>(&message.body)) {
     v1::PeerHeartbeatReplies* all = frame->mutable_heartbeat_replies();
     all->add_group(group.value());
@@ -125,8 +125,8 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_disk_total_bytes(condition.disk_total_bytes);
   out->set_accepts_produce(condition.accepts_produce);
   out->set_draining(condition.draining);
-  for (const GroupId group : condition.refilling) out->add_refilling(group.value());
-  out->set_refilled(condition.refilled);
+  for (const GroupId group : condition.repairing) out->add_refilling(group.value());
+  out->set_refilled(condition.repaired);
   out->set_version(condition.version);
   out->set_feature_level(condition.feature_level);
   out->set_date_ms(condition.date_ms);
@@ -328,14 +328,14 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
                    .disk_total_bytes = status.disk_total_bytes(),
                    .accepts_produce = status.accepts_produce(),
                    .draining = status.draining(),
-                   .refilling = {},
-                   .refilled = status.refilled(),
+                   .repairing = {},
+                   .repaired = status.refilled(),
                    .version = status.version(),
                    .feature_level = std::max(1U, status.feature_level()),
                    .date_ms = std::max<int64_t>(0, status.date_ms()),
                    .disk_stalled_ms = std::max<int64_t>(0, status.disk_stalled_ms())};
   for (const uint64_t group : status.refilling()) {
-    out.condition.refilling.push_back(GroupId(group));
+    out.condition.repairing.push_back(GroupId(group));
   }
   out.leaders.reserve(count);
   for (int i = 0; i < count; ++i) {
@@ -405,18 +405,18 @@ std::optional<PeerIdentity> DecodeIdentity(const v1::PeerIdentity& identity) {
   return out;
 }
 
-v1::PeerLane EncodeLane(Lane lane) {
-  switch (lane) {
-    case Lane::kControl: return v1::PEER_LANE_CONTROL;
-    case Lane::kBulk: return v1::PEER_LANE_BULK;
-    case Lane::kSnapshot: return v1::PEER_LANE_SNAPSHOT;
+v1::PeerLane EncodeConnectionClass(ConnectionClass kind) {
+  switch (kind) {
+    case ConnectionClass::kControl: return v1::PEER_LANE_CONTROL;
+    case ConnectionClass::kBulk: return v1::PEER_LANE_BULK;
+    case ConnectionClass::kSnapshot: return v1::PEER_LANE_SNAPSHOT;
   }
   return v1::PEER_LANE_UNSPECIFIED;
 }
 
-std::optional<Lane> DecodeLane(v1::PeerLane lane) {
-  for (Lane known : kLanes) {
-    if (EncodeLane(known) == lane) return known;
+std::optional<ConnectionClass> DecodeConnectionClass(v1::PeerLane kind) {
+  for (ConnectionClass known : kConnectionClasses) {
+    if (EncodeConnectionClass(known) == kind) return known;
   }
   return std::nullopt;
 }

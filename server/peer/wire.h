@@ -19,8 +19,8 @@ void EncodeIdentity(const PeerIdentity& identity, v1::PeerIdentity* out);
 /// nullopt: a UUID of a wrong length, or a node id below 1.
 std::optional<PeerIdentity> DecodeIdentity(const v1::PeerIdentity& identity);
 
-v1::PeerLane EncodeLane(Lane lane);
-std::optional<Lane> DecodeLane(v1::PeerLane lane);
+v1::PeerLane EncodeConnectionClass(ConnectionClass kind);
+std::optional<ConnectionClass> DecodeConnectionClass(v1::PeerLane kind);
 
 /// REQUIRES: `frame` is clear. Messages keep their order.
 void EncodeFrame(const std::vector<Outgoing>& batch, v1::PeerFrame* frame);

@@ -28,16 +28,16 @@ Error Damaged() {
 
 }  // namespace
 
-Bytes EncodeCheckpointState(const CheckpointState& folded) {
+Bytes EncodeCheckpointState(const CheckpointState& contents) {
   std::string out;
   AppendBig<uint8_t>(&out, kVersion);
-  AppendPosition(&out, folded.base.meta.last);
-  AppendBig<uint64_t>(&out, folded.base.meta.membership.index);
-  AppendSized(&out, raft::EncodeMembership(folded.base.meta.membership.membership).view());
-  AppendBig<int64_t>(&out, folded.base.next_offset);
-  AppendPosition(&out, folded.applied);
-  AppendBig<int64_t>(&out, folded.next_offset);
-  out.append(folded.machine.view());
+  AppendPosition(&out, contents.base.meta.last);
+  AppendBig<uint64_t>(&out, contents.base.meta.membership.index);
+  AppendSized(&out, raft::EncodeMembership(contents.base.meta.membership.membership).view());
+  AppendBig<int64_t>(&out, contents.base.next_offset);
+  AppendPosition(&out, contents.applied);
+  AppendBig<int64_t>(&out, contents.next_offset);
+  out.append(contents.machine.view());
   return Bytes(std::move(out));
 }
 
@@ -50,25 +50,26 @@ Result<CheckpointState> DecodeCheckpointState(const Bytes& bytes) {
                  "the state in a checkpoint has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
   }
-  CheckpointState folded;
-  folded.base.meta.last = ReadPosition(&in);
-  folded.base.meta.membership.index = in.Big<uint64_t>();
+  CheckpointState contents;
+  contents.base.meta.last = ReadPosition(&in);
+  contents.base.meta.membership.index = in.Big<uint64_t>();
   const auto membership = raft::DecodeMembership(in.Sized());
-  folded.base.next_offset = in.Big<int64_t>();
-  folded.applied = ReadPosition(&in);
-  folded.next_offset = in.Big<int64_t>();
+  contents.base.next_offset = in.Big<int64_t>();
+  contents.applied = ReadPosition(&in);
+  contents.next_offset = in.Big<int64_t>();
   if (!in.ok() || !membership) return Damaged();
-  if (folded.applied.index < folded.base.meta.last.index) return Damaged();
-  if (folded.base.next_offset < 0 || folded.next_offset < folded.base.next_offset) return Damaged();
-  folded.base.meta.membership.membership = *membership;
-  folded.machine = bytes.Slice(bytes.size() - in.remaining(), in.remaining());
-  return folded;
+  if (contents.applied.index < contents.base.meta.last.index) return Damaged();
+  if (contents.base.next_offset < 0 || contents.next_offset < contents.base.next_offset)
+    return Damaged();
+  contents.base.meta.membership.membership = *membership;
+  contents.machine = bytes.Slice(bytes.size() - in.remaining(), in.remaining());
+  return contents;
 }
 
-storage::Checkpoint AtBase(const storage::Checkpoint& checkpoint, const CheckpointState& folded) {
+storage::Checkpoint AtBase(const storage::Checkpoint& checkpoint, const CheckpointState& contents) {
   storage::Checkpoint at_base = checkpoint;
-  at_base.meta = folded.base.meta;
-  at_base.next_offset = folded.base.next_offset;
+  at_base.meta = contents.base.meta;
+  at_base.next_offset = contents.base.next_offset;
   return at_base;
 }
 

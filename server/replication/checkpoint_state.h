@@ -1,8 +1,8 @@
 // CheckpointState: what a Replica keeps in storage::Checkpoint::state. A checkpoint is not a trim:
-// it folds the log up to `applied`, while the entries from base.meta.last on are still held because
-// their records are. So a checkpoint carries both places, and a follower that fell behind the
-// trimmed prefix starts its log at the base, gets every entry that is still held, and skips
-// applying those that are folded in already. (Were its log to start at `applied`, it would lack
+// it covers the log up to `applied`, while the entries from base.meta.last on are still held
+// because their records are. So a checkpoint carries both places, and a follower that fell behind
+// the trimmed prefix starts its log at the base, gets every entry that is still held, and skips
+// applying those that are applied already. (Were its log to start at `applied`, it would lack
 // records that it may have to serve as a leader.)
 //
 // The encoding never changes silently: docs/storage-format.md. Plain values; any thread.
@@ -33,11 +33,11 @@ struct CheckpointState {
   friend bool operator==(const CheckpointState&, const CheckpointState&) = default;
 };
 
-Bytes EncodeCheckpointState(const CheckpointState& folded);
+Bytes EncodeCheckpointState(const CheckpointState& contents);
 /// kDataCorrupt or kUnsupportedVersion. Shares the memory of `bytes`.
 Result<CheckpointState> DecodeCheckpointState(const Bytes& bytes);
 
 /// The same state as a checkpoint whose log starts at the base: what a follower installs.
-storage::Checkpoint AtBase(const storage::Checkpoint& checkpoint, const CheckpointState& folded);
+storage::Checkpoint AtBase(const storage::Checkpoint& checkpoint, const CheckpointState& contents);
 
 }  // namespace jangada::server

@@ -47,14 +47,14 @@ Status CheckAppend(const raft::AppendRequest& request) {
 
 Result<OpenedCheckpoint> OpenSnapshot(const Bytes& data) {
   TRY_ASSIGN(storage::Checkpoint checkpoint, storage::DecodeCheckpoint(data.view()));
-  TRY_ASSIGN(CheckpointState folded, DecodeCheckpointState(checkpoint.state));
-  if (checkpoint.meta != folded.base.meta) {
+  TRY_ASSIGN(CheckpointState contents, DecodeCheckpointState(checkpoint.state));
+  if (checkpoint.meta != contents.base.meta) {
     return Broken("a checkpoint that does not begin where it says");
   }
-  if (checkpoint.next_offset != folded.base.next_offset || checkpoint.log_start_offset < 0) {
+  if (checkpoint.next_offset != contents.base.next_offset || checkpoint.log_start_offset < 0) {
     return Broken("a checkpoint whose offsets disagree");
   }
-  return OpenedCheckpoint{std::move(checkpoint), std::move(folded)};
+  return OpenedCheckpoint{std::move(checkpoint), std::move(contents)};
 }
 
 Status CheckMessage(const raft::Message& message) {

@@ -19,7 +19,7 @@ bool BringsRecords(const raft::Message& message);
 /// A checkpoint as it travels between nodes, opened.
 struct OpenedCheckpoint {
   storage::Checkpoint checkpoint;
-  CheckpointState folded;
+  CheckpointState contents;
 };
 /// Its log starts at its base.
 Result<OpenedCheckpoint> OpenSnapshot(const Bytes& data);

@@ -50,12 +50,12 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   const bool holds_nothing = state.last == raft::Position() && !state.checkpoint;
   must_mark_join_ = joining_ || (holds_nothing && state.damaged);
   AppliedState next;
-  raft::Position folds_in;  // of the checkpoint
+  raft::Position covered;  // of the checkpoint
   if (state.checkpoint) {
     TRY_ASSIGN(const CheckpointState stored, DecodeCheckpointState(state.checkpoint->state));
     next.base = stored.base;
-    folds_in = stored.applied;
-    next.machine = folds_in.index;
+    covered = stored.applied;
+    next.machine = covered.index;
     next.next_offset = stored.next_offset;
     if (!keep_machine) {
       TRY(machine_->RestoreState(stored.machine.view(), stored.next_offset,
@@ -83,7 +83,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
                           .terms = {},
                           .memberships = {},
                           .applied = 0,
-                          .refill = state.damaged || joining_,
+                          .repair = state.damaged || joining_,
                           .forgot_votes = state.forgot_votes || joining_};
   if (base.index > 0) restored.terms.push_back({base.index, base.term});
   if (holds_entries) {
@@ -95,17 +95,17 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
     restored.memberships = state.memberships;
   }
   // From the checkpoint on, even where the machine has come further: what it has had already passes
-  // it by. Is the entry to which the checkpoint folds not in the log, then nobody knows how much of
-  // the log is committed: behind a checkpoint of the leader's a suffix may have stayed that goes
+  // it by. Is the entry to which the checkpoint reaches not in the log, then nobody knows how much
+  // of the log is committed: behind a checkpoint of the leader's a suffix may have stayed that goes
   // another way.
-  const bool holds_applied = raft::RestoreTerms(restored).Contains(folds_in);
-  next.applied = holds_applied ? folds_in.index : base.index;
+  const bool holds_applied = raft::RestoreTerms(restored).Contains(covered);
+  next.applied = holds_applied ? covered.index : base.index;
   if (!holds_applied) next.next_offset = next.base.next_offset;
   restored.applied = next.applied;
   ++counters_.starts;
-  refilling_ = restored.refill;
+  repairing_ = restored.repair;
   if (state.damaged) ++counters_.damage_found;
-  if (state.damaged) observer_.OnRefill(options_.group, RefillEvent::kBegan);
+  if (state.damaged) observer_.OnRepair(options_.group, RepairEvent::kBegan);
   applied_state_ = next;
   apply_to_ = next.applied;
   log_end_offset_ = holds_entries ? state.end_offset : next.base.next_offset;
@@ -123,7 +123,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
 }
 
 /// The voters that a group begins with are part of no entry, so they are written down first of all:
-/// a checkpoint that folds in nothing.
+/// a checkpoint that covers nothing.
 void Replica::BootstrapGroup() {
   storage::Checkpoint checkpoint;
   checkpoint.meta = applied_state_.base.meta;
@@ -455,7 +455,7 @@ ReplicaCounters Replica::counters() const {
 
 ReplicaVitals Replica::vitals() const {
   ReplicaVitals vitals{.leads = IsReadyLeader(),
-                       .refilling = refilling_,
+                       .repairing = repairing_,
                        .replay_bytes = applied_state_.replay_bytes};
   if (phase_ != Phase::kRunning) return vitals;
   vitals.has_leader = raft_->leader().has_value();

@@ -71,9 +71,9 @@ struct ReplicaContext {
   int64_t DateMs() const { return date == nullptr ? executor.WallNowMs() : date->NowMs(executor); }
 };
 
-/// A copy that was found damaged on its way back (raft/refill.cc).
-enum class RefillEvent : uint8_t {
-  kBegan,    // it neither votes nor leads, and is refilled from its peers
+/// A copy that was found damaged on its way back (raft/repair.cc).
+enum class RepairEvent : uint8_t {
+  kBegan,    // it neither votes nor leads, and is repaired from its peers
   kEnded,    // it is whole again
   kDropped,  // the replica was removed before that
 };
@@ -94,7 +94,7 @@ class ReplicaObserver {
   virtual ~ReplicaObserver() = default;
   /// Role, term or known leader changed; or `ready` did.
   virtual void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) = 0;
-  virtual void OnRefill(GroupId group, RefillEvent event) {}
+  virtual void OnRepair(GroupId group, RepairEvent event) {}
   /// At the ready leader of `term`: other followers lag than before.
   virtual void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) {}
   /// The store failed in a way after which nothing is known: stop the node.
@@ -112,7 +112,7 @@ class Replica final : private HeartbeatMember {
   /// Starts from what the store loaded (a fresh GroupState for a new group).
   /// `bootstrap`: the voters that the group began with, if it is being created here, or if `state`
   /// is damaged (its own record of them may be lost; a damaged replica neither votes nor campaigns
-  /// until it is refilled, so naming them is safe); else empty.
+  /// until it is repaired, so naming them is safe); else empty.
   Status Start(const storage::GroupState& state, const raft::Membership& bootstrap);
   /// Ends every pending call with kShuttingDown and writes a last checkpoint; `done` after that.
   /// Then it may be destroyed. REQUIRES: started.
@@ -177,7 +177,7 @@ class Replica final : private HeartbeatMember {
   /// The last configuration known to be committed: who votes, and who may be deleted.
   raft::MembershipAt committed_membership() const;
   raft::Index applied() const;
-  /// How far the state machine's state reaches: beyond applied() while a checkpoint that folds in
+  /// How far the state machine's state reaches: beyond applied() while a checkpoint that covers
   /// more than the log holds yet is being caught up with.
   raft::Index machine_applied() const;
   StateMachine& machine();
@@ -187,8 +187,8 @@ class Replica final : private HeartbeatMember {
   static constexpr int kCampaignTries = 20;  // of the preferred leader of a new group, whose other
                                              // replicas may be made a little later than itself
 
-  /// How far the log was folded. While a new follower gets entries that its checkpoint already
-  /// folds in, the machine is ahead of the log; else both places are one.
+  /// How far the log was applied. While a new follower gets entries that its checkpoint
+  /// already covers, the machine is ahead of the log; else both places are one.
   struct AppliedState {
     LogBase base;             // before the first entry held
     raft::Index applied = 0;  // told to the core
@@ -222,7 +222,7 @@ class Replica final : private HeartbeatMember {
   void BecomeReady();
   void InstallSnapshot(const raft::Ready::Install& install, storage::GroupWrite* write);
   void AssignOffsets(std::vector<raft::Entry>* entries);
-  void EndRefill(storage::GroupWrite* write);
+  void EndRepair(storage::GroupWrite* write);
   void Persist(raft::Ready* ready, storage::GroupWrite write);
   void OnPersisted(uint64_t number, std::vector<raft::Message> messages);
   void Send(std::vector<raft::Message> messages);
@@ -302,7 +302,7 @@ class Replica final : private HeartbeatMember {
 
   // The log and what is known of it.
   // 1. raft exists while the phase is kRunning or kStopped; no call reaches it in kStopped.
-  // 2. folded.applied <= apply_to: committed entries up to there may be applied.
+  // 2. applied_state_.applied <= apply_to: committed entries up to there may be applied.
   // 3. log_end_offset is the end of the last entry that was handed to the store; next_offset is
   //    that of the next proposal, and true only at the ready leader.
   std::unique_ptr<raft::Raft> raft_;
@@ -328,8 +328,8 @@ class Replica final : private HeartbeatMember {
   Phase phase_ = Phase::kNew;
   raft::RoleChange role_;
   raft::Term ready_term_ = 0;  // this term's no-op is applied here, and this replica leads it
-  bool refilling_ = false;
-  bool joining_ = false;  // made anew beside a group that lives; `refilling` too until it is whole
+  bool repairing_ = false;
+  bool joining_ = false;  // made anew beside a group that lives; `repairing` too until it is whole
   bool must_mark_join_ = false;  // by its first write
 
   // BatchedHeartbeats.

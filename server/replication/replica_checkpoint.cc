@@ -1,6 +1,6 @@
 // Checkpoints and trims of one replica, and what it does when its store fails it. A checkpoint is
 // written before, and with, the trim that it allows; a damaged log is opened again in place and
-// refilled by the leader (raft/refill.cc).
+// repaired by the leader (raft/repair.cc).
 
 #include <algorithm>
 
@@ -10,10 +10,11 @@
 namespace jangada::server {
 
 /// Not while the machine is ahead of the log (the checkpoint would name an entry that is not
-/// there) or met an entry that it cannot fold, nor while the log is being refilled, nor where a
+/// there) or met an entry that it cannot apply, nor while the log is being repaired, nor where a
 /// checkpoint of the leader has replaced the core's log and is yet to be carried out here.
 bool Replica::CanCheckpoint() const {
-  return !refilling_ && applied_state_.machine == applied_state_.applied && machine_->IsWhole() &&
+  return !repairing_ && applied_state_.machine == applied_state_.applied &&
+         machine_->AppliedEverything() &&
          raft_->TermAt(applied_state_.base.meta.last.index).has_value();
 }
 
@@ -63,12 +64,12 @@ void Replica::TakeCheckpoint(Callback<Status> done) {
 
 void Replica::WriteTrimmedCheckpoint(const std::vector<storage::SparseRow>& rows) {
   WriteCheckpoint(ChooseTrim(rows, {.first_index = applied_state_.base.meta.last.index + 1,
-                                    .folded = applied_state_.applied,
+                                    .applied = applied_state_.applied,
                                     .log_start_offset = machine_->log_start_offset(),
                                     .next_offset = applied_state_.next_offset}));
 }
 
-/// REQUIRES: folded.machine == folded.applied.
+/// REQUIRES: applied_state_.machine == applied_state_.applied.
 void Replica::WriteCheckpoint(const std::optional<TrimPoint>& trim) {
   LogBase base = applied_state_.base;
   if (trim) {

@@ -105,9 +105,9 @@ void Replica::NoteHeartbeatState() {
   context_.batched_heartbeats->NoteChange(options_.group);
 }
 
-/// A replica that is being refilled says nothing in bulk: its leader must hear of its loss.
+/// A replica that is being repaired says nothing in bulk: its leader must hear of its loss.
 HeartbeatState Replica::CurrentHeartbeatState() const {
-  if (phase_ != Phase::kRunning || refilling_) return {};
+  if (phase_ != Phase::kRunning || repairing_) return {};
   if (!raft_->IsLeader()) {
     if (!raft_->leader()) return {};
     return {HeartbeatState::Kind::kFollows, raft_->term(), {*raft_->leader()}, raft_->commit()};

@@ -30,7 +30,7 @@ void Replica::CarryOut(raft::Ready ready) {
   storage::GroupWrite write;
   if (ready.install) InstallSnapshot(*ready.install, &write);
   if (phase_ != Phase::kRunning) return;
-  if (ready.whole) EndRefill(&write);
+  if (ready.repaired) EndRepair(&write);
   AssignOffsets(&ready.entries);
   log_.OnWriting(ready.entries, ready.number);
   Send(std::move(ready.messages));
@@ -81,12 +81,12 @@ void Replica::BecomeReady() {
 void Replica::InstallSnapshot(const raft::Ready::Install& install, storage::GroupWrite* write) {
   Result<OpenedCheckpoint> opened = OpenSnapshot(install.data);
   CHECK(opened.ok());  // Step let nothing else through
-  CheckpointState& state = opened->folded;
+  CheckpointState& state = opened->contents;
   state.base.meta.membership = install.meta.membership;
   ++counters_.checkpoints_installed;
   log::Info("installing a checkpoint group={} log_begins_after={} folded_up_to={}",
             options_.group.value(), install.meta.last.index, state.applied.index);
-  // The checkpoint of another leader may fold in less than this machine has: the state at hand is
+  // The checkpoint of another leader may cover less than this machine has: the state at hand is
   // then the newer of two states of the same log.
   if (state.applied.index > applied_state_.machine) {
     const Status restored = machine_->RestoreState(state.machine.view(), state.next_offset,
@@ -121,13 +121,13 @@ void Replica::AssignOffsets(std::vector<raft::Entry>* entries) {
 }
 
 /// The damage mark goes in the one write that keeps the vote of this term from being given again.
-void Replica::EndRefill(storage::GroupWrite* write) {
-  refilling_ = false;
+void Replica::EndRepair(storage::GroupWrite* write) {
+  repairing_ = false;
   write->clear_damaged = true;
   if (context_.batched_heartbeats != nullptr)
     context_.batched_heartbeats->NoteChange(options_.group);
   log::Info("log is whole; this replica votes group={}", options_.group.value());
-  if (!std::exchange(joining_, false)) observer_.OnRefill(options_.group, RefillEvent::kEnded);
+  if (!std::exchange(joining_, false)) observer_.OnRepair(options_.group, RepairEvent::kEnded);
 }
 
 void Replica::Persist(raft::Ready* ready, storage::GroupWrite write) {

@@ -38,16 +38,16 @@ storage::GroupWrite GoOn(const storage::GroupState& state, raft::Term term,
 storage::GroupWrite BeginAnew(const storage::GroupState& state, raft::Term term,
                               const raft::Membership& alone, int64_t offset) {
   const raft::Position base{state.last.index + 1, term};
-  CheckpointState folded;
-  folded.base.meta = {.last = base, .membership = {base.index, alone}};
-  folded.base.next_offset = offset;
-  folded.applied = base;
-  folded.next_offset = offset;
+  CheckpointState contents;
+  contents.base.meta = {.last = base, .membership = {base.index, alone}};
+  contents.base.next_offset = offset;
+  contents.applied = base;
+  contents.next_offset = offset;
   storage::GroupWrite write;
-  write.install = {.checkpoint = {.meta = folded.base.meta,
+  write.install = {.checkpoint = {.meta = contents.base.meta,
                                   .next_offset = offset,
                                   .log_start_offset = offset,
-                                  .state = EncodeCheckpointState(folded)}};
+                                  .state = EncodeCheckpointState(contents)}};
   return write;
 }
 
@@ -104,7 +104,7 @@ void Replica::ContinueAlone(const LoneContinuation& order, Callback<Status> done
             options_.group.value(), order.term, order.last.index, order.begin_at.value_or(-1));
   // Of a damaged log a part is gone that the machine may have applied.
   Recovery recovery{
-      .order = order, .keep_machine = !refilling_ && !order.begin_at, .done = std::move(done)};
+      .order = order, .keep_machine = !repairing_ && !order.begin_at, .done = std::move(done)};
   Pause(Error{ErrorCode::kUnavailable, "this replica is just starting again"});
   context_.store.Reload(options_.group, context_.executor,
                         NextStep(std::move(recovery), &Replica::OverruleMembers));
@@ -125,7 +125,7 @@ void Replica::OverruleMembers(Recovery recovery, Result<storage::GroupState> sta
   write.group = options_.group;
   write.hard_state = raft::HardState{.term = order.term, .vote = options_.raft.self};
   must_mark_join_ = false;
-  if (refilling_) EndRefill(&write);
+  if (repairing_) EndRepair(&write);
   context_.store.Persist(std::move(write), context_.executor,
                          NextStep(std::move(recovery), &Replica::EndRecovery));
 }

@@ -41,7 +41,7 @@ struct ReplicaCounters {
 struct ReplicaVitals {
   bool leads = false;  // and is ready to serve
   bool has_leader = false;
-  bool refilling = false;
+  bool repairing = false;
   raft::Index lag_entries = 0;  // known to be committed, and not applied here yet
   size_t replay_bytes = 0;      // what a restart would replay
   size_t waiting_fetches = 0;   // long polls

@@ -21,8 +21,8 @@ class StateMachine {
 
   /// The state after the last applied entry, in the machine's own versioned encoding.
   virtual Bytes EncodeState() const = 0;
-  /// False once it met an entry that it cannot fold: a checkpoint would claim that it did.
-  virtual bool IsWhole() const { return true; }
+  /// False once it met an entry that it cannot apply: a checkpoint would claim that it did.
+  virtual bool AppliedEverything() const { return true; }
   virtual int64_t log_start_offset() const { return 0; }
 
   /// Replaces the state. An empty `state` is that of a new group.

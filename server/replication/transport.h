@@ -1,7 +1,7 @@
 // Transport: how a node's messages reach the other nodes. Sends are unreliable by contract: a
 // message may be lost, and after a broken stream an unknown suffix is; never altered, and in order
-// per (group, peer, lane) while a stream lives (only a heartbeat and a heartbeat reply of one group
-// may change places). The gRPC one is peer_transport; the simulator has its own.
+// per (group, peer, connection) while a stream lives (only a heartbeat and a heartbeat reply of one
+// group may change places). The gRPC one is peer_transport; the simulator has its own.
 #pragma once
 
 #include <cstdint>
@@ -78,10 +78,10 @@ class Transport {
  public:
   virtual ~Transport() = default;
 
-  /// Any thread. Never blocks: beyond the lane's bound the message is dropped, and
-  /// OnPeerUnreachable follows. Heartbeats and votes take the control lane, appends the bulk lane,
-  /// checkpoints the snapshot lane. Only queues; the message leaves at the next Flush(), or by
-  /// itself a little later.
+  /// Any thread. Never blocks: beyond the connection's bound the message is dropped, and
+  /// OnPeerUnreachable follows. Heartbeats and votes take the control connection, appends the bulk
+  /// connection, checkpoints the snapshot connection. Only queues; the message leaves at the next
+  /// Flush(), or by itself a little later.
   virtual void Send(GroupId group, raft::Message message) = 0;
 
   /// Any thread; each shard calls it at the end of every turn (cheap when nothing waits), so that
@@ -94,7 +94,8 @@ class Transport {
 
   virtual void SendStatus(NodeId to, const NodeStatus& status) = 0;
 
-  /// Takes the control lane. A transport that carries none costs its groups heartbeats, no more.
+  /// Takes the control connection. A transport that carries none costs its groups heartbeats, no
+  /// more.
   virtual void SendHeartbeatBatch(NodeId to, HeartbeatBatch heartbeats) {}
 
   /// `done` on an unspecified thread.
@@ -104,7 +105,7 @@ class Transport {
 /// A Transport that is told who there is to talk to, and as whom; by the node, from any thread.
 class PeerNetwork : public Transport {
  public:
-  /// Who this node is, from now on (a cluster was founded or joined). Streams that exist stay,
+  /// Who this node is, from now on (a cluster was bootstrapped or joined). Streams that exist stay,
   /// unless the sink refuses their peers now.
   virtual void SetIdentity(const PeerIdentity& identity) = 0;
 

@@ -19,16 +19,16 @@ struct TrimPoint {
 
 struct TrimRange {
   raft::Index first_index = 1;   // of the entries held now
-  raft::Index folded = 0;        // a checkpoint folds in everything up to here
+  raft::Index applied = 0;       // a checkpoint covers everything up to here
   int64_t log_start_offset = 0;  // records from here on must stay readable
-  int64_t next_offset = 0;       // of the first record after `folded`
+  int64_t next_offset = 0;       // of the first record after `applied`
 };
 
 /// Entries of a log without records that stay for followers that are a little behind.
 inline constexpr raft::Index kKeptCommands = 1000;
 
-/// The furthest point before which neither a readable record nor an unfolded entry lies; exact to a
-/// sparse row. nullopt: nothing can go.
+/// The furthest point before which neither a readable record nor an unapplied entry lies; exact to
+/// a sparse row. nullopt: nothing can go.
 std::optional<TrimPoint> ChooseTrim(const std::vector<storage::SparseRow>& rows,
                                     const TrimRange& range);
 

@@ -25,7 +25,7 @@ constexpr size_t kXerialHeaderSize = 16;  // magic, version, oldest compatible v
 constexpr size_t kSnappyMaxRatio = 64;
 
 constexpr int kZstdLevel = 3;
-/// Room for what most batches unfold to. Where that is too little, the work begins anew with more,
+/// Room for what most batches expand to. Where that is too little, the work begins anew with more,
 /// which a large factor makes rare and cheap.
 constexpr size_t kZstdUsualRatio = 4;
 constexpr size_t kZstdGrowth = 4;

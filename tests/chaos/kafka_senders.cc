@@ -20,7 +20,7 @@ constexpr size_t kUnderWay = 2'000;  // sends; as many processes are there at mo
 
 KafkaSenders::KafkaSenders(const KafkaOptions& options, HistoryFile& history, Counts& counts)
     : options_(options), history_(history), counts_(counts), random_(options.seed) {
-  lanes_.resize(kProducers);
+  streams_.resize(kProducers);
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -31,26 +31,26 @@ void KafkaSenders::Finish() {
 
 void KafkaSenders::Run() {
   using std::chrono::steady_clock;
-  for (Lane& lane : lanes_) Begin(lane);
+  for (Stream& stream : streams_) Begin(stream);
   const auto began = steady_clock::now();
   for (int64_t turn = 0; !stop_; ++turn) {
     std::this_thread::sleep_until(began + std::chrono::microseconds(static_cast<int64_t>(
                                               1e6 * static_cast<double>(turn) / options_.rate)));
-    SendOne(lanes_[random_.Below(lanes_.size())]);
-    for (Lane& lane : lanes_) {
-      lane.producer->poll(0);
+    SendOne(streams_[random_.Below(streams_.size())]);
+    for (Stream& stream : streams_) {
+      stream.producer->poll(0);
       std::string why;
-      if (lane.producer->fatal_error(why) == RdKafka::ERR_NO_ERROR) continue;
-      std::cerr << "producer " << lane.number << " ends: " << why << std::endl;
+      if (stream.producer->fatal_error(why) == RdKafka::ERR_NO_ERROR) continue;
+      std::cerr << "producer " << stream.number << " ends: " << why << std::endl;
       ++counts_.producers_anew;
-      End(lane);
-      Begin(lane);
+      End(stream);
+      Begin(stream);
     }
   }
-  for (Lane& lane : lanes_) End(lane);
+  for (Stream& stream : streams_) End(stream);
 }
 
-void KafkaSenders::Begin(Lane& lane) {
+void KafkaSenders::Begin(Stream& stream) {
   const auto conf = KafkaConf(options_, {{"enable.idempotence", "true"},
                                          {"acks", "all"},
                                          {"linger.ms", "5"},
@@ -58,18 +58,18 @@ void KafkaSenders::Begin(Lane& lane) {
                                          {"message.timeout.ms", std::to_string(kDeliveryMs)}});
   std::string error;
   conf->set("dr_cb", static_cast<RdKafka::DeliveryReportCb*>(this), error);
-  lane.number = ++last_producer_;
-  lane.producer.reset(RdKafka::Producer::create(conf.get(), error));
-  if (lane.producer != nullptr) return;
+  stream.number = ++last_producer_;
+  stream.producer.reset(RdKafka::Producer::create(conf.get(), error));
+  if (stream.producer != nullptr) return;
   std::cerr << "kafka_client: " << error << std::endl;
   std::exit(2);
 }
 
-void KafkaSenders::End(Lane& lane) {
-  lane.producer->flush(kDeliveryMs + kSlackMs);
-  lane.producer->purge(RdKafka::Producer::PURGE_QUEUE | RdKafka::Producer::PURGE_INFLIGHT);
-  lane.producer->flush(kSlackMs);
-  lane.producer.reset();
+void KafkaSenders::End(Stream& stream) {
+  stream.producer->flush(kDeliveryMs + kSlackMs);
+  stream.producer->purge(RdKafka::Producer::PURGE_QUEUE | RdKafka::Producer::PURGE_INFLIGHT);
+  stream.producer->flush(kSlackMs);
+  stream.producer.reset();
 }
 
 int64_t KafkaSenders::TakeProcess() {
@@ -81,21 +81,21 @@ int64_t KafkaSenders::TakeProcess() {
   return process;
 }
 
-void KafkaSenders::SendOne(Lane& lane) {
-  if (static_cast<size_t>(lane.producer->outq_len()) >= kUnderWay / kProducers) return;
+void KafkaSenders::SendOne(Stream& stream) {
+  if (static_cast<size_t>(stream.producer->outq_len()) >= kUnderWay / kProducers) return;
   const int64_t number = ++last_value_;
   const auto partition = static_cast<int32_t>(random_.Below(options_.partitions));
   auto send = std::make_unique<Operation>();
   send->process = TakeProcess();
-  send->producer = lane.number;
+  send->producer = stream.number;
   send->sends.push_back({.key = partition, .value = number});
   history_.Add(*send);
   ++counts_.sent;
   std::string value = ValueText(number, options_.value_bytes);
   const std::string key = "key " + std::to_string(partition);
   const RdKafka::ErrorCode error =
-      lane.producer->produce(options_.topic, partition, RdKafka::Producer::RK_MSG_COPY,
-                             value.data(), value.size(), key.data(), key.size(), 0, send.get());
+      stream.producer->produce(options_.topic, partition, RdKafka::Producer::RK_MSG_COPY,
+                               value.data(), value.size(), key.data(), key.size(), 0, send.get());
   if (error == RdKafka::ERR_NO_ERROR) {
     send.release();  // its delivery report takes it back
     return;

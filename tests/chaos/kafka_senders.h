@@ -27,15 +27,15 @@ class KafkaSenders final : RdKafka::DeliveryReportCb {
   void Finish();
 
  private:
-  struct Lane {
+  struct Stream {
     std::unique_ptr<RdKafka::Producer> producer;
     int64_t number = 0;  // in the history; another one after each beginning
   };
 
   void Run();
-  void Begin(Lane& lane);
-  void End(Lane& lane);
-  void SendOne(Lane& lane);
+  void Begin(Stream& stream);
+  void End(Stream& stream);
+  void SendOne(Stream& stream);
   int64_t TakeProcess();
   void dr_cb(RdKafka::Message& message) override;
 
@@ -45,7 +45,7 @@ class KafkaSenders final : RdKafka::DeliveryReportCb {
   std::atomic<bool> stop_{false};
   // The thread's.
   Random random_;
-  std::vector<Lane> lanes_;
+  std::vector<Stream> streams_;
   std::vector<int64_t> idle_;  // processes
   int64_t last_process_ = -1;
   int64_t last_producer_ = 0;

@@ -10,11 +10,11 @@ if(JANGADA_FUZZ)
       ${sources}/partition/producers.cc ${sources}/replication/batched_heartbeats.cc
     PUBLIC jangada_raft jangada_record_batch PRIVATE jangada_log)
   jangada_library(fuzzed_controller
-    SOURCES ${sources}/controller/fold.cc ${sources}/controller/bootstrap.cc ${sources}/controller/records.cc ${sources}/controller/requests.cc
+    SOURCES ${sources}/controller/apply_record.cc ${sources}/controller/bootstrap.cc ${sources}/controller/records.cc ${sources}/controller/requests.cc
       ${sources}/broker/partition_calls.cc
     PUBLIC jangada_raft jangada_cluster PRIVATE jangada_controller_records)
   jangada_library(fuzzed_groups
-    SOURCES ${sources}/groups/consumer_protocol.cc ${sources}/groups/records.cc ${sources}/groups/shard_state.cc
+    SOURCES ${sources}/groups/consumer_protocol.cc ${sources}/groups/records.cc ${sources}/groups/coordinator_state.cc
     PUBLIC jangada_raft)
   add_custom_target(fuzzers)
 else()

@@ -1,4 +1,4 @@
-// Checkpoints, as they lie on the disk and travel between nodes, and all that is folded into them:
+// Checkpoints, as they lie on the disk and travel between nodes, and all that is applied to them:
 // membership, the state of a replica, the state of a partition with its producers; and a
 // partition's commands, which change that state.
 #include "base/check.h"
@@ -18,7 +18,7 @@ using server::PartitionState;
 
 constexpr size_t kMaxProducers = 8;
 
-enum Kind : uint8_t { kRaw, kSealed, kFolded, kPartition, kMembership, kCommand, kKinds };
+enum Kind : uint8_t { kRaw, kSealed, kApplied, kPartition, kMembership, kCommand, kKinds };
 
 /// What a state that was restored goes through next.
 void Use(PartitionState* state, std::string_view command) {
@@ -58,12 +58,13 @@ void CheckPartition(std::string_view bytes, std::string_view command) {
   CHECK(again == state);
 }
 
-void CheckFolded(std::string_view bytes) {
-  const auto folded = server::DecodeCheckpointState(Bytes::Copy(bytes));
-  if (!folded.ok()) return;
-  CHECK(server::DecodeCheckpointState(server::EncodeCheckpointState(*folded)).value() == *folded);
+void CheckMachineState(std::string_view bytes) {
+  const auto contents = server::DecodeCheckpointState(Bytes::Copy(bytes));
+  if (!contents.ok()) return;
+  CHECK(server::DecodeCheckpointState(server::EncodeCheckpointState(*contents)).value() ==
+        *contents);
   PartitionState state(kMaxProducers);
-  (void)state.Restore(folded->machine.view(), folded->next_offset, 0);
+  (void)state.Restore(contents->machine.view(), contents->next_offset, 0);
 }
 
 void CheckCheckpoint(std::string bytes, bool seal) {
@@ -77,7 +78,7 @@ void CheckCheckpoint(std::string bytes, bool seal) {
   if (!checkpoint.ok()) return;
   const Bytes again = storage::EncodeCheckpoint(*checkpoint);
   CHECK(storage::DecodeCheckpoint(again.view()).value() == *checkpoint);
-  CheckFolded(checkpoint->state.view());
+  CheckMachineState(checkpoint->state.view());
 }
 
 // ---- seeds ----
@@ -99,16 +100,16 @@ PartitionState SomePartition() {
 }
 
 storage::Checkpoint SomeCheckpoint() {
-  CheckpointState folded;
-  folded.base.meta = {{7, 2}, {3, {{NodeId(1), NodeId(2), NodeId(3)}, {NodeId(2)}, {NodeId(4)}}}};
-  folded.base.next_offset = 2;
-  folded.applied = {9, 3};
-  folded.next_offset = 6;
-  folded.machine = SomePartition().Encode();
-  return {.meta = folded.base.meta,
-          .next_offset = folded.base.next_offset,
+  CheckpointState contents;
+  contents.base.meta = {{7, 2}, {3, {{NodeId(1), NodeId(2), NodeId(3)}, {NodeId(2)}, {NodeId(4)}}}};
+  contents.base.next_offset = 2;
+  contents.applied = {9, 3};
+  contents.next_offset = 6;
+  contents.machine = SomePartition().Encode();
+  return {.meta = contents.base.meta,
+          .next_offset = contents.base.next_offset,
           .log_start_offset = 1,
-          .state = server::EncodeCheckpointState(folded)};
+          .state = server::EncodeCheckpointState(contents)};
 }
 
 }  // namespace
@@ -123,8 +124,8 @@ void Run(std::string_view bytes) {
   const std::string_view rest = input.Rest();
   if (kind == kRaw || kind == kSealed) {
     CheckCheckpoint(std::string(rest), kind == kSealed);
-  } else if (kind == kFolded) {
-    CheckFolded(rest);
+  } else if (kind == kApplied) {
+    CheckMachineState(rest);
   } else if (kind == kMembership) {
     const auto membership = raft::DecodeMembership(rest);
     if (membership) CHECK(raft::EncodeMembership(*membership).view() == rest);
@@ -146,7 +147,7 @@ std::vector<std::string> Seeds() {
   };
   return {Seed(kRaw, encoded),
           Seed(kSealed, encoded),
-          Seed(kFolded, checkpoint.state.view()),
+          Seed(kApplied, checkpoint.state.view()),
           with_command(trim),
           with_command(expire),
           Seed(kMembership, raft::EncodeMembership(checkpoint.meta.membership.membership).view()),

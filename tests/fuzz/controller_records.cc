@@ -1,13 +1,13 @@
-// What controllers write and ask: the records of group 0 and what they make of the cluster's image,
-// the image in checkpoints, and the requests of other nodes with their answers; what nodes ask each
-// other before there is a cluster, and about partitions.
+// What controllers write and ask: the records of group 0 and what they make of the cluster's
+// metadata, the metadata in checkpoints, and the requests of other nodes with their answers; what
+// nodes ask each other before there is a cluster, and about partitions.
 #include <google/protobuf/stubs/logging.h>
 
 #include "base/check.h"
 #include "base/random.h"
 #include "server/broker/partition_calls.h"
+#include "server/controller/apply_record.h"
 #include "server/controller/bootstrap.h"
-#include "server/controller/fold.h"
 #include "server/controller/records.h"
 #include "server/controller/requests.h"
 #include "tests/fuzz/target.h"
@@ -25,20 +25,20 @@ namespace request = server::request;
   return true;
 }();
 
-enum Kind : uint8_t { kCommands, kImage, kRequest, kAnswer, kBootstrap, kPartition, kKinds };
+enum Kind : uint8_t { kCommands, kMetadata, kRequest, kAnswer, kBootstrap, kPartition, kKinds };
 
-/// Every group of an image has its partition, and the bytes of the image give it back.
-void CheckImage(const ClusterMetadata& image) {
-  for (const auto& [group, where] : image.groups) {
-    const server::PartitionInfo* partition = image.FindGroup(group);
+/// Every group of metadata has its partition, and the bytes of the metadata give it back.
+void CheckMetadata(const ClusterMetadata& metadata) {
+  for (const auto& [group, where] : metadata.groups) {
+    const server::PartitionInfo* partition = metadata.FindGroup(group);
     CHECK(partition != nullptr);
     CHECK(partition->group == group);
   }
-  const Bytes bytes = record::EncodeImage(image);
-  const auto back = record::DecodeImage(bytes.view());
+  const Bytes bytes = record::EncodeMetadata(metadata);
+  const auto back = record::DecodeMetadata(bytes.view());
   CHECK(back.ok());
-  CHECK(back->groups == image.groups && back->nodes == image.nodes);
-  CHECK_EQ(back->topics.size(), image.topics.size());
+  CHECK(back->groups == metadata.groups && back->nodes == metadata.nodes);
+  CHECK_EQ(back->topics.size(), metadata.topics.size());
 }
 
 std::vector<NodeId> Nodes(std::initializer_list<int> ids) {
@@ -53,15 +53,15 @@ Uuid IdOf(uint64_t seed) {
 }
 
 std::vector<record::Body> Story() {
-  std::vector<server::FounderDisk> founders;
+  std::vector<server::SeedDisk> seed_nodes;
   for (int id = 1; id <= 3; ++id) {
-    founders.push_back({NodeId(id), {"h", 6092}, IdOf(static_cast<uint64_t>(id))});
+    seed_nodes.push_back({NodeId(id), {"h", 6092}, IdOf(static_cast<uint64_t>(id))});
   }
   record::CreateTopic create{.name = "t", .id = IdOf(9), .replication_factor = 2};
   create.assignment = {Nodes({1, 2}), Nodes({2, 3})};
   create.configs = {{"retention.ms", "1000"}};
   server::NodeInfo node{.id = NodeId(1), .disk_id = IdOf(1), .rack = "r", .peer = {"h", 6092}};
-  return {record::FoundCluster{IdOf(7), founders},
+  return {record::FoundCluster{IdOf(7), seed_nodes},
           record::RegisterNode{node},
           record::AdmitNode{NodeId(4)},
           create,
@@ -76,19 +76,19 @@ std::vector<record::Body> Story() {
           record::SetFeatureLevel{server::kNewestFeatureLevel}};
 }
 
-const ClusterMetadata& SomeImage() {
-  static const ClusterMetadata image = [] {
+const ClusterMetadata& SomeMetadata() {
+  static const ClusterMetadata metadata = [] {
     ClusterMetadata made;
     const std::vector<record::Body> story = Story();
-    for (size_t i = 0; i + 1 < story.size(); ++i) (void)Fold(story[i], &made);
+    for (size_t i = 0; i + 1 < story.size(); ++i) (void)ApplyRecord(story[i], &made);
     return made;
   }();
-  return image;
+  return metadata;
 }
 
-/// Commands, each after a byte with its length, folded one after the other.
-void FoldCommands(Input input) {
-  ClusterMetadata image = input.Byte() % 2 == 0 ? ClusterMetadata() : SomeImage();
+/// Commands, each after a byte with its length, applied one after the other.
+void ApplyCommands(Input input) {
+  ClusterMetadata metadata = input.Byte() % 2 == 0 ? ClusterMetadata() : SomeMetadata();
   while (!input.AtEnd()) {
     const size_t high = input.Byte();
     const size_t size = high << 8 | input.Byte();
@@ -96,10 +96,10 @@ void FoldCommands(Input input) {
     if (!command.ok()) continue;
     const Bytes bytes = record::EncodeCommand(*command);
     CHECK(record::DecodeCommand(bytes.view()).value() == *command);
-    (void)Fold(command->body, &image);
-    ++image.version;
+    (void)ApplyRecord(command->body, &metadata);
+    ++metadata.version;
   }
-  CheckImage(image);
+  CheckMetadata(metadata);
 }
 
 std::string WithSize(const Bytes& command) {
@@ -117,7 +117,7 @@ void Found(std::string_view bytes) {
   const auto question = server::DecodeProbeQuestion(bytes);
   if (!question.ok()) return;
   CHECK(server::DecodeProbeQuestion(server::EncodeProbeQuestion(*question).view()).ok());
-  (void)server::AnswerProbe({}, question->founders, &SomeImage(), *question);
+  (void)server::AnswerProbe({}, question->seed_nodes, &SomeMetadata(), *question);
 }
 
 void AskOfPartition(std::string_view bytes) {
@@ -134,12 +134,12 @@ void AskOfPartition(std::string_view bytes) {
 void Run(std::string_view bytes) {
   Input input(bytes);
   const uint8_t kind = input.Byte() % kKinds;
-  if (kind == kCommands) return FoldCommands(input);
+  if (kind == kCommands) return ApplyCommands(input);
   const std::string_view rest = input.Rest();
   if (kind == kBootstrap) return Found(rest);
   if (kind == kPartition) return AskOfPartition(rest);
-  if (kind == kImage) {
-    if (const auto image = record::DecodeImage(rest); image.ok()) CheckImage(*image);
+  if (kind == kMetadata) {
+    if (const auto metadata = record::DecodeMetadata(rest); metadata.ok()) CheckMetadata(*metadata);
   } else if (kind == kRequest) {
     const auto asked = request::DecodeRequest(rest);
     if (!asked.ok()) return;
@@ -160,7 +160,7 @@ std::vector<std::string> Seeds() {
     seeds.push_back(Seed(kCommands, Seed(1, command)));
   }
   seeds.push_back(Seed(kCommands, Seed(0, all)));
-  seeds.push_back(Seed(kImage, record::EncodeImage(SomeImage()).view()));
+  seeds.push_back(Seed(kMetadata, record::EncodeMetadata(SomeMetadata()).view()));
   const auto add = [&seeds](const request::Request& asked) {
     seeds.push_back(Seed(kRequest, request::EncodeRequest(asked).view()));
   };
@@ -177,15 +177,15 @@ std::vector<std::string> Seeds() {
   add(request::FinalizeUpgrade{});
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer(request::Refusal({})).view()));
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer({.value = 7, .version = 3}).view()));
-  const std::vector<server::FounderDisk> founders = {{NodeId(1), {"h", 6092}, IdOf(1)}};
-  seeds.push_back(Seed(kBootstrap, server::EncodeBootstrap(founders)));
-  const std::vector<server::Founder> named = {{NodeId(1), {"h", 6092}}};
+  const std::vector<server::SeedDisk> seed_nodes = {{NodeId(1), {"h", 6092}, IdOf(1)}};
+  seeds.push_back(Seed(kBootstrap, server::EncodeBootstrap(seed_nodes)));
+  const std::vector<server::SeedNode> named = {{NodeId(1), {"h", 6092}}};
   seeds.push_back(
       Seed(kBootstrap, server::EncodeProbeQuestion({NodeId(1), IdOf(1), named}).view()));
   seeds.push_back(Seed(kBootstrap, server::EncodeProbeAnswer({.node = NodeId(1),
                                                               .disk_id = IdOf(1),
-                                                              .founders = named,
-                                                              .founding = founders,
+                                                              .seed_nodes = named,
+                                                              .seed_disks = seed_nodes,
                                                               .cluster_id = IdOf(7)})
                                        .view()));
   namespace calls = server::peer_calls;

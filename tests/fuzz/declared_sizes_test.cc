@@ -13,8 +13,8 @@
 #include "server/controller/records.h"
 #include "server/controller/requests.h"
 #include "server/groups/consumer_protocol.h"
+#include "server/groups/coordinator_state.h"
 #include "server/groups/records.h"
-#include "server/groups/shard_state.h"
 #include "server/kafka/apis.h"
 #include "server/kafka/net/frame_cutter.h"
 #include "server/kafka/protocol/frames.h"
@@ -223,7 +223,7 @@ TEST(DeclaredSizes, OfTheControllersRecordsAndRequests) {
   for (const std::string& bytes : {"\x0a" + largest, "\x1a" + largest, "\x22" + largest}) {
     EXPECT_LT(BytesTakenBy([&] {
                 EXPECT_FALSE(server::record::DecodeCommand(bytes).ok());
-                EXPECT_FALSE(server::record::DecodeImage(bytes).ok());
+                EXPECT_FALSE(server::record::DecodeMetadata(bytes).ok());
               }),
               kSmall);
   }
@@ -239,7 +239,7 @@ TEST(DeclaredSizes, OfTheControllersRecordsAndRequests) {
   }
 }
 
-TEST(DeclaredSizes, OfWhatFoundersSayAndAsk) {
+TEST(DeclaredSizes, OfWhatSeedNodesSayAndAsk) {
   for (const std::string& bytes :
        {kHuge, "\x01" + kHuge, "\x01\x02" + kHuge, "\x01\x02" + std::string(16, 'd') + kHuge}) {
     const size_t taken = BytesTakenBy([&] {
@@ -270,7 +270,7 @@ TEST(DeclaredSizes, OfConsumerGroups) {
       const size_t taken = BytesTakenBy([&] {
         for (const char version : {'\0', '\1'}) {
           (void)server::groups::DecodeCommand(version + bytes);
-          server::groups::ShardState state;
+          server::groups::CoordinatorState state;
           (void)state.Restore(version + bytes);
         }
         (void)server::groups::DecodeSubscription(bytes);

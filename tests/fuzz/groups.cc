@@ -1,9 +1,9 @@
-// Consumer groups: the commands of their log, folded one after the other, the state in checkpoints,
-// what consumers say of themselves, and what they are assigned.
+// Consumer groups: the commands of their log, applied one after the other, the state in
+// checkpoints, what consumers say of themselves, and what they are assigned.
 #include "base/check.h"
 #include "server/groups/consumer_protocol.h"
+#include "server/groups/coordinator_state.h"
 #include "server/groups/records.h"
-#include "server/groups/shard_state.h"
 #include "tests/fuzz/target.h"
 
 namespace jangada::fuzz {
@@ -13,15 +13,15 @@ namespace groups = server::groups;
 
 enum Kind : uint8_t { kCommands, kState, kSubscription, kAssignment, kKinds };
 
-void CheckState(const groups::ShardState& state) {
-  groups::ShardState again;
+void CheckState(const groups::CoordinatorState& state) {
+  groups::CoordinatorState again;
   CHECK(again.Restore(state.Encode().view()).ok());
   CHECK(again == state);
 }
 
 /// Commands, each after two bytes with its length.
-void Fold(Input input) {
-  groups::ShardState state;
+void Replay(Input input) {
+  groups::CoordinatorState state;
   while (!input.AtEnd()) {
     const size_t high = input.Byte();
     const size_t size = high << 8 | input.Byte();
@@ -76,10 +76,10 @@ void CheckAssignment(std::string_view bytes) {
 void Run(std::string_view bytes) {
   Input input(bytes);
   const uint8_t kind = input.Byte() % kKinds;
-  if (kind == kCommands) return Fold(input);
+  if (kind == kCommands) return Replay(input);
   const std::string_view rest = input.Rest();
   if (kind == kState) {
-    groups::ShardState state;
+    groups::CoordinatorState state;
     if (state.Restore(rest).ok()) CheckState(state);
     return;
   }
@@ -91,7 +91,7 @@ std::vector<std::string> Seeds() {
   using Places = std::make_index_sequence<std::variant_size_v<groups::Command>>;
   const std::string all = OneOfEach(Places());
   return {
-      Seed(kCommands, all), Seed(kState, groups::ShardState().Encode().view()),
+      Seed(kCommands, all), Seed(kState, groups::CoordinatorState().Encode().view()),
       Seed(kSubscription, Subscription()),
       Seed(kSubscription, groups::EncodeSubscription(
                               {.topics = {"orders"}, .user_data = "u", .owned = {{"orders", 1}}})),

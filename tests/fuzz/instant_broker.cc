@@ -21,22 +21,22 @@ Bytes SomeBatch() {
 }
 
 InstantBroker::InstantBroker() : batch_(SomeBatch()) {
-  auto image = std::make_shared<server::ClusterMetadata>();
+  auto metadata = std::make_shared<server::ClusterMetadata>();
   for (int i = 1; i <= 3; ++i) {
     const NodeId node(i);
-    image->nodes[node] = {.id = node, .grpc = {"h", 7092}, .kafka = {"h", 9092}};
+    metadata->nodes[node] = {.id = node, .grpc = {"h", 7092}, .kafka = {"h", 9092}};
   }
   Random random(7);
   auto topic =
       std::make_shared<server::TopicInfo>(server::TopicInfo{.name = "t", .id = Uuid::Make(random)});
   for (int32_t i = 0; i < kPartitions; ++i) {
     topic->partitions.push_back({.partition = i,
-                                 .group = GroupId(image->next_group++),
+                                 .group = GroupId(metadata->next_group++),
                                  .replicas = {NodeId(1), NodeId(3)},
                                  .revision = server::kFirstRevision});
   }
-  image->topics[topic->name] = topic;
-  image_ = std::move(image);
+  metadata->topics[topic->name] = topic;
+  metadata_ = std::move(metadata);
 }
 
 std::optional<Error> InstantBroker::Refuse() const {

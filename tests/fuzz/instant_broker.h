@@ -40,7 +40,7 @@ class InstantBroker final : public server::Broker {
   void InspectPartition(server::TopicPartition where,
                         Callback<Result<server::PartitionView>> done) override;
   void HandOver(server::TopicPartition where, NodeId to, Callback<Status> done) override;
-  server::ClusterMetadataPtr image() const override { return image_; }
+  server::ClusterMetadataPtr metadata() const override { return metadata_; }
   NodeId self() const override { return NodeId(1); }
   std::optional<server::KnownLeader> KnownLeaderOf(
       const server::TopicPartition& where) const override;
@@ -72,7 +72,7 @@ class InstantBroker final : public server::Broker {
   void Answer(Callback<Status> done);
   server::PartitionView ViewOf(const server::TopicPartition& where) const;
 
-  server::ClusterMetadataPtr image_;
+  server::ClusterMetadataPtr metadata_;
   Bytes batch_;
   std::optional<ErrorCode> fail_;
   std::optional<NodeId> controller_ = NodeId(1);

@@ -80,7 +80,7 @@ void CheckFrame(std::string_view bytes) {
   if (!frame.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
   if (frame.has_hello()) {
     (void)wire::DecodeIdentity(frame.hello().from());
-    (void)wire::DecodeLane(frame.hello().lane());
+    (void)wire::DecodeConnectionClass(frame.hello().lane());
   }
   wire::Incoming in = wire::DecodeFrame(kPeer, kSelf, &frame);
   HearHeartbeats(in.batched_heartbeats);
@@ -134,7 +134,7 @@ std::string Messages() {
   const raft::InstallSnapshot install{.meta = {{9, 2}, {3, members}}, .data = Bytes::Copy("data")};
   std::vector<Outgoing> said;
   Say(&said, 1, raft::VoteRequest{.pre_vote = true, .last = {9, 2}});
-  Say(&said, 2, raft::Heartbeat{.commit = 1, .read_id = 2, .whole = 7});
+  Say(&said, 2, raft::Heartbeat{.commit = 1, .read_id = 2, .repaired = 7});
   Say(&said, 1, raft::VoteReply{.granted = true});
   Say(&said, 2, append);
   Say(&said, 1, raft::HeartbeatReply{.read_id = 8, .last = 9, .loss = {7, true}});
@@ -147,7 +147,7 @@ std::string Messages() {
 std::string StatusAndBatchedHeartbeats() {
   server::NodeStatus status{.from = kPeer, .full = true};
   status.leaders = {{.group = GroupId(1), .leader = kSelf, .term = 3}};
-  status.condition.refilling = {GroupId(5)};
+  status.condition.repairing = {GroupId(5)};
   status.condition.version = "1.0";
   const HeartbeatBatch whole{
       .round = 1, .whole = true, .led = {{GroupId(2), 3}}, .followed = {{GroupId(1), 3, 20}}};

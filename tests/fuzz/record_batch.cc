@@ -13,8 +13,8 @@ namespace {
 
 constexpr uint8_t kSealed = 1;      // length and checksum are made right
 constexpr uint8_t kDecompress = 2;  // compressed records are checked, too
-constexpr size_t kMaxUnfolded = 1 << 20;
-constexpr storage::BatchLimits kLimits{.max_batch_bytes = kMaxUnfolded / 16};
+constexpr size_t kMaxExpanded = 1 << 20;
+constexpr storage::BatchLimits kLimits{.max_batch_bytes = kMaxExpanded / 16};
 
 void Seal(std::string* batch) {
   if (batch->size() < storage::kBatchHeaderSize) return;
@@ -26,14 +26,14 @@ void Seal(std::string* batch) {
 
 /// What passes the checks can be read, and what was read can be written and read again.
 void CheckRecords(std::string_view batch, const storage::BatchHeader& header) {
-  const auto records = storage::DecodeRecords(batch, 0, kMaxUnfolded);
+  const auto records = storage::DecodeRecords(batch, 0, kMaxExpanded);
   CHECK(records.ok());
   CHECK_EQ(records->size(), static_cast<size_t>(header.record_count));
   storage::BatchBuilder builder(
       header.compression() == Compression::kSnappy ? Compression::kNone : header.compression());
   for (const Record& record : *records) builder.Add(record);
   const Bytes rebuilt = builder.Build().value();
-  const auto again = storage::DecodeRecords(rebuilt.view(), 0, 2 * kMaxUnfolded);
+  const auto again = storage::DecodeRecords(rebuilt.view(), 0, 2 * kMaxExpanded);
   CHECK(again.ok());
   CHECK_EQ(again->size(), records->size());
   for (size_t i = 0; i < records->size(); ++i) {
@@ -46,8 +46,8 @@ void CheckServed(const std::string& batch) {
   const std::string served = storage::WithBatchOffset(batch, 7, 3);
   const storage::BatchHeader header = storage::ReadBatchHeader(served).value();
   CHECK_EQ(header.base_offset, 7);
-  CHECK(storage::DecodeRecords(storage::WithProducer(batch, 5, 1, 2), 0, kMaxUnfolded).ok());
-  CHECK(storage::DecodeRecords(storage::WithAppendTime(batch, 9).value(), 0, kMaxUnfolded).ok());
+  CHECK(storage::DecodeRecords(storage::WithProducer(batch, 5, 1, 2), 0, kMaxExpanded).ok());
+  CHECK(storage::DecodeRecords(storage::WithAppendTime(batch, 9).value(), 0, kMaxExpanded).ok());
 }
 
 std::string BatchOf(Compression compression, int records, bool idempotent) {
@@ -73,7 +73,7 @@ void Run(std::string_view bytes) {
   const bool decompress = (how & kDecompress) != 0;
 
   const auto header = storage::ValidateBatch(batch, kLimits, decompress);
-  const auto records = storage::DecodeRecords(batch, int64_t{how} << 55, kMaxUnfolded);
+  const auto records = storage::DecodeRecords(batch, int64_t{how} << 55, kMaxExpanded);
   if (header.ok() && (decompress || header->compression() == Compression::kNone)) {
     CheckRecords(batch, *header);
     CheckServed(batch);

@@ -45,12 +45,12 @@ void GroupChecker::Take(const GroupEvent& event) {
       return Report("refused-commit-done", event, event.offsets.begin()->first,
                     "a commit was refused that stands in the log");
     case Kind::kLogged: return OnLogged(group, event);
-    case Kind::kFounded:
-      if (event.generation < group.newest_founded) {
+    case Kind::kBootstrapped:
+      if (event.generation < group.newest_bootstrapped) {
         Report("generation-went-back", event, 0,
-               "comes after generation " + std::to_string(group.newest_founded));
+               "comes after generation " + std::to_string(group.newest_bootstrapped));
       }
-      group.newest_founded = std::max(group.newest_founded, event.generation);
+      group.newest_bootstrapped = std::max(group.newest_bootstrapped, event.generation);
       return;
   }
 }

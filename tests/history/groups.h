@@ -36,17 +36,17 @@ namespace jangada::history {
 
 struct GroupEvent {
   enum class Kind : uint8_t {
-    kAssigned,  // told its part of a generation: the keys of `offsets`
-    kAsks,      // for what is committed of these keys
-    kTold,      // ... and the answer; -1: nothing
-    kRead,      // from `from` to below `offsets`
-    kSkipped,   // told that the log begins at `offsets` only
-    kCommits,   // asks to commit `offsets`
-    kDone,      // that commit is acknowledged
-    kRefused,   // that commit surely was not done
-    kLogged,    // that commit stands in the log, after all that were logged before
-    kFounded,   // the log holds who is in this generation, or it anew with another of a static
-                // member's processes
+    kAssigned,      // told its part of a generation: the keys of `offsets`
+    kAsks,          // for what is committed of these keys
+    kTold,          // ... and the answer; -1: nothing
+    kRead,          // from `from` to below `offsets`
+    kSkipped,       // told that the log begins at `offsets` only
+    kCommits,       // asks to commit `offsets`
+    kDone,          // that commit is acknowledged
+    kRefused,       // that commit surely was not done
+    kLogged,        // that commit stands in the log, after all that were logged before
+    kBootstrapped,  // the log holds who is in this generation, or it anew with another of a static
+                    // member's processes
   };
   Kind kind = Kind::kAssigned;
   std::string group;
@@ -91,7 +91,7 @@ class GroupChecker {
     std::map<Session, std::map<Key, Reading>> sessions;
     std::map<Key, std::vector<Logged>> logs;
     int32_t newest_logged = -1;                         // generation, of a commit
-    int32_t newest_founded = -1;                        // ... of a rebalance
+    int32_t newest_bootstrapped = -1;                   // ... of a rebalance
     std::map<Commit, std::map<Key, size_t>> questions;  // how long the logs were
     std::set<Commit> logged;
     std::set<Commit> refused;

@@ -145,8 +145,8 @@ TEST(GroupCheckerTest, ACommitOfAnOlderGenerationIsOfThePast) {
 }
 
 TEST(GroupCheckerTest, GenerationsNeverGoBack) {
-  const GroupEvent first = Event(Kind::kFounded, 0, 1, 0, 0);
-  const GroupEvent second = Event(Kind::kFounded, 0, 2, 0, 0);
+  const GroupEvent first = Event(Kind::kBootstrapped, 0, 1, 0, 0);
+  const GroupEvent second = Event(Kind::kBootstrapped, 0, 2, 0, 0);
   EXPECT_THAT(Names({{first, first, second}}), IsEmpty());
   EXPECT_THAT(Names({{first, second, first}}), ElementsAre("generation-went-back"));
 }

@@ -69,7 +69,7 @@ struct Filled {
   bool started = false;
 };
 
-/// The metrics of the node, and what any node tells of it, count the refill and its end.
+/// The metrics of the node, and what any node tells of it, count the repair and its end.
 void ExpectMetricsSaySo(const TestCluster& cluster, int node) {
   const auto port = static_cast<uint16_t>(cluster.http_port(node));
   EXPECT_TRUE(Eventually([&] {
@@ -201,7 +201,7 @@ TEST(DiskTest, TwoWipedNodesFoundNothing) {
   }
   // Alone they must wait for the third, for ever: it may hold the cluster, and it does. When it is
   // back, it is one of three that know anything, and no majority.
-  const auto expect_nothing_is_founded = [&cluster, &log_before] {
+  const auto expect_nothing_is_bootstrapped = [&cluster, &log_before] {
     std::this_thread::sleep_for(std::chrono::seconds(3));
     for (int node : {1, 2}) {
       const auto view = cluster.MakeClient({node})->DescribeCluster(1'000);
@@ -210,9 +210,9 @@ TEST(DiskTest, TwoWipedNodesFoundNothing) {
                   testing::Not(HasSubstr("founding a cluster")));
     }
   };
-  expect_nothing_is_founded();
+  expect_nothing_is_bootstrapped();
   cluster.Start(3);
-  expect_nothing_is_founded();
+  expect_nothing_is_bootstrapped();
   EXPECT_TRUE(cluster.Runs(3));
 }
 

@@ -7,7 +7,7 @@
 namespace jangada::integration {
 namespace {
 
-/// Admits and starts a node with the founders in its configuration.
+/// Admits and starts a node with the seed nodes in its configuration.
 int Join(TestCluster& cluster, client::Client& client) {
   const int node = cluster.AddJoiner();
   EXPECT_TRUE(client.AddNode(node, kCallMs).ok());
@@ -49,7 +49,7 @@ TEST(MembershipTest, AClusterThatGrewFromOneNodeSurvivesThePowerLossOfAll) {
   EXPECT_EQ(load.Judge(*cluster.MakeClient({3})), "");
 }
 
-TEST(MembershipTest, ANodeWhoseFoundersWereReplacedComesBackAloneAndWithAllOthers) {
+TEST(MembershipTest, ANodeWhoseSeedNodesWereReplacedComesBackAloneAndWithAllOthers) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.StartAndServe());
   Load load(cluster, "t", 1, 3);
@@ -57,9 +57,9 @@ TEST(MembershipTest, ANodeWhoseFoundersWereReplacedComesBackAloneAndWithAllOther
   Join(cluster, load.client());
   Join(cluster, load.client());
   const auto client = cluster.MakeClient({3, 4, 5});
-  for (const int founder : {1, 2}) {
-    ASSERT_TRUE(client->RemoveNode(founder, 2 * kCallMs).ok());
-    EXPECT_GE(cluster.WaitForEnd(founder), 0) << "it holds nothing any more";
+  for (const int seed_node : {1, 2}) {
+    ASSERT_TRUE(client->RemoveNode(seed_node, 2 * kCallMs).ok());
+    EXPECT_GE(cluster.WaitForEnd(seed_node), 0) << "it holds nothing any more";
   }
   ASSERT_TRUE(AllReplicated(*client, "t", {3, 4, 5}));
   KillAndStart(cluster, {3});

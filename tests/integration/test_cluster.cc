@@ -33,9 +33,9 @@ std::string SanitizerReport(const std::string& log) {
 
 }  // namespace
 
-TestCluster::TestCluster(int founders, std::vector<std::string> settings)
-    : founders_(founders), settings_(std::move(settings)), folder_(MakeFolder()) {
-  for (int node = 1; node <= founders_; ++node) TakePorts(node);
+TestCluster::TestCluster(int seed_nodes, std::vector<std::string> settings)
+    : seed_nodes_(seed_nodes), settings_(std::move(settings)), folder_(MakeFolder()) {
+  for (int node = 1; node <= seed_nodes_; ++node) TakePorts(node);
 }
 
 TestCluster::~TestCluster() {
@@ -66,9 +66,9 @@ void TestCluster::TakePorts(int node) {
   ports_[node] = {free[0], free[1], free[2], free[3]};
 }
 
-std::string TestCluster::Founders() const {
+std::string TestCluster::SeedNodes() const {
   std::string list;
-  for (int node = 1; node <= founders_; ++node) {
+  for (int node = 1; node <= seed_nodes_; ++node) {
     list += (node > 1 ? "," : "") + std::to_string(node) + "@" + peer_address(node);
   }
   return list;
@@ -79,11 +79,11 @@ void TestCluster::Start(int node, const std::vector<std::string>& more_settings)
   const auto local = [](int port) { return "127.0.0.1:" + std::to_string(port); };
   std::vector<std::string> settings{
       "data_dir=" + data_dir(node),       "node.id=" + std::to_string(node),
-      "cluster.founders=" + Founders(),   "grpc.listen=" + local(ports.grpc),
+      "cluster.founders=" + SeedNodes(),  "grpc.listen=" + local(ports.grpc),
       "peer.listen=" + local(ports.peer), "kafka.listen=" + local(ports.kafka),
       "http.listen=" + local(ports.http),
   };
-  if (node > founders_) settings.push_back("cluster.join=true");
+  if (node > seed_nodes_) settings.push_back("cluster.join=true");
   settings.insert(settings.end(), settings_.begin(), settings_.end());
   settings.insert(settings.end(), more_settings.begin(), more_settings.end());
   std::vector<std::string> arguments;

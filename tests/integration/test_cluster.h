@@ -22,12 +22,12 @@ inline constexpr int64_t kCallMs = 15'000;
 class TestCluster {
  public:
   /// Starts nothing yet. `settings` as --set takes them, for every node.
-  explicit TestCluster(int founders, std::vector<std::string> settings = {});
+  explicit TestCluster(int seed_nodes, std::vector<std::string> settings = {});
   ~TestCluster();
 
-  /// A node that is no founder.
+  /// A node that is no seed node.
   int AddJoiner();
-  /// From its next start on the node listens elsewhere, and the lists of founders say so.
+  /// From its next start on the node listens elsewhere, and the lists of seed nodes say so.
   void TakePorts(int node);
 
   void Start(int node, const std::vector<std::string>& more_settings = {});
@@ -72,9 +72,9 @@ class TestCluster {
     int http = 0;
   };
   std::string log_path(int node) const { return data_dir(node) + ".log"; }
-  std::string Founders() const;
+  std::string SeedNodes() const;
 
-  const int founders_;
+  const int seed_nodes_;
   const std::vector<std::string> settings_;
   std::string folder_;
   std::map<int, Ports> ports_;

@@ -87,7 +87,7 @@ TEST_F(KcatTest, ListsNodesTopicsAndLeaders) {
   EXPECT_THAT(output.text, HasSubstr("partition 3, leader "));
 }
 
-TEST(KcatAtTheStart, WhoComesBeforeTheClusterIsFoundedIsServedOnceItIs) {
+TEST(KcatAtTheStart, WhoComesBeforeTheClusterIsBootstrappedIsServedOnceItIs) {
   TestCluster cluster(3);
   cluster.Start(1);
   Output listed;

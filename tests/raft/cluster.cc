@@ -53,7 +53,7 @@ struct BodyText {
   void operator()(const Heartbeat& m) {
     out << "Heartbeat commit=" << m.commit;
     if (m.read_id != 0) out << " read=" << m.read_id;
-    if (m.whole != 0) out << " whole";
+    if (m.repaired != 0) out << " whole";
   }
   void operator()(const HeartbeatReply& m) {
     out << "HeartbeatReply last=" << m.last;
@@ -69,7 +69,7 @@ struct BodyText {
   }
 };
 
-uint64_t Fold(uint64_t state, const Entry& entry) {
+uint64_t ApplyRecord(uint64_t state, const Entry& entry) {
   const auto mix = [&](uint64_t value) {
     state ^= value + 0x9e3779b97f4a7c15 + (state << 6) + (state >> 2);
     state *= 0xbf58476d1ce4e5b9;
@@ -157,7 +157,7 @@ Restored Disk::Restore() const {
     }
   }
   restored.applied = snapshot.last.index;
-  restored.refill = damaged;
+  restored.repair = damaged;
   restored.forgot_votes = forgot_votes;
   return restored;
 }
@@ -165,10 +165,10 @@ Restored Disk::Restore() const {
 // ---- members ----
 
 void Cluster::Found(const std::vector<int>& voters, const std::vector<int>& learners) {
-  founders_ = {.voters = Ids(voters), .outgoing = {}, .learners = Ids(learners)};
-  for (const NodeId id : founders_.Members()) {
+  first_voters_ = {.voters = Ids(voters), .outgoing = {}, .learners = Ids(learners)};
+  for (const NodeId id : first_voters_.Members()) {
     Disk disk;
-    disk.snapshot.membership.membership = founders_;
+    disk.snapshot.membership.membership = first_voters_;
     AddWithDisk(id.value(), disk);
   }
 }
@@ -227,7 +227,7 @@ void Cluster::Damage(int id, Index index) {
 void Cluster::Forget(int id) {
   CHECK(!IsUp(id));
   Disk disk;
-  disk.snapshot.membership.membership = founders_;
+  disk.snapshot.membership.membership = first_voters_;
   disk.damaged = disk.forgot_votes = true;
   node(id).synced = disk;
 }
@@ -265,7 +265,7 @@ void Cluster::HandleReady(int id) {
     line << " hard={term " << ready.hard_state->term << " vote "
          << (ready.hard_state->vote ? ready.hard_state->vote->value() : 0) << "}";
   }
-  if (ready.whole) line << " whole";
+  if (ready.repaired) line << " whole";
   if (ready.install) {
     line << " install=" << ready.install->meta.last << (ready.install->keep_suffix ? " keep" : "");
   }
@@ -290,7 +290,7 @@ void Cluster::HandleReady(int id) {
   Apply(node, ready.committed);
   if (ready.NeedsPersist()) {
     node.writes.push_back({ready.number, ready.hard_state, std::move(ready.entries),
-                           std::move(ready.install), ready.whole,
+                           std::move(ready.install), ready.repaired,
                            std::move(ready.messages_after_persist)});
   } else {
     for (Message& message : ready.messages_after_persist) Emit(std::move(message));
@@ -304,9 +304,9 @@ bool Cluster::FinishWrite(int id) {
   Node::Write write = std::move(node.writes.front());
   node.writes.pop_front();
   node.synced.Write(write.hard_state, write.install, write.entries);
-  if (write.whole) {
+  if (write.repaired) {
     node.synced.damaged = node.synced.forgot_votes = false;
-    ++reached_.refills;
+    ++reached_.repairs;
   }
   Log(std::to_string(id) + " synced " + std::to_string(write.number));
   for (Message& message : write.messages_after) Emit(std::move(message));
@@ -433,7 +433,7 @@ void Cluster::Apply(Node& node, IndexRange range) {
     const Entry* entry = node.visible.At(index);
     CHECK_MSG(entry != nullptr, "a committed entry is at hand");
     NoteCommitted(node, *entry);
-    node.state = Fold(node.state, *entry);
+    node.state = ApplyRecord(node.state, *entry);
     node.applied = index;
     const auto [known, added] = states_.try_emplace(index, node.state);
     EXPECT_EQ(known->second, node.state) << "state machines differ at " << index;
@@ -463,7 +463,7 @@ std::string Cluster::DescribeNode(int id) {
       << " commit=" << status.commit << " applied=" << status.applied << " "
       << status.membership.membership.ToString()
       << (status.membership_committed ? "" : " (uncommitted)")
-      << (status.refilling ? " refilling" : "");
+      << (status.repairing ? " refilling" : "");
   for (const PeerStatus& peer : status.peers) {
     out << " " << peer.node << ":" << peer.match << (peer.needs_snapshot ? "s" : "");
   }

@@ -51,7 +51,7 @@ struct Node {
     std::optional<HardState> hard_state;
     std::vector<Entry> entries;
     std::optional<Ready::Install> install;
-    bool whole = false;
+    bool repaired = false;
     std::vector<Message> messages_after;
   };
   std::deque<Write> writes;
@@ -75,7 +75,7 @@ class Cluster {
   /// A replica that starts from this disk.
   void AddWithDisk(int id, Disk disk);
   void Crash(int id);
-  /// From its disk; with `refill` if that is marked as damaged.
+  /// From its disk; with `repair` if that is marked as damaged.
   void Restart(int id);
 
   // ---- one step each ----
@@ -99,7 +99,7 @@ class Cluster {
   // ---- requests ----
   Result<Position> Propose(int id, const std::string& payload);
   Result<Position> Change(int id, const std::vector<int>& voters, const std::vector<int>& learners);
-  /// Folds what the node applied into a checkpoint and drops the entries up to `index`.
+  /// Applies what the node applied to a checkpoint and drops the entries up to `index`.
   void Trim(int id, Index index);
   /// The disk of a crashed node loses the entries from `index` on, and knows it.
   void Damage(int id, Index index);
@@ -136,7 +136,7 @@ class Cluster {
     uint64_t kept_suffixes = 0;        // a snapshot in the middle of a log
     uint64_t rolled_back_members = 0;  // a truncation removed a configuration
     uint64_t joint_leaders = 0;        // elected while a joint configuration was in force
-    uint64_t refills = 0;
+    uint64_t repairs = 0;
     uint64_t reads = 0;
   };
   const Reached& reached() const { return reached_; }
@@ -168,7 +168,7 @@ class Cluster {
   std::map<NodeId, Node> nodes_;
   std::deque<Message> network_;
   std::set<std::pair<NodeId, NodeId>> cut_;
-  Membership founders_;
+  Membership first_voters_;
   // The ghosts outlive every crash.
   std::map<Term, NodeId> leaders_;    // Election Safety
   std::map<Index, Entry> committed_;  // State Machine Safety, Leader Completeness

@@ -13,7 +13,7 @@ namespace {
 TEST(RaftFlow, LeaderPipelinesUpToItsWindowAndNoFurther) {
   Options options = SoloOptions(1);
   options.max_inflight_entries = 4;
-  Solo solo(Founder(3), options);
+  Solo solo(SeedNode(3), options);
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   solo.Forget();
@@ -34,7 +34,7 @@ TEST(RaftFlow, WindowInBytesHoldsToo) {
   Options options = SoloOptions(1);
   options.max_inflight_bytes = 150;  // Solo says that an entry has 100
   options.max_append_bytes = 1000;
-  Solo solo(Founder(3), options);
+  Solo solo(SeedNode(3), options);
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   solo.Forget();
@@ -47,7 +47,7 @@ TEST(RaftFlow, WindowInBytesHoldsToo) {
 }
 
 TEST(RaftFlow, OneOrderAtATimeAndADroppedOneIsTriedAgainLater) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   solo.Forget();
@@ -69,7 +69,7 @@ TEST(RaftFlow, OneOrderAtATimeAndADroppedOneIsTriedAgainLater) {
 TEST(RaftFlow, ProposalsBeyondTheUncommittedBoundAreRefused) {
   Options options = SoloOptions(1);
   options.max_uncommitted_bytes = 100;
-  Solo solo(Founder(3), options);
+  Solo solo(SeedNode(3), options);
   solo.Lead(3);
   ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0, std::string(200, 'x'))).ok()) << "one always fits";
   EXPECT_EQ(solo.raft.Propose(MakeEntry(0, 0)).error().code, ErrorCode::kThrottled);
@@ -101,7 +101,7 @@ std::vector<std::pair<Index, Index>> OrdersTo2(const Solo& solo) {
 using Orders = std::vector<std::pair<Index, Index>>;
 
 TEST(RaftFlow, WhatIsOnItsWayOverASlowLineIsSentOnce) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   SendThree(solo);
   for (int i = 0; i < 100; ++i) {
     solo.Pass(10);
@@ -117,7 +117,7 @@ TEST(RaftFlow, WhatIsOnItsWayOverASlowLineIsSentOnce) {
 }
 
 TEST(RaftFlow, ALostAppendIsSentAgainOnceTheFollowerSaysThatItLacksIt) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   SendThree(solo);
   solo.Pass(20);
   solo.Step(2, 1, HeartbeatReply{.last = 1});
@@ -130,7 +130,7 @@ TEST(RaftFlow, ALostAppendIsSentAgainOnceTheFollowerSaysThatItLacksIt) {
 }
 
 TEST(RaftFlow, AfterABrokenConnectionOnlyWhatWasLostIsSentAgain) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   SendThree(solo);
   solo.raft.OnUnreachable(NodeId(2));
   solo.Settle();
@@ -143,7 +143,7 @@ TEST(RaftFlow, AfterABrokenConnectionOnlyWhatWasLostIsSentAgain) {
   solo.Settle();
   EXPECT_EQ(OrdersTo2(solo), Orders({{3, 4}}));
   // Had nothing been lost, the stream would go on where it was.
-  Solo other(Founder(3));
+  Solo other(SeedNode(3));
   SendThree(other);
   other.raft.OnUnreachable(NodeId(2));
   other.Step(2, 1, HeartbeatReply{.last = 3});
@@ -156,7 +156,7 @@ TEST(RaftFlow, AfterABrokenConnectionOnlyWhatWasLostIsSentAgain) {
 }
 
 TEST(RaftFlow, FollowerThatSyncedLessThanItAcknowledgedIsSentTheRestAgain) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
   solo.Settle();
@@ -171,7 +171,7 @@ TEST(RaftFlow, FollowerThatSyncedLessThanItAcknowledgedIsSentTheRestAgain) {
 }
 
 TEST(RaftFlow, APeerThatBeganAfterItsLeaderIsAskedWhatItHoldsWhenItIsFirstHeard) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Forget();
   solo.Step(2, 1, HeartbeatReply{.last = 0});
@@ -187,7 +187,7 @@ TEST(RaftFlow, APeerThatBeganAfterItsLeaderIsAskedWhatItHoldsWhenItIsFirstHeard)
 }
 
 TEST(RaftFlow, UnreachablePeerIsLeftAloneUntilItIsHeardAgainAndThenServedAtOnce) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   solo.raft.OnUnreachable(NodeId(2));
@@ -205,7 +205,7 @@ TEST(RaftFlow, UnreachablePeerIsLeftAloneUntilItIsHeardAgainAndThenServedAtOnce)
 TEST(RaftFlow, EagerCommitTellsFollowersAtOnce) {
   Options options = SoloOptions(1);
   options.eager_commit = true;
-  Solo solo(Founder(3), options);
+  Solo solo(SeedNode(3), options);
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   EXPECT_EQ(solo.LastTo<Heartbeat>(2)->commit, 1u);
@@ -215,7 +215,7 @@ TEST(RaftFlow, EagerCommitTellsFollowersAtOnce) {
 // ---- time ----
 
 TEST(RaftFlow, ALeaderWhoseDiskIsBusyLeadsOnAndOneWhoseDiskHangsDoesNot) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
   solo.Take();  // its write waits, behind those of other groups
@@ -238,7 +238,7 @@ TEST(RaftFlow, ALeaderWhoseDiskIsBusyLeadsOnAndOneWhoseDiskHangsDoesNot) {
 }
 
 TEST(RaftFlow, HeartbeatsOfAllGroupsFallOnTheSameTicks) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Pass(7);
   solo.Lead(3);
   EXPECT_EQ(solo.raft.NextDue(), 10u);
@@ -250,7 +250,7 @@ TEST(RaftFlow, HeartbeatsOfAllGroupsFallOnTheSameTicks) {
 }
 
 TEST(RaftFlow, FollowersDeadlineMovesWithoutAReadyBeyondTheAnswer) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Heartbeat{});
   solo.Settle();
   solo.Forget();
@@ -269,7 +269,7 @@ TEST(RaftFlow, NothingHappensBeforeNextDueAndSomethingAtIt) {
     Random random(seed);
     Options options = SoloOptions(1);
     options.seed = seed;
-    Solo solo(Founder(random.Chance(1, 3) ? 1 : 3), options);
+    Solo solo(SeedNode(random.Chance(1, 3) ? 1 : 3), options);
     if (random.Chance(1, 2)) solo.Lead(3);
     if (solo.raft.IsLeader() && random.Chance(1, 2)) (void)solo.raft.TransferLeadership(NodeId(2));
     if (solo.raft.IsLeader() && random.Chance(1, 2)) {
@@ -294,7 +294,7 @@ TEST(RaftFlow, NothingHappensBeforeNextDueAndSomethingAtIt) {
 }
 
 TEST(RaftFlow, SkippedTicksDoWhatIsDueOnce) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.raft.Tick(45);
   solo.Settle();
@@ -305,7 +305,7 @@ TEST(RaftFlow, SkippedTicksDoWhatIsDueOnce) {
 // ---- what comes from outside ----
 
 TEST(RaftFlow, ForeignAndBrokenMessagesAreCountedAndDropped) {
-  Solo solo(Founder(3, {1, 1}, {2, {}}));
+  Solo solo(SeedNode(3, {1, 1}, {2, {}}));
   solo.raft.Step({.from = NodeId(2), .to = NodeId(9), .term = 9, .body = Heartbeat{}});
   solo.Step(1, 9, Heartbeat{});                                                  // from itself
   solo.Step(2, 2, AppendRequest{.prev = {2, 1}, .entries = {MakeEntry(4, 2)}});  // a hole
@@ -321,7 +321,7 @@ TEST(RaftFlow, ForeignAndBrokenMessagesAreCountedAndDropped) {
 }
 
 TEST(RaftFlow, LeaderDropsAnAnswerBeyondItsOwnLog) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   const uint64_t before = solo.raft.dropped_messages();
   solo.Acknowledge(2, 99);
@@ -332,13 +332,13 @@ TEST(RaftFlow, LeaderDropsAnAnswerBeyondItsOwnLog) {
 using RaftFlowDeathTest = testing::Test;
 
 TEST(RaftFlowDeathTest, TwoLeadersInOneTermEndTheProcess) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   EXPECT_DEATH(solo.Step(2, 1, Heartbeat{}), "two leaders in one term");
 }
 
 TEST(RaftFlowDeathTest, TruncationOfACommittedEntryEndsTheProcess) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, AppendRequest{.entries = {MakeEntry(1, 1), MakeEntry(2, 1)}, .commit = 2});
   EXPECT_DEATH(
       solo.Step(3, 2,

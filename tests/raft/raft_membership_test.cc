@@ -24,7 +24,7 @@ Membership Voters(std::vector<int> voters, std::vector<int> outgoing = {}) {
 }
 
 TEST(RaftMembership, ConfigurationTakesEffectWhenAppendedAndGoesWithItsEntry) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   const Membership next = Voters({1, 2, 3, 4}, {1, 2, 3});
   solo.Step(2, 1,
             AppendRequest{.entries = {MakeEntry(1, 1), MembershipEntry(2, 1, next)}, .commit = 1});
@@ -35,7 +35,7 @@ TEST(RaftMembership, ConfigurationTakesEffectWhenAppendedAndGoesWithItsEntry) {
 }
 
 TEST(RaftMembership, NoChangeBeforeTheNoopIsCommittedAndOneAtATime) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   const MembershipTarget target{{NodeId(1), NodeId(2)}, {}};
   EXPECT_EQ(solo.raft.ProposeMembership(target).error().code, ErrorCode::kFailedPrecondition);
@@ -46,7 +46,7 @@ TEST(RaftMembership, NoChangeBeforeTheNoopIsCommittedAndOneAtATime) {
 }
 
 TEST(RaftMembership, ChangeOfLearnersIsAwaitedTooBeforeTheNext) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   const std::vector<NodeId> voters{NodeId(1), NodeId(2), NodeId(3)};
@@ -60,7 +60,7 @@ TEST(RaftMembership, ChangeOfLearnersIsAwaitedTooBeforeTheNext) {
 }
 
 TEST(RaftMembership, LeaveJointIsAppendedOnlyOnceEnterJointIsCommittedByBothHalves) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_TRUE(solo.raft.ProposeMembership({{NodeId(1), NodeId(4), NodeId(5)}, {}}).ok());
@@ -77,7 +77,7 @@ TEST(RaftMembership, LeaveJointIsAppendedOnlyOnceEnterJointIsCommittedByBothHalv
 }
 
 TEST(RaftMembership, JointConfigurationCommitsNothingByItsNewHalfAlone) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_TRUE(solo.raft.ProposeMembership({{NodeId(1), NodeId(4), NodeId(5)}, {}}).ok());
@@ -90,7 +90,7 @@ TEST(RaftMembership, JointConfigurationCommitsNothingByItsNewHalfAlone) {
 }
 
 TEST(RaftMembership, CommitOfAnEntryBeforeEnterJointDoesNotLeaveIt) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
@@ -103,7 +103,7 @@ TEST(RaftMembership, CommitOfAnEntryBeforeEnterJointDoesNotLeaveIt) {
 }
 
 TEST(RaftMembership, CandidateInAJointConfigurationNeedsBothMajorities) {
-  Restored restored = Founder(3);
+  Restored restored = SeedNode(3);
   restored.snapshot.membership.membership = Voters({1, 4, 5}, {1, 2, 3});
   Solo solo(std::move(restored));
   solo.raft.Campaign();
@@ -122,7 +122,7 @@ TEST(RaftMembership, CandidateInAJointConfigurationNeedsBothMajorities) {
 }
 
 TEST(RaftMembership, UncommittedConfigurationSurvivesARestart) {
-  Restored restored = Founder(3, {1, 1}, {1, {}});
+  Restored restored = SeedNode(3, {1, 1}, {1, {}});
   restored.memberships = {{2, Voters({1, 2}, {1, 2, 3})}};
   Solo solo(std::move(restored));
   EXPECT_EQ(solo.raft.status().membership.membership, Voters({1, 2}, {1, 2, 3}));
@@ -130,7 +130,7 @@ TEST(RaftMembership, UncommittedConfigurationSurvivesARestart) {
 }
 
 TEST(RaftMembership, RemovedLeaderStepsDownOnlyWhenItsRemovalIsCommitted) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_TRUE(solo.raft.ProposeMembership({{NodeId(2), NodeId(3)}, {}}).ok());
@@ -149,7 +149,7 @@ TEST(RaftMembership, RemovedLeaderStepsDownOnlyWhenItsRemovalIsCommitted) {
 }
 
 TEST(RaftMembership, ReplicaThatAnUncommittedConfigurationLeavesOutStillCampaigns) {
-  Restored restored = Founder(2, {1, 1}, {1, {}});
+  Restored restored = SeedNode(2, {1, 1}, {1, {}});
   restored.snapshot.membership.membership = Voters({2, 3}, {1, 2});
   restored.memberships = {{2, Voters({2, 3})}};
   Solo solo(std::move(restored));
@@ -162,7 +162,7 @@ TEST(RaftMembership, ReplicaThatAnUncommittedConfigurationLeavesOutStillCampaign
 }
 
 TEST(RaftMembership, LearnerNeitherCountsNorVotesInAnElection) {
-  Restored restored = Founder(2);
+  Restored restored = SeedNode(2);
   restored.snapshot.membership.membership.learners = {NodeId(3)};
   Solo solo(std::move(restored));
   solo.Lead(2);
@@ -173,7 +173,7 @@ TEST(RaftMembership, LearnerNeitherCountsNorVotesInAnElection) {
 }
 
 TEST(RaftMembership, ChangeOfLearnersNeedsNoJointConfiguration) {
-  Solo solo(Founder(1));
+  Solo solo(SeedNode(1));
   solo.Lead(1);
   ASSERT_TRUE(solo.raft.ProposeMembership({{NodeId(1)}, {NodeId(2)}}).ok());
   EXPECT_FALSE(solo.raft.status().membership.membership.IsJoint());

@@ -14,13 +14,13 @@ namespace {
 // ---- terms (3.3) ----
 
 TEST(RaftPaper, StartsAsFollower) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   EXPECT_EQ(solo.raft.status().role, Role::kFollower);
   EXPECT_EQ(solo.raft.term(), 0u);
 }
 
 TEST(RaftPaper, LeaderStepsDownForAHigherTerm) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   ASSERT_TRUE(solo.raft.IsLeader());
   solo.Step(2, 9, Heartbeat{});
@@ -30,7 +30,7 @@ TEST(RaftPaper, LeaderStepsDownForAHigherTerm) {
 }
 
 TEST(RaftPaper, LeaderLearnsANewerTermFromAFollowersRefusal) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Step(2, 9, AppendReply{});
   EXPECT_FALSE(solo.raft.IsLeader());
@@ -38,7 +38,7 @@ TEST(RaftPaper, LeaderLearnsANewerTermFromAFollowersRefusal) {
 }
 
 TEST(RaftPaper, LeaderLearnsANewerTermFromAnAnswerToAHeartbeat) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Step(2, 9, HeartbeatReply{});
   EXPECT_FALSE(solo.raft.IsLeader());
@@ -48,7 +48,7 @@ TEST(RaftPaper, LeaderLearnsANewerTermFromAnAnswerToAHeartbeat) {
 TEST(RaftPaper, CandidateStepsDownForTheLeaderOfItsTerm) {
   for (const decltype(Message::body)& sign :
        {decltype(Message::body)(Heartbeat{}), decltype(Message::body)(AppendRequest{})}) {
-    Solo solo(Founder(3));
+    Solo solo(SeedNode(3));
     solo.raft.Campaign();
     solo.Step(2, 1, VoteReply{.pre_vote = true, .granted = true});
     solo.Settle();
@@ -60,7 +60,7 @@ TEST(RaftPaper, CandidateStepsDownForTheLeaderOfItsTerm) {
 }
 
 TEST(RaftPaper, ElectionThatIsUnderWayAsksAgainAndKeepsWhatWasGranted) {
-  Solo solo(Founder(5));
+  Solo solo(SeedNode(5));
   solo.raft.Campaign();
   solo.Settle();
   solo.sent.clear();  // nobody was there yet
@@ -78,7 +78,7 @@ TEST(RaftPaper, ElectionThatIsUnderWayAsksAgainAndKeepsWhatWasGranted) {
 }
 
 TEST(RaftPaper, RequestOfAnOldTermChangesNothingAndIsAnsweredWithTheNewTerm) {
-  Solo solo(Founder(3, {1, 2}, {5, {}}));
+  Solo solo(SeedNode(3, {1, 2}, {5, {}}));
   solo.Step(2, 4, AppendRequest{.prev = {2, 2}, .entries = {MakeEntry(3, 4)}, .commit = 3});
   solo.Settle();
   EXPECT_EQ(solo.raft.status().last, (Position{2, 2}));
@@ -95,7 +95,7 @@ TEST(RaftPaper, EveryRequestOfAnOldTermIsAnsweredWithTheNewTerm) {
        {Body(VoteRequest{.last = {2, 4}}), Body(AppendRequest{.prev = {2, 2}}), Body(Heartbeat{}),
         Body(InstallSnapshot{.meta = {.last = {9, 4}}})}) {
     SCOPED_TRACE(request.index());
-    Solo solo(Founder(3, {1, 2}, {5, {}}));
+    Solo solo(SeedNode(3, {1, 2}, {5, {}}));
     solo.Step(2, 4, request);
     solo.Settle();
     ASSERT_EQ(solo.sent.size(), 1u);
@@ -112,7 +112,7 @@ TEST(RaftPaper, FollowerThatHearsNobodyCampaignsWithinOneAndTwoTimeouts) {
   for (uint64_t seed = 0; seed < 100; ++seed) {
     Options options = SoloOptions(1);
     options.seed = seed;
-    Solo solo(Founder(3), options);
+    Solo solo(SeedNode(3), options);
     const Ticks due = solo.raft.NextDue();
     EXPECT_GE(due, options.election_ticks);
     EXPECT_LE(due, 2 * options.election_ticks);
@@ -126,7 +126,7 @@ TEST(RaftPaper, FollowerThatHearsNobodyCampaignsWithinOneAndTwoTimeouts) {
 }
 
 TEST(RaftPaper, FollowerThatHearsItsLeaderStaysFollower) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   for (int i = 0; i < 50; ++i) {
     solo.Step(2, 1, Heartbeat{});
     solo.Pass(10);
@@ -142,7 +142,7 @@ TEST(RaftPaper, CandidateWinsWithAMajorityOnly) {
   };
   for (const Case& c : {Case{3, 0, false}, Case{3, 1, true}, Case{4, 1, false}, Case{4, 2, true},
                         Case{5, 1, false}, Case{5, 2, true}, Case{5, 4, true}}) {
-    Solo solo(Founder(c.voters));
+    Solo solo(SeedNode(c.voters));
     solo.raft.Campaign();
     solo.Settle();
     for (int id = 2; id <= c.voters; ++id) {
@@ -155,7 +155,7 @@ TEST(RaftPaper, CandidateWinsWithAMajorityOnly) {
 }
 
 TEST(RaftPaper, OneVotersGrantCountsOnce) {
-  Solo solo(Founder(5));
+  Solo solo(SeedNode(5));
   solo.raft.Campaign();
   solo.Settle();
   for (int id = 2; id <= 3; ++id) {
@@ -167,7 +167,7 @@ TEST(RaftPaper, OneVotersGrantCountsOnce) {
 }
 
 TEST(RaftPaper, GrantsOfAnotherTermDoNotCount) {
-  Solo solo(Founder(3, {}, {4, {}}));
+  Solo solo(SeedNode(3, {}, {4, {}}));
   solo.raft.Campaign();
   solo.Step(2, 5, VoteReply{.pre_vote = true, .granted = true});
   solo.Settle();
@@ -177,7 +177,7 @@ TEST(RaftPaper, GrantsOfAnotherTermDoNotCount) {
 }
 
 TEST(RaftPaper, VotesOncePerTermFirstComeFirstServed) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, VoteRequest{});
   solo.Settle();
   EXPECT_TRUE(solo.LastTo<VoteReply>(2)->granted);
@@ -190,7 +190,7 @@ TEST(RaftPaper, VotesOncePerTermFirstComeFirstServed) {
 }
 
 TEST(RaftPaper, NoVoteInATermWhoseLeaderIsKnown) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Heartbeat{});  // it did not vote in term 1, but somebody won it
   solo.Step(3, 1, VoteRequest{.transfer = true});
   solo.Settle();
@@ -198,7 +198,7 @@ TEST(RaftPaper, NoVoteInATermWhoseLeaderIsKnown) {
 }
 
 TEST(RaftPaper, GrantedVotePostponesTheOwnElection) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Pass(solo.raft.NextDue() - 1);
   solo.Step(2, 1, VoteRequest{});
   solo.Settle();
@@ -215,7 +215,7 @@ TEST(RaftPaper, RefusesACandidateWhoseLogIsOlder) {
   for (const Case& c : {Case{{3, 2}, true}, Case{{4, 2}, true}, Case{{1, 3}, true},
                         Case{{2, 2}, false}, Case{{9, 1}, false}, Case{{0, 0}, false}}) {
     for (const bool pre_vote : {true, false}) {
-      Solo solo(Founder(3, {1, 2, 2}, {2, {}}));
+      Solo solo(SeedNode(3, {1, 2, 2}, {2, {}}));
       solo.Step(2, 3, VoteRequest{.pre_vote = pre_vote, .last = c.candidate});
       solo.Settle();
       EXPECT_EQ(solo.LastTo<VoteReply>(2)->granted, c.granted) << c.candidate << " " << pre_vote;
@@ -224,7 +224,7 @@ TEST(RaftPaper, RefusesACandidateWhoseLogIsOlder) {
 }
 
 TEST(RaftPaper, VoteFreshnessFallsBackToTheSnapshotOfATrimmedLog) {
-  Restored restored = Founder(3);
+  Restored restored = SeedNode(3);
   restored.hard_state = {4, {}};
   restored.snapshot.last = {7, 4};
   restored.first_index = 8;
@@ -236,7 +236,7 @@ TEST(RaftPaper, VoteFreshnessFallsBackToTheSnapshotOfATrimmedLog) {
 }
 
 TEST(RaftPaper, CandidateTriesAgainInALaterTermAfterATimeout) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.raft.Campaign();
   solo.Step(2, 1, VoteReply{.pre_vote = true, .granted = true});
   solo.Settle();
@@ -249,7 +249,7 @@ TEST(RaftPaper, CandidateTriesAgainInALaterTermAfterATimeout) {
 }
 
 TEST(RaftPaper, CandidateThatIsRefusedWithALaterTermFollowsInThatTerm) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.raft.Campaign();
   solo.Step(2, 1, VoteReply{.pre_vote = true, .granted = true});
   solo.Settle();
@@ -260,7 +260,7 @@ TEST(RaftPaper, CandidateThatIsRefusedWithALaterTermFollowsInThatTerm) {
 }
 
 TEST(RaftPaper, EveryAttemptDrawsItsTimeoutAnew) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   std::set<Ticks> timeouts;
   for (int i = 0; i < 30; ++i) {
     solo.Pass(solo.raft.NextDue() - solo.now);
@@ -273,7 +273,7 @@ TEST(RaftPaper, EveryAttemptDrawsItsTimeoutAnew) {
 // ---- durability (3.8) ----
 
 TEST(RaftPaper, VoteLeavesOnlyAfterTermAndVoteAreSyncedTogether) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 3, VoteRequest{});
   solo.Take();
   EXPECT_TRUE(solo.SentTo<VoteReply>(2).empty());
@@ -284,7 +284,7 @@ TEST(RaftPaper, VoteLeavesOnlyAfterTermAndVoteAreSyncedTogether) {
 }
 
 TEST(RaftPaper, RepeatedVoteWaitsForTheSyncThatIsStillUnderWay) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, VoteRequest{});
   solo.Take();
   solo.Step(2, 1, VoteRequest{});
@@ -293,7 +293,7 @@ TEST(RaftPaper, RepeatedVoteWaitsForTheSyncThatIsStillUnderWay) {
 }
 
 TEST(RaftPaper, CandidatesOwnVoteIsSyncedBeforeItAsksOrCounts) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.raft.Campaign();
   solo.Take();
   solo.Step(2, 1, VoteReply{.pre_vote = true, .granted = true});
@@ -307,7 +307,7 @@ TEST(RaftPaper, CandidatesOwnVoteIsSyncedBeforeItAsksOrCounts) {
 }
 
 TEST(RaftPaper, SyncOfAnEarlierWriteDoesNotMakeTheOwnVoteCount) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, AppendRequest{.entries = {MakeEntry(1, 1)}});
   solo.Take();
   const uint64_t earlier = solo.unsynced;
@@ -321,7 +321,7 @@ TEST(RaftPaper, SyncOfAnEarlierWriteDoesNotMakeTheOwnVoteCount) {
 }
 
 TEST(RaftPaper, VoteSurvivesARestart) {
-  Solo solo(Founder(3, {}, {4, NodeId(2)}));
+  Solo solo(SeedNode(3, {}, {4, NodeId(2)}));
   solo.Step(3, 4, VoteRequest{.last = {9, 4}});
   solo.Settle();
   EXPECT_FALSE(solo.LastTo<VoteReply>(3)->granted);
@@ -331,7 +331,7 @@ TEST(RaftPaper, VoteSurvivesARestart) {
 }
 
 TEST(RaftPaper, SteppingDownWithinATermKeepsTheVote) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.raft.Campaign();
   solo.Step(2, 1, VoteReply{.pre_vote = true, .granted = true});
   solo.Settle();
@@ -344,7 +344,7 @@ TEST(RaftPaper, SteppingDownWithinATermKeepsTheVote) {
 }
 
 TEST(RaftPaper, AppendIsAcknowledgedOnlyAfterItsSync) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, AppendRequest{.prev = {}, .entries = {MakeEntry(1, 1), MakeEntry(2, 1)}});
   solo.Take();
   EXPECT_TRUE(solo.SentTo<AppendReply>(2).empty());
@@ -356,7 +356,7 @@ TEST(RaftPaper, AppendIsAcknowledgedOnlyAfterItsSync) {
 }
 
 TEST(RaftPaper, LeaderCountsItselfOnlyWhenItsDiskDoes) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_EQ(solo.raft.commit(), 1u);
@@ -373,7 +373,7 @@ TEST(RaftPaper, LeaderCountsItselfOnlyWhenItsDiskDoes) {
 TEST(RaftPaper, NewLeaderAppendsANoopEvenWhenItsWindowIsFull) {
   Options options = SoloOptions(1);
   options.max_uncommitted_bytes = 0;
-  Solo solo(Founder(3, {1, 1, 1}, {1, {}}), options);
+  Solo solo(SeedNode(3, {1, 1, 1}, {1, {}}), options);
   solo.Lead(3);
   ASSERT_EQ(solo.log.size(), 1u);
   EXPECT_EQ(solo.log[0].type, EntryType::kNoop);
@@ -381,7 +381,7 @@ TEST(RaftPaper, NewLeaderAppendsANoopEvenWhenItsWindowIsFull) {
 }
 
 TEST(RaftPaper, LeaderCommitsOnceAMajorityHasSynced) {
-  Solo solo(Founder(5));
+  Solo solo(SeedNode(5));
   solo.Lead(5);
   ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
   solo.Settle();
@@ -394,7 +394,7 @@ TEST(RaftPaper, LeaderCommitsOnceAMajorityHasSynced) {
 }
 
 TEST(RaftPaper, EntriesOfEarlierTermsCommitOnlyWithOneOfThisTerm) {
-  Solo solo(Founder(3, {1, 1, 2}, {2, {}}));
+  Solo solo(SeedNode(3, {1, 1, 2}, {2, {}}));
   solo.Lead(3);  // its no-op is 4@3
   solo.Acknowledge(2, 3);
   solo.Acknowledge(3, 3);
@@ -405,7 +405,7 @@ TEST(RaftPaper, EntriesOfEarlierTermsCommitOnlyWithOneOfThisTerm) {
 
 TEST(RaftPaper, FollowerRefusesWhatDoesNotFollowAnEntryItHas) {
   for (const Position prev : {Position{4, 2}, Position{3, 3}, Position{2, 2}}) {
-    Solo solo(Founder(3, {1, 1, 2}, {3, {}}));
+    Solo solo(SeedNode(3, {1, 1, 2}, {3, {}}));
     solo.Step(2, 3, AppendRequest{.prev = prev, .entries = {MakeEntry(prev.index + 1, 3)}});
     solo.Settle();
     const auto reply = solo.LastTo<AppendReply>(2);
@@ -417,7 +417,7 @@ TEST(RaftPaper, FollowerRefusesWhatDoesNotFollowAnEntryItHas) {
 }
 
 TEST(RaftPaper, OnlyAConflictTruncates) {
-  Solo solo(Founder(3, {1, 1, 2, 2}, {2, {}}));
+  Solo solo(SeedNode(3, {1, 1, 2, 2}, {2, {}}));
   solo.Step(2, 3, AppendRequest{.prev = {1, 1}, .entries = {MakeEntry(2, 1)}});
   solo.Settle();
   EXPECT_EQ(solo.raft.status().last, (Position{4, 2})) << "an old copy must not shorten the log";
@@ -427,7 +427,7 @@ TEST(RaftPaper, OnlyAConflictTruncates) {
 }
 
 TEST(RaftPaper, EntriesThatWereNotYetHandedOutAreTruncatedToo) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, AppendRequest{.entries = {MakeEntry(1, 1), MakeEntry(2, 1), MakeEntry(3, 1)}});
   solo.Step(3, 2, AppendRequest{.prev = {1, 1}, .entries = {MakeEntry(2, 2)}});
   const Ready ready = solo.raft.TakeReady();
@@ -437,21 +437,21 @@ TEST(RaftPaper, EntriesThatWereNotYetHandedOutAreTruncatedToo) {
 }
 
 TEST(RaftPaper, FollowerCommitsNoFurtherThanWhatWasVerified) {
-  Solo solo(Founder(3, {1, 1, 1, 1}, {1, {}}));  // 3 and 4 may differ from the leader's
+  Solo solo(SeedNode(3, {1, 1, 1, 1}, {1, {}}));  // 3 and 4 may differ from the leader's
   solo.Step(2, 2, AppendRequest{.prev = {2, 1}, .entries = {}, .commit = 4});
   solo.Settle();
   EXPECT_EQ(solo.raft.commit(), 2u) << "min(leader's commit, last entry verified)";
 }
 
 TEST(RaftPaper, AcknowledgementCoversNoMoreThanWasVerified) {
-  Solo solo(Founder(3, {1, 1, 1, 1}, {1, {}}));
+  Solo solo(SeedNode(3, {1, 1, 1, 1}, {1, {}}));
   solo.Step(2, 2, AppendRequest{.prev = {1, 1}, .entries = {MakeEntry(2, 1)}});
   solo.Settle();
   EXPECT_EQ(solo.LastTo<AppendReply>(2)->match, 2u);
 }
 
 TEST(RaftPaper, HeartbeatTellsNoCommitBeyondWhatTheFollowerHolds) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_EQ(solo.raft.commit(), 1u);
@@ -461,7 +461,7 @@ TEST(RaftPaper, HeartbeatTellsNoCommitBeyondWhatTheFollowerHolds) {
 }
 
 TEST(RaftPaper, LeaderFindsTheLastCommonEntryInOneRoundATerm) {
-  Solo solo(Founder(3, {1, 1, 1, 1, 5, 5, 5, 5}, {5, {}}));
+  Solo solo(SeedNode(3, {1, 1, 1, 1, 5, 5, 5, 5}, {5, {}}));
   solo.Lead(3);
   ASSERT_TRUE(solo.orders.empty());
   // The follower has 1@1 2@1 3..7@3: its last entry of a term at most 5, up to 8, is 7@3.
@@ -472,14 +472,14 @@ TEST(RaftPaper, LeaderFindsTheLastCommonEntryInOneRoundATerm) {
 }
 
 TEST(RaftPaper, RefusalNamesTheLastEntryThatTheTwoLogsMayShare) {
-  Solo solo(Founder(3, {1, 1, 3, 3}, {4, {}}));
+  Solo solo(SeedNode(3, {1, 1, 3, 3}, {4, {}}));
   solo.Step(2, 4, AppendRequest{.prev = {4, 2}});
   solo.Settle();
   EXPECT_EQ(solo.LastTo<AppendReply>(2)->hint, (Position{2, 1})) << "nothing of term 3 is there";
 }
 
 TEST(RaftPaper, LeaderNeverOverwritesOrRemovesItsOwnEntries) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
   solo.Settle();

@@ -15,7 +15,7 @@
 // - heartbeats over a hung disk (hashicorp/raft#503): LeaderWithAHungDisk..., disk_stall
 // - no pre-vote, no check-quorum (KAFKA-15489): PreVote..., OneWayPartition..., PartialRing...
 // - stale reads, reused read ids (tikv#964, etcd#21399): RaftRules.Read*, read_index
-// - corruption taken for a torn tail (FAST'17): RaftRefill.*, refill_after_damage
+// - corruption taken for a torn tail (FAST'17): RaftRepair.*, repair_after_damage
 // - acknowledged before synced (NATS): RaftPaper.AppendIsAcknowledgedOnlyAfterItsSync
 //
 // Rules without a test, because another one stands behind them: no change of members during a joint
@@ -33,7 +33,7 @@ namespace {
 // ---- pre-vote, stickiness, check-quorum (thesis 9.6, 4.2.3, 6.2) ----
 
 TEST(RaftRules, PreVoteRaisesNoTermAndWritesNothing) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Pass(500);
   EXPECT_EQ(solo.raft.term(), 0u);
   EXPECT_TRUE(solo.hard_states.empty());
@@ -45,7 +45,7 @@ TEST(RaftRules, PreVoteRaisesNoTermAndWritesNothing) {
 
 TEST(RaftRules, PreVoteIsRefusedForATermThatIsNotNew) {
   for (const Term term : {4, 5, 6}) {
-    Solo solo(Founder(3, {}, {5, {}}));
+    Solo solo(SeedNode(3, {}, {5, {}}));
     solo.Step(2, term, VoteRequest{.pre_vote = true, .last = {9, 5}});
     solo.Settle();
     EXPECT_EQ(solo.LastTo<VoteReply>(2)->granted, term == 6) << term;
@@ -53,7 +53,7 @@ TEST(RaftRules, PreVoteIsRefusedForATermThatIsNotNew) {
 }
 
 TEST(RaftRules, GrantOfAnEarlierPreVoteDoesNotCount) {
-  Solo solo(Founder(3, {}, {5, {}}));
+  Solo solo(SeedNode(3, {}, {5, {}}));
   solo.raft.Campaign();
   solo.Settle();
   solo.Step(2, 5, VoteReply{.pre_vote = true, .granted = true});  // asked in term 4
@@ -63,7 +63,7 @@ TEST(RaftRules, GrantOfAnEarlierPreVoteDoesNotCount) {
 }
 
 TEST(RaftRules, FollowerThatHearsItsLeaderRefusesVotesAndKeepsItsTerm) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Heartbeat{});
   solo.Settle();
   solo.Step(3, 9, VoteRequest{.last = {9, 9}});
@@ -81,7 +81,7 @@ TEST(RaftRules, FollowerThatHearsItsLeaderRefusesVotesAndKeepsItsTerm) {
 }
 
 TEST(RaftRules, LeaderIsNotDeposedByAVoteRequestOfAHigherTerm) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Step(3, 9, VoteRequest{.last = {9, 9}});
   EXPECT_TRUE(solo.raft.IsLeader());
@@ -89,7 +89,7 @@ TEST(RaftRules, LeaderIsNotDeposedByAVoteRequestOfAHigherTerm) {
 }
 
 TEST(RaftRules, LeaderIgnoresAHigherTermFromANodeThatIsNoMember) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Step(7, 9, AppendReply{});
   solo.Step(7, 9, HeartbeatReply{});
@@ -98,7 +98,7 @@ TEST(RaftRules, LeaderIgnoresAHigherTermFromANodeThatIsNoMember) {
 }
 
 TEST(RaftRules, LeaderThatHearsNoMajorityStepsDownWithinAnElectionTimeout) {
-  Solo solo(Founder(5));
+  Solo solo(SeedNode(5));
   solo.Lead(5);
   for (int i = 0; i < 20; ++i) {
     solo.Pass(10);
@@ -115,7 +115,7 @@ TEST(RaftRules, LeaderThatHearsNoMajorityStepsDownWithinAnElectionTimeout) {
 }
 
 TEST(RaftRules, LeaderThatWasItselfStoppedGivesItsFollowersTimeToAnswer) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.now = 10'000;
   solo.raft.Tick(solo.now);
@@ -127,7 +127,7 @@ TEST(RaftRules, LeaderThatWasItselfStoppedGivesItsFollowersTimeToAnswer) {
 // ---- signs of life in place of heartbeats (raft.h) ----
 
 TEST(RaftRules, SignOfTheLeaderIsAHeartbeatToItsFollower) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Heartbeat{});
   for (int i = 0; i < 30; ++i) {
     solo.raft.HeardLeader(solo.now + 10);  // a little ahead of the last Tick
@@ -142,7 +142,7 @@ TEST(RaftRules, SignOfTheLeaderIsAHeartbeatToItsFollower) {
 }
 
 TEST(RaftRules, SignOfALeaderIsNothingToAReplicaThatFollowsNobody) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   const Ticks due = solo.raft.NextDue();
   solo.raft.HeardLeader(5'000);
   EXPECT_EQ(solo.raft.NextDue(), due);
@@ -162,7 +162,7 @@ void LeadInPeace(Solo* solo) {
 }
 
 TEST(RaftRules, FollowersThatVouchGetNoHeartbeatsAndKeepTheirLeader) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   LeadInPeace(&solo);
   for (int i = 0; i < 30; ++i) {
     for (int peer : {2, 3}) solo.raft.HeardFollower(NodeId(peer), solo.now);
@@ -180,7 +180,7 @@ TEST(RaftRules, FollowersThatVouchGetNoHeartbeatsAndKeepTheirLeader) {
 }
 
 TEST(RaftRules, FollowerThatVouchesIsSentWhatItLacksAllTheSame) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   LeadInPeace(&solo);
   const auto vouch = [&solo] {
     for (int peer : {2, 3}) solo.raft.HeardFollower(NodeId(peer), solo.now);
@@ -204,7 +204,7 @@ TEST(RaftRules, FollowerThatVouchesIsSentWhatItLacksAllTheSame) {
 }
 
 TEST(RaftRules, FollowerThatWasReportedLostIsAskedWhateverItVouches) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   LeadInPeace(&solo);
   solo.raft.OnUnreachable(NodeId(3));
   for (int peer : {2, 3}) solo.raft.HeardFollower(NodeId(peer), solo.now);
@@ -214,7 +214,7 @@ TEST(RaftRules, FollowerThatWasReportedLostIsAskedWhateverItVouches) {
 }
 
 TEST(RaftRules, LeaderThatSleptOnSignsIsNotTakenForOneThatHearsForever) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   LeadInPeace(&solo);
   for (int peer : {2, 3}) solo.raft.HeardFollower(NodeId(peer), 9'990);
   solo.now = 10'000;
@@ -225,7 +225,7 @@ TEST(RaftRules, LeaderThatSleptOnSignsIsNotTakenForOneThatHearsForever) {
 }
 
 TEST(RaftRules, FollowerThatNoticedTheLeadersEndFirstAsksAgainSoon) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Heartbeat{});
   solo.raft.OnUnreachable(NodeId(2));
   solo.Pass(4);
@@ -265,7 +265,7 @@ TEST(RaftRules, PartialRingKeepsItsLeader) {
 }
 
 TEST(RaftRules, OfTwoThatAskAtOnceOneYields) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.raft.Campaign();
   solo.Settle();
   solo.Step(2, 1, VoteRequest{.pre_vote = true});
@@ -277,7 +277,7 @@ TEST(RaftRules, OfTwoThatAskAtOnceOneYields) {
 // ---- hung and failing disks ----
 
 TEST(RaftRules, LeaderWithAHungDiskStepsDownAndSendsNoMoreHeartbeats) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
   solo.Take();
@@ -301,7 +301,7 @@ TEST(RaftRules, LeaderWithAHungDiskStepsDownAndSendsNoMoreHeartbeats) {
 }
 
 TEST(RaftRules, LeaderWhoseOwnDiskIsIdleIsNotTakenForHung) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   for (int i = 0; i < 40; ++i) {
     solo.Pass(10);
@@ -311,7 +311,7 @@ TEST(RaftRules, LeaderWhoseOwnDiskIsIdleIsNotTakenForHung) {
 }
 
 TEST(RaftRules, SyncOfAnOlderWriteNeverVouchesForRewrittenEntries) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, AppendRequest{.entries = {MakeEntry(1, 1), MakeEntry(2, 1), MakeEntry(3, 1)}});
   solo.Take();
   const uint64_t first = solo.unsynced;
@@ -327,7 +327,7 @@ TEST(RaftRules, SyncOfAnOlderWriteNeverVouchesForRewrittenEntries) {
 }
 
 TEST(RaftRules, TruncationRollsTheDurableIndexBack) {
-  Solo solo(Founder(3, {1, 1, 1}, {1, {}}));
+  Solo solo(SeedNode(3, {1, 1, 1}, {1, {}}));
   ASSERT_EQ(solo.raft.status().durable, 3u);
   solo.Step(2, 2, AppendRequest{.prev = {1, 1}, .entries = {MakeEntry(2, 2)}});
   EXPECT_EQ(solo.raft.status().durable, 1u);
@@ -336,7 +336,7 @@ TEST(RaftRules, TruncationRollsTheDurableIndexBack) {
 // ---- reads (thesis 6.4) ----
 
 TEST(RaftRules, ReadWaitsForTheNoopAndForAMajorityThatAnsweredAfterIt) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   EXPECT_EQ(solo.raft.ReadIndex().error().code, ErrorCode::kUnavailable);
   solo.Acknowledge(2, 1);
@@ -357,7 +357,7 @@ TEST(RaftRules, ReadWaitsForTheNoopAndForAMajorityThatAnsweredAfterIt) {
 }
 
 TEST(RaftRules, ReadIsServedAtTheCommitIndexOfItsArrival) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
   solo.Settle();
@@ -372,7 +372,7 @@ TEST(RaftRules, ReadIsServedAtTheCommitIndexOfItsArrival) {
 }
 
 TEST(RaftRules, ReadNeedsAMajority) {
-  Solo solo(Founder(5));
+  Solo solo(SeedNode(5));
   solo.Lead(5);
   solo.Acknowledge(2, 1);
   solo.Acknowledge(3, 1);
@@ -387,7 +387,7 @@ TEST(RaftRules, ReadNeedsAMajority) {
 }
 
 TEST(RaftRules, WaitingReadIsRefusedWhenLeadershipIsLost) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_TRUE(solo.raft.ReadIndex().ok());
@@ -402,7 +402,7 @@ TEST(RaftRules, WaitingReadIsRefusedWhenLeadershipIsLost) {
 // ---- transfer (thesis 3.10) ----
 
 TEST(RaftRules, TransferWaitsUntilTheTargetHoldsEverything) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   ASSERT_TRUE(solo.raft.TransferLeadership(NodeId(2)).ok());
   solo.Settle();
@@ -413,7 +413,7 @@ TEST(RaftRules, TransferWaitsUntilTheTargetHoldsEverything) {
 }
 
 TEST(RaftRules, TransferHoldsUpAMembershipChange) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   solo.Acknowledge(2, 1);
   ASSERT_TRUE(solo.raft.TransferLeadership(NodeId(3)).ok());
@@ -422,7 +422,7 @@ TEST(RaftRules, TransferHoldsUpAMembershipChange) {
 }
 
 TEST(RaftRules, LeadershipIsHandedToAVoterOnly) {
-  Restored restored = Founder(3);
+  Restored restored = SeedNode(3);
   restored.snapshot.membership.membership.learners = {NodeId(4)};
   Solo solo(std::move(restored));
   solo.Lead(3);
@@ -432,7 +432,7 @@ TEST(RaftRules, LeadershipIsHandedToAVoterOnly) {
 }
 
 TEST(RaftRules, TransferEndsAfterAnElectionTimeout) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Lead(3);
   ASSERT_TRUE(solo.raft.TransferLeadership(NodeId(3)).ok());
   for (int i = 0; i < 5; ++i) {
@@ -443,13 +443,13 @@ TEST(RaftRules, TransferEndsAfterAnElectionTimeout) {
 }
 
 TEST(RaftRules, TimeoutNowCampaignsPastStickinessWithoutAPreVote) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Heartbeat{});
   solo.Step(2, 1, TimeoutNow{});
   solo.Settle();
   EXPECT_EQ(solo.raft.status().role, Role::kCandidate);
   EXPECT_TRUE(solo.LastTo<VoteRequest>(3)->transfer);
-  Solo other(Founder(3));
+  Solo other(SeedNode(3));
   other.Step(2, 1, Heartbeat{});
   other.Step(3, 2, VoteRequest{.transfer = true});
   other.Settle();
@@ -457,7 +457,7 @@ TEST(RaftRules, TimeoutNowCampaignsPastStickinessWithoutAPreVote) {
 }
 
 TEST(RaftRules, LearnerIgnoresTimeoutNow) {
-  Restored restored = Founder(3);
+  Restored restored = SeedNode(3);
   restored.snapshot.membership.membership.voters.erase(
       restored.snapshot.membership.membership.voters.begin());
   restored.snapshot.membership.membership.learners = {NodeId(1)};

@@ -15,7 +15,7 @@ InstallSnapshot Checkpoint(Position last) {
 }
 
 TEST(RaftSnapshot, SnapshotReplacesAConflictingLog) {
-  Solo solo(Founder(3, {1, 1, 1, 1, 1}, {1, {}}));
+  Solo solo(SeedNode(3, {1, 1, 1, 1, 1}, {1, {}}));
   solo.Step(2, 3, Checkpoint({3, 2}));
   solo.Settle();
   ASSERT_EQ(solo.installs.size(), 1u);
@@ -26,7 +26,7 @@ TEST(RaftSnapshot, SnapshotReplacesAConflictingLog) {
 }
 
 TEST(RaftSnapshot, SnapshotKeepsWhatFollowsAMatchingEntry) {
-  Solo solo(Founder(3, {1, 1, 2, 2, 2}, {2, {}}));
+  Solo solo(SeedNode(3, {1, 1, 2, 2, 2}, {2, {}}));
   solo.Step(2, 3, Checkpoint({3, 2}));
   solo.Settle();
   ASSERT_EQ(solo.installs.size(), 1u);
@@ -36,7 +36,7 @@ TEST(RaftSnapshot, SnapshotKeepsWhatFollowsAMatchingEntry) {
 }
 
 TEST(RaftSnapshot, SnapshotIsAcknowledgedOnlyAfterItsSync) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Checkpoint({3, 1}));
   solo.Take();
   EXPECT_TRUE(solo.SentTo<AppendReply>(2).empty());
@@ -45,7 +45,7 @@ TEST(RaftSnapshot, SnapshotIsAcknowledgedOnlyAfterItsSync) {
 }
 
 TEST(RaftSnapshot, SnapshotBringsTheConfigurationInForceAtItsEnd) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   Membership grown;
   for (const int id : {1, 2, 3, 4}) grown.voters.push_back(NodeId(id));
   solo.Step(2, 1, InstallSnapshot{.meta = {.last = {10, 1}, .membership = {8, grown}}});
@@ -55,21 +55,21 @@ TEST(RaftSnapshot, SnapshotBringsTheConfigurationInForceAtItsEnd) {
 }
 
 TEST(RaftSnapshot, SnapshotThatNamesNobodyLeavesTheVotersThatWereCommittedInForce) {
-  Restored restored = Founder(3, {1, 1, 1}, {1, {}});
-  const Membership founders = restored.snapshot.membership.membership;
-  Membership joint{.voters = {NodeId(1), NodeId(4)}, .outgoing = founders.voters};
+  Restored restored = SeedNode(3, {1, 1, 1}, {1, {}});
+  const Membership first_voters = restored.snapshot.membership.membership;
+  Membership joint{.voters = {NodeId(1), NodeId(4)}, .outgoing = first_voters.voters};
   restored.memberships.push_back({3, joint});
   Solo solo(restored);
   ASSERT_EQ(solo.raft.status().membership.membership, joint);
   solo.Step(2, 2, InstallSnapshot{.meta = {.last = {10, 2}}});
   solo.Settle();
-  EXPECT_EQ(solo.raft.status().membership.membership, founders);
+  EXPECT_EQ(solo.raft.status().membership.membership, first_voters);
   ASSERT_EQ(solo.installs.size(), 1u);
-  EXPECT_EQ(solo.installs[0].meta.membership.membership, founders);
+  EXPECT_EQ(solo.installs[0].meta.membership.membership, first_voters);
 }
 
 TEST(RaftSnapshot, SnapshotOfALaterTermThanItsLeadersIsDropped) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, InstallSnapshot{.meta = {.last = {10, 2}}});
   solo.Settle();
   EXPECT_TRUE(solo.installs.empty());
@@ -77,7 +77,7 @@ TEST(RaftSnapshot, SnapshotOfALaterTermThanItsLeadersIsDropped) {
 }
 
 TEST(RaftSnapshot, OlderSnapshotIsIgnored) {
-  Solo solo(Founder(3));
+  Solo solo(SeedNode(3));
   solo.Step(2, 1, Checkpoint({9, 1}));
   solo.Settle();
   solo.Step(2, 1, Checkpoint({5, 1}));
@@ -88,7 +88,7 @@ TEST(RaftSnapshot, OlderSnapshotIsIgnored) {
 }
 
 TEST(RaftSnapshot, LeaderSendsTheCheckpointToAFollowerBehindTheTrimmedPrefix) {
-  Solo solo(Founder(3, {1, 1, 1, 1}, {1, {}}));
+  Solo solo(SeedNode(3, {1, 1, 1, 1}, {1, {}}));
   solo.Lead(3);
   solo.Acknowledge(2, 5);
   solo.raft.OnApplied(5);
@@ -103,20 +103,20 @@ TEST(RaftSnapshot, LeaderSendsTheCheckpointToAFollowerBehindTheTrimmedPrefix) {
 }
 
 TEST(RaftSnapshot, CheckpointNamesTheConfigurationOfItsLastEntryAndNotALaterOne) {
-  Solo solo(Founder(3));
-  const Membership founders = solo.raft.status().membership.membership;
+  Solo solo(SeedNode(3));
+  const Membership first_voters = solo.raft.status().membership.membership;
   solo.Lead(3);
   solo.Acknowledge(2, 1);
-  ASSERT_TRUE(solo.raft.ProposeMembership({founders.voters, {NodeId(4)}}).ok());
+  ASSERT_TRUE(solo.raft.ProposeMembership({first_voters.voters, {NodeId(4)}}).ok());
   solo.Settle();
   solo.Acknowledge(2, 2);
   ASSERT_EQ(solo.raft.commit(), 2u);
-  EXPECT_EQ(solo.raft.SnapshotAt(1).membership.membership, founders);
+  EXPECT_EQ(solo.raft.SnapshotAt(1).membership.membership, first_voters);
   EXPECT_EQ(solo.raft.SnapshotAt(2).membership, solo.raft.status().membership);
 }
 
 TEST(RaftSnapshot, LostCheckpointIsOrderedAgain) {
-  Solo solo(Founder(3, {1, 1, 1, 1}, {1, {}}));
+  Solo solo(SeedNode(3, {1, 1, 1, 1}, {1, {}}));
   solo.Lead(3);
   solo.Acknowledge(2, 5);
   solo.raft.OnApplied(5);
@@ -139,7 +139,7 @@ TEST(RaftSnapshot, LostCheckpointIsOrderedAgain) {
 // What an install leaves on the disk: entries 1 and 2 are written, 3 to 5 are not, and the snapshot
 // ends at 4. The disk could keep no more than 5, which does not follow 2.
 TEST(RaftSnapshot, SnapshotOverEntriesThatWereNotYetWrittenKeepsNoSuffixOnTheDisk) {
-  Solo solo(Founder(3, {1, 1}, {1, {}}));
+  Solo solo(SeedNode(3, {1, 1}, {1, {}}));
   solo.Step(2, 1,
             AppendRequest{.prev = {2, 1},
                           .entries = {MakeEntry(3, 1), MakeEntry(4, 1), MakeEntry(5, 1)}});

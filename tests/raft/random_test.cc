@@ -61,12 +61,12 @@ class RandomRun {
  public:
   explicit RandomRun(uint64_t seed) : random_(seed), cluster_(SmallOptions(seed, random_)) {
     for (bool& on : faults_) on = random_.Chance(1, 2);
-    std::vector<int> founders;
+    std::vector<int> first_voters;
     const int count = random_.Chance(1, 8) ? 1 : static_cast<int>(random_.Between(3, 5));
-    for (int id = 1; id <= count; ++id) founders.push_back(id);
+    for (int id = 1; id <= count; ++id) first_voters.push_back(id);
     // Fewer than three voters cannot replace a damaged one.
     if (count == 1 || faults_[kChange]) faults_[kDamage] = false;
-    cluster_.Found(founders);
+    cluster_.Found(first_voters);
     for (int id = count + 1; id <= kNodes; ++id) cluster_.AddEmpty(id);
   }
 
@@ -259,7 +259,7 @@ class RandomRun {
     if (status.commit != status.last.index || status.membership.membership.IsJoint()) return false;
     for (const NodeId id : status.membership.membership.Members()) {
       if (cluster_.node(id.value()).applied != status.commit) return false;
-      if (cluster_.raft(id.value()).status().refilling) return false;
+      if (cluster_.raft(id.value()).status().repairing) return false;
     }
     return true;
   }
@@ -288,7 +288,7 @@ void Add(const Cluster::Reached& run, Cluster::Reached* total) {
   total->kept_suffixes += run.kept_suffixes;
   total->rolled_back_members += run.rolled_back_members;
   total->joint_leaders += run.joint_leaders;
-  total->refills += run.refills;
+  total->repairs += run.repairs;
   total->reads += run.reads;
 }
 
@@ -315,7 +315,7 @@ TEST(RaftRandom, SafeUnderEveryFaultAndLiveOnceHealed) {
   EXPECT_GT(committed, 20 * (last - first + 1)) << "the runs did too little to prove anything";
   for (const uint64_t count :
        {total.truncations, total.deep_truncations, total.snapshots, total.kept_suffixes,
-        total.rolled_back_members, total.joint_leaders, total.refills, total.reads}) {
+        total.rolled_back_members, total.joint_leaders, total.repairs, total.reads}) {
     EXPECT_GT(count, 0u) << "a rare event was never reached";
   }
   std::printf(
@@ -323,7 +323,7 @@ TEST(RaftRandom, SafeUnderEveryFaultAndLiveOnceHealed) {
       "rolled_back=%llu joint_leaders=%llu refills=%llu reads=%llu\n",
       0ULL + committed, 0ULL + total.elections, 0ULL + total.truncations,
       0ULL + total.deep_truncations, 0ULL + total.snapshots, 0ULL + total.kept_suffixes,
-      0ULL + total.rolled_back_members, 0ULL + total.joint_leaders, 0ULL + total.refills,
+      0ULL + total.rolled_back_members, 0ULL + total.joint_leaders, 0ULL + total.repairs,
       0ULL + total.reads);
 }
 

@@ -20,8 +20,8 @@ inline Options SoloOptions(int self) {
   return options;
 }
 
-/// The disk of a founder of the group {1..voters} whose entries have these terms.
-inline Restored Founder(int voters, const std::vector<Term>& log = {}, HardState hard_state = {}) {
+/// The disk of a seed node of the group {1..voters} whose entries have these terms.
+inline Restored SeedNode(int voters, const std::vector<Term>& log = {}, HardState hard_state = {}) {
   Restored restored;
   for (int id = 1; id <= voters; ++id) {
     restored.snapshot.membership.membership.voters.push_back(NodeId(id));

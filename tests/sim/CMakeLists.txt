@@ -6,7 +6,7 @@ find_package(RocksDB REQUIRED)
 jangada_library(jangada_sim
   SOURCES cluster.cc consumer.cc disk.cc disk_replacement.cc driver.cc executor.cc group_member.cc group_member_commits.cc
     group_member_reads.cc group_watch.cc growth.cc leader_prober.cc machines.cc metadata_client.cc nemesis.cc network.cc node.cc
-    node_dialing.cc node_network.cc operators.cc producer_lane.cc producer_lane_kafka.cc raft_checker.cc raft_observer.cc
+    node_dialing.cc node_network.cc operators.cc partition_producer.cc partition_producer_kafka.cc raft_checker.cc raft_observer.cc
     raft_promises.cc rule_checker.cc run.cc swarm.cc world.cc
   PUBLIC jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
   PRIVATE jangada_proto RocksDB::rocksdb-shared jangada_log)
@@ -36,8 +36,8 @@ set_tests_properties(sim_history_test PROPERTIES TIMEOUT 120)
 # The mutation smoke test: the same simulator with some files of the product taken from copies with seeded bugs, of which one weakens a
 # quorum, and two put a whole cluster out of reach after everyday events. They must be killed, or the simulator has gone
 # blind. (The objects come before the libraries, which then give no second ones.) All the seeded bugs: scripts/sim.sh --mutants.
-set(canaries quorum-of-the-living=raft/refill.cc missing-log-taken-for-new=storage/data_folder.cc
-  founders-alone-are-dialed=server/node/peer_directory.cc)
+set(canaries quorum-of-the-living=raft/repair.cc missing-log-taken-for-new=storage/data_folder.cc
+  seed-nodes-alone-are-dialed=server/node/peer_directory.cc)
 set(canary_folder ${CMAKE_CURRENT_BINARY_DIR}/canary)
 foreach(canary_with_file ${canaries})
   string(REPLACE "=" ";" canary_with_file ${canary_with_file})

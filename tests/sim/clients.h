@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "storage/record_batch/record_batch.h"
-#include "tests/sim/door.h"
+#include "tests/sim/client_network.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/reached.h"
 #include "tests/sim/recorder.h"
@@ -24,7 +24,7 @@ namespace jangada::sim {
 /// What all clients share; all outlive them.
 struct ClientContext {
   World& world;
-  ClientDoor& door;
+  ClientNetwork& client_network;
   Recorder& recorder;
   Judge& judge;
   Reached& reached;
@@ -63,16 +63,16 @@ class LeaderGuess {
 /// One producer's batches to one partition. Idempotent: up to `window` batches under way, sent
 /// again, in order, until each is answered or patience ends. Plain: one at a time, and never again
 /// once its fate is unknown.
-class ProducerLane {
+class PartitionProducer {
  public:
   struct Options {
     server::TopicPartition where;
     bool idempotent = true;
-    uint64_t number = 0;    // of the lane
+    uint64_t number = 0;    // of the producer
     bool by_kafka = false;  // in frames of that protocol
   };
 
-  ProducerLane(ClientContext& context, Options options);
+  PartitionProducer(ClientContext& context, Options options);
 
   void Start() { Think(); }
   /// No new batches; what is under way goes on.
@@ -87,7 +87,7 @@ class ProducerLane {
     int64_t process = 0;
     int64_t producer = 0;  // its identity, for the history; 0: none
     int32_t sequence = 0;
-    uint64_t number = 0;  // of the lane's batches
+    uint64_t number = 0;  // of the producer's batches
     std::vector<history::Value> values;
     Bytes bytes;
     int64_t deadline_us = 0;
@@ -108,7 +108,7 @@ class ProducerLane {
   void SendOne(Batch& batch);
   using Answered = std::function<void(const Answer& answer, std::optional<NodeId> hint)>;
   void Produce(NodeId to, const Batch& batch, Answered done);
-  void ProduceByKafka(NodeId to, const Batch& batch, Answered done);  // producer_lane_kafka.cc
+  void ProduceByKafka(NodeId to, const Batch& batch, Answered done);  // partition_producer_kafka.cc
   void AskForIdentityByKafka();
   void OnIdentity(const Result<server::ProducerIdentity>& identity);
   void OnAnswer(int32_t sequence, uint64_t attempt, NodeId asked, const Answer& answer,

@@ -20,14 +20,15 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
       rules_(judge, {.heartbeat_us = swarm.config.raft.heartbeat_ms * kMs,
                      .election_us = swarm.config.raft.election_timeout_ms * kMs,
                      .disk_stall_us = swarm.config.raft.disk_stall_ms * kMs}),
-      door_(world, swarm.call_jitter_us, [this](NodeId id) -> SimNode& { return node(id); }) {
+      client_network_(world, swarm.call_jitter_us,
+                      [this](NodeId id) -> SimNode& { return node(id); }) {
   network_.SetWeather(swarm.weather);
   for (int i = 1; i <= swarm.machines(); ++i) {
     SimNode::Options options{
         .id = NodeId(i), .config = swarm.config, .base = swarm.base, .shards = swarm.shards};
     options.config.node.id = i;
     options.config.shards = swarm.shards;
-    options.config.cluster.join = i > swarm.founders;
+    options.config.cluster.join = i > swarm.seed_nodes;
     options.config.peer = {{"node-" + std::to_string(i), 6092}, {}};
     options.config.grpc = {{"node-" + std::to_string(i), 7092}, {}};
     nodes_.push_back(
@@ -35,7 +36,7 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
     nodes_.back()->SetDiskPace(swarm.disk);
     nodes_.back()->clock().SetDrift(swarm.drift_ppm[static_cast<size_t>(i) - 1]);
     checker_.Watch(*nodes_.back());
-    if (i <= swarm.founders) Enlist(NodeId(i));
+    if (i <= swarm.seed_nodes) Enlist(NodeId(i));
   }
 }
 
@@ -49,8 +50,8 @@ void Cluster::Dismiss(NodeId id) {
   checker_.Forget(id);
 }
 
-std::vector<server::Founder> Cluster::Directory() {
-  std::vector<server::Founder> directory;
+std::vector<server::SeedNode> Cluster::Directory() {
+  std::vector<server::SeedNode> directory;
   for (const NodeId id : members_) directory.push_back({id, node(id).address()});
   return directory;
 }
@@ -69,7 +70,7 @@ void Cluster::Renumber(const std::vector<NodeId>& movers, Random& random) {
   }
   for (size_t i = 0; i < movers.size(); ++i) node(movers[i]).Configure(addresses[i], {});
   // All of them: two that know only a third meet in vain where that one has no vote to give.
-  const std::vector<server::Founder> named = Directory();
+  const std::vector<server::SeedNode> named = Directory();
   for (const NodeId id : movers) {
     node(id).Configure(node(id).address(), named);
     log::Warn("==== node {} lives at {} now", id.value(), node(id).address().ToString());
@@ -78,13 +79,14 @@ void Cluster::Renumber(const std::vector<NodeId>& movers, Random& random) {
 
 void Cluster::OnStarted(SimNode& node) {
   checker_.OnStarted(node);
-  const std::vector<server::Founder>& named = node.config().cluster.founders;
-  const bool alone = std::none_of(named.begin(), named.end(), [&](const server::Founder& founder) {
-    return founder.node != node.id() && members_.contains(founder.node) &&
-           this->node(founder.node).address() == founder.peer;
-  });
+  const std::vector<server::SeedNode>& named = node.config().cluster.seed_nodes;
+  const bool alone =
+      std::none_of(named.begin(), named.end(), [&](const server::SeedNode& seed_node) {
+        return seed_node.node != node.id() && members_.contains(seed_node.node) &&
+               this->node(seed_node.node).address() == seed_node.peer;
+      });
   if (alone && members_.size() > 1 && node.life() > 1) {
-    reached_.Count(Rare::kStartedWithoutFounders);
+    reached_.Count(Rare::kStartedWithoutSeedNodes);
   }
 }
 
@@ -99,7 +101,7 @@ std::vector<NodeId> Cluster::Up() const {
 void Cluster::OnEnding(SimNode& node) {
   checker_.OnEnding(node);
   rules_.OnEnding(node);
-  door_.OnProcessGone(node.id(), node.life());
+  client_network_.OnProcessGone(node.id(), node.life());
 }
 
 std::optional<NodeId> Cluster::LeaderOf(GroupId group) {
@@ -116,11 +118,11 @@ std::optional<NodeId> Cluster::LeaderOf(GroupId group) {
   return leader;
 }
 
-server::ClusterMetadataPtr Cluster::Image() {
+server::ClusterMetadataPtr Cluster::Metadata() {
   server::ClusterMetadataPtr best = std::make_shared<const server::ClusterMetadata>();
   for (const NodeId id : Up()) {
-    const server::ClusterMetadataPtr image = node(id).broker().image();
-    if (image->version > best->version) best = image;
+    const server::ClusterMetadataPtr metadata = node(id).broker().metadata();
+    if (metadata->version > best->version) best = metadata;
   }
   return best;
 }
@@ -149,7 +151,7 @@ std::string Cluster::Describe(GroupId group) {
            " log " + std::to_string(status.first_index) + " to " +
            std::to_string(status.last.index) + "@" + std::to_string(status.last.term) + " commit " +
            std::to_string(status.commit) + " applied " + std::to_string(status.applied) +
-           (status.refilling ? " refilling " : " ") + status.membership.membership.ToString() +
+           (status.repairing ? " refilling " : " ") + status.membership.membership.ToString() +
            " at " + std::to_string(status.membership.index);
   }
   return out;
@@ -157,9 +159,9 @@ std::string Cluster::Describe(GroupId group) {
 
 std::string Cluster::WhyNotConverged() {
   for (const GroupId group : checker_.Groups()) {
-    const server::ClusterMetadataPtr image = Image();
+    const server::ClusterMetadataPtr metadata = Metadata();
     const std::string name = "group " + std::to_string(group.value());
-    if (group != kControllerGroup && image->FindGroup(group) == nullptr) {  // deleted
+    if (group != kControllerGroup && metadata->FindGroup(group) == nullptr) {  // deleted
       for (const NodeId id : Up()) {
         if (node(id).FindReplica(group) != nullptr || !checker_.Held(id, group).empty()) {
           return name + " was deleted and node " + std::to_string(id.value()) + " has it still";
@@ -178,7 +180,7 @@ std::string Cluster::WhyNotConverged() {
       const std::string who = name + " on node " + std::to_string(member.value());
       if (replica == nullptr) return who + " does not run";
       const raft::RaftStatus status = replica->status();
-      if (status.refilling) return who + " is being refilled";
+      if (status.repairing) return who + " is being refilled";
       if (status.membership.membership != led.membership.membership) {
         return who + " goes by another membership: " + status.membership.membership.ToString() +
                Describe(group);

@@ -1,5 +1,5 @@
 // Cluster: everything of one run that is not its clients: the world, the wires, the nodes, the
-// checker that watches them, the door for clients. One thread.
+// checker that watches them, the client network for clients. One thread.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/door.h"
+#include "tests/sim/client_network.h"
 #include "tests/sim/network.h"
 #include "tests/sim/node.h"
 #include "tests/sim/raft_checker.h"
@@ -30,7 +30,7 @@ class Cluster final : public SimNode::Observer {
   World& world() { return world_; }
   SimNetwork& network() { return network_; }
   RaftChecker& checker() { return checker_; }
-  ClientDoor& door() { return door_; }
+  ClientNetwork& client_network() { return client_network_; }
   Reached& reached() { return reached_; }
 
   /// Also one that does not belong to the cluster yet, or no longer does.
@@ -45,7 +45,7 @@ class Cluster final : public SimNode::Observer {
   /// Its machine is switched off for good.
   void Dismiss(NodeId node);
   /// Every member's present address, as an operator lists them in a configuration.
-  std::vector<server::Founder> Directory();
+  std::vector<server::SeedNode> Directory();
   /// A configuration that names the members where they are now, for a node that has no memory of
   /// them. REQUIRES: it is down.
   void Direct(NodeId node);
@@ -55,8 +55,8 @@ class Cluster final : public SimNode::Observer {
 
   /// The node that is ready to lead the group, of the highest term; nullopt: none.
   std::optional<NodeId> LeaderOf(GroupId group);
-  /// The image of the node that knows most; never nullptr.
-  server::ClusterMetadataPtr Image();
+  /// The metadata of the node that knows most; never nullptr.
+  server::ClusterMetadataPtr Metadata();
   /// Who votes in the group, if it is led and no change of that is under way; sorted.
   std::optional<std::vector<NodeId>> VotersOf(GroupId group);
   /// Why the replicas of the nodes that are up are not all alike and at rest; empty: they are.
@@ -64,7 +64,8 @@ class Cluster final : public SimNode::Observer {
   /// One line a node.
   std::string Describe(GroupId group);
 
-  // ---- SimNode::Observer: all go to the checkers; the door hears of processes that end ----
+  // ---- SimNode::Observer: all go to the checkers; the client network hears of processes that end
+  // ----
   void OnSend(NodeId from, GroupId group, const raft::Message& message) override {
     checker_.OnSend(from, group, message);
     rules_.OnSend(node(from), group, message);
@@ -82,7 +83,7 @@ class Cluster final : public SimNode::Observer {
   SimNetwork network_;
   RaftChecker checker_;
   RuleChecker rules_;
-  ClientDoor door_;
+  ClientNetwork client_network_;
   std::set<NodeId> members_;
   uint64_t last_address_ = 0;
   std::vector<std::unique_ptr<SimNode>> nodes_;  // first to go: their ends are told to the others

@@ -76,7 +76,7 @@ void Consumer::Poll(Place& place, std::function<void()> then) {
     request.max_wait_us = kLongPollUs;
   }
   auto hint = std::make_shared<std::optional<NodeId>>();
-  context_.door.Ask<FetchResult>(
+  context_.client_network.Ask<FetchResult>(
       place.leader.Get(), context_.swarm.call_timeout_us,
       [request, hint](Broker& broker, Callback<Result<FetchResult>> reply) {
         broker.Fetch(request, [&broker, where = request.where, hint,
@@ -126,7 +126,7 @@ void Consumer::OnFetched(Place& place, const Result<FetchResult>& fetched) {
 
 void Consumer::SeekToStart(Place& place, std::function<void()> then) {
   auto hint = std::make_shared<std::optional<NodeId>>();
-  context_.door.Ask<ListedOffset>(
+  context_.client_network.Ask<ListedOffset>(
       place.leader.Get(), context_.swarm.call_timeout_us,
       [where = place.where, hint](Broker& broker, Callback<Result<ListedOffset>> reply) {
         broker.ListOffset(
@@ -153,7 +153,7 @@ void Consumer::AskForEnd(Place& place, std::function<void()> then) {
   operation.function = Function::kListOffsets;
   context_.recorder.Add(operation);
   auto hint = std::make_shared<std::optional<NodeId>>();
-  context_.door.Ask<ListedOffset>(
+  context_.client_network.Ask<ListedOffset>(
       place.leader.Get(), context_.swarm.call_timeout_us,
       [where = place.where, hint](Broker& broker, Callback<Result<ListedOffset>> reply) {
         broker.ListOffset(

@@ -93,7 +93,7 @@ void DiskReplacement::Ask(std::function<void(server::Broker&, Callback<Status>)>
   std::vector<NodeId> others = cluster_.ids();
   std::erase(others, *node_);
   asking_ = true;
-  cluster_.door().Ask<Unit>(
+  cluster_.client_network().Ask<Unit>(
       OneOf(others, random_), kPatienceUs,
       [ask = std::move(ask)](server::Broker& broker, Callback<Result<Unit>> reply) {
         ask(broker, AsUnit(std::move(reply)));
@@ -113,8 +113,8 @@ std::optional<DiskReplacement::Step> DiskReplacement::StepBack() const {
   // Only where nothing newer can have been decided.
   const std::optional<NodeId> leader = cluster_.LeaderOf(kControllerGroup);
   if (!leader) return std::nullopt;
-  const server::ClusterMetadataPtr image = cluster_.node(*leader).broker().image();
-  const server::NodeInfo* const known = image->FindNode(*node_);
+  const server::ClusterMetadataPtr metadata = cluster_.node(*leader).broker().metadata();
+  const server::NodeInfo* const known = metadata->FindNode(*node_);
   if (known == nullptr) return Step::kAdd;
   if (known->removing) return Step::kRemove;
   return std::nullopt;
@@ -125,8 +125,8 @@ std::string DiskReplacement::WhyNotRemoved() const {
   const auto has_it = [this](const std::vector<NodeId>& nodes) {
     return std::find(nodes.begin(), nodes.end(), *node_) != nodes.end();
   };
-  const server::ClusterMetadataPtr image = cluster_.Image();
-  for (const auto& [name, topic] : image->topics) {
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
+  for (const auto& [name, topic] : metadata->topics) {
     for (const server::PartitionInfo& partition : topic->partitions) {
       const bool is_replica = has_it(partition.replicas);
       if (!is_replica && !has_it(partition.leaving)) continue;
@@ -139,8 +139,8 @@ std::string DiskReplacement::WhyNotRemoved() const {
 
 std::string DiskReplacement::WhyNotWhole() const {
   SimNode& node = cluster_.node(*node_);
-  const server::ClusterMetadataPtr image = cluster_.Image();
-  const server::NodeInfo* const known = image->FindNode(*node_);
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
+  const server::NodeInfo* const known = metadata->FindNode(*node_);
   if (known == nullptr || known->disk_id != node.disk().identity().disk_id) {
     return "has not registered with its new disk";
   }
@@ -153,7 +153,7 @@ std::string DiskReplacement::WhyNotWhole() const {
   if (members.IsJoint() || !members.Contains(*node_) || members.voters.size() < wanted) {
     return "is not a member of group 0" + cluster_.Describe(kControllerGroup);
   }
-  for (const auto& [name, topic] : image->topics) {
+  for (const auto& [name, topic] : metadata->topics) {
     for (const server::PartitionInfo& partition : topic->partitions) {
       const int32_t wanted_replicas = server::ReplicationFactorOf(*topic, partition);
       if (partition.replicas.size() < static_cast<size_t>(wanted_replicas)) {

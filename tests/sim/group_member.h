@@ -159,7 +159,8 @@ void GroupMember::Ask(const Request& request, int16_t version, int64_t timeout_u
                       std::function<void(const typename Request::Response&)> done) {
   busy_ = true;
   asked_at_us_ = context_.world.now_us();
-  AskKafka<Request>(context_.door, *coordinator_, timeout_us, client_id_, version, request,
+  AskKafka<Request>(context_.client_network, *coordinator_, timeout_us, client_id_, version,
+                    request,
                     [this, life = life_,
                      done = std::move(done)](const Result<typename Request::Response>& response) {
                       if (life != life_) return;

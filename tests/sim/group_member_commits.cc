@@ -120,8 +120,8 @@ void GroupMember::CommitOfThePast() {
   }
   watch_.Add(event);
   AskKafka<OffsetCommitRequest>(
-      context_.door, *coordinator_, context_.swarm.call_timeout_us, client_id_, versions_.commit,
-      request, [this, event](const Result<OffsetCommitResponse>& answer) mutable {
+      context_.client_network, *coordinator_, context_.swarm.call_timeout_us, client_id_,
+      versions_.commit, request, [this, event](const Result<OffsetCommitResponse>& answer) mutable {
         if (!answer.ok()) return;
         const Code code = answer->topics.at(0).partitions.at(0).error_code;
         if (code == Code::kRequestTimedOut) return;
@@ -153,7 +153,7 @@ void GroupMember::OnCommitted(const GroupEvent& commit, Code code, bool then_joi
       code == Code::kFencedInstanceId) {
     context_.reached.Count(Rare::kPastCommitRefused);
   }
-  // A coordinator whose image is older than the topics.
+  // A coordinator whose metadata is older than the topics.
   if (code == Code::kUnknownTopicOrPartition) return;
   Handle(code);
 }

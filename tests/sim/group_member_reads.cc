@@ -61,8 +61,8 @@ void GroupMember::Read() {
   operation.function = Function::kPoll;
   context_.recorder.Add(operation);
   polling_ = true;
-  AskKafka<FetchRequest>(context_.door, leader->second.Get(), context_.swarm.call_timeout_us,
-                         client_id_, versions_.fetch, request,
+  AskKafka<FetchRequest>(context_.client_network, leader->second.Get(),
+                         context_.swarm.call_timeout_us, client_id_, versions_.fetch, request,
                          [this, session = session_, where](const Result<FetchResponse>& response) {
                            if (session != session_)
                              return;  // it is another's by now, or was asked for anew
@@ -148,7 +148,8 @@ void GroupMember::AskLeader(const TopicPartition& where) {
   const NodeId any(
       static_cast<int32_t>(1 + random_.Below(static_cast<uint64_t>(context_.swarm.machines()))));
   AskKafka<MetadataRequest>(
-      context_.door, any, context_.swarm.call_timeout_us, client_id_, versions_.metadata, request,
+      context_.client_network, any, context_.swarm.call_timeout_us, client_id_, versions_.metadata,
+      request,
       [this, life = life_, session = session_, where](const Result<MetadataResponse>& response) {
         if (life != life_) return;
         asking_ = false;
@@ -179,7 +180,7 @@ void GroupMember::Skip(const TopicPartition& where) {
   operation.function = Function::kPoll;
   context_.recorder.Add(operation);
   AskKafka<ListOffsetsRequest>(
-      context_.door, leaders_.at(where).Get(), context_.swarm.call_timeout_us, client_id_,
+      context_.client_network, leaders_.at(where).Get(), context_.swarm.call_timeout_us, client_id_,
       versions_.list, request,
       [this, session = session_, where](const Result<ListOffsetsResponse>& response) {
         if (session != session_) return;

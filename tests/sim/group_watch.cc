@@ -35,7 +35,7 @@ void GroupWatch::OnCommand(const groups::Command& command) {
   if (const auto* set = std::get_if<groups::SetGroup>(&command)) {
     if (!set->record.members.empty()) reached_.Count(Rare::kGroupRebalanced);
     GroupEvent event;
-    event.kind = Kind::kFounded;
+    event.kind = Kind::kBootstrapped;
     event.group = set->group;
     event.generation = set->record.generation;
     return Add(event);

@@ -22,10 +22,10 @@ Growth::Growth(Cluster& cluster, const Swarm& swarm)
     : cluster_(cluster),
       swarm_(swarm),
       random_(cluster.world().Stream(0x67726f77)),
-      admitted_(swarm.founders) {}
+      admitted_(swarm.seed_nodes) {}
 
 void Growth::Begin() {
-  if (swarm_.founders == swarm_.machines()) return;
+  if (swarm_.seed_nodes == swarm_.machines()) return;
   step_ = Step::kAdmit;
   if (swarm_.groups > 0) BeginGroups();
   Look();
@@ -35,7 +35,7 @@ void Growth::Begin() {
 void Growth::BeginGroups() {
   using server::FoundCoordinator;
   asking_ = true;
-  cluster_.door().Ask<FoundCoordinator>(
+  cluster_.client_network().Ask<FoundCoordinator>(
       OneOf(cluster_.ids(), random_), kPatienceUs,
       [](server::Broker& broker, Callback<Result<FoundCoordinator>> reply) {
         broker.groups().FindCoordinator("group-0",
@@ -72,18 +72,18 @@ void Growth::TakeStep() {
   // Only where nothing newer can have been decided.
   const std::optional<NodeId> leader = cluster_.LeaderOf(kControllerGroup);
   if (!leader) return;
-  const server::ClusterMetadataPtr image = cluster_.node(*leader).broker().image();
-  if (step_ == Step::kAwaitMember) return AwaitMember(*image);
-  if (step_ == Step::kSpread) return Spread(*image);
-  if (step_ == Step::kAwaitRemoved) AwaitRemoved(*image);
+  const server::ClusterMetadataPtr metadata = cluster_.node(*leader).broker().metadata();
+  if (step_ == Step::kAwaitMember) return AwaitMember(*metadata);
+  if (step_ == Step::kSpread) return Spread(*metadata);
+  if (step_ == Step::kAwaitRemoved) AwaitRemoved(*metadata);
 }
 
-void Growth::AwaitMember(const server::ClusterMetadata& image) {
+void Growth::AwaitMember(const server::ClusterMetadata& metadata) {
   const NodeId next(admitted_ + 1);
   SimNode& node = cluster_.node(next);
-  const server::NodeInfo* const known = image.FindNode(next);
+  const server::NodeInfo* const known = metadata.FindNode(next);
   if (known == nullptr) {
-    step_ = Step::kAdmit;  // the answer was that of an image that was cut off
+    step_ = Step::kAdmit;  // the answer was that of metadata that was cut off
   } else if (known->disk_id == node.disk().identity().disk_id) {
     log::Warn("==== node {} has joined the cluster", next.value());
     cluster_.reached().Count(Rare::kNodeAdmitted);
@@ -102,8 +102,8 @@ size_t Growth::WantedReplicas(const server::TopicInfo& topic) const {
 }
 
 /// One partition after the other gets the replicas that it lacks, on nodes that are to stay.
-void Growth::Spread(const server::ClusterMetadata& image) {
-  for (const auto& [name, topic] : image.topics) {
+void Growth::Spread(const server::ClusterMetadata& metadata) {
+  for (const auto& [name, topic] : metadata.topics) {
     const size_t wanted = WantedReplicas(*topic);
     for (const server::PartitionInfo& partition : topic->partitions) {
       if (partition.replicas.size() >= wanted) continue;
@@ -126,13 +126,13 @@ void Growth::Spread(const server::ClusterMetadata& image) {
           });
     }
   }
-  if (swarm_.founders == 1) cluster_.reached().Count(Rare::kGrownFromOne);
+  if (swarm_.seed_nodes == 1) cluster_.reached().Count(Rare::kGrownFromOne);
   step_ = removed_ < swarm_.replaced ? Step::kRemove : Step::kDone;
 }
 
-void Growth::AwaitRemoved(const server::ClusterMetadata& image) {
+void Growth::AwaitRemoved(const server::ClusterMetadata& metadata) {
   const NodeId next(removed_ + 1);
-  const server::NodeInfo* const known = image.FindNode(next);
+  const server::NodeInfo* const known = metadata.FindNode(next);
   if (known != nullptr) {
     if (!known->removing) step_ = Step::kRemove;
     return;
@@ -149,7 +149,7 @@ void Growth::Ask(std::function<void(server::Broker&, Callback<Status>)> ask, Err
   std::vector<NodeId> others = cluster_.ids();
   if (step_ == Step::kRemove) std::erase(others, NodeId(removed_ + 1));
   asking_ = true;
-  cluster_.door().Ask<Unit>(
+  cluster_.client_network().Ask<Unit>(
       OneOf(others, random_), kPatienceUs,
       [ask = std::move(ask)](server::Broker& broker, Callback<Result<Unit>> reply) {
         ask(broker, AsUnit(std::move(reply)));
@@ -165,7 +165,7 @@ void Growth::Ask(std::function<void(server::Broker&, Callback<Status>)> ask, Err
 }
 
 void Growth::CountPowerLoss() const {
-  if (swarm_.founders == 1 && admitted_ > 1) cluster_.reached().Count(Rare::kGrownPowerLost);
+  if (swarm_.seed_nodes == 1 && admitted_ > 1) cluster_.reached().Count(Rare::kGrownPowerLost);
   if (removed_ > 0) cluster_.reached().Count(Rare::kReplacedPowerLost);
 }
 

@@ -1,7 +1,7 @@
-// Growth: what an operator does to a cluster that was not founded by the nodes that it is to have:
-// admits the others one by one, gives partitions more replicas, and, where the first nodes are
-// replaced, takes them out when all others are there. Asks the product's own admin calls and goes
-// by their answers, as docs/operating.md says. One thread.
+// Growth: what an operator does to a cluster that was not bootstrapped by the nodes that it is to
+// have: admits the others one by one, gives partitions more replicas, and, where the first nodes
+// are replaced, takes them out when all others are there. Asks the product's own admin calls and
+// goes by their answers, as docs/operating.md says. One thread.
 #pragma once
 
 #include <cstdint>
@@ -33,9 +33,9 @@ class Growth {
   void BeginGroups();
   void Look();
   void TakeStep();
-  void AwaitMember(const server::ClusterMetadata& image);
-  void Spread(const server::ClusterMetadata& image);
-  void AwaitRemoved(const server::ClusterMetadata& image);
+  void AwaitMember(const server::ClusterMetadata& metadata);
+  void Spread(const server::ClusterMetadata& metadata);
+  void AwaitRemoved(const server::ClusterMetadata& metadata);
   void Ask(std::function<void(server::Broker&, Callback<Status>)> ask, ErrorCode done_before,
            std::function<void()> done);
   size_t WantedReplicas(const server::TopicInfo& topic) const;

@@ -1,6 +1,6 @@
-// AskKafka: a call through the Kafka door as a client makes it: the request is encoded to a frame,
-// the product's own dispatcher takes that apart and serves it, and the frame that comes back is
-// decoded. Only the sockets are missing. One thread.
+// AskKafka: a call through the Kafka client network as a client makes it: the request is encoded to
+// a frame, the product's own dispatcher takes that apart and serves it, and the frame that comes
+// back is decoded. Only the sockets are missing. One thread.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,7 @@
 
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/protocol/frames.h"
-#include "tests/sim/door.h"
+#include "tests/sim/client_network.h"
 
 namespace jangada::sim {
 
@@ -46,15 +46,15 @@ Result<typename Request::Response> DecodeFrame(const Bytes& frame, int16_t versi
   return response;
 }
 
-/// `done`: once. Errors are the door's: kUnavailable, kTimeout; kDataCorrupt where one of both
-/// sides doesn't understand the other.
+/// `done`: once. Errors are the client network's: kUnavailable, kTimeout; kDataCorrupt where one of
+/// both sides doesn't understand the other.
 template <class Request>
-void AskKafka(ClientDoor& door, NodeId to, int64_t timeout_us, const std::string& client_id,
-              int16_t version, const Request& request,
+void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
+              const std::string& client_id, int16_t version, const Request& request,
               std::function<void(Result<typename Request::Response>)> done) {
   // When nobody waits any more the connection is closed.
   auto gone = std::make_shared<CancellationToken>();
-  door.AskNode<Bytes>(
+  client_network.AskNode<Bytes>(
       to, timeout_us,
       [frame = EncodeFrame(request, version, client_id), gone](SimNode& node,
                                                                Callback<Result<Bytes>> reply) {

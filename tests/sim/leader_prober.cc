@@ -31,11 +31,11 @@ LeaderProber::LeaderProber(ClientContext& context, Cluster& cluster,
 void LeaderProber::Look() {
   if (finishing_) return;
   context_.world.After(kLookEveryUs, [this] { Look(); });
-  const server::ClusterMetadataPtr image = cluster_.Image();
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
   std::vector<Leader> leaders;
   std::vector<Leader> replaced;
   for (const server::TopicPartition& where : partitions_) {
-    const auto topic = image->FindTopic(where.topic);
+    const auto topic = metadata->FindTopic(where.topic);
     if (topic == nullptr) continue;
     const GroupId group = topic->partitions[static_cast<size_t>(where.partition)].group;
     for (const NodeId id : cluster_.Up()) {
@@ -57,7 +57,7 @@ template <class T>
 void LeaderProber::Ask(const Leader& leader,
                        std::function<void(server::Broker&, Callback<Result<T>>)> question,
                        std::function<void(const Said<T>&)> judge) {
-  context_.door.AskNode<Said<T>>(
+  context_.client_network.AskNode<Said<T>>(
       leader.node, context_.swarm.call_timeout_us,
       [group = leader.group, question = std::move(question)](SimNode& node,
                                                              Callback<Result<Said<T>>> reply) {

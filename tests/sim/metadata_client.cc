@@ -83,8 +83,8 @@ size_t MetadataRecorder::UnknownOf(const std::string& topic) const {
       }));
 }
 
-std::optional<TopicSeen> SeenIn(const server::ClusterMetadata& image, const std::string& topic) {
-  const auto found = image.FindTopic(topic);
+std::optional<TopicSeen> SeenIn(const server::ClusterMetadata& metadata, const std::string& topic) {
+  const auto found = metadata.FindTopic(topic);
   if (found == nullptr) return std::nullopt;
   return TopicSeen{static_cast<int32_t>(found->partitions.size()), found->configs};
 }
@@ -120,10 +120,10 @@ template <class T, class Call>
 void MetadataClient::Ask(Operation operation, NodeId at, Call call) {
   const size_t number = recorder_.Begin(std::move(operation));
   auto life = std::make_shared<uint64_t>(0);
-  context_.door.Ask<T>(
+  context_.client_network.Ask<T>(
       at, kPatienceUs,
       [this, at, life, call = std::move(call)](server::Broker& broker, Callback<Result<T>> reply) {
-        *life = context_.door.LifeOf(at);
+        *life = context_.client_network.LifeOf(at);
         call(broker, std::move(reply));
       },
       [this, number, at, life](const Result<T>& done) {
@@ -210,11 +210,11 @@ void MetadataClient::Read(const std::string& topic, NodeId at) {
   Operation operation;
   operation.topic = topic;
   const size_t number = recorder_.Begin(std::move(operation));
-  context_.door.Ask<Seen>(
+  context_.client_network.Ask<Seen>(
       at, kPatienceUs,
       [this, number, topic, at](server::Broker& broker, Callback<Result<Seen>> reply) {
-        recorder_.OnServed(number, at, context_.door.LifeOf(at));
-        reply(SeenIn(*broker.image(), topic));
+        recorder_.OnServed(number, at, context_.client_network.LifeOf(at));
+        reply(SeenIn(*broker.metadata(), topic));
       },
       [this, number](Result<Seen> seen) {
         if (seen.ok()) recorder_.OnRead(number, *std::move(seen));

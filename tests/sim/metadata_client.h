@@ -1,8 +1,8 @@
 // MetadataClient: somebody who makes topics, grows them, alters their settings, deletes them, and
 // looks at what there is, at any node, against others who do the same to the same names.
-// MetadataRecorder keeps what all of them did and were told, for CheckMetadata. A node's image may
-// be old, but it shows what the node has answered for, and never goes back in one life of the node.
-// One thread.
+// MetadataRecorder keeps what all of them did and were told, for CheckMetadata. A node's metadata
+// may be old, but it shows what the node has answered for, and never goes back in one life of the
+// node. One thread.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,7 @@ class MetadataRecorder {
   size_t UnknownOf(const std::string& topic) const;
 
  private:
-  /// What a node's image is known to show.
+  /// What a node's metadata is known to show.
   struct Copy {
     uint64_t life = 0;
     int64_t shows_since = 0;    // the newest begin among what was answered here
@@ -55,8 +55,8 @@ class MetadataRecorder {
   std::map<std::pair<NodeId, std::string>, Copy> copies_;
 };
 
-/// What the image says of the topic.
-std::optional<history::TopicSeen> SeenIn(const server::ClusterMetadata& image,
+/// What the metadata says of the topic.
+std::optional<history::TopicSeen> SeenIn(const server::ClusterMetadata& metadata,
                                          const std::string& topic);
 
 class MetadataClient {

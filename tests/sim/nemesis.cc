@@ -92,7 +92,7 @@ void Nemesis::HealAllBut(const std::set<NodeId>& dead) {
   cluster_.network().ClearOwnWeather();
   for (const NodeId id : cluster_.ids()) {
     SimNode& node = cluster_.node(id);
-    cluster_.door().Cut(id, false);
+    cluster_.client_network().Cut(id, false);
     node.SetDiskPace(DiskPace());
     node.SetLag(0);
     node.disk().Mend();
@@ -347,8 +347,8 @@ bool Nemesis::StrikeNetwork(const Fault& fault, Random random) {
       }
       return true;
     case FaultKind::kCutClients:
-      cluster_.door().Cut(victim, true);
-      Later(fault, [this, victim] { cluster_.door().Cut(victim, false); });
+      cluster_.client_network().Cut(victim, true);
+      Later(fault, [this, victim] { cluster_.client_network().Cut(victim, false); });
       return true;
     default: return false;
   }
@@ -361,9 +361,9 @@ bool Nemesis::StrikeNetwork(const Fault& fault, Random random) {
 bool Nemesis::MayDamage(NodeId victim) const {
   if (swarm_.nodes < 3 || replacement_.IsUnderWay() || growth_.IsUnderWay()) return false;
   if (!cluster_.checker().CanDoWithout(victim)) return false;
-  const server::ClusterMetadataPtr image = cluster_.Image();
-  for (const auto& [group, place] : image->groups) {  // where it is about to be needed
-    const std::vector<NodeId>& replicas = image->FindGroup(group)->replicas;
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
+  for (const auto& [group, place] : metadata->groups) {  // where it is about to be needed
+    const std::vector<NodeId>& replicas = metadata->FindGroup(group)->replicas;
     const bool wanted = std::find(replicas.begin(), replicas.end(), victim) != replicas.end();
     if (wanted && replicas.size() < 3) return false;
   }

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/client_network.h"
 #include "tests/sim/disk_replacement.h"
-#include "tests/sim/door.h"
 #include "tests/sim/growth.h"
 #include "tests/sim/network.h"
 #include "tests/sim/node.h"

@@ -1,7 +1,7 @@
-// SimNetwork: the wires between the nodes. Each ordered pair has a link with three lanes, as the
-// gRPC transport has; each lane is a stream that is dialed, judged by both ends, breaks and loses
-// an unknown suffix. What travels is encoded and decoded by server/peer/wire. A link can be
-// cut (frames wait, then the stream dies), slowed, or made worse than TCP: frames get lost, come
+// SimNetwork: the wires between the nodes. Each ordered pair has a link with three connections, as
+// the gRPC transport has; each connection is a stream that is dialed, judged by both ends, breaks
+// and loses an unknown suffix. What travels is encoded and decoded by server/peer/wire. A link can
+// be cut (frames wait, then the stream dies), slowed, or made worse than TCP: frames get lost, come
 // twice or out of order. NodeNetwork is one process's end of it.
 #pragma once
 
@@ -154,9 +154,10 @@ class NodeNetwork final : public server::PeerNetwork {
   void Resume();
 
  private:
-  struct LaneState {
-    explicit LaneState(server::Lane lane) : lane(lane), outbox(server::LaneBytes(lane)) {}
-    const server::Lane lane;
+  struct Connection {
+    explicit Connection(server::ConnectionClass kind)
+        : kind(kind), outbox(server::OutboxBytes(kind)) {}
+    const server::ConnectionClass kind;
     server::Outbox outbox;
     enum class Phase : uint8_t { kWaiting, kDialing, kConnected } phase = Phase::kWaiting;
     uint64_t epoch = 0;  // of the dial; what belongs to an earlier one is void
@@ -174,8 +175,8 @@ class NodeNetwork final : public server::PeerNetwork {
     Link(NodeId peer, std::vector<server::Endpoint> where)
         : peer(peer), addresses(std::move(where)) {}
     const NodeId peer;
-    server::AddressRound addresses;  // the control lane tries them, the others follow it
-    std::array<std::unique_ptr<LaneState>, server::kLaneCount> lanes;
+    server::AddressRound addresses;  // the control connection tries them, the others follow it
+    std::array<std::unique_ptr<Connection>, server::kConnectionClassCount> connections;
     bool drop_told = false;
     std::string unavailable = "not yet dialed";  // not empty: no question can be asked just now
     std::string last_refusal;
@@ -186,23 +187,23 @@ class NodeNetwork final : public server::PeerNetwork {
   };
 
   Link* Find(NodeId peer);
-  /// The lane of a dial that is still the present one.
-  LaneState* FindLane(NodeId peer, server::Lane lane, uint64_t epoch);
-  void Queue(NodeId to, server::Lane lane, server::Outgoing item);
-  void Kick(Link& link, LaneState& lane);
-  void Transmit(NodeId peer, LaneState& lane, std::string frame);
-  void Arrive(NodeId peer, server::Lane lane, uint64_t epoch, std::string frame);
-  void Dial(Link& link, LaneState& lane);
+  /// The connection of a dial that is still the present one.
+  Connection* FindConnection(NodeId peer, server::ConnectionClass kind, uint64_t epoch);
+  void Queue(NodeId to, server::ConnectionClass kind, server::Outgoing item);
+  void Kick(Link& link, Connection& connection);
+  void Transmit(NodeId peer, Connection& connection, std::string frame);
+  void Arrive(NodeId peer, server::ConnectionClass kind, uint64_t epoch, std::string frame);
+  void Dial(Link& link, Connection& connection);
   void Nudge(Link& link);
   void SetAddresses(Link& link, const std::vector<server::Endpoint>& addresses);
-  void GiveUp(Link& link, LaneState& lane);
-  void OnReply(NodeId peer, server::Lane lane, uint64_t epoch,
+  void GiveUp(Link& link, Connection& connection);
+  void OnReply(NodeId peer, server::ConnectionClass kind, uint64_t epoch,
                const Result<server::PeerIdentity>& who, uint64_t instance);
-  void OnConnected(Link& link, LaneState& lane);
-  void OnDialFailed(NodeId peer, server::Lane lane, uint64_t epoch, bool gone);
-  void OnLost(Link& link, LaneState& lane);
-  void DialLater(Link& link, LaneState& lane, int64_t delay_us);
-  int64_t TakeBackoff(LaneState& lane);
+  void OnConnected(Link& link, Connection& connection);
+  void OnDialFailed(NodeId peer, server::ConnectionClass kind, uint64_t epoch, bool gone);
+  void OnLost(Link& link, Connection& connection);
+  void DialLater(Link& link, Connection& connection, int64_t delay_us);
+  int64_t TakeBackoff(Connection& connection);
   void NoteDrop(Link& link);
   void CompleteQuestion(uint64_t id, Result<Bytes> result);
 

@@ -144,7 +144,7 @@ bool SimNode::Start() {
     });
     surroundings.shards.push_back(shard.get());
   }
-  process.services->Furnish(surroundings, std::move(*loaded));
+  process.services->Assemble(surroundings, std::move(*loaded));
   process.kafka = std::make_unique<server::kafka::Dispatcher>(
       process.services->broker(),
       server::kafka::KafkaOptions{.now_us = [this] { return clock_.NowUs(); },
@@ -164,10 +164,10 @@ void SimNode::Crash(bool power) {
   EndProcess(power);
 }
 
-void SimNode::Configure(const server::Endpoint& address, std::vector<server::Founder> founders) {
+void SimNode::Configure(const server::Endpoint& address, std::vector<server::SeedNode> seed_nodes) {
   CHECK(!IsUp());
   options_.config.peer.listen = address;
-  options_.config.cluster.founders = std::move(founders);
+  options_.config.cluster.seed_nodes = std::move(seed_nodes);
   options_.config.cluster.join = true;
 }
 
@@ -229,7 +229,7 @@ void SimNode::Resume() {
   network_.SetPaused(id(), false);
 }
 
-/// As Node::Stop, but for the clients' door: they are cut off when it is done.
+/// As Node::Stop, but for the clients' client network: they are cut off when it is done.
 void SimNode::Stop() {
   if (!IsUp() || stopping_ || paused_) return;
   log::Warn("==== node {} is stopped", id().value());

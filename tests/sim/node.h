@@ -64,7 +64,7 @@ class SimNode {
   /// A clean stop; it is down when that is done.
   void Stop();
   /// Another configuration: where it listens, and whom it asks for the cluster. REQUIRES: !IsUp().
-  void Configure(const server::Endpoint& address, std::vector<server::Founder> founders);
+  void Configure(const server::Endpoint& address, std::vector<server::SeedNode> seed_nodes);
   /// Its disk is lost, and an empty one with an id of its own put in its place. REQUIRES: !IsUp().
   void ReplaceDisk();
 
@@ -83,7 +83,7 @@ class SimNode {
   /// REQUIRES: IsUp().
   server::NodeServices& services();
   server::Broker& broker() { return services().broker(); }
-  /// The Kafka door, without its sockets. REQUIRES: IsUp().
+  /// The Kafka client network, without its sockets. REQUIRES: IsUp().
   server::kafka::Dispatcher& kafka();
   /// The partition's replica here; nullptr: none. REQUIRES: IsUp().
   server::Partition* FindPartition(GroupId group);

@@ -12,8 +12,8 @@
 namespace jangada::sim {
 namespace {
 
-using server::kLanes;
-using server::Lane;
+using server::ConnectionClass;
+using server::kConnectionClasses;
 using server::PeerIdentity;
 
 // As in server/peer/peer_link.cc.
@@ -39,43 +39,44 @@ void NodeNetwork::SetPeers(const server::PeerAddresses& peers) {
       continue;
     }
     auto link = std::make_unique<Link>(peer, addresses);
-    for (const Lane lane : kLanes) {
-      link->lanes[static_cast<size_t>(lane)] = std::make_unique<LaneState>(lane);
+    for (const ConnectionClass kind : kConnectionClasses) {
+      link->connections[static_cast<size_t>(kind)] = std::make_unique<Connection>(kind);
     }
     links_.emplace(peer, std::move(link));
     After(0, [this, peer] {
       Link* const made = Find(peer);
       if (made == nullptr) return;
-      for (const auto& lane : made->lanes) {
-        if (lane->phase == LaneState::Phase::kWaiting && lane->epoch == 0) Dial(*made, *lane);
+      for (const auto& connection : made->connections) {
+        if (connection->phase == Connection::Phase::kWaiting && connection->epoch == 0)
+          Dial(*made, *connection);
       }
     });
   }
   ++judgement_;
 }
 
-void NodeNetwork::Dial(Link& link, LaneState& lane) {
+void NodeNetwork::Dial(Link& link, Connection& connection) {
   const NodeId self = identity_.node;
   const NodeId peer = link.peer;
-  lane.phase = LaneState::Phase::kDialing;
-  lane.refused = false;
-  lane.kick_armed = false;
-  lane.held.clear();
-  lane.dialed = link.addresses.current();
-  const uint64_t epoch = lane.epoch = network_.NextInstance();
-  const Lane which = lane.lane;
+  connection.phase = Connection::Phase::kDialing;
+  connection.refused = false;
+  connection.kick_armed = false;
+  connection.held.clear();
+  connection.dialed = link.addresses.current();
+  const uint64_t epoch = connection.epoch = network_.NextInstance();
+  const ConnectionClass which = connection.kind;
   After(kHandshakeTimeoutUs, [this, peer, which, epoch] {
-    LaneState* const same = FindLane(peer, which, epoch);
-    if (same != nullptr && same->phase == LaneState::Phase::kDialing) {
+    Connection* const same = FindConnection(peer, which, epoch);
+    if (same != nullptr && same->phase == Connection::Phase::kDialing) {
       OnDialFailed(peer, which, epoch, false);
     }
   });
   // Whoever has that address: perhaps nobody, or another node.
-  const NodeId there = network_.HostOf(lane.dialed).value_or(self);
+  const NodeId there = network_.HostOf(connection.dialed).value_or(self);
   network_.Carry(
       self, there,
       [this, alive = std::weak_ptr<bool>(life_), self, peer, there, which, epoch,
-       address = lane.dialed] {
+       address = connection.dialed] {
         if (alive.expired()) return;
         const bool is_host = network_.HostOf(address) == there;
         NodeNetwork* const end = is_host ? network_.End(there) : nullptr;
@@ -105,45 +106,47 @@ void NodeNetwork::Dial(Link& link, LaneState& lane) {
 }
 
 void NodeNetwork::Nudge(Link& link) {
-  for (const auto& lane : link.lanes) {
-    if (lane->phase != LaneState::Phase::kWaiting || lane->epoch == 0) continue;
-    if (lane->refused && lane->dialed == link.addresses.current()) continue;
-    Dial(link, *lane);
+  for (const auto& connection : link.connections) {
+    if (connection->phase != Connection::Phase::kWaiting || connection->epoch == 0) continue;
+    if (connection->refused && connection->dialed == link.addresses.current()) continue;
+    Dial(link, *connection);
   }
 }
 
 void NodeNetwork::SetAddresses(Link& link, const std::vector<server::Endpoint>& addresses) {
-  using Phase = LaneState::Phase;
-  const bool reached = link.lanes[static_cast<size_t>(Lane::kControl)]->phase == Phase::kConnected;
+  using Phase = Connection::Phase;
+  const bool reached =
+      link.connections[static_cast<size_t>(ConnectionClass::kControl)]->phase == Phase::kConnected;
   if (!link.addresses.Set(addresses, reached)) return;
   std::string all;
   for (const server::Endpoint& address : addresses) all += " " + address.ToString();
   log::Debug("n{} may find peer={} at{}", self().value(), link.peer.value(), all);
-  for (const auto& lane : link.lanes) {
-    const bool stays = lane->phase == Phase::kConnected ? link.addresses.Contains(lane->dialed)
-                                                        : lane->dialed == link.addresses.current();
-    if (!stays) GiveUp(link, *lane);
+  for (const auto& connection : link.connections) {
+    const bool stays = connection->phase == Phase::kConnected
+                           ? link.addresses.Contains(connection->dialed)
+                           : connection->dialed == link.addresses.current();
+    if (!stays) GiveUp(link, *connection);
   }
   Nudge(link);
 }
 
 /// Its stream, or the dial of it, is not worth waiting for.
-void NodeNetwork::GiveUp(Link& link, LaneState& lane) {
-  if (lane.phase == LaneState::Phase::kConnected) return OnLost(link, lane);
-  if (lane.phase == LaneState::Phase::kDialing) Dial(link, lane);
+void NodeNetwork::GiveUp(Link& link, Connection& connection) {
+  if (connection.phase == Connection::Phase::kConnected) return OnLost(link, connection);
+  if (connection.phase == Connection::Phase::kDialing) Dial(link, connection);
 }
 
-void NodeNetwork::OnReply(NodeId peer, Lane which, uint64_t epoch, const Result<PeerIdentity>& who,
-                          uint64_t instance) {
-  LaneState* const lane = FindLane(peer, which, epoch);
-  if (lane == nullptr || lane->phase != LaneState::Phase::kDialing) return;
+void NodeNetwork::OnReply(NodeId peer, ConnectionClass which, uint64_t epoch,
+                          const Result<PeerIdentity>& who, uint64_t instance) {
+  Connection* const connection = FindConnection(peer, which, epoch);
+  if (connection == nullptr || connection->phase != Connection::Phase::kDialing) return;
   Link& link = *Find(peer);
   const Status judged = who.ok() ? Judge(*who) : Status(who.error());
   if (judged.ok()) {
-    lane->peer_instance = instance;
-    return OnConnected(link, *lane);
+    connection->peer_instance = instance;
+    return OnConnected(link, *connection);
   }
-  lane->refused = true;
+  connection->refused = true;
   if (judged.error().message != link.last_refusal) {
     link.last_refusal = judged.error().message;
     sink_.OnPeerRefused(peer, judged.error());
@@ -151,62 +154,64 @@ void NodeNetwork::OnReply(NodeId peer, Lane which, uint64_t epoch, const Result<
   OnDialFailed(peer, which, epoch, false);
 }
 
-void NodeNetwork::OnConnected(Link& link, LaneState& lane) {
-  lane.phase = LaneState::Phase::kConnected;
-  lane.connected_at_us = network_.world().now_us();
-  lane.outbox.Open();
-  if (lane.lane == Lane::kControl) {
+void NodeNetwork::OnConnected(Link& link, Connection& connection) {
+  connection.phase = Connection::Phase::kConnected;
+  connection.connected_at_us = network_.world().now_us();
+  connection.outbox.Open();
+  if (connection.kind == ConnectionClass::kControl) {
     log::Debug("n{} connected to peer={} address={}", self().value(), link.peer.value(),
-               lane.dialed.ToString());
+               connection.dialed.ToString());
     link.last_refusal.clear();
     link.unavailable.clear();
     link.addresses.OnReached();
-    for (const auto& other : link.lanes) {
+    for (const auto& other : link.connections) {
       other->outbox.Open();
-      if (other->dialed != lane.dialed) GiveUp(link, *other);
+      if (other->dialed != connection.dialed) GiveUp(link, *other);
     }
     Nudge(link);
     sink_.OnPeerConnected(link.peer);
   }
-  Kick(link, lane);
+  Kick(link, connection);
 }
 
-void NodeNetwork::OnDialFailed(NodeId peer, Lane which, uint64_t epoch, bool gone) {
-  LaneState* const lane = FindLane(peer, which, epoch);
-  if (lane == nullptr || lane->phase != LaneState::Phase::kDialing) return;
+void NodeNetwork::OnDialFailed(NodeId peer, ConnectionClass which, uint64_t epoch, bool gone) {
+  Connection* const connection = FindConnection(peer, which, epoch);
+  if (connection == nullptr || connection->phase != Connection::Phase::kDialing) return;
   Link& link = *Find(peer);
-  lane->phase = LaneState::Phase::kWaiting;
-  lane->outbox.Close();
-  if (lane->dialed != link.addresses.current()) return Dial(link, *lane);  // given up for another
+  connection->phase = Connection::Phase::kWaiting;
+  connection->outbox.Close();
+  if (connection->dialed != link.addresses.current())
+    return Dial(link, *connection);  // given up for another
   server::AddressRound::Failed failed;
-  if (which == Lane::kControl) {
+  if (which == ConnectionClass::kControl) {
     failed = link.addresses.OnFailed(gone);
     if (link.unavailable.empty()) {
       log::Debug("n{} no longer reaches peer={} address={} refused={}", self().value(),
-                 peer.value(), lane->dialed.ToString(), lane->refused || gone);
+                 peer.value(), connection->dialed.ToString(), connection->refused || gone);
     }
-    if (!lane->refused) link.unavailable = "cannot be reached";
+    if (!connection->refused) link.unavailable = "cannot be reached";
   }
   if (failed.again) {
-    Dial(link, *lane);
+    Dial(link, *connection);
   } else {
-    DialLater(link, *lane, lane->refused ? kRefusedBackoffUs : TakeBackoff(*lane));
+    DialLater(link, *connection,
+              connection->refused ? kRefusedBackoffUs : TakeBackoff(*connection));
   }
-  if (which == Lane::kControl) sink_.OnPeerUnreachable(peer, failed.gone);
+  if (which == ConnectionClass::kControl) sink_.OnPeerUnreachable(peer, failed.gone);
 }
 
-void NodeNetwork::OnLost(Link& link, LaneState& lane) {
-  lane.phase = LaneState::Phase::kWaiting;
-  lane.epoch = network_.NextInstance();
-  lane.kick_armed = false;
-  lane.held.clear();
-  lane.outbox.Close();
-  lane.outbox.Open();
-  if (network_.world().now_us() - lane.connected_at_us >= kStableUs) {
-    lane.backoff_us = 0;
-    Dial(link, lane);
+void NodeNetwork::OnLost(Link& link, Connection& connection) {
+  connection.phase = Connection::Phase::kWaiting;
+  connection.epoch = network_.NextInstance();
+  connection.kick_armed = false;
+  connection.held.clear();
+  connection.outbox.Close();
+  connection.outbox.Open();
+  if (network_.world().now_us() - connection.connected_at_us >= kStableUs) {
+    connection.backoff_us = 0;
+    Dial(link, connection);
   } else {
-    DialLater(link, lane, TakeBackoff(lane));
+    DialLater(link, connection, TakeBackoff(connection));
   }
   sink_.OnPeerUnreachable(link.peer, false);
 }
@@ -215,8 +220,8 @@ void NodeNetwork::OnReset(NodeId peer) {
   After(0, [this, peer] {
     Link* const link = Find(peer);
     if (link == nullptr) return;
-    for (const auto& lane : link->lanes) {
-      if (lane->phase == LaneState::Phase::kConnected) OnLost(*link, *lane);
+    for (const auto& connection : link->connections) {
+      if (connection->phase == Connection::Phase::kConnected) OnLost(*link, *connection);
     }
     std::vector<uint64_t> open;
     for (const auto& [id, question] : questions_) {
@@ -229,16 +234,16 @@ void NodeNetwork::OnReset(NodeId peer) {
   });
 }
 
-void NodeNetwork::DialLater(Link& link, LaneState& lane, int64_t delay_us) {
-  After(delay_us, [this, peer = link.peer, which = lane.lane, epoch = lane.epoch] {
-    LaneState* const same = FindLane(peer, which, epoch);
-    if (same != nullptr && same->phase == LaneState::Phase::kWaiting) Dial(*Find(peer), *same);
+void NodeNetwork::DialLater(Link& link, Connection& connection, int64_t delay_us) {
+  After(delay_us, [this, peer = link.peer, which = connection.kind, epoch = connection.epoch] {
+    Connection* const same = FindConnection(peer, which, epoch);
+    if (same != nullptr && same->phase == Connection::Phase::kWaiting) Dial(*Find(peer), *same);
   });
 }
 
-int64_t NodeNetwork::TakeBackoff(LaneState& lane) {
-  lane.backoff_us = std::clamp(lane.backoff_us * 2, kFirstBackoffUs, kLongestBackoffUs);
-  return lane.backoff_us;
+int64_t NodeNetwork::TakeBackoff(Connection& connection) {
+  connection.backoff_us = std::clamp(connection.backoff_us * 2, kFirstBackoffUs, kLongestBackoffUs);
+  return connection.backoff_us;
 }
 
 }  // namespace jangada::sim

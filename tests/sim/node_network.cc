@@ -10,8 +10,8 @@ namespace jangada::sim {
 namespace {
 
 namespace wire = server::wire;
-using server::kLanes;
-using server::Lane;
+using server::ConnectionClass;
+using server::kConnectionClasses;
 using server::Outbox;
 using server::Outgoing;
 using server::PeerIdentity;
@@ -67,10 +67,11 @@ NodeNetwork::Link* NodeNetwork::Find(NodeId peer) {
   return link == links_.end() ? nullptr : link->second.get();
 }
 
-NodeNetwork::LaneState* NodeNetwork::FindLane(NodeId peer, Lane lane, uint64_t epoch) {
+NodeNetwork::Connection* NodeNetwork::FindConnection(NodeId peer, ConnectionClass kind,
+                                                     uint64_t epoch) {
   Link* const link = Find(peer);
   if (link == nullptr) return nullptr;
-  LaneState* const found = link->lanes[static_cast<size_t>(lane)].get();
+  Connection* const found = link->connections[static_cast<size_t>(kind)].get();
   return found->epoch == epoch ? found : nullptr;
 }
 
@@ -80,26 +81,26 @@ void NodeNetwork::Send(GroupId group, raft::Message message) {
   observer_.OnSend(identity_.node, group, message);
   const NodeId to = message.to;
   if (to == identity_.node) return sink_.OnPeerMessage(group, std::move(message));
-  const Lane lane = server::LaneOf(message);
-  Queue(to, lane, Outgoing{group, std::move(message)});
+  const ConnectionClass kind = server::ConnectionClassOf(message);
+  Queue(to, kind, Outgoing{group, std::move(message)});
 }
 
 void NodeNetwork::SendStatus(NodeId to, const server::NodeStatus& status) {
   if (to == identity_.node) return sink_.OnPeerStatus(status);
-  Queue(to, Lane::kControl, Outgoing{GroupId(), status});
+  Queue(to, ConnectionClass::kControl, Outgoing{GroupId(), status});
 }
 
 void NodeNetwork::SendHeartbeatBatch(NodeId to, server::HeartbeatBatch heartbeats) {
-  Queue(to, Lane::kControl, Outgoing{GroupId(), std::move(heartbeats)});
+  Queue(to, ConnectionClass::kControl, Outgoing{GroupId(), std::move(heartbeats)});
 }
 
-void NodeNetwork::Queue(NodeId to, Lane lane, Outgoing item) {
+void NodeNetwork::Queue(NodeId to, ConnectionClass kind, Outgoing item) {
   Link* const link = Find(to);
   if (link == nullptr) return;
-  LaneState& state = *link->lanes[static_cast<size_t>(lane)];
+  Connection& state = *link->connections[static_cast<size_t>(kind)];
   const Outbox::Pushed pushed = state.outbox.Push(std::move(item));
   if (pushed == Outbox::Pushed::kFull ||
-      (pushed != Outbox::Pushed::kQueued && lane != Lane::kControl)) {
+      (pushed != Outbox::Pushed::kQueued && kind != ConnectionClass::kControl)) {
     NoteDrop(*link);
   }
   waiting_ = true;
@@ -124,7 +125,7 @@ void NodeNetwork::NoteDrop(Link& link) {
 void NodeNetwork::Flush() {
   if (!std::exchange(waiting_, false)) return;
   for (const auto& [peer, link] : links_) {
-    for (const auto& lane : link->lanes) Kick(*link, *lane);
+    for (const auto& connection : link->connections) Kick(*link, *connection);
   }
 }
 
@@ -133,20 +134,22 @@ bool NodeNetwork::IsCongested(NodeId to) const {
   constexpr size_t kBytes = 32 << 10;
   const auto link = links_.find(to);
   if (link == links_.end()) return false;
-  return link->second->lanes[static_cast<size_t>(Lane::kBulk)]->outbox.bytes() >= kBytes;
+  return link->second->connections[static_cast<size_t>(ConnectionClass::kBulk)]->outbox.bytes() >=
+         kBytes;
 }
 
 /// Writes what waits as one frame, if none is on its way out: what gathers meanwhile is the next.
-void NodeNetwork::Kick(Link& link, LaneState& lane) {
-  if (lane.phase != LaneState::Phase::kConnected || lane.kick_armed || lane.outbox.bytes() == 0) {
+void NodeNetwork::Kick(Link& link, Connection& connection) {
+  if (connection.phase != Connection::Phase::kConnected || connection.kick_armed ||
+      connection.outbox.bytes() == 0) {
     return;
   }
   const int64_t now_us = network_.world().now_us();
-  if (lane.busy_until_us > now_us) {
-    lane.kick_armed = true;
-    After(lane.busy_until_us - now_us,
-          [this, peer = link.peer, which = lane.lane, epoch = lane.epoch] {
-            LaneState* const same = FindLane(peer, which, epoch);
+  if (connection.busy_until_us > now_us) {
+    connection.kick_armed = true;
+    After(connection.busy_until_us - now_us,
+          [this, peer = link.peer, which = connection.kind, epoch = connection.epoch] {
+            Connection* const same = FindConnection(peer, which, epoch);
             if (same == nullptr) return;
             same->kick_armed = false;
             Kick(*Find(peer), *same);
@@ -154,20 +157,20 @@ void NodeNetwork::Kick(Link& link, LaneState& lane) {
     return;
   }
   v1::PeerFrame frame;
-  wire::EncodeFrame(lane.outbox.Take(server::kFrameBytes), &frame);
-  Transmit(link.peer, lane, frame.SerializeAsString());
+  wire::EncodeFrame(connection.outbox.Take(server::kFrameBytes), &frame);
+  Transmit(link.peer, connection, frame.SerializeAsString());
 }
 
-void NodeNetwork::Transmit(NodeId peer, LaneState& lane, std::string frame) {
+void NodeNetwork::Transmit(NodeId peer, Connection& connection, std::string frame) {
   const int64_t now_us = network_.world().now_us();
   const LinkWeather& weather = network_.WeatherOf(identity_.node, peer);
-  lane.busy_until_us = now_us + kFrameUs + static_cast<int64_t>(frame.size()) / kBytesPerUs;
+  connection.busy_until_us = now_us + kFrameUs + static_cast<int64_t>(frame.size()) / kBytesPerUs;
   if (network_.Chance(weather.broken)) {
     // Some of what is on its way arrives, this frame does not.
     After(network_.DelayOf(identity_.node, peer),
-          [this, peer, which = lane.lane, epoch = lane.epoch] {
-            LaneState* const same = FindLane(peer, which, epoch);
-            if (same == nullptr || same->phase != LaneState::Phase::kConnected) return;
+          [this, peer, which = connection.kind, epoch = connection.epoch] {
+            Connection* const same = FindConnection(peer, which, epoch);
+            if (same == nullptr || same->phase != Connection::Phase::kConnected) return;
             network_.reached().Count(Rare::kStreamBroken);
             OnLost(*Find(peer), *same);
           });
@@ -177,17 +180,18 @@ void NodeNetwork::Transmit(NodeId peer, LaneState& lane, std::string frame) {
   const bool late = network_.Chance(weather.late);
   const int copies = network_.Chance(weather.doubled) ? 2 : 1;
   for (int copy = 0; copy < copies; ++copy) {
-    int64_t at_us = lane.busy_until_us + network_.DelayOf(identity_.node, peer);
+    int64_t at_us = connection.busy_until_us + network_.DelayOf(identity_.node, peer);
     if (late || copy > 0) {
       const auto doubled = network_.random().Below(kLateDoublings);
       at_us += static_cast<int64_t>(network_.random().Below(kLateUs << doubled));
     } else {
-      at_us = lane.last_arrival_us = std::max(lane.last_arrival_us + 1, at_us);
+      at_us = connection.last_arrival_us = std::max(connection.last_arrival_us + 1, at_us);
     }
     network_.world().After(
         at_us - now_us,
         [this, &network = network_, alive = std::weak_ptr<bool>(life_), self = identity_.node, peer,
-         which = lane.lane, epoch = lane.epoch, instance = lane.peer_instance, frame]() mutable {
+         which = connection.kind, epoch = connection.epoch, instance = connection.peer_instance,
+         frame]() mutable {
           if (!alive.expired()) return Arrive(peer, which, epoch, std::move(frame));
           // The process died after its system had taken the frame.
           network.DeliverOrphan(self, peer, instance, frame);
@@ -195,9 +199,9 @@ void NodeNetwork::Transmit(NodeId peer, LaneState& lane, std::string frame) {
   }
 }
 
-void NodeNetwork::Arrive(NodeId peer, Lane lane, uint64_t epoch, std::string frame) {
-  LaneState* const state = FindLane(peer, lane, epoch);
-  if (state == nullptr || state->phase != LaneState::Phase::kConnected) return;
+void NodeNetwork::Arrive(NodeId peer, ConnectionClass kind, uint64_t epoch, std::string frame) {
+  Connection* const state = FindConnection(peer, kind, epoch);
+  if (state == nullptr || state->phase != Connection::Phase::kConnected) return;
   if (network_.IsCut(identity_.node, peer) || network_.IsPaused(peer) || !state->held.empty()) {
     state->held.push_back(std::move(frame));
     return;
@@ -213,17 +217,17 @@ void NodeNetwork::Arrive(NodeId peer, Lane lane, uint64_t epoch, std::string fra
 void NodeNetwork::ReleaseHeld() {
   for (const auto& [peer, link] : links_) {
     if (network_.IsCut(identity_.node, peer) || network_.IsPaused(peer)) continue;
-    for (const auto& lane : link->lanes) {
-      if (lane->held.empty()) continue;
+    for (const auto& connection : link->connections) {
+      if (connection->held.empty()) continue;
       // They are sent again, one after the other.
       const int64_t now_us = network_.world().now_us();
-      lane->last_arrival_us =
-          std::max(lane->last_arrival_us, now_us + network_.DelayOf(identity_.node, peer));
-      for (std::string& frame : std::exchange(lane->held, {})) {
+      connection->last_arrival_us =
+          std::max(connection->last_arrival_us, now_us + network_.DelayOf(identity_.node, peer));
+      for (std::string& frame : std::exchange(connection->held, {})) {
         network_.world().After(
-            ++lane->last_arrival_us - now_us,
-            [this, alive = std::weak_ptr<bool>(life_), peer = peer, which = lane->lane,
-             epoch = lane->epoch, frame = std::move(frame)]() mutable {
+            ++connection->last_arrival_us - now_us,
+            [this, alive = std::weak_ptr<bool>(life_), peer = peer, which = connection->kind,
+             epoch = connection->epoch, frame = std::move(frame)]() mutable {
               if (!alive.expired()) Arrive(peer, which, epoch, std::move(frame));
             });
       }
@@ -290,8 +294,8 @@ void NodeNetwork::Call(NodeId to, server::PeerCall call, int64_t timeout_us,
   }
   const NodeId self = identity_.node;
   SimNetwork& network = network_;  // outlives this process
-  // On the control lane's connection, whoever is at its other end.
-  const std::optional<NodeId> there = network_.HostOf(Find(to)->lanes[0]->dialed);
+  // On the control connection, whoever is at its other end.
+  const std::optional<NodeId> there = network_.HostOf(Find(to)->connections[0]->dialed);
   if (there != to) return;
   network_.Carry(
       self, to,

@@ -26,18 +26,18 @@ bool Nemesis::StrikeCluster(const Fault& fault, Random random) {
 }
 
 bool Nemesis::StrikePartition(FaultKind kind, Random random) {
-  const server::ClusterMetadataPtr image = cluster_.Image();
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
   std::vector<GroupId> groups;
-  for (const auto& [group, place] : image->groups) groups.push_back(group);
+  for (const auto& [group, place] : metadata->groups) groups.push_back(group);
   if (groups.empty()) return false;
   const GroupId group = OneOf(groups, random);
-  const auto& [topic, number] = image->groups.at(group);
+  const auto& [topic, number] = metadata->groups.at(group);
   const server::TopicPartition where{topic, number};
   const std::optional<NodeId> leader = cluster_.LeaderOf(group);
   const NodeId any = OneOf(cluster_.ids(), random);
   if (kind == FaultKind::kMove) {
     std::vector<NodeId> replicas = Shuffled(cluster_.ids(), random);
-    replicas.resize(image->FindGroup(group)->replicas.size());
+    replicas.resize(metadata->FindGroup(group)->replicas.size());
     AskAdmin(
         any,
         [where, replicas](server::Broker& broker, Callback<Status> reply) {
@@ -58,7 +58,7 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
   const auto end = static_cast<uint64_t>(partition->high_watermark());
   const auto offset = static_cast<int64_t>(random.Below(end + 1));
   trims_[where] = std::max(trims_[where], offset);
-  cluster_.door().Ask<int64_t>(
+  cluster_.client_network().Ask<int64_t>(
       *leader, kPatienceUs,
       [where, offset](server::Broker& broker, Callback<Result<int64_t>> reply) {
         broker.DeleteRecords(where, offset, std::move(reply));
@@ -71,13 +71,13 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
 void Nemesis::ChurnTopics(Random random) {
   const std::string name = "churn-" + std::to_string(random.Below(3));
   const NodeId any = OneOf(cluster_.ids(), random);
-  const auto topic = cluster_.Image()->FindTopic(name);
+  const auto topic = cluster_.Metadata()->FindTopic(name);
   if (topic == nullptr) {
     server::CreateTopic request;
     request.name = name;
     request.partitions = static_cast<int32_t>(1 + random.Below(2));
     request.replication_factor = std::min(swarm_.nodes, 3);
-    cluster_.door().Ask<Uuid>(
+    cluster_.client_network().Ask<Uuid>(
         any, kPatienceUs,
         [request](server::Broker& broker, Callback<Result<Uuid>> reply) {
           broker.CreateTopic(request, std::move(reply));
@@ -114,7 +114,7 @@ void Nemesis::AlterConfigs(Random random) {
 
 void Nemesis::AskAdmin(NodeId at, std::function<void(server::Broker&, Callback<Status>)> ask,
                        std::optional<Rare> reached) {
-  cluster_.door().Ask<Unit>(
+  cluster_.client_network().Ask<Unit>(
       at, kPatienceUs,
       [ask = std::move(ask)](server::Broker& broker, Callback<Result<Unit>> reply) {
         ask(broker, AsUnit(std::move(reply)));

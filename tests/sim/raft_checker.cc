@@ -8,7 +8,7 @@
 #include "base/coding.h"
 #include "server/replication/checkpoint_state.h"
 #include "storage/rocks_rows.h"
-#include "tests/sim/ghost_folds.h"
+#include "tests/sim/ghost_machines.h"
 #include "tests/sim/majority.h"
 
 namespace jangada::sim {
@@ -54,7 +54,7 @@ class RaftChecker::Disk final : public RowObserver {
     Replica& replica = watched_.replicas[storage::GroupOfKey(key)];
     const auto tag = static_cast<MetaTag>(key[kGroupKeySize]);
     if (tag == MetaTag::kDamaged && std::exchange(replica.damaged, false)) {
-      checker_.reached_.Count(Rare::kRefillDone);
+      checker_.reached_.Count(Rare::kRepairDone);
       if (!replica.hard_state.vote) {
         checker_.Fail("vote-after-a-refill", watched_.node->id(), storage::GroupOfKey(key),
                       "is whole again, and free to vote in a term in which it may have voted");
@@ -114,15 +114,15 @@ uint64_t StateHash(const server::StateMachine& machine) {
   return StateHash(machine.EncodeState().view(), machine.log_start_offset());
 }
 
-std::unique_ptr<server::StateMachine> RaftChecker::MakeFold(GroupId group) {
-  if (group == kControllerGroup) return std::make_unique<ControllerFold>(decided_);
-  // Nobody founds a group before the image that names it was committed.
+std::unique_ptr<server::StateMachine> RaftChecker::MakeGhostMachine(GroupId group) {
+  if (group == kControllerGroup) return std::make_unique<GhostController>(decided_);
+  // Nobody bootstraps a group before the metadata that names it was committed.
   const auto place = decided_->groups.find(group);
   const bool is_shard =
       place != decided_->groups.end() &&
       decided_->topics.at(place->second.first)->kind == server::TopicKind::kGroups;
-  if (is_shard) return std::make_unique<ShardFold>(on_group_command_, judge_);
-  return std::make_unique<PartitionFold>(max_producers_, reached_);
+  if (is_shard) return std::make_unique<GhostCoordinator>(on_group_command_, judge_);
+  return std::make_unique<GhostPartition>(max_producers_, reached_);
 }
 
 bool RaftChecker::IsQuorum(const raft::Membership& membership, uint32_t holders) const {
@@ -160,16 +160,16 @@ void RaftChecker::ExtendGhost(GroupId group, raft::Index commit, raft::Term term
       if (ghost.log.back().is_membership) ghost.memberships.push_back(index);
       ++total_committed_;
     }
-    FoldGhost(group, *holder->node);
+    ApplyToGhost(group, *holder->node);
   }
 }
 
-void RaftChecker::FoldGhost(GroupId group, SimNode& holder) {
+void RaftChecker::ApplyToGhost(GroupId group, SimNode& holder) {
   Ghost& ghost = GhostOf(group);
   const SimDisk::Table& rows = holder.disk().kept(Family::kEntries);
-  if (ghost.fold == nullptr) ghost.fold = MakeFold(group);
-  for (; ghost.folded < ghost.log.size(); ++ghost.folded) {
-    const raft::Index index = ghost.folded + 1;
+  if (ghost.machine == nullptr) ghost.machine = MakeGhostMachine(group);
+  for (; ghost.applied < ghost.log.size(); ++ghost.applied) {
+    const raft::Index index = ghost.applied + 1;
     const auto row = rows.find(storage::EntryKey(group, index));
     CHECK(row != rows.end());
     const raft::Entry entry = storage::DecodeEntry(group, index, row->second).value();
@@ -181,8 +181,8 @@ void RaftChecker::FoldGhost(GroupId group, SimNode& holder) {
     }
     if (entry.type == raft::EntryType::kRecords) ghost.end = entry.base_offset + entry.record_count;
     ghost.ends.push_back(ghost.end);
-    ghost.fold->Apply(entry);
-    ghost.states[index] = StateHash(*ghost.fold);
+    ghost.machine->Apply(entry);
+    ghost.states[index] = StateHash(*ghost.machine);
   }
 }
 
@@ -339,13 +339,13 @@ void RaftChecker::OnMeta(Watched& watched, std::string_view key, std::string_vie
 void RaftChecker::OnCheckpoint(const Watched& watched, GroupId group, std::string_view value) {
   const NodeId node = watched.node->id();
   const auto checkpoint = storage::DecodeCheckpoint(value).value();
-  const auto folded = server::DecodeCheckpointState(checkpoint.state).value();
-  const raft::Index applied = folded.applied.index;
+  const auto contents = server::DecodeCheckpointState(checkpoint.state).value();
+  const raft::Index applied = contents.applied.index;
   if (applied == 0) return;
   const Ghost& ghost = GhostOf(group);
   const auto state = ghost.states.find(applied);
   if (state == ghost.states.end() ||
-      StateHash(folded.machine.view(), checkpoint.log_start_offset) != state->second) {
+      StateHash(contents.machine.view(), checkpoint.log_start_offset) != state->second) {
     Fail("checkpoint", node, group,
          "the state in its checkpoint of entry " + std::to_string(applied) +
              " is not what the log folds into");
@@ -427,8 +427,8 @@ raft::Index RaftChecker::committed(GroupId group) const {
 
 int64_t RaftChecker::log_start(GroupId group) const {
   const auto ghost = ghosts_.find(group);
-  if (ghost == ghosts_.end() || ghost->second.fold == nullptr) return 0;
-  return ghost->second.fold->log_start_offset();
+  if (ghost == ghosts_.end() || ghost->second.machine == nullptr) return 0;
+  return ghost->second.machine->log_start_offset();
 }
 
 int64_t RaftChecker::end(GroupId group) const {

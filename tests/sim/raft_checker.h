@@ -3,7 +3,7 @@
 // group's committed log, which outlives every crash. Checked against the ghosts: election safety,
 // log matching (a rolling hash per entry), leader completeness, leaders that only append, commits
 // that a quorum has synced in the leader's own term, state machine safety (every replica's state at
-// an index equals a fold of the ghost's entries up to there), that nothing which promises
+// an index equals a replay of the ghost's entries up to there), that nothing which promises
 // durability leaves before the disk has it, that votes go to logs which are no older, that a
 // membership is in force only while its entry is there, and that a leader counts nothing as held by
 // a follower which that does not hold.
@@ -92,7 +92,7 @@ class RaftChecker final : public SimNode::Observer {
     bool is_membership = false;
   };
   /// It ends with an entry behind `beyond`, which is committed and held by whoever had lost rows.
-  struct Refill {
+  struct Repair {
     raft::Index beyond = 0;
     uint64_t losses = 0;  // so far
   };
@@ -103,8 +103,8 @@ class RaftChecker final : public SimNode::Observer {
     std::unordered_map<uint64_t, uint64_t> chains;     // (index, term) -> chain, of all logs ever
     std::unordered_map<uint64_t, uint32_t> holders;    // (index, term) -> nodes that ever synced it
     std::unordered_map<raft::Index, uint64_t> states;  // hash of the machine after the entry
-    std::unique_ptr<server::StateMachine> fold;        // of the ghost's log
-    raft::Index folded = 0;
+    std::unique_ptr<server::StateMachine> machine;     // of the ghost's log
+    raft::Index applied = 0;
     int64_t end = 0;                                 // the offset after the last record
     std::vector<int64_t> ends;                       // [i] is that after entry i + 1
     std::map<raft::Term, raft::Index> committed_in;  // up to where each term's leader committed
@@ -115,7 +115,7 @@ class RaftChecker final : public SimNode::Observer {
     /// The same when that leader first counted it as whole.
     std::map<std::pair<raft::Term, NodeId>, uint64_t> losses_of_whole;
     /// Of replicas that the leader of the term knows to have lost rows.
-    std::map<std::pair<raft::Term, NodeId>, Refill> refills;
+    std::map<std::pair<raft::Term, NodeId>, Repair> repairs;
 
     /// Of the newest membership among the entries up to `index`; 0: there is none.
     raft::Index MembershipAt(raft::Index index) const {
@@ -141,7 +141,7 @@ class RaftChecker final : public SimNode::Observer {
     raft::Membership last_seen;      // in force when a process here was last looked at
     int64_t last_term_since_us = 0;  // when the first entry of the newest term was written
     uint64_t losses = 0;             // how often rows were lost here, or found damaged
-    bool lost_again = false;         // the last time while it was being refilled
+    bool lost_again = false;         // the last time while it was being repaired
     bool lost_votes = false;         // with rows, and the store has not said so yet
     bool erased = false;             // the group was, at some time
     // In the process.
@@ -157,12 +157,12 @@ class RaftChecker final : public SimNode::Observer {
     uint64_t damage_found = 0;
     uint64_t installed = 0;
     uint64_t checkpoints = 0;  // of its own
-    bool refilling = false;
+    bool repairing = false;
 
     void ForgetProcess() {
       role = {};
       commit = durable = appended = applied = machine = 0;
-      refilling = false;
+      repairing = false;
       membership = {};
     }
     raft::Index last() const { return base + entries.size(); }
@@ -180,7 +180,7 @@ class RaftChecker final : public SimNode::Observer {
   static uint64_t Key(raft::Index index, raft::Term term) { return index << 24 ^ term; }
 
   Ghost& GhostOf(GroupId group) { return ghosts_[group]; }
-  std::unique_ptr<server::StateMachine> MakeFold(GroupId group);
+  std::unique_ptr<server::StateMachine> MakeGhostMachine(GroupId group);
   void Fail(const std::string& checker, NodeId node, GroupId group, const std::string& what);
 
   // ---- rows ----
@@ -196,7 +196,7 @@ class RaftChecker final : public SimNode::Observer {
 
   // ---- what is said ----
   void CheckVoteForAnOlderLog(NodeId node, GroupId group, const raft::Message& message);
-  void CheckEndOfRefill(Watched& watched, GroupId group, const raft::Message& message);
+  void CheckEndOfRepair(Watched& watched, GroupId group, const raft::Message& message);
 
   // ---- processes ----
   void Observe(Watched& watched, GroupId group);
@@ -212,7 +212,7 @@ class RaftChecker final : public SimNode::Observer {
   void OnCommit(Watched& watched, GroupId group, Replica& replica, const raft::RaftStatus& status,
                 const std::optional<raft::Membership>& replaced);
   void ExtendGhost(GroupId group, raft::Index commit, raft::Term term, uint32_t holders);
-  void FoldGhost(GroupId group, SimNode& holder);
+  void ApplyToGhost(GroupId group, SimNode& holder);
   void OnApplied(Watched& watched, GroupId group, Replica& replica, server::Replica& real);
   bool IsQuorum(const raft::Membership& membership, uint32_t holders) const;
 
@@ -222,14 +222,14 @@ class RaftChecker final : public SimNode::Observer {
   OnChange on_membership_;
   OnInstalled on_installed_;
   OnGroupCommand on_group_command_;
-  /// What group 0's log folds into.
+  /// What group 0's log results in.
   server::ClusterMetadataPtr decided_ = std::make_shared<const server::ClusterMetadata>();
   std::map<NodeId, Watched> nodes_;
   std::map<GroupId, Ghost> ghosts_;
   uint64_t total_committed_ = 0;
 };
 
-/// Of all that a machine's log folds into.
+/// Of all that a machine's log results in.
 uint64_t StateHash(const server::StateMachine& machine);
 
 }  // namespace jangada::sim

@@ -56,11 +56,11 @@ void RaftChecker::Observe(Watched& watched, GroupId group) {
     if (installed) CountKeptSuffix(replica, status);
     if (installed && on_installed_) on_installed_(group);
   }
-  if (counters.checkpoints_written > replica.checkpoints && replica.refilling && status.refilling) {
+  if (counters.checkpoints_written > replica.checkpoints && replica.repairing && status.repairing) {
     Fail("checkpoint", watched.node->id(), group, "wrote a checkpoint while it was refilled");
   }
   replica.checkpoints = counters.checkpoints_written;
-  replica.refilling = status.refilling;
+  replica.repairing = status.repairing;
   if (status.role != replica.role.role || status.term != replica.role.term) {
     OnRole(watched, group, replica, status);
   }
@@ -134,17 +134,17 @@ void RaftChecker::CheckMatches(const Watched& watched, GroupId group,
     const Replica& replica = found->second;
     if (replica.hard_state.term > status.term) continue;
     const auto told = std::pair(status.term, peer.node);
-    if (peer.whole) {
+    if (peer.intact) {
       // Whole again: of the loss that its leader had been told of, and not of one since.
       const auto known = ghost.told_of.find(told);
       const uint64_t told_losses = known == ghost.told_of.end() ? replica.losses : known->second;
       const uint64_t losses = ghost.losses_of_whole.try_emplace(told, told_losses).first->second;
       ghost.told_of.erase(told);
-      ghost.refills.erase(told);
+      ghost.repairs.erase(told);
       if (replica.losses != losses || replica.erased) continue;
     } else {
       ghost.losses_of_whole.erase(told);
-      ghost.refills.try_emplace(told, Refill{leading.appended, replica.losses});
+      ghost.repairs.try_emplace(told, Repair{leading.appended, replica.losses});
       // The first answer may speak of the loss before the last one.
       const uint64_t heard = replica.losses - (replica.lost_again ? 1 : 0);
       if (ghost.told_of.try_emplace(told, heard).first->second != replica.losses) {
@@ -164,8 +164,8 @@ void RaftChecker::CheckMatches(const Watched& watched, GroupId group,
 
 void RaftChecker::OnMembership(Watched& watched, GroupId group, Replica& replica,
                                const raft::RaftStatus& status) {
-  const bool founded = replica.membership.membership.IsEmpty() && status.membership.index == 0;
-  if (founded && replica.erased && replica.last() == 0 && !status.refilling &&
+  const bool bootstrapped = replica.membership.membership.IsEmpty() && status.membership.index == 0;
+  if (bootstrapped && replica.erased && replica.last() == 0 && !status.repairing &&
       !status.membership.membership.IsEmpty()) {
     Fail("founded-anew", watched.node->id(), group,
          "founds a group that it had and erased, with " + status.membership.membership.ToString());
@@ -202,7 +202,7 @@ void RaftChecker::OnCommit(Watched& watched, GroupId group, Replica& replica,
   Ghost& ghost = GhostOf(group);
   const NodeId node = watched.node->id();
   const raft::Index commit = status.commit;
-  if (commit < replica.commit && !status.refilling) {
+  if (commit < replica.commit && !status.repairing) {
     Fail("commit-safety", node, group,
          "its commit index went back from " + std::to_string(replica.commit) + " to " +
              std::to_string(commit));

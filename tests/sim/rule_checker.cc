@@ -68,7 +68,7 @@ void RuleChecker::OnVoteReply(SimNode& node, GroupId group, const raft::Message&
   if (!reply.granted) return;
   if (!reply.pre_vote) {
     server::Replica* const voter = node.IsUp() ? node.FindReplica(group) : nullptr;
-    if (voter != nullptr && voter->status().refilling) {
+    if (voter != nullptr && voter->status().repairing) {
       Fail("vote-while-damaged", node, group, "votes for " + Name(message.to));
     }
     return OnVote(node, group, message.term, message.to);
@@ -82,7 +82,7 @@ void RuleChecker::OnPreVote(const SimNode& node, GroupId group, const raft::Mess
                             const raft::RaftStatus& status) {
   const auto seen = seen_.find({node.id(), group});
   const auto asked = pre_campaigns_.find({group, message.to, message.term});
-  if (seen != seen_.end() && asked != pre_campaigns_.end() && !status.refilling) {
+  if (seen != seen_.end() && asked != pre_campaigns_.end() && !status.repairing) {
     // It granted it in this turn, in which its log may have changed, too.
     const raft::Position& mine =
         Later(seen->second.last, status.last) ? status.last : seen->second.last;
@@ -116,7 +116,7 @@ void RuleChecker::OnVote(const SimNode& node, GroupId group, raft::Term term, No
 }
 
 void RuleChecker::OnHeartbeat(SimNode& node, GroupId group, const raft::Message& message) {
-  if (std::get<raft::Heartbeat>(message.body).whole != 0) joining_.erase({message.to, group});
+  if (std::get<raft::Heartbeat>(message.body).repaired != 0) joining_.erase({message.to, group});
   const auto found = leading_.find({node.id(), group});
   if (found == leading_.end() || found->second.term != message.term) return;
   const Leading& leading = found->second;
@@ -187,7 +187,7 @@ void RuleChecker::CheckVoteBesideALeader(const SimNode& node, GroupId group,
 /// Where its leader leads no more it finds that out by itself: it follows nobody on and on.
 void RuleChecker::LookAtFollower(SimNode& node, GroupId group, const raft::RaftStatus& status) {
   const std::pair key{node.id(), group};
-  const bool waits = status.role == raft::Role::kFollower && status.leader && !status.refilling &&
+  const bool waits = status.role == raft::Role::kFollower && status.leader && !status.repairing &&
                      status.membership.membership.IsVoter(node.id());
   if (!waits) {
     following_.erase(key);

@@ -23,7 +23,7 @@ namespace {
 
 constexpr int64_t kSecond = 1'000'000;
 constexpr int64_t kSetupUs = 60 * kSecond;
-/// After everything was mended: elections, restarts, refills.
+/// After everything was mended: elections, restarts, repairs.
 constexpr int64_t kConvergeUs = 60 * kSecond;
 /// By then whoever holds a dead connection knows that.
 constexpr int64_t kNoticeUs = 5 * kSecond;
@@ -47,7 +47,7 @@ class SimRun final : public Judge {
         metadata_(world_),
         group_watch_(world_, recorder_, *this, outcome_.reached),
         clients_{world_,
-                 cluster_.door(),
+                 cluster_.client_network(),
                  recorder_,
                  *this,
                  outcome_.reached,
@@ -123,7 +123,7 @@ class SimRun final : public Judge {
   GroupWatch group_watch_;
   ClientContext clients_;
   size_t topics_made_ = 0;
-  std::vector<std::unique_ptr<ProducerLane>> lanes_;
+  std::vector<std::unique_ptr<PartitionProducer>> producers_;
   std::vector<std::unique_ptr<Consumer>> consumers_;
   std::vector<std::unique_ptr<MetadataClient>> metadata_clients_;
   std::vector<std::unique_ptr<GroupMember>> members_;
@@ -167,7 +167,7 @@ void SimRun::CreateTopic(size_t number) {
   request.partitions = topic.partitions;
   request.replication_factor = std::min(topic.replicas, static_cast<int32_t>(ids.size()));
   request.configs = topic.configs;
-  cluster_.door().Ask<Uuid>(
+  cluster_.client_network().Ask<Uuid>(
       OneOf(ids, random_), 10 * kSecond,
       [request](server::Broker& broker, Callback<Result<Uuid>> reply) {
         broker.CreateTopic(request, std::move(reply));
@@ -201,12 +201,13 @@ bool SimRun::Safety() {
   const std::vector<server::TopicPartition> partitions = Partitions();
   uint64_t number = 0;
   const auto add = [&](const server::TopicPartition& where, bool idempotent) {
-    lanes_.push_back(std::make_unique<ProducerLane>(
-        clients_, ProducerLane::Options{.where = where,
-                                        .idempotent = idempotent,
-                                        .number = ++number,
-                                        .by_kafka = swarm_.kafka_producers && number % 2 == 0}));
-    lanes_.back()->Start();
+    producers_.push_back(std::make_unique<PartitionProducer>(
+        clients_,
+        PartitionProducer::Options{.where = where,
+                                   .idempotent = idempotent,
+                                   .number = ++number,
+                                   .by_kafka = swarm_.kafka_producers && number % 2 == 0}));
+    producers_.back()->Start();
   };
   for (const server::TopicPartition& where : partitions) {
     for (int i = 0; i < swarm_.producers; ++i) add(where, true);
@@ -235,13 +236,13 @@ std::set<NodeId> SimRun::ChooseDead() {
   for (const NodeId id : cluster_.ids()) {
     if (cluster_.checker().IsDamaged(id)) return dead;  // it waits for the others to be filled
   }
-  const server::ClusterMetadataPtr image = cluster_.Image();
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
   for (const TopicPlan& topic : swarm_.topics) {
-    if (image->FindTopic(topic.name) == nullptr) return dead;  // nobody up knows of it yet
+    if (metadata->FindTopic(topic.name) == nullptr) return dead;  // nobody up knows of it yet
   }
   std::vector<std::vector<NodeId>> electorates;
-  for (const auto& [group, place] : image->groups) {
-    electorates.push_back(image->FindGroup(group)->replicas);
+  for (const auto& [group, place] : metadata->groups) {
+    electorates.push_back(metadata->FindGroup(group)->replicas);
     std::sort(electorates.back().begin(), electorates.back().end());
     if (cluster_.VotersOf(group) != electorates.back()) return dead;  // a change is under way
   }
@@ -274,7 +275,7 @@ bool SimRun::Elect() {
   GroupId waiting;
   const bool all = RunUntil(limit_us, [&] {
     if (!led(waiting = kControllerGroup)) return false;
-    for (const auto& [group, place] : cluster_.Image()->groups) {
+    for (const auto& [group, place] : cluster_.Metadata()->groups) {
       if (!led(waiting = group)) return false;
     }
     return true;
@@ -306,32 +307,32 @@ bool SimRun::Liveness() {
   if (!Elect()) return false;
   // Clients go on for a while: everything must be served again.
   const auto acknowledged_by_all = [this](const std::vector<uint64_t>& before) {
-    for (size_t i = 0; i < lanes_.size(); ++i) {
-      if (lanes_[i]->acknowledged() == before[i]) return false;
+    for (size_t i = 0; i < producers_.size(); ++i) {
+      if (producers_[i]->acknowledged() == before[i]) return false;
     }
     return true;
   };
   std::vector<uint64_t> before;
-  for (const auto& lane : lanes_) before.push_back(lane->acknowledged());
+  for (const auto& producer : producers_) before.push_back(producer->acknowledged());
   const bool served =
       RunUntil(swarm_.patience_us + kConvergeUs, [&] { return acknowledged_by_all(before); });
   if (!served) {
-    for (size_t i = 0; i < lanes_.size(); ++i) {
-      if (lanes_[i]->acknowledged() == before[i]) {
-        log::Warn("==== not served: {}", lanes_[i]->Describe());
+    for (size_t i = 0; i < producers_.size(); ++i) {
+      if (producers_[i]->acknowledged() == before[i]) {
+        log::Warn("==== not served: {}", producers_[i]->Describe());
       }
     }
     Fail("liveness", "a producer was not served again after everything was mended; " +
                          cluster_.WhyNotConverged());
     return false;
   }
-  for (const auto& lane : lanes_) lane->Finish();
+  for (const auto& producer : producers_) producer->Finish();
   for (const auto& consumer : consumers_) consumer->Finish();
   for (const auto& client : metadata_clients_) client->Finish();
   prober_->Finish();
   const bool idle = RunUntil(swarm_.patience_us + kConvergeUs, [this] {
-    return std::all_of(lanes_.begin(), lanes_.end(),
-                       [](const auto& lane) { return lane->IsIdle(); });
+    return std::all_of(producers_.begin(), producers_.end(),
+                       [](const auto& producer) { return producer->IsIdle(); });
   });
   if (!idle) Fail("liveness", "a batch was not answered after everything was mended");
   if (!idle || !SettleGroups() || !Converge("on the nodes that live")) return false;
@@ -359,7 +360,7 @@ void SimRun::StartGroups(uint64_t* number) {
 }
 
 GroupId SimRun::GroupOf(const server::TopicPartition& where) {
-  const auto topic = cluster_.Image()->FindTopic(where.topic);
+  const auto topic = cluster_.Metadata()->FindTopic(where.topic);
   return topic == nullptr ? GroupId()
                           : topic->partitions[static_cast<size_t>(where.partition)].group;
 }
@@ -430,7 +431,7 @@ void SimRun::JudgeMetadata() {
   for (const NodeId id : cluster_.ids()) {
     for (uint64_t number = 0; number < MetadataClient::kTopics; ++number) {
       const std::string topic = MetadataClient::TopicName(number);
-      metadata_.AddRead(topic, SeenIn(*cluster_.node(id).broker().image(), topic));
+      metadata_.AddRead(topic, SeenIn(*cluster_.node(id).broker().metadata(), topic));
     }
   }
   const std::vector<history::Anomaly> anomalies = history::CheckMetadata(metadata_.history());
@@ -443,8 +444,8 @@ void SimRun::JudgeHistory() {
                             .function = history::Function::kLogStart};
   std::map<history::Key, history::Offset> ends;
   for (const auto& [where, key] : recorder_.keys()) {
-    const server::ClusterMetadataPtr image = cluster_.Image();
-    const auto topic = image->FindTopic(where.topic);
+    const server::ClusterMetadataPtr metadata = cluster_.Metadata();
+    const auto topic = metadata->FindTopic(where.topic);
     if (topic == nullptr) continue;
     const GroupId group = topic->partitions[static_cast<size_t>(where.partition)].group;
     const int64_t log_start = cluster_.checker().log_start(group);

@@ -162,7 +162,7 @@ void ChooseFaults(Random& random, Swarm* swarm) {
     const bool is_often = often.contains(static_cast<FaultKind>(kind));
     // Whoever comes back after a power loss must find nodes that were not there from the beginning.
     const bool is_due = static_cast<FaultKind>(kind) == FaultKind::kPowerAll &&
-                        (swarm->founders < swarm->nodes || swarm->replaced > 0);
+                        (swarm->seed_nodes < swarm->nodes || swarm->replaced > 0);
     // It keeps whole clusters down for longer than others do.
     const bool is_costly = static_cast<FaultKind>(kind) == FaultKind::kNewAddress;
     const bool on = random.Chance(1, is_costly ? 3 : 2) || is_often || is_due;
@@ -209,7 +209,7 @@ void ChooseClients(Random& random, Swarm* swarm) {
 /// Consumer groups, in half of the worlds, and where their shards are to get more replicas. From a
 /// stream of its own.
 void ChooseGroups(Random random, bool faults, Swarm* swarm) {
-  if (random.Chance(1, 2) && (swarm->founders > 1 || swarm->nodes == 1)) return;
+  if (random.Chance(1, 2) && (swarm->seed_nodes > 1 || swarm->nodes == 1)) return;
   swarm->groups = random.Chance(1, 3) ? 2 : 1;
   swarm->group_members = static_cast<int>(1 + random.Below(4));
   swarm->session_us = LogUniform(random, 400 * kMs, 3 * kSecond);
@@ -225,22 +225,22 @@ void ChooseGroups(Random random, bool faults, Swarm* swarm) {
   config.min_session_timeout_ms = 300;
 }
 
-/// Most clusters are founded by all their nodes; others grow, or lose the nodes that founded them.
-/// From a stream of its own.
+/// Most clusters are bootstrapped by all their nodes; others grow, or lose the nodes that
+/// bootstrapped them. From a stream of its own.
 void ChooseOrigin(Random random, Swarm* swarm) {
-  swarm->founders = swarm->nodes;
+  swarm->seed_nodes = swarm->nodes;
   if (swarm->nodes > 1 && random.Chance(1, 3)) {
-    swarm->founders = swarm->nodes > 3 && random.Chance(1, 3) ? 3 : 1;
+    swarm->seed_nodes = swarm->nodes > 3 && random.Chance(1, 3) ? 3 : 1;
   }
   if (random.Chance(1, 3)) {
-    swarm->replaced = static_cast<int>(1 + random.Below(static_cast<uint64_t>(swarm->founders)));
+    swarm->replaced = static_cast<int>(1 + random.Below(static_cast<uint64_t>(swarm->seed_nodes)));
   }
   swarm->grows_in_peace = random.Chance(1, 2);
   while (swarm->drift_ppm.size() < static_cast<size_t>(swarm->machines())) {
     swarm->drift_ppm.push_back(static_cast<int64_t>(random.Below(200)) - 100);
   }
-  for (int i = 1; i <= swarm->founders; ++i) {
-    swarm->config.cluster.founders.push_back({NodeId(i), {"node-" + std::to_string(i), 6092}});
+  for (int i = 1; i <= swarm->seed_nodes; ++i) {
+    swarm->config.cluster.seed_nodes.push_back({NodeId(i), {"node-" + std::to_string(i), 6092}});
   }
 }
 
@@ -282,8 +282,8 @@ std::string Swarm::Describe() const {
                     std::to_string(config.storage.checkpoint_bytes) + " B, cache " +
                     std::to_string(config.storage.cache_bytes) +
                     " B, theme: " + kThemeNames[static_cast<size_t>(theme)] + "\n";
-  if (founders < nodes || replaced > 0) {
-    out += "  founded by " + std::to_string(founders) + ", of whom " + std::to_string(replaced) +
+  if (seed_nodes < nodes || replaced > 0) {
+    out += "  founded by " + std::to_string(seed_nodes) + ", of whom " + std::to_string(replaced) +
            " are replaced " + (grows_in_peace ? "before" : "during") + " the faults\n";
   }
   for (const TopicPlan& topic : topics) {

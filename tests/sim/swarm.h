@@ -94,9 +94,9 @@ struct TopicPlan {
 
 struct Swarm {
   uint64_t seed = 0;
-  int nodes = 3;     // of the whole cluster
-  int founders = 3;  // they found it; the others are admitted later
-  int replaced = 0;  // so many of the first nodes leave it for others with new ids
+  int nodes = 3;       // of the whole cluster
+  int seed_nodes = 3;  // they found it; the others are admitted later
+  int replaced = 0;    // so many of the first nodes leave it for others with new ids
   /// Before the faults begin; else while they strike.
   bool grows_in_peace = true;
   int shards = 2;
@@ -127,7 +127,7 @@ struct Swarm {
 
   // consumer groups; 0: none
   int groups = 0;
-  bool kafka_producers = false;  // every other producer comes by the Kafka door
+  bool kafka_producers = false;  // every other producer comes by the Kafka client network
   int group_members = 1;         // of each
   int64_t session_us = 6'000'000;
   int64_t rebalance_us = 6'000'000;

@@ -49,26 +49,26 @@ TEST_F(DataFolderTest, WhatWasSavedIsThereAtTheNextStart) {
     ASSERT_TRUE(folder.ok());
     DataFolderMeta meta = (*folder)->meta();
     meta.cluster_id = cluster;
-    meta.founding = std::string("\0\x01 founders", 11);
+    meta.seed_disks = std::string("\0\x01 founders", 11);
     ASSERT_TRUE((*folder)->Save(meta).ok());
   }
   auto again = Open(3);
   ASSERT_TRUE(again.ok());
   EXPECT_EQ((*again)->meta().cluster_id, cluster);
-  EXPECT_EQ((*again)->meta().founding, std::string("\0\x01 founders", 11));
+  EXPECT_EQ((*again)->meta().seed_disks, std::string("\0\x01 founders", 11));
 }
 
 TEST(CheckLogIsThere, ANodeThatWasInAClusterIsRefusedWithoutItsLog) {
   Random random(9);
   DataFolderMeta fresh{
-      .node = NodeId(3), .disk_id = Uuid::Make(random), .cluster_id = Uuid(), .founding = ""};
+      .node = NodeId(3), .disk_id = Uuid::Make(random), .cluster_id = Uuid(), .seed_disks = ""};
   DataFolderMeta joined = fresh;
   joined.cluster_id = Uuid::Make(random);
-  DataFolderMeta founded = fresh;  // it may have voted before the cluster had an id
-  founded.founding = "founders";
+  DataFolderMeta bootstrapped = fresh;  // it may have voted before the cluster had an id
+  bootstrapped.seed_disks = "founders";
   EXPECT_FALSE(fresh.HasHistory());
   EXPECT_TRUE(CheckLogIsThere(fresh, /*log_is_new=*/true).ok());
-  for (const DataFolderMeta& old : {joined, founded}) {
+  for (const DataFolderMeta& old : {joined, bootstrapped}) {
     EXPECT_TRUE(old.HasHistory());
     EXPECT_TRUE(CheckLogIsThere(old, /*log_is_new=*/false).ok());
     const Status refused = CheckLogIsThere(old, /*log_is_new=*/true);

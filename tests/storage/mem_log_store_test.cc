@@ -98,10 +98,10 @@ TEST_F(MemLogStoreFaults, ARottenEntryIsNotServedAndWritesWaitForTheReload) {
   EXPECT_TRUE((*state)->damaged);
   EXPECT_FALSE((*state)->forgot_votes) << "its term and vote are as sound as ever";
   EXPECT_EQ((*state)->last.index, 4U);
-  const auto refilled = Append(MakeEntries(5, 9, 1, 4));
+  const auto repaired = Append(MakeEntries(5, 9, 1, 4));
   disk_.RunOnce();
   shard_.RunOnce();
-  EXPECT_TRUE(refilled->value().ok());
+  EXPECT_TRUE(repaired->value().ok());
 }
 
 TEST_F(MemLogStoreFaults, AGroupMadeAfterALossIsDamaged) {

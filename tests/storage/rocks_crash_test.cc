@@ -55,7 +55,7 @@ void CrashHere(std::string_view point) {
   if (point == crash_at && --crash_countdown <= 0) ::kill(::getpid(), SIGKILL);
 }
 
-/// What a damaged group's refill ends with: the vote of its term is used up.
+/// What a damaged group's repair ends with: the vote of its term is used up.
 constexpr raft::HardState kWhole{9, NodeId(2)};
 
 /// How a child ends whose disk failed, if the store then refused everything.

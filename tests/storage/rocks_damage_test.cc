@@ -278,9 +278,9 @@ TEST_F(DamagedEntry, IsNeverServedAndTheLogIsCutBeforeIt) {
   EXPECT_FALSE(state.forgot_votes) << "that is sound";
   EXPECT_TRUE(state.checkpoint.has_value());
 
-  std::vector<raft::Entry> refill(entries_.begin() + kBad - 1, entries_.end());
+  std::vector<raft::Entry> repair(entries_.begin() + kBad - 1, entries_.end());
   GroupWrite write{kGroup};
-  write.entries = refill;
+  write.entries = repair;
   write.clear_damaged = true;
   ASSERT_TRUE(running.call().Persist(std::move(write)).ok());
   EXPECT_EQ(*running.call().Read(kGroup, {1, 40}), entries_);

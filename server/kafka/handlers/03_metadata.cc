@@ -82,14 +82,14 @@ void Answer(MetadataWork& work) {
     response.brokers.push_back(
         {node.node_id, std::move(node.host), node.port, std::move(node.rack)});
   }
-  response.cluster_id = view.image().cluster_id.ToString();
+  response.cluster_id = view.metadata().cluster_id.ToString();
   response.controller_id = view.ControllerId();
   if (request.include_cluster_authorized_operations) {
     response.cluster_authorized_operations = kClusterOperations;
   }
   const bool all = !request.topics || (work.call.version() == 0 && request.topics->empty());
   if (all) {
-    for (const auto& [name, topic] : view.image().topics) {
+    for (const auto& [name, topic] : view.metadata().topics) {
       response.topics.push_back(
           Describe(view, *topic, request.include_topic_authorized_operations));
     }
@@ -128,7 +128,7 @@ void HandleMetadata(Call<MetadataRequest> call) {
   auto work = std::make_shared<MetadataWork>(std::move(call));
   work->created = ToCreate(work->call);
   HandlerContext& shared = work->call.shared();
-  const int32_t replicas = DefaultReplicas(shared, *shared.broker.image());
+  const int32_t replicas = DefaultReplicas(shared, *shared.broker.metadata());
   if (work->created.empty() || static_cast<int32_t>(shared.broker.LiveNodes().size()) < replicas) {
     return Answer(*work);
   }

@@ -44,11 +44,11 @@ std::optional<Refusal> ReadAssignment(const Topic& asked, server::CreateTopic* c
 
 std::optional<Refusal> ReadCounts(const HandlerContext& shared, const Topic& asked,
                                   server::CreateTopic* create) {
-  const ClusterMetadataPtr image = shared.broker.image();
+  const ClusterMetadataPtr metadata = shared.broker.metadata();
   create->partitions =
       asked.num_partitions == -1 ? shared.options.default_partitions : asked.num_partitions;
-  create->replication_factor =
-      asked.replication_factor == -1 ? DefaultReplicas(shared, *image) : asked.replication_factor;
+  create->replication_factor = asked.replication_factor == -1 ? DefaultReplicas(shared, *metadata)
+                                                              : asked.replication_factor;
   if (create->partitions < 1 || create->partitions > kMaxPartitionsOfTopic) {
     return Refusal{
         Code::kInvalidPartitions,
@@ -100,7 +100,7 @@ Plan PlanNew(const Call<CreateTopicsRequest>& call, const Topic& asked) {
 Plan PlanFor(const Call<CreateTopicsRequest>& call, const Topic& asked) {
   Plan plan = PlanNew(call, asked);
   if (!std::holds_alternative<Refusal>(plan)) return plan;
-  if (call.broker().image()->FindTopic(asked.name) == nullptr) return plan;
+  if (call.broker().metadata()->FindTopic(asked.name) == nullptr) return plan;
   return Refusal{Code::kTopicAlreadyExists, "topic '" + asked.name + "' already exists"};
 }
 

@@ -49,7 +49,7 @@ void DescribeNode(const Call<DescribeConfigsRequest>& call, const Resource& aske
   std::map<std::string, std::string> rows = {
       {"auto.create.topics.enable", call.shared().options.auto_create_topics ? "true" : "false"},
       {"default.replication.factor",
-       std::to_string(DefaultReplicas(call.shared(), *call.broker().image()))},
+       std::to_string(DefaultReplicas(call.shared(), *call.broker().metadata()))},
       {"delete.topic.enable", "true"},
       {"num.partitions", std::to_string(call.shared().options.default_partitions)},
   };
@@ -81,7 +81,7 @@ DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& cal
     DescribeNode(call, asked, &result);
     return result;
   }
-  const auto topic = call.broker().image()->FindTopic(asked.name);
+  const auto topic = call.broker().metadata()->FindTopic(asked.name);
   if (topic == nullptr) {
     result.error_code = Code::kUnknownTopicOrPartition;
     return result;

@@ -14,8 +14,9 @@ void HandleAlterConfigs(Call<AlterConfigsRequest> call) {
     ConfigChanger::Resource& resource = resources.emplace_back();
     resource.type = asked.type;
     resource.name = asked.name;
-    const auto topic =
-        asked.type == ResourceType::kTopic ? call.broker().image()->FindTopic(asked.name) : nullptr;
+    const auto topic = asked.type == ResourceType::kTopic
+                           ? call.broker().metadata()->FindTopic(asked.name)
+                           : nullptr;
     if (topic != nullptr) {
       for (const auto& [name, value] : topic->configs) resource.changes[name] = std::nullopt;
     }

@@ -26,7 +26,7 @@ void Refuse(Answer* answer, Code code, std::string why) {
 
 /// What is wrong with it goes into `answer`.
 void Check(const Broker& broker, const Topic& asked, Answer* answer) {
-  const auto topic = broker.image()->FindTopic(asked.name);
+  const auto topic = broker.metadata()->FindTopic(asked.name);
   if (topic == nullptr) {
     return Refuse(answer, Code::kUnknownTopicOrPartition, "there is no topic '" + asked.name + "'");
   }

@@ -50,7 +50,7 @@ std::vector<ElectLeadersResponse::Topic> AskedFor(const ClusterView& view,
     }
     return topics;
   }
-  for (const auto& [name, topic] : view.image().topics) {
+  for (const auto& [name, topic] : view.metadata().topics) {
     topics.push_back({.name = name});
     for (const PartitionInfo& partition : topic->partitions) {
       topics.back().partitions.push_back({.index = partition.partition});

@@ -40,7 +40,7 @@ std::string ChangedList(const std::string& now, Operation operation, const std::
 
 std::string ValueNow(const Broker& broker, const std::string& topic_name,
                      const std::string& config) {
-  const auto topic = broker.image()->FindTopic(topic_name);
+  const auto topic = broker.metadata()->FindTopic(topic_name);
   if (topic == nullptr) return "";
   for (TopicConfigRow& row : DescribeTopicConfig(topic->configs)) {
     if (row.name == config) return std::move(row.value);

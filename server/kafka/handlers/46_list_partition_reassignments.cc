@@ -81,10 +81,10 @@ std::optional<std::set<TopicPartition>> AskedFor(const ListPartitionReassignment
 
 void HandleListPartitionReassignments(Call<ListPartitionReassignmentsRequest> call) {
   auto work = std::make_shared<ListReassignmentsWork>(std::move(call));
-  const ClusterMetadataPtr image = work->call.broker().image();
+  const ClusterMetadataPtr metadata = work->call.broker().metadata();
   const auto asked = AskedFor(work->call.request);
   std::vector<std::pair<TopicPartition, PartitionInfo>> suspects;
-  for (const auto& [name, topic] : image->topics) {
+  for (const auto& [name, topic] : metadata->topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       const TopicPartition where{name, partition.partition};
       // A partition whose replicas were never changed is where it should be.

@@ -14,7 +14,7 @@ void HandleDescribeCluster(Call<DescribeClusterRequest> call) {
     return call.Answer(response);
   }
   const ClusterView view(call.shared());
-  response.cluster_id = view.image().cluster_id.ToString();
+  response.cluster_id = view.metadata().cluster_id.ToString();
   response.controller_id = view.ControllerId();
   response.brokers = view.Nodes();
   if (call.request.include_cluster_authorized_operations) {

@@ -18,7 +18,7 @@ std::set<std::string> NamesFrom(const ClusterView& view,
   std::set<std::string> names;
   for (const auto& topic : request.topics) names.insert(topic.name);
   if (request.topics.empty()) {
-    for (const auto& [name, topic] : view.image().topics) names.insert(name);
+    for (const auto& [name, topic] : view.metadata().topics) names.insert(name);
   }
   if (request.cursor) names.erase(names.begin(), names.lower_bound(request.cursor->topic));
   return names;

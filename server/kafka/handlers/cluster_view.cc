@@ -7,8 +7,8 @@ namespace {
 
 constexpr int32_t kUsualReplicas = 3;
 
-std::optional<NodeEndpoint> RegisteredEndpoint(const ClusterMetadata& image, NodeId id) {
-  const NodeInfo* node = image.FindNode(id);
+std::optional<NodeEndpoint> RegisteredEndpoint(const ClusterMetadata& metadata, NodeId id) {
+  const NodeInfo* node = metadata.FindNode(id);
   if (node == nullptr || node->kafka.port == 0) return std::nullopt;
   NodeEndpoint endpoint{
       .node_id = id.value(), .host = node->kafka.host, .port = node->kafka.port, .rack = {}};
@@ -21,39 +21,39 @@ std::optional<NodeEndpoint> RegisteredEndpoint(const ClusterMetadata& image, Nod
 ClusterView::ClusterView(HandlerContext& shared)
     : broker_(shared.broker),
       topic_ids_(shared.topic_ids),
-      image_(shared.broker.image()),
+      metadata_(shared.broker.metadata()),
       only_live_(shared.broker.LiveController().has_value()) {
   for (const NodeId node : broker_.LiveNodes()) live_.insert(node);
   live_.insert(broker_.self());
 }
 
 const TopicInfo* ClusterView::FindTopic(const std::string& name) const {
-  const auto found = image_->topics.find(name);
-  return found == image_->topics.end() ? nullptr : found->second.get();
+  const auto found = metadata_->topics.find(name);
+  return found == metadata_->topics.end() ? nullptr : found->second.get();
 }
 
 const TopicInfo* ClusterView::FindTopic(const Uuid& id) const {
-  if (by_id_ == nullptr) by_id_ = topic_ids_.IndexOf(image_);
+  if (by_id_ == nullptr) by_id_ = topic_ids_.IndexOf(metadata_);
   const auto found = by_id_->topics.find(id);
   return found == by_id_->topics.end() ? nullptr : found->second;
 }
 
 bool ClusterView::IsReachable(NodeId id) const {
-  const NodeInfo* node = image_->FindNode(id);
+  const NodeInfo* node = metadata_->FindNode(id);
   return node != nullptr && node->kafka.port != 0 && live_.contains(id);
 }
 
 std::vector<NodeEndpoint> ClusterView::Nodes() const {
   std::vector<NodeEndpoint> nodes;
-  for (const auto& [id, node] : image_->nodes) {
+  for (const auto& [id, node] : metadata_->nodes) {
     if (only_live_ && !live_.contains(id)) continue;
-    if (auto endpoint = RegisteredEndpoint(*image_, id)) nodes.push_back(*std::move(endpoint));
+    if (auto endpoint = RegisteredEndpoint(*metadata_, id)) nodes.push_back(*std::move(endpoint));
   }
   return nodes;
 }
 
 std::optional<NodeEndpoint> ClusterView::EndpointOf(NodeId node) const {
-  return live_.contains(node) ? RegisteredEndpoint(*image_, node) : std::nullopt;
+  return live_.contains(node) ? RegisteredEndpoint(*metadata_, node) : std::nullopt;
 }
 
 int32_t ClusterView::ControllerId() const {
@@ -96,7 +96,7 @@ PartitionLine ClusterView::Describe(const TopicInfo& topic, const PartitionInfo&
 std::optional<LeaderHint> HintFor(const Broker& broker, const TopicPartition& where) {
   const std::optional<KnownLeader> leader = broker.KnownLeaderOf(where);
   if (!leader || leader->node == broker.self()) return std::nullopt;
-  auto endpoint = RegisteredEndpoint(*broker.image(), leader->node);
+  auto endpoint = RegisteredEndpoint(*broker.metadata(), leader->node);
   if (!endpoint) return std::nullopt;
   return LeaderHint{{leader->node.value(), leader->epoch}, *std::move(endpoint)};
 }
@@ -117,10 +117,10 @@ Code CheckLeaderEpoch(const Broker& broker, const TopicPartition& where, int32_t
   return epoch > leader->epoch ? Code::kUnknownLeaderEpoch : Code::kNone;
 }
 
-int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& image) {
+int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& metadata) {
   if (shared.options.default_replicas > 0) return shared.options.default_replicas;
-  // Founders count from the beginning: a topic that is asked for while they start waits for them.
-  const auto nodes = std::count_if(image.nodes.begin(), image.nodes.end(),
+  // Seed nodes count from the beginning: a topic that is asked for while they start waits for them.
+  const auto nodes = std::count_if(metadata.nodes.begin(), metadata.nodes.end(),
                                    [](const auto& node) { return !node.second.removing; });
   return std::clamp(static_cast<int32_t>(nodes), 1, kUsualReplicas);
 }

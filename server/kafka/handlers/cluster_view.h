@@ -36,7 +36,7 @@ class ClusterView {
  public:
   explicit ClusterView(HandlerContext& shared);
 
-  const ClusterMetadata& image() const { return *image_; }
+  const ClusterMetadata& metadata() const { return *metadata_; }
   /// nullptr: there is none.
   const TopicInfo* FindTopic(const std::string& name) const;
   const TopicInfo* FindTopic(const Uuid& id) const;
@@ -57,7 +57,7 @@ class ClusterView {
 
   const Broker& broker_;
   TopicIds& topic_ids_;
-  const ClusterMetadataPtr image_;
+  const ClusterMetadataPtr metadata_;
   const bool only_live_;  // are named: this node hears of a controller
   mutable std::shared_ptr<const TopicIds::Index> by_id_;  // once it is asked for
   std::set<NodeId> live_;
@@ -77,7 +77,7 @@ void AddEndpoint(const NodeEndpoint& endpoint, std::vector<NodeEndpoint>* endpoi
 Code CheckLeaderEpoch(const Broker& broker, const TopicPartition& where, int32_t epoch);
 
 /// How many replicas a topic gets whose maker says nothing, or -1.
-int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& image);
+int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& metadata);
 
 /// A request's time, as the broker takes it.
 int64_t TimeoutUs(int32_t timeout_ms);

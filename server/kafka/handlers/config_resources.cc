@@ -21,7 +21,7 @@ bool IsNode(const Broker& broker, const std::string& name) {
   int32_t id = 0;
   const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id);
   return error == std::errc() && end == name.data() + name.size() &&
-         broker.image()->FindNode(NodeId(id)) != nullptr;
+         broker.metadata()->FindNode(NodeId(id)) != nullptr;
 }
 
 ConfigRefusal CheckBrokerChanges(const Broker& broker, const std::string& name,
@@ -59,7 +59,7 @@ ConfigRefusal CheckChanges(const Broker& broker, ResourceType type, const std::s
   if (type != ResourceType::kTopic) {
     return {Code::kInvalidRequest, "only topics and nodes have configs here"};
   }
-  const auto topic = broker.image()->FindTopic(name);
+  const auto topic = broker.metadata()->FindTopic(name);
   if (topic == nullptr) {
     return {Code::kUnknownTopicOrPartition, "there is no topic '" + name + "'"};
   }

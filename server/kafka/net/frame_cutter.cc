@@ -19,10 +19,10 @@ constexpr size_t kLeastSpace = 16 << 10;
 /// Who probably speaks, for the person who reads the log: the first bytes of others' protocols make
 /// lengths that can't be.
 std::string WhoSpeaks(std::string_view head) {
-  constexpr std::pair<std::string_view, const char*> kStrangers[] = {
+  constexpr std::pair<std::string_view, const char*> kOtherProtocols[] = {
       {"GET ", "HTTP"}, {"POST", "HTTP"}, {"PUT ", "HTTP"},   {"HEAD", "HTTP"},
       {"OPTI", "HTTP"}, {"PRI ", "gRPC"}, {"\x16\x03", "TLS"}};
-  for (const auto& [start, protocol] : kStrangers) {
+  for (const auto& [start, protocol] : kOtherProtocols) {
     if (!head.starts_with(start)) continue;
     return std::string(": it looks like ") + protocol + "; this port speaks Kafka's protocol";
   }

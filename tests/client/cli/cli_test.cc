@@ -205,7 +205,7 @@ TEST_F(LineSourceTest, LinesThatEndInCarriageReturnsAloneAreNotOneRecord) {
   EXPECT_TRUE(lines[0].starts_with("the input's lines end in carriage returns alone")) << lines[0];
 }
 
-TEST_F(LineSourceTest, LinesLongerThanAReadAreWhole) {
+TEST_F(LineSourceTest, LinesLongerThanAReadAreInSync) {
   const std::string line(300'000, 'x');
   EXPECT_EQ(LinesOf("a\n" + line + "\nb\n"), (Lines{"a", line, "b"}));
 }

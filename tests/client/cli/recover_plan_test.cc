@@ -270,7 +270,7 @@ TEST(RecoverPlan, ANodeWithANewDiskHoldsNothingOfTheOldOne) {
   EXPECT_EQ(Removed(plan), (Nodes{2, 3}));
 }
 
-TEST(RecoverPlan, AClusterThatIsJustBeingFoundedHasNothingToRecover) {
+TEST(RecoverPlan, AClusterThatIsJustBeingBootstrappedHasNothingToRecover) {
   World world(3);
   auto surveys = world.Left({1});
   surveys[0].set_cluster_id("00000000-0000-0000-0000-000000000000");

@@ -178,10 +178,10 @@ void BrokerInterceptor::InspectPartition(TopicPartition where,
 
 // ---- what this node knows ----
 
-ClusterMetadataPtr BrokerInterceptor::image() const {
+ClusterMetadataPtr BrokerInterceptor::metadata() const {
   const std::lock_guard lock(mutex_);
   if (metadata_ != nullptr) return metadata_;
-  const ClusterMetadataPtr real = real_.image();
+  const ClusterMetadataPtr real = real_.metadata();
   if (grpc_ports_.empty()) return real;
   if (ports_of_ != real) {
     auto with_ports = std::make_shared<ClusterMetadata>(*real);

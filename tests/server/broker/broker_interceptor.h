@@ -107,7 +107,7 @@ class BrokerInterceptor final : public Broker {
   void InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) override;
   void HandOver(TopicPartition where, NodeId to, Callback<Status> done) override;
 
-  ClusterMetadataPtr image() const override;
+  ClusterMetadataPtr metadata() const override;
   NodeId self() const override { return real_.self(); }
   std::optional<KnownLeader> KnownLeaderOf(const TopicPartition& where) const override;
   std::optional<NodeId> ControllerLeader() const override {

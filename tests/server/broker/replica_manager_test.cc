@@ -26,13 +26,13 @@ class ReplicaRouterTest : public testing::Test {
                                     .store = store_,
                                     .transport = transport_,
                                     .observer = observer_,
-                                    .image = image_,
+                                    .metadata = metadata_,
                                     .date = date_,
                                     .shards = {&shard_},
                                     .base = {}};
     router_.emplace(std::move(context), store_.Load().value());
   }
-  /// And is commanded to found the group alone.
+  /// And is commanded to bootstrap the group alone.
   void StartAndFound() {
     Start();
     auto topic = std::make_shared<TopicInfo>();
@@ -40,7 +40,7 @@ class ReplicaRouterTest : public testing::Test {
     topic->partitions = {{.partition = 0,
                           .group = kGroup,
                           .replicas = {NodeId(1)},
-                          .founders = {NodeId(1)},
+                          .first_voters = {NodeId(1)},
                           .revision = kFirstRevision,
                           .leaving = {}}};
     router_->StartPartition(topic->partitions.front(), topic, /*bootstrap=*/true);
@@ -64,7 +64,7 @@ class ReplicaRouterTest : public testing::Test {
   }
 
   Config config_;
-  MetadataCache image_;
+  MetadataCache metadata_;
   ClusterClock date_;
   storage::ManualExecutor shard_;
   storage::ManualExecutor disk_;
@@ -76,7 +76,7 @@ class ReplicaRouterTest : public testing::Test {
 
 /// The node lost its power, and with it the end of the controller's log, which says that the
 /// partition was moved to another node (or deleted): what that one acknowledged would be lost.
-TEST_F(ReplicaRouterTest, GroupThatWasErasedHereIsNeverFoundedAnew) {
+TEST_F(ReplicaRouterTest, GroupThatWasErasedHereIsNeverBootstrappedAnew) {
   StartAndFound();
   EXPECT_EQ(StatusOfReplica().role, raft::Role::kLeader);
   router_->ErasePartition(kGroup);
@@ -88,8 +88,9 @@ TEST_F(ReplicaRouterTest, GroupThatWasErasedHereIsNeverFoundedAnew) {
   EXPECT_NE(StatusOfReplica().role, raft::Role::kLeader);
 }
 
-/// After a power loss of all, without a majority, no image names the partitions of a node's disk.
-TEST_F(ReplicaRouterTest, ReplicasAreSurveyedAlsoBeforeAnImageNamesThem) {
+/// After a power loss of all, without a majority, no metadata names the partitions of a node's
+/// disk.
+TEST_F(ReplicaRouterTest, ReplicasAreSurveyedAlsoBeforeMetadataNamesThem) {
   StartAndFound();
   const SurveyedReplica running = SurveyOfReplica();
   EXPECT_EQ(running.group, kGroup);

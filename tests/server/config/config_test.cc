@@ -71,7 +71,8 @@ TEST(ConfigTest, WithoutAnyConfigItIsAOneNodeCluster) {
   const LoadedConfig loaded = LoadConfig(std::nullopt, {});
   EXPECT_THAT(loaded.problems, IsEmpty());
   EXPECT_EQ(loaded.config.data_dir, "./data");
-  EXPECT_THAT(loaded.config.cluster.founders, ElementsAre(Founder{NodeId(1), {"127.0.0.1", 6092}}));
+  EXPECT_THAT(loaded.config.cluster.seed_nodes,
+              ElementsAre(SeedNode{NodeId(1), {"127.0.0.1", 6092}}));
   EXPECT_EQ(loaded.config.grpc.advertised->ToString(), "127.0.0.1:7092");
 }
 
@@ -160,7 +161,7 @@ TEST(ConfigTest, SettingsWinOverTheFile) {
   EXPECT_EQ(loaded.config.shards, 4);
 }
 
-TEST(ConfigTest, FoundersReadTheSameFromFileAndCommandLine) {
+TEST(ConfigTest, SeedNodesReadTheSameFromFileAndCommandLine) {
   const LoadedConfig file = FromYaml(
       "node: {id: 2}\npeer: {listen: 127.0.0.1:6093}\n"
       "cluster:\n  founders:\n    - {id: 1, address: '127.0.0.1:6092'}\n"
@@ -169,8 +170,8 @@ TEST(ConfigTest, FoundersReadTheSameFromFileAndCommandLine) {
                                           "cluster.founders=1@127.0.0.1:6092,2@127.0.0.1:6093"});
   EXPECT_THAT(file.problems, IsEmpty());
   EXPECT_THAT(line.problems, IsEmpty());
-  EXPECT_THAT(file.config.cluster.founders, SizeIs(2));
-  EXPECT_EQ(file.config.cluster.founders, line.config.cluster.founders);
+  EXPECT_THAT(file.config.cluster.seed_nodes, SizeIs(2));
+  EXPECT_EQ(file.config.cluster.seed_nodes, line.config.cluster.seed_nodes);
 }
 
 TEST(ConfigTest, SizesMayCarryASuffix) {
@@ -218,7 +219,7 @@ TEST(ConfigTest, MalformedSettingIsRefused) {
   EXPECT_THAT(FromSettings({"shards"}).problems, ElementsAre(HasSubstr("key=value")));
 }
 
-TEST(ConfigTest, FoundersWithoutThisNodeAreRefusedUnlessJoining) {
+TEST(ConfigTest, SeedNodesWithoutThisNodeAreRefusedUnlessJoining) {
   const std::string others = "cluster.founders=2@127.0.0.1:6093,3@127.0.0.1:6094";
   EXPECT_THAT(FromSettings({others}).problems,
               ElementsAre(StartsWith("cluster.founders: does not list this node")));
@@ -247,7 +248,7 @@ TEST(ConfigTest, JoiningNodeMustKnowWhomToAsk) {
               ElementsAre(StartsWith("cluster.join: ")));
 }
 
-TEST(ConfigTest, FounderAtAnotherAddressThanItsOwnIsRefused) {
+TEST(ConfigTest, SeedNodeAtAnotherAddressThanItsOwnIsRefused) {
   EXPECT_THAT(FromSettings({"cluster.founders=1@127.0.0.1:6999"}).problems,
               ElementsAre(HasSubstr("but peer.advertised is 127.0.0.1:6092")));
 }
@@ -258,7 +259,7 @@ TEST(ConfigTest, AFolderIsNoConfigAndAnEmptyFileIsTheDefaults) {
   EXPECT_THAT(LoadConfig("/dev/null", {}).problems, IsEmpty());
 }
 
-TEST(ConfigTest, FoundersThatRepeatAnIdOrAnAddressAreRefused) {
+TEST(ConfigTest, SeedNodesThatRepeatAnIdOrAnAddressAreRefused) {
   EXPECT_THAT(FromSettings({"cluster.founders=1@127.0.0.1:6092,2@h:1,2@h:2"}).problems,
               ElementsAre("cluster.founders: lists node 2 twice."));
   EXPECT_THAT(FromSettings({"cluster.founders=1@127.0.0.1:6092,2@h:1,3@h:1"}).problems,
@@ -302,7 +303,7 @@ TEST(ConfigTest, ElectionTimeoutMustSpanThreeHeartbeats) {
               ElementsAre(StartsWith("raft.election_timeout_ms: must be at least 3 times")));
 }
 
-TEST(ConfigTest, TimesOfRaftAreWholeTicks) {
+TEST(ConfigTest, TimesOfRaftAreInSyncTicks) {
   EXPECT_THAT(FromSettings({"raft.heartbeat_ms=105"}).problems,
               ElementsAre(HasSubstr("must be a multiple of 10 ms")));
 }
@@ -353,7 +354,7 @@ TEST(ConfigTest, BlanksAndCapitalsDoNotChangeNumbersAndWords) {
   EXPECT_EQ(loaded.config.storage.min_free_bytes, Config::kAuto);
   EXPECT_EQ(loaded.config.log.level, "info");
   EXPECT_EQ(loaded.config.node.rack, "a b");
-  EXPECT_THAT(loaded.config.cluster.founders, SizeIs(2));
+  EXPECT_THAT(loaded.config.cluster.seed_nodes, SizeIs(2));
 }
 
 TEST(ConfigTest, EveryWayToSaveAFileGivesTheSameConfig) {

@@ -1,4 +1,4 @@
-// Bootstrap: every combination of empty, wiped and absent founders. Simulated nodes with real
+// Bootstrap: every combination of empty, wiped and absent seed_nodes. Simulated nodes with real
 // drivers.
 #include "server/controller/bootstrap.h"
 
@@ -9,17 +9,17 @@
 namespace jangada::server {
 namespace {
 
-std::vector<Founder> FoundersList(int count) {
-  std::vector<Founder> founders;
-  for (int id = 1; id <= count; ++id) founders.push_back({NodeId(id), PeerEndpoint(id)});
-  return founders;
+std::vector<SeedNode> SeedNodesList(int count) {
+  std::vector<SeedNode> seed_nodes;
+  for (int id = 1; id <= count; ++id) seed_nodes.push_back({NodeId(id), PeerEndpoint(id)});
+  return seed_nodes;
 }
 
 class MemoryIdentity final : public IdentityStore {
  public:
-  Status SaveBootstrap(const std::vector<FounderDisk>& founders) override {
+  Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) override {
     if (fail) return Error{ErrorCode::kIoError, "the disk is broken"};
-    identity.founding = founders;
+    identity.seed_disks = seed_nodes;
     return {};
   }
   Status SaveCluster(const Uuid& cluster_id) override {
@@ -30,12 +30,12 @@ class MemoryIdentity final : public IdentityStore {
   bool fail = false;
 };
 
-/// A machine room: nodes whose disks and processes come and go. A node that founded and is up
+/// A machine room: nodes whose disks and processes come and go. A node that bootstrapped and is up
 /// makes, with a majority of its fellows, the cluster's first record; that is all that is simulated
 /// of Raft.
 class Room {
  public:
-  explicit Room(int founders) : founders_(FoundersList(founders)) {}
+  explicit Room(int seed_nodes) : seed_nodes_(SeedNodesList(seed_nodes)) {}
 
   void Start(int id, uint64_t disk_seed) {
     Node& node = nodes_[id];
@@ -46,7 +46,7 @@ class Room {
     node.result.reset();
     node.transport = std::make_unique<FakeTransport>(NodeId(id), network_);
     network_.SetHandler(NodeId(id), [this, id](NodeId, const PeerCall& call, auto reply) {
-      if (call.method != kFoundingProbe) {  // registering: the log takes every disk here
+      if (call.method != kBootstrapProbe) {  // registering: the log takes every disk here
         request::Answer done;
         if (leader_ != 0 && id != leader_) {
           done = request::Refusal({ErrorCode::kNotLeader, "this node does not lead"});
@@ -58,19 +58,19 @@ class Room {
       ASSERT_TRUE(question.ok()) << question.error();
       const Node& asked = nodes_.at(id);
       reply(EncodeProbeAnswer(
-          AnswerProbe(asked.store.identity, founders_, asked.image.get(), *question)));
+          AnswerProbe(asked.store.identity, seed_nodes_, asked.metadata.get(), *question)));
     });
     if (!node.store.identity.IsEmpty()) return;
     node.driver = std::make_unique<BootstrapDriver>(
-        executor_, *node.transport, node.store, node.store.identity, founders_,
-        [&node](const Founder& member) { node.named.push_back(member); });
+        executor_, *node.transport, node.store, node.store.identity, seed_nodes_,
+        [&node](const SeedNode& member) { node.named.push_back(member); });
     node.driver->Start([&node](Result<NodeIdentity> result) { node.result = std::move(result); });
   }
 
   void Stop(int id) {
     network_.TakeDown(NodeId(id));
     nodes_[id].driver.reset();
-    nodes_[id].image.reset();
+    nodes_[id].metadata.reset();
   }
 
   /// The node `from`, a member of a cluster, dials `to`.
@@ -81,23 +81,25 @@ class Room {
     nodes_[id].store = MemoryIdentity();
   }
 
-  /// The founders' group decides its first record; those of `members` learn it.
+  /// The seed nodes' group decides its first record; those of `members` learn it.
   void FormCluster(std::initializer_list<int> members) {
-    auto image = std::make_shared<ClusterMetadata>();
-    MustFold(record::FoundCluster{MakeUuid(7), nodes_.at(*members.begin()).store.identity.founding},
-             image.get());
-    SetImage(members, image);
+    auto metadata = std::make_shared<ClusterMetadata>();
+    MustApply(
+        record::FoundCluster{MakeUuid(7), nodes_.at(*members.begin()).store.identity.seed_disks},
+        metadata.get());
+    SetMetadata(members, metadata);
   }
-  void SetImage(std::initializer_list<int> members, std::shared_ptr<const ClusterMetadata> image) {
+  void SetMetadata(std::initializer_list<int> members,
+                   std::shared_ptr<const ClusterMetadata> metadata) {
     for (const int id : members) {
-      nodes_.at(id).image = image;
-      nodes_.at(id).store.identity.cluster_id = image->cluster_id;
+      nodes_.at(id).metadata = metadata;
+      nodes_.at(id).store.identity.cluster_id = metadata->cluster_id;
     }
   }
 
   void RunForSeconds(int seconds) { executor_.RunFor(seconds * 1'000'000LL); }
 
-  bool Founded(int id) { return nodes_.at(id).result && nodes_.at(id).result->ok(); }
+  bool Bootstrapped(int id) { return nodes_.at(id).result && nodes_.at(id).result->ok(); }
   bool Waits(int id) { return !nodes_.at(id).result.has_value(); }
   std::string Refusal(int id) {
     const auto& result = nodes_.at(id).result;
@@ -105,8 +107,8 @@ class Room {
   }
   NodeIdentity identity(int id) { return nodes_.at(id).store.identity; }
   MemoryIdentity& store(int id) { return nodes_[id].store; }
-  ClusterMetadata image(int id) { return *nodes_.at(id).image; }
-  const std::vector<Founder>& named(int id) { return nodes_.at(id).named; }
+  ClusterMetadata metadata(int id) { return *nodes_.at(id).metadata; }
+  const std::vector<SeedNode>& named(int id) { return nodes_.at(id).named; }
   /// Nodes register with this one alone.
   void SetLeader(int id) { leader_ = id; }
 
@@ -116,25 +118,25 @@ class Room {
     std::unique_ptr<FakeTransport> transport;
     std::unique_ptr<BootstrapDriver> driver;
     std::optional<Result<NodeIdentity>> result;
-    std::shared_ptr<const ClusterMetadata> image;
-    std::vector<Founder> named;  // members that its transport was told of
+    std::shared_ptr<const ClusterMetadata> metadata;
+    std::vector<SeedNode> named;  // members that its transport was told of
   };
 
   FakeExecutor executor_;
   FakeNetwork network_{executor_};
-  std::vector<Founder> founders_;
+  std::vector<SeedNode> seed_nodes_;
   std::map<int, Node> nodes_;
   int leader_ = 0;  // 0: whoever is asked
 };
 
-TEST(Bootstrap, AOneNodeClusterIsFoundedAfterListeningForAMoment) {
+TEST(Bootstrap, AOneNodeClusterIsBootstrappedAfterListeningForAMoment) {
   Room room(1);
   room.Start(1, 11);
   EXPECT_TRUE(room.Waits(1)) << "a cluster that it forgot may be about to call it";
   room.RunForSeconds(1);
-  EXPECT_TRUE(room.Founded(1));
-  ASSERT_EQ(room.identity(1).founding.size(), 1u);
-  EXPECT_EQ(room.identity(1).founding[0].disk_id, MakeUuid(11));
+  EXPECT_TRUE(room.Bootstrapped(1));
+  ASSERT_EQ(room.identity(1).seed_disks.size(), 1u);
+  EXPECT_EQ(room.identity(1).seed_disks[0].disk_id, MakeUuid(11));
 }
 
 TEST(Bootstrap, ThreeEmptyNodesFoundTheSameCluster) {
@@ -142,13 +144,13 @@ TEST(Bootstrap, ThreeEmptyNodesFoundTheSameCluster) {
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
   room.RunForSeconds(2);
   for (const int id : {1, 2, 3}) {
-    EXPECT_TRUE(room.Founded(id));
-    EXPECT_EQ(room.identity(id).founding, room.identity(1).founding);
+    EXPECT_TRUE(room.Bootstrapped(id));
+    EXPECT_EQ(room.identity(id).seed_disks, room.identity(1).seed_disks);
     EXPECT_TRUE(room.identity(id).cluster_id.IsZero()) << "group 0 decides the id, not a node";
   }
 }
 
-TEST(Bootstrap, NothingIsFoundedWhileAFounderIsAbsentHoweverLong) {
+TEST(Bootstrap, NothingIsBootstrappedWhileASeedNodeIsAbsentHoweverLong) {
   for (const int absent : {1, 2, 3}) {
     Room room(3);
     for (const int id : {1, 2, 3}) {
@@ -162,7 +164,7 @@ TEST(Bootstrap, NothingIsFoundedWhileAFounderIsAbsentHoweverLong) {
     }
     room.Start(absent, 10 + absent);
     room.RunForSeconds(2);
-    for (const int id : {1, 2, 3}) EXPECT_TRUE(room.Founded(id));
+    for (const int id : {1, 2, 3}) EXPECT_TRUE(room.Bootstrapped(id));
   }
 }
 
@@ -211,14 +213,14 @@ TEST(Bootstrap, TwoWipedNodesOfThreeAreRefusedWhenTheThirdSaysThatAClusterExists
   EXPECT_NE(room.Refusal(2), "");
 }
 
-TEST(Bootstrap, TwoWipedNodesWaitForAThirdThatKnowsItsClusterButNotYetItsImage) {
+TEST(Bootstrap, TwoWipedNodesWaitForAThirdThatKnowsItsClusterButNotYetItsMetadata) {
   Room room(3);
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
   room.RunForSeconds(2);
   room.FormCluster({1, 2, 3});
   room.Wipe(1);
   room.Wipe(2);
-  room.Stop(3);  // forgets its image, as a restart does until group 0 has a leader
+  room.Stop(3);  // forgets its metadata, as a restart does until group 0 has a leader
   room.Start(1, 21);
   room.Start(2, 22);
   room.Start(3, 13);
@@ -235,49 +237,49 @@ TEST(Bootstrap, AllWipedNodesFoundANewCluster) {
   for (const int id : {1, 2, 3}) room.Wipe(id);
   for (const int id : {1, 2, 3}) room.Start(id, 20 + id);
   room.RunForSeconds(2);
-  for (const int id : {1, 2, 3}) EXPECT_TRUE(room.Founded(id));
+  for (const int id : {1, 2, 3}) EXPECT_TRUE(room.Bootstrapped(id));
 }
 
-TEST(Bootstrap, ANodeWipedBetweenItsAnswerAndItsFoundingDoesNotFoundInItsOldName) {
+TEST(Bootstrap, ANodeWipedBetweenItsAnswerAndItsBootstrapDoesNotFoundInItsOldName) {
   Room room(3);
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
-  room.RunForSeconds(2);  // all founded; no record is decided yet
+  room.RunForSeconds(2);  // all bootstrapped; no record is decided yet
   room.Wipe(2);
   room.Start(2, 22);
   room.RunForSeconds(60);
   EXPECT_TRUE(room.Waits(2)) << "the others count votes in the name of the disk that is gone";
 }
 
-TEST(Bootstrap, AFounderSlowerThanTheClusterJoinsItsBootstrap) {
+TEST(Bootstrap, ASeedNodeSlowerThanTheClusterJoinsItsBootstrap) {
   Room room(3);
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
   room.RunForSeconds(2);
   room.FormCluster({1, 2, 3});
   // Node 3 with the very disk that it was counted with, but stopped before it stored anything.
   room.Stop(3);
-  room.store(3).identity.founding.clear();
+  room.store(3).identity.seed_disks.clear();
   room.store(3).identity.cluster_id = Uuid();
   room.Start(3, 13);
   room.RunForSeconds(5);
-  EXPECT_TRUE(room.Founded(3)) << room.Refusal(3);
-  EXPECT_EQ(room.identity(3).founding, room.identity(1).founding);
+  EXPECT_TRUE(room.Bootstrapped(3)) << room.Refusal(3);
+  EXPECT_EQ(room.identity(3).seed_disks, room.identity(1).seed_disks);
   EXPECT_EQ(room.identity(3).cluster_id, MakeUuid(7));
 }
 
-TEST(Bootstrap, AFounderSlowerThanTheOthersHelpsTheOneThatIsLeftOfThem) {
+TEST(Bootstrap, ASeedNodeSlowerThanTheOthersHelpsTheOneThatIsLeftOfThem) {
   for (const bool formed : {false, true}) {
     Room room(3);
     for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
     room.RunForSeconds(2);
     if (formed) room.FormCluster({1, 2, 3});
     for (const int id : {1, 2, 3}) room.Stop(id);
-    room.store(3).identity.founding.clear();  // it was stopped before it stored anything
+    room.store(3).identity.seed_disks.clear();  // it was stopped before it stored anything
     room.store(3).identity.cluster_id = Uuid();
     room.Start(1, 11);  // alone it is no majority, so it cannot tell who belongs to the cluster
     room.Start(3, 13);
     room.RunForSeconds(5);
-    EXPECT_TRUE(room.Founded(3)) << formed << room.Refusal(3);
-    EXPECT_EQ(room.identity(3).founding, room.identity(1).founding);
+    EXPECT_TRUE(room.Bootstrapped(3)) << formed << room.Refusal(3);
+    EXPECT_EQ(room.identity(3).seed_disks, room.identity(1).seed_disks);
   }
 }
 
@@ -291,13 +293,14 @@ TEST(Bootstrap, AnAdmittedNodeJoinsAndAStrangerIsToldHow) {
   EXPECT_NE(room.Refusal(4).find("`jangada node add 4`"), std::string::npos);
   EXPECT_EQ(room.Refusal(4).find("remove"), std::string::npos);
 
-  auto image = std::make_shared<ClusterMetadata>(room.image(1));
-  MustFold(record::AdmitNode{NodeId(4)}, image.get());
-  room.SetImage({1, 2, 3}, image);
+  auto metadata = std::make_shared<ClusterMetadata>(room.metadata(1));
+  MustApply(record::AdmitNode{NodeId(4)}, metadata.get());
+  room.SetMetadata({1, 2, 3}, metadata);
   room.Start(4, 14);
   room.RunForSeconds(5);
-  EXPECT_TRUE(room.Founded(4)) << room.Refusal(4);
-  EXPECT_TRUE(room.identity(4).founding.empty()) << "it founded nothing, so it bootstraps nothing";
+  EXPECT_TRUE(room.Bootstrapped(4)) << room.Refusal(4);
+  EXPECT_TRUE(room.identity(4).seed_disks.empty())
+      << "it founded nothing, so it bootstraps nothing";
   EXPECT_EQ(room.identity(4).cluster_id, MakeUuid(7));
 }
 
@@ -306,12 +309,12 @@ TEST(Bootstrap, ANodeThatOneLaggingMemberDoesNotKnowYetIsNotRefused) {
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
   room.RunForSeconds(2);
   room.FormCluster({1, 2, 3});
-  auto image = std::make_shared<ClusterMetadata>(room.image(1));
-  MustFold(record::AdmitNode{NodeId(4)}, image.get());
-  room.SetImage({2}, image);  // 1 and 3 lag
+  auto metadata = std::make_shared<ClusterMetadata>(room.metadata(1));
+  MustApply(record::AdmitNode{NodeId(4)}, metadata.get());
+  room.SetMetadata({2}, metadata);  // 1 and 3 lag
   room.Start(4, 14);
   room.RunForSeconds(5);
-  EXPECT_TRUE(room.Founded(4)) << room.Refusal(4);
+  EXPECT_TRUE(room.Bootstrapped(4)) << room.Refusal(4);
 }
 
 TEST(Bootstrap, ANodeBeingRemovedIsAskedToWait) {
@@ -319,9 +322,9 @@ TEST(Bootstrap, ANodeBeingRemovedIsAskedToWait) {
   for (const int id : {1, 2, 3}) room.Start(id, 10 + id);
   room.RunForSeconds(2);
   room.FormCluster({1, 2, 3});
-  auto image = std::make_shared<ClusterMetadata>(room.image(1));
-  MustFold(record::RemoveNode{NodeId(3)}, image.get());
-  room.SetImage({1, 2}, image);
+  auto metadata = std::make_shared<ClusterMetadata>(room.metadata(1));
+  MustApply(record::RemoveNode{NodeId(3)}, metadata.get());
+  room.SetMetadata({1, 2}, metadata);
   room.Wipe(3);
   room.Start(3, 23);
   room.RunForSeconds(5);
@@ -336,40 +339,40 @@ TEST(Bootstrap, AFailureToStoreTheDecisionIsReported) {
   EXPECT_EQ(room.Refusal(1), "the disk is broken");
 }
 
-TEST(Bootstrap, AJoinerFindsTheLeaderThatIsNoFounder) {
+TEST(Bootstrap, AJoinerFindsTheLeaderThatIsNoSeedNode) {
   Room room(1);
   room.Start(1, 11);
   room.RunForSeconds(1);
   room.FormCluster({1});
-  auto image = std::make_shared<ClusterMetadata>(room.image(1));
+  auto metadata = std::make_shared<ClusterMetadata>(room.metadata(1));
   const NodeInfo second{.id = NodeId(2), .disk_id = MakeUuid(12), .peer = PeerEndpoint(2)};
-  MustFold(record::AdmitNode{NodeId(2)}, image.get());
-  MustFold(record::RegisterNode{second}, image.get());
-  MustFold(record::AdmitNode{NodeId(3)}, image.get());
-  room.SetImage({1}, image);
+  MustApply(record::AdmitNode{NodeId(2)}, metadata.get());
+  MustApply(record::RegisterNode{second}, metadata.get());
+  MustApply(record::AdmitNode{NodeId(3)}, metadata.get());
+  room.SetMetadata({1}, metadata);
   room.Start(2, 12);
   room.RunForSeconds(1);
-  room.SetImage({2}, image);
+  room.SetMetadata({2}, metadata);
   room.SetLeader(2);
   room.Start(3, 13);
   room.RunForSeconds(2);
-  EXPECT_TRUE(room.Founded(3)) << room.Refusal(3);
-  EXPECT_EQ(room.named(3), (std::vector<Founder>{{NodeId(2), PeerEndpoint(2)}}));
+  EXPECT_TRUE(room.Bootstrapped(3)) << room.Refusal(3);
+  EXPECT_EQ(room.named(3), (std::vector<SeedNode>{{NodeId(2), PeerEndpoint(2)}}));
 }
 
-TEST(Bootstrap, TheWipedFirstNodeOfAClusterThatGrewFoundsNoSecondOne) {
+TEST(Bootstrap, TheWipedFirstNodeOfAClusterThatGrewBootstrapsNoSecondOne) {
   Room room(1);
   room.Start(1, 11);
   room.RunForSeconds(1);
   room.FormCluster({1});
-  auto image = std::make_shared<ClusterMetadata>(room.image(1));
-  MustFold(record::AdmitNode{NodeId(2)}, image.get());
-  room.SetImage({1}, image);
+  auto metadata = std::make_shared<ClusterMetadata>(room.metadata(1));
+  MustApply(record::AdmitNode{NodeId(2)}, metadata.get());
+  room.SetMetadata({1}, metadata);
   room.Start(2, 12);
   room.RunForSeconds(1);
-  ASSERT_TRUE(room.Founded(2));
-  MustFold(record::RegisterNode{{.id = NodeId(2), .disk_id = MakeUuid(12)}}, image.get());
-  room.SetImage({2}, image);
+  ASSERT_TRUE(room.Bootstrapped(2));
+  MustApply(record::RegisterNode{{.id = NodeId(2), .disk_id = MakeUuid(12)}}, metadata.get());
+  room.SetMetadata({2}, metadata);
 
   room.Wipe(1);
   room.Start(1, 21);
@@ -377,80 +380,82 @@ TEST(Bootstrap, TheWipedFirstNodeOfAClusterThatGrewFoundsNoSecondOne) {
   room.RunForSeconds(5);
   EXPECT_NE(room.Refusal(1).find("`jangada node remove 1`"), std::string::npos);
 
-  MustFold(record::RemoveNode{NodeId(1)}, image.get());
-  MustFold(record::ForgetNode{NodeId(1)}, image.get());
-  MustFold(record::AdmitNode{NodeId(1)}, image.get());
+  MustApply(record::RemoveNode{NodeId(1)}, metadata.get());
+  MustApply(record::ForgetNode{NodeId(1)}, metadata.get());
+  MustApply(record::AdmitNode{NodeId(1)}, metadata.get());
   room.Start(1, 21);
   room.Calls(2, 1);
   room.RunForSeconds(5);
-  EXPECT_TRUE(room.Founded(1)) << room.Refusal(1);
-  EXPECT_TRUE(room.identity(1).founding.empty()) << "it joins";
+  EXPECT_TRUE(room.Bootstrapped(1)) << room.Refusal(1);
+  EXPECT_TRUE(room.identity(1).seed_disks.empty()) << "it joins";
   EXPECT_EQ(room.identity(1).cluster_id, MakeUuid(7));
 }
 
 // ---- the decision alone ----
 
-ProbeAnswer EmptyAnswer(int id, const std::vector<Founder>& founders) {
+ProbeAnswer EmptyAnswer(int id, const std::vector<SeedNode>& seed_nodes) {
   ProbeAnswer answer;
   answer.node = NodeId(id);
   answer.disk_id = DiskOf(id);
-  answer.founders = founders;
+  answer.seed_nodes = seed_nodes;
   return answer;
 }
 
-Bootstrap MakeBootstrap(const std::vector<Founder>& founders) {
-  return Bootstrap({NodeId(1), DiskOf(1), {}, Uuid()}, founders);
+Bootstrap MakeBootstrap(const std::vector<SeedNode>& seed_nodes) {
+  return Bootstrap({NodeId(1), DiskOf(1), {}, Uuid()}, seed_nodes);
 }
 
-TEST(Bootstrap, AnotherListOfFoundersIsNoAgreement) {
-  const auto founders = FoundersList(2);
-  Bootstrap founding = MakeBootstrap(founders);
-  const auto decision = founding.DecideRound({{NodeId(2), EmptyAnswer(2, FoundersList(3))}});
+TEST(Bootstrap, AnotherListOfSeedNodesIsNoAgreement) {
+  const auto seed_nodes = SeedNodesList(2);
+  Bootstrap bootstrap = MakeBootstrap(seed_nodes);
+  const auto decision = bootstrap.DecideRound({{NodeId(2), EmptyAnswer(2, SeedNodesList(3))}});
   ASSERT_TRUE(std::holds_alternative<BootstrapWait>(decision));
   EXPECT_NE(std::get<BootstrapWait>(decision).why.find("another list"), std::string::npos);
   EXPECT_TRUE(std::holds_alternative<BootstrapStart>(
-      founding.DecideRound({{NodeId(2), EmptyAnswer(2, founders)}})));
+      bootstrap.DecideRound({{NodeId(2), EmptyAnswer(2, seed_nodes)}})));
 }
 
 TEST(Bootstrap, APeerThatCallsItselfAnotherNodeIsRefused) {
-  Bootstrap founding = MakeBootstrap(FoundersList(2));
+  Bootstrap bootstrap = MakeBootstrap(SeedNodesList(2));
   BootstrapDecision decision;
   for (int i = 0; i < Bootstrap::kRefusalRounds; ++i) {
-    decision = founding.DecideRound({{NodeId(2), EmptyAnswer(3, FoundersList(2))}});
+    decision = bootstrap.DecideRound({{NodeId(2), EmptyAnswer(3, SeedNodesList(2))}});
   }
   EXPECT_TRUE(std::holds_alternative<BootstrapRefuse>(decision));
 }
 
 TEST(Bootstrap, MembersOfTwoClustersAreRefused) {
-  Bootstrap founding = MakeBootstrap(FoundersList(3));
-  ProbeAnswer two = EmptyAnswer(2, FoundersList(3));
+  Bootstrap bootstrap = MakeBootstrap(SeedNodesList(3));
+  ProbeAnswer two = EmptyAnswer(2, SeedNodesList(3));
   two.cluster_id = MakeUuid(1);
-  ProbeAnswer three = EmptyAnswer(3, FoundersList(3));
+  ProbeAnswer three = EmptyAnswer(3, SeedNodesList(3));
   three.cluster_id = MakeUuid(2);
   BootstrapDecision decision;
   for (int i = 0; i < Bootstrap::kRefusalRounds; ++i) {
-    decision = founding.DecideRound({{NodeId(2), two}, {NodeId(3), three}});
+    decision = bootstrap.DecideRound({{NodeId(2), two}, {NodeId(3), three}});
   }
   ASSERT_TRUE(std::holds_alternative<BootstrapRefuse>(decision));
 }
 
 TEST(Bootstrap, ARefusalMustBeRepeatedToCount) {
-  Bootstrap founding = MakeBootstrap(FoundersList(2));
-  ProbeAnswer member = EmptyAnswer(2, FoundersList(2));
+  Bootstrap bootstrap = MakeBootstrap(SeedNodesList(2));
+  ProbeAnswer member = EmptyAnswer(2, SeedNodesList(2));
   member.cluster_id = MakeUuid(1);
-  member.image_version = 5;
+  member.metadata_version = 5;
   member.standing = Standing::kOtherDisk;
   for (int i = 1; i < Bootstrap::kRefusalRounds; ++i) {
-    EXPECT_TRUE(std::holds_alternative<BootstrapWait>(founding.DecideRound({{NodeId(2), member}})));
+    EXPECT_TRUE(
+        std::holds_alternative<BootstrapWait>(bootstrap.DecideRound({{NodeId(2), member}})));
   }
-  EXPECT_TRUE(std::holds_alternative<BootstrapRefuse>(founding.DecideRound({{NodeId(2), member}})));
+  EXPECT_TRUE(
+      std::holds_alternative<BootstrapRefuse>(bootstrap.DecideRound({{NodeId(2), member}})));
 }
 
-TEST(Bootstrap, TheStoredFoundingSurvivesItsBytes) {
-  const auto founders = MakeFounders({1, 2, 3});
-  const auto back = DecodeBootstrap(EncodeBootstrap(founders));
+TEST(Bootstrap, TheStoredBootstrapSurvivesItsBytes) {
+  const auto seed_nodes = MakeSeedNodes({1, 2, 3});
+  const auto back = DecodeBootstrap(EncodeBootstrap(seed_nodes));
   ASSERT_TRUE(back.ok());
-  EXPECT_EQ(*back, founders);
+  EXPECT_EQ(*back, seed_nodes);
   EXPECT_TRUE(DecodeBootstrap(EncodeBootstrap({}))->empty());
   EXPECT_FALSE(DecodeBootstrap("\x07stranger").ok());
 }

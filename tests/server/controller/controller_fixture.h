@@ -87,7 +87,7 @@ class FakeGroup final : public ControllerGroup {
   SharedLog& log_;
 };
 
-/// One node: image, liveness, group, controller.
+/// One node: metadata, liveness, group, controller.
 class TestNode final : public ControllerHost {
  public:
   TestNode(int id, FakeExecutor& executor, FakeNetwork& network, SharedLog& log,
@@ -96,7 +96,7 @@ class TestNode final : public ControllerHost {
     transport_ = std::make_unique<FakeTransport>(NodeId(id), network);
     Controller::Options options;
     options.self = MakeNode(id);
-    options.founding = MakeFounders({1, 2, 3});
+    options.seed_disks = MakeSeedNodes({1, 2, 3});
     options.first_peers = Nodes({1, 2, 3});
     options.seed = static_cast<uint64_t>(id);
     options.finalize_upgrade_after_us = finalize_upgrade_after_us;
@@ -120,8 +120,8 @@ class TestNode final : public ControllerHost {
     if (log_.leader == NodeId(id)) log_.leader.reset();
   }
 
-  void OnImage(ClusterMetadataPtr next) override { image = std::move(next); }
-  void OnCurrent() override { current_with = image->version; }
+  void OnMetadata(ClusterMetadataPtr next) override { metadata = std::move(next); }
+  void OnCurrent() override { current_with = metadata->version; }
   bool HasReadyLeader(GroupId group) const override { return ready_.contains(group); }
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                               int32_t replication_factor) const override {
@@ -135,9 +135,9 @@ class TestNode final : public ControllerHost {
 
   const int id;
   Liveness liveness;
-  ClusterMetadataPtr image = std::make_shared<const ClusterMetadata>();
+  ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
   std::optional<Error> refused;
-  std::optional<uint64_t> current_with;  // the image that was there when OnCurrent was called
+  std::optional<uint64_t> current_with;  // the metadata that was there when OnCurrent was called
   mutable int32_t validated_factor = 0;  // of the configs that came last
   std::unique_ptr<Controller> controller;
   std::unique_ptr<ControllerMachine> machine;
@@ -167,7 +167,7 @@ class ControllerTest : public testing::Test {
     log_.leader = NodeId(id);
     node(id).machine->OnLeaderReady(1);
   }
-  /// Three nodes, founded and registered.
+  /// Three nodes, bootstrapped and registered.
   void BootThree() {
     for (const int id : {1, 2, 3}) Boot(id);
     Lead(1);

@@ -1,4 +1,4 @@
-// ControllerMachine: a fold of its log, whose images never change once published.
+// ControllerMachine: a replay of its log, whose metadata never change once published.
 #include "server/controller/controller_machine.h"
 
 #include "fakes.h"
@@ -9,11 +9,11 @@ namespace {
 
 class RecordingListener final : public MachineListener {
  public:
-  void OnImage(ClusterMetadataPtr image) override { images.push_back(std::move(image)); }
+  void OnMetadata(ClusterMetadataPtr next) override { metadata.push_back(std::move(next)); }
   void OnLeading(bool ready) override { leading = ready; }
   void OnCannotCheckpoint(const Error& error) override { errors.push_back(error); }
 
-  std::vector<ClusterMetadataPtr> images;
+  std::vector<ClusterMetadataPtr> metadata;
   bool leading = false;
   std::vector<Error> errors;
 };
@@ -28,7 +28,7 @@ raft::Entry MakeEntry(raft::Index index, const record::Body& body, uint64_t requ
 }
 
 std::vector<raft::Entry> SomeHistory() {
-  std::vector<record::Body> bodies = {record::FoundCluster{MakeUuid(7), MakeFounders({1, 2, 3})},
+  std::vector<record::Body> bodies = {record::FoundCluster{MakeUuid(7), MakeSeedNodes({1, 2, 3})},
                                       record::RegisterNode{MakeNode(1)},
                                       MakeTopic("a", {Nodes({1, 2, 3}), Nodes({2, 3, 1})}),
                                       MakeTopic("a", {Nodes({1})}),  // refused
@@ -64,34 +64,34 @@ TEST(ControllerMachine, ACheckpointAndTheRestOfTheLogGiveTheSameStateAsTheWholeL
   }
 }
 
-TEST(ControllerMachine, APublishedImageNeverChanges) {
+TEST(ControllerMachine, PublishedMetadataNeverChanges) {
   RecordingListener listener;
   ControllerMachine machine(listener);
   std::vector<Bytes> as_published;
   for (const raft::Entry& entry : SomeHistory()) {
     machine.Apply(entry);
-    ASSERT_EQ(listener.images.back()->version, entry.index);
-    as_published.push_back(record::EncodeImage(*listener.images.back()));
+    ASSERT_EQ(listener.metadata.back()->version, entry.index);
+    as_published.push_back(record::EncodeMetadata(*listener.metadata.back()));
   }
   for (size_t i = 0; i < as_published.size(); ++i) {
-    EXPECT_EQ(record::EncodeImage(*listener.images[i]), as_published[i]);
+    EXPECT_EQ(record::EncodeMetadata(*listener.metadata[i]), as_published[i]);
   }
 }
 
 TEST(ControllerMachine, TopicsThatDidNotChangeAreShared) {
   RecordingListener listener;
   ControllerMachine machine(listener);
-  machine.Apply(MakeEntry(1, record::FoundCluster{MakeUuid(7), MakeFounders({1, 2, 3})}));
+  machine.Apply(MakeEntry(1, record::FoundCluster{MakeUuid(7), MakeSeedNodes({1, 2, 3})}));
   machine.Apply(MakeEntry(2, MakeTopic("a", {Nodes({1})})));
-  const auto topic = machine.image()->FindTopic("a");
+  const auto topic = machine.metadata()->FindTopic("a");
   machine.Apply(MakeEntry(3, MakeTopic("b", {Nodes({1})})));
-  EXPECT_EQ(machine.image()->FindTopic("a"), topic);
+  EXPECT_EQ(machine.metadata()->FindTopic("a"), topic);
 }
 
 TEST(ControllerMachine, TheProposerLearnsTheOutcomeOfItsOwnCommand) {
   RecordingListener listener;
   ControllerMachine machine(listener);
-  machine.Apply(MakeEntry(1, record::FoundCluster{MakeUuid(7), MakeFounders({1})}));
+  machine.Apply(MakeEntry(1, record::FoundCluster{MakeUuid(7), MakeSeedNodes({1})}));
   machine.Expect(11);
   machine.Expect(12);
   machine.Expect(13);
@@ -105,10 +105,10 @@ TEST(ControllerMachine, TheProposerLearnsTheOutcomeOfItsOwnCommand) {
   EXPECT_FALSE(machine.TakeOutcome(11).has_value()) << "taken once";
 }
 
-TEST(ControllerMachine, StopsAtAnEntryThatItCannotFold) {
+TEST(ControllerMachine, StopsAtAnEntryThatItCannotApply) {
   RecordingListener listener;
   ControllerMachine machine(listener);
-  machine.Apply(MakeEntry(1, record::FoundCluster{MakeUuid(7), MakeFounders({1})}));
+  machine.Apply(MakeEntry(1, record::FoundCluster{MakeUuid(7), MakeSeedNodes({1})}));
   const Bytes before = machine.EncodeState();
   raft::Entry strange = MakeEntry(2, record::AdmitNode{NodeId(2)});
   strange.payload = Bytes(strange.payload.ToString() + "\x08\x63");  // version 99

@@ -1,4 +1,5 @@
-// ControllerLeader's chores: nodes that found, register, come, go and return with another disk.
+// ControllerLeader's maintenance: nodes that found, register, come, go and return with another
+// disk.
 #include "controller_fixture.h"
 #include "gtest/gtest.h"
 #include "server/controller/bootstrap.h"
@@ -7,22 +8,22 @@
 namespace jangada::server {
 namespace {
 
-TEST_F(ControllerTest, TheFirstLeaderFoundsTheClusterAndEveryNodeRegisters) {
+TEST_F(ControllerTest, TheFirstLeaderBootstrapsTheClusterAndEveryNodeRegisters) {
   BootThree();
   for (const int id : {1, 2, 3}) {
-    EXPECT_FALSE(node(id).image->cluster_id.IsZero());
-    EXPECT_EQ(node(id).image->cluster_id, node(1).image->cluster_id);
-    EXPECT_EQ(node(id).image->founders, MakeFounders({1, 2, 3}));
-    EXPECT_EQ(node(1).image->FindNode(NodeId(id))->grpc, MakeNode(id).grpc);
+    EXPECT_FALSE(node(id).metadata->cluster_id.IsZero());
+    EXPECT_EQ(node(id).metadata->cluster_id, node(1).metadata->cluster_id);
+    EXPECT_EQ(node(id).metadata->seed_nodes, MakeSeedNodes({1, 2, 3}));
+    EXPECT_EQ(node(1).metadata->FindNode(NodeId(id))->grpc, MakeNode(id).grpc);
   }
 }
 
-TEST_F(ControllerTest, ALaterLeaderFoundsNothingAnew) {
+TEST_F(ControllerTest, ALaterLeaderBootstrapsNothingAnew) {
   BootThree();
-  const Uuid cluster_id = node(1).image->cluster_id;
+  const Uuid cluster_id = node(1).metadata->cluster_id;
   Lead(2);
   RunForSeconds(3);
-  EXPECT_EQ(node(3).image->cluster_id, cluster_id);
+  EXPECT_EQ(node(3).metadata->cluster_id, cluster_id);
 }
 
 TEST_F(ControllerTest, RegisteringAgainUnchangedWritesNothing) {
@@ -48,11 +49,11 @@ TEST_F(ControllerTest, APartitionMovesOnlyToLiveNodesAndBackAtAnyTime) {
   };
   EXPECT_EQ(move(Nodes({1, 9})).error().code, ErrorCode::kInvalidArgument);
   ASSERT_TRUE(move(Nodes({1, 2})).ok());
-  EXPECT_EQ(node(2).image->FindTopic("t")->partitions[0].replicas, Nodes({1, 2}));
+  EXPECT_EQ(node(2).metadata->FindTopic("t")->partitions[0].replicas, Nodes({1, 2}));
   node(3).TakeDown();
   RunForSeconds(5);
   EXPECT_TRUE(move(Nodes({3, 2})).ok()) << "3 is down, but has not left yet";
-  EXPECT_EQ(node(2).image->FindTopic("t")->partitions[0].leaving, Nodes({1}));
+  EXPECT_EQ(node(2).metadata->FindTopic("t")->partitions[0].leaving, Nodes({1}));
 }
 
 TEST_F(ControllerTest, APartitionKeepsTheNumberOfReplicasThatItIsGivenAndTheTopicThatOfAll) {
@@ -65,7 +66,7 @@ TEST_F(ControllerTest, APartitionKeepsTheNumberOfReplicasThatItIsGivenAndTheTopi
       node(2).controller->MovePartition({"t", partition}, replicas, std::move(done));
     });
   };
-  const auto topic = [&] { return node(2).image->FindTopic("t"); };
+  const auto topic = [&] { return node(2).metadata->FindTopic("t"); };
   ASSERT_TRUE(move(0, Nodes({1, 2, 3})).ok());
   EXPECT_EQ(topic()->replication_factor, 1);
   ASSERT_TRUE(move(1, Nodes({2, 3, 1})).ok());
@@ -84,7 +85,7 @@ TEST_F(ControllerTest, AWipedNodeIsRemovedAddedAndFilledUpAgain) {
   RunForSeconds(5);
   // The partitions' leaders settle what changes, as reconcilers do.
   const auto settle_all = [&] {
-    for (const PartitionInfo& partition : node(1).image->FindTopic("t")->partitions) {
+    for (const PartitionInfo& partition : node(1).metadata->FindTopic("t")->partitions) {
       if (partition.leaving.empty()) continue;
       node(1).controller->ReportSettled(partition.group, partition.revision, [](const Status&) {});
     }
@@ -101,7 +102,7 @@ TEST_F(ControllerTest, AWipedNodeIsRemovedAddedAndFilledUpAgain) {
   ASSERT_TRUE(removed.has_value());
   EXPECT_TRUE(removed->ok()) << removed->error();
   EXPECT_EQ(log_.membership.Members(), Nodes({1, 2}));
-  for (const PartitionInfo& partition : node(1).image->FindTopic("t")->partitions) {
+  for (const PartitionInfo& partition : node(1).metadata->FindTopic("t")->partitions) {
     EXPECT_EQ(partition.replicas.size(), 2u);
   }
 
@@ -112,7 +113,7 @@ TEST_F(ControllerTest, AWipedNodeIsRemovedAddedAndFilledUpAgain) {
   RunForSeconds(3);
   EXPECT_TRUE(node(3).controller->registered());
   EXPECT_EQ(log_.membership.voters, Nodes({1, 2, 3}));
-  for (const PartitionInfo& partition : node(1).image->FindTopic("t")->partitions) {
+  for (const PartitionInfo& partition : node(1).metadata->FindTopic("t")->partitions) {
     EXPECT_EQ(partition.replicas.size(), 3u) << "filled up";
   }
 }
@@ -128,14 +129,14 @@ TEST_F(ControllerTest, ANodeThatIsAskedToRemoveItselfAnswersAndEnds) {
   RunForSeconds(2);
   EXPECT_FALSE(removed.has_value());
   EXPECT_FALSE(node(3).refused.has_value());
-  const PartitionInfo partition = node(1).image->FindTopic("t")->partitions[0];
+  const PartitionInfo partition = node(1).metadata->FindTopic("t")->partitions[0];
   node(1).controller->ReportSettled(partition.group, partition.revision, [](const Status&) {});
   RunForSeconds(1);
   ASSERT_TRUE(removed.has_value());
   EXPECT_TRUE(removed->ok()) << removed->error();
   RunForSeconds(6);
   ASSERT_TRUE(node(3).refused.has_value()) << "a removed node must not go on with a stale view";
-  EXPECT_EQ(node(1).image->FindNode(NodeId(3)), nullptr);
+  EXPECT_EQ(node(1).metadata->FindNode(NodeId(3)), nullptr);
 }
 
 TEST_F(ControllerTest, ANodeThatSeesThatItIsNotInTheClusterAnyMoreEnds) {
@@ -143,7 +144,7 @@ TEST_F(ControllerTest, ANodeThatSeesThatItIsNotInTheClusterAnyMoreEnds) {
   ASSERT_TRUE(
       Wait([&](auto done) { node(1).controller->RemoveNode(NodeId(3), std::move(done)); }).ok());
   RunForSeconds(1);
-  ASSERT_EQ(node(3).image->FindNode(NodeId(3)), nullptr) << "it heard of that, too";
+  ASSERT_EQ(node(3).metadata->FindNode(NodeId(3)), nullptr) << "it heard of that, too";
   log_.cut_off.insert(NodeId(3));  // and hears no more
   RunForSeconds(6);
   EXPECT_TRUE(node(3).refused.has_value()) << "it must not go on with a stale view";
@@ -189,7 +190,7 @@ TEST_F(ControllerTest, ANodeWithoutWhichNoMajorityWouldBeUpIsNotRemovedButTheDea
             std::string::npos)
       << by_partition->error();
   EXPECT_FALSE(remove(3).has_value()) << "under way: the partition's leader must settle it";
-  EXPECT_TRUE(node(1).image->FindNode(NodeId(3))->removing);
+  EXPECT_TRUE(node(1).metadata->FindNode(NodeId(3))->removing);
 }
 
 TEST_F(ControllerTest, ADeadNodeWhoseOnlyReplicaHasNotMovedYetIsNotRemoved) {
@@ -217,14 +218,14 @@ TEST_F(ControllerTest, TopicsThatAreCreatedAtOnceStandOnDifferentNodes) {
   }
   RunForSeconds(1);
   std::map<NodeId, int> replicas;
-  for (const auto& [name, topic] : node(1).image->topics)
+  for (const auto& [name, topic] : node(1).metadata->topics)
     ++replicas[topic->partitions[0].replicas[0]];
   EXPECT_EQ(replicas, (std::map<NodeId, int>{{NodeId(1), 2}, {NodeId(2), 2}, {NodeId(3), 2}}));
 }
 
 TEST_F(ControllerTest, ANodeThatIsAddedAgainBeforeItsRemovalEndsItRegistersAnew) {
   BootThree();
-  const Uuid disk = node(1).image->FindNode(NodeId(3))->disk_id;
+  const Uuid disk = node(1).metadata->FindNode(NodeId(3))->disk_id;
   ASSERT_TRUE(
       Wait([&](auto done) { node(1).controller->RemoveNode(NodeId(3), std::move(done)); }).ok());
   ASSERT_TRUE(
@@ -233,7 +234,7 @@ TEST_F(ControllerTest, ANodeThatIsAddedAgainBeforeItsRemovalEndsItRegistersAnew)
   RunForSeconds(10);
   EXPECT_FALSE(node(3).refused.has_value()) << *node(3).refused;
   EXPECT_TRUE(node(3).controller->registered());
-  EXPECT_EQ(node(1).image->FindNode(NodeId(3))->disk_id, disk) << "nothing is placed without it";
+  EXPECT_EQ(node(1).metadata->FindNode(NodeId(3))->disk_id, disk) << "nothing is placed without it";
   EXPECT_EQ(log_.membership.voters, Nodes({1, 2, 3}));
 }
 
@@ -282,7 +283,7 @@ TEST_F(ControllerTest, ADeadNodeThatAPartitionCannotSpareIsNotRemoved) {
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().code, ErrorCode::kFailedPrecondition);
   EXPECT_NE(refused.error().message.find("t/0"), std::string::npos) << refused.error();
-  EXPECT_FALSE(node(1).image->FindNode(NodeId(3))->removing);
+  EXPECT_FALSE(node(1).metadata->FindNode(NodeId(3))->removing);
 }
 
 TEST_F(ControllerTest, ARefusedRegistrationStopsTheNode) {
@@ -300,7 +301,7 @@ TEST_F(ControllerTest, ANewNodeJoinsOnlyWhenTheLogTookItsDisk) {
       Wait([&](auto done) { node(1).controller->AddNode(NodeId(4), std::move(done)); }).ok());
   // Answers say "admitted"; meanwhile the log took another disk for node 4.
   struct Store final : IdentityStore {
-    Status SaveBootstrap(const std::vector<FounderDisk>&) override { return {}; }
+    Status SaveBootstrap(const std::vector<SeedDisk>&) override { return {}; }
     Status SaveCluster(const Uuid& id) override {
       cluster_id = id;
       return {};
@@ -309,24 +310,24 @@ TEST_F(ControllerTest, ANewNodeJoinsOnlyWhenTheLogTookItsDisk) {
   };
   const auto join = [&](const Uuid& disk, Store& store) {
     FakeTransport transport(NodeId(4), network_);
-    std::vector<Founder> founders;
-    for (const int id : {1, 2, 3}) founders.push_back({NodeId(id), PeerEndpoint(id)});
-    const ClusterMetadataPtr stale = node(1).image;
+    std::vector<SeedNode> seed_nodes;
+    for (const int id : {1, 2, 3}) seed_nodes.push_back({NodeId(id), PeerEndpoint(id)});
+    const ClusterMetadataPtr stale = node(1).metadata;
     for (const int id : {1, 2, 3}) {
       network_.SetHandler(
           NodeId(id), [&, id, stale](NodeId from, const PeerCall& call, auto reply) {
-            if (call.method != kFoundingProbe) {
+            if (call.method != kBootstrapProbe) {
               return node(id).controller->OnPeerCall(from, call, std::move(reply));
             }
-            ClusterMetadata image = *stale;
-            image.nodes[NodeId(4)].disk_id = Uuid();
+            ClusterMetadata metadata = *stale;
+            metadata.nodes[NodeId(4)].disk_id = Uuid();
             const auto question = DecodeProbeQuestion(call.payload.view());
-            reply(EncodeProbeAnswer(
-                AnswerProbe({NodeId(id), DiskOf(id), {}, Uuid()}, founders, &image, *question)));
+            reply(EncodeProbeAnswer(AnswerProbe({NodeId(id), DiskOf(id), {}, Uuid()}, seed_nodes,
+                                                &metadata, *question)));
           });
     }
     std::optional<Result<NodeIdentity>> result;
-    BootstrapDriver driver(executor_, transport, store, {NodeId(4), disk, {}, Uuid()}, founders);
+    BootstrapDriver driver(executor_, transport, store, {NodeId(4), disk, {}, Uuid()}, seed_nodes);
     driver.Start([&](auto decided) { result = std::move(decided); });
     RunForSeconds(3);
     return result.value_or(Error{ErrorCode::kInternal, "never decided"});
@@ -334,8 +335,8 @@ TEST_F(ControllerTest, ANewNodeJoinsOnlyWhenTheLogTookItsDisk) {
   Store first;
   const auto joined = join(DiskOf(4), first);
   ASSERT_TRUE(joined.ok()) << joined.error();
-  EXPECT_EQ(first.cluster_id, node(1).image->cluster_id);
-  EXPECT_EQ(node(1).image->FindNode(NodeId(4))->disk_id, DiskOf(4));
+  EXPECT_EQ(first.cluster_id, node(1).metadata->cluster_id);
+  EXPECT_EQ(node(1).metadata->FindNode(NodeId(4))->disk_id, DiskOf(4));
   RunForSeconds(2);
   EXPECT_EQ(log_.membership.learners, Nodes({4}));
 
@@ -356,7 +357,7 @@ TEST_F(ControllerTest, ANodeCanRegisterOnlyItself) {
   RunForSeconds(1);
   ASSERT_TRUE(answer.has_value());
   EXPECT_FALSE(answer->ok());
-  EXPECT_EQ(node(1).image->FindNode(NodeId(3))->grpc, MakeNode(3).grpc);
+  EXPECT_EQ(node(1).metadata->FindNode(NodeId(3))->grpc, MakeNode(3).grpc);
 }
 
 }  // namespace

@@ -14,8 +14,8 @@ TEST_F(ControllerTest, ATopicCreatedAnywhereIsVisibleThereWhenAnswered) {
     const std::string name = "t" + std::to_string(at);
     const Result<Uuid> id = CreateTopic(at, Topic(name, 6, 3));
     ASSERT_TRUE(id.ok()) << id.error();
-    ASSERT_TRUE(node(at).image->FindTopic(name));
-    EXPECT_EQ(node(at).image->FindTopic(name)->id, *id);
+    ASSERT_TRUE(node(at).metadata->FindTopic(name));
+    EXPECT_EQ(node(at).metadata->FindTopic(name)->id, *id);
   }
 }
 
@@ -37,13 +37,13 @@ TEST_F(ControllerTest, ATailThatWasCutOffIsNoHistoryToWaitFor) {
   Boot(1);
   EXPECT_EQ(node(1).controller->replay_until(), 100u);
   log_.last = 4;  // a leader that never had it cut it off
-  ClusterMetadata image;
-  image.version = 4;
-  node(1).controller->OnImage(std::make_shared<const ClusterMetadata>(image));
+  ClusterMetadata metadata;
+  metadata.version = 4;
+  node(1).controller->OnMetadata(std::make_shared<const ClusterMetadata>(metadata));
   EXPECT_EQ(node(1).controller->replay_until(), 4u);
   log_.last = 200;
-  image.version = 5;
-  node(1).controller->OnImage(std::make_shared<const ClusterMetadata>(image));
+  metadata.version = 5;
+  node(1).controller->OnMetadata(std::make_shared<const ClusterMetadata>(metadata));
   EXPECT_EQ(node(1).controller->replay_until(), 4u);
 }
 
@@ -58,15 +58,15 @@ TEST_F(ControllerTest, AStartedNodeKnowsTheTopicsOnceItHasWhatTheLeaderHadWhenIt
   RunForSeconds(2);
   EXPECT_TRUE(node(3).controller->registered());
   EXPECT_FALSE(node(3).controller->is_current());
-  ClusterMetadata old = *node(1).image;
+  ClusterMetadata old = *node(1).metadata;
   old.topics.clear();
   --old.version;
-  node(3).controller->OnImage(std::make_shared<const ClusterMetadata>(old));
+  node(3).controller->OnMetadata(std::make_shared<const ClusterMetadata>(old));
   EXPECT_FALSE(node(3).controller->is_current());
   EXPECT_FALSE(node(3).current_with.has_value());
-  node(3).controller->OnImage(node(1).image);
+  node(3).controller->OnMetadata(node(1).metadata);
   EXPECT_TRUE(node(3).controller->is_current());
-  EXPECT_EQ(node(3).current_with, node(1).image->version);
+  EXPECT_EQ(node(3).current_with, node(1).metadata->version);
 }
 
 TEST_F(ControllerTest, WithoutALeaderNobodyKnowsWhichTopicsThereAre) {
@@ -81,7 +81,7 @@ TEST_F(ControllerTest, ACreationWhoseLeadersNeverComeTimesOut) {
   server::CreateTopic request = Topic("t", 1, 1);
   request.timeout_us = 2 * kSecond;
   EXPECT_EQ(CodeOfCreation(3, request), ErrorCode::kTimeout);
-  EXPECT_TRUE(node(3).image->FindTopic("t"));
+  EXPECT_TRUE(node(3).metadata->FindTopic("t"));
 }
 
 TEST_F(ControllerTest, BadCreationsAreRefusedAndChangeNothing) {
@@ -103,7 +103,7 @@ TEST_F(ControllerTest, BadCreationsAreRefusedAndChangeNothing) {
   server::CreateTopic rehearsal = Topic("t", 1, 1);
   rehearsal.validate_only = true;
   EXPECT_TRUE(CreateTopic(2, rehearsal).ok());
-  EXPECT_TRUE(node(1).image->topics.empty());
+  EXPECT_TRUE(node(1).metadata->topics.empty());
 }
 
 TEST_F(ControllerTest, WhatIsBeingMadeCountsInTheBoundOfPartitionsToo) {
@@ -118,7 +118,7 @@ TEST_F(ControllerTest, WhatIsBeingMadeCountsInTheBoundOfPartitionsToo) {
   }
   RunForSeconds(20);
   EXPECT_EQ(refused, 3u);
-  EXPECT_EQ(node(1).image->groups.size(), kMaxPartitionsOfCluster);
+  EXPECT_EQ(node(1).metadata->groups.size(), kMaxPartitionsOfCluster);
 }
 
 TEST_F(ControllerTest, AFullClusterTakesNoPartitionsMoreAndGoesOn) {
@@ -133,7 +133,7 @@ TEST_F(ControllerTest, AFullClusterTakesNoPartitionsMoreAndGoesOn) {
     const Result<Uuid> created = CreateTopic(1, wide);
     ASSERT_TRUE(created.ok() || created.error().code == ErrorCode::kTimeout) << created.error();
   }
-  ASSERT_EQ(node(1).image->groups.size(), kMaxPartitionsOfCluster);
+  ASSERT_EQ(node(1).metadata->groups.size(), kMaxPartitionsOfCluster);
   const Result<Uuid> late = CreateTopic(2, Topic("late", 1, 1));
   ASSERT_FALSE(late.ok());
   EXPECT_EQ(late.error().code, ErrorCode::kInvalidArgument);
@@ -151,7 +151,7 @@ TEST_F(ControllerTest, AFullClusterTakesNoPartitionsMoreAndGoesOn) {
   ASSERT_TRUE(deleted.ok()) << deleted.error();
   const Result<Uuid> again = CreateTopic(2, Topic("late", 1, 1));
   EXPECT_TRUE(again.ok() || again.error().code == ErrorCode::kTimeout) << again.error();
-  EXPECT_NE(node(1).image->FindTopic("late"), nullptr);
+  EXPECT_NE(node(1).metadata->FindTopic("late"), nullptr);
 }
 
 TEST_F(ControllerTest, TheTopicOfTheGroupsIsTheClustersOwn) {
@@ -160,7 +160,7 @@ TEST_F(ControllerTest, TheTopicOfTheGroupsIsTheClustersOwn) {
   server::CreateTopic own = Topic(kGroupsTopic, 4, 1);
   own.kind = TopicKind::kGroups;
   ASSERT_TRUE(CreateTopic(2, own).ok());
-  const auto topic = node(3).image->FindTopic(kGroupsTopic);
+  const auto topic = node(3).metadata->FindTopic(kGroupsTopic);
   ASSERT_TRUE(topic);
   EXPECT_EQ(topic->kind, TopicKind::kGroups);
   EXPECT_EQ(topic->partitions.size(), 4u);
@@ -223,7 +223,7 @@ TEST_F(ControllerTest, ALeaderThatWasReplacedWithoutKnowingItRefusesNothing) {
   RunForSeconds(1);
   ASSERT_TRUE(answer.has_value());
   EXPECT_TRUE(answer->ok()) << answer->error();
-  EXPECT_FALSE(node(1).image->FindTopic("t"));
+  EXPECT_FALSE(node(1).metadata->FindTopic("t"));
 }
 
 TEST_F(ControllerTest, OfCreationsThatRaceFromAllNodesOneWins) {
@@ -243,7 +243,7 @@ TEST_F(ControllerTest, OfCreationsThatRaceFromAllNodesOneWins) {
   RunForSeconds(2);
   EXPECT_EQ(made, 1);
   EXPECT_EQ(refused, 2);
-  EXPECT_EQ(node(1).image->next_group, 3u);
+  EXPECT_EQ(node(1).metadata->next_group, 3u);
 }
 
 TEST_F(ControllerTest, ACreationWhoseAnswerWasLostIsRepeatedAndMadeOnce) {
@@ -251,7 +251,7 @@ TEST_F(ControllerTest, ACreationWhoseAnswerWasLostIsRepeatedAndMadeOnce) {
   network_.LoseAnswers(1);
   const Result<Uuid> id = CreateTopic(2, Topic("t", 1, 1));
   ASSERT_TRUE(id.ok()) << id.error();
-  EXPECT_EQ(node(2).image->topics.size(), 1u);
+  EXPECT_EQ(node(2).metadata->topics.size(), 1u);
 }
 
 TEST_F(ControllerTest, ACreationThatWasMadeIsNotRefusedWhenItIsRepeated) {
@@ -260,7 +260,7 @@ TEST_F(ControllerTest, ACreationThatWasMadeIsNotRefusedWhenItIsRepeated) {
   std::optional<Result<Uuid>> answer;
   node(2).controller->CreateTopic(Topic("t", 1, 3), [&](auto result) { answer = result; });
   RunForSeconds(0.5);
-  ASSERT_TRUE(node(1).image->FindTopic("t"));
+  ASSERT_TRUE(node(1).metadata->FindTopic("t"));
   node(3).TakeDown();  // now there are too few nodes for it
   RunForSeconds(12);
   ASSERT_TRUE(answer.has_value());
@@ -298,7 +298,7 @@ TEST_F(ControllerTest, ACreationThatWasMadeAndDeletedSinceIsNeitherRefusedNorMad
     RunForSeconds(3);  // it is repeated
     ASSERT_TRUE(answer.has_value());
     EXPECT_TRUE(answer->ok()) << answer->error();
-    EXPECT_EQ(node(2).image->FindTopic("t") != nullptr, made_anew);
+    EXPECT_EQ(node(2).metadata->FindTopic("t") != nullptr, made_anew);
   }
 }
 
@@ -357,7 +357,7 @@ TEST_F(ControllerTest, NewPartitionsGoWhereTheyAreTold) {
   EXPECT_FALSE(grow(2, {Nodes({1, 9})}).ok()) << "a stranger";
   EXPECT_FALSE(grow(2, {Nodes({1, 1})}).ok());
   ASSERT_TRUE(grow(3, {Nodes({3, 1}), Nodes({2, 3})}).ok());
-  const auto& partitions = node(2).image->FindTopic("t")->partitions;
+  const auto& partitions = node(2).metadata->FindTopic("t")->partitions;
   ASSERT_EQ(partitions.size(), 3u);
   EXPECT_EQ(partitions[1].replicas, Nodes({3, 1}));
   EXPECT_EQ(partitions[2].replicas, Nodes({2, 3}));
@@ -369,7 +369,7 @@ TEST_F(ControllerTest, TopicsAreDeletedGrownAndConfigured) {
   EXPECT_TRUE(Wait([&](auto done) {
                 node(2).controller->CreatePartitions({"t", 5, {}}, std::move(done));
               }).ok());
-  EXPECT_EQ(node(2).image->FindTopic("t")->partitions.size(), 5u);
+  EXPECT_EQ(node(2).metadata->FindTopic("t")->partitions.size(), 5u);
   EXPECT_FALSE(Wait([&](auto done) {
                  node(2).controller->CreatePartitions({"t", 5, {}}, std::move(done));
                }).ok());
@@ -377,14 +377,14 @@ TEST_F(ControllerTest, TopicsAreDeletedGrownAndConfigured) {
       Wait([&](auto done) {
         node(3).controller->AlterTopicConfigs("t", {{"retention.ms", "7"}}, std::move(done));
       }).ok());
-  EXPECT_EQ(node(3).image->FindTopic("t")->configs.at("retention.ms"), "7");
+  EXPECT_EQ(node(3).metadata->FindTopic("t")->configs.at("retention.ms"), "7");
   EXPECT_FALSE(Wait([&](auto done) {
                  node(3).controller->AlterTopicConfigs(
                      "t", {{"retention.ms", std::nullopt}, {"nonsense", "7"}}, std::move(done));
                }).ok());
-  EXPECT_EQ(node(3).image->FindTopic("t")->configs.size(), 1u) << "all or nothing";
+  EXPECT_EQ(node(3).metadata->FindTopic("t")->configs.size(), 1u) << "all or nothing";
   EXPECT_TRUE(Wait([&](auto done) { node(2).controller->DeleteTopic("t", std::move(done)); }).ok());
-  EXPECT_FALSE(node(2).image->FindTopic("t"));
+  EXPECT_FALSE(node(2).metadata->FindTopic("t"));
   const Status again =
       Wait([&](auto done) { node(2).controller->DeleteTopic("t", std::move(done)); });
   EXPECT_EQ(again.error().code, ErrorCode::kUnknownTopic);

@@ -25,7 +25,7 @@ class ControllerUpgradeTest : public ControllerTest {
     if (!answer) return Error{ErrorCode::kInternal, "never answered"};
     return *answer;
   }
-  uint32_t LevelAt(int id) { return node(id).image->feature_level; }
+  uint32_t LevelAt(int id) { return node(id).metadata->feature_level; }
 };
 
 TEST_F(ControllerUpgradeTest, IsFinalizedOnceEveryNodeKnowsTheLevel) {

@@ -1,5 +1,5 @@
 // What the controller's tests share: an executor with a virtual clock, a transport that delivers
-// calls to handlers, and images built by folding records, as real ones are.
+// calls to handlers, and metadata built by applying records, as real ones are.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 #include "base/uuid.h"
 #include "gtest/gtest.h"
 #include "raft/raft.h"
-#include "server/controller/fold.h"
+#include "server/controller/apply_record.h"
 #include "server/controller/records.h"
 #include "server/replication/transport.h"
 
@@ -140,26 +140,26 @@ inline NodeInfo MakeNode(int32_t id, const std::string& rack = "") {
   return node;
 }
 
-inline std::vector<FounderDisk> MakeFounders(std::initializer_list<int32_t> ids) {
-  std::vector<FounderDisk> founders;
-  for (const int32_t id : ids) founders.push_back({NodeId(id), PeerEndpoint(id), DiskOf(id)});
-  return founders;
+inline std::vector<SeedDisk> MakeSeedNodes(std::initializer_list<int32_t> ids) {
+  std::vector<SeedDisk> seed_nodes;
+  for (const int32_t id : ids) seed_nodes.push_back({NodeId(id), PeerEndpoint(id), DiskOf(id)});
+  return seed_nodes;
 }
 
-/// Folds a record that must be valid.
-inline int64_t MustFold(const record::Body& body, ClusterMetadata* image) {
-  const Result<int64_t> outcome = Fold(body, image);
+/// Applies a record that must be valid.
+inline int64_t MustApply(const record::Body& body, ClusterMetadata* metadata) {
+  const Result<int64_t> outcome = ApplyRecord(body, metadata);
   EXPECT_TRUE(outcome.ok()) << outcome.error();
-  ++image->version;
+  ++metadata->version;
   return outcome.ok() ? *outcome : -1;
 }
 
-/// A founded cluster whose founders have registered.
+/// A bootstrapped cluster whose seed nodes have registered.
 inline ClusterMetadata MakeCluster(std::initializer_list<int32_t> ids) {
-  ClusterMetadata image;
-  MustFold(record::FoundCluster{MakeUuid(7), MakeFounders(ids)}, &image);
-  for (const int32_t id : ids) MustFold(record::RegisterNode{MakeNode(id)}, &image);
-  return image;
+  ClusterMetadata metadata;
+  MustApply(record::FoundCluster{MakeUuid(7), MakeSeedNodes(ids)}, &metadata);
+  for (const int32_t id : ids) MustApply(record::RegisterNode{MakeNode(id)}, &metadata);
+  return metadata;
 }
 
 inline record::CreateTopic MakeTopic(const std::string& name,

@@ -103,11 +103,13 @@ TEST(FeatureLevel, ARecordThatRaisesTheLevelIsKnownByProgramsOfThatLevelOnly) {
 }
 
 TEST(FeatureLevel, TheClustersLevelNeverFallsAndStandsInItsCheckpoints) {
-  ClusterMetadata image = MakeCluster({1, 2, 3});
-  EXPECT_EQ(record::EncodeImage(image).view().substr(0, 2), "\x08\x01");
-  EXPECT_EQ(MustFold(record::SetFeatureLevel{kNewestFeatureLevel}, &image), kNewestFeatureLevel);
-  EXPECT_EQ(MustFold(record::SetFeatureLevel{1}, &image), kNewestFeatureLevel);
-  const Result<ClusterMetadata> back = record::DecodeImage(record::EncodeImage(image).view());
+  ClusterMetadata metadata = MakeCluster({1, 2, 3});
+  EXPECT_EQ(record::EncodeMetadata(metadata).view().substr(0, 2), "\x08\x01");
+  EXPECT_EQ(MustApply(record::SetFeatureLevel{kNewestFeatureLevel}, &metadata),
+            kNewestFeatureLevel);
+  EXPECT_EQ(MustApply(record::SetFeatureLevel{1}, &metadata), kNewestFeatureLevel);
+  const Result<ClusterMetadata> back =
+      record::DecodeMetadata(record::EncodeMetadata(metadata).view());
   ASSERT_TRUE(back.ok()) << back.error();
   EXPECT_EQ(back->feature_level, kNewestFeatureLevel);
 }
@@ -121,12 +123,12 @@ NodeView Lives(uint32_t level) {
 }
 
 TEST(Upgrade, WaitsForEveryMemberAndNamesWhoIsInTheWay) {
-  ClusterMetadata image = MakeCluster({1, 2, 3, 4});
-  MustFold(record::AdmitNode{NodeId(5)}, &image);  // never started: nothing to go back to
-  MustFold(record::RemoveNode{NodeId(4)}, &image);
+  ClusterMetadata metadata = MakeCluster({1, 2, 3, 4});
+  MustApply(record::AdmitNode{NodeId(5)}, &metadata);  // never started: nothing to go back to
+  MustApply(record::RemoveNode{NodeId(4)}, &metadata);
   std::map<NodeId, NodeView> nodes = {
       {NodeId(1), Lives(2)}, {NodeId(2), Lives(1)}, {NodeId(9), Lives(7)}};
-  const UpgradeView upgrade = ExamineUpgrade(image, nodes);
+  const UpgradeView upgrade = ExamineUpgrade(metadata, nodes);
   EXPECT_EQ(upgrade.feature_level, 1u);
   EXPECT_EQ(upgrade.next, 2u);
   for (const char* part :
@@ -135,14 +137,14 @@ TEST(Upgrade, WaitsForEveryMemberAndNamesWhoIsInTheWay) {
   }
   EXPECT_EQ(upgrade.hindrance.find("node 5"), std::string::npos) << upgrade.hindrance;
   for (const int id : {2, 3, 4}) nodes[NodeId(id)] = Lives(2);
-  EXPECT_EQ(ExamineUpgrade(image, nodes).hindrance, "");
+  EXPECT_EQ(ExamineUpgrade(metadata, nodes).hindrance, "");
 }
 
 TEST(Upgrade, NothingWaitsWhereNoProgramKnowsMoreThanIsUsed) {
-  ClusterMetadata image = MakeCluster({1});
-  EXPECT_EQ(ExamineUpgrade(image, {{NodeId(1), Lives(1)}}).next, 0u);
-  MustFold(record::SetFeatureLevel{2}, &image);
-  EXPECT_EQ(ExamineUpgrade(image, {{NodeId(1), Lives(2)}}).next, 0u);
+  ClusterMetadata metadata = MakeCluster({1});
+  EXPECT_EQ(ExamineUpgrade(metadata, {{NodeId(1), Lives(1)}}).next, 0u);
+  MustApply(record::SetFeatureLevel{2}, &metadata);
+  EXPECT_EQ(ExamineUpgrade(metadata, {{NodeId(1), Lives(2)}}).next, 0u);
 }
 
 }  // namespace

@@ -128,15 +128,15 @@ TEST(MembershipDriver, VotersAreNotMovedToASetWhoseMajorityCouldElectNobody) {
     return *std::find_if(status.peers.begin(), status.peers.end(),
                          [id](const auto& each) { return each.node == NodeId(id); });
   };
-  peer(3).whole = false;  // one of three: the new one makes up for it
+  peer(3).intact = false;  // one of three: the new one makes up for it
   ExpectProposal(Next(1, desired, status), Nodes({1, 2, 3}), {});
-  peer(2).whole = false;  // it has not heard yet that it is whole
+  peer(2).intact = false;  // it has not heard yet that it is whole
   EXPECT_TRUE(std::holds_alternative<StepWait>(Next(1, desired, status)));
-  peer(2).whole = true;
-  peer(3).whole = true;
+  peer(2).intact = true;
+  peer(3).intact = true;
   const DesiredMembers fewer{Nodes({1, 3}), {}};
   ExpectProposal(Next(1, fewer, status), Nodes({1, 3}), {});
-  peer(3).whole = false;
+  peer(3).intact = false;
   EXPECT_TRUE(std::holds_alternative<StepWait>(Next(1, fewer, status)));
 }
 

@@ -116,13 +116,13 @@ class ReconcilerTest : public testing::Test {
         std::move(on_disk));
   }
 
-  /// Folds and shows the new image.
-  void Fold(const record::Body& body) {
-    MustFold(body, &image_);
+  /// Applies and shows the new metadata.
+  void ApplyRecord(const record::Body& body) {
+    MustApply(body, &metadata_);
     Show();
   }
   void Show() {
-    reconciler_->OnImage(std::make_shared<const ClusterMetadata>(image_));
+    reconciler_->OnMetadata(std::make_shared<const ClusterMetadata>(metadata_));
     executor_.Run();
   }
   void Tell(int node, bool has_room = true) {
@@ -144,7 +144,7 @@ class ReconcilerTest : public testing::Test {
   Liveness liveness_{NodeId(1)};
   FakeHost host_{1, executor_};
   FakeSettle settle_{1};
-  ClusterMetadata image_ = MakeCluster({1, 2, 3});
+  ClusterMetadata metadata_ = MakeCluster({1, 2, 3});
   std::unique_ptr<Reconciler> reconciler_;
 };
 

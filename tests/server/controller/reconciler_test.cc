@@ -1,12 +1,12 @@
-// Reconciler: what it commands of a host, image by image, and what it must never command.
+// Reconciler: what it commands of a host, metadata by metadata, and what it must never command.
 #include "reconciler_fixture.h"
 
 namespace jangada::server {
 namespace {
 
-TEST_F(ReconcilerTest, BootstrapsNewPartitionsOnTheirFoundersOnly) {
+TEST_F(ReconcilerTest, BootstrapsNewPartitionsOnTheirSeedNodesOnly) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({2, 3}), Nodes({3, 1})}));
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({2, 3}), Nodes({3, 1})}));
   EXPECT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "bootstrap t/2"}));
   Show();
   EXPECT_EQ(host_.TakeLog(), Log{}) << "nothing changed";
@@ -14,59 +14,60 @@ TEST_F(ReconcilerTest, BootstrapsNewPartitionsOnTheirFoundersOnly) {
 
 TEST_F(ReconcilerTest, StartsWhatIsOnDiskWithoutBootstrap) {
   Make({GroupId(1)});
-  Fold(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({1, 2, 3})}));
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({1, 2, 3})}));
   EXPECT_EQ(host_.TakeLog(), (Log{"start t/0", "bootstrap t/1"}));
 }
 
 TEST_F(ReconcilerTest, AReplicaAddedLaterStartsEmpty) {
   Make();
-  Fold(MakeTopic("t", {Nodes({2, 3})}));
-  Fold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({2, 1})}}});
+  ApplyRecord(MakeTopic("t", {Nodes({2, 3})}));
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 1, Nodes({2, 1})}}});
   EXPECT_EQ(host_.TakeLog(), Log{"start t/0"});
 }
 
 TEST_F(ReconcilerTest, APartitionThatWasMovedAwayAndBackIsNeverBootstrappedAgain) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2})}));
-  Fold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}});
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2})}));
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}});
   host_.SetMembers(GroupId(1), Nodes({2, 3}), {});  // its own log tells that it is out
   RunForSeconds(3);
   EXPECT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "erase 1"}));
-  Fold(record::SettleReplicas{GroupId(1), 2});
-  Fold(record::ChangeReplicas{{{GroupId(1), 2, Nodes({1, 2})}}});
+  ApplyRecord(record::SettleReplicas{GroupId(1), 2});
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 2, Nodes({1, 2})}}});
   EXPECT_EQ(host_.TakeLog(), Log{"start t/0"});
 }
 
-TEST_F(ReconcilerTest, AFounderThatHearsOfItsPartitionLateFoundsItStill) {
-  MustFold(MakeTopic("t", {Nodes({1, 2}), Nodes({1, 2})}), &image_);
-  MustFold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 3})}, {GroupId(2), 1, Nodes({3, 2})}}},
-           &image_);
+TEST_F(ReconcilerTest, ASeedNodeThatHearsOfItsPartitionLateBootstrapsItStill) {
+  MustApply(MakeTopic("t", {Nodes({1, 2}), Nodes({1, 2})}), &metadata_);
+  MustApply(
+      record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 3})}, {GroupId(2), 1, Nodes({3, 2})}}},
+      &metadata_);
   Make();
   Show();
   EXPECT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "bootstrap t/1"}))
       << "the others may need its vote, also where it is to go";
 }
 
-TEST_F(ReconcilerTest, AFounderThatIsOutBeforeItHearsOfItsPartitionFoundsNothing) {
-  MustFold(MakeTopic("t", {Nodes({1, 2})}), &image_);
-  MustFold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}}, &image_);
-  MustFold(record::SettleReplicas{GroupId(1), 2}, &image_);
+TEST_F(ReconcilerTest, ASeedNodeThatIsOutBeforeItHearsOfItsPartitionBootstrapsNothing) {
+  MustApply(MakeTopic("t", {Nodes({1, 2})}), &metadata_);
+  MustApply(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}}, &metadata_);
+  MustApply(record::SettleReplicas{GroupId(1), 2}, &metadata_);
   Make();
   Show();
   EXPECT_EQ(host_.TakeLog(), Log{});
 }
 
-TEST_F(ReconcilerTest, ANewDiskFoundsNoPartitionThatIsOlder) {
-  MustFold(MakeTopic("t", {Nodes({1, 2})}), &image_);
-  MustFold(record::RemoveNode{NodeId(1)}, &image_);
-  MustFold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({2})}}}, &image_);
-  MustFold(record::SettleReplicas{GroupId(1), 2}, &image_);
-  MustFold(record::ForgetNode{NodeId(1)}, &image_);
-  MustFold(record::AdmitNode{NodeId(1)}, &image_);
-  MustFold(record::RegisterNode{MakeNode(1)}, &image_);  // it has voted with its former disk
-  MustFold(record::ChangeReplicas{{{GroupId(1), 2, Nodes({1, 2})}}}, &image_);
+TEST_F(ReconcilerTest, ANewDiskBootstrapsNoPartitionThatIsOlder) {
+  MustApply(MakeTopic("t", {Nodes({1, 2})}), &metadata_);
+  MustApply(record::RemoveNode{NodeId(1)}, &metadata_);
+  MustApply(record::ChangeReplicas{{{GroupId(1), 1, Nodes({2})}}}, &metadata_);
+  MustApply(record::SettleReplicas{GroupId(1), 2}, &metadata_);
+  MustApply(record::ForgetNode{NodeId(1)}, &metadata_);
+  MustApply(record::AdmitNode{NodeId(1)}, &metadata_);
+  MustApply(record::RegisterNode{MakeNode(1)}, &metadata_);  // it has voted with its former disk
+  MustApply(record::ChangeReplicas{{{GroupId(1), 2, Nodes({1, 2})}}}, &metadata_);
   Make();
-  Fold(MakeTopic("u", {Nodes({1, 2})}));
+  ApplyRecord(MakeTopic("u", {Nodes({1, 2})}));
   EXPECT_EQ(host_.TakeLog(), (Log{"start t/0", "bootstrap u/0"}));
 }
 
@@ -75,72 +76,72 @@ class LeavingReplicaTest : public ReconcilerTest {
  protected:
   void EraseWhatIsLeaving() {
     Make();
-    Fold(MakeTopic("t", {Nodes({1, 2})}));
-    Fold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}});
+    ApplyRecord(MakeTopic("t", {Nodes({1, 2})}));
+    ApplyRecord(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}});
     host_.SetMembers(GroupId(1), Nodes({2, 3}), {});
     RunForSeconds(3);
     ASSERT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "erase 1"}));
   }
 };
 
-TEST_F(LeavingReplicaTest, WhatWasErasedIsNotFoundedWhileTheChangeIsBeingReported) {
+TEST_F(LeavingReplicaTest, WhatWasErasedIsNotBootstrappedWhileTheChangeIsBeingReported) {
   EraseWhatIsLeaving();
-  Fold(record::ChangeReplicas{{{GroupId(1), 2, Nodes({2})}}});  // it is listed as leaving
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 2, Nodes({2})}}});  // it is listed as leaving
   EXPECT_EQ(host_.TakeLog(), Log{});
 }
 
 TEST_F(LeavingReplicaTest, WhatWasErasedAndComesBackBeforeTheChangeIsReportedStartsEmpty) {
   EraseWhatIsLeaving();
-  Fold(record::ChangeReplicas{{{GroupId(1), 2, Nodes({1, 2}), true}}});
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 2, Nodes({1, 2}), true}}});
   EXPECT_EQ(host_.TakeLog(), (Log{"start t/0"}));
 }
 
 TEST_F(ReconcilerTest, ReplayedHistoryIsNotActedUpon) {
-  // Before the restart this node erased group 1. The old image, replayed, must not bring it back to
-  // life.
-  ClusterMetadata before = image_;
-  MustFold(MakeTopic("t", {Nodes({1, 2})}), &before);
+  // Before the restart this node erased group 1. The old metadata, replayed, must not bring it back
+  // to life.
+  ClusterMetadata before = metadata_;
+  MustApply(MakeTopic("t", {Nodes({1, 2})}), &before);
   ClusterMetadata after = before;
-  MustFold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}}, &after);
-  MustFold(record::SettleReplicas{GroupId(1), 2}, &after);
+  MustApply(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}}, &after);
+  MustApply(record::SettleReplicas{GroupId(1), 2}, &after);
   Make({}, after.version);
-  image_ = before;
+  metadata_ = before;
   Show();
   EXPECT_EQ(host_.TakeLog(), Log{});
-  image_ = after;
+  metadata_ = after;
   Show();
   EXPECT_EQ(host_.TakeLog(), Log{});
 }
 
-TEST_F(ReconcilerTest, ImagesOfTheTimeOfAnotherDiskAreNotActedUpon) {
-  image_ = ClusterMetadata();
-  auto founders = MakeFounders({1, 2, 3});
-  founders[0].disk_id = MakeUuid(5);  // the disk that was lost
-  MustFold(record::FoundCluster{MakeUuid(7), founders}, &image_);
+TEST_F(ReconcilerTest, MetadataOfTheTimeOfAnotherDiskAreNotActedUpon) {
+  metadata_ = ClusterMetadata();
+  auto seed_nodes = MakeSeedNodes({1, 2, 3});
+  seed_nodes[0].disk_id = MakeUuid(5);  // the disk that was lost
+  MustApply(record::FoundCluster{MakeUuid(7), seed_nodes}, &metadata_);
   Make();
-  for (const int id : {2, 3}) MustFold(record::RegisterNode{MakeNode(id)}, &image_);
-  Fold(MakeTopic("t", {Nodes({1, 2, 3})}));
+  for (const int id : {2, 3}) MustApply(record::RegisterNode{MakeNode(id)}, &metadata_);
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2, 3})}));
   EXPECT_EQ(host_.TakeLog(), Log{}) << "this disk has no part in that";
 }
 
 TEST_F(ReconcilerTest, ADeletedTopicIsErased) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({2, 3})}));
-  Fold(record::DeleteTopic{"t", image_.FindTopic("t")->id});
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({2, 3})}));
+  ApplyRecord(record::DeleteTopic{"t", metadata_.FindTopic("t")->id});
   EXPECT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "erase 1"}));
 }
 
 TEST_F(ReconcilerTest, ATopicDeletedAndMadeAnewWhileThisNodeWasDownIsErasedAndBootstrapped) {
-  MustFold(MakeTopic("t", {Nodes({1, 2, 3})}), &image_);
-  MustFold(record::DeleteTopic{"t", image_.FindTopic("t")->id}, &image_);
+  MustApply(MakeTopic("t", {Nodes({1, 2, 3})}), &metadata_);
+  MustApply(record::DeleteTopic{"t", metadata_.FindTopic("t")->id}, &metadata_);
   Make({GroupId(1)});
   record::CreateTopic again = MakeTopic("t", {Nodes({1, 2, 3})});
   again.id = MakeUuid(4);
-  Fold(again);
+  ApplyRecord(again);
   EXPECT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "erase 1"}));
 }
 
-TEST_F(ReconcilerTest, DataOfAGroupThatTheImageDoesNotKnowYetIsKept) {
+TEST_F(ReconcilerTest, DataOfAGroupThatTheMetadataDoesNotKnowYetIsKept) {
   Make({GroupId(5)});
   Show();
   EXPECT_EQ(host_.TakeLog(), Log{}) << "the image is older than the group";
@@ -148,22 +149,23 @@ TEST_F(ReconcilerTest, DataOfAGroupThatTheImageDoesNotKnowYetIsKept) {
 
 TEST_F(ReconcilerTest, NewConfigsAreToldToRunningReplicas) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1}), Nodes({2})}));
+  ApplyRecord(MakeTopic("t", {Nodes({1}), Nodes({2})}));
   host_.TakeLog();
-  Fold(record::AlterTopicConfigs{"t", image_.FindTopic("t")->id, {{"retention.ms", "5"}}});
+  ApplyRecord(
+      record::AlterTopicConfigs{"t", metadata_.FindTopic("t")->id, {{"retention.ms", "5"}}});
   EXPECT_EQ(host_.TakeLog(), Log{"config 1"});
 }
 
 TEST_F(ReconcilerTest, TheLeaderMovesMembersAndReportsWhenDone) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2})}));
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2})}));
   host_.Lead(GroupId(1), Nodes({1, 2}));
   reconciler_->OnLeadership(GroupId(1), true);
   RunForSeconds(2);
   host_.TakeLog();
   EXPECT_TRUE(settle_.reports.empty()) << "nobody is leaving";
 
-  Fold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 3})}}});
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 3})}}});
   RunForSeconds(2);
   EXPECT_EQ(host_.TakeLog(),
             (Log{"members 1 voters=1,2 learners=3", "members 1 voters=1,3 learners="}));
@@ -173,7 +175,7 @@ TEST_F(ReconcilerTest, TheLeaderMovesMembersAndReportsWhenDone) {
 
 TEST_F(ReconcilerTest, SettledGroupsAreLeftInPeace) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2}), Nodes({1, 2}), Nodes({1, 2})}));
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2}), Nodes({1, 2}), Nodes({1, 2})}));
   for (const uint64_t group : {1, 2, 3}) {
     host_.Lead(GroupId(group), Nodes({1, 2}));
     reconciler_->OnLeadership(GroupId(group), true);
@@ -186,8 +188,8 @@ TEST_F(ReconcilerTest, SettledGroupsAreLeftInPeace) {
 
 TEST_F(ReconcilerTest, AFollowerMovesNothing) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2})}));
-  Fold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 3})}}});
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2})}));
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 1, Nodes({1, 3})}}});
   host_.TakeLog();
   RunForSeconds(5);
   EXPECT_EQ(host_.TakeLog(), Log{});
@@ -195,7 +197,7 @@ TEST_F(ReconcilerTest, AFollowerMovesNothing) {
 
 TEST_F(ReconcilerTest, LeadershipGoesBackToThePreferredLeaderAfterItWasBackForAWhile) {
   Make();
-  Fold(MakeTopic("t", {Nodes({2, 1, 3})}));
+  ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
   host_.Lead(GroupId(1), Nodes({1, 2, 3}));
   reconciler_->OnLeadership(GroupId(1), true);
   host_.TakeLog();
@@ -218,7 +220,7 @@ TEST_F(ReconcilerTest, LeadershipGoesBackToThePreferredLeaderAfterItWasBackForAW
 
 TEST_F(ReconcilerTest, LeadershipsGoBackAFewAtATime) {
   Make();
-  Fold(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));
+  ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));
   for (uint64_t group = 1; group <= 40; ++group) {
     host_.Lead(GroupId(group), Nodes({1, 2, 3}));
     reconciler_->OnLeadership(GroupId(group), true);
@@ -233,7 +235,7 @@ TEST_F(ReconcilerTest, LeadershipsGoBackAFewAtATime) {
 
 TEST_F(ReconcilerTest, LeadershipsThatCannotGoBackYetHoldUpNoOthers) {
   Make();
-  Fold(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));
+  ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));
   for (uint64_t group = 1; group <= 40; ++group) {
     host_.Lead(GroupId(group), Nodes({1, 2, 3}));
     if (group < 40) host_.statuses[GroupId(group)].last.index = 10'000;  // 2 lags
@@ -248,7 +250,7 @@ TEST_F(ReconcilerTest, LeadershipsThatCannotGoBackYetHoldUpNoOthers) {
 
 TEST_F(ReconcilerTest, ANodeWhoseDiskIsFullGivesItsLeadershipsToThoseWithRoom) {
   Make();
-  Fold(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({1, 2, 3})}));
+  ApplyRecord(MakeTopic("t", {Nodes({1, 2, 3}), Nodes({1, 2, 3})}));
   for (const uint64_t group : {1, 2}) {
     host_.Lead(GroupId(group), Nodes({1, 2, 3}));
     reconciler_->OnLeadership(GroupId(group), true);
@@ -267,7 +269,7 @@ TEST_F(ReconcilerTest, ANodeWhoseDiskIsFullGivesItsLeadershipsToThoseWithRoom) {
 
 TEST_F(ReconcilerTest, APreferredLeaderWhoseDiskIsFullGetsNothingBack) {
   Make();
-  Fold(MakeTopic("t", {Nodes({2, 1, 3})}));
+  ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
   host_.Lead(GroupId(1), Nodes({1, 2, 3}));
   reconciler_->OnLeadership(GroupId(1), true);
   RunForSeconds(2, {3});

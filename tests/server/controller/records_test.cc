@@ -18,7 +18,7 @@ std::vector<record::Body> EveryKind() {
   node.removing = true;
   node.kafka = {"h", 65535};
   node.http = {"::1", 1};
-  return {record::FoundCluster{MakeUuid(1), MakeFounders({1, 2, 3})},
+  return {record::FoundCluster{MakeUuid(1), MakeSeedNodes({1, 2, 3})},
           record::RegisterNode{node},
           record::AdmitNode{NodeId(4)},
           record::RemoveNode{NodeId(5)},
@@ -54,29 +54,29 @@ TEST(Records, AChangeOfNoReplicasIsStillACommand) {
   EXPECT_EQ(*back, nothing);
 }
 
-ClusterMetadata FullImage() {
-  ClusterMetadata image = MakeCluster({1, 2, 3});
-  image.cluster_configs["x"] = "y";
-  MustFold(record::AdmitNode{NodeId(4)}, &image);
-  MustFold(MakeTopic("a", {Nodes({1, 2, 3}), Nodes({2, 3, 1})}), &image);
-  MustFold(MakeTopic("b", {Nodes({3})}), &image);
+ClusterMetadata FullMetadata() {
+  ClusterMetadata metadata = MakeCluster({1, 2, 3});
+  metadata.cluster_configs["x"] = "y";
+  MustApply(record::AdmitNode{NodeId(4)}, &metadata);
+  MustApply(MakeTopic("a", {Nodes({1, 2, 3}), Nodes({2, 3, 1})}), &metadata);
+  MustApply(MakeTopic("b", {Nodes({3})}), &metadata);
   record::CreateTopic groups = MakeTopic("g", {Nodes({1})});
   groups.kind = TopicKind::kGroups;
-  MustFold(groups, &image);
-  MustFold(MakeTopic("gone", {Nodes({1})}), &image);
-  MustFold(record::DeleteTopic{"gone", image.FindTopic("gone")->id}, &image);
-  MustFold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({2, 3}), false, /*by_hand=*/true}}},
-           &image);
-  MustFold(record::AllotProducerIds{10}, &image);
-  MustFold(record::RemoveNode{NodeId(3)}, &image);
-  return image;
+  MustApply(groups, &metadata);
+  MustApply(MakeTopic("gone", {Nodes({1})}), &metadata);
+  MustApply(record::DeleteTopic{"gone", metadata.FindTopic("gone")->id}, &metadata);
+  MustApply(record::ChangeReplicas{{{GroupId(1), 1, Nodes({2, 3}), false, /*by_hand=*/true}}},
+            &metadata);
+  MustApply(record::AllotProducerIds{10}, &metadata);
+  MustApply(record::RemoveNode{NodeId(3)}, &metadata);
+  return metadata;
 }
 
-void ExpectEqualImages(const ClusterMetadata& a, const ClusterMetadata& b) {
+void ExpectEqualMetadata(const ClusterMetadata& a, const ClusterMetadata& b) {
   EXPECT_EQ(a.cluster_id, b.cluster_id);
   EXPECT_EQ(a.version, b.version);
   EXPECT_EQ(a.feature_level, b.feature_level);
-  EXPECT_EQ(a.founders, b.founders);
+  EXPECT_EQ(a.seed_nodes, b.seed_nodes);
   EXPECT_EQ(a.nodes, b.nodes);
   EXPECT_EQ(a.groups, b.groups);
   EXPECT_EQ(a.deleted_topics, b.deleted_topics);
@@ -90,13 +90,13 @@ void ExpectEqualImages(const ClusterMetadata& a, const ClusterMetadata& b) {
   }
 }
 
-TEST(Records, AnImageSurvivesItsBytes) {
-  const ClusterMetadata image = FullImage();
-  const Bytes bytes = record::EncodeImage(image);
-  const Result<ClusterMetadata> back = record::DecodeImage(bytes.view());
+TEST(Records, MetadataSurvivesItsBytes) {
+  const ClusterMetadata metadata = FullMetadata();
+  const Bytes bytes = record::EncodeMetadata(metadata);
+  const Result<ClusterMetadata> back = record::DecodeMetadata(bytes.view());
   ASSERT_TRUE(back.ok()) << back.error();
-  ExpectEqualImages(image, *back);
-  EXPECT_EQ(record::EncodeImage(*back), bytes);
+  ExpectEqualMetadata(metadata, *back);
+  EXPECT_EQ(record::EncodeMetadata(*back), bytes);
 }
 
 /// A field of protobuf's wire format: `number`, a varint.
@@ -115,9 +115,10 @@ TEST(Records, AVersionAboveOursIsRefusedWithASentence) {
   EXPECT_EQ(command.error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_NE(command.error().message.find("feature level 99"), std::string::npos) << command.error();
 
-  const std::string image = record::EncodeImage(FullImage()).ToString() + VarintField(1, 99);
-  ASSERT_FALSE(record::DecodeImage(image).ok());
-  EXPECT_EQ(record::DecodeImage(image).error().code, ErrorCode::kUnsupportedVersion);
+  const std::string metadata =
+      record::EncodeMetadata(FullMetadata()).ToString() + VarintField(1, 99);
+  ASSERT_FALSE(record::DecodeMetadata(metadata).ok());
+  EXPECT_EQ(record::DecodeMetadata(metadata).error().code, ErrorCode::kUnsupportedVersion);
 }
 
 TEST(Records, AKindThatWeDoNotKnowIsRefused) {
@@ -135,9 +136,9 @@ TEST(Records, AKindOfTopicThatWeDoNotKnowIsRefused) {
   const auto command = record::DecodeCommand(record::EncodeCommand({1, create}).view());
   ASSERT_FALSE(command.ok());
   EXPECT_EQ(command.error().code, ErrorCode::kUnsupportedVersion);
-  ClusterMetadata image = MakeCluster({1, 2, 3});
-  MustFold(create, &image);
-  const auto decoded = record::DecodeImage(record::EncodeImage(image).view());
+  ClusterMetadata metadata = MakeCluster({1, 2, 3});
+  MustApply(create, &metadata);
+  const auto decoded = record::DecodeMetadata(record::EncodeMetadata(metadata).view());
   ASSERT_FALSE(decoded.ok());
   EXPECT_EQ(decoded.error().code, ErrorCode::kUnsupportedVersion);
 }

@@ -9,8 +9,8 @@ class RetiredReplicaTest : public ReconcilerTest {
   /// Group 1 was moved from here to node 3; this replica's own log still says that it is a member.
   void SetUp() override {
     Make();
-    Fold(MakeTopic("t", {Nodes({1, 2})}));
-    Fold(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}});
+    ApplyRecord(MakeTopic("t", {Nodes({1, 2})}));
+    ApplyRecord(record::ChangeReplicas{{{GroupId(1), 1, Nodes({3, 2})}}});
     host_.SetMembers(GroupId(1), Nodes({1, 2}), {});
     host_.statuses[GroupId(1)].term = 5;
     host_.TakeLog();
@@ -56,7 +56,7 @@ TEST_F(RetiredReplicaTest, StaysWhileTheLeaderCountsIt) {
     EXPECT_EQ(host_.TakeLog(), Log{});
     // A damaged log may say that it is out, as it was before this node joined.
     host_.SetMembers(GroupId(1), Nodes({2, 3}), {});
-    host_.statuses[GroupId(1)].refilling = true;
+    host_.statuses[GroupId(1)].repairing = true;
   }
 }
 
@@ -87,8 +87,8 @@ TEST_F(RetiredReplicaTest, StaysWhileNobodyLeads) {
 }
 
 TEST_F(RetiredReplicaTest, StaysWhenItIsWantedAgain) {
-  MustFold(record::SettleReplicas{GroupId(1), 2}, &image_);
-  Fold(record::ChangeReplicas{{{GroupId(1), 2, Nodes({3, 1})}}});
+  MustApply(record::SettleReplicas{GroupId(1), 2}, &metadata_);
+  ApplyRecord(record::ChangeReplicas{{{GroupId(1), 2, Nodes({3, 1})}}});
   RunForSeconds(10);
   EXPECT_EQ(host_.TakeLog(), Log{});
 }

@@ -12,7 +12,7 @@ namespace jangada::server {
 namespace {
 
 struct Listener final : MachineListener {
-  void OnImage(ClusterMetadataPtr) override {}
+  void OnMetadata(ClusterMetadataPtr) override {}
   void OnLeading(bool) override {}
   void OnCannotCheckpoint(const Error&) override { ++refused; }
   int refused = 0;
@@ -33,20 +33,20 @@ struct NoObserver final : ReplicaObserver {
 class StuckMachineTest : public testing::Test {
  protected:
   /// One life of a node that is alone; `live` runs when it leads. Ends with a clean stop. Answers
-  /// how many records it could not fold.
+  /// how many records it could not apply.
   int Live(const std::function<void(Replica&)>& live) {
     Listener listener;
     Replica replica(options_, ReplicaContext{executor_, store_, cache_, transport_, backlog_},
                     std::make_unique<ControllerMachine>(listener), observer_);
     storage::GroupState state{.group = kControllerGroup};
     const auto loaded = store_.Load();
-    raft::Membership founders;
+    raft::Membership first_voters;
     if (loaded->empty()) {
-      founders.voters = {NodeId(1)};
+      first_voters.voters = {NodeId(1)};
     } else {
       state = loaded->front();
     }
-    EXPECT_TRUE(replica.Start(state, founders).ok());
+    EXPECT_TRUE(replica.Start(state, first_voters).ok());
     executor_.RunFor(3'000'000);
     live(replica);
     bool stopped = false;
@@ -81,7 +81,7 @@ class StuckMachineTest : public testing::Test {
 TEST_F(StuckMachineTest, ARecordOfANewerVersionIsMetAgainAfterACleanStop) {
   const int refused = Live([this](Replica& replica) {
     Put(replica,
-        record::EncodeCommand({1, record::FoundCluster{MakeUuid(7), MakeFounders({1, 2, 3})}}));
+        record::EncodeCommand({1, record::FoundCluster{MakeUuid(7), MakeSeedNodes({1, 2, 3})}}));
     const Bytes known = record::EncodeCommand({2, record::AdmitNode{NodeId(9)}});
     Put(replica, Bytes(std::string(known.view()) + "\xf8\x06\x01"));  // field 111
   });

@@ -5,8 +5,8 @@ jangada_test(group_test
 jangada_test(consumer_protocol_test
   SOURCES assignor_test.cc consumer_protocol_test.cc
   LIBS jangada_consumer_protocol)
-jangada_test(groups_shard_state_test
-  SOURCES shard_state_test.cc
+jangada_test(groups_coordinator_state_test
+  SOURCES coordinator_state_test.cc
   LIBS jangada_groups)
 jangada_test(groups_coordinator_test
   SOURCES coordinator_test.cc expiry_test.cc groups_cluster.cc

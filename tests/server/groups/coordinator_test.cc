@@ -1,5 +1,5 @@
 // Coordinators of one shard on three nodes, in virtual time: who serves, what outlives a leader,
-// when offsets are deleted, and that the fold of the log is what every node says.
+// when offsets are deleted, and that the replay of the log is what every node says.
 #include "server/groups/coordinator.h"
 
 #include <gmock/gmock.h>
@@ -180,7 +180,7 @@ TEST(Coordinator, ALeaderThatDoesNotKnowATopicYetDeletesNoOffsetsOfIt) {
   GroupsCluster cluster;
   const int first = cluster.AwaitLeader();
   for (int node = 1; node <= 3; ++node) {
-    if (node != first) cluster.FreezeImage(node, true);
+    if (node != first) cluster.FreezeMetadata(node, true);
   }
   cluster.AddTopic("new", 1);
   EXPECT_EQ(cluster.CommitSimply(first, "g", "new", 0, 5), GroupError::kNone);
@@ -189,7 +189,7 @@ TEST(Coordinator, ALeaderThatDoesNotKnowATopicYetDeletesNoOffsetsOfIt) {
   cluster.RunFor(60 * kSecond);
   EXPECT_EQ(cluster.Fetch(second, "g").error, GroupError::kLoading);
   EXPECT_EQ(cluster.CommitSimply(second, "g", "t", 0, 5), GroupError::kLoading);
-  cluster.FreezeImage(second, false);
+  cluster.FreezeMetadata(second, false);
   EXPECT_EQ(cluster.Fetch(cluster.AwaitLeader(), "g", "new", 0), 5);
 }
 
@@ -351,7 +351,7 @@ TEST(Coordinator, MembersThatSayTooMuchLeaveRoomForTheOthers) {
 class CoordinatorStorm : public ::testing::TestWithParam<uint64_t> {};
 
 /// Whatever crashes and is cut off: an answered commit is read back, offsets of one client never go
-/// back, and all nodes fold the same.
+/// back, and all nodes apply the same.
 TEST_P(CoordinatorStorm, NoAnsweredCommitIsLostOrGoesBack) {
   Random random(GetParam());
   GroupsCluster cluster({.seed = GetParam(), .checkpoint_every_bytes = 2048});
@@ -398,7 +398,7 @@ TEST_P(CoordinatorStorm, NoAnsweredCommitIsLostOrGoesBack) {
     EXPECT_GE(cluster.Fetch(leader, where.first, "t", where.second), offset);
   }
   for (int node = 1; node <= 3; ++node) EXPECT_TRUE(cluster.fatal(node).empty());
-  ShardState restored;
+  CoordinatorState restored;
   ASSERT_TRUE(restored.Restore(cluster.at(leader).state().Encode().view()).ok());
   EXPECT_EQ(restored, cluster.at(leader).state());
 }

@@ -71,21 +71,21 @@ CoordinatorOptions GroupsCluster::OptionsOf(int node) {
   options.group.initial_delay_us = options_.initial_delay_us;
   options.offsets_retention_ms = options_.offsets_retention_ms;
   options.seed = options_.seed + static_cast<uint64_t>(node);
-  options.image = [this, node] {
-    return slot(node).frozen != nullptr ? slot(node).frozen : image_;
+  options.metadata = [this, node] {
+    return slot(node).frozen != nullptr ? slot(node).frozen : metadata_;
   };
   return options;
 }
 
-void GroupsCluster::Start(int node, bool founds) {
+void GroupsCluster::Start(int node, bool bootstraps) {
   Slot& slot = this->slot(node);
   CHECK(slot.coordinator == nullptr);
   storage::GroupState state;
   state.group = kShard;
   for (const storage::GroupState& group : slot.store->Load().value()) state = group;
   raft::Membership bootstrap;
-  for (int founder = 1; founds && founder <= kNodes; ++founder) {
-    bootstrap.voters.push_back(NodeId(founder));
+  for (int seed_node = 1; bootstraps && seed_node <= kNodes; ++seed_node) {
+    bootstrap.voters.push_back(NodeId(seed_node));
   }
   slot.cache = std::make_unique<storage::EntryCache>(1 << 20);
   slot.coordinator = std::make_unique<Coordinator>(
@@ -151,11 +151,11 @@ bool GroupsCluster::Converged() {
 
 // ---- topics ----
 
-void GroupsCluster::ChangeImage(const std::function<void(ClusterMetadata*)>& change) {
-  ClusterMetadata next = *image_;
+void GroupsCluster::ChangeMetadata(const std::function<void(ClusterMetadata*)>& change) {
+  ClusterMetadata next = *metadata_;
   ++next.version;
   change(&next);
-  image_ = std::make_shared<const ClusterMetadata>(std::move(next));
+  metadata_ = std::make_shared<const ClusterMetadata>(std::move(next));
 }
 
 void GroupsCluster::AddTopic(const std::string& name, int32_t partitions) {
@@ -163,15 +163,15 @@ void GroupsCluster::AddTopic(const std::string& name, int32_t partitions) {
   topic->name = name;
   topic->id = Uuid::Make(random_);
   topic->partitions.resize(static_cast<size_t>(partitions));
-  ChangeImage([&](ClusterMetadata* image) { image->topics[name] = topic; });
+  ChangeMetadata([&](ClusterMetadata* metadata) { metadata->topics[name] = topic; });
 }
 
 void GroupsCluster::RemoveTopic(const std::string& name) {
-  ChangeImage([&](ClusterMetadata* image) { image->topics.erase(name); });
+  ChangeMetadata([&](ClusterMetadata* metadata) { metadata->topics.erase(name); });
 }
 
-void GroupsCluster::FreezeImage(int node, bool frozen) {
-  slot(node).frozen = frozen ? image_ : nullptr;
+void GroupsCluster::FreezeMetadata(int node, bool frozen) {
+  slot(node).frozen = frozen ? metadata_ : nullptr;
 }
 
 // ---- calls ----

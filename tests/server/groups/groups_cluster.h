@@ -1,6 +1,6 @@
 // GroupsCluster: one shard of the consumer groups on three nodes, all on one thread in virtual
 // time: real Coordinator, Replica and Raft, on stores that forget what was not synced and a network
-// that can be cut. Tests say what the cluster image is.
+// that can be cut. Tests say what the cluster metadata is.
 #pragma once
 
 #include <functional>
@@ -41,7 +41,7 @@ class GroupsCluster {
   GroupsCluster() : GroupsCluster(Options()) {}
   ~GroupsCluster();
 
-  void Start(int node, bool founds = false);
+  void Start(int node, bool bootstraps = false);
   /// kill -9: what was not synced is lost.
   void Crash(int node);
   bool IsUp(int node) const { return slot(node).coordinator != nullptr; }
@@ -61,14 +61,14 @@ class GroupsCluster {
   VirtualExecutor& executor(int node) { return *slot(node).executor; }
   ClusterClock& date(int node) { return *slot(node).date; }
   const std::vector<Error>& fatal(int node) const { return slot(node).fatal; }
-  /// All nodes that are up have folded the same.
+  /// All nodes that are up have applied the same.
   bool Converged();
 
   // ---- the topics that the nodes know of ----
   void AddTopic(const std::string& name, int32_t partitions);
   void RemoveTopic(const std::string& name);
   /// This node hears of no change of topics until it is told to.
-  void FreezeImage(int node, bool frozen);
+  void FreezeMetadata(int node, bool frozen);
 
   // ---- calls; each runs until it is answered ----
   template <class Answer>
@@ -121,13 +121,13 @@ class GroupsCluster {
   const Slot& slot(int node) const { return slots_.at(static_cast<size_t>(node) - 1); }
   void Deliver(GroupId group, raft::Message message);
   CoordinatorOptions OptionsOf(int node);
-  void ChangeImage(const std::function<void(ClusterMetadata*)>& change);
+  void ChangeMetadata(const std::function<void(ClusterMetadata*)>& change);
 
   const Options options_;
   VirtualWorld world_;
   Random random_;
   std::set<std::pair<int, int>> cut_;
-  ClusterMetadataPtr image_ = std::make_shared<const ClusterMetadata>();
+  ClusterMetadataPtr metadata_ = std::make_shared<const ClusterMetadata>();
   WriteBacklog backlog_{1 << 30};
   std::vector<Slot> slots_;
 };

@@ -194,8 +194,8 @@ TEST_F(AdminServiceTest, NodesAreDescribedWithWhatTheyToldOfThemselves) {
                                         .disk_total_bytes = 50,
                                         .accepts_produce = false,
                                         .draining = true,
-                                        .refilling = {GroupId(3), GroupId(4)},
-                                        .refilled = 7,
+                                        .repairing = {GroupId(3), GroupId(4)},
+                                        .repaired = 7,
                                         .version = "1.2.3",
                                         .disk_stalled_ms = 45'000});
   v1::DescribeClusterResponse response;

@@ -166,7 +166,7 @@ TEST_F(ConsumeTest, BatchesComeAsTheyAreStored) {
   EXPECT_EQ(records[1].value, "2");
 }
 
-TEST_F(ConsumeTest, BatchThatUnfoldsToManyResponsesComesWhole) {
+TEST_F(ConsumeTest, BatchThatExpandsToManyResponsesComesWhole) {
   constexpr int kRecords = 60;
   const std::string value(100 << 10, 'x');  // 6 MB of records in a few KB of batch
   storage::BatchBuilder builder(storage::Compression::kZstd);

@@ -17,7 +17,7 @@ class PartitionHealthTest : public testing::Test {
     view_.leader = NodeId(1);
     view_.from_leader = true;
     for (const NodeId node : view_.desired_replicas) {
-      image_.nodes[node] = {.id = node};
+      metadata_.nodes[node] = {.id = node};
       nodes_[node] = {.live = true};
       view_.replicas.push_back(
           {.node = node, .voter = true, .live = true, .caught_up = true, .match_index = 100});
@@ -30,7 +30,7 @@ class PartitionHealthTest : public testing::Test {
     view_.replicas.clear();
   }
 
-  PartitionVerdict Judge() const { return JudgePartition(view_, image_, nodes_); }
+  PartitionVerdict Judge() const { return JudgePartition(view_, metadata_, nodes_); }
 
   void Expect(v1::PartitionHealth health, const std::string& why) const {
     const PartitionVerdict verdict = Judge();
@@ -39,7 +39,7 @@ class PartitionHealthTest : public testing::Test {
   }
 
   PartitionView view_;
-  ClusterMetadata image_;
+  ClusterMetadata metadata_;
   std::map<NodeId, NodeView> nodes_;
 };
 
@@ -60,7 +60,7 @@ TEST_F(PartitionHealthTest, AReplicaThatNoNodeIsThereForIsMissed) {
   auto topic = std::make_shared<TopicInfo>();
   topic->replication_factor = 3;
   topic->partitions.resize(static_cast<size_t>(view_.where.partition) + 1);
-  image_.topics["t"] = topic;
+  metadata_.topics["t"] = topic;
   Expect(v1::PARTITION_HEALTHY, "");
   view_.desired_replicas.pop_back();  // `node remove 3`, of three nodes
   Expect(v1::PARTITION_SHORT_OF_REPLICAS,
@@ -73,7 +73,7 @@ TEST_F(PartitionHealthTest, AReplicaThatNoNodeIsThereForIsMissed) {
 }
 
 TEST_F(PartitionHealthTest, EveryTroubleIsNamedInTheReplicasOrder) {
-  nodes_[NodeId(2)].condition.refilling = {GroupId(6), GroupId(7)};
+  nodes_[NodeId(2)].condition.repairing = {GroupId(6), GroupId(7)};
   view_.replicas[2].caught_up = false;
   view_.replicas[2].match_index = 58;
   Expect(v1::PARTITION_SHORT_OF_REPLICAS,
@@ -82,8 +82,8 @@ TEST_F(PartitionHealthTest, EveryTroubleIsNamedInTheReplicasOrder) {
   EXPECT_EQ(Judge().problems[1].lag_entries, 42u);
 }
 
-TEST_F(PartitionHealthTest, ARefillOfAnotherGroupIsNoneOfThisOne) {
-  nodes_[NodeId(2)].condition.refilling = {GroupId(8)};
+TEST_F(PartitionHealthTest, ARepairOfAnotherGroupIsNoneOfThisOne) {
+  nodes_[NodeId(2)].condition.repairing = {GroupId(8)};
   Expect(v1::PARTITION_HEALTHY, "");
 }
 
@@ -138,7 +138,7 @@ TEST_F(PartitionHealthTest, DisksThatHangElectNobody) {
 TEST_F(PartitionHealthTest, WithoutAMajorityOfLiveReplicasNobodyCanLead) {
   LoseLeader();
   nodes_[NodeId(1)].live = false;
-  nodes_[NodeId(3)].condition.refilling = {GroupId(7)};
+  nodes_[NodeId(3)].condition.repairing = {GroupId(7)};
   Expect(v1::PARTITION_WITHOUT_LEADER,
          "No leader: 2 of its 3 replicas are needed to elect one, but node 1 is dead, node 3's "
          "copy was damaged and is being refilled.");
@@ -166,7 +166,7 @@ TEST_F(PartitionHealthTest, ALeaderThatLivesAndDoesNotAnswerIsNamed) {
 }
 
 TEST_F(PartitionHealthTest, ANodeThatTheClusterDoesNotHaveIsSaidSo) {
-  image_.nodes.erase(NodeId(2));
+  metadata_.nodes.erase(NodeId(2));
   Expect(v1::PARTITION_SHORT_OF_REPLICAS,
          "Short of replicas: node 2 is none of the cluster's nodes.");
 }

@@ -53,12 +53,12 @@ class RecoveryServiceTest : public ServiceTest {
 
 TEST_F(RecoveryServiceTest, ASurveyTellsTheClusterAndEveryReplica) {
   NodeSurvey survey{.node = NodeId(3), .heard = {NodeId(3), NodeId(4)}};
-  ClusterMetadata image;
-  image.nodes[NodeId(3)] = {.id = NodeId(3), .grpc = {"host", 7092}};
+  ClusterMetadata metadata;
+  metadata.nodes[NodeId(3)] = {.id = NodeId(3), .grpc = {"host", 7092}};
   auto topic = std::make_shared<TopicInfo>();
   topic->partitions = {{.partition = 0, .group = GroupId(7), .replicas = {NodeId(3), NodeId(4)}}};
-  image.topics["t"] = std::move(topic);
-  survey.image = std::make_shared<const ClusterMetadata>(std::move(image));
+  metadata.topics["t"] = std::move(topic);
+  survey.metadata = std::make_shared<const ClusterMetadata>(std::move(metadata));
   survey.replicas = {{.group = GroupId(7),
                       .last = {10, 2},
                       .term = 5,

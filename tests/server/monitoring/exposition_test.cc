@@ -47,7 +47,7 @@ TEST(ExpositionTest, HelpAndLabelValuesAreEscaped) {
   EXPECT_EQ(parsed.Value("jangada_a{x=\"a\\b\"c\nd\"}"), 1);
 }
 
-TEST(ExpositionTest, NumbersAreWholeWhereTheyCanBeAndExactElsewhere) {
+TEST(ExpositionTest, NumbersAreInSyncWhereTheyCanBeAndExactElsewhere) {
   const auto number = [](double value) {
     const std::string text = Text(Family("a", MetricType::kGauge, "A.").Add(value));
     return text.substr(text.rfind(' ') + 1, text.size() - text.rfind(' ') - 2);

@@ -26,7 +26,7 @@ NodeStats Sample(int partitions) {
   stats.cluster.live_nodes = 2;
   stats.shards.resize(2);
   stats.replicas.peers = {{NodeId(2), {.replicas = 5, .max_lag_entries = 7}}, {NodeId(3), {}}};
-  stats.transport.peers = {{NodeId(2), {.lanes = 3, .sent_bytes = 9}}, {NodeId(3), {}}};
+  stats.transport.peers = {{NodeId(2), {.connected = 3, .sent_bytes = 9}}, {NodeId(3), {}}};
   MethodStats method{.service = "Log", .method = "Produce"};
   method.by_code[0] = 5;
   method.by_code[5] = 1;

@@ -49,7 +49,7 @@ TEST(ReadinessTest, ADiskThatHangsIsSaidAtOnce) {
 
 TEST(ReadinessTest, EveryKindOfReplicaTroubleIsCounted) {
   NodeLook look = Good();
-  look.replicas = {.expected = 40, .missing = 1, .refilling = 2, .leaderless = 3, .behind = 4};
+  look.replicas = {.expected = 40, .missing = 1, .repairing = 2, .leaderless = 3, .behind = 4};
   look.controller_behind = true;
   EXPECT_THAT(ReasonsNotReady(look),
               ElementsAre("The node has not caught up with the controller's log.",

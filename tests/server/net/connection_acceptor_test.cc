@@ -38,7 +38,7 @@ class ConnectionAcceptorTest : public ::testing::Test {
   bool WaitForHandedOver(size_t count) {
     return Eventually([&] { return handed_over() >= count; });
   }
-  bool WaitForStrangers(size_t count) {
+  bool WaitForPending(size_t count) {
     return Eventually([&] { return door_->pending() == count; });
   }
   /// It speaks as gRPC's clients do, and was handed over.
@@ -101,7 +101,7 @@ TEST_F(ConnectionAcceptorTest, TheSentenceArrivesThoughMuchIsSaid) {
   talker.Say("POST / HTTP/1.1\r\n\r\n" + std::string(100'000, 'x'));
   talker.Finish();
   EXPECT_TRUE(talker.ReadToEnd().ends_with("this port speaks gRPC\n"));
-  EXPECT_TRUE(WaitForStrangers(0));
+  EXPECT_TRUE(WaitForPending(0));
 }
 
 TEST_F(ConnectionAcceptorTest, TooFewBytesAreAnsweredWhenNoMoreCanCome) {
@@ -123,16 +123,16 @@ TEST_F(ConnectionAcceptorTest, WhoWasAnsweredAndStaysIsCutWhenHisTimeIsOver) {
   Open({.patience_us = 200'000});
   const Connection stays(door_->port());
   stays.Say("GET / HTTP/1.1\r\n\r\n");
-  EXPECT_TRUE(WaitForStrangers(0));
+  EXPECT_TRUE(WaitForPending(0));
 }
 
 TEST_F(ConnectionAcceptorTest, WhoLeavesWithoutAWordIsForgotten) {
   Open({});
   {
     const Connection probe(door_->port());
-    EXPECT_TRUE(WaitForStrangers(1));
+    EXPECT_TRUE(WaitForPending(1));
   }
-  EXPECT_TRUE(WaitForStrangers(0));
+  EXPECT_TRUE(WaitForPending(0));
 }
 
 // ---- strangers ----
@@ -142,7 +142,7 @@ TEST_F(ConnectionAcceptorTest, OldestStrangerIsCutForTheNewest) {
   std::vector<Connection> all;
   for (size_t i = 0; i < 5; ++i) {
     all.emplace_back(door_->port());
-    ASSERT_TRUE(WaitForStrangers(std::min<size_t>(i + 1, 3)));
+    ASSERT_TRUE(WaitForPending(std::min<size_t>(i + 1, 3)));
   }
   EXPECT_TRUE(Eventually([&] { return all[0].IsCut() && all[1].IsCut(); }));
   EXPECT_EQ(CountCut(all), 2u);
@@ -151,7 +151,7 @@ TEST_F(ConnectionAcceptorTest, OldestStrangerIsCutForTheNewest) {
 TEST_F(ConnectionAcceptorTest, OneAddressTakesNoRoomFromTheOthers) {
   Open({.pending = 10, .pending_of_address = 2});
   const Connection other(door_->port(), "127.0.0.2");
-  ASSERT_TRUE(WaitForStrangers(1));
+  ASSERT_TRUE(WaitForPending(1));
   std::vector<Connection> many;
   for (int i = 0; i < 20; ++i) many.emplace_back(door_->port());
   EXPECT_TRUE(Eventually([&] { return CountCut(many) == 18; }));

@@ -1,5 +1,5 @@
 // What a node says of topics that it does not know, at both doors, while it has not heard from the
-// controller which there are: after a power loss of all nodes each begins with an old image.
+// controller which there are: after a power loss of all nodes each begins with old metadata.
 #include <gtest/gtest.h>
 
 #include "server/grpc/status_map.h"

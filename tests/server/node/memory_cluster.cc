@@ -95,23 +95,23 @@ MemoryCluster::MemoryCluster(const Options& options)
     : network_(std::make_unique<MemoryNetwork>()), disks_(std::make_unique<Shard>("disks")) {
   disks_->Start();
   Random random(25);
-  std::vector<Founder> founders;
-  std::vector<FounderDisk> disks;
+  std::vector<SeedNode> seed_nodes;
+  std::vector<SeedDisk> disks;
   for (int i = 1; i <= options.nodes; ++i) {
     const NodeId id(i);
     Machine& machine = machines_[id];
     machine.config = ConfigOf(id);
     machine.store = std::make_unique<storage::MemLogStore>(*disks_);
     machine.identity = {
-        .node = id, .disk_id = Uuid::Make(random), .cluster_id = {}, .founding = {}};
+        .node = id, .disk_id = Uuid::Make(random), .cluster_id = {}, .seed_disks = {}};
     const Endpoint& peer = machine.config.peer.listen;
-    founders.push_back({id, peer});
+    seed_nodes.push_back({id, peer});
     disks.push_back({id, peer, machine.identity.disk_id});
   }
   for (auto& [id, machine] : machines_) {
-    machine.config.cluster.founders = founders;
+    machine.config.cluster.seed_nodes = seed_nodes;
     // They have found each other already: that takes half a second, and has tests of its own.
-    machine.identity.founding = EncodeBootstrap(disks);
+    machine.identity.seed_disks = EncodeBootstrap(disks);
     options.configure(machine.config);
   }
   // Node 1 last: it stands for election at once, and the others can vote by then.
@@ -166,7 +166,7 @@ void MemoryCluster::Launch(NodeId node) {
                                                       "-shard-" + std::to_string(i)));
     surroundings.shards.push_back(process->shards.back().get());
   }
-  process->services->Furnish(surroundings, std::move(loaded));
+  process->services->Assemble(surroundings, std::move(loaded));
   for (const auto& shard : process->shards) shard->Start();
   network_->Attach(node, process->services->sink());
   process->services->controller_shard().Post(
@@ -249,7 +249,7 @@ void MemoryCluster::AwaitAllKnown() {
       LookAtNodes(node);
       const Broker& known = broker(node);
       const std::optional<NodeId> controller = known.ControllerLeader();
-      return known.image()->nodes.size() == machines_.size() && known.LiveNodes() == up &&
+      return known.metadata()->nodes.size() == machines_.size() && known.LiveNodes() == up &&
              controller && IsUp(*controller);
     });
   }
@@ -259,7 +259,7 @@ ClusterMetadataPtr MemoryCluster::metadata() {
   ClusterMetadataPtr newest;
   for (const auto& [id, machine] : machines_) {
     if (machine.process == nullptr) continue;
-    const ClusterMetadataPtr known = broker(id).image();
+    const ClusterMetadataPtr known = broker(id).metadata();
     if (newest == nullptr || known->version > newest->version) newest = known;
   }
   CHECK(newest != nullptr);
@@ -270,7 +270,7 @@ void MemoryCluster::AwaitMetadata(uint64_t version) {
   for (const auto& [id, machine] : machines_) {
     if (machine.process == nullptr) continue;
     Await("node " + std::to_string(id.value()) + " hears of a change",
-          [&, id = id] { return broker(id).image()->version >= version; });
+          [&, id = id] { return broker(id).metadata()->version >= version; });
   }
 }
 
@@ -314,7 +314,7 @@ void MemoryCluster::DeleteTopic(const std::string& name) {
   const NodeId controller = *broker(machines_.begin()->first).ControllerLeader();
   Succeed("deletion of topic " + name,
           [&](Callback<Status> done) { broker(controller).DeleteTopic(name, std::move(done)); });
-  AwaitMetadata(broker(controller).image()->version);
+  AwaitMetadata(broker(controller).metadata()->version);
 }
 
 void MemoryCluster::DeleteRecords(const TopicPartition& where, int64_t offset) {

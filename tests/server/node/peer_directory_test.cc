@@ -44,9 +44,9 @@ TEST(PeerDirectoryTest, MembersOfTheLogAreKnownBeforeAnyoneSaysThatItIsCommitted
 
 TEST(PeerDirectoryTest, EveryAddressOfANodeIsKeptTheSurestFirst) {
   PeerDirectory peers({{NodeId(2), At(12)}});
-  ClusterMetadata image;
-  image.nodes[NodeId(2)] = {.id = NodeId(2), .peer = At(2)};
-  peers.OnImage(image, /*current=*/false);
+  ClusterMetadata metadata;
+  metadata.nodes[NodeId(2)] = {.id = NodeId(2), .peer = At(2)};
+  peers.OnMetadata(metadata, /*current=*/false);
   EXPECT_THAT(peers.Addresses(), ElementsAre(Pair(NodeId(2), ElementsAre(At(2), At(12)))));
   EXPECT_TRUE(peers.OnHeard(NodeId(2), At(22)));
   EXPECT_FALSE(peers.OnHeard(NodeId(2), At(22))) << "no news";
@@ -54,27 +54,27 @@ TEST(PeerDirectoryTest, EveryAddressOfANodeIsKeptTheSurestFirst) {
   EXPECT_THAT(peers.Addresses(), ElementsAre(Pair(NodeId(2), ElementsAre(At(22), At(2), At(12)))));
 }
 
-TEST(PeerDirectoryTest, OnlyAnImageThatIsCurrentTakesANodeOut) {
+TEST(PeerDirectoryTest, OnlyMetadataThatIsCurrentTakesANodeOut) {
   PeerDirectory peers({{NodeId(1), At(1)}});
   peers.OnHeard(NodeId(5), At(5));
-  ClusterMetadata image;
-  image.nodes[NodeId(2)] = {.id = NodeId(2), .peer = At(2)};
-  peers.OnImage(image, /*current=*/false);
+  ClusterMetadata metadata;
+  metadata.nodes[NodeId(2)] = {.id = NodeId(2), .peer = At(2)};
+  peers.OnMetadata(metadata, /*current=*/false);
   EXPECT_EQ(peers.Addresses().size(), 3U) << "it may be older than these nodes";
-  peers.OnImage(image, /*current=*/true);
+  peers.OnMetadata(metadata, /*current=*/true);
   EXPECT_THAT(peers.Addresses(), ElementsAre(Pair(NodeId(2), ElementsAre(At(2)))));
   EXPECT_TRUE(peers.OnHeard(NodeId(6), At(6)));
   EXPECT_EQ(peers.Addresses().size(), 2U) << "this node was cut off while 6 became a member";
-  peers.OnImage(image, /*current=*/true);
+  peers.OnMetadata(metadata, /*current=*/true);
   EXPECT_EQ(peers.Addresses().size(), 1U);
-  image.nodes[NodeId(1)] = {.id = NodeId(1)};  // admitted again, and not registered yet
-  peers.OnImage(image, /*current=*/true);
+  metadata.nodes[NodeId(1)] = {.id = NodeId(1)};  // admitted again, and not registered yet
+  peers.OnMetadata(metadata, /*current=*/true);
   EXPECT_THAT(peers.Addresses()[NodeId(1)], ElementsAre(At(1)));
 }
 
-TEST(PeerDirectoryTest, FoundersStayPeersUntilTheyHaveFoundedTheirCluster) {
+TEST(PeerDirectoryTest, SeedNodesStayPeersUntilTheyHaveBootstrappedTheirCluster) {
   PeerDirectory peers({{NodeId(1), At(1)}, {NodeId(2), At(2)}});
-  peers.OnImage(ClusterMetadata(), /*current=*/true);
+  peers.OnMetadata(ClusterMetadata(), /*current=*/true);
   EXPECT_EQ(peers.Addresses().size(), 2U);
 }
 

@@ -18,11 +18,11 @@ class PeerRouterTest : public testing::Test {
     folder_ = storage::DataFolder::Open(root_, NodeId(3), Id()).value();
     identity_ = std::make_unique<SavedIdentity>(*folder_);
     EXPECT_TRUE(identity_->SaveCluster(cluster_).ok());
-    ClusterMetadata image{.cluster_id = cluster_, .version = 5};
-    image.nodes[NodeId(2)] = {.id = NodeId(2), .disk_id = Id()};
-    image.nodes[NodeId(3)] = {.id = NodeId(3), .disk_id = identity_->Get().disk_id};
-    image_.Set(std::make_shared<const ClusterMetadata>(image));
-    router_ = std::make_unique<PeerDispatcher>(config_, *identity_, image_, leaders_);
+    ClusterMetadata metadata{.cluster_id = cluster_, .version = 5};
+    metadata.nodes[NodeId(2)] = {.id = NodeId(2), .disk_id = Id()};
+    metadata.nodes[NodeId(3)] = {.id = NodeId(3), .disk_id = identity_->Get().disk_id};
+    metadata_.Set(std::make_shared<const ClusterMetadata>(metadata));
+    router_ = std::make_unique<PeerDispatcher>(config_, *identity_, metadata_, leaders_);
   }
   ~PeerRouterTest() override {
     identity_.reset();
@@ -44,14 +44,14 @@ class PeerRouterTest : public testing::Test {
   std::string root_;
   std::unique_ptr<storage::DataFolder> folder_;
   std::unique_ptr<SavedIdentity> identity_;
-  MetadataCache image_;
+  MetadataCache metadata_;
   PartitionLeaders leaders_;
   const Config config_;
   std::unique_ptr<PeerDispatcher> router_;
 };
 
 TEST_F(PeerRouterTest, APeerWithAnotherDiskIsRefusedByANodeThatIsUpToDate) {
-  image_.SetCurrent(true);
+  metadata_.SetCurrent(true);
   EXPECT_EQ(router_->CheckPeer(WithNewDisk()).error().code, ErrorCode::kPermissionDenied);
 }
 

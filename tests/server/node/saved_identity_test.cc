@@ -1,4 +1,4 @@
-// server/identity_keeper: what a node was founded with comes back from its folder.
+// server/identity_keeper: what a node was bootstrapped with comes back from its folder.
 #include "server/node/saved_identity.h"
 
 #include <gtest/gtest.h>
@@ -9,31 +9,31 @@
 namespace jangada::server {
 namespace {
 
-TEST(SavedIdentity, FoundersAndClusterComeBackAfterARestart) {
+TEST(SavedIdentity, SeedNodesAndClusterComeBackAfterARestart) {
   std::string root = testing::TempDir() + "identity_XXXXXX";
   ASSERT_NE(mkdtemp(root.data()), nullptr);
   Random random(3);
-  const std::vector<FounderDisk> founders = {
+  const std::vector<SeedDisk> seed_nodes = {
       {.node = NodeId(1), .peer = {"127.0.0.1", 6092}, .disk_id = Uuid::Make(random)},
       {.node = NodeId(2), .peer = {"node-2.example", 65535}, .disk_id = Uuid::Make(random)},
   };
   const Uuid cluster = Uuid::Make(random);
   {
-    auto folder = storage::DataFolder::Open(root, NodeId(1), founders[0].disk_id);
+    auto folder = storage::DataFolder::Open(root, NodeId(1), seed_nodes[0].disk_id);
     ASSERT_TRUE(folder.ok());
     SavedIdentity keeper(**folder);
     EXPECT_TRUE(keeper.Get().IsEmpty());
-    ASSERT_TRUE(keeper.SaveBootstrap(founders).ok());
+    ASSERT_TRUE(keeper.SaveBootstrap(seed_nodes).ok());
     ASSERT_TRUE(keeper.SaveCluster(cluster).ok());
-    EXPECT_EQ(keeper.Get().founding, founders);
+    EXPECT_EQ(keeper.Get().seed_disks, seed_nodes);
   }
   {
     auto folder = storage::DataFolder::Open(root, NodeId(1), Uuid());
     ASSERT_TRUE(folder.ok());
     const SavedIdentity keeper(**folder);
-    EXPECT_EQ(keeper.Get().founding, founders);
+    EXPECT_EQ(keeper.Get().seed_disks, seed_nodes);
     EXPECT_EQ(keeper.Get().cluster_id, cluster);
-    EXPECT_EQ(keeper.Get().disk_id, founders[0].disk_id);
+    EXPECT_EQ(keeper.Get().disk_id, seed_nodes[0].disk_id);
   }
   std::filesystem::remove_all(root);
 }

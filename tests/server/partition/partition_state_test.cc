@@ -1,4 +1,4 @@
-// What a partition's log folds into.
+// What a partition's log results in.
 #include "server/partition/partition_state.h"
 
 #include <gtest/gtest.h>
@@ -39,7 +39,7 @@ class Log {
   int64_t end_ = 0;
 };
 
-PartitionState Fold(const std::vector<raft::Entry>& entries) {
+PartitionState Replay(const std::vector<raft::Entry>& entries) {
   PartitionState state(kMaxProducers);
   for (const raft::Entry& entry : entries) state.Apply(entry);
   return state;
@@ -82,7 +82,7 @@ TEST(PartitionStateTest, OnlyRecordsTakeOffsets) {
   log.Noop(2);
   log.Command(TrimCommand{1}, 2);
   log.Records(BatchOf({"d"}), 2);
-  const PartitionState state = Fold(log.entries());
+  const PartitionState state = Replay(log.entries());
   EXPECT_EQ(state.high_watermark(), 4);
   EXPECT_EQ(state.log_start_offset(), 1);  // inside the first batch
 }
@@ -91,10 +91,10 @@ TEST(PartitionStateTest, TrimNeverPassesTheHighWatermarkNorGoesBack) {
   Log log;
   log.Records(BatchOf({"a", "b", "c"}), 1);
   log.Command(TrimCommand{100}, 1);
-  EXPECT_EQ(Fold(log.entries()).log_start_offset(), 3);
+  EXPECT_EQ(Replay(log.entries()).log_start_offset(), 3);
   log.Command(TrimCommand{1}, 1);
   log.Command(TrimCommand{-5}, 1);
-  EXPECT_EQ(Fold(log.entries()).log_start_offset(), 3);
+  EXPECT_EQ(Replay(log.entries()).log_start_offset(), 3);
 }
 
 TEST(PartitionStateTest, EpochOfAnOffsetIsTheTermThatWroteIt) {
@@ -103,14 +103,14 @@ TEST(PartitionStateTest, EpochOfAnOffsetIsTheTermThatWroteIt) {
   log.Noop(3);
   log.Records(BatchOf({"c", "d"}), 3);
   log.Records(BatchOf({"e"}), 7);
-  PartitionState state = Fold(log.entries());
+  PartitionState state = Replay(log.entries());
   EXPECT_EQ(state.EpochOf(0), 1u);
   EXPECT_EQ(state.EpochOf(1), 1u);
   EXPECT_EQ(state.EpochOf(2), 3u);
   EXPECT_EQ(state.EpochOf(4), 7u);
   EXPECT_EQ(state.EpochOf(5), 0u);
   log.Command(TrimCommand{3}, 7);
-  state = Fold(log.entries());
+  state = Replay(log.entries());
   EXPECT_EQ(state.EpochOf(2), 0u);
   EXPECT_EQ(state.EpochOf(3), 3u);
   EXPECT_EQ(state.epochs().size(), 2u);
@@ -125,13 +125,13 @@ TEST(PartitionStateTest, TheEndOfATermIsWhereTheNextOneBegan) {
     const PartitionState::TermEnd end = state.EndOf(term);
     return std::pair(end.term, end.end_offset);
   };
-  const PartitionState state = Fold(log.entries());
+  const PartitionState state = Replay(log.entries());
   EXPECT_EQ(ends(state, 1), std::pair(raft::Term{1}, int64_t{2}));
   EXPECT_EQ(ends(state, 2), std::pair(raft::Term{1}, int64_t{2})) << "wrote nothing";
   EXPECT_EQ(ends(state, 3), std::pair(raft::Term{3}, int64_t{4}));
   EXPECT_EQ(ends(state, 8), std::pair(raft::Term{7}, int64_t{5}));
   log.Command(TrimCommand{4}, 7);
-  EXPECT_EQ(ends(Fold(log.entries()), 1), std::pair(raft::Term{1}, int64_t{4}))
+  EXPECT_EQ(ends(Replay(log.entries()), 1), std::pair(raft::Term{1}, int64_t{4}))
       << "older than all known: itself, and the log start offset";
 }
 
@@ -141,17 +141,17 @@ TEST(PartitionStateTest, LatestPeakIsTheFirstBatchWithTheGreatestTimestampThatIs
   log.Records(BatchOf({"b"}, 90), 1);
   log.Records(BatchOf({"c"}, 90), 1);
   log.Records(BatchOf({"d"}, 70), 1);
-  EXPECT_EQ(Fold(log.entries()).latest_peak(), (TimePeak{1, 90}));
+  EXPECT_EQ(Replay(log.entries()).latest_peak(), (TimePeak{1, 90}));
   log.Command(TrimCommand{3}, 1);
-  EXPECT_EQ(Fold(log.entries()).latest_peak(), (TimePeak{3, 70}));
+  EXPECT_EQ(Replay(log.entries()).latest_peak(), (TimePeak{3, 70}));
   log.Command(TrimCommand{4}, 1);
-  EXPECT_EQ(Fold(log.entries()).latest_peak(), std::nullopt);
+  EXPECT_EQ(Replay(log.entries()).latest_peak(), std::nullopt);
 }
 
 TEST(PartitionStateTest, CheckpointAndTheRestOfTheLogGiveTheSameAsTheWholeLog) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     const Log log = RandomLog(seed);
-    const PartitionState whole = Fold(log.entries());
+    const PartitionState whole = Replay(log.entries());
     Random random(seed);
     const size_t at = random.Below(log.entries().size());
     PartitionState first(kMaxProducers);
@@ -167,13 +167,13 @@ TEST(PartitionStateTest, CheckpointAndTheRestOfTheLogGiveTheSameAsTheWholeLog) {
 }
 
 TEST(PartitionStateTest, EmptyStateIsThatOfANewPartition) {
-  PartitionState state = Fold(RandomLog(1).entries());
+  PartitionState state = Replay(RandomLog(1).entries());
   ASSERT_TRUE(state.Restore({}, 0, 0).ok());
   EXPECT_EQ(state, PartitionState(kMaxProducers));
 }
 
 TEST(PartitionStateTest, DamagedOrForeignCheckpointIsRefused) {
-  const Bytes bytes = Fold(RandomLog(3).entries()).Encode();
+  const Bytes bytes = Replay(RandomLog(3).entries()).Encode();
   for (size_t length = 1; length < bytes.size(); ++length) {
     PartitionState state(kMaxProducers);
     EXPECT_FALSE(state.Restore(bytes.view().substr(0, length), 100, 0).ok()) << length;

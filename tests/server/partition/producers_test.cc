@@ -38,7 +38,7 @@ class ProducersTest : public ::testing::Test {
     return std::get<BatchIsInLog>(*verdict).where.base_offset;
   }
   ErrorCode Refused(const ProducerBatch& batch) const { return Check(batch).error().code; }
-  bool IsOfStranger(const ProducerBatch& batch) const {
+  bool IsOfUnknownProducer(const ProducerBatch& batch) const {
     const auto verdict = Check(batch);
     return verdict.ok() && std::holds_alternative<BatchOfUnknownProducer>(*verdict);
   }
@@ -50,7 +50,7 @@ class ProducersTest : public ::testing::Test {
 
 TEST_F(ProducersTest, NewProducerStartsAtSequenceZero) {
   EXPECT_TRUE(IsNew(Batch(0)));
-  EXPECT_TRUE(IsOfStranger(Batch(1)));
+  EXPECT_TRUE(IsOfUnknownProducer(Batch(1)));
 }
 
 TEST_F(ProducersTest, WhatIsOlderThanAllThatIsKnownOfAProducerIsNoDuplicate) {

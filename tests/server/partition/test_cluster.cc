@@ -52,7 +52,7 @@ class TestCluster::NodeObserver final : public server::ReplicaObserver {
 
 TestCluster::TestCluster(ClusterOptions options)
     : options_(options), random_(options.seed), slots_(static_cast<size_t>(options.nodes)) {
-  std::vector<int> founders;
+  std::vector<int> first_voters;
   for (int node = 1; node <= options.nodes; ++node) {
     Slot& slot = this->slot(node);
     slot.id = NodeId(node);
@@ -61,9 +61,9 @@ TestCluster::TestCluster(ClusterOptions options)
     slot.store = std::make_unique<storage::MemLogStore>(*slot.disk);
     slot.transport = std::make_unique<NodeTransport>(*this, node);
     slot.observer = std::make_unique<NodeObserver>(&slot);
-    if (options.founders == 0 || node <= options.founders) founders.push_back(node);
+    if (options.first_voters == 0 || node <= options.first_voters) first_voters.push_back(node);
   }
-  for (const int node : founders) Start(node, founders);
+  for (const int node : first_voters) Start(node, first_voters);
 }
 
 TestCluster::~TestCluster() {
@@ -95,7 +95,7 @@ server::PartitionOptions TestCluster::OptionsOf(int node) const {
 
 // ---- nodes ----
 
-void TestCluster::Start(int node, const std::vector<int>& founders) {
+void TestCluster::Start(int node, const std::vector<int>& first_voters) {
   Slot& slot = this->slot(node);
   CHECK(slot.partition == nullptr);
   const auto loaded = slot.store->Load();
@@ -107,7 +107,7 @@ void TestCluster::Start(int node, const std::vector<int>& founders) {
     if (group.group == kGroup) state = group;
   }
   raft::Membership bootstrap;
-  for (const int founder : founders) bootstrap.voters.push_back(NodeId(founder));
+  for (const int seed_node : first_voters) bootstrap.voters.push_back(NodeId(seed_node));
   slot.cache = std::make_unique<storage::EntryCache>(options_.cache_bytes);
   slot.backlog = std::make_unique<server::WriteBacklog>(options_.backlog_bytes);
   slot.batched_heartbeats = std::make_unique<server::BatchedHeartbeats>(

@@ -25,7 +25,7 @@ namespace jangada::testing {
 
 struct ClusterOptions {
   int nodes = 3;
-  int founders = 0;  // only the first so many found the group and start; 0: all
+  int first_voters = 0;  // only the first so many found the group and start; 0: all
   uint64_t seed = 1;
   size_t cache_bytes = 16 << 20;
   size_t backlog_bytes = 128 << 20;
@@ -53,8 +53,8 @@ class TestCluster {
   ~TestCluster();
 
   // ---- nodes: 1, 2, ... ----
-  /// Starts a node from what its store holds; a new group is founded by `founders`.
-  void Start(int node, const std::vector<int>& founders = {});
+  /// Starts a node from what its store holds; a new group is bootstrapped by `first_voters`.
+  void Start(int node, const std::vector<int>& first_voters = {});
   /// kill -9: what was not synced is lost. Peers see the connection refused a moment later.
   void Crash(int node);
   /// A clean stop, to its end.

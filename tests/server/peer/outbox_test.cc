@@ -111,16 +111,16 @@ TEST(OutboxTest, ClosedDropsAllAndTakesNothingUntilOpened) {
   EXPECT_EQ(outbox.Take(1 << 20).size(), 1u);
 }
 
-TEST(OutboxTest, EachKindHasItsLane) {
-  const auto lane = [](auto body) { return LaneOf(MessageTo(2, 1, std::move(body))); };
-  EXPECT_EQ(lane(raft::VoteRequest{}), Lane::kControl);
-  EXPECT_EQ(lane(raft::VoteReply{}), Lane::kControl);
-  EXPECT_EQ(lane(raft::AppendReply{}), Lane::kControl);
-  EXPECT_EQ(lane(raft::Heartbeat{}), Lane::kControl);
-  EXPECT_EQ(lane(raft::HeartbeatReply{}), Lane::kControl);
-  EXPECT_EQ(lane(raft::TimeoutNow{}), Lane::kControl);
-  EXPECT_EQ(lane(AppendOf(1, 1)), Lane::kBulk);
-  EXPECT_EQ(lane(raft::InstallSnapshot{}), Lane::kSnapshot);
+TEST(OutboxTest, EachKindHasItsConnectionClass) {
+  const auto kind = [](auto body) { return ConnectionClassOf(MessageTo(2, 1, std::move(body))); };
+  EXPECT_EQ(kind(raft::VoteRequest{}), ConnectionClass::kControl);
+  EXPECT_EQ(kind(raft::VoteReply{}), ConnectionClass::kControl);
+  EXPECT_EQ(kind(raft::AppendReply{}), ConnectionClass::kControl);
+  EXPECT_EQ(kind(raft::Heartbeat{}), ConnectionClass::kControl);
+  EXPECT_EQ(kind(raft::HeartbeatReply{}), ConnectionClass::kControl);
+  EXPECT_EQ(kind(raft::TimeoutNow{}), ConnectionClass::kControl);
+  EXPECT_EQ(kind(AppendOf(1, 1)), ConnectionClass::kBulk);
+  EXPECT_EQ(kind(raft::InstallSnapshot{}), ConnectionClass::kSnapshot);
 }
 
 constexpr uint64_t kHuge = ~uint64_t{0};
@@ -152,7 +152,7 @@ TEST(OutboxTest, CountsNoLessThanTheWireTakes) {
   reply.hint = {kHuge, kHuge};
   ExpectCounted(reply);
   ExpectCounted(raft::VoteRequest{.pre_vote = true, .transfer = true, .last = {kHuge, kHuge}});
-  ExpectCounted(raft::Heartbeat{.commit = kHuge, .read_id = kHuge, .whole = kHuge});
+  ExpectCounted(raft::Heartbeat{.commit = kHuge, .read_id = kHuge, .repaired = kHuge});
   ExpectCounted(raft::HeartbeatReply{.read_id = kHuge, .last = kHuge, .loss = {kHuge, true}});
   raft::InstallSnapshot install;
   install.meta.last = {kHuge, kHuge};
@@ -166,8 +166,8 @@ TEST(OutboxTest, CountsNoLessThanTheWireTakes) {
   status.condition = {.disk_free_bytes = -1,
                       .disk_total_bytes = -1,
                       .draining = true,
-                      .refilling = std::vector(kMaxRefillingTold, GroupId(kHuge)),
-                      .refilled = kHuge,
+                      .repairing = std::vector(kMaxRepairingTold, GroupId(kHuge)),
+                      .repaired = kHuge,
                       .version = "1000.1000.1000"};
   for (int i = 0; i < 100; ++i)
     status.leaders.push_back({GroupId(kHuge), NodeId(INT32_MAX), kHuge});

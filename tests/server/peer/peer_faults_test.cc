@@ -158,13 +158,13 @@ TEST(PeerFaultsTest, MemoryForAPeerThatDoesNotReadIsBounded) {
   constexpr size_t kBytes = 4 << 20;
   const raft::AppendRequest append = AppendOf(1, kBytes);  // one payload, shared by all messages
   uint64_t sent = 0;
-  while (sent * kBytes < 2 * LaneBytes(Lane::kBulk)) {
+  while (sent * kBytes < 2 * OutboxBytes(ConnectionClass::kBulk)) {
     a.transport->Send(kGroup, MessageTo(2, 1, append));
     a.transport->Flush();
     ++sent;
   }
   const uint64_t queued = sent - a.transport->stats().messages_dropped;
-  EXPECT_LE(queued * kBytes, LaneBytes(Lane::kBulk) + kMaxMessageBytes);
+  EXPECT_LE(queued * kBytes, OutboxBytes(ConnectionClass::kBulk) + kMaxMessageBytes);
   EXPECT_TRUE(a.sink.WaitFor([](const auto& seen) { return !seen.unreachable.empty(); }))
       << "the core must hear that appends were dropped";
 }
@@ -225,7 +225,7 @@ TEST(PeerFaultsTest, FrameWithoutAHelloAndNonsenseFramesAreRefused) {
     v1::PeerFrame frame;
     if (round >= 1) wire::EncodeIdentity(IdentityOf(1), frame.mutable_hello()->mutable_from());
     if (round >= 2) frame.mutable_hello()->set_to(3);
-    if (round >= 3) frame.mutable_hello()->set_to(2);  // and no lane
+    if (round >= 3) frame.mutable_hello()->set_to(2);  // and no connection
     stream->Write(frame);
     v1::PeerHelloReply reply;
     ASSERT_TRUE(stream->Read(&reply));

@@ -22,7 +22,7 @@ using std::chrono::steady_clock;
 
 constexpr GroupId kGroup{7};
 
-TEST(PeerTransportTest, DeliversBothWaysInOrderPerLane) {
+TEST(PeerTransportTest, DeliversBothWaysInOrderPerConnectionClass) {
   TestNode a(1), b(2);
   ConnectAll({&a, &b});
   constexpr raft::Index kCount = 500;
@@ -71,8 +71,8 @@ TEST(PeerTransportTest, StatusArrivesWhole) {
                                         .disk_total_bytes = 456,
                                         .accepts_produce = false,
                                         .draining = true,
-                                        .refilling = {GroupId(7), GroupId(8)},
-                                        .refilled = 9,
+                                        .repairing = {GroupId(7), GroupId(8)},
+                                        .repaired = 9,
                                         .version = "1.2.3",
                                         .date_ms = 1'700'000'000'000,
                                         .disk_stalled_ms = 4'000}};

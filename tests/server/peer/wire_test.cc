@@ -71,7 +71,7 @@ std::vector<Outgoing> EveryKind() {
   add(4, 5, SomeAppend());
   add(5, 6, raft::HeartbeatReply{.read_id = 8, .last = 9});
   add(6, 6, SomeReply());
-  add(2, 7, raft::Heartbeat{.commit = 5, .read_id = 0, .whole = 1ull << 63});
+  add(2, 7, raft::Heartbeat{.commit = 5, .read_id = 0, .repaired = 1ull << 63});
   add(3, 7, raft::Heartbeat{.commit = 6, .read_id = 0});
   add(7, 7, SomeSnapshot());
   add(1ull << 63, std::numeric_limits<uint64_t>::max(), raft::TimeoutNow{});
@@ -107,7 +107,7 @@ std::string Show(const raft::Message& m) {
     out << "appended " << b->accepted << " " << b->match << " " << b->rejected << " " << b->hint
         << " " << b->loss.id << b->loss.forgot_votes;
   } else if (const auto* b = std::get_if<raft::Heartbeat>(&m.body)) {
-    out << "heartbeat " << b->commit << " " << b->read_id << " " << b->whole;
+    out << "heartbeat " << b->commit << " " << b->read_id << " " << b->repaired;
   } else if (const auto* b = std::get_if<raft::HeartbeatReply>(&m.body)) {
     out << "heartbeat reply " << b->read_id << " " << b->last << " " << b->loss.id
         << b->loss.forgot_votes;
@@ -318,7 +318,7 @@ TEST(WireTest, MutatedBytesNeverCrashAndNeverGetUnsoundThingsThrough) {
                                             .full = true,
                                             .leaders = {{GroupId(1), NodeId(2), 3, {kTo}}},
                                             .condition = {.disk_free_bytes = 5,
-                                                          .refilling = {GroupId(1)},
+                                                          .repairing = {GroupId(1)},
                                                           .version = "1"}}}},
                     &original);
   const std::string bytes = original.SerializeAsString();

@@ -17,7 +17,7 @@ inline constexpr int64_t kSecond = TestCluster::kSecond;
 
 /// Until the replica is told that it holds what it may once have held.
 inline void AwaitWhole(TestCluster* cluster, int node) {
-  CHECK(cluster->RunUntil([&] { return !cluster->partition(node).replica().vitals().refilling; }));
+  CHECK(cluster->RunUntil([&] { return !cluster->partition(node).replica().vitals().repairing; }));
 }
 
 /// Records of about 10 KB each, so that sparse rows come every seven of them.

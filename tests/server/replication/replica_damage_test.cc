@@ -1,5 +1,5 @@
 // What a replica does when its log is damaged, or when it may have forgotten its votes: it is
-// refilled by its peers, and votes again when it is whole.
+// repaired by its peers, and votes again when it is whole.
 #include <gtest/gtest.h>
 
 #include "server/partition/partition_state.h"
@@ -11,7 +11,7 @@
 namespace jangada::testing {
 namespace {
 
-TEST(ReplicaTest, DamageFoundByAReadOnAFollowerIsRefilledWithoutAPerson) {
+TEST(ReplicaTest, DamageFoundByAReadOnAFollowerIsRepairedWithoutAPerson) {
   TestCluster cluster({.cache_bytes = 30'000});
   ProduceBigs(&cluster, 0, 20);
   AwaitConvergence(&cluster);
@@ -29,12 +29,12 @@ TEST(ReplicaTest, DamageFoundByAReadOnAFollowerIsRefilledWithoutAPerson) {
   ProduceBigs(&cluster, 20, 25);
   AwaitConvergence(&cluster);
   cluster.RunFor(kSecond);
-  EXPECT_FALSE(cluster.partition(damaged).replica().status().refilling);
+  EXPECT_FALSE(cluster.partition(damaged).replica().status().repairing);
   EXPECT_FALSE(cluster.store(damaged).Load()->at(0).damaged);
   EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 25));  // and it votes and leads again
 }
 
-TEST(ReplicaTest, DamageFoundByASearchByTimeIsRefilledToo) {
+TEST(ReplicaTest, DamageFoundByASearchByTimeIsRepairedToo) {
   TestCluster cluster;
   ProduceBigs(&cluster, 0, 20);
   AwaitConvergence(&cluster);
@@ -47,7 +47,7 @@ TEST(ReplicaTest, DamageFoundByASearchByTimeIsRefilledToo) {
   EXPECT_EQ(cluster.ReadAll(cluster.Leader()).value(), Bigs(0, 20));
 }
 
-TEST(ReplicaTest, DamageFoundAtStartIsRefilledAndTheReplicaVotesAgain) {
+TEST(ReplicaTest, DamageFoundAtStartIsRepairedAndTheReplicaVotesAgain) {
   TestCluster cluster;
   ProduceBigs(&cluster, 0, 20);
   AwaitConvergence(&cluster);
@@ -55,15 +55,15 @@ TEST(ReplicaTest, DamageFoundAtStartIsRefilledAndTheReplicaVotesAgain) {
   cluster.Crash(damaged);
   cluster.store(damaged).Rot(TestCluster::kGroup, 8);
   cluster.Start(damaged, {1, 2, 3});
-  EXPECT_TRUE(cluster.partition(damaged).replica().status().refilling);
+  EXPECT_TRUE(cluster.partition(damaged).replica().status().repairing);
   ProduceBigs(&cluster, 20, 22);
   AwaitConvergence(&cluster);
   cluster.RunFor(kSecond);
-  EXPECT_FALSE(cluster.partition(damaged).replica().status().refilling);
+  EXPECT_FALSE(cluster.partition(damaged).replica().status().repairing);
   EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 22));
 }
 
-TEST(ReplicaTest, NoCheckpointIsWrittenDuringARefill) {
+TEST(ReplicaTest, NoCheckpointIsWrittenDuringARepair) {
   TestCluster cluster;
   ProduceBigs(&cluster, 0, 20);
   AwaitConvergence(&cluster);
@@ -111,7 +111,7 @@ TEST(ReplicaTest, DamageFoundWhileItRunsLeavesAVoterThatSurvivesARestart) {
   EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 20));
 }
 
-TEST(ReplicaTest, DamageBelowTheCheckpointIsRefilledFromTheVeryStart) {
+TEST(ReplicaTest, DamageBelowTheCheckpointIsRepairedFromTheVeryStart) {
   TestCluster cluster({.checkpoint_every_bytes = 50'000});
   ProduceBigs(&cluster, 0, 40);
   cluster.DeleteRecords(cluster.Leader(), 20).value();
@@ -129,7 +129,7 @@ TEST(ReplicaTest, DamageBelowTheCheckpointIsRefilledFromTheVeryStart) {
   EXPECT_EQ(ReadAllFrom(&cluster, damaged, 20), Bigs(20, 50));
 }
 
-TEST(ReplicaTest, DamagedReplicaHelpsElectNobodyUntilItIsRefilled) {
+TEST(ReplicaTest, DamagedReplicaHelpsElectNobodyUntilItIsRepaired) {
   TestCluster cluster;
   ProduceBigs(&cluster, 0, 10);
   AwaitConvergence(&cluster);
@@ -147,7 +147,7 @@ TEST(ReplicaTest, DamagedReplicaHelpsElectNobodyUntilItIsRefilled) {
   EXPECT_EQ(cluster.ReadAll(cluster.Leader()).value(), Bigs(0, 10));
   AwaitConvergence(&cluster);
   cluster.RunFor(kSecond);
-  // Refilled, it is the second voter that the third needs.
+  // Repaired, it is the second voter that the third needs.
   cluster.Crash(leader);
   cluster.AwaitLeader();
   EXPECT_TRUE(cluster.IsUp(third));
@@ -167,12 +167,12 @@ TEST(ReplicaTest, ReplicaThatLostItsVotesMakesTheGroupWaitForBothOthersAndNeverV
   const auto append = cluster.Append(leader, BatchOf({"waits"}));
   cluster.RunFor(10 * kSecond);
   EXPECT_FALSE(append->has_value()) << "the third may follow a leader that the lost vote elected";
-  EXPECT_TRUE(cluster.partition(lost).replica().status().refilling);
+  EXPECT_TRUE(cluster.partition(lost).replica().status().repairing);
   cluster.Start(third);
   ASSERT_TRUE(cluster.RunUntil([&] { return append->has_value(); }));
   AwaitConvergence(&cluster);
   cluster.RunFor(kSecond);
-  EXPECT_FALSE(cluster.partition(lost).replica().status().refilling);
+  EXPECT_FALSE(cluster.partition(lost).replica().status().repairing);
   const storage::GroupState state = cluster.store(lost).Load()->at(0);
   EXPECT_FALSE(state.damaged);
   EXPECT_EQ(state.hard_state.vote, NodeId(cluster.Leader()));
@@ -190,16 +190,17 @@ TEST(ReplicaTest, SuffixThatStayedBehindACheckpointIsNotTakenForCommittedByARest
   cluster.Isolate(node);
   const storage::GroupState held = cluster.store(node).Load()->at(0);
   ASSERT_GE(held.last.index, 5u);
-  server::CheckpointState folded;
-  folded.base.meta.last = {2, held.terms.front().term};
-  folded.base.meta.membership.membership.voters = {NodeId(1), NodeId(2), NodeId(3)};
-  folded.base.next_offset = 1;
-  folded.applied = {5, held.terms.back().term + 1};
-  folded.next_offset = 4;
-  folded.machine = server::PartitionState(100).Encode();
+  server::CheckpointState contents;
+  contents.base.meta.last = {2, held.terms.front().term};
+  contents.base.meta.membership.membership.voters = {NodeId(1), NodeId(2), NodeId(3)};
+  contents.base.next_offset = 1;
+  contents.applied = {5, held.terms.back().term + 1};
+  contents.next_offset = 4;
+  contents.machine = server::PartitionState(100).Encode();
   storage::GroupWrite write{TestCluster::kGroup};
   write.install = storage::GroupWrite::Install{
-      {folded.base.meta, folded.base.next_offset, 0, server::EncodeCheckpointState(folded)}, true};
+      {contents.base.meta, contents.base.next_offset, 0, server::EncodeCheckpointState(contents)},
+      true};
   std::optional<Status> written;
   cluster.store(node).Persist(std::move(write), cluster.executor(node),
                               [&](const Status& status) { written = status; });
@@ -211,7 +212,7 @@ TEST(ReplicaTest, SuffixThatStayedBehindACheckpointIsNotTakenForCommittedByARest
 }
 
 TEST(ReplicaTest, ReplicaThatWasMovedAwayAndBackElectsNobodyWithTheOldConfiguration) {
-  TestCluster cluster({.nodes = 5, .founders = 3});
+  TestCluster cluster({.nodes = 5, .first_voters = 3});
   if (cluster.AwaitLeader() != 3) {
     ASSERT_TRUE(cluster.partition(cluster.Leader()).TransferLeadership(NodeId(3)).ok());
     ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader() == 3; }));

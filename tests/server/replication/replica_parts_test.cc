@@ -67,15 +67,15 @@ TEST(ReadBarriersTest, FailAllEndsEveryReadOnce) {
 // ---- the state in a checkpoint ----
 
 CheckpointState SomeState() {
-  CheckpointState folded;
-  folded.base.meta.last = {10, 2};
-  folded.base.meta.membership = {
+  CheckpointState contents;
+  contents.base.meta.last = {10, 2};
+  contents.base.meta.membership = {
       3, {.voters = {NodeId(1), NodeId(2)}, .outgoing = {}, .learners = {}}};
-  folded.base.next_offset = 100;
-  folded.applied = {50, 4};
-  folded.next_offset = 140;
-  folded.machine = Bytes(std::string("machine"));
-  return folded;
+  contents.base.next_offset = 100;
+  contents.applied = {50, 4};
+  contents.next_offset = 140;
+  contents.machine = Bytes(std::string("machine"));
+  return contents;
 }
 
 TEST(CheckpointStateTest, EncodedStateComesBackWhole) {
@@ -107,7 +107,7 @@ TEST(TrimTest, TrimsToTheRowThatHoldsTheLogStart) {
   EXPECT_EQ(ChooseTrim(kRows, {1, 100, 80, 120}), (TrimPoint{22, 80}));
 }
 
-TEST(TrimTest, NeverTrimsWhatIsNotFolded) {
+TEST(TrimTest, NeverTrimsWhatIsNotApplied) {
   EXPECT_EQ(ChooseTrim(kRows, {1, 15, 90, 120}), (TrimPoint{12, 40}));
   EXPECT_EQ(ChooseTrim(kRows, {1, 21, 90, 120}), (TrimPoint{22, 80}));  // keeps the entry after it
   EXPECT_EQ(ChooseTrim(kRows, {1, 5, 90, 120}), (TrimPoint{2, 0}));
@@ -119,7 +119,7 @@ TEST(TrimTest, NothingToTrimIsNoTrim) {
   EXPECT_EQ(ChooseTrim({}, {1, 100, 5, 120}), std::nullopt);
 }
 
-TEST(TrimTest, WhenEveryRecordIsGoneAllFoldedEntriesGo) {
+TEST(TrimTest, WhenEveryRecordIsGoneAllAppliedEntriesGo) {
   EXPECT_EQ(ChooseTrim(kRows, {1, 30, 120, 120}), (TrimPoint{31, 120}));
 }
 
@@ -193,10 +193,10 @@ TEST_F(WriteQueueTest, TheBacklogIsWhatIsNeitherWrittenNorForgotten) {
 TEST_F(WriteQueueTest, WriteOfMoreThanEntriesWaitsItsTurn) {
   Push({EntryAt(1, 1)}, 1);
   Push({EntryAt(2, 1)}, 2);  // waits, so what follows could join it
-  storage::GroupWrite fold;
-  fold.checkpoint.emplace();
-  fold.checkpoint->meta.last = {2, 1};
-  queue_.Push(std::move(fold), [this] { done_.push_back(3); });
+  storage::GroupWrite machine;
+  machine.checkpoint.emplace();
+  machine.checkpoint->meta.last = {2, 1};
+  queue_.Push(std::move(machine), [this] { done_.push_back(3); });
   Push({EntryAt(3, 1)}, 4);
   world_.RunFor(10'000);
   EXPECT_EQ(done_, (std::vector{1, 2, 3, 4}));
@@ -402,26 +402,27 @@ TEST(MessageCheckTest, BrokenAppendsAreRefused) {
 }
 
 TEST(MessageCheckTest, CheckpointMustBeWhatItSays) {
-  const CheckpointState folded = SomeState();
+  const CheckpointState contents = SomeState();
   storage::Checkpoint checkpoint;
-  checkpoint.meta.last = folded.applied;
-  checkpoint.next_offset = folded.next_offset;
+  checkpoint.meta.last = contents.applied;
+  checkpoint.next_offset = contents.next_offset;
   checkpoint.log_start_offset = 100;
-  checkpoint.state = EncodeCheckpointState(folded);
-  const storage::Checkpoint at_base = AtBase(checkpoint, folded);
+  checkpoint.state = EncodeCheckpointState(contents);
+  const storage::Checkpoint at_base = AtBase(checkpoint, contents);
   const Bytes good = storage::EncodeCheckpoint(at_base);
   const auto install = [](const raft::SnapshotMeta& meta, const Bytes& data) {
     return raft::Message{NodeId(1), NodeId(2), 5, raft::InstallSnapshot{meta, data}};
   };
-  EXPECT_TRUE(CheckMessage(install(folded.base.meta, good)).ok());
-  raft::SnapshotMeta other = folded.base.meta;
+  EXPECT_TRUE(CheckMessage(install(contents.base.meta, good)).ok());
+  raft::SnapshotMeta other = contents.base.meta;
   other.last.index = 11;
   EXPECT_FALSE(CheckMessage(install(other, good)).ok());
-  EXPECT_FALSE(CheckMessage(install(folded.base.meta, storage::EncodeCheckpoint(checkpoint))).ok());
-  EXPECT_FALSE(CheckMessage(install(folded.base.meta, Bytes(std::string("foreign")))).ok());
+  EXPECT_FALSE(
+      CheckMessage(install(contents.base.meta, storage::EncodeCheckpoint(checkpoint))).ok());
+  EXPECT_FALSE(CheckMessage(install(contents.base.meta, Bytes(std::string("foreign")))).ok());
   std::string flipped = good.ToString();
   flipped[20] ^= 1;
-  EXPECT_FALSE(CheckMessage(install(folded.base.meta, Bytes(flipped))).ok());
+  EXPECT_FALSE(CheckMessage(install(contents.base.meta, Bytes(flipped))).ok());
 }
 
 }  // namespace

@@ -82,7 +82,7 @@ TEST(ReplicaRecoveryTest, RecordsThatNobodyKnewToBeCommittedAreKept) {
 }
 
 TEST(ReplicaRecoveryTest, TheGroupGrowsAgainFromThere) {
-  TestCluster cluster({.nodes = 5, .founders = 3});
+  TestCluster cluster({.nodes = 5, .first_voters = 3});
   const int last = LoseTwo(&cluster, 20);
   ASSERT_TRUE(Order(&cluster, last, OrderFor(&cluster, last)).ok());
   ASSERT_EQ(cluster.AwaitLeader(), last);
@@ -150,7 +150,7 @@ TEST(ReplicaRecoveryTest, ADamagedCopyGoesOnWithWhatIsSound) {
   cluster.store(last).Rot(TestCluster::kGroup, 8);
   cluster.Start(last, {1, 2, 3});
   cluster.RunFor(kSecond);
-  ASSERT_TRUE(cluster.partition(last).replica().status().refilling);
+  ASSERT_TRUE(cluster.partition(last).replica().status().repairing);
   ASSERT_TRUE(Order(&cluster, last, OrderFor(&cluster, last)).ok());
   ASSERT_EQ(cluster.AwaitLeader(), last);
   const Values kept = cluster.ReadAll(last).value();
@@ -160,7 +160,7 @@ TEST(ReplicaRecoveryTest, ADamagedCopyGoesOnWithWhatIsSound) {
 }
 
 TEST(ReplicaRecoveryTest, AGroupOfWhichNothingIsLeftBeginsAnewAtAnOffset) {
-  TestCluster cluster({.nodes = 3, .founders = 1});
+  TestCluster cluster({.nodes = 3, .first_voters = 1});
   ProduceBigs(&cluster, 0, 3);
   cluster.Crash(1);
   cluster.Start(2);  // placed here, and nobody fills it

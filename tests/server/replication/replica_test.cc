@@ -175,7 +175,7 @@ TEST(ReplicaTest, FollowersThatKeepPaceNeverLagHoweverMuchIsUnderWay) {
 }
 
 TEST(ReplicaTest, LearnerLagsUntilItVotes) {
-  TestCluster cluster({.nodes = 4, .founders = 3});
+  TestCluster cluster({.nodes = 4, .first_voters = 3});
   ProduceBigs(&cluster, 0, 3);
   const int leader = cluster.AwaitLeader();
   cluster.Start(4);
@@ -205,8 +205,8 @@ TEST(ReplicaTest, FollowerBehindTheTrimmedPrefixGetsACheckpointAndEveryRecordTha
   EXPECT_EQ(ReadAllFrom(&cluster, behind, 20), Bigs(20, 60));
 }
 
-TEST(ReplicaTest, FounderGetsTheCheckpointOfALeaderThatNeverMetTheFirstVotersAndKeepsThem) {
-  TestCluster cluster({.nodes = 4, .founders = 3});
+TEST(ReplicaTest, SeedNodeGetsTheCheckpointOfALeaderThatNeverMetTheFirstVotersAndKeepsThem) {
+  TestCluster cluster({.nodes = 4, .first_voters = 3});
   ProduceBigs(&cluster, 0, 2);
   AwaitConvergence(&cluster);
   cluster.Crash(3);
@@ -308,7 +308,7 @@ TEST(ReplicaTest, CheckpointOfAnotherLeaderDoesNotTakeTheMachineBack) {
   EXPECT_EQ(cluster.partition(behind).high_watermark(), 30);
 }
 
-TEST(ReplicaTest, ProposalWhoseEntryACheckpointFoldsInIsNotCalledLost) {
+TEST(ReplicaTest, ProposalWhoseEntryACheckpointCoversIsNotCalledLost) {
   TestCluster cluster({.checkpoint_every_bytes = 50'000});
   ProduceBigs(&cluster, 0, 5);
   const int old_leader = cluster.Leader();
@@ -329,7 +329,7 @@ TEST(ReplicaTest, ProposalWhoseEntryACheckpointFoldsInIsNotCalledLost) {
 }
 
 TEST(ReplicaTest, ReplicaAddedLaterHoldsEveryRecordThatIsLeft) {
-  TestCluster cluster({.nodes = 4, .founders = 3});
+  TestCluster cluster({.nodes = 4, .first_voters = 3});
   ProduceBigs(&cluster, 0, 30);
   cluster.DeleteRecords(cluster.Leader(), 10).value();
   cluster.RunFor(5 * kSecond);
@@ -351,7 +351,7 @@ TEST(ReplicaTest, ReplicaAddedLaterHoldsEveryRecordThatIsLeft) {
 }
 
 TEST(ReplicaTest, MembershipSurvivesTrimsAndRestarts) {
-  TestCluster cluster({.nodes = 4, .founders = 3});
+  TestCluster cluster({.nodes = 4, .first_voters = 3});
   cluster.Start(4);
   ASSERT_TRUE(cluster.ChangeMembership({1, 2, 3}, {4}).ok());
   AwaitWhole(&cluster, 4);

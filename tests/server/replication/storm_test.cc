@@ -19,7 +19,7 @@ constexpr int64_t kProducer = 5;
 /// Small windows, so that rare paths are common; each seed has its own.
 ClusterOptions OptionsFor(uint64_t seed) {
   Random random(seed);
-  ClusterOptions options{.nodes = kNodes, .founders = 3, .seed = seed};
+  ClusterOptions options{.nodes = kNodes, .first_voters = 3, .seed = seed};
   options.cache_bytes = random.Chance(1, 2) ? 5'000 : 1'000'000;
   options.checkpoint_every_bytes = random.Chance(1, 2) ? 3'000 : 50'000;
   options.max_append_bytes = random.Chance(1, 2) ? 2'000 : 1'000'000;
@@ -34,7 +34,7 @@ class Storm {
  public:
   explicit Storm(uint64_t seed)
       : random_(seed * 77), cluster_(OptionsFor(seed)), value_bytes_(200 + random_.Below(20'000)) {
-    cluster_.Start(kNodes);  // not a founder: it joins when the membership changes
+    cluster_.Start(kNodes);  // not a seed node: it joins when the membership changes
     trims_ = random_.Chance(2, 3);
     fills_ = random_.Chance(1, 2);
     rots_ = random_.Chance(1, 2);
@@ -148,13 +148,13 @@ class Storm {
   void FindDamage() {
     Calm();
     Restart(rotten_);
-    const bool refilled = cluster_.RunUntil(
+    const bool repaired = cluster_.RunUntil(
         [&] {
           return cluster_.Leader() != 0 && cluster_.Converged() &&
-                 !cluster_.partition(rotten_).replica().status().refilling;
+                 !cluster_.partition(rotten_).replica().status().repairing;
         },
         60 * kSecond);
-    if (!refilled) return;
+    if (!repaired) return;
     cluster_.RunFor(kSecond);
     rotten_ = 0;
   }

@@ -1,6 +1,6 @@
-// RequestRouter: the way of a request from any node to group 0's leader and its answer back. Tries
-// again, here or elsewhere, while the request is surely not done and time is left; a request whose
-// fate is unknown is sent again only if that changes nothing more. Runs on group 0's shard.
+// ControllerClient: the way of a request from any node to group 0's leader and its answer back.
+// Tries again, here or elsewhere, while the request is surely not done and time is left; a request
+// whose fate is unknown is sent again only if that changes nothing more. Runs on group 0's shard.
 #pragma once
 
 #include <cstdint>
@@ -21,16 +21,16 @@ namespace jangada::server {
 
 inline constexpr const char* kControllerRequestMethod = "controller.request";
 
-class RequestRouter : public std::enable_shared_from_this<RequestRouter> {
+class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
  public:
-  /// `first_peers`: whom to ask while neither a leader nor an image is known.
-  RequestRouter(NodeId self, std::vector<NodeId> first_peers, Executor& executor,
-                Transport& transport);
+  /// `first_peers`: whom to ask while neither a leader nor metadata is known.
+  ControllerClient(NodeId self, std::vector<NodeId> first_peers, Executor& executor,
+                   Transport& transport);
 
-  /// This node has a replica of group 0 from now on; both outlive the router.
+  /// This node has a replica of group 0 from now on; both outlive the client.
   void Attach(ControllerGroup& group, ControllerLeader& leader);
   /// The nodes of the cluster, to be asked one after the other when no leader is known.
-  void SetNodes(const ClusterMetadata& image);
+  void SetNodes(const ClusterMetadata& metadata);
 
   /// `done` once: the leader's answer; at the deadline kUnavailable if the request is surely not
   /// done (kPermissionDenied if the others did not even let this node connect), else kTimeout;

@@ -1,5 +1,5 @@
-// The state machines of RaftChecker's ghosts: the product's own folds with nothing around them,
-// which apply the committed entries of a group once, whatever its replicas do.
+// The state machines of RaftChecker's ghosts: the product's own state machines with nothing around
+// them, which apply the committed entries of a group once, whatever its replicas do.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "server/controller/controller_machine.h"
-#include "server/groups/shard_state.h"
+#include "server/groups/coordinator_state.h"
 #include "server/partition/partition_state.h"
 #include "server/replication/state_machine.h"
 #include "tests/sim/raft_checker.h"
@@ -15,17 +15,17 @@
 
 namespace jangada::sim {
 
-/// What all folds have in common: nobody restores them, and they never lead.
-class GhostFold : public server::StateMachine {
+/// What all ghost machines have in common: nobody restores them, and they never lead.
+class GhostMachine : public server::StateMachine {
  public:
   Status RestoreState(std::string_view, int64_t, int64_t) override { return {}; }
   void OnLeaderReady(raft::Term) override {}
   void OnLeadershipLost() override {}
 };
 
-class PartitionFold final : public GhostFold {
+class GhostPartition final : public GhostMachine {
  public:
-  PartitionFold(size_t max_producers, Reached& reached)
+  GhostPartition(size_t max_producers, Reached& reached)
       : state_(max_producers), reached_(reached) {}
   void Apply(const raft::Entry& entry) override {
     const size_t before = state_.producers().all().size();
@@ -41,13 +41,13 @@ class PartitionFold final : public GhostFold {
   Reached& reached_;
 };
 
-class ControllerFold final : public GhostFold, server::MachineListener {
+class GhostController final : public GhostMachine, server::MachineListener {
  public:
-  /// `decided`: gets each new image.
-  explicit ControllerFold(server::ClusterMetadataPtr& decided) : decided_(decided) {}
+  /// `decided`: gets each new metadata.
+  explicit GhostController(server::ClusterMetadataPtr& decided) : decided_(decided) {}
   void Apply(const raft::Entry& entry) override { machine_.Apply(entry); }
   Bytes EncodeState() const override { return machine_.EncodeState(); }
-  void OnImage(server::ClusterMetadataPtr image) override { decided_ = std::move(image); }
+  void OnMetadata(server::ClusterMetadataPtr metadata) override { decided_ = std::move(metadata); }
   void OnLeading(bool) override {}
   void OnCannotCheckpoint(const Error& error) override { CHECK_MSG(false, error.message); }
 
@@ -57,17 +57,18 @@ class ControllerFold final : public GhostFold, server::MachineListener {
 };
 
 /// A shard of consumer groups. What its checkpoints would hold must bring all of it back.
-class ShardFold final : public GhostFold {
+class GhostCoordinator final : public GhostMachine {
  public:
   using OnCommand = std::function<void(const server::groups::Command&)>;
 
-  ShardFold(const OnCommand& on_command, Judge& judge) : on_command_(on_command), judge_(judge) {}
+  GhostCoordinator(const OnCommand& on_command, Judge& judge)
+      : on_command_(on_command), judge_(judge) {}
   void Apply(const raft::Entry& entry) override {
     if (entry.type != raft::EntryType::kCommand) return;
     const server::groups::Command command =
         server::groups::DecodeCommand(entry.payload.view()).value();
     state_.Apply(command);
-    server::groups::ShardState again;
+    server::groups::CoordinatorState again;
     if (!again.Restore(state_.Encode().view()).ok() || again != state_) {
       judge_.Fail("checkpoint", "a shard's state does not come back from its own encoding");
     }
@@ -78,7 +79,7 @@ class ShardFold final : public GhostFold {
  private:
   const OnCommand& on_command_;
   Judge& judge_;
-  server::groups::ShardState state_;
+  server::groups::CoordinatorState state_;
 };
 
 }  // namespace jangada::sim

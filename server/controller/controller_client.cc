@@ -1,4 +1,4 @@
-#include "server/controller/request_router.h"
+#include "server/controller/controller_client.h"
 
 #include <algorithm>
 #include <utility>
@@ -37,8 +37,8 @@ Answer NotReached(const Error& error) {
 
 }  // namespace
 
-RequestRouter::RequestRouter(NodeId self, std::vector<NodeId> first_peers, Executor& executor,
-                             Transport& transport)
+ControllerClient::ControllerClient(NodeId self, std::vector<NodeId> first_peers, Executor& executor,
+                                   Transport& transport)
     : self_(self),
       first_peers_(std::move(first_peers)),
       executor_(executor),
@@ -46,20 +46,20 @@ RequestRouter::RequestRouter(NodeId self, std::vector<NodeId> first_peers, Execu
   SetNodes(ClusterMetadata());
 }
 
-void RequestRouter::Attach(ControllerGroup& group, ControllerLeader& leader) {
+void ControllerClient::Attach(ControllerGroup& group, ControllerLeader& leader) {
   group_ = &group;
   leader_ = &leader;
 }
 
-void RequestRouter::SetNodes(const ClusterMetadata& image) {
+void ControllerClient::SetNodes(const ClusterMetadata& metadata) {
   peers_ = first_peers_;
-  for (const auto& [id, node] : image.nodes) peers_.push_back(id);
+  for (const auto& [id, node] : metadata.nodes) peers_.push_back(id);
   std::sort(peers_.begin(), peers_.end());
   peers_.erase(std::unique(peers_.begin(), peers_.end()), peers_.end());
   std::erase(peers_, self_);
 }
 
-void RequestRouter::Submit(Request request, int64_t timeout_us, Callback<Answer> done) {
+void ControllerClient::Submit(Request request, int64_t timeout_us, Callback<Answer> done) {
   if (stopped_) {
     return done(request::Refusal({ErrorCode::kShuttingDown, "this node is being stopped"}));
   }
@@ -74,7 +74,7 @@ void RequestRouter::Submit(Request request, int64_t timeout_us, Callback<Answer>
   Try(asked);
 }
 
-void RequestRouter::Try(const PendingPtr& asked) {
+void ControllerClient::Try(const PendingPtr& asked) {
   if (!asked->done) return;
   if (leader_ != nullptr && group_->IsReadyLeader()) {
     asked->under_way = true;
@@ -88,7 +88,7 @@ void RequestRouter::Try(const PendingPtr& asked) {
   }
 }
 
-void RequestRouter::Ask(const PendingPtr& asked, NodeId whom) {
+void ControllerClient::Ask(const PendingPtr& asked, NodeId whom) {
   const int64_t left_us = asked->deadline_us - executor_.NowUs();
   const int64_t patience_us =
       request::IsRepeatable(asked->request) ? std::min(left_us, kAttemptUs) : left_us;
@@ -102,14 +102,14 @@ void RequestRouter::Ask(const PendingPtr& asked, NodeId whom) {
       });
 }
 
-void RequestRouter::TryLater(const PendingPtr& asked) {
+void ControllerClient::TryLater(const PendingPtr& asked) {
   executor_.After(kRetryUs, [weak = weak_from_this(), asked] {
     if (auto self = weak.lock()) self->Try(asked);
   });
 }
 
 /// The leader that group 0's replica follows, or who was said to lead, or one node after the other.
-std::optional<NodeId> RequestRouter::WhomToAsk() {
+std::optional<NodeId> ControllerClient::WhomToAsk() {
   if (group_ != nullptr) {
     const std::optional<NodeId> known = group_->status().leader;
     if (known && *known != self_) return known;
@@ -120,7 +120,7 @@ std::optional<NodeId> RequestRouter::WhomToAsk() {
   return peers_[turns_++ % peers_.size()];
 }
 
-void RequestRouter::OnReply(const PendingPtr& asked, NodeId from, const Result<Bytes>& reply) {
+void ControllerClient::OnReply(const PendingPtr& asked, NodeId from, const Result<Bytes>& reply) {
   if (!reply.ok()) {
     OnAnswer(asked, NotReached(reply.error()));
     if (asked->done) asked->last_refusal = reply.error();
@@ -132,7 +132,7 @@ void RequestRouter::OnReply(const PendingPtr& asked, NodeId from, const Result<B
   OnAnswer(asked, *std::move(answer));
 }
 
-void RequestRouter::OnAnswer(const PendingPtr& asked, Answer answer) {
+void ControllerClient::OnAnswer(const PendingPtr& asked, Answer answer) {
   if (!asked->done) return;
   const bool fate_unknown = answer.error == ErrorCode::kTimeout;
   const bool again = answer.error && (IsSurelyNotDone(*answer.error) ||
@@ -148,7 +148,7 @@ void RequestRouter::OnAnswer(const PendingPtr& asked, Answer answer) {
   TryLater(asked);
 }
 
-void RequestRouter::OnDeadline(const PendingPtr& asked) {
+void ControllerClient::OnDeadline(const PendingPtr& asked) {
   if (asked->under_way) {
     return Finish(asked, request::Refusal({ErrorCode::kTimeout,
                                            "the controller did not answer in time: the change may "
@@ -164,7 +164,7 @@ void RequestRouter::OnDeadline(const PendingPtr& asked) {
                                                         why + ": nothing was changed, try again"}));
 }
 
-void RequestRouter::Finish(const PendingPtr& asked, Answer answer) {
+void ControllerClient::Finish(const PendingPtr& asked, Answer answer) {
   if (!asked->done) return;
   pending_.remove(asked);
   executor_.Cancel(asked->deadline_timer);
@@ -172,7 +172,7 @@ void RequestRouter::Finish(const PendingPtr& asked, Answer answer) {
   done(std::move(answer));
 }
 
-void RequestRouter::Stop() {
+void ControllerClient::Stop() {
   if (std::exchange(stopped_, true)) return;
   for (const PendingPtr& asked : std::list<PendingPtr>(pending_)) {
     Finish(asked, request::Refusal({ErrorCode::kShuttingDown,

@@ -32,7 +32,7 @@ bool IsSurelyNotDone(ErrorCode code) {
 
 }  // namespace
 
-ProducerLane::ProducerLane(ClientContext& context, Options options)
+PartitionProducer::PartitionProducer(ClientContext& context, Options options)
     : context_(context),
       options_(std::move(options)),
       random_(context.world.Stream(0x6c616e65'00 + options_.number)),
@@ -41,7 +41,7 @@ ProducerLane::ProducerLane(ClientContext& context, Options options)
   for (int i = 0; i < window; ++i) processes_.push_back(context.recorder.NewProcess());
 }
 
-void ProducerLane::Think() {
+void PartitionProducer::Think() {
   const auto most = static_cast<uint64_t>(2 * context_.swarm.think_us);
   context_.world.After(static_cast<int64_t>(random_.Below(most)), [this] {
     if (finishing_) return;
@@ -53,7 +53,7 @@ void ProducerLane::Think() {
 
 /// As a program that is started again would: with an identity of its own. Not where the cluster
 /// keeps so few of them that it might forget one that is needed.
-void ProducerLane::MaybeBeginAnew() {
+void PartitionProducer::MaybeBeginAnew() {
   if (!identity_ || !batches_.empty() || IsCrowded()) return;
   if (!random_.Chance(1, 50)) return;
   identity_.reset();
@@ -63,11 +63,11 @@ void ProducerLane::MaybeBeginAnew() {
 
 /// From the oldest batch whose fate is open to the newest: no more may be sent after it than the
 /// cluster remembers.
-uint64_t ProducerLane::Span() const {
+uint64_t PartitionProducer::Span() const {
   return batches_.empty() ? 0 : next_number_ - batches_.front().number;
 }
 
-void ProducerLane::MakeBatch() {
+void PartitionProducer::MakeBatch() {
   if (options_.idempotent && !identity_) return AskForIdentity();
   Batch batch;
   batch.process = processes_.front();
@@ -97,7 +97,7 @@ void ProducerLane::MakeBatch() {
   if (!retry_armed_) SendOne(batches_.back());
 }
 
-history::Operation ProducerLane::OperationOf(const Batch& batch, Type type) const {
+history::Operation PartitionProducer::OperationOf(const Batch& batch, Type type) const {
   history::Operation operation;
   operation.process = batch.process;
   operation.type = type;
@@ -109,7 +109,7 @@ history::Operation ProducerLane::OperationOf(const Batch& batch, Type type) cons
   return operation;
 }
 
-void ProducerLane::SendAll() {
+void PartitionProducer::SendAll() {
   for (Batch& batch : batches_) {
     if (!batch.under_way) SendOne(batch);
   }
@@ -117,14 +117,14 @@ void ProducerLane::SendAll() {
 
 /// Whoever finds a new leader at once writes there while the one before it still believes to lead;
 /// whoever then comes back to that one knows more than it does.
-NodeId ProducerLane::Target() {
+NodeId PartitionProducer::Target() {
   if (context_.swarm.informed_producers && random_.Chance(3, 4)) {
     if (const auto leader = context_.newest_leader(options_.where)) return *leader;
   }
   return leader_.Get();
 }
 
-void ProducerLane::SendOne(Batch& batch) {
+void PartitionProducer::SendOne(Batch& batch) {
   batch.under_way = true;
   batch.first_when_sent = &batch == &batches_.front();
   const uint64_t attempt = batch.tries = ++attempts_;
@@ -136,9 +136,9 @@ void ProducerLane::SendOne(Batch& batch) {
   options_.by_kafka ? ProduceByKafka(to, batch, done) : Produce(to, batch, done);
 }
 
-void ProducerLane::Produce(NodeId to, const Batch& batch, Answered done) {
+void PartitionProducer::Produce(NodeId to, const Batch& batch, Answered done) {
   auto hint = std::make_shared<std::optional<NodeId>>();
-  context_.door.Ask<ProduceResult>(
+  context_.client_network.Ask<ProduceResult>(
       to, context_.swarm.call_timeout_us,
       [where = options_.where, bytes = batch.bytes, hint,
        timeout_us = context_.swarm.call_timeout_us](Broker& broker,
@@ -153,8 +153,8 @@ void ProducerLane::Produce(NodeId to, const Batch& batch, Answered done) {
       [hint, done = std::move(done)](const Answer& answer) { done(answer, *hint); });
 }
 
-void ProducerLane::OnAnswer(int32_t sequence, uint64_t attempt, NodeId asked, const Answer& answer,
-                            std::optional<NodeId> hint) {
+void PartitionProducer::OnAnswer(int32_t sequence, uint64_t attempt, NodeId asked,
+                                 const Answer& answer, std::optional<NodeId> hint) {
   const auto batch = std::find_if(batches_.begin(), batches_.end(), [&](const Batch& each) {
     return each.sequence == sequence && each.tries == attempt;
   });
@@ -168,7 +168,7 @@ void ProducerLane::OnAnswer(int32_t sequence, uint64_t attempt, NodeId asked, co
   OnError(*batch, asked, answer.error(), hint);
 }
 
-void ProducerLane::OnAcknowledged(Batch& batch, NodeId asked, const ProduceResult& result) {
+void PartitionProducer::OnAcknowledged(Batch& batch, NodeId asked, const ProduceResult& result) {
   if (result.duplicate) {
     context_.reached.Count(Rare::kDuplicateAnswered);
     if (batch.tried_at && *batch.tried_at != asked) {
@@ -197,16 +197,16 @@ void ProducerLane::OnAcknowledged(Batch& batch, NodeId asked, const ProduceResul
   acknowledged_at_us_ = context_.world.now_us();
 }
 
-bool ProducerLane::IsCrowded() const { return context_.swarm.base.max_producers < kCrowd; }
+bool PartitionProducer::IsCrowded() const { return context_.swarm.base.max_producers < kCrowd; }
 
 /// So lately, and in so small a crowd, that it must be remembered.
-bool ProducerLane::WasBusy() const {
+bool PartitionProducer::WasBusy() const {
   return !IsCrowded() && next_sequence_ > 0 && acknowledged_at_us_ > 0 &&
          context_.world.now_us() - acknowledged_at_us_ < context_.swarm.patience_us;
 }
 
-void ProducerLane::OnError(Batch& batch, NodeId asked, const Error& error,
-                           std::optional<NodeId> hint) {
+void PartitionProducer::OnError(Batch& batch, NodeId asked, const Error& error,
+                                std::optional<NodeId> hint) {
   last_error_ = error.message;
   leader_.OnRefused(hint);
   if (error.code == ErrorCode::kDiskFull) context_.reached.Count(Rare::kDiskFullRefusal);
@@ -262,7 +262,7 @@ void ProducerLane::OnError(Batch& batch, NodeId asked, const Error& error,
 }
 
 /// Once none is under way any more all are sent again, in order.
-void ProducerLane::RetryLater() {
+void PartitionProducer::RetryLater() {
   if (std::exchange(retry_armed_, true)) return;
   context_.world.After(static_cast<int64_t>(random_.Below(kRetryUs)), [this] {
     retry_armed_ = false;
@@ -274,7 +274,7 @@ void ProducerLane::RetryLater() {
 }
 
 /// Nobody will ever know of what is under way; a new identity goes on.
-void ProducerLane::GiveUp(const std::string& why) {
+void PartitionProducer::GiveUp(const std::string& why) {
   for (const Batch& batch : batches_) {
     const bool unknown = batch.unknown || batch.under_way;
     history::Operation operation = OperationOf(batch, unknown ? Type::kInfo : Type::kFail);
@@ -288,10 +288,10 @@ void ProducerLane::GiveUp(const std::string& why) {
   acknowledged_at_us_ = 0;
 }
 
-void ProducerLane::AskForIdentity() {
+void PartitionProducer::AskForIdentity() {
   if (std::exchange(asking_identity_, true)) return;
   if (options_.by_kafka) return AskForIdentityByKafka();
-  context_.door.Ask<server::ProducerIdentity>(
+  context_.client_network.Ask<server::ProducerIdentity>(
       leader_.Get(), kIdentityPatienceUs,
       [](Broker& broker, Callback<Result<server::ProducerIdentity>> reply) {
         broker.InitProducer(std::move(reply));
@@ -299,7 +299,7 @@ void ProducerLane::AskForIdentity() {
       [this](const Result<server::ProducerIdentity>& identity) { OnIdentity(identity); });
 }
 
-void ProducerLane::OnIdentity(const Result<server::ProducerIdentity>& identity) {
+void PartitionProducer::OnIdentity(const Result<server::ProducerIdentity>& identity) {
   asking_identity_ = false;
   if (identity.ok()) {
     identity_ = *identity;
@@ -308,7 +308,7 @@ void ProducerLane::OnIdentity(const Result<server::ProducerIdentity>& identity) 
   }
 }
 
-std::string ProducerLane::Describe() const {
+std::string PartitionProducer::Describe() const {
   std::string text = options_.where.topic + " " + std::to_string(options_.where.partition) +
                      (options_.idempotent ? " idempotent" : " plain") + ", asks node " +
                      std::to_string(leader_.Get().value()) + ", batches " +

@@ -19,10 +19,10 @@ namespace jangada::raft {
 // ---- the replica ----
 
 /// A vote of this term may be forgotten, so it counts as given: to this leader, who needs it no
-/// more. (A vote of a later term would have prevented the entry that ended the refill.)
-void Raft::EndRefill(const FollowerState& follower) {
+/// more. (A vote of a later term would have prevented the entry that ended the repair.)
+void Raft::EndRepair(const FollowerState& follower) {
   loss_ = {};
-  next_.whole = true;
+  next_.repaired = true;
   const auto vote = hard_state_.vote.has_value() ? hard_state_.vote : follower.leader;
   SetHardState({hard_state_.term, vote});
   ResetElectionTimer();
@@ -35,13 +35,13 @@ void Raft::EndRefill(const FollowerState& follower) {
 bool Raft::LearnOfLoss(PeerState& peer, const Loss& loss, Index next) {
   if (loss.id == peer.loss.id) return true;
   if (loss.id == 0) {
-    peer.answered_whole = peer.told_whole;
-    return peer.told_whole;
+    peer.answered_repaired = peer.told_repaired;
+    return peer.told_repaired;
   }
-  peer.progress.Refill(std::min(next, log_.last().index + 1));
+  peer.progress.Repair(std::min(next, log_.last().index + 1));
   peer.loss = loss;
-  peer.told_whole = peer.answered_whole = false;
-  peer.whole_at = AppendMark().index;
+  peer.told_repaired = peer.answered_repaired = false;
+  peer.repaired_at = AppendMark().index;
   return true;
 }
 
@@ -53,14 +53,14 @@ Position Raft::AppendMark() {
 }
 
 /// What the next heartbeat says of the peer's loss.
-uint64_t Raft::TellIfWhole(PeerState& peer) {
+uint64_t Raft::TellIfRepaired(PeerState& peer) {
   if (peer.loss.id == 0) return 0;
-  peer.told_whole |= std::min(peer.progress.match(), log_.commit()) >= peer.whole_at;
-  return peer.told_whole ? peer.loss.id : 0;
+  peer.told_repaired |= std::min(peer.progress.match(), log_.commit()) >= peer.repaired_at;
+  return peer.told_repaired ? peer.loss.id : 0;
 }
 
 bool Raft::MayHaveForgottenVotes(const PeerState& peer) const {
-  return peer.loss.forgot_votes && log_.commit() < peer.whole_at;
+  return peer.loss.forgot_votes && log_.commit() < peer.repaired_at;
 }
 
 /// The greatest index that has so many synced copies that it may be committed.

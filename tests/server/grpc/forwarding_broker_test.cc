@@ -1,6 +1,6 @@
 // Any node serves any call: forwarding between real servers, waiting for leaders, and what is
 // repeated.
-#include "server/grpc/router.h"
+#include "server/grpc/forwarding_broker.h"
 
 #include "tests/server/grpc/cutting_proxy.h"
 #include "tests/server/grpc/service_fixture.h"
@@ -11,9 +11,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-class RouterTest : public ServiceTest {
+class ForwardingBrokerTest : public ServiceTest {
  protected:
-  RouterTest() : here_(Node(1)), leader_(Node(2)) { CreateTopic("t", 2, NodeId(2)); }
+  ForwardingBrokerTest() : here_(Node(1)), leader_(Node(2)) { CreateTopic("t", 2, NodeId(2)); }
 
   static v1::ProduceRequest Idempotent(const std::string& value) {
     v1::ProduceRequest request = One("t", 0, value);
@@ -28,7 +28,7 @@ class RouterTest : public ServiceTest {
   TestNode& leader_;
 };
 
-TEST_F(RouterTest, ProduceAtAnyNodeReachesTheLeader) {
+TEST_F(ForwardingBrokerTest, ProduceAtAnyNodeReachesTheLeader) {
   EXPECT_EQ(Produce(here_, One("t", 0, "a")).base_offset(), 0);
   EXPECT_EQ(Produce(here_, One("t", 0, "b")).base_offset(), 1);
   EXPECT_EQ(Values(where_), (std::vector<std::string>{"a", "b"}));
@@ -36,7 +36,7 @@ TEST_F(RouterTest, ProduceAtAnyNodeReachesTheLeader) {
   EXPECT_EQ(leader_.broker.produces.load(), 2);
 }
 
-TEST_F(RouterTest, AProduceKeepsItsTimeOnItsWay) {
+TEST_F(ForwardingBrokerTest, AProduceKeepsItsTimeOnItsWay) {
   std::atomic<int64_t> time_us = 0;
   leader_.broker.FailProduce([&](const ProduceRequest& request) -> std::optional<Error> {
     time_us = request.timeout_us;
@@ -50,7 +50,7 @@ TEST_F(RouterTest, AProduceKeepsItsTimeOnItsWay) {
   EXPECT_GT(time_us, 50'000'000);
 }
 
-TEST_F(RouterTest, ReadsAtAnyNodeReachTheLeader) {
+TEST_F(ForwardingBrokerTest, ReadsAtAnyNodeReachTheLeader) {
   Produce(leader_, One("t", 0, "a"));
   v1::FetchRequest fetch;
   fetch.set_topic("t");
@@ -71,7 +71,7 @@ TEST_F(RouterTest, ReadsAtAnyNodeReachTheLeader) {
   EXPECT_EQ(listed.answers(0).offset(), -1);
 }
 
-TEST_F(RouterTest, ErrorOfTheLeaderComesBackAsItIs) {
+TEST_F(ForwardingBrokerTest, ErrorOfTheLeaderComesBackAsItIs) {
   v1::FetchRequest fetch;
   fetch.set_topic("t");
   fetch.set_offset(99);
@@ -82,7 +82,7 @@ TEST_F(RouterTest, ErrorOfTheLeaderComesBackAsItIs) {
   EXPECT_NE(status.error_message().find("which holds offsets"), std::string::npos);
 }
 
-TEST_F(RouterTest, ForwardedCallGoesNoFurther) {
+TEST_F(ForwardingBrokerTest, ForwardedCallGoesNoFurther) {
   const auto context = Context();
   context->AddMetadata("jangada-forwarded", "1");
   v1::ProduceResponse response;
@@ -91,7 +91,7 @@ TEST_F(RouterTest, ForwardedCallGoesNoFurther) {
   EXPECT_EQ(leader_.broker.produces.load(), 0);
 }
 
-TEST_F(RouterTest, ClientThatRoutesItselfIsToldTheLeader) {
+TEST_F(ForwardingBrokerTest, ClientThatRoutesItselfIsToldTheLeader) {
   const auto context = Context();
   context->AddMetadata("jangada-no-forward", "1");
   v1::ProduceResponse response;
@@ -105,7 +105,7 @@ TEST_F(RouterTest, ClientThatRoutesItselfIsToldTheLeader) {
   EXPECT_EQ(leader_.broker.produces.load(), 0);
 }
 
-TEST_F(RouterTest, ProduceWaitsForALeaderToBeFound) {
+TEST_F(ForwardingBrokerTest, ProduceWaitsForALeaderToBeFound) {
   SetLeader(where_, std::nullopt);
   std::thread election([&] {
     EXPECT_TRUE(
@@ -117,7 +117,7 @@ TEST_F(RouterTest, ProduceWaitsForALeaderToBeFound) {
   EXPECT_EQ(Values(where_), std::vector<std::string>{"a"});
 }
 
-TEST_F(RouterTest, WithoutALeaderInTimeTheCallSaysThatNothingWasDone) {
+TEST_F(ForwardingBrokerTest, WithoutALeaderInTimeTheCallSaysThatNothingWasDone) {
   SetLeader(where_, std::nullopt);
   const grpc::Status status = TryProduce(here_, One("t", 0, "a"), milliseconds(500));
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
@@ -130,7 +130,7 @@ TEST_F(RouterTest, WithoutALeaderInTimeTheCallSaysThatNothingWasDone) {
   EXPECT_LT(steady_clock::now() - began, milliseconds(5'000));
 }
 
-TEST_F(RouterTest, LeaderThatRefusesConnectionsIsSurelyNotReached) {
+TEST_F(ForwardingBrokerTest, LeaderThatRefusesConnectionsIsSurelyNotReached) {
   const uint16_t port = leader_.server->port();
   leader_.server->Shutdown(0);
   leader_.server.reset();
@@ -146,7 +146,7 @@ TEST_F(RouterTest, LeaderThatRefusesConnectionsIsSurelyNotReached) {
   election.join();
 }
 
-TEST_F(RouterTest, ConnectionCutBeforeTheAnswerLeavesTheFateUnknown) {
+TEST_F(ForwardingBrokerTest, ConnectionCutBeforeTheAnswerLeavesTheFateUnknown) {
   CuttingProxy proxy(leader_.server->port());
   SetGrpcPort(NodeId(2), proxy.port());
   leader_.broker.HoldAnswers(true);
@@ -162,7 +162,7 @@ TEST_F(RouterTest, ConnectionCutBeforeTheAnswerLeavesTheFateUnknown) {
   EXPECT_EQ(leader_.broker.produces.load(), 1);  // not sent again
 }
 
-TEST_F(RouterTest, IdempotentBatchOfUnknownFateIsSentAgainAndAppendedOnce) {
+TEST_F(ForwardingBrokerTest, IdempotentBatchOfUnknownFateIsSentAgainAndAppendedOnce) {
   CuttingProxy proxy(leader_.server->port());
   SetGrpcPort(NodeId(2), proxy.port());
   TestNode& next = Node(3);
@@ -180,7 +180,7 @@ TEST_F(RouterTest, IdempotentBatchOfUnknownFateIsSentAgainAndAppendedOnce) {
   EXPECT_EQ(Values(where_), std::vector<std::string>{"once"});
 }
 
-TEST_F(RouterTest, TryAfterAnUnknownFateDoesNotMakeItKnown) {
+TEST_F(ForwardingBrokerTest, TryAfterAnUnknownFateDoesNotMakeItKnown) {
   CuttingProxy proxy(leader_.server->port());
   SetGrpcPort(NodeId(2), proxy.port());
   leader_.broker.HoldAnswers(true);
@@ -198,7 +198,7 @@ TEST_F(RouterTest, TryAfterAnUnknownFateDoesNotMakeItKnown) {
   EXPECT_EQ(Detail(status).fate(), v1::FATE_UNKNOWN);
 }
 
-TEST_F(RouterTest, LeaderThatAnswersNothingIsLookedForAnewWhenThatIsSafe) {
+TEST_F(ForwardingBrokerTest, LeaderThatAnswersNothingIsLookedForAnewWhenThatIsSafe) {
   TestNode& next = Node(3);
   leader_.broker.HoldAnswers(true);
   std::thread election([&] {
@@ -210,7 +210,7 @@ TEST_F(RouterTest, LeaderThatAnswersNothingIsLookedForAnewWhenThatIsSafe) {
   EXPECT_EQ(next.broker.produces.load(), 1);
 }
 
-TEST_F(RouterTest, ClientThatGoesTakesItsForwardedCallWithIt) {
+TEST_F(ForwardingBrokerTest, ClientThatGoesTakesItsForwardedCallWithIt) {
   const auto context = Context();
   std::thread leaver([&] {
     EXPECT_TRUE(Eventually([&] { return leader_.broker.fetches.load() >= 1; }));
@@ -230,7 +230,7 @@ TEST_F(RouterTest, ClientThatGoesTakesItsForwardedCallWithIt) {
   EXPECT_LT(steady_clock::now() - began, std::chrono::seconds(5));
 }
 
-TEST_F(RouterTest, PartitionCallsOfAdminReachTheLeader) {
+TEST_F(ForwardingBrokerTest, PartitionCallsOfAdminReachTheLeader) {
   Produce(here_, One("t", 0, "a"));
   Produce(here_, One("t", 0, "b"));
   v1::DeleteRecordsRequest trim;

@@ -1,4 +1,4 @@
-#include "client/produce_lanes.h"
+#include "client/node_streams.h"
 
 #include <utility>
 #include <vector>
@@ -14,61 +14,61 @@ constexpr int64_t kGraceUs = 500'000;
 
 }  // namespace
 
-ProduceLanes::~ProduceLanes() {
-  for (auto& [node, lane] : lanes_) loop_.Cancel(lane.watch);
+NodeStreams::~NodeStreams() {
+  for (auto& [node, to_node] : streams_) loop_.Cancel(to_node.watch);
 }
 
-ProduceLanes::Lane& ProduceLanes::LaneTo(const std::string& node) {
-  Lane& lane = lanes_[node];
-  if (lane.stream == nullptr) {
-    lane.stream = wire_.OpenProduceStream(
+NodeStreams::NodeStream& NodeStreams::StreamTo(const std::string& node) {
+  NodeStream& to_node = streams_[node];
+  if (to_node.stream == nullptr) {
+    to_node.stream = wire_.OpenProduceStream(
         node, {.on_answer = [this, node](
                                 int64_t number,
                                 const Reply<ProduceAck>& reply) { OnAnswer(node, number, reply); },
                .on_broken = [this, node](const Failure& failure) { Break(node, failure); }});
     Watch(node);
   }
-  return lane;
+  return to_node;
 }
 
-void ProduceLanes::Send(const std::string& node, const TopicPartition& where,
-                        const PartitionQueue::Try& what) {
-  Lane& lane = LaneTo(node);
+void NodeStreams::Send(const std::string& node, const TopicPartition& where,
+                       const PartitionQueue::Try& what) {
+  NodeStream& to_node = StreamTo(node);
   const int64_t number = ++last_number_;
-  lane.under_way.emplace(number, UnderWay{.where = where,
-                                          .number = what.number,
-                                          .sent_us = loop_.NowUs(),
-                                          .timeout_us = what.timeout_ms * 1000});
-  lane.stream->Send(number, where, what.batch, what.timeout_ms);
+  to_node.under_way.emplace(number, UnderWay{.where = where,
+                                             .number = what.number,
+                                             .sent_us = loop_.NowUs(),
+                                             .timeout_us = what.timeout_ms * 1000});
+  to_node.stream->Send(number, where, what.batch, what.timeout_ms);
 }
 
-void ProduceLanes::OnAnswer(const std::string& node, int64_t lane_number,
-                            const Reply<ProduceAck>& reply) {
-  const auto lane = lanes_.find(node);
-  if (lane == lanes_.end()) return;
-  const auto it = lane->second.under_way.find(lane_number);
-  if (it == lane->second.under_way.end()) return;
+void NodeStreams::OnAnswer(const std::string& node, int64_t stream_number,
+                           const Reply<ProduceAck>& reply) {
+  const auto to_node = streams_.find(node);
+  if (to_node == streams_.end()) return;
+  const auto it = to_node->second.under_way.find(stream_number);
+  if (it == to_node->second.under_way.end()) return;
   const UnderWay done = std::move(it->second);
-  lane->second.under_way.erase(it);
+  to_node->second.under_way.erase(it);
   events_.on_answer(done.where, done.number, reply);
 }
 
-void ProduceLanes::Break(const std::string& node, const Failure& failure) {
-  auto lane = lanes_.extract(node);
-  if (lane.empty()) return;
-  loop_.Cancel(lane.mapped().watch);
-  lane.mapped().stream.reset();
+void NodeStreams::Break(const std::string& node, const Failure& failure) {
+  auto to_node = streams_.extract(node);
+  if (to_node.empty()) return;
+  loop_.Cancel(to_node.mapped().watch);
+  to_node.mapped().stream.reset();
   events_.on_node_failed(node);
-  for (const auto& [number, lost] : lane.mapped().under_way) {
+  for (const auto& [number, lost] : to_node.mapped().under_way) {
     events_.on_answer(lost.where, lost.number, failure);
   }
 }
 
-void ProduceLanes::LeaderIs(const TopicPartition& where, const std::string& node) {
+void NodeStreams::LeaderIs(const TopicPartition& where, const std::string& node) {
   std::vector<std::string> in_vain;
-  for (const auto& [other, lane] : lanes_) {
+  for (const auto& [other, to_node] : streams_) {
     if (other == node) continue;
-    for (const auto& [number, waiting] : lane.under_way) {
+    for (const auto& [number, waiting] : to_node.under_way) {
       if (waiting.where == where && loop_.NowUs() - waiting.sent_us > kSlowUs) {
         in_vain.push_back(other);
         break;
@@ -84,12 +84,12 @@ void ProduceLanes::LeaderIs(const TopicPartition& where, const std::string& node
   }
 }
 
-void ProduceLanes::Watch(const std::string& node) {
-  Lane& lane = lanes_[node];
-  lane.watch = loop_.After(kWatchIntervalUs, [this, node] { Watch(node); });
+void NodeStreams::Watch(const std::string& node) {
+  NodeStream& to_node = streams_[node];
+  to_node.watch = loop_.After(kWatchIntervalUs, [this, node] { Watch(node); });
   const int64_t now_us = loop_.NowUs();
   std::vector<TopicPartition> slow;
-  for (const auto& [number, waiting] : lane.under_way) {
+  for (const auto& [number, waiting] : to_node.under_way) {
     const int64_t waited_us = now_us - waiting.sent_us;
     if (waited_us <= kSlowUs) break;
     if (waited_us > waiting.timeout_us + kGraceUs) {

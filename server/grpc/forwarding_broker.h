@@ -1,6 +1,6 @@
-// Router: partition calls to whoever leads: the broker where this node does, else the leader's gRPC
-// API, one hop. The *Once calls try one time; the others try again while it is safe and there is
-// time (retry.h). Any thread; `done` on an unspecified one.
+// ForwardingBroker: partition calls to whoever leads: the broker where this node does, else the
+// leader's gRPC API, one hop. The *Once calls try one time; the others try again while it is safe
+// and there is time (retry.h). Any thread; `done` on an unspecified one.
 #pragma once
 
 #include <atomic>
@@ -13,9 +13,10 @@
 
 namespace jangada::server::grpc_api {
 
-class Router {
+class ForwardingBroker {
  public:
-  Router(Broker& broker, size_t max_message_bytes) : broker_(broker), peers_(max_message_bytes) {}
+  ForwardingBroker(Broker& broker, size_t max_message_bytes)
+      : broker_(broker), peers_(max_message_bytes) {}
 
   /// request.timeout_us is set here, from the scope.
   void Produce(ProduceRequest request, const CallScope& scope,

@@ -1,4 +1,4 @@
-// ClientDoor: how clients reach the nodes: a call travels to a node, is served there, and its
+// ClientNetwork: how clients reach the nodes: a call travels to a node, is served there, and its
 // answer travels back, unless the process dies, stands still, or the way is cut. What a gRPC client
 // would be told: kUnavailable if the call surely never arrived, kTimeout if its fate is unknown,
 // else what the broker said. One thread.
@@ -27,10 +27,10 @@ inline Callback<Status> AsUnit(Callback<Result<Unit>> done) {
   };
 }
 
-class ClientDoor {
+class ClientNetwork {
  public:
   /// Without jitter the calls to a node arrive in the order in which they are made.
-  ClientDoor(World& world, int64_t jitter_us, std::function<SimNode&(NodeId)> node)
+  ClientNetwork(World& world, int64_t jitter_us, std::function<SimNode&(NodeId)> node)
       : world_(world),
         jitter_us_(jitter_us),
         node_(std::move(node)),

@@ -1,5 +1,5 @@
 // A replica that lost what it had acknowledged, and its leader: one test for each rule by which it
-// comes back (raft/refill.cc). Taking the rule out makes its test fail.
+// comes back (raft/repair.cc). Taking the rule out makes its test fail.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -15,8 +15,8 @@ namespace {
 
 /// Of a group {1, 2, 3} and term 1; `log` is what is left.
 Restored DamagedDisk(const std::vector<Term>& log, bool forgot_votes = false) {
-  Restored restored = Founder(3, log, {1, {}});
-  restored.refill = true;
+  Restored restored = SeedNode(3, log, {1, {}});
+  restored.repair = true;
   restored.forgot_votes = forgot_votes;
   return restored;
 }
@@ -27,7 +27,7 @@ constexpr Loss kLossOfVotes{9, true};
 /// The leader 1 of {1..voters}; its no-op is committed, and everybody has it.
 class Leader : public Solo {
  public:
-  explicit Leader(int voters) : Solo(Founder(voters)) {
+  explicit Leader(int voters) : Solo(SeedNode(voters)) {
     Lead(voters);
     for (int id = 2; id <= voters; ++id) Acknowledge(id, 1);
     Forget();
@@ -50,15 +50,15 @@ class Leader : public Solo {
     return order == orders.rend() ? Position{~Index{0}, 0} : order->prev;
   }
   /// What the next heartbeat says to `to`.
-  uint64_t ToldWhole(int to) {
+  uint64_t ToldRepaired(int to) {
     Pass(10);
-    return LastTo<Heartbeat>(to)->whole;
+    return LastTo<Heartbeat>(to)->repaired;
   }
 };
 
 // ---- the replica ----
 
-TEST(RaftRefill, DamagedReplicaGrantsNothingAndNeverCampaigns) {
+TEST(RaftRepair, DamagedReplicaGrantsNothingAndNeverCampaigns) {
   Solo solo(DamagedDisk({1, 1}));
   EXPECT_EQ(solo.raft.NextDue(), kNever);
   solo.raft.Campaign();
@@ -71,7 +71,7 @@ TEST(RaftRefill, DamagedReplicaGrantsNothingAndNeverCampaigns) {
   for (const VoteReply& reply : solo.SentTo<VoteReply>(2)) EXPECT_FALSE(reply.granted);
 }
 
-TEST(RaftRefill, EveryAnswerOfADamagedReplicaNamesItsLoss) {
+TEST(RaftRepair, EveryAnswerOfADamagedReplicaNamesItsLoss) {
   Solo solo(DamagedDisk({1, 1}, /*forgot_votes=*/true));
   solo.Step(2, 2, Heartbeat{});
   solo.Settle();
@@ -88,7 +88,7 @@ TEST(RaftRefill, EveryAnswerOfADamagedReplicaNamesItsLoss) {
   EXPECT_EQ(solo.LastTo<AppendReply>(2)->loss, loss);
 }
 
-TEST(RaftRefill, TwoLossesOfOneReplicaHaveTwoNames) {
+TEST(RaftRepair, TwoLossesOfOneReplicaHaveTwoNames) {
   const auto name = [](Ticks started) {
     Raft raft(SoloOptions(1), DamagedDisk({1}), started);
     raft.Step({.from = NodeId(2), .to = NodeId(1), .term = 2, .body = Heartbeat{}});
@@ -98,26 +98,26 @@ TEST(RaftRefill, TwoLossesOfOneReplicaHaveTwoNames) {
   EXPECT_NE(name(1000), name(1001));
 }
 
-TEST(RaftRefill, EndsOnlyWhenTheLeaderNamesThisVeryLoss) {
+TEST(RaftRepair, EndsOnlyWhenTheLeaderNamesThisVeryLoss) {
   Solo solo(DamagedDisk({1, 1}));
   solo.Step(2, 2, AppendRequest{.prev = {2, 1}, .entries = {MakeEntry(3, 2)}, .commit = 3});
   solo.Settle();
-  EXPECT_TRUE(solo.raft.status().refilling) << "this commit may lie before what was lost";
+  EXPECT_TRUE(solo.raft.status().repairing) << "this commit may lie before what was lost";
   const uint64_t id = solo.LastTo<AppendReply>(2)->loss.id;
   solo.Step(2, 2, Heartbeat{.commit = 3});
-  solo.Step(2, 2, Heartbeat{.commit = 3, .whole = id + 1});
+  solo.Step(2, 2, Heartbeat{.commit = 3, .repaired = id + 1});
   solo.Settle();
-  EXPECT_TRUE(solo.raft.status().refilling);
-  solo.Step(2, 2, Heartbeat{.commit = 3, .whole = id});
+  EXPECT_TRUE(solo.raft.status().repairing);
+  solo.Step(2, 2, Heartbeat{.commit = 3, .repaired = id});
   solo.Settle();
-  EXPECT_FALSE(solo.raft.status().refilling);
+  EXPECT_FALSE(solo.raft.status().repairing);
   solo.Step(2, 2, Heartbeat{.commit = 3});
   solo.Settle();
   EXPECT_EQ(solo.LastTo<HeartbeatReply>(2)->loss, Loss{});
 }
 
-/// The Ready with which the refill of a replica ends, whose hard state is `before`.
-Ready EndOfRefill(const HardState& before) {
+/// The Ready with which the repair of a replica ends, whose hard state is `before`.
+Ready EndOfRepair(const HardState& before) {
   Restored restored = DamagedDisk({1});
   restored.hard_state = before;
   Raft raft(SoloOptions(1), std::move(restored), 0);
@@ -127,16 +127,16 @@ Ready EndOfRefill(const HardState& before) {
   };
   const Ready first = step(Heartbeat{});
   const uint64_t id = std::get<HeartbeatReply>(first.messages.at(0).body).loss.id;
-  return step(Heartbeat{.whole = id});
+  return step(Heartbeat{.repaired = id});
 }
 
-TEST(RaftRefill, TheVoteOfItsTermIsUsedUpInTheWriteThatEndsTheRefill) {
-  const Ready end = EndOfRefill({4, std::nullopt});
-  EXPECT_TRUE(end.whole);
+TEST(RaftRepair, TheVoteOfItsTermIsUsedUpInTheWriteThatEndsTheRepair) {
+  const Ready end = EndOfRepair({4, std::nullopt});
+  EXPECT_TRUE(end.repaired);
   ASSERT_TRUE(end.hard_state.has_value());
   EXPECT_EQ(*end.hard_state, (HardState{4, NodeId(2)}));
   // A crash right after that write: whom it may have voted for before the damage does not matter.
-  Solo restarted(Founder(3, {1}, *end.hard_state));
+  Solo restarted(SeedNode(3, {1}, *end.hard_state));
   restarted.Step(3, 4, VoteRequest{.last = {9, 4}});
   restarted.Settle();
   EXPECT_FALSE(restarted.LastTo<VoteReply>(3)->granted);
@@ -145,11 +145,11 @@ TEST(RaftRefill, TheVoteOfItsTermIsUsedUpInTheWriteThatEndsTheRefill) {
   EXPECT_TRUE(restarted.LastTo<VoteReply>(3)->granted);
 }
 
-TEST(RaftRefill, AVoteThatIsKnownStays) {
-  EXPECT_EQ(*EndOfRefill({4, NodeId(3)}).hard_state, (HardState{4, NodeId(3)}));
+TEST(RaftRepair, AVoteThatIsKnownStays) {
+  EXPECT_EQ(*EndOfRepair({4, NodeId(3)}).hard_state, (HardState{4, NodeId(3)}));
 }
 
-TEST(RaftRefill, ReplicaThatForgotItsVotesConfirmsNoRead) {
+TEST(RaftRepair, ReplicaThatForgotItsVotesConfirmsNoRead) {
   for (const bool forgot_votes : {false, true}) {
     Solo solo(DamagedDisk({1, 1}, forgot_votes));
     solo.Step(2, 2, Heartbeat{.read_id = 5});
@@ -158,7 +158,7 @@ TEST(RaftRefill, ReplicaThatForgotItsVotesConfirmsNoRead) {
   }
 }
 
-TEST(RaftRefill, CommitsNoFurtherThanWhatWasVerifiedSince) {
+TEST(RaftRepair, CommitsNoFurtherThanWhatWasVerifiedSince) {
   Solo solo(DamagedDisk({1, 1}));
   solo.Step(2, 2, Heartbeat{.commit = 2});
   solo.Settle();
@@ -167,7 +167,7 @@ TEST(RaftRefill, CommitsNoFurtherThanWhatWasVerifiedSince) {
 
 // ---- its leader ----
 
-TEST(RaftRefill, LeaderForgetsWhatADamagedFollowerHadMatchedAndKeepsItsCommit) {
+TEST(RaftRepair, LeaderForgetsWhatADamagedFollowerHadMatchedAndKeepsItsCommit) {
   Leader leader(3);
   ASSERT_EQ(leader.raft.commit(), 1u);
   leader.Step(2, 1, AppendReply{.rejected = 1, .hint = {0, 0}, .loss = kLoss});
@@ -177,14 +177,14 @@ TEST(RaftRefill, LeaderForgetsWhatADamagedFollowerHadMatchedAndKeepsItsCommit) {
   EXPECT_EQ(leader.LastOrderTo(2), (Position{0, 0})) << "sent from what is left";
 }
 
-TEST(RaftRefill, LeaderLearnsOfALossFromAHeartbeatsAnswer) {
+TEST(RaftRepair, LeaderLearnsOfALossFromAHeartbeatsAnswer) {
   Leader leader(3);
   leader.HearHeartbeat(2, 0, kLoss);
   EXPECT_EQ(leader.raft.status().peers[0].match, 0u);
   EXPECT_EQ(leader.LastOrderTo(2), (Position{0, 0}));
 }
 
-TEST(RaftRefill, AnswersFromBeforeTheLossCountNoMore) {
+TEST(RaftRepair, AnswersFromBeforeTheLossCountNoMore) {
   Leader leader(3);
   leader.Append();
   leader.HearHeartbeat(2, 0, kLoss);
@@ -195,40 +195,41 @@ TEST(RaftRefill, AnswersFromBeforeTheLossCountNoMore) {
   EXPECT_EQ(leader.raft.commit(), 2u);
 }
 
-TEST(RaftRefill, PeerIsWholeOnceItHoldsACommittedEntryThatIsYoungerThanTheNewsOfItsLoss) {
+TEST(RaftRepair, PeerIsWholeOnceItHoldsACommittedEntryThatIsYoungerThanTheNewsOfItsLoss) {
   Leader leader(3);
   leader.HearHeartbeat(2, 1, kLoss);
   ASSERT_EQ(leader.log.size(), 2u) << "appended for this";
   leader.HearAppend(2, 1, kLoss);
   leader.Acknowledge(3, 2);
   ASSERT_EQ(leader.raft.commit(), 2u);
-  EXPECT_EQ(leader.ToldWhole(2), 0u) << "it does not hold that entry";
+  EXPECT_EQ(leader.ToldRepaired(2), 0u) << "it does not hold that entry";
   leader.HearAppend(2, 2, kLoss);
-  EXPECT_EQ(leader.ToldWhole(2), kLoss.id);
-  EXPECT_EQ(leader.LastTo<Heartbeat>(3)->whole, 0u);
-  EXPECT_FALSE(leader.raft.status().peers[0].whole) << "it may not have heard that";
+  EXPECT_EQ(leader.ToldRepaired(2), kLoss.id);
+  EXPECT_EQ(leader.LastTo<Heartbeat>(3)->repaired, 0u);
+  EXPECT_FALSE(leader.raft.status().peers[0].intact) << "it may not have heard that";
   leader.HearHeartbeat(2, 2, {});
-  EXPECT_TRUE(leader.raft.status().peers[0].whole);
+  EXPECT_TRUE(leader.raft.status().peers[0].intact);
   leader.Append();
   leader.Acknowledge(2, 3);
   EXPECT_EQ(leader.raft.commit(), 3u) << "it counts like everybody";
 }
 
-TEST(RaftRefill, WhoSaysByNoMessageThatItLacksNothingIsWholeToo) {
+TEST(RaftRepair, WhoSaysByNoMessageThatItLacksNothingIsWholeToo) {
   Leader leader(3);
   leader.HearHeartbeat(2, 1, kLoss);
   leader.HearAppend(2, 2, kLoss);
-  ASSERT_EQ(leader.ToldWhole(2), kLoss.id);
-  EXPECT_FALSE(leader.raft.status().peers[0].whole);
+  ASSERT_EQ(leader.ToldRepaired(2), kLoss.id);
+  EXPECT_FALSE(leader.raft.status().peers[0].intact);
   leader.raft.HeardFollower(NodeId(2), leader.now);
-  EXPECT_TRUE(leader.raft.status().peers[0].whole) << "an idle group sends nothing it could answer";
+  EXPECT_TRUE(leader.raft.status().peers[0].intact)
+      << "an idle group sends nothing it could answer";
 }
 
-TEST(RaftRefill, WhoBeginsEmptyLearnsOfTheVotersThatTheGroupBeganWith) {
+TEST(RaftRepair, WhoBeginsEmptyLearnsOfTheVotersThatTheGroupBeganWith) {
   Leader leader(3);
   leader.HearHeartbeat(2, 0, kLoss);
   Restored nothing;
-  nothing.refill = true;
+  nothing.repair = true;
   Solo solo(nothing, SoloOptions(2));
   solo.Step(1, 1, AppendRequest{.prev = {0, 0}, .entries = leader.log, .commit = 1});
   solo.Settle();
@@ -238,20 +239,20 @@ TEST(RaftRefill, WhoBeginsEmptyLearnsOfTheVotersThatTheGroupBeganWith) {
   EXPECT_EQ(leader.log.back().type, EntryType::kNoop) << "they stand in an entry now";
 }
 
-TEST(RaftRefill, PeerIsNotWholeBeforeThatEntryIsCommitted) {
+TEST(RaftRepair, PeerIsNotWholeBeforeThatEntryIsCommitted) {
   Leader leader(5);
   leader.HearHeartbeat(2, 1, kLoss);
   leader.HearAppend(2, 2, kLoss);
-  EXPECT_EQ(leader.ToldWhole(2), 0u);
+  EXPECT_EQ(leader.ToldRepaired(2), 0u);
   leader.Acknowledge(3, 2);
-  EXPECT_EQ(leader.ToldWhole(2), kLoss.id);
+  EXPECT_EQ(leader.ToldRepaired(2), kLoss.id);
 }
 
-TEST(RaftRefill, ALateEchoOfALossIsNoNewLoss) {
+TEST(RaftRepair, ALateEchoOfALossIsNoNewLoss) {
   Leader leader(3);
   leader.HearHeartbeat(2, 1, kLoss);
   leader.HearAppend(2, 2, kLoss);
-  ASSERT_EQ(leader.ToldWhole(2), kLoss.id);
+  ASSERT_EQ(leader.ToldRepaired(2), kLoss.id);
   leader.HearHeartbeat(2, 2, {});
   leader.HearHeartbeat(2, 2, kLoss);
   EXPECT_EQ(leader.log.size(), 2u);
@@ -259,37 +260,37 @@ TEST(RaftRefill, ALateEchoOfALossIsNoNewLoss) {
   // A second loss is one.
   leader.HearHeartbeat(2, 2, {kLoss.id + 2, false});
   EXPECT_EQ(leader.log.size(), 3u);
-  EXPECT_EQ(leader.ToldWhole(2), 0u);
+  EXPECT_EQ(leader.ToldRepaired(2), 0u);
 }
 
-TEST(RaftRefill, CopyOfAReplicaThatKnowsItsVotesCountsAtOnce) {
+TEST(RaftRepair, CopyOfAReplicaThatKnowsItsVotesCountsAtOnce) {
   Leader leader(3);
   leader.HearHeartbeat(2, 1, kLoss);
   leader.HearAppend(2, 2, kLoss);
   EXPECT_EQ(leader.raft.commit(), 2u);
 }
 
-TEST(RaftRefill, ReplicaThatForgotItsVotesDoesNotCountTowardsTheEntryThatMakesItWhole) {
+TEST(RaftRepair, ReplicaThatForgotItsVotesDoesNotCountTowardsTheEntryThatMakesItWhole) {
   Leader leader(3);
   leader.HearHeartbeat(2, 1, kLossOfVotes);
   leader.HearAppend(2, 2, kLossOfVotes);
   EXPECT_EQ(leader.raft.commit(), 1u) << "3 may follow a later leader that 2 helped to elect";
-  EXPECT_EQ(leader.ToldWhole(2), 0u);
+  EXPECT_EQ(leader.ToldRepaired(2), 0u);
   leader.Acknowledge(3, 2);
   EXPECT_EQ(leader.raft.commit(), 2u);
-  EXPECT_EQ(leader.ToldWhole(2), kLossOfVotes.id);
+  EXPECT_EQ(leader.ToldRepaired(2), kLossOfVotes.id);
   leader.Append();
   leader.HearAppend(2, 3, kLossOfVotes);
   EXPECT_EQ(leader.raft.commit(), 3u) << "from then on it does";
 }
 
-TEST(RaftRefill, OfTwoVotersTheOneThatForgotItsVotesIsMadeWholeByTheOther) {
+TEST(RaftRepair, OfTwoVotersTheOneThatForgotItsVotesIsMadeWholeByTheOther) {
   Leader leader(2);
   leader.HearHeartbeat(2, 1, kLossOfVotes);
   EXPECT_EQ(leader.raft.commit(), 1u) << "one copy is none";
   leader.HearAppend(2, 2, kLossOfVotes);
   EXPECT_EQ(leader.raft.commit(), 2u);
-  EXPECT_EQ(leader.ToldWhole(2), kLossOfVotes.id);
+  EXPECT_EQ(leader.ToldRepaired(2), kLossOfVotes.id);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "server/controller/fold.h"
+#include "server/controller/apply_record.h"
 
 #include <algorithm>
 #include <set>
@@ -25,9 +25,9 @@ Error ChangedMeanwhile(const std::string& what) {
 }
 
 /// The topic of that name and id.
-Result<std::shared_ptr<const TopicInfo>> FindTopic(const ClusterMetadata& image,
+Result<std::shared_ptr<const TopicInfo>> FindTopic(const ClusterMetadata& metadata,
                                                    const std::string& name, const Uuid& id) {
-  std::shared_ptr<const TopicInfo> topic = image.FindTopic(name);
+  std::shared_ptr<const TopicInfo> topic = metadata.FindTopic(name);
   if (!topic) return UnknownTopic(name);
   if (topic->id != id) return ChangedMeanwhile("topic '" + name + "'");
   return topic;
@@ -35,31 +35,31 @@ Result<std::shared_ptr<const TopicInfo>> FindTopic(const ClusterMetadata& image,
 
 // ---- nodes ----
 
-Result<int64_t> Apply(const record::FoundCluster& command, ClusterMetadata* image) {
-  if (!image->cluster_id.IsZero()) {
+Result<int64_t> Apply(const record::FoundCluster& command, ClusterMetadata* metadata) {
+  if (!metadata->cluster_id.IsZero()) {
     return Error{ErrorCode::kAlreadyExists,
-                 "the cluster is already founded, with the id " + image->cluster_id.ToString()};
+                 "the cluster is already founded, with the id " + metadata->cluster_id.ToString()};
   }
-  if (command.cluster_id.IsZero() || command.founders.empty()) {
+  if (command.cluster_id.IsZero() || command.seed_nodes.empty()) {
     return Error{ErrorCode::kInvalidArgument, "a cluster needs an id and at least one founder"};
   }
-  image->cluster_id = command.cluster_id;
-  image->founders = command.founders;
-  for (const FounderDisk& founder : command.founders) {
-    NodeInfo& node = image->nodes[founder.node];
-    node.id = founder.node;
-    node.disk_id = founder.disk_id;
-    node.first_group = GroupId(image->next_group);
-    node.peer = founder.peer;
+  metadata->cluster_id = command.cluster_id;
+  metadata->seed_nodes = command.seed_nodes;
+  for (const SeedDisk& seed_node : command.seed_nodes) {
+    NodeInfo& node = metadata->nodes[seed_node.node];
+    node.id = seed_node.node;
+    node.disk_id = seed_node.disk_id;
+    node.first_group = GroupId(metadata->next_group);
+    node.peer = seed_node.peer;
   }
   return 0;
 }
 
-Result<int64_t> Apply(const record::RegisterNode& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::RegisterNode& command, ClusterMetadata* metadata) {
   const NodeInfo& node = command.node;
   const std::string number = std::to_string(node.id.value());
-  auto it = image->nodes.find(node.id);
-  if (it == image->nodes.end()) {
+  auto it = metadata->nodes.find(node.id);
+  if (it == metadata->nodes.end()) {
     return Error{ErrorCode::kPermissionDenied, Name(node.id) +
                                                    " is not a member of this cluster: run `jangada "
                                                    "node add " +
@@ -74,17 +74,17 @@ Result<int64_t> Apply(const record::RegisterNode& command, ClusterMetadata* imag
   const bool is_new = it->second.disk_id.IsZero();
   const NodeInfo before = std::exchange(it->second, node);
   it->second.removing = before.removing;
-  it->second.first_group = is_new ? GroupId(image->next_group) : before.first_group;
+  it->second.first_group = is_new ? GroupId(metadata->next_group) : before.first_group;
   return 0;
 }
 
-Result<int64_t> Apply(const record::AdmitNode& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::AdmitNode& command, ClusterMetadata* metadata) {
   if (command.node.value() < 1) {
     return Error{ErrorCode::kInvalidArgument, "a node id must be 1 or more"};
   }
-  auto it = image->nodes.find(command.node);
-  if (it == image->nodes.end()) {
-    image->nodes[command.node].id = command.node;
+  auto it = metadata->nodes.find(command.node);
+  if (it == metadata->nodes.end()) {
+    metadata->nodes[command.node].id = command.node;
     return 0;
   }
   if (it->second.removing) {
@@ -99,20 +99,20 @@ Result<int64_t> Apply(const record::AdmitNode& command, ClusterMetadata* image) 
                                               "was lost"};
 }
 
-Result<int64_t> Apply(const record::RemoveNode& command, ClusterMetadata* image) {
-  auto it = image->nodes.find(command.node);
-  if (it == image->nodes.end()) {
+Result<int64_t> Apply(const record::RemoveNode& command, ClusterMetadata* metadata) {
+  auto it = metadata->nodes.find(command.node);
+  if (it == metadata->nodes.end()) {
     return Error{ErrorCode::kNotFound,
                  "there is no " + Name(command.node) + ": see `jangada cluster nodes`"};
   }
   if (it->second.disk_id.IsZero()) {  // it never registered, so nothing can be on it
-    image->nodes.erase(it);
+    metadata->nodes.erase(it);
     return 0;
   }
   const auto stays = [&](const auto& other) {
     return other.first != command.node && !other.second.removing && !other.second.disk_id.IsZero();
   };
-  if (std::none_of(image->nodes.begin(), image->nodes.end(), stays)) {
+  if (std::none_of(metadata->nodes.begin(), metadata->nodes.end(), stays)) {
     return Error{ErrorCode::kFailedPrecondition,
                  Name(command.node) + " is the last node of the cluster and cannot be removed"};
   }
@@ -120,13 +120,13 @@ Result<int64_t> Apply(const record::RemoveNode& command, ClusterMetadata* image)
   return 0;
 }
 
-Result<int64_t> Apply(const record::ForgetNode& command, ClusterMetadata* image) {
-  auto it = image->nodes.find(command.node);
-  if (it == image->nodes.end()) return 0;
+Result<int64_t> Apply(const record::ForgetNode& command, ClusterMetadata* metadata) {
+  auto it = metadata->nodes.find(command.node);
+  if (it == metadata->nodes.end()) return 0;
   if (!it->second.removing) {
     return Error{ErrorCode::kFailedPrecondition, Name(command.node) + " is not being removed"};
   }
-  for (const auto& [name, topic] : image->topics) {
+  for (const auto& [name, topic] : metadata->topics) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (!Contains(partition.replicas, command.node) &&
           !Contains(partition.leaving, command.node)) {
@@ -137,27 +137,27 @@ Result<int64_t> Apply(const record::ForgetNode& command, ClusterMetadata* image)
                                                        std::to_string(partition.partition)};
     }
   }
-  image->nodes.erase(it);
+  metadata->nodes.erase(it);
   return 0;
 }
 
 // ---- topics ----
 
 void AppendPartitions(const std::vector<std::vector<NodeId>>& assignment, TopicInfo* topic,
-                      ClusterMetadata* image) {
+                      ClusterMetadata* metadata) {
   for (const std::vector<NodeId>& replicas : assignment) {
     PartitionInfo partition;
     partition.partition = static_cast<int32_t>(topic->partitions.size());
-    partition.group = GroupId(image->next_group++);
+    partition.group = GroupId(metadata->next_group++);
     partition.replicas = replicas;
-    partition.founders = replicas;
+    partition.first_voters = replicas;
     partition.revision = kFirstRevision;
-    image->groups[partition.group] = {topic->name, partition.partition};
+    metadata->groups[partition.group] = {topic->name, partition.partition};
     topic->partitions.push_back(std::move(partition));
   }
 }
 
-Status CheckNewPartitions(const ClusterMetadata& image, size_t present,
+Status CheckNewPartitions(const ClusterMetadata& metadata, size_t present,
                           const std::vector<std::vector<NodeId>>& assignment) {
   if (assignment.empty()) {
     return Error{ErrorCode::kInvalidArgument, "the number of new partitions must be 1 or more"};
@@ -167,58 +167,59 @@ Status CheckNewPartitions(const ClusterMetadata& image, size_t present,
         ErrorCode::kInvalidArgument,
         "a topic can have at most " + std::to_string(kMaxPartitionsPerTopic) + " partitions"};
   }
-  for (const std::vector<NodeId>& replicas : assignment) TRY(CheckReplicas(image, replicas));
+  for (const std::vector<NodeId>& replicas : assignment) TRY(CheckReplicas(metadata, replicas));
   return {};
 }
 
-Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* metadata) {
   TRY(CheckTopicName(command.name));
-  if (image->WasDeleted(command.id)) return 0;  // the same request again, and somebody came between
-  if (const auto topic = image->FindTopic(command.name)) {
+  if (metadata->WasDeleted(command.id))
+    return 0;  // the same request again, and somebody came between
+  if (const auto topic = metadata->FindTopic(command.name)) {
     if (topic->id == command.id) return 0;  // the same request again
     return Error{ErrorCode::kAlreadyExists,
                  "topic '" + command.name +
                      "' already exists; choose another name, or use the one that is there"};
   }
-  TRY(CheckNewPartitions(*image, 0, command.assignment));
+  TRY(CheckNewPartitions(*metadata, 0, command.assignment));
   auto topic = std::make_shared<TopicInfo>();
   topic->name = command.name;
   topic->id = command.id;
   topic->kind = command.kind;
   topic->replication_factor = command.replication_factor;
   topic->configs = command.configs;
-  AppendPartitions(command.assignment, topic.get(), image);
-  image->topics[command.name] = std::move(topic);
+  AppendPartitions(command.assignment, topic.get(), metadata);
+  metadata->topics[command.name] = std::move(topic);
   return 0;
 }
 
-Result<int64_t> Apply(const record::DeleteTopic& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::DeleteTopic& command, ClusterMetadata* metadata) {
   TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
-             FindTopic(*image, command.name, command.id));
-  for (const PartitionInfo& partition : topic->partitions) image->groups.erase(partition.group);
-  image->topics.erase(command.name);
-  std::vector<Uuid>& deleted = image->deleted_topics;
+             FindTopic(*metadata, command.name, command.id));
+  for (const PartitionInfo& partition : topic->partitions) metadata->groups.erase(partition.group);
+  metadata->topics.erase(command.name);
+  std::vector<Uuid>& deleted = metadata->deleted_topics;
   if (deleted.size() == kMaxDeletedTopics) deleted.erase(deleted.begin());
   deleted.push_back(command.id);
   return 0;
 }
 
-Result<int64_t> Apply(const record::AddPartitions& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::AddPartitions& command, ClusterMetadata* metadata) {
   TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
-             FindTopic(*image, command.topic, command.topic_id));
+             FindTopic(*metadata, command.topic, command.topic_id));
   if (topic->partitions.size() != static_cast<size_t>(command.first)) {
     return ChangedMeanwhile("the number of partitions of topic '" + command.topic + "'");
   }
-  TRY(CheckNewPartitions(*image, topic->partitions.size(), command.assignment));
+  TRY(CheckNewPartitions(*metadata, topic->partitions.size(), command.assignment));
   auto grown = std::make_shared<TopicInfo>(*topic);
-  AppendPartitions(command.assignment, grown.get(), image);
-  image->topics[command.topic] = std::move(grown);
+  AppendPartitions(command.assignment, grown.get(), metadata);
+  metadata->topics[command.topic] = std::move(grown);
   return 0;
 }
 
-Result<int64_t> Apply(const record::AlterTopicConfigs& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::AlterTopicConfigs& command, ClusterMetadata* metadata) {
   TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
-             FindTopic(*image, command.topic, command.topic_id));
+             FindTopic(*metadata, command.topic, command.topic_id));
   auto altered = std::make_shared<TopicInfo>(*topic);
   for (const auto& [key, value] : command.changes) {
     if (value) {
@@ -227,13 +228,13 @@ Result<int64_t> Apply(const record::AlterTopicConfigs& command, ClusterMetadata*
       altered->configs.erase(key);
     }
   }
-  image->topics[command.topic] = std::move(altered);
+  metadata->topics[command.topic] = std::move(altered);
   return 0;
 }
 
 // ---- replicas ----
 
-Status CheckChange(const ClusterMetadata& image, const PartitionInfo& partition,
+Status CheckChange(const ClusterMetadata& metadata, const PartitionInfo& partition,
                    const record::ReplicaChange& change) {
   if (partition.revision != change.revision) return ChangedMeanwhile("the partition's replicas");
   for (const NodeId node : change.replicas) {
@@ -241,7 +242,7 @@ Status CheckChange(const ClusterMetadata& image, const PartitionInfo& partition,
     return Error{ErrorCode::kFailedPrecondition,
                  Name(node) + " is still leaving this partition: repeat when it has left"};
   }
-  return CheckReplicas(image, change.replicas, partition.replicas);
+  return CheckReplicas(metadata, change.replicas, partition.replicas);
 }
 
 void ChangePartition(const std::vector<NodeId>& replicas, PartitionInfo* partition) {
@@ -265,21 +266,21 @@ void KeepFactor(int32_t wanted, PartitionInfo* partition, TopicInfo* topic) {
   for (PartitionInfo& other : topic->partitions) other.replication_factor = 0;
 }
 
-Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* metadata) {
   std::map<std::string, std::shared_ptr<TopicInfo>> edited;  // a topic is copied once
   int64_t changed = 0;
   std::optional<Error> refused;
   for (const record::ReplicaChange& change : command.changes) {
-    auto group = image->groups.find(change.group);
-    if (group == image->groups.end()) {
+    auto group = metadata->groups.find(change.group);
+    if (group == metadata->groups.end()) {
       refused = Error{ErrorCode::kUnknownTopic, "the partition's topic was deleted meanwhile"};
       continue;
     }
     const auto& [name, number] = group->second;
     std::shared_ptr<TopicInfo>& topic = edited[name];
-    if (!topic) topic = std::make_shared<TopicInfo>(*image->topics.at(name));
+    if (!topic) topic = std::make_shared<TopicInfo>(*metadata->topics.at(name));
     PartitionInfo& partition = topic->partitions.at(static_cast<size_t>(number));
-    if (const Status status = CheckChange(*image, partition, change); !status.ok()) {
+    if (const Status status = CheckChange(*metadata, partition, change); !status.ok()) {
       refused = status.error();
       continue;
     }
@@ -292,55 +293,55 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* im
     ++changed;
   }
   if (changed == 0 && refused) return *refused;
-  for (auto& [name, topic] : edited) image->topics[name] = std::move(topic);
+  for (auto& [name, topic] : edited) metadata->topics[name] = std::move(topic);
   return changed;
 }
 
-Result<int64_t> Apply(const record::SettleReplicas& command, ClusterMetadata* image) {
-  const PartitionInfo* partition = image->FindGroup(command.group);
+Result<int64_t> Apply(const record::SettleReplicas& command, ClusterMetadata* metadata) {
+  const PartitionInfo* partition = metadata->FindGroup(command.group);
   if (partition == nullptr || partition->revision != command.revision) {
     return ChangedMeanwhile("the partition's replicas");
   }
   if (partition->leaving.empty()) return 0;
-  const auto [name, number] = image->groups.at(command.group);
-  auto topic = std::make_shared<TopicInfo>(*image->topics.at(name));
+  const auto [name, number] = metadata->groups.at(command.group);
+  auto topic = std::make_shared<TopicInfo>(*metadata->topics.at(name));
   topic->partitions.at(static_cast<size_t>(number)).leaving.clear();
-  image->topics[name] = std::move(topic);
+  metadata->topics[name] = std::move(topic);
   return 0;
 }
 
-Result<int64_t> Apply(const record::AllotProducerIds& command, ClusterMetadata* image) {
+Result<int64_t> Apply(const record::AllotProducerIds& command, ClusterMetadata* metadata) {
   if (command.count < 1 || command.count > kMaxProducerIdsPerBlock) {
     return Error{ErrorCode::kInvalidArgument,
                  "producer ids come in blocks of 1 to " + std::to_string(kMaxProducerIdsPerBlock)};
   }
-  const int64_t first = image->next_producer_id;
-  image->next_producer_id += command.count;
+  const int64_t first = metadata->next_producer_id;
+  metadata->next_producer_id += command.count;
   return first;
 }
 
-Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* image) {
-  image->feature_level = std::max(image->feature_level, command.level);
-  return image->feature_level;
+Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {
+  metadata->feature_level = std::max(metadata->feature_level, command.level);
+  return metadata->feature_level;
 }
 
 }  // namespace
 
-Result<int64_t> Fold(const record::Body& command, ClusterMetadata* image) {
-  if (image->cluster_id.IsZero() && !std::holds_alternative<record::FoundCluster>(command)) {
+Result<int64_t> ApplyRecord(const record::Body& command, ClusterMetadata* metadata) {
+  if (metadata->cluster_id.IsZero() && !std::holds_alternative<record::FoundCluster>(command)) {
     return Error{ErrorCode::kUnavailable, "the cluster is still being founded: try again"};
   }
-  return std::visit([image](const auto& body) { return Apply(body, image); }, command);
+  return std::visit([metadata](const auto& body) { return Apply(body, metadata); }, command);
 }
 
-Status CheckReplicas(const ClusterMetadata& image, const std::vector<NodeId>& replicas,
+Status CheckReplicas(const ClusterMetadata& metadata, const std::vector<NodeId>& replicas,
                      const std::vector<NodeId>& present) {
   if (replicas.empty()) {
     return Error{ErrorCode::kInvalidArgument, "a partition needs at least one replica"};
   }
   std::set<NodeId> seen;
   for (const NodeId node : replicas) {
-    const NodeInfo* info = image.FindNode(node);
+    const NodeInfo* info = metadata.FindNode(node);
     if (info == nullptr || info->disk_id.IsZero()) {
       return Error{ErrorCode::kInvalidArgument,
                    Name(node) +

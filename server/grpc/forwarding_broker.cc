@@ -1,4 +1,4 @@
-#include "server/grpc/router.h"
+#include "server/grpc/forwarding_broker.h"
 
 #include <algorithm>
 
@@ -57,28 +57,29 @@ Result<PartitionView> LeadersViewFrom(PartitionView view) {
 
 }  // namespace
 
-std::shared_ptr<Peer> Router::LeaderElsewhere(const TopicPartition& where, const CallScope& scope) {
+std::shared_ptr<Peer> ForwardingBroker::LeaderElsewhere(const TopicPartition& where,
+                                                        const CallScope& scope) {
   if (scope.local_only()) return nullptr;
   const std::optional<NodeId> leader = broker_.LeaderOf(where);
   if (!leader || *leader == broker_.self()) return nullptr;
   return PeerOf(*leader);
 }
 
-std::shared_ptr<Peer> Router::PeerOf(NodeId node) {
-  const ClusterMetadataPtr image = broker_.image();
-  const NodeInfo* info = image->FindNode(node);
+std::shared_ptr<Peer> ForwardingBroker::PeerOf(NodeId node) {
+  const ClusterMetadataPtr metadata = broker_.metadata();
+  const NodeInfo* info = metadata->FindNode(node);
   if (info == nullptr || info->grpc.port == 0) return nullptr;
   ++forwarded_;
   return peers_.At(node, info->grpc.ToString());
 }
 
-bool Router::IsLocal(const TopicPartition& where, const CallScope& scope) const {
+bool ForwardingBroker::IsLocal(const TopicPartition& where, const CallScope& scope) const {
   if (scope.local_only()) return true;
   return broker_.LeaderOf(where) == broker_.self();
 }
 
-void Router::Produce(ProduceRequest request, const CallScope& scope,
-                     Callback<Result<ProduceResult>> done) {
+void ForwardingBroker::Produce(ProduceRequest request, const CallScope& scope,
+                               Callback<Result<ProduceResult>> done) {
   const bool repeatable = IsIdempotent(request.batch);
   WithRetry<ProduceResult>(
       scope, repeatable,
@@ -88,8 +89,8 @@ void Router::Produce(ProduceRequest request, const CallScope& scope,
       std::move(done));
 }
 
-void Router::ProduceOnce(ProduceRequest request, const CallScope& scope,
-                         Callback<Result<ProduceResult>> done) {
+void ForwardingBroker::ProduceOnce(ProduceRequest request, const CallScope& scope,
+                                   Callback<Result<ProduceResult>> done) {
   auto peer = LeaderElsewhere(request.where, scope);
   if (peer == nullptr) {
     request.timeout_us = TimeLeftUs(scope);
@@ -111,8 +112,8 @@ void Router::ProduceOnce(ProduceRequest request, const CallScope& scope,
       });
 }
 
-void Router::Fetch(FetchRequest request, const CallScope& scope,
-                   Callback<Result<FetchResult>> done) {
+void ForwardingBroker::Fetch(FetchRequest request, const CallScope& scope,
+                             Callback<Result<FetchResult>> done) {
   WithRetry<FetchResult>(
       scope, true,
       [this, scope, request = std::move(request)](Callback<Result<FetchResult>> tried) {
@@ -121,8 +122,8 @@ void Router::Fetch(FetchRequest request, const CallScope& scope,
       std::move(done));
 }
 
-void Router::FetchOnce(FetchRequest request, const CallScope& scope,
-                       Callback<Result<FetchResult>> done) {
+void ForwardingBroker::FetchOnce(FetchRequest request, const CallScope& scope,
+                                 Callback<Result<FetchResult>> done) {
   request.max_wait_us = std::clamp<int64_t>(scope.MicrosLeft(), 0, request.max_wait_us);
   auto peer = LeaderElsewhere(request.where, scope);
   if (peer == nullptr) return PollHere(std::move(request), scope, std::move(done));
@@ -144,8 +145,8 @@ void Router::FetchOnce(FetchRequest request, const CallScope& scope,
       });
 }
 
-void Router::PollHere(FetchRequest request, const CallScope& scope,
-                      Callback<Result<FetchResult>> done) {
+void ForwardingBroker::PollHere(FetchRequest request, const CallScope& scope,
+                                Callback<Result<FetchResult>> done) {
   FetchRequest slice = request;
   slice.max_wait_us = std::min(request.max_wait_us, kMaxPollSliceUs);
   const TimePoint until = AfterNow(request.max_wait_us);
@@ -165,8 +166,8 @@ void Router::PollHere(FetchRequest request, const CallScope& scope,
   });
 }
 
-void Router::ListOffset(const TopicPartition& where, int64_t timestamp_ms, const CallScope& scope,
-                        Callback<Result<ListedOffset>> done) {
+void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp_ms,
+                                  const CallScope& scope, Callback<Result<ListedOffset>> done) {
   WithRetry<ListedOffset>(
       scope, true,
       [this, where, timestamp_ms, scope](Callback<Result<ListedOffset>> tried) {
@@ -175,8 +176,8 @@ void Router::ListOffset(const TopicPartition& where, int64_t timestamp_ms, const
       std::move(done));
 }
 
-void Router::ListOffsetOnce(const TopicPartition& where, int64_t timestamp_ms,
-                            const CallScope& scope, Callback<Result<ListedOffset>> done) {
+void ForwardingBroker::ListOffsetOnce(const TopicPartition& where, int64_t timestamp_ms,
+                                      const CallScope& scope, Callback<Result<ListedOffset>> done) {
   auto peer = LeaderElsewhere(where, scope);
   if (peer == nullptr) return broker_.ListOffset(where, timestamp_ms, std::move(done));
   v1::ListOffsetsRequest forwarded;
@@ -199,8 +200,8 @@ void Router::ListOffsetOnce(const TopicPartition& where, int64_t timestamp_ms,
       });
 }
 
-void Router::DescribePartition(const TopicPartition& where, const CallScope& scope,
-                               Callback<Result<PartitionView>> done) {
+void ForwardingBroker::DescribePartition(const TopicPartition& where, const CallScope& scope,
+                                         Callback<Result<PartitionView>> done) {
   WithRetry<PartitionView>(
       scope, true,
       [this, where, scope](Callback<Result<PartitionView>> tried) {
@@ -209,8 +210,8 @@ void Router::DescribePartition(const TopicPartition& where, const CallScope& sco
       std::move(done));
 }
 
-void Router::DescribePartitionOnce(const TopicPartition& where, const CallScope& scope,
-                                   Callback<Result<PartitionView>> done) {
+void ForwardingBroker::DescribePartitionOnce(const TopicPartition& where, const CallScope& scope,
+                                             Callback<Result<PartitionView>> done) {
   auto peer = LeaderElsewhere(where, scope);
   if (peer == nullptr) {
     return broker_.DescribePartition(where,
@@ -234,8 +235,8 @@ void Router::DescribePartitionOnce(const TopicPartition& where, const CallScope&
       });
 }
 
-void Router::DeleteRecords(const TopicPartition& where, int64_t offset, const CallScope& scope,
-                           Callback<Result<int64_t>> done) {
+void ForwardingBroker::DeleteRecords(const TopicPartition& where, int64_t offset,
+                                     const CallScope& scope, Callback<Result<int64_t>> done) {
   // Deleting below the same offset twice is deleting once; "all there is now" is not the same
   // twice.
   WithRetry<int64_t>(
@@ -246,8 +247,8 @@ void Router::DeleteRecords(const TopicPartition& where, int64_t offset, const Ca
       std::move(done));
 }
 
-void Router::DeleteRecordsOnce(const TopicPartition& where, int64_t offset, const CallScope& scope,
-                               Callback<Result<int64_t>> done) {
+void ForwardingBroker::DeleteRecordsOnce(const TopicPartition& where, int64_t offset,
+                                         const CallScope& scope, Callback<Result<int64_t>> done) {
   auto peer = LeaderElsewhere(where, scope);
   if (peer == nullptr) return broker_.DeleteRecords(where, offset, std::move(done));
   v1::DeleteRecordsRequest forwarded;
@@ -263,8 +264,8 @@ void Router::DeleteRecordsOnce(const TopicPartition& where, int64_t offset, cons
       });
 }
 
-void Router::TransferLeadership(const TopicPartition& where, NodeId to, const CallScope& scope,
-                                Callback<Status> done) {
+void ForwardingBroker::TransferLeadership(const TopicPartition& where, NodeId to,
+                                          const CallScope& scope, Callback<Status> done) {
   WithRetry<bool>(
       scope, false,
       [this, where, to, scope](Callback<Result<bool>> tried) {
@@ -275,8 +276,8 @@ void Router::TransferLeadership(const TopicPartition& where, NodeId to, const Ca
       });
 }
 
-void Router::TransferLeadershipOnce(const TopicPartition& where, NodeId to, const CallScope& scope,
-                                    Callback<Result<bool>> done) {
+void ForwardingBroker::TransferLeadershipOnce(const TopicPartition& where, NodeId to,
+                                              const CallScope& scope, Callback<Result<bool>> done) {
   auto peer = LeaderElsewhere(where, scope);
   if (peer == nullptr) {
     return broker_.TransferLeadership(where, to, [done = std::move(done)](Status status) mutable {

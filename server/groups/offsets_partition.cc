@@ -1,4 +1,4 @@
-#include "server/groups/shard_of.h"
+#include "server/groups/offsets_partition.h"
 
 #include <limits>
 
@@ -51,7 +51,7 @@ int32_t JavaHash(std::string_view text) {
   return static_cast<int32_t>(hash);
 }
 
-int32_t ShardOf(std::string_view group, int32_t partitions) {
+int32_t OffsetsPartitionOf(std::string_view group, int32_t partitions) {
   CHECK_GT(partitions, 0);
   const int32_t hash = JavaHash(group);
   const int32_t positive = hash == std::numeric_limits<int32_t>::min() ? 0

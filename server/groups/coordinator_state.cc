@@ -1,4 +1,4 @@
-#include "server/groups/shard_state.h"
+#include "server/groups/coordinator_state.h"
 
 #include <algorithm>
 #include <set>
@@ -28,13 +28,14 @@ size_t SizeOf(const std::string& name, const TopicOffsets& topic) {
 
 }  // namespace
 
-const KeptGroup* ShardState::Find(const std::string& group) const {
+const KeptGroup* CoordinatorState::Find(const std::string& group) const {
   const auto found = groups_.find(group);
   return found == groups_.end() ? nullptr : &found->second;
 }
 
-const OffsetRecord* ShardState::FindOffset(const std::string& group, const TopicPartition& where,
-                                           const Uuid& topic_id) const {
+const OffsetRecord* CoordinatorState::FindOffset(const std::string& group,
+                                                 const TopicPartition& where,
+                                                 const Uuid& topic_id) const {
   const KeptGroup* kept = Find(group);
   if (kept == nullptr) return nullptr;
   const auto topic = kept->topics.find(where.topic);
@@ -43,17 +44,17 @@ const OffsetRecord* ShardState::FindOffset(const std::string& group, const Topic
   return offset == topic->second.partitions.end() ? nullptr : &offset->second;
 }
 
-void ShardState::Apply(const Command& command) {
+void CoordinatorState::Apply(const Command& command) {
   std::visit([this](const auto& body) { Do(body); }, command);
 }
 
-KeptGroup& ShardState::Touch(const std::string& group) {
+KeptGroup& CoordinatorState::Touch(const std::string& group) {
   const auto [found, made] = groups_.try_emplace(group);
   if (made) bytes_ += kOverhead + group.size() + SizeOf(found->second.record);
   return found->second;
 }
 
-void ShardState::Do(const SetGroup& command) {
+void CoordinatorState::Do(const SetGroup& command) {
   KeptGroup& group = Touch(command.group);
   bytes_ += SizeOf(command.record);
   bytes_ -= SizeOf(group.record);
@@ -61,9 +62,9 @@ void ShardState::Do(const SetGroup& command) {
   group.idle_since_ms = command.at_ms;
 }
 
-void ShardState::Do(const CommitCommand& command) {
+void CoordinatorState::Do(const CommitCommand& command) {
   KeptGroup& group = Touch(command.group);
-  image_version_ = std::max(image_version_, command.image_version);
+  metadata_version_ = std::max(metadata_version_, command.metadata_version);
   group.idle_since_ms = command.at_ms;
   for (const auto& [name, committed] : command.topics) {
     auto topic = group.topics.find(name);
@@ -86,7 +87,7 @@ void ShardState::Do(const CommitCommand& command) {
   }
 }
 
-void ShardState::Do(const DeleteOffsetsCommand& command) {
+void CoordinatorState::Do(const DeleteOffsetsCommand& command) {
   const auto group = groups_.find(command.group);
   if (group == groups_.end()) return;
   for (const auto& [name, partitions] : command.topics) {
@@ -102,12 +103,12 @@ void ShardState::Do(const DeleteOffsetsCommand& command) {
   }
 }
 
-void ShardState::Do(const DeleteGroupCommand& command) {
+void CoordinatorState::Do(const DeleteGroupCommand& command) {
   const auto group = groups_.find(command.group);
   if (group != groups_.end()) Erase(group);
 }
 
-void ShardState::Do(const ExpireGroups& command) {
+void CoordinatorState::Do(const ExpireGroups& command) {
   for (const ExpireGroups::Idle& idle : command.groups) {
     const auto group = groups_.find(idle.group);
     if (group == groups_.end() || !group->second.record.members.empty()) continue;
@@ -115,7 +116,7 @@ void ShardState::Do(const ExpireGroups& command) {
   }
 }
 
-void ShardState::Do(const DropTopics& command) {
+void CoordinatorState::Do(const DropTopics& command) {
   const std::set<Uuid> dropped(command.topic_ids.begin(), command.topic_ids.end());
   for (auto& [id, group] : groups_) {
     for (auto topic = group.topics.begin(); topic != group.topics.end();) {
@@ -125,26 +126,27 @@ void ShardState::Do(const DropTopics& command) {
   }
 }
 
-void ShardState::Erase(std::map<std::string, KeptGroup>::iterator group) {
+void CoordinatorState::Erase(std::map<std::string, KeptGroup>::iterator group) {
   while (!group->second.topics.empty()) EraseTopic(&group->second, group->second.topics.begin());
   bytes_ -= kOverhead + group->first.size() + SizeOf(group->second.record);
   groups_.erase(group);
 }
 
-void ShardState::EraseTopic(KeptGroup* group, std::map<std::string, TopicOffsets>::iterator topic) {
+void CoordinatorState::EraseTopic(KeptGroup* group,
+                                  std::map<std::string, TopicOffsets>::iterator topic) {
   bytes_ -= SizeOf(topic->first, topic->second);
   group->topics.erase(topic);
 }
 
-Bytes ShardState::Encode() const {
+Bytes CoordinatorState::Encode() const {
   fields::Writer writer;
   writer(kStateVersion);
-  writer(image_version_), writer(groups_);
+  writer(metadata_version_), writer(groups_);
   return Bytes(std::move(writer.out));
 }
 
-Status ShardState::Restore(std::string_view state) {
-  ShardState restored;
+Status CoordinatorState::Restore(std::string_view state) {
+  CoordinatorState restored;
   if (state.empty()) {
     *this = std::move(restored);
     return {};
@@ -157,7 +159,7 @@ Status ShardState::Restore(std::string_view state) {
                  "a checkpoint of consumer groups has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
   }
-  reader(restored.image_version_), reader(restored.groups_);
+  reader(restored.metadata_version_), reader(restored.groups_);
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,

@@ -1,5 +1,5 @@
-// Producers that come by the Kafka door: the same batches in frames of that protocol, each request
-// in a version that changes from one to the next.
+// Producers that come by the Kafka client network: the same batches in frames of that protocol,
+// each request in a version that changes from one to the next.
 #include <utility>
 
 #include "server/kafka/handlers/handlers.h"
@@ -40,7 +40,7 @@ Error ErrorOf(const ProduceResponse::Partition& answer) {
 
 }  // namespace
 
-void ProducerLane::ProduceByKafka(NodeId to, const Batch& batch, Answered done) {
+void PartitionProducer::ProduceByKafka(NodeId to, const Batch& batch, Answered done) {
   ProduceRequest request;
   request.acks = kAllAcks;
   request.timeout_ms = static_cast<int32_t>(context_.swarm.call_timeout_us / 1000);
@@ -50,7 +50,7 @@ void ProducerLane::ProduceByKafka(NodeId to, const Batch& batch, Answered done) 
   request.topics = {{.name = options_.where.topic, .partitions = {partition}}};
   const auto version = static_cast<int16_t>(random_.Between(kLowestProduce, kHighestProduce));
   AskKafka<ProduceRequest>(
-      context_.door, to, context_.swarm.call_timeout_us, "producer", version, request,
+      context_.client_network, to, context_.swarm.call_timeout_us, "producer", version, request,
       [this, done = std::move(done)](const Result<ProduceResponse>& response) {
         if (!response.ok()) {
           if (response.error().code == ErrorCode::kDataCorrupt) {
@@ -68,10 +68,10 @@ void ProducerLane::ProduceByKafka(NodeId to, const Batch& batch, Answered done) 
       });
 }
 
-void ProducerLane::AskForIdentityByKafka() {
+void PartitionProducer::AskForIdentityByKafka() {
   const auto version = static_cast<int16_t>(random_.Below(kHighestInitProducerId + 1));
   AskKafka<InitProducerIdRequest>(
-      context_.door, leader_.Get(), kIdentityPatienceUs, "producer", version, {},
+      context_.client_network, leader_.Get(), kIdentityPatienceUs, "producer", version, {},
       [this](const Result<InitProducerIdResponse>& response) {
         if (!response.ok()) return OnIdentity(response.error());
         if (response->error_code != Code::kNone) {

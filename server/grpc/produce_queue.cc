@@ -1,4 +1,4 @@
-#include "server/grpc/produce_lane.h"
+#include "server/grpc/produce_queue.h"
 
 #include <algorithm>
 
@@ -22,7 +22,7 @@ bool ComesAgain(ErrorCode code) {
 
 }  // namespace
 
-void ProduceLane::Add(Bytes batch, TimePoint deadline, Answer answer) {
+void ProduceQueue::Add(Bytes batch, TimePoint deadline, Answer answer) {
   {
     const std::lock_guard lock(mutex_);
     Item item;
@@ -39,7 +39,7 @@ void ProduceLane::Add(Bytes batch, TimePoint deadline, Answer answer) {
 
 /// A waiting request that nobody waits for any longer is answered unsent: it must not be appended
 /// late.
-bool ProduceLane::GaveUp(Item* item) {
+bool ProduceQueue::GaveUp(Item* item) {
   if (item->scope.MicrosLeft() > 0 && !item->scope.cancellation->cancelled()) return false;
   const Error unsent{ErrorCode::kUnavailable,
                      "The partition had no leader in time: nothing was appended; try again."};
@@ -49,9 +49,9 @@ bool ProduceLane::GaveUp(Item* item) {
 }
 
 /// The request to send now, marked as in flight; null: none, for now.
-ProduceLane::Item* ProduceLane::NextToSend() {
+ProduceQueue::Item* ProduceQueue::NextToSend() {
   if (pausing_ || backing_off_) return nullptr;
-  const size_t window = router_.IsLocal(where_, scope_) ? kMaxLaneWindow : 1;
+  const size_t window = forwarding_.IsLocal(where_, scope_) ? kMaxPartitionWindow : 1;
   if (in_flight_ >= window) return nullptr;
   for (Item& item : items_) {
     if (item.state != State::kWaiting) continue;
@@ -66,7 +66,7 @@ ProduceLane::Item* ProduceLane::NextToSend() {
   return nullptr;
 }
 
-void ProduceLane::Dispatch() {
+void ProduceQueue::Dispatch() {
   std::unique_lock lock(mutex_);
   if (sending_) return;
   sending_ = true;
@@ -76,10 +76,10 @@ void ProduceLane::Dispatch() {
     ProduceRequest request{.where = where_, .batch = item->batch};
     if (!item->idempotent) request.abandoned = window_;
     lock.unlock();  // the answer may come on this very thread
-    router_.ProduceOnce(std::move(request), scope,
-                        [self = shared_from_this(), serial](Result<ProduceResult> result) {
-                          self->OnResult(serial, std::move(result));
-                        });
+    forwarding_.ProduceOnce(std::move(request), scope,
+                            [self = shared_from_this(), serial](Result<ProduceResult> result) {
+                              self->OnResult(serial, std::move(result));
+                            });
     lock.lock();
   }
   sending_ = false;
@@ -87,12 +87,12 @@ void ProduceLane::Dispatch() {
   AnswerFront();  // those given up
 }
 
-bool ProduceLane::IsWorthAnotherTry(const Item& item, ErrorCode code) const {
+bool ProduceQueue::IsWorthAnotherTry(const Item& item, ErrorCode code) const {
   if (MayTryAgain(code, item.scope, item.began, item.idempotent)) return true;
   return item.idempotent && IsGap(code) && !scope_.local_only();
 }
 
-void ProduceLane::OnResult(uint64_t serial, Result<ProduceResult> result) {
+void ProduceQueue::OnResult(uint64_t serial, Result<ProduceResult> result) {
   {
     const std::lock_guard lock(mutex_);
     CHECK(!items_.empty());
@@ -121,7 +121,7 @@ void ProduceLane::OnResult(uint64_t serial, Result<ProduceResult> result) {
 }
 
 /// Nothing is in flight: each failed request is answered, or waits to be tried again.
-void ProduceLane::JudgeFailed() {
+void ProduceQueue::JudgeFailed() {
   pausing_ = false;
   // Trying again behind a later request that was appended, or may have been, would turn their order
   // around; an idempotent producer's numbers prevent that by themselves.
@@ -156,7 +156,7 @@ void ProduceLane::JudgeFailed() {
 }
 
 /// Its client will send `refused` again: so it must with whatever came behind it until now.
-void ProduceLane::RefuseBehind(const Item& refused) {
+void ProduceQueue::RefuseBehind(const Item& refused) {
   if (refused.idempotent || refused.result->ok() || !ComesAgain(refused.result->error().code)) {
     return;
   }
@@ -174,7 +174,7 @@ void ProduceLane::RefuseBehind(const Item& refused) {
   }
 }
 
-void ProduceLane::AnswerFront() {
+void ProduceQueue::AnswerFront() {
   std::unique_lock lock(mutex_);
   if (answering_) return;
   answering_ = true;

@@ -1,7 +1,7 @@
-// ShardState: what the log of one shard of consumer groups folds into: groups and their committed
-// offsets. A pure fold of committed entries: equal logs give equal states, whether applied live,
-// replayed after a restart or taken from a checkpoint. No clock: time comes in with entries only.
-// Owned by a shard.
+// CoordinatorState: what the log of one shard of consumer groups results in: groups and their
+// committed offsets. A pure function of committed entries: equal logs give equal states, whether
+// applied live, replayed after a restart or taken from a checkpoint. No clock: time comes in with
+// entries only. Owned by a shard.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ struct KeptGroup {
   friend bool operator==(const KeptGroup&, const KeptGroup&) = default;
 };
 
-class ShardState {
+class CoordinatorState {
  public:
   void Apply(const Command& command);
 
@@ -34,9 +34,9 @@ class ShardState {
   const KeptGroup* Find(const std::string& group) const;
   const OffsetRecord* FindOffset(const std::string& group, const TopicPartition& where,
                                  const Uuid& topic_id) const;
-  /// Of the newest cluster image that topics of commits were looked up in. Whoever serves offsets
-  /// must know it, or a later one: else a topic that it misses may merely be new.
-  uint64_t image_version() const { return image_version_; }
+  /// Of the newest cluster metadata that topics of commits were looked up in. Whoever serves
+  /// offsets must know it, or a later one: else a topic that it misses may merely be new.
+  uint64_t metadata_version() const { return metadata_version_; }
   /// What the state takes in memory and in a checkpoint, about.
   size_t bytes() const { return bytes_; }
 
@@ -45,7 +45,7 @@ class ShardState {
   /// An empty `state` is that of a new shard. kDataCorrupt or kUnsupportedVersion.
   Status Restore(std::string_view state);
 
-  friend bool operator==(const ShardState&, const ShardState&) = default;
+  friend bool operator==(const CoordinatorState&, const CoordinatorState&) = default;
 
  private:
   void Do(const SetGroup& command);
@@ -60,7 +60,7 @@ class ShardState {
 
   // 1. bytes_ is the sum of the sizes of all groups and offsets.
   std::map<std::string, KeptGroup> groups_;
-  uint64_t image_version_ = 0;
+  uint64_t metadata_version_ = 0;
   size_t bytes_ = 0;
 };
 

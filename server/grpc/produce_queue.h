@@ -1,4 +1,4 @@
-// ProduceLane: one partition's requests within one ProduceStream. It keeps what the stream
+// ProduceQueue: one partition's requests within one ProduceStream. It keeps what the stream
 // promises: batches are appended in the order of their requests, and answered in that order.
 //
 // Where this node leads, requests go to the log one behind the other without waiting. A request
@@ -17,17 +17,17 @@
 #include <optional>
 
 #include "server/grpc/call_scope.h"
+#include "server/grpc/forwarding_broker.h"
 #include "server/grpc/retry.h"
-#include "server/grpc/router.h"
 
 namespace jangada::server::grpc_api {
 
-class ProduceLane : public std::enable_shared_from_this<ProduceLane> {
+class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
  public:
   using Answer = Callback<Result<ProduceResult>>;
 
-  ProduceLane(Router& router, TopicPartition where, CallScope scope)
-      : router_(router), where_(std::move(where)), scope_(std::move(scope)) {}
+  ProduceQueue(ForwardingBroker& forwarding, TopicPartition where, CallScope scope)
+      : forwarding_(forwarding), where_(std::move(where)), scope_(std::move(scope)) {}
 
   /// `answer` runs once, after those of all earlier requests.
   void Add(Bytes batch, TimePoint deadline, Answer answer);
@@ -61,7 +61,7 @@ class ProduceLane : public std::enable_shared_from_this<ProduceLane> {
   void RefuseBehind(const Item& refused);
   void AnswerFront();
 
-  Router& router_;
+  ForwardingBroker& forwarding_;
   const TopicPartition where_;
   const CallScope scope_;
 

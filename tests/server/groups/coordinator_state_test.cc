@@ -1,13 +1,13 @@
-// The fold of a shard of consumer groups: what each command does, its bytes, and that a replay of
+// The replay of a shard of consumer groups: what each command does, its bytes, and that a replay of
 // the log, from its beginning or from any checkpoint, is the live state.
-#include "server/groups/shard_state.h"
+#include "server/groups/coordinator_state.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/random.h"
 #include "server/groups/consumer_protocol.h"
-#include "server/groups/shard_of.h"
+#include "server/groups/offsets_partition.h"
 
 namespace jangada::server::groups {
 namespace {
@@ -21,7 +21,7 @@ Uuid IdOf(uint64_t topic) {
 
 CommitCommand Commits(const std::string& group, const std::string& topic, int32_t partition,
                       int64_t offset, int64_t at_ms = 1000, uint64_t topic_id = 1) {
-  CommitCommand command{.group = group, .at_ms = at_ms, .image_version = 5, .topics = {}};
+  CommitCommand command{.group = group, .at_ms = at_ms, .metadata_version = 5, .topics = {}};
   command.topics[topic] = {
       .topic_id = IdOf(topic_id),
       .partitions = {
@@ -49,7 +49,7 @@ GroupRecord RecordOf(int32_t generation, const std::vector<std::string>& members
   return record;
 }
 
-int64_t OffsetOf(const ShardState& state, const std::string& group, const std::string& topic,
+int64_t OffsetOf(const CoordinatorState& state, const std::string& group, const std::string& topic,
                  int32_t partition, uint64_t topic_id = 1) {
   const OffsetRecord* offset = state.FindOffset(group, {topic, partition}, IdOf(topic_id));
   return offset == nullptr ? -1 : offset->offset;
@@ -57,8 +57,8 @@ int64_t OffsetOf(const ShardState& state, const std::string& group, const std::s
 
 // ---- what each command does ----
 
-TEST(ShardState, KeepsTheLastCommitOfEachPartition) {
-  ShardState state;
+TEST(CoordinatorState, KeepsTheLastCommitOfEachPartition) {
+  CoordinatorState state;
   state.Apply(Commits("g", "t", 0, 10));
   state.Apply(Commits("g", "t", 1, 20));
   state.Apply(Commits("g", "t", 0, 7));  // a client may go back
@@ -68,11 +68,11 @@ TEST(ShardState, KeepsTheLastCommitOfEachPartition) {
   EXPECT_EQ(OffsetOf(state, "h", "t", 0), 99);
   EXPECT_EQ(OffsetOf(state, "g", "t", 2), -1);
   EXPECT_EQ(OffsetOf(state, "g", "u", 0), -1);
-  EXPECT_EQ(state.image_version(), 5u);
+  EXPECT_EQ(state.metadata_version(), 5u);
 }
 
-TEST(ShardState, OffsetsOfAnotherTopicOfTheSameNameAreNotConfused) {
-  ShardState state;
+TEST(CoordinatorState, OffsetsOfAnotherTopicOfTheSameNameAreNotConfused) {
+  CoordinatorState state;
   state.Apply(Commits("g", "t", 0, 10, 1, 1));
   EXPECT_EQ(OffsetOf(state, "g", "t", 0, 2), -1);
   state.Apply(Commits("g", "t", 1, 20, 1, 2));
@@ -81,8 +81,8 @@ TEST(ShardState, OffsetsOfAnotherTopicOfTheSameNameAreNotConfused) {
   EXPECT_EQ(OffsetOf(state, "g", "t", 1, 2), 20);
 }
 
-TEST(ShardState, DeletesOffsetsGroupsAndTopics) {
-  ShardState state;
+TEST(CoordinatorState, DeletesOffsetsGroupsAndTopics) {
+  CoordinatorState state;
   for (const char* group : {"g", "h"}) {
     state.Apply(Commits(group, "t", 0, 1, 1, 1));
     state.Apply(Commits(group, "t", 1, 2, 1, 1));
@@ -102,8 +102,8 @@ TEST(ShardState, DeletesOffsetsGroupsAndTopics) {
   EXPECT_EQ(state.bytes(), 0u);
 }
 
-TEST(ShardState, ExpiresOnlyGroupsThatWereNotUsedSince) {
-  ShardState state;
+TEST(CoordinatorState, ExpiresOnlyGroupsThatWereNotUsedSince) {
+  CoordinatorState state;
   state.Apply(Commits("simple", "t", 0, 1, 500));
   state.Apply(SetGroup{"left", 700, RecordOf(4, {})});
   state.Apply(SetGroup{"lives", 100, RecordOf(4, {"m"})});
@@ -171,20 +171,20 @@ TEST(Records, TheBytesOnDiskNeverChange) {
                                               std::string("\x02\x04\x06\x06\x01m\x08"));
 }
 
-TEST(ShardState, ACheckpointThatIsDamagedOrFromTheFutureIsRefused) {
-  ShardState state;
+TEST(CoordinatorState, ACheckpointThatIsDamagedOrFromTheFutureIsRefused) {
+  CoordinatorState state;
   state.Apply(Commits("g", "t", 0, 10));
   const std::string bytes = state.Encode().ToString();
   for (size_t length = 1; length < bytes.size(); ++length) {
-    ShardState other;
+    CoordinatorState other;
     EXPECT_FALSE(other.Restore(std::string_view(bytes).substr(0, length)).ok()) << length;
-    EXPECT_EQ(other, ShardState());
+    EXPECT_EQ(other, CoordinatorState());
   }
   std::string future = bytes;
   future[0] = 4;
-  EXPECT_EQ(ShardState().Restore(future).error().code, ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(CoordinatorState().Restore(future).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_TRUE(state.Restore({}).ok());
-  EXPECT_EQ(state, ShardState());
+  EXPECT_EQ(state, CoordinatorState());
 }
 
 // ---- replay ----
@@ -210,7 +210,7 @@ Command AnyCommand(Random& random) {
           .group = group, .topics = {{name("topic-", 3), {static_cast<int32_t>(random.Below(4))}}}};
     default: {
       CommitCommand commit{
-          .group = group, .at_ms = at_ms, .image_version = random.Below(50), .topics = {}};
+          .group = group, .at_ms = at_ms, .metadata_version = random.Below(50), .topics = {}};
       for (uint64_t left = 1 + random.Below(3); left > 0; --left) {
         TopicOffsets& topic = commit.topics[name("topic-", 3)];
         topic.topic_id = IdOf(random.Below(4));
@@ -225,47 +225,47 @@ Command AnyCommand(Random& random) {
   }
 }
 
-class ShardStateReplay : public ::testing::TestWithParam<uint64_t> {};
+class CoordinatorStateReplay : public ::testing::TestWithParam<uint64_t> {};
 
-TEST_P(ShardStateReplay, OfTheLogIsTheLiveStateAfterEveryCommand) {
+TEST_P(CoordinatorStateReplay, OfTheLogIsTheLiveStateAfterEveryCommand) {
   Random random(GetParam());
-  ShardState live;
+  CoordinatorState live;
   std::vector<Bytes> log;
   Bytes checkpoint;
-  size_t folded = 0;
+  size_t contents = 0;
   for (int step = 0; step < 120; ++step) {
     log.push_back(EncodeCommand(AnyCommand(random)));
     live.Apply(DecodeCommand(log.back().view()).value());
-    ShardState replayed;
+    CoordinatorState replayed;
     for (const Bytes& entry : log) replayed.Apply(DecodeCommand(entry.view()).value());
     ASSERT_EQ(replayed, live);
     ASSERT_EQ(replayed.Encode(), live.Encode());
-    ShardState resumed;
+    CoordinatorState resumed;
     ASSERT_TRUE(resumed.Restore(checkpoint.view()).ok());
-    for (size_t i = folded; i < log.size(); ++i) {
+    for (size_t i = contents; i < log.size(); ++i) {
       resumed.Apply(DecodeCommand(log[i].view()).value());
     }
     ASSERT_EQ(resumed, live);  // its count of bytes too
     if (!random.Chance(1, 10)) continue;
     checkpoint = live.Encode();
-    folded = log.size();
+    contents = log.size();
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ShardStateReplay, ::testing::Range<uint64_t>(1, 60));
+INSTANTIATE_TEST_SUITE_P(Seeds, CoordinatorStateReplay, ::testing::Range<uint64_t>(1, 60));
 
 // ---- where a group is kept, and what consumers say ----
 
-TEST(ShardOf, IsWhatJavaComputes) {
+TEST(OffsetsPartitionOf, IsWhatJavaComputes) {
   EXPECT_EQ(JavaHash(""), 0);
   EXPECT_EQ(JavaHash("group"), 98629247);
   EXPECT_EQ(JavaHash("my-consumer-group"), 1513705513);
   EXPECT_EQ(JavaHash("polygenelubricants"), std::numeric_limits<int32_t>::min());
   EXPECT_EQ(JavaHash("\xc3\xa9"), 0xe9);                          // e acute
   EXPECT_EQ(JavaHash("\xf0\x9f\x98\x80"), 0xd83d * 31 + 0xde00);  // two units of UTF-16
-  EXPECT_EQ(ShardOf("polygenelubricants", 50), 0);                // as Kafka's Utils.abs has it
-  EXPECT_EQ(ShardOf("group", 50), 98629247 % 50);
-  EXPECT_EQ(ShardOf("my-consumer-group", 16), 1513705513 % 16);
+  EXPECT_EQ(OffsetsPartitionOf("polygenelubricants", 50), 0);     // as Kafka's Utils.abs has it
+  EXPECT_EQ(OffsetsPartitionOf("group", 50), 98629247 % 50);
+  EXPECT_EQ(OffsetsPartitionOf("my-consumer-group", 16), 1513705513 % 16);
 }
 
 TEST(ConsumerProtocol, SubscriptionsAreReadAndNonsenseIsNot) {
