@@ -85,8 +85,6 @@ inline constexpr int64_t kDefaultCallUs = 10'000'000;
 inline constexpr int64_t kMaxCallUs = 120'000'000;
 inline constexpr int64_t kMaxFetchWaitUs = 60'000'000;
 inline constexpr int64_t kDefaultDescribeWaitUs = 2'000'000;
-/// The longest that an API leaves one fetch with the broker; a longer wait is several of them.
-inline constexpr int64_t kMaxPollSliceUs = 1'000'000;
 /// A Consume call asks each partition anew after this long without records.
 inline constexpr int64_t kConsumePollUs = 1'000'000;
 

@@ -9,7 +9,6 @@
 #include "server/cluster/topic_config.h"
 #include "server/grpc/arguments.h"
 #include "server/grpc/convert.h"
-#include "server/grpc/retry.h"
 #include "server/grpc/unary_call.h"
 
 namespace jangada::server::grpc_api {
@@ -100,25 +99,28 @@ grpc::ServerUnaryReactor* AdminService::DescribeTopics(grpc::CallbackServerConte
                                                        const v1::DescribeTopicsRequest* request,
                                                        v1::DescribeTopicsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeTopics, *context, kDefaultCallUs);
-  auto describe = [this, request, response](Callback<Result<bool>> tried) {
-    const ClusterMetadataPtr metadata = shared_.broker.metadata();
-    response->Clear();
+  const auto describe =
+      [this, request](const ClusterMetadata& metadata) -> Result<v1::DescribeTopicsResponse> {
+    v1::DescribeTopicsResponse described;
     for (const std::string& name : request->names()) {
-      const auto topic = metadata->FindTopic(name);
-      if (topic == nullptr) return tried(NoTopic(name));
-      ToProto(*topic, shared_.broker, response->add_topics());
+      const auto topic = metadata.FindTopic(name);
+      if (topic == nullptr) return NoTopic(name);
+      ToProto(*topic, shared_.broker, described.add_topics());
     }
     if (request->names().empty()) {
-      for (const auto& [name, topic] : metadata->topics)
-        ToProto(*topic, shared_.broker, response->add_topics());
+      for (const auto& [name, topic] : metadata.topics)
+        ToProto(*topic, shared_.broker, described.add_topics());
     }
-    AddNodes(shared_.broker, *metadata, response->mutable_nodes());
-    response->set_controller_node_id(ControllerOf(shared_.broker));
-    tried(true);
+    AddNodes(shared_.broker, metadata, described.mutable_nodes());
+    described.set_controller_node_id(ControllerOf(shared_.broker));
+    return described;
   };
-  WithRetry<bool>(call->scope(), true, std::move(describe), [call](Result<bool> described) {
-    described.ok() ? call->Answer() : call->Fail(described.error());
-  });
+  shared_.forwarding.Resolve<v1::DescribeTopicsResponse>(
+      call->scope(), describe, [call, response](Result<v1::DescribeTopicsResponse> described) {
+        if (!described.ok()) return call->Fail(described.error());
+        *response = *std::move(described);
+        call->Answer();
+      });
   return call;
 }
 

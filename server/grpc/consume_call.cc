@@ -9,7 +9,6 @@
 
 #include "server/grpc/arguments.h"
 #include "server/grpc/cursor.h"
-#include "server/grpc/retry.h"
 #include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
@@ -39,7 +38,11 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
       Fail(checked.error(), nullptr);
       return EndWork();
     }
-    FindCursors(Now());
+    shared_.forwarding.Resolve<std::deque<Cursor>>(
+        scope_, [this](const ClusterMetadata& metadata) { return CursorsFrom(request_, metadata); },
+        [call = self_](Result<std::deque<Cursor>> cursors) {
+          call->OnCursors(std::move(cursors));
+        });
   }
 
  private:
@@ -53,7 +56,7 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
   // A cursor belongs to one of: its one question to the forwarding broker (FindStart, FindEnd,
   // Fetch), the queue of ready ones, or the pump that cuts a response from it. So its fields need
   // no lock.
-  void FindCursors(TimePoint began);
+  void OnCursors(Result<std::deque<Cursor>> cursors);
   void Advance(size_t i);
   void FindStart(Cursor* cursor, size_t i);
   void FindEnd(Cursor* cursor, size_t i);
@@ -91,17 +94,10 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
   std::optional<grpc::Status> failure_;
 };
 
-/// Topics are expanded to partitions. One that this node does not know yet is waited for, for a
-/// moment.
-void ConsumeCall::FindCursors(TimePoint began) {
-  auto cursors = CursorsFrom(request_, *shared_.broker.metadata());
+void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
   if (!cursors.ok()) {
-    if (!MayTryAgain(cursors.error().code, scope_, began, false)) {
-      Fail(cursors.error(), nullptr);
-      return EndWork();
-    }
-    return RunAfter(kMaxBackoffUs / 4,
-                    [self = shared_from_this(), began] { self->FindCursors(began); });
+    Fail(cursors.error(), nullptr);
+    return EndWork();
   }
   cursors_ = std::move(*cursors);
   fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),

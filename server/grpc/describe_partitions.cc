@@ -10,7 +10,6 @@
 #include "server/grpc/arguments.h"
 #include "server/grpc/convert.h"
 #include "server/grpc/partition_health.h"
-#include "server/grpc/retry.h"
 #include "server/grpc/unary_call.h"
 
 namespace jangada::server::grpc_api {
@@ -100,11 +99,9 @@ grpc::ServerUnaryReactor* AdminService::DescribePartitions(
     call->Fail(wait_us.error());
     return call;
   }
-  WithRetry<std::vector<TopicPartition>>(
-      call->scope(), true,
-      [this, request](Callback<Result<std::vector<TopicPartition>>> tried) {
-        tried(PartitionsAskedFor(*request, *shared_.broker.metadata()));
-      },
+  shared_.forwarding.Resolve<std::vector<TopicPartition>>(
+      call->scope(),
+      [request](const ClusterMetadata& metadata) { return PartitionsAskedFor(*request, metadata); },
       [call, wait_us = *wait_us, response](Result<std::vector<TopicPartition>> wanted) {
         wanted.ok() ? Describe(call, *wanted, wait_us, response) : call->Fail(wanted.error());
       });

@@ -8,10 +8,12 @@
 #include <vector>
 
 #include "base/latch.h"
-#include "server/grpc/at_coordinator.h"
 #include "server/grpc/group_arguments.h"
 #include "server/grpc/group_convert.h"
+#include "server/grpc/group_errors.h"
 #include "server/grpc/group_lag.h"
+#include "server/grpc/group_stream.h"
+#include "server/grpc/unary_call.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -52,12 +54,19 @@ void ListHere(ServiceContext& shared, Callback<Result<v1::ListGroupsResponse>> d
 void ListAt(ServiceContext& shared, NodeId node, const CallScope& scope,
             Callback<Result<v1::ListGroupsResponse>> done) {
   if (node == shared.broker.self()) return ListHere(shared, std::move(done));
-  auto peer = shared.forwarding.PeerOf(node);
-  if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "It has no address yet."});
-  auto* stub = peer->groups.async();
-  Forward<GroupAsync, v1::ListGroupsRequest, v1::ListGroupsResponse>(
-      std::move(peer), stub, &GroupAsync::ListGroups, {}, scope,
-      std::min(scope.deadline, AfterNow(kPartUs)), std::move(done));
+  shared.forwarding.ListGroupsAt(node, scope.WithDeadline(AfterNow(kPartUs)), std::move(done));
+}
+
+/// Answers `call` with what the group's coordinator says; `here` says it if that is this node.
+template <class Request, class Response>
+void AtCoordinator(UnaryCall* call, const GroupCall<Request, Response>& asked,
+                   std::function<void(Callback<Status>)> here) {
+  call->shared().forwarding.AtCoordinator(
+      asked, call->scope(), std::move(here), [call, asked](const Status& status) {
+        if (status.ok()) return call->Answer();
+        call->Fail(status.error(),
+                   OffsetsPartitionOf(asked.request->group(), call->shared().broker));
+      });
 }
 
 /// A line of each partition that is committed or assigned, in their order.
@@ -96,7 +105,7 @@ void FillLags(ServiceContext& shared, const CallScope& scope, v1::DescribeGroupR
 }
 
 void DescribeHere(ServiceContext& shared, const CallScope& scope, const std::string& group,
-                  v1::DescribeGroupResponse* response, Callback<Result<bool>> done) {
+                  v1::DescribeGroupResponse* response, Callback<Status> done) {
   response->Clear();
   response->set_coordinator_node_id(shared.broker.self().value());
   auto described = [&shared, scope, group, response,
@@ -114,7 +123,7 @@ void DescribeHere(ServiceContext& shared, const CallScope& scope, const std::str
                                      return done(ErrorOf(fetched.error, group));
                                    AddPartitions(fetched, response);
                                    FillLags(shared, scope, response,
-                                            [done = std::move(done)]() mutable { done(true); });
+                                            [done = std::move(done)]() mutable { done(Status()); });
                                  });
   };
   shared.broker.groups().Describe(group, std::move(described));
@@ -135,16 +144,8 @@ grpc::ServerUnaryReactor* GroupService::FindCoordinator(grpc::CallbackServerCont
     call->Fail(checked.error());
     return call;
   }
-  WithRetry<NodeId>(
-      call->scope(), true,
-      [this, request](Callback<Result<NodeId>> tried) {
-        shared_.broker.groups().FindCoordinator(
-            request->group(), [request, tried = std::move(tried)](FoundCoordinator found) mutable {
-              if (found.error == GroupError::kNone) return tried(found.node);
-              tried(ErrorOf(found.error, request->group()));
-            });
-      },
-      [this, call, response](const Result<NodeId>& node) {
+  shared_.forwarding.FindCoordinator(
+      request->group(), call->scope(), [this, call, response](const Result<NodeId>& node) {
         if (!node.ok()) return call->Fail(node.error());
         response->set_node_id(node->value());
         const ClusterMetadataPtr metadata = shared_.broker.metadata();
@@ -199,11 +200,8 @@ grpc::ServerUnaryReactor* GroupService::DescribeGroup(grpc::CallbackServerContex
     return call;
   }
   AtCoordinator<v1::DescribeGroupRequest, v1::DescribeGroupResponse>(
-      {.call = call,
-       .request = request,
-       .response = response,
-       .method = &GroupAsync::DescribeGroup},
-      [this, scope = call->scope(), request, response](Callback<Result<bool>> done) {
+      call, {.request = request, .response = response, .method = &GroupAsync::DescribeGroup},
+      [this, scope = call->scope(), request, response](Callback<Status> done) {
         DescribeHere(shared_, scope, request->group(), response, std::move(done));
       });
   return call;
@@ -219,15 +217,15 @@ grpc::ServerUnaryReactor* GroupService::DeleteGroup(grpc::CallbackServerContext*
   }
   // Not repeated where its fate is unknown: a second time there would be no such group.
   AtCoordinator<v1::DeleteGroupRequest, v1::DeleteGroupResponse>(
-      {.call = call,
-       .request = request,
+      call,
+      {.request = request,
        .response = response,
        .method = &GroupAsync::DeleteGroup,
-       .repeatable = false},
-      [this, request](Callback<Result<bool>> done) {
+       .idempotent = false},
+      [this, request](Callback<Status> done) {
         shared_.broker.groups().DeleteGroup(
             request->group(), [request, done = std::move(done)](GroupError error) mutable {
-              if (error == GroupError::kNone) return done(true);
+              if (error == GroupError::kNone) return done(Status());
               done(ErrorOf(error, request->group()));
             });
       });
@@ -245,11 +243,8 @@ grpc::ServerUnaryReactor* GroupService::CommitOffsets(grpc::CallbackServerContex
     return call;
   }
   AtCoordinator<v1::CommitOffsetsRequest, v1::CommitOffsetsResponse>(
-      {.call = call,
-       .request = request,
-       .response = response,
-       .method = &GroupAsync::CommitOffsets},
-      [this, request, response, offsets = *offsets](Callback<Result<bool>> done) {
+      call, {.request = request, .response = response, .method = &GroupAsync::CommitOffsets},
+      [this, request, response, offsets = *offsets](Callback<Status> done) {
         server::CommitOffsets commit{.member = {.group = request->group(),
                                                 .generation = -1,
                                                 .member_id = {},
@@ -265,7 +260,7 @@ grpc::ServerUnaryReactor* GroupService::CommitOffsets(grpc::CallbackServerContex
               }
               AddFailures(errors, where, request->group(), shared_.broker,
                           response->mutable_failed());
-              done(true);
+              done(Status());
             });
       });
   return call;
@@ -282,8 +277,8 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
     return call;
   }
   AtCoordinator<v1::FetchOffsetsRequest, v1::FetchOffsetsResponse>(
-      {.call = call, .request = request, .response = response, .method = &GroupAsync::FetchOffsets},
-      [this, request, response](Callback<Result<bool>> done) {
+      call, {.request = request, .response = response, .method = &GroupAsync::FetchOffsets},
+      [this, request, response](Callback<Status> done) {
         server::FetchOffsets fetch{.group = request->group(), .where = std::nullopt};
         if (!request->partitions().empty()) fetch.where.emplace();
         for (const auto& where : request->partitions()) {
@@ -297,7 +292,7 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
           for (const CommittedOffset& offset : fetched.offsets) {
             ToProto(offset, response->add_offsets());
           }
-          done(true);
+          done(Status());
         });
       });
   return call;

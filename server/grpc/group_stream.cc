@@ -7,11 +7,9 @@
 #include <utility>
 
 #include "server/groups/offsets_partition.h"
-#include "server/grpc/forwarded_member.h"
 #include "server/grpc/group_arguments.h"
 #include "server/grpc/group_errors.h"
 #include "server/grpc/group_member.h"
-#include "server/grpc/retry.h"
 #include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
@@ -115,23 +113,15 @@ void GroupStreamCall::FindEnd() {
     if (gone_ || ending_) return;
     finding_ = true;
   }
-  WithRetry<NodeId>(
-      scope_.WithDeadline(AfterNow(kDefaultCallUs)), true,
-      [this, self = shared_from_this()](Callback<Result<NodeId>> tried) {
-        shared_.broker.groups().FindCoordinator(
-            group_, [this, self, tried = std::move(tried)](FoundCoordinator found) mutable {
-              if (found.error != GroupError::kNone) return tried(ErrorOf(found.error, group_));
-              tried(found.node);
-            });
-      },
-      [self = shared_from_this()](const Result<NodeId>& node) {
-        self->OnFound(node);
-        {
-          const std::lock_guard lock(self->mutex_);
-          self->finding_ = false;
-        }
-        self->FinishIfOver();
-      });
+  shared_.forwarding.FindCoordinator(group_, scope_.WithDeadline(AfterNow(kDefaultCallUs)),
+                                     [self = shared_from_this()](const Result<NodeId>& node) {
+                                       self->OnFound(node);
+                                       {
+                                         const std::lock_guard lock(self->mutex_);
+                                         self->finding_ = false;
+                                       }
+                                       self->FinishIfOver();
+                                     });
 }
 
 void GroupStreamCall::OnFound(const Result<NodeId>& node) {
@@ -140,11 +130,10 @@ void GroupStreamCall::OnFound(const Result<NodeId>& node) {
   std::shared_ptr<MemberEnd> found;
   if (here) {
     found = std::make_shared<GroupMember>(shared_.broker, client_host_, Voice(), RunAfter);
-  } else if (auto peer = scope_.local_only() ? nullptr : shared_.forwarding.PeerOf(*node)) {
-    found = ForwardMember(std::move(peer), Voice());
   } else {
-    return GiveUp(ErrorOf(GroupError::kNotCoordinator, group_));
+    found = shared_.forwarding.JoinAt(*node, scope_, Voice());
   }
+  if (found == nullptr) return GiveUp(ErrorOf(GroupError::kNotCoordinator, group_));
   bool over = false;
   {
     const std::lock_guard lock(mutex_);

@@ -8,7 +8,6 @@
 #include "server/grpc/consume_call.h"
 #include "server/grpc/convert.h"
 #include "server/grpc/produce_stream.h"
-#include "server/grpc/retry.h"
 #include "server/grpc/unary_call.h"
 
 namespace jangada::server::grpc_api {
@@ -90,18 +89,13 @@ grpc::ServerUnaryReactor* LogService::InitProducer(grpc::CallbackServerContext* 
                                                    const v1::InitProducerRequest*,
                                                    v1::InitProducerResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kInitProducer, *context, kDefaultCallUs);
-  // An id that nobody hears of harms nobody, so asking again is safe.
-  WithRetry<ProducerIdentity>(
-      call->scope(), true,
-      [this](Callback<Result<ProducerIdentity>> tried) {
-        shared_.broker.InitProducer(std::move(tried));
-      },
-      [call, response](Result<ProducerIdentity> identity) {
-        if (!identity.ok()) return call->Fail(identity.error());
-        response->set_producer_id(identity->producer_id);
-        response->set_producer_epoch(identity->epoch);
-        call->Answer();
-      });
+  shared_.forwarding.InitProducer(call->scope(),
+                                  [call, response](Result<ProducerIdentity> identity) {
+                                    if (!identity.ok()) return call->Fail(identity.error());
+                                    response->set_producer_id(identity->producer_id);
+                                    response->set_producer_epoch(identity->epoch);
+                                    call->Answer();
+                                  });
   return call;
 }
 
@@ -126,10 +120,10 @@ grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* conte
     ToProto(*result, where.partition, response);
     call->Answer();
   };
-  WithRetry<int32_t>(
-      call->scope(), false,
-      [this, request, turn = shared_.turn++](Callback<Result<int32_t>> tried) {
-        tried(PartitionFor(*request, *shared_.broker.metadata(), turn));
+  shared_.forwarding.Resolve<int32_t>(
+      call->scope(),
+      [request, turn = shared_.turn++](const ClusterMetadata& metadata) {
+        return PartitionFor(*request, metadata, turn);
       },
       [call, request, finish](Result<int32_t> partition) mutable {
         if (!partition.ok())

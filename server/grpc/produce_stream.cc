@@ -7,7 +7,7 @@
 
 #include "server/grpc/arguments.h"
 #include "server/grpc/convert.h"
-#include "server/grpc/produce_queue.h"
+#include "server/grpc/forwarding/produce_queue.h"
 #include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
@@ -63,7 +63,7 @@ class ProduceStreamCall final
   }
 
   void TakeRoom(Ticket ticket);
-  void Take(Ticket ticket, TimePoint began, uint64_t turn);
+  void Take(Ticket ticket);
   void Append(Ticket ticket);
   void Answer(Ticket ticket, Result<ProduceResult> result);
   void Stop();
@@ -128,7 +128,7 @@ void ProduceStreamCall::OnReadDone(bool ok) {
 void ProduceStreamCall::TakeRoom(Ticket ticket) {
   const bool waits = MicrosUntil(ticket.until) > 0 && !scope_.cancellation->cancelled();
   ticket.budgeted = shared_.produce_bytes.TryTake(ticket.bytes);
-  if (ticket.budgeted) return Take(std::move(ticket), Now(), shared_.turn++);
+  if (ticket.budgeted) return Take(std::move(ticket));
   if (waits) {
     return RunAfter(kMaxBackoffUs / 4,
                     [self = shared_from_this(), ticket = std::move(ticket)]() mutable {
@@ -141,19 +141,21 @@ void ProduceStreamCall::TakeRoom(Ticket ticket) {
 
 /// Finds the request's partition. A topic that is not known yet holds up the reading for a moment,
 /// since without its partition the request's place in the order is not known either.
-void ProduceStreamCall::Take(Ticket ticket, TimePoint began, uint64_t turn) {
-  const Result<int32_t> partition = PartitionFor(read_.produce(), *shared_.broker.metadata(), turn);
-  if (partition.ok()) {
-    ticket.where.partition = *partition;
-    Append(std::move(ticket));
-    return Taken();
-  }
-  if (!MayTryAgain(partition.error().code, scope_, began, false)) {
-    Answer(std::move(ticket), partition.error());
-    return Taken();
-  }
-  RunAfter(kMaxBackoffUs / 4, [self = shared_from_this(), ticket = std::move(ticket), began,
-                               turn]() mutable { self->Take(std::move(ticket), began, turn); });
+void ProduceStreamCall::Take(Ticket ticket) {
+  shared_.forwarding.Resolve<int32_t>(
+      scope_,
+      [this, turn = shared_.turn++](const ClusterMetadata& metadata) {
+        return PartitionFor(read_.produce(), metadata, turn);
+      },
+      [self = shared_from_this(), ticket = std::move(ticket)](Result<int32_t> partition) mutable {
+        if (partition.ok()) {
+          ticket.where.partition = *partition;
+          self->Append(std::move(ticket));
+        } else {
+          self->Answer(std::move(ticket), partition.error());
+        }
+        self->Taken();
+      });
 }
 
 void ProduceStreamCall::Append(Ticket ticket) {

@@ -10,7 +10,7 @@
 #include "base/memory_budget.h"
 #include "server/broker/broker.h"
 #include "server/grpc/call_meter.h"
-#include "server/grpc/forwarding_broker.h"
+#include "server/grpc/forwarding/forwarding_broker.h"
 #include "server/grpc/grpc_server.h"
 
 namespace jangada::server::grpc_api {

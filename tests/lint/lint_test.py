@@ -35,7 +35,7 @@ class RuleTest(unittest.TestCase):
         for path, header in (("raft/a.h", "storage/log_store.h"), ("base/a.h", "raft/types.h"),
                              ("storage/a.h", "server/broker/broker.h"), ("server/grpc/a.h", "raft/raft.h"),
                              ("server/grpc/a.h", "storage/log_store.h"), ("server/broker/broker.h", "raft/raft.h"),
-                             ("server/partition/a.h", "server/grpc/forwarding_broker.h"),
+                             ("server/partition/a.h", "server/grpc/forwarding/forwarding_broker.h"),
                              ("server/monitoring/http_server.h", "server/broker/broker.h"),
                              ("server/monitoring/a.h", "server/broker/shard_replicas.h"),
                              ("server/monitoring/a.h", "raft/raft.h"), ("server/partition/a.h", "server/controller/apply_record.h"),

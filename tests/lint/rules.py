@@ -103,6 +103,8 @@ BANS = [
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),
     (r"\bco_(await|return|yield)\b", "a move-only done callback",
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
+    (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
+     ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/config_table.cc", "storage/record_batch/codec.cc"]),
 ]
 

@@ -1,6 +1,6 @@
 // Any node serves any call: forwarding between real servers, waiting for leaders, and what is
 // repeated.
-#include "server/grpc/forwarding_broker.h"
+#include "server/grpc/forwarding/forwarding_broker.h"
 
 #include "tests/server/grpc/cutting_proxy.h"
 #include "tests/server/grpc/service_fixture.h"

@@ -149,16 +149,16 @@ TEST_F(LogServiceTest, LongPollWaitsForRecordsAndNoLongerThanAsked) {
   EXPECT_EQ(late.records(0).value(), "late");
 }
 
-TEST_F(LogServiceTest, LongPollOutlivesTheSlicesItIsCutInto) {
+TEST_F(LogServiceTest, LongPollWaitsItsWholeTimeInOneFetch) {
   v1::FetchRequest request;
   request.set_topic("t");
   request.set_min_bytes(1);
-  request.set_max_wait_ms(1'400);  // more than one slice
+  request.set_max_wait_ms(1'400);
   const auto began = std::chrono::steady_clock::now();
   v1::FetchResponse response;
   ASSERT_TRUE(Fetch(request, &response).ok());
   EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(1'390));
-  EXPECT_GE(node_.broker.fetches.load(), 2);
+  EXPECT_EQ(node_.broker.fetches.load(), 1);
 }
 
 TEST_F(LogServiceTest, LargePlainFetchStopsAtItsBoundAndSaysWhereToGoOn) {

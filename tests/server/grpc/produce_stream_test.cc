@@ -1,7 +1,7 @@
 // ProduceStream: order, numbers, independence of partitions, back-pressure, ends.
 #include "server/grpc/produce_stream.h"
 
-#include "server/grpc/produce_queue.h"
+#include "server/grpc/forwarding/produce_queue.h"
 #include "tests/server/grpc/cutting_proxy.h"
 #include "tests/server/grpc/service_fixture.h"
 

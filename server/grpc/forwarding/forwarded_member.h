@@ -4,8 +4,8 @@
 
 #include <memory>
 
+#include "server/grpc/forwarding/peers.h"
 #include "server/grpc/group_member.h"
-#include "server/grpc/peers.h"
 
 namespace jangada::server::grpc_api {
 

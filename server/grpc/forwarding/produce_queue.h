@@ -8,7 +8,8 @@
 // answered kTimeout. Where a client without a producer id must send a request again itself, it must
 // do so with all that it had sent behind it.
 //
-// Any thread; a mutex of its own, which is not held while answers leave.
+// It follows the rules of retry.h, but retries its window as a whole: a loop for each request
+// would reorder them. Any thread; a mutex of its own, which is not held while answers leave.
 #pragma once
 
 #include <deque>
@@ -17,8 +18,8 @@
 #include <optional>
 
 #include "server/grpc/call_scope.h"
-#include "server/grpc/forwarding_broker.h"
-#include "server/grpc/retry.h"
+#include "server/grpc/forwarding/forwarding_broker.h"
+#include "server/grpc/forwarding/retry.h"
 
 namespace jangada::server::grpc_api {
 

@@ -1,4 +1,4 @@
-#include "server/grpc/forwarded_member.h"
+#include "server/grpc/forwarding/forwarded_member.h"
 
 #include <grpcpp/grpcpp.h>
 

@@ -4,16 +4,32 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "base/callback.h"
 #include "base/result.h"
+#include "server/broker/limits.h"
 #include "server/grpc/call_scope.h"
-#include "server/grpc/peers.h"
+#include "server/grpc/forwarding/peers.h"
 #include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
+
+using LogAsync = v1::Log::StubInterface::async_interface;
+using AdminAsync = v1::Admin::StubInterface::async_interface;
+using GroupAsync = v1::ConsumerGroup::StubInterface::async_interface;
+
+template <class Async, class Request, class Response>
+using UnaryMethod = void (Async::*)(grpc::ClientContext*, const Request*, Response*,
+                                    std::function<void(grpc::Status)>);
+
+/// The scope of one attempt of an idempotent call, which is retried if the node stays silent.
+inline CallScope OneAttempt(const CallScope& scope, int64_t wait_us = 0) {
+  return scope.WithDeadline(AfterNow(wait_us + kForwardTryUs));
+}
 
 namespace internal {
 
@@ -38,19 +54,17 @@ struct ForwardedCall {
 
 }  // namespace internal
 
-/// `stub` is peer->log or peer->admin, `method` one of its async_interface's unary methods.
+/// `stub` is one of `peer`'s.
 template <class Async, class Request, class Response>
-void Forward(std::shared_ptr<Peer> peer, Async* stub,
-             void (Async::*method)(grpc::ClientContext*, const Request*, Response*,
-                                   std::function<void(grpc::Status)>),
-             Request request, const CallScope& scope, TimePoint deadline,
-             Callback<Result<Response>> done) {
+void Forward(std::shared_ptr<Peer> peer, std::type_identity_t<Async>* stub,
+             UnaryMethod<Async, Request, Response> method, Request request, const CallScope& scope,
+             std::type_identity_t<Callback<Result<Response>>> done) {
   using Call = internal::ForwardedCall<Request, Response>;
   auto call = std::make_shared<Call>();
   call->peer = std::move(peer);
   call->request = std::move(request);
   call->done = std::move(done);
-  call->context.set_deadline(ToGrpc(deadline));
+  call->context.set_deadline(ToGrpc(scope.deadline));
   call->context.AddMetadata(kForwardedKey, "1");
   call->cancellation = scope.cancellation;
   call->cancel_id = scope.cancellation->OnCancel([call] { call->context.TryCancel(); });

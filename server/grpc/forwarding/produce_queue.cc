@@ -1,4 +1,4 @@
-#include "server/grpc/produce_queue.h"
+#include "server/grpc/forwarding/produce_queue.h"
 
 #include <algorithm>
 
@@ -88,7 +88,7 @@ void ProduceQueue::Dispatch() {
 }
 
 bool ProduceQueue::IsWorthAnotherTry(const Item& item, ErrorCode code) const {
-  if (MayTryAgain(code, item.scope, item.began, item.idempotent)) return true;
+  if (MayRetry(code, item.scope, item.began, item.idempotent)) return true;
   return item.idempotent && IsGap(code) && !scope_.local_only();
 }
 

@@ -1,4 +1,4 @@
-#include "server/grpc/peers.h"
+#include "server/grpc/forwarding/peers.h"
 
 #include <algorithm>
 

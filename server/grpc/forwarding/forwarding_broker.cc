@@ -1,0 +1,190 @@
+#include "server/grpc/forwarding/forwarding_broker.h"
+
+#include <algorithm>
+
+#include "server/broker/group_broker.h"
+#include "server/grpc/convert.h"
+#include "server/grpc/forwarding/forwarded_member.h"
+#include "server/grpc/forwarding/remote_leader.h"
+#include "server/grpc/group_errors.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+/// A long poll, answered by its partition or by its cancellation, whichever comes first.
+class LongPoll {
+ public:
+  explicit LongPoll(Callback<Result<FetchResult>> done) : done_(std::move(done)) {}
+
+  void Answer(Result<FetchResult> result) {
+    if (!answered_.exchange(true)) std::exchange(done_, nullptr)(std::move(result));
+  }
+
+ private:
+  std::atomic<bool> answered_ = false;
+  Callback<Result<FetchResult>> done_;
+};
+
+}  // namespace
+
+std::shared_ptr<Peer> ForwardingBroker::Remote(std::optional<NodeId> node, const CallScope& scope) {
+  if (scope.local_only() || !node || *node == broker_.self()) return nullptr;
+  const ClusterMetadataPtr metadata = broker_.metadata();
+  const NodeInfo* info = metadata->FindNode(*node);
+  if (info == nullptr || info->grpc.port == 0) return nullptr;
+  ++forwarded_;
+  return peers_.At(*node, info->grpc.ToString());
+}
+
+std::shared_ptr<Peer> ForwardingBroker::RemoteLeader(const TopicPartition& where,
+                                                     const CallScope& scope) {
+  return scope.local_only() ? nullptr : Remote(broker_.LeaderOf(where), scope);
+}
+
+bool ForwardingBroker::IsLocal(const TopicPartition& where, const CallScope& scope) const {
+  return scope.local_only() || broker_.LeaderOf(where) == broker_.self();
+}
+
+void ForwardingBroker::InitProducer(const CallScope& scope,
+                                    Callback<Result<ProducerIdentity>> done) {
+  // An id that no client learns is never used, so asking again is safe.
+  const auto attempt = [this](Callback<Result<ProducerIdentity>> attempted) {
+    broker_.InitProducer(std::move(attempted));
+  };
+  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+}
+
+// ---- at a partition's leader ----
+
+void ForwardingBroker::Produce(ProduceRequest request, const CallScope& scope,
+                               Callback<Result<ProduceResult>> done) {
+  const bool idempotent = IsIdempotent(request.batch);
+  auto attempt = [this, scope,
+                  request = std::move(request)](Callback<Result<ProduceResult>> attempted) {
+    ProduceOnce(request, scope, std::move(attempted));
+  };
+  Retry(scope, idempotent, std::move(attempt), std::move(done));
+}
+
+void ForwardingBroker::ProduceOnce(ProduceRequest request, const CallScope& scope,
+                                   Callback<Result<ProduceResult>> done) {
+  if (const auto leader = RemoteLeader(request.where, scope)) {
+    return remote::Produce(leader, request, IsIdempotent(request.batch) ? OneAttempt(scope) : scope,
+                           std::move(done));
+  }
+  request.timeout_us = std::max<int64_t>(scope.MicrosLeft(), 1);
+  broker_.Produce(std::move(request), std::move(done));
+}
+
+void ForwardingBroker::Fetch(FetchRequest request, const CallScope& scope,
+                             Callback<Result<FetchResult>> done) {
+  auto attempt = [this, scope,
+                  request = std::move(request)](Callback<Result<FetchResult>> attempted) {
+    FetchRequest fetch = request;
+    fetch.max_wait_us = std::clamp<int64_t>(scope.MicrosLeft(), 0, request.max_wait_us);
+    const auto leader = RemoteLeader(fetch.where, scope);
+    if (leader == nullptr) return FetchLocally(std::move(fetch), scope, std::move(attempted));
+    remote::Fetch(leader, fetch, OneAttempt(scope, fetch.max_wait_us), std::move(attempted));
+  };
+  Retry(scope, /*idempotent=*/true, std::move(attempt), std::move(done));
+}
+
+/// The partition drops an abandoned fetch when it next looks; the call does not wait for that.
+void ForwardingBroker::FetchLocally(FetchRequest request, const CallScope& scope,
+                                    Callback<Result<FetchResult>> done) {
+  const auto poll = std::make_shared<LongPoll>(std::move(done));
+  const auto cancellation = scope.cancellation;
+  const uint64_t cancel_id = cancellation->OnCancel([poll] {
+    // Not inside Cancel, whose caller may hold the lock of the call.
+    RunAfter(0, [poll] {
+      poll->Answer(Error{ErrorCode::kUnavailable, "The call was cancelled."});
+    });
+  });
+  if (cancel_id == 0) return;
+  request.abandoned = cancellation;
+  broker_.Fetch(std::move(request), [poll, cancellation, cancel_id](Result<FetchResult> result) {
+    cancellation->Forget(cancel_id);
+    poll->Answer(std::move(result));
+  });
+}
+
+void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp_ms,
+                                  const CallScope& scope, Callback<Result<ListedOffset>> done) {
+  const auto attempt = [this, where, timestamp_ms,
+                        scope](Callback<Result<ListedOffset>> attempted) {
+    const auto leader = RemoteLeader(where, scope);
+    if (leader == nullptr) return broker_.ListOffset(where, timestamp_ms, std::move(attempted));
+    remote::ListOffset(leader, where, timestamp_ms, OneAttempt(scope), std::move(attempted));
+  };
+  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+}
+
+void ForwardingBroker::DescribePartition(const TopicPartition& where, const CallScope& scope,
+                                         Callback<Result<PartitionView>> done) {
+  const auto attempt = [this, where, scope](Callback<Result<PartitionView>> attempted) {
+    auto described = [attempted = std::move(attempted)](Result<PartitionView> view) mutable {
+      if (!view.ok() || view->from_leader) return attempted(std::move(view));
+      attempted(Error{ErrorCode::kNotLeader, "No leader of the partition answered."});
+    };
+    const auto leader = RemoteLeader(where, scope);
+    if (leader == nullptr) return broker_.DescribePartition(where, std::move(described));
+    remote::DescribePartition(leader, where, OneAttempt(scope), std::move(described));
+  };
+  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+}
+
+void ForwardingBroker::DeleteRecords(const TopicPartition& where, int64_t offset,
+                                     const CallScope& scope, Callback<Result<int64_t>> done) {
+  const auto attempt = [this, where, offset, scope](Callback<Result<int64_t>> attempted) {
+    const auto leader = RemoteLeader(where, scope);
+    if (leader == nullptr) return broker_.DeleteRecords(where, offset, std::move(attempted));
+    remote::DeleteRecords(leader, where, offset, scope, std::move(attempted));
+  };
+  // A negative offset means the end of the log, which moves between two attempts.
+  Retry(scope, /*idempotent=*/offset >= 0, attempt, std::move(done));
+}
+
+void ForwardingBroker::TransferLeadership(const TopicPartition& where, NodeId to,
+                                          const CallScope& scope, Callback<Status> done) {
+  const auto attempt = [this, where, to, scope](Callback<Status> attempted) {
+    const auto leader = RemoteLeader(where, scope);
+    if (leader == nullptr) return broker_.TransferLeadership(where, to, std::move(attempted));
+    remote::TransferLeadership(leader, where, to, scope, std::move(attempted));
+  };
+  Retry(scope, /*idempotent=*/false, attempt, std::move(done));
+}
+
+// ---- at a consumer group's coordinator ----
+
+void ForwardingBroker::FindCoordinator(const std::string& group, const CallScope& scope,
+                                       Callback<Result<NodeId>> done) {
+  const auto attempt = [this, group](Callback<Result<NodeId>> attempted) {
+    FindCoordinatorOnce(group, std::move(attempted));
+  };
+  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+}
+
+void ForwardingBroker::FindCoordinatorOnce(const std::string& group,
+                                           Callback<Result<NodeId>> done) {
+  broker_.groups().FindCoordinator(
+      group, [group, done = std::move(done)](const FoundCoordinator& found) mutable {
+        if (found.error != GroupError::kNone) return done(ErrorOf(found.error, group));
+        done(found.node);
+      });
+}
+
+std::shared_ptr<MemberEnd> ForwardingBroker::JoinAt(NodeId coordinator, const CallScope& scope,
+                                                    MemberVoice voice) {
+  auto peer = Remote(coordinator, scope);
+  return peer == nullptr ? nullptr : ForwardMember(std::move(peer), std::move(voice));
+}
+
+void ForwardingBroker::ListGroupsAt(NodeId node, const CallScope& scope,
+                                    Callback<Result<v1::ListGroupsResponse>> done) {
+  const auto peer = Remote(node, scope);
+  if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "The node has no address yet."});
+  Forward<GroupAsync, v1::ListGroupsRequest, v1::ListGroupsResponse>(
+      peer, peer->groups.async(), &GroupAsync::ListGroups, {}, scope, std::move(done));
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,133 @@
+// ForwardingBroker: lets any node serve any gRPC call. It passes a call to the local Broker where
+// this node leads the partition or coordinates the consumer group, else one hop to the gRPC API of
+// the node that does, and retries by the rules of retry.h. The services above it translate
+// messages; they neither choose a node nor retry. Any thread; `done` on an unspecified one.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "server/broker/broker.h"
+#include "server/grpc/call_scope.h"
+#include "server/grpc/forwarding/forward.h"
+#include "server/grpc/forwarding/peers.h"
+#include "server/grpc/forwarding/retry.h"
+
+namespace jangada::server::grpc_api {
+
+class MemberEnd;
+struct MemberVoice;
+
+/// A unary call of the ConsumerGroup service. Request and response outlive it.
+template <class Request, class Response>
+struct GroupCall {
+  const Request* request;
+  Response* response;
+  UnaryMethod<GroupAsync, Request, Response> method;
+  bool idempotent = true;
+};
+
+class ForwardingBroker {
+ public:
+  ForwardingBroker(Broker& broker, size_t max_message_bytes)
+      : broker_(broker), peers_(max_message_bytes) {}
+
+  /// Calls that went to another node so far.
+  uint64_t forwarded() const { return forwarded_; }
+
+  // ---- the cluster ----
+  /// Answers `look_up(metadata)`, a Result<T>. Waits briefly for a topic that it does not find,
+  /// which another node may have created a moment ago.
+  template <class T, class LookUp, class Done>
+  void Resolve(const CallScope& scope, LookUp look_up, Done done);
+  void InitProducer(const CallScope& scope, Callback<Result<ProducerIdentity>> done);
+
+  // ---- at a partition's leader ----
+  /// request.timeout_us is set here, from the scope. ProduceQueue sends several in order.
+  void Produce(ProduceRequest request, const CallScope& scope,
+               Callback<Result<ProduceResult>> done);
+  /// A long poll ends as soon as the scope is cancelled.
+  void Fetch(FetchRequest request, const CallScope& scope, Callback<Result<FetchResult>> done);
+  void ListOffset(const TopicPartition& where, int64_t timestamp_ms, const CallScope& scope,
+                  Callback<Result<ListedOffset>> done);
+  /// A view that no leader gave counts as kNotLeader.
+  void DescribePartition(const TopicPartition& where, const CallScope& scope,
+                         Callback<Result<PartitionView>> done);
+  void DeleteRecords(const TopicPartition& where, int64_t offset, const CallScope& scope,
+                     Callback<Result<int64_t>> done);
+  void TransferLeadership(const TopicPartition& where, NodeId to, const CallScope& scope,
+                          Callback<Status> done);
+
+  // ---- at a consumer group's coordinator ----
+  void FindCoordinator(const std::string& group, const CallScope& scope,
+                       Callback<Result<NodeId>> done);
+  /// Fills the call's response. `here` does that where this node coordinates; it may run again.
+  template <class Request, class Response>
+  void AtCoordinator(const GroupCall<Request, Response>& call, const CallScope& scope,
+                     std::function<void(Callback<Status>)> here, Callback<Status> done);
+  /// A member whose coordinator is another node; nullptr if the call may not or cannot go there.
+  std::shared_ptr<MemberEnd> JoinAt(NodeId coordinator, const CallScope& scope, MemberVoice voice);
+  /// The groups that another node coordinates. One attempt.
+  void ListGroupsAt(NodeId node, const CallScope& scope,
+                    Callback<Result<v1::ListGroupsResponse>> done);
+
+ private:
+  friend class ProduceQueue;
+
+  /// The other node to ask; nullptr: this one answers.
+  std::shared_ptr<Peer> Remote(std::optional<NodeId> node, const CallScope& scope);
+  std::shared_ptr<Peer> RemoteLeader(const TopicPartition& where, const CallScope& scope);
+  /// A produce would go to the local broker now.
+  bool IsLocal(const TopicPartition& where, const CallScope& scope) const;
+
+  void ProduceOnce(ProduceRequest request, const CallScope& scope,
+                   Callback<Result<ProduceResult>> done);
+  void FetchLocally(FetchRequest request, const CallScope& scope,
+                    Callback<Result<FetchResult>> done);
+  void FindCoordinatorOnce(const std::string& group, Callback<Result<NodeId>> done);
+
+  Broker& broker_;
+  Peers peers_;
+  std::atomic<uint64_t> forwarded_ = 0;
+};
+
+template <class T, class LookUp, class Done>
+void ForwardingBroker::Resolve(const CallScope& scope, LookUp look_up, Done done) {
+  // Every produce comes through here, and the usual case allocates nothing.
+  if (Result<T> found = look_up(*broker_.metadata()); found.ok()) return done(std::move(found));
+  Retry<T>(
+      scope, /*idempotent=*/true,
+      [this, look_up](Callback<Result<T>> attempted) { attempted(look_up(*broker_.metadata())); },
+      std::move(done));
+}
+
+template <class Request, class Response>
+void ForwardingBroker::AtCoordinator(const GroupCall<Request, Response>& call,
+                                     const CallScope& scope,
+                                     std::function<void(Callback<Status>)> here,
+                                     Callback<Status> done) {
+  const auto ask = [this, call, scope, here](NodeId coordinator, Callback<Status> attempted) {
+    const auto peer = Remote(coordinator, scope);
+    if (peer == nullptr) return here(std::move(attempted));
+    Forward(peer, peer->groups.async(), call.method, *call.request,
+            call.idempotent ? OneAttempt(scope) : scope,
+            [call, attempted = std::move(attempted)](Result<Response> response) mutable {
+              if (!response.ok()) return attempted(response.error());
+              *call.response = *std::move(response);
+              attempted(Status());
+            });
+  };
+  const auto attempt = [this, call, ask](Callback<Status> attempted) {
+    FindCoordinatorOnce(call.request->group(),
+                        [ask, attempted = std::move(attempted)](Result<NodeId> node) mutable {
+                          if (!node.ok()) return attempted(node.error());
+                          ask(*node, std::move(attempted));
+                        });
+  };
+  Retry(scope, call.idempotent, attempt, std::move(done));
+}
+
+}  // namespace jangada::server::grpc_api

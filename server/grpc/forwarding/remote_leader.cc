@@ -1,0 +1,141 @@
+#include "server/grpc/forwarding/remote_leader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/grpc/convert.h"
+#include "server/grpc/forwarding/forward.h"
+
+namespace jangada::server::grpc_api::remote {
+namespace {
+
+/// Inside a batch of answers, an error travels as a detail.
+Error ErrorFromDetail(const v1::ErrorDetail& detail) {
+  v1::RpcStatus rich;
+  rich.add_details()->PackFrom(detail);
+  return ErrorFrom(
+      grpc::Status(grpc::StatusCode::UNKNOWN, detail.message(), rich.SerializeAsString()), true);
+}
+
+Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
+  FetchResult result{.batches = {},
+                     .high_watermark = response.high_watermark(),
+                     .log_start_offset = response.log_start_offset()};
+  for (auto& bytes : *response.mutable_batches()) {
+    TRY_ASSIGN(FetchedBatch batch, FetchedFrom(std::move(bytes)));
+    result.batches.push_back(std::move(batch));
+  }
+  return result;
+}
+
+Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response) {
+  if (response.answers_size() != 1) {
+    return Error{ErrorCode::kInternal,
+                 "The partition's leader returned the wrong number of offsets."};
+  }
+  const auto& answer = response.answers(0);
+  if (answer.has_error()) return ErrorFromDetail(answer.error());
+  return ListedOffset{.offset = answer.offset(),
+                      .timestamp_ms = answer.timestamp_ms(),
+                      .leader_epoch = answer.leader_epoch()};
+}
+
+}  // namespace
+
+void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
+             const CallScope& scope, Callback<Result<ProduceResult>> done) {
+  v1::ProduceRequest forwarded;
+  forwarded.set_topic(request.where.topic);
+  forwarded.set_partition(request.where.partition);
+  forwarded.set_batch(request.batch.data(), request.batch.size());
+  forwarded.set_timeout_ms(static_cast<int32_t>(std::max<int64_t>(1, scope.MicrosLeft() / 1000)));
+  Forward<LogAsync, v1::ProduceRequest, v1::ProduceResponse>(
+      leader, leader->log.async(), &LogAsync::Produce, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::ProduceResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        done(FromProto(*response));
+      });
+}
+
+void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request, const CallScope& scope,
+           Callback<Result<FetchResult>> done) {
+  v1::FetchRequest forwarded;
+  forwarded.set_topic(request.where.topic);
+  forwarded.set_partition(request.where.partition);
+  forwarded.set_offset(request.offset);
+  forwarded.set_max_bytes(static_cast<int32_t>(request.max_bytes));
+  forwarded.set_min_bytes(static_cast<int32_t>(request.min_bytes));
+  forwarded.set_max_wait_ms(static_cast<int32_t>(request.max_wait_us / 1000));
+  forwarded.set_format(v1::RECORD_FORMAT_BATCHES);
+  Forward<LogAsync, v1::FetchRequest, v1::FetchResponse>(
+      leader, leader->log.async(), &LogAsync::Fetch, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::FetchResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        done(FetchResultFrom(*std::move(response)));
+      });
+}
+
+void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
+                int64_t timestamp_ms, const CallScope& scope, Callback<Result<ListedOffset>> done) {
+  v1::ListOffsetsRequest forwarded;
+  auto* query = forwarded.add_queries();
+  query->set_topic(where.topic);
+  query->set_partition(where.partition);
+  switch (timestamp_ms) {
+    case kEarliestOffset: query->set_at(v1::OFFSET_AT_EARLIEST); break;
+    case kLatestOffset: query->set_at(v1::OFFSET_AT_LATEST); break;
+    case kMaxTimestampOffset: query->set_at(v1::OFFSET_AT_MAX_TIMESTAMP); break;
+    default: query->set_timestamp_ms(timestamp_ms);
+  }
+  Forward<LogAsync, v1::ListOffsetsRequest, v1::ListOffsetsResponse>(
+      leader, leader->log.async(), &LogAsync::ListOffsets, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::ListOffsetsResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        done(ListedFrom(*response));
+      });
+}
+
+void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
+                       const CallScope& scope, Callback<Result<PartitionView>> done) {
+  v1::DescribePartitionsRequest forwarded;
+  auto* partition = forwarded.add_partitions();
+  partition->set_topic(where.topic);
+  partition->set_partition(where.partition);
+  Forward<AdminAsync, v1::DescribePartitionsRequest, v1::DescribePartitionsResponse>(
+      leader, leader->admin.async(), &AdminAsync::DescribePartitions, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::DescribePartitionsResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        done(response->partitions_size() == 1 ? FromProto(response->partitions(0))
+                                              : PartitionView());
+      });
+}
+
+void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,
+                   const CallScope& scope, Callback<Result<int64_t>> done) {
+  v1::DeleteRecordsRequest forwarded;
+  forwarded.set_topic(where.topic);
+  forwarded.set_partition(where.partition);
+  forwarded.set_before_offset(offset);
+  Forward<AdminAsync, v1::DeleteRecordsRequest, v1::DeleteRecordsResponse>(
+      leader, leader->admin.async(), &AdminAsync::DeleteRecords, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::DeleteRecordsResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        done(response->log_start_offset());
+      });
+}
+
+void TransferLeadership(const std::shared_ptr<Peer>& leader, const TopicPartition& where, NodeId to,
+                        const CallScope& scope, Callback<Status> done) {
+  v1::TransferLeadershipRequest forwarded;
+  forwarded.set_topic(where.topic);
+  forwarded.set_partition(where.partition);
+  forwarded.set_to_node_id(to.value());
+  Forward<AdminAsync, v1::TransferLeadershipRequest, v1::TransferLeadershipResponse>(
+      leader, leader->admin.async(), &AdminAsync::TransferLeadership, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::TransferLeadershipResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        done(Status());
+      });
+}
+
+}  // namespace jangada::server::grpc_api::remote

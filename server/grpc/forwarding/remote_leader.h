@@ -1,0 +1,27 @@
+// One attempt of each partition call at another node, through its public gRPC API: Broker's values
+// become requests, and responses become Broker's values. `done` runs on a thread of gRPC.
+#pragma once
+
+#include <memory>
+
+#include "base/result.h"
+#include "server/grpc/call_scope.h"
+#include "server/grpc/forwarding/peers.h"
+#include "server/partition/requests.h"
+
+namespace jangada::server::grpc_api::remote {
+
+void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
+             const CallScope& scope, Callback<Result<ProduceResult>> done);
+void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request, const CallScope& scope,
+           Callback<Result<FetchResult>> done);
+void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
+                int64_t timestamp_ms, const CallScope& scope, Callback<Result<ListedOffset>> done);
+void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
+                       const CallScope& scope, Callback<Result<PartitionView>> done);
+void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,
+                   const CallScope& scope, Callback<Result<int64_t>> done);
+void TransferLeadership(const std::shared_ptr<Peer>& leader, const TopicPartition& where, NodeId to,
+                        const CallScope& scope, Callback<Status> done);
+
+}  // namespace jangada::server::grpc_api::remote
