@@ -92,7 +92,7 @@ Result<HostPort> ParseHostPort(std::string_view text) {
     if (port && IsHost(host)) return HostPort{.host = std::string(host), .port = *port};
   }
   return Error{ErrorCode::kInvalidArgument,
-               "'" + std::string(text) + "' is no address of a node; " + Advice(text)};
+               "'" + std::string(text) + "' is not the address of a node; " + Advice(text)};
 }
 
 }  // namespace jangada

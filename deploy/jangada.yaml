@@ -2,7 +2,7 @@
 # also be given as `--set key=value`, with dots between the levels: --set raft.heartbeat_ms=100.
 # A test keeps this file equal to what the program knows.
 
-# The folder of everything this node keeps; made if it is not there.
+# The directory for all data of this node; created if it does not exist.
 # Unit: path; default: ./data
 data_dir: ./data
 
@@ -16,18 +16,18 @@ node:
   rack: ""
 
 cluster:
-  # The nodes that found the cluster, with their peer addresses; the same list on each of them. By
-  # default this node alone. On a command line: 1@host:port,2@host:port.
+  # The nodes that bootstrap the cluster, with their peer addresses; the same list on each of them.
+  # By default this node alone. On a command line: 1@host:port,2@host:port. Alias: cluster.founders.
   # Unit: list of {id, address}; default: none
-  founders: []
+  seed_nodes: []
 
-  # This node is no founder: it was, or will be, admitted by `jangada node add`.
+  # This node is not a seed node: it was, or will be, admitted by `jangada node add`.
   # Unit: true or false; default: false
   join: false
 
-  # After an upgrade the cluster uses what only the new program knows once all nodes have lived and
-  # run it for so long; no node can go back to the older program from then on. never: only `jangada
-  # cluster finalize-upgrade` does it. The same on all nodes.
+  # An upgrade is finalized once all nodes have been live on the new version for this long. The
+  # cluster then uses the new features, and no node can be downgraded. never: only `jangada cluster
+  # finalize-upgrade` finalizes. The same on all nodes.
   # Unit: minutes; default: 1440
   finalize_upgrade_after_minutes: 1440
 
@@ -40,7 +40,7 @@ grpc:
   # Unit: host:port; default: 127.0.0.1:7092
   listen: 127.0.0.1:7092
 
-  # The address that clients are told; by default that of grpc.listen.
+  # The address advertised to clients; by default that of grpc.listen.
   # Unit: host:port; default: none
   advertised: ""
 
@@ -49,7 +49,7 @@ peer:
   # Unit: host:port; default: 127.0.0.1:6092
   listen: 127.0.0.1:6092
 
-  # The address that other nodes are told; by default that of peer.listen.
+  # The address advertised to other nodes; by default that of peer.listen.
   # Unit: host:port; default: none
   advertised: ""
 
@@ -58,7 +58,7 @@ http:
   # Unit: host:port; default: 127.0.0.1:8092
   listen: 127.0.0.1:8092
 
-  # The address that HTTP clients are told; by default that of http.listen.
+  # The address advertised to HTTP clients; by default that of http.listen.
   # Unit: host:port; default: none
   advertised: ""
 
@@ -67,26 +67,26 @@ kafka:
   # Unit: host:port; default: 127.0.0.1:9092
   listen: 127.0.0.1:9092
 
-  # The address that Kafka clients are told; by default the host of peer.advertised with the port of
+  # The address advertised to Kafka clients; by default the host of peer.advertised with the port of
   # kafka.listen.
   # Unit: host:port; default: none
   advertised: ""
 
-  # A topic that a Kafka client asks for by name is made if there is none and the client allows it
-  # (producers do).
+  # A topic that a Kafka client asks for by name is created if it does not exist and the client
+  # allows it (producers do).
   # Unit: true or false; default: true
   auto_create_topics: true
 
-  # Partitions of a topic that a Kafka client makes without saying how many.
+  # Partitions of a topic that a Kafka client creates without a partition count.
   # Unit: number; default: 1
   default_partitions: 1
 
-  # Replicas of such a topic's partitions; it is made once as many nodes live. auto: three, or as
-  # many as there are nodes.
+  # Replicas of such a topic's partitions; it is created once that many nodes are live. auto: three,
+  # or as many as there are nodes.
   # Unit: number; default: auto
   default_replicas: auto
 
-  # A connection on which nothing happens for so long is closed.
+  # A connection that is idle for this long is closed.
   # Unit: ms; default: 600000
   idle_timeout_ms: 600000
 
@@ -105,16 +105,16 @@ kafka:
 
 groups:
   # Partitions of the topic that keeps consumer groups and their offsets; read once, when the first
-  # group makes the topic.
+  # group creates the topic.
   # Unit: number; default: 16
   partitions: 16
 
-  # An empty group waits so long for more members after its first, and again while more come.
+  # An empty group waits this long for more members after its first, and again while more come.
   # Unit: ms; default: 3000
   initial_rebalance_delay_ms: 3000
 
-  # The shortest session that a member may ask for: without a sign of life it is then put out of its
-  # group.
+  # The shortest session timeout that a member may request; a member that sends no heartbeat within
+  # its timeout is removed from its group.
   # Unit: ms; default: 6000
   min_session_timeout_ms: 6000
 
@@ -126,12 +126,12 @@ groups:
   # Unit: number; default: 1000
   max_members: 1000
 
-  # A group without members is forgotten so long after it was last used, with its offsets.
+  # A group without members is deleted this long after it was last used, with its offsets.
   # Unit: minutes; default: 10080
   offsets_retention_minutes: 10080
 
 raft:
-  # How often a leader speaks to its followers when idle.
+  # How often an idle leader sends heartbeats to its followers.
   # Unit: ms; default: 100
   heartbeat_ms: 100
 
@@ -183,6 +183,6 @@ log:
   # Unit: level; default: info
   level: info
 
-  # Where the log goes; by default to stderr. The node opens the file anew on SIGHUP.
+  # Where the log goes; by default to stderr. The node reopens the file on SIGHUP.
   # Unit: path; default: none
   file: ""

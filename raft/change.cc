@@ -41,7 +41,7 @@ Result<Position> Raft::ProposeMembership(const MembershipTarget& target) {
     if (!MayHaveForgottenVotes(peer) || membership().IsVoter(node) || !next.IsVoter(node)) continue;
     return Error{ErrorCode::kFailedPrecondition,
                  "node " + std::to_string(node.value()) +
-                     " is not whole yet, so it can't vote; try again when it is"};
+                     " is not in sync yet, so it can't vote; try again when it is"};
   }
   const Position position = AppendMembership(std::move(next));
   CheckInvariants();
@@ -118,8 +118,8 @@ Status Raft::TransferLeadership(NodeId to) {
   }
   if (to == options_.self) return {};
   if (!membership().IsVoter(to)) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "node " + std::to_string(to.value()) + " is no voter of this group; name a voter"};
+    return Error{ErrorCode::kInvalidArgument, "node " + std::to_string(to.value()) +
+                                                  " is not a voter of this group; name a voter"};
   }
   if (leader->transfer.has_value()) {
     if (leader->transfer->to == to) return {};

@@ -166,8 +166,7 @@ class Raft {
   /// A hint that messages to (and from) `peer` were lost, and that it may be dead. A follower whose
   /// leader it is campaigns soon; pre-vote makes a wrong hint harmless.
   void OnUnreachable(NodeId peer);
-  /// The shell dropped entries below `first_index`, which its durable checkpoint `snapshot` applies
-  /// in.
+  /// The shell dropped entries below `first_index`, which its durable checkpoint `snapshot` covers.
   void OnTrimmed(const SnapshotMeta& snapshot, Index first_index);
 
   // ---- output ----

@@ -142,7 +142,7 @@ Result<Position> Raft::Propose(Entry draft) {
   const size_t size = draft.size();
   if (leader->uncommitted_bytes > 0 &&
       leader->uncommitted_bytes + size > options_.max_uncommitted_bytes) {
-    return Error{ErrorCode::kThrottled, "too much waits for commitment; try again later"};
+    return Error{ErrorCode::kThrottled, "too many entries are uncommitted; try again later"};
   }
   draft.term = hard_state_.term;
   const Position position = AppendEntry(std::move(draft));

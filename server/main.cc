@@ -71,10 +71,11 @@ class LogSink {
   void OpenAnew() {
     try {
       Open();
-      jangada::log::Info("opened the log's file anew");
+      jangada::log::Info("reopened the log file");
     } catch (const spdlog::spdlog_ex& error) {
-      jangada::log::Error("cannot open the log's file anew, goes on in the old one reason=\"{}\"",
-                          error.what());
+      jangada::log::Error(
+          "cannot reopen the log file; logging continues in the old one reason=\"{}\"",
+          error.what());
     }
   }
 
@@ -119,7 +120,7 @@ void WatchSignals(EndSignal& end, LogSink& log) {
     int second = AwaitEnd(signals, log);  // whoever sent it does not want to wait
     while (second == SIGHUP)
       second = AwaitEnd(signals, log);  // but a terminal that goes says so twice
-    jangada::log::Warn("ends without finishing its stop signal=SIG{}", sigabbrev_np(second));
+    jangada::log::Warn("exiting before shutdown is complete signal=SIG{}", sigabbrev_np(second));
     FinishLog();
     _exit(1);
   }).detach();
@@ -176,7 +177,7 @@ int main(int argc, char** argv) {
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   app.add_flag("--print-config", print,
-               "print every option as the node would run with it, and end");
+               "print every option as the node would run with it, and exit");
   app.footer([] { return "Options of the configuration:\n" + jangada::server::ConfigHelp(); });
   try {
     app.parse(argc, argv);

@@ -15,7 +15,7 @@ constexpr size_t kCrcSize = 4;
 
 Error Damaged(const char* what) {
   return {ErrorCode::kDataCorrupt, std::string("a checkpoint is damaged (") + what +
-                                       "); the group must be refilled from its peers"};
+                                       "); the group must be repaired from its peers"};
 }
 
 Error NotKnown(const std::string& what) {

@@ -138,7 +138,7 @@ bool DiskSpace::MakeRoom(int64_t bytes, bool must) {
     const int64_t held = ballast_->held();
     if (held == 0 || (!must && free + held < bytes)) return false;
     log::Warn(
-        "the disk is full; the store gives up of its ballast, so that it can write what it must "
+        "the disk is full; the store releases part of its ballast for essential writes "
         "free_bytes={} ballast_bytes={}",
         free, held);
     ballast_->GiveUp(bytes - free);

@@ -255,7 +255,7 @@ Status GroupWriter::CutDamage(raft::Index first_bad) {
     TruncateFrom(first_bad, *open);
     return {};
   }
-  // What is left ends before the checkpoint and does not begin at the start: it results in nothing.
+  // What is left ends before the checkpoint and does not begin at the start: it yields no state.
   EraseLog();
   log_->first = 1;
   log_->last = {};

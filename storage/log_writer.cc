@@ -129,7 +129,7 @@ Status LogWriter::AddToBatch(const GroupWrite& write) {
   if (record_bytes > 0 && !context_.space.AdmitsRecords(record_bytes)) {
     ++refused_writes_;
     return Error{ErrorCode::kDiskFull,
-                 "the disk has no room for more records; free some space or shorten retention"};
+                 "the disk has no space for more records; free some space or shorten retention"};
   }
   const auto known = groups_.find(write.group);
   if (known != groups_.end() && known->second.needs_reload && !write.erase) {
@@ -159,7 +159,7 @@ Status LogWriter::AddToBatch(const GroupWrite& write) {
   if (is_new) writer.Make(lost_groups_ || was_damaged || write.joins);
   const Status applied = writer.Apply(write);
   if (!applied.ok() && applied.error().code == ErrorCode::kDataCorrupt) {
-    log::Error("a damaged entry was met group={} why=\"{}\"", write.group.value(),
+    log::Error("a damaged entry was found group={} why=\"{}\"", write.group.value(),
                applied.error().message);
     ++damage_found_;
     TRY(writer.CutDamage(write.entries.front().index));
@@ -274,7 +274,7 @@ Result<bool> LogWriter::ConfirmDamage(GroupId group, raft::Index index) {
   const auto go_on = [](const raft::Entry&) { return true; };
   TRY_ASSIGN(const auto suspect, reader.Visit(group, *log.View(), {before, index}, go_on));
   if (!suspect) return false;
-  log::Error("a damaged entry was found; the replica is cut there and refilled group={} index={}",
+  log::Error("a damaged entry was found; the replica is cut there and repaired group={} index={}",
              group.value(), *suspect);
   ReachCrashPoint(kCrashBeforeCut);
   ++damage_found_;

@@ -195,8 +195,8 @@ Status MoveAside(const std::string& path, const std::string& why) {
                    "cannot move the damaged store " + from.string() + " aside: " + error.message()};
     }
     log::Error(
-        "the store is damaged beyond repair and was moved aside; its groups are refilled "
-        "from their peers kept={} why=\"{}\"",
+        "the store is damaged beyond repair and was moved aside; its groups are repaired from "
+        "their peers kept={} why=\"{}\"",
         to.string(), why);
     return {};
   }
@@ -297,7 +297,7 @@ Result<RocksOpened> OpenNewInstead(const RocksOptions& options, const std::strin
   RocksOpened opened;
   opened.found = Found::kNothing;
   if (const auto status = TryOpen(options, true, &opened.db); !status.ok()) {
-    return ToError(status, "make a new store");
+    return ToError(status, "create a new store");
   }
   TRY(WriteStoreRows(&opened.db, options, /*lost_groups=*/true));
   return opened;
@@ -308,7 +308,7 @@ Result<RocksOpened> OpenRocksDb(const RocksOptions& options, bool is_new) {
   opened.suspect = fs::exists(SuspectFile(options.path));
   rocksdb::Status status = TryOpen(options, is_new, &opened.db);
   if (status.ok() && opened.suspect) {
-    log::Warn("checking all of the store, since damage was met before the last stop");
+    log::Warn("checking all of the store, since damage was found before the last stop");
     status = opened.db.db->VerifyChecksum();
   }
   Status checked =

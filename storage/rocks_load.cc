@@ -245,13 +245,13 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
 Status RecordDamage(const RocksDb& db, LoadedLogs* loaded, bool lost_writes) {
   rocksdb::WriteBatch batch;
   for (const auto& [group, index] : loaded->damage) {
-    log::Error("a damaged entry was found; the replica is cut there and refilled group={} index={}",
+    log::Error("a damaged entry was found; the replica is cut there and repaired group={} index={}",
                group.value(), index);
     TRY(GroupWriter(db, &batch, group, &loaded->groups.at(group)).CutDamage(index));
   }
   if (lost_writes) {
     log::Error(
-        "the newest synced writes of the store are gone; every replica is refilled groups={}",
+        "the newest synced writes of the store are gone; every replica is repaired groups={}",
         loaded->groups.size());
     batch.Put(db.meta, MetaKey(kStoreRows, MetaTag::kLostGroups), "");
     loaded->lost_groups = true;

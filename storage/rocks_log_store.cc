@@ -42,7 +42,7 @@ Error NotHeld(GroupId group, raft::Index index) {
 Error IsDamaged(GroupId group, raft::Index index) {
   return {ErrorCode::kDataCorrupt, "entry " + std::to_string(index) + " of group " +
                                        std::to_string(group.value()) +
-                                       " is damaged; its replica must be refilled"};
+                                       " is damaged; its replica must be repaired"};
 }
 
 Error WasTrimmed(int64_t offset) {
@@ -152,7 +152,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   fs::create_directories(wanted.path, error);
   if (error) {
     return Error{ErrorCode::kIoError,
-                 "cannot make the folder " + wanted.path + ": " + error.message()};
+                 "cannot create the folder " + wanted.path + ": " + error.message()};
   }
   const auto disk = fs::space(wanted.path, error);
   const RocksOptions options = FitToDisk(wanted, error ? 0 : static_cast<int64_t>(disk.capacity));

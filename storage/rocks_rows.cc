@@ -87,7 +87,7 @@ Result<raft::Entry> DecodeEntry(GroupId group, raft::Index index, std::string_vi
   const auto damaged = [&] {
     return Error{ErrorCode::kDataCorrupt,
                  "entry " + std::to_string(index) + " of group " + std::to_string(group.value()) +
-                     " fails its checksum; the replica must be refilled from its peers"};
+                     " fails its checksum; the replica must be repaired from its peers"};
   };
   if (value.size() < kEntryHeaderSize) return damaged();
   const std::string_view payload = value.substr(kEntryHeaderSize);

@@ -128,7 +128,7 @@ void SpaceReclaimer::DropKeys(int64_t room_for_a_step) {
         db_.db->CompactRange(options, db_.entries, step == 0 ? nullptr : &begin,
                              step == borders.size() ? nullptr : &end);
     if (status.ok() || canceled_) continue;
-    log::Warn("the room of trimmed entries was not given back error=\"{}\"", status.ToString());
+    log::Warn("the space of trimmed entries was not reclaimed error=\"{}\"", status.ToString());
     return;
   }
 }

@@ -19,12 +19,12 @@ Error NotHere(const TopicPartition& where) {
 
 Error NotForClients(const TopicPartition& where) {
   return {ErrorCode::kPermissionDenied,
-          "topic \"" + where.topic + "\" is the cluster's own: it has no records to read or write"};
+          "topic \"" + where.topic + "\" is internal: it has no records to read or write"};
 }
 
 Error NoLeader(const TopicPartition& where) {
-  return {ErrorCode::kUnavailable, "nobody leads partition " + std::to_string(where.partition) +
-                                       " of topic \"" + where.topic + "\" just now; try again"};
+  return {ErrorCode::kUnavailable, "partition " + std::to_string(where.partition) + " of topic \"" +
+                                       where.topic + "\" has no leader; retry"};
 }
 
 bool SameNodes(std::vector<NodeId> a, std::vector<NodeId> b) {

@@ -59,7 +59,7 @@ void LocalGroups::MakeTopic() {
   if (context_.metadata.Get()->FindTopic(kGroupsTopic) != nullptr) {
     return OnTopicMade(Error{ErrorCode::kAlreadyExists,
                              std::string("there is an ordinary topic '") + kGroupsTopic +
-                                 "'; delete it, and consumer groups can be kept"});
+                                 "'; delete it so that consumer groups can be stored"});
   }
   context_.broker.CreateTopic({.name = kGroupsTopic,
                                .kind = TopicKind::kGroups,
@@ -84,7 +84,7 @@ void LocalGroups::OnTopicMade(const Result<Uuid>& made) {
     }
   }
   if (!reason.empty()) {
-    log::Warn("the topic of the consumer groups was not made reason=\"{}\"", reason);
+    log::Warn("the topic of the consumer groups was not created reason=\"{}\"", reason);
   }
   for (auto& [group, done] : waiting) done(KnownCoordinator(group));
 }

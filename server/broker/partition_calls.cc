@@ -60,7 +60,7 @@ Status HandOverAnswer(const Result<Bytes>& answer) {
 Result<PartitionView> InspectAnswer(const Result<Bytes>& answer) {
   TRY_ASSIGN(Answer told, Decode(answer));
   if (told.view.from_leader) return std::move(told.view);
-  return Error{ErrorCode::kUnavailable, "the partition's leader changed just now; try again"};
+  return Error{ErrorCode::kUnavailable, "the partition's leader changed; try again"};
 }
 
 }  // namespace jangada::server::peer_calls

@@ -27,8 +27,8 @@ struct Endpoint {
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-/// A line of `cluster.seed_nodes`: one of the nodes that found the cluster, and where the others
-/// reach it.
+/// A line of `cluster.seed_nodes`: one of the nodes that bootstrap the cluster, and where the
+/// others reach it.
 struct SeedNode {
   NodeId node;
   Endpoint peer;

@@ -10,7 +10,7 @@ namespace jangada::server {
 
 class MetadataCache {
  public:
-  /// Never nullptr: before the first metadata an empty one.
+  /// Never nullptr: empty before the first version.
   ClusterMetadataPtr Get() const { return metadata_.load(std::memory_order_acquire); }
   void Set(ClusterMetadataPtr metadata) {
     metadata_.store(std::move(metadata), std::memory_order_release);

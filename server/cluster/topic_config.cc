@@ -220,8 +220,8 @@ Status CheckTopicName(std::string_view name) {
       !std::all_of(name.begin(), name.end(), is_legal)) {
     return Error{ErrorCode::kInvalidArgument,
                  "'" + std::string(name.substr(0, kMaxTopicNameBytes)) +
-                     "' is no topic name: use 1 to 249 of the letters a-z and A-Z, digits, '.', "
-                     "'_' and '-', but not '.' or '..' alone"};
+                     "' is not a valid topic name: use 1 to 249 of the letters a-z and A-Z, "
+                     "digits, '.', '_' and '-', but not '.' or '..' alone"};
   }
   return {};
 }

@@ -23,6 +23,10 @@ namespace {
 
 using Problems = std::vector<std::string>;
 
+constexpr const char* kSeedNodesKey = "cluster.seed_nodes";
+/// The name that older releases use for the same option.
+constexpr const char* kSeedNodesAlias = "cluster.founders";
+
 /// A seed node in the file is `{id: 1, address: host:port}` or "1@host:port"; both become the
 /// latter.
 std::string SeedNodeText(const YAML::Node& item, const std::string& key, Problems& problems) {
@@ -31,7 +35,7 @@ std::string SeedNodeText(const YAML::Node& item, const std::string& key, Problem
       item["address"].IsScalar()) {
     return item["id"].Scalar() + "@" + item["address"].Scalar();
   }
-  problems.push_back(key + ": each founder must be written as {id: 1, address: host:port}.");
+  problems.push_back(key + ": each seed node must be written as {id: 1, address: host:port}.");
   return "";
 }
 
@@ -106,8 +110,9 @@ std::string NearestKey(const std::string& key) {
 
 void SetOption(Config& config, const std::string& key, const std::string& text,
                Problems& problems) {
+  const std::string name = key == kSeedNodesAlias ? std::string(kSeedNodesKey) : key;
   for (const Option& option : OptionTable()) {
-    if (key != option.key) continue;
+    if (name != option.key) continue;
     if (Status status = SetFromText(option, config, text); !status.ok()) {
       problems.push_back(key + ": " + status.error().message);
     }
@@ -139,7 +144,7 @@ void ApplyYaml(Config& config, const std::string& bytes, const std::string& sour
                Problems& problems) {
   const std::optional<std::string> text = SavedText(bytes);
   if (!text) {
-    problems.push_back(source + ": is no text file; save it as plain text in UTF-8.");
+    problems.push_back(source + ": is not a text file; save it as plain text in UTF-8.");
     return;
   }
   std::vector<std::pair<std::string, std::string>> pairs;
@@ -155,10 +160,14 @@ void ApplyYaml(Config& config, const std::string& bytes, const std::string& sour
   std::set<std::string> seen;
   for (const auto& [key, text] : pairs) {
     if (!seen.insert(key).second) {
-      problems.push_back(key + ": stands twice in " + source + "; remove one of them.");
+      problems.push_back(key + ": appears twice in " + source + "; remove one of them.");
       continue;
     }
     SetOption(config, key, text, problems);
+  }
+  if (seen.contains(kSeedNodesKey) && seen.contains(kSeedNodesAlias)) {
+    problems.push_back(std::string(kSeedNodesKey) + ": " + source + " also sets its alias " +
+                       kSeedNodesAlias + "; remove one of them.");
   }
 }
 
@@ -202,13 +211,13 @@ void CheckListeners(Config& config, Problems& problems) {
     if (!listener->advertised) {
       if (IsWildcard(listener->listen.host)) {
         problems.push_back(std::string(name) + ".advertised: must be set, because " + name +
-                           ".listen is every address and others need to be told one.");
+                           ".listen is a wildcard address, which others cannot connect to.");
       }
       listener->advertised = listener->listen;
     } else if (IsWildcard(listener->advertised->host)) {
-      problems.push_back(std::string(name) + ".advertised: is " + listener->advertised->ToString() +
-                         ", which leads nobody anywhere; give the address by which others reach "
-                         "this machine.");
+      problems.push_back(
+          std::string(name) + ".advertised: is " + listener->advertised->ToString() +
+          ", which is a wildcard address; give the address by which others reach this machine.");
     }
     for (size_t j = 0; j < i; ++j) {
       const Endpoint& other = all[j].listener->listen;
@@ -228,7 +237,7 @@ void CheckSeedNodes(Config& config, Problems& problems) {
   if (cluster.seed_nodes.empty()) {
     if (cluster.join) {
       problems.push_back(
-          "cluster.join: a joining node needs cluster.founders, to know whom to ask.");
+          "cluster.join: a joining node needs cluster.seed_nodes to find the cluster.");
     }
     cluster.seed_nodes.push_back({config.self(), *config.peer.advertised});
     return;
@@ -238,22 +247,23 @@ void CheckSeedNodes(Config& config, Problems& problems) {
   bool listed = false;
   for (const SeedNode& seed_node : cluster.seed_nodes) {
     if (!ids.insert(seed_node.node).second) {
-      problems.push_back("cluster.founders: lists node " + std::to_string(seed_node.node.value()) +
-                         " twice.");
+      problems.push_back("cluster.seed_nodes: lists node " +
+                         std::to_string(seed_node.node.value()) + " twice.");
     }
     if (!addresses.emplace(seed_node.peer.ToString(), seed_node.node).second) {
-      problems.push_back("cluster.founders: gives " + seed_node.peer.ToString() + " to two nodes.");
+      problems.push_back("cluster.seed_nodes: gives " + seed_node.peer.ToString() +
+                         " to two nodes.");
     }
     if (seed_node.node != config.self()) continue;
     listed = true;
     if (seed_node.peer != *config.peer.advertised) {
-      problems.push_back("cluster.founders: lists this node (" + self + ") at " +
+      problems.push_back("cluster.seed_nodes: lists this node (" + self + ") at " +
                          seed_node.peer.ToString() + ", but peer.advertised is " +
                          config.peer.advertised->ToString() + "; make them the same.");
     }
   }
   if (!listed && !cluster.join) {
-    problems.push_back("cluster.founders: does not list this node (node.id " + self +
+    problems.push_back("cluster.seed_nodes: does not list this node (node.id " + self +
                        "); add it, or set cluster.join: true if `jangada node add` admits it.");
   }
 }
@@ -283,7 +293,7 @@ void CheckTimes(const Config& config, Problems& problems) {
   if (raft.election_timeout_ms < 3 * raft.heartbeat_ms) {
     problems.push_back("raft.election_timeout_ms: must be at least 3 times raft.heartbeat_ms (" +
                        std::to_string(raft.heartbeat_ms) +
-                       "), or one lost heartbeat is an election.");
+                       "), or one lost heartbeat causes an election.");
   }
   if (config.groups.max_session_timeout_ms < config.groups.min_session_timeout_ms) {
     problems.push_back("groups.max_session_timeout_ms: is below groups.min_session_timeout_ms (" +
@@ -324,7 +334,7 @@ std::vector<std::string> PathWarnings(const Config& config) {
                         path.starts_with(' ') || path.ends_with(' ');
     if (!is_odd) continue;
     warnings.push_back(std::string(key) + ": '" + path +
-                       "' is taken letter by letter; nothing in it is replaced or split.");
+                       "' is taken literally; nothing in it is replaced or split.");
   }
   return warnings;
 }
@@ -374,6 +384,18 @@ std::vector<ConfigOption> DescribeConfig(const Config& config) {
                     .default_value = ToText(option, defaults),
                     .unit = option.unit,
                     .help = option.help});
+  }
+  return rows;
+}
+
+std::vector<ConfigOption> DescribeConfigWithAliases(const Config& config) {
+  std::vector<ConfigOption> rows;
+  for (const ConfigOption& option : DescribeConfig(config)) {
+    rows.push_back(option);
+    if (option.key != kSeedNodesKey) continue;
+    rows.push_back(option);
+    rows.back().key = kSeedNodesAlias;
+    rows.back().help = "An alias of " + option.key + ".";
   }
   return rows;
 }

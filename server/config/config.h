@@ -107,6 +107,9 @@ const std::vector<ConfigOption>& ConfigOptions();
 /// Every option as a node runs with it, in the table's order.
 std::vector<ConfigOption> DescribeConfig(const Config& config);
 
+/// The same with a row for each alias, for clients that look an option up by its older name.
+std::vector<ConfigOption> DescribeConfigWithAliases(const Config& config);
+
 /// The table as the text of `--help`.
 std::string ConfigHelp();
 

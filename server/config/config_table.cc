@@ -80,7 +80,7 @@ Result<SeedNode> ReadSeedNode(std::string_view text) {
   const auto id = at == std::string_view::npos ? std::nullopt : ReadInteger(text.substr(0, at));
   if (!id || *id < 1 || *id > std::numeric_limits<int32_t>::max()) {
     return Wrong("'" + std::string(text) +
-                 "' is not a founder; write id@host:port with an id of 1 or more.");
+                 "' is not a seed node; write id@host:port with an id of 1 or more.");
   }
   TRY_ASSIGN(Endpoint peer, ReadEndpoint(text.substr(at + 1)));
   return SeedNode{NodeId(static_cast<int32_t>(*id)), std::move(peer)};
@@ -132,7 +132,7 @@ Status Set(const Option& option, int64_t& field, const std::string& text) {
   }
   const auto value = std::string_view(option.unit) == "bytes" ? ReadSize(word) : ReadInteger(word);
   if (!value || *value < option.min || *value > option.max) {
-    return Wrong("'" + text + "' is not good here: it " + Range(option) + ".");
+    return Wrong("'" + text + "' is not valid here: it " + Range(option) + ".");
   }
   field = *value;
   return {};
@@ -204,7 +204,7 @@ std::vector<Option> NodeRows() {
   return {
       {"data_dir",
        "path",
-       "The folder of everything this node keeps; made if it is not there.",
+       "The directory for all data of this node; created if it does not exist.",
        FIELD(data_dir),
        0,
        0,
@@ -215,19 +215,18 @@ std::vector<Option> NodeRows() {
        FIELD(node.id), 1, std::numeric_limits<int32_t>::max()},
       {"node.rack", "name", "The rack or zone; replicas of a partition are spread over them.",
        FIELD(node.rack)},
-      {"cluster.founders", "list of {id, address}",
-       "The nodes that found the cluster, with their peer addresses; the same list on each of "
-       "them. "
-       "By default this node alone. On a command line: 1@host:port,2@host:port.",
+      {"cluster.seed_nodes", "list of {id, address}",
+       "The nodes that bootstrap the cluster, with their peer addresses; the same list on each of "
+       "them. By default this node alone. On a command line: 1@host:port,2@host:port. Alias: "
+       "cluster.founders.",
        FIELD(cluster.seed_nodes)},
       {"cluster.join", "true or false",
-       "This node is no founder: it was, or will be, admitted by `jangada node add`.",
+       "This node is not a seed node: it was, or will be, admitted by `jangada node add`.",
        FIELD(cluster.join)},
       {"cluster.finalize_upgrade_after_minutes", "minutes",
-       "After an upgrade the cluster uses what only the new program knows once all nodes have "
-       "lived "
-       "and run it for so long; no node can go back to the older program from then on. never: only "
-       "`jangada cluster finalize-upgrade` does it. The same on all nodes.",
+       "An upgrade is finalized once all nodes have been live on the new version for this long. "
+       "The cluster then uses the new features, and no node can be downgraded. never: only "
+       "`jangada cluster finalize-upgrade` finalizes. The same on all nodes.",
        FIELD(cluster.finalize_upgrade_after_minutes), 0, 52'560'000, "never"},
       {"shards", "threads", "Threads that own partitions; 0 is one per core.", FIELD(shards), 0,
        1024},
@@ -238,17 +237,17 @@ std::vector<Option> ListenerRows() {
   return {
       {"grpc.listen", "host:port", "Where clients reach the gRPC API.", FIELD(grpc.listen)},
       {"grpc.advertised", "host:port",
-       "The address that clients are told; by default that of grpc.listen.",
+       "The address advertised to clients; by default that of grpc.listen.",
        FIELD(grpc.advertised)},
       {"peer.listen", "host:port", "Where the other nodes reach this one.", FIELD(peer.listen)},
       {"peer.advertised", "host:port",
-       "The address that other nodes are told; by default that of peer.listen.",
+       "The address advertised to other nodes; by default that of peer.listen.",
        FIELD(peer.advertised)},
       {"http.listen", "host:port",
        "Where /metrics (for Prometheus), /healthz and /readyz are served over HTTP.",
        FIELD(http.listen)},
       {"http.advertised", "host:port",
-       "The address that HTTP clients are told; by default that of http.listen.",
+       "The address advertised to HTTP clients; by default that of http.listen.",
        FIELD(http.advertised)},
   };
 }
@@ -258,24 +257,22 @@ std::vector<Option> KafkaRows() {
       {"kafka.listen", "host:port", "Where clients that speak the Kafka protocol reach this node.",
        FIELD(kafka.listen)},
       {"kafka.advertised", "host:port",
-       "The address that Kafka clients are told; by default the host of peer.advertised with the "
+       "The address advertised to Kafka clients; by default the host of peer.advertised with the "
        "port of kafka.listen.",
        FIELD(kafka.advertised)},
       {"kafka.auto_create_topics", "true or false",
-       "A topic that a Kafka client asks for by name is made if there is none and the client "
-       "allows "
-       "it (producers do).",
+       "A topic that a Kafka client asks for by name is created if it does not exist and the "
+       "client allows it (producers do).",
        FIELD(kafka.auto_create_topics)},
       {"kafka.default_partitions", "number",
-       "Partitions of a topic that a Kafka client makes without saying how many.",
+       "Partitions of a topic that a Kafka client creates without a partition count.",
        FIELD(kafka.default_partitions), 1, 10'000},
       {"kafka.default_replicas", "number",
-       "Replicas of such a topic's partitions; it is made once as many nodes live. auto: three, or "
-       "as many as there are nodes.",
+       "Replicas of such a topic's partitions; it is created once that many nodes are live. auto: "
+       "three, or as many as there are nodes.",
        FIELD(kafka.default_replicas), 1, 99, "auto"},
-      {"kafka.idle_timeout_ms", "ms",
-       "A connection on which nothing happens for so long is closed.", FIELD(kafka.idle_timeout_ms),
-       1'000, 24 * kHourMs},
+      {"kafka.idle_timeout_ms", "ms", "A connection that is idle for this long is closed.",
+       FIELD(kafka.idle_timeout_ms), 1'000, 24 * kHourMs},
       {"kafka.max_connections", "number",
        "Kafka connections that this node takes; more are refused.", FIELD(kafka.max_connections), 1,
        1'000'000},
@@ -292,28 +289,29 @@ std::vector<Option> GroupsRows() {
   return {
       {"groups.partitions", "number",
        "Partitions of the topic that keeps consumer groups and their offsets; read once, when the "
-       "first group makes the topic.",
+       "first group creates the topic.",
        FIELD(groups.partitions), 1, 1'000},
       {"groups.initial_rebalance_delay_ms", "ms",
-       "An empty group waits so long for more members after its first, and again while more come.",
+       "An empty group waits this long for more members after its first, and again while more "
+       "come.",
        FIELD(groups.initial_rebalance_delay_ms), 0, kHourMs},
       {"groups.min_session_timeout_ms", "ms",
-       "The shortest session that a member may ask for: without a sign of life it is then put out "
-       "of its group.",
+       "The shortest session timeout that a member may request; a member that sends no heartbeat "
+       "within its timeout is removed from its group.",
        FIELD(groups.min_session_timeout_ms), 1, kHourMs},
       {"groups.max_session_timeout_ms", "ms", "The longest.", FIELD(groups.max_session_timeout_ms),
        1, 24 * kHourMs},
       {"groups.max_members", "number", "Members of one group, at most.", FIELD(groups.max_members),
        1, 100'000},
       {"groups.offsets_retention_minutes", "minutes",
-       "A group without members is forgotten so long after it was last used, with its offsets.",
+       "A group without members is deleted this long after it was last used, with its offsets.",
        FIELD(groups.offsets_retention_minutes), 1, 52'560'000},
   };
 }
 
 std::vector<Option> RaftRows() {
   return {
-      {"raft.heartbeat_ms", "ms", "How often a leader speaks to its followers when idle.",
+      {"raft.heartbeat_ms", "ms", "How often an idle leader sends heartbeats to its followers.",
        FIELD(raft.heartbeat_ms), kTickMs, kHourMs},
       {"raft.election_timeout_ms", "ms",
        "A follower waits between one and two of these for its leader before it stands for "
@@ -364,7 +362,7 @@ std::vector<Option> WatchRows() {
        nullptr,
        {kLogLevels.begin(), kLogLevels.end()}},
       {"log.file", "path",
-       "Where the log goes; by default to stderr. The node opens the file anew on SIGHUP.",
+       "Where the log goes; by default to stderr. The node reopens the file on SIGHUP.",
        FIELD(log.file)},
   };
 }

@@ -37,11 +37,11 @@ Result<std::shared_ptr<const TopicInfo>> FindTopic(const ClusterMetadata& metada
 
 Result<int64_t> Apply(const record::FoundCluster& command, ClusterMetadata* metadata) {
   if (!metadata->cluster_id.IsZero()) {
-    return Error{ErrorCode::kAlreadyExists,
-                 "the cluster is already founded, with the id " + metadata->cluster_id.ToString()};
+    return Error{ErrorCode::kAlreadyExists, "the cluster is already bootstrapped, with the id " +
+                                                metadata->cluster_id.ToString()};
   }
   if (command.cluster_id.IsZero() || command.seed_nodes.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "a cluster needs an id and at least one founder"};
+    return Error{ErrorCode::kInvalidArgument, "a cluster needs an id and at least one seed node"};
   }
   metadata->cluster_id = command.cluster_id;
   metadata->seed_nodes = command.seed_nodes;
@@ -329,7 +329,7 @@ Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* m
 
 Result<int64_t> ApplyRecord(const record::Body& command, ClusterMetadata* metadata) {
   if (metadata->cluster_id.IsZero() && !std::holds_alternative<record::FoundCluster>(command)) {
-    return Error{ErrorCode::kUnavailable, "the cluster is still being founded: try again"};
+    return Error{ErrorCode::kUnavailable, "the cluster is still being bootstrapped: try again"};
   }
   return std::visit([metadata](const auto& body) { return Apply(body, metadata); }, command);
 }
@@ -354,7 +354,7 @@ Status CheckReplicas(const ClusterMetadata& metadata, const std::vector<NodeId>&
     }
     if (!seen.insert(node).second) {
       return Error{ErrorCode::kInvalidArgument,
-                   Name(node) + " stands twice among the replicas of one partition"};
+                   Name(node) + " appears twice among the replicas of one partition"};
     }
   }
   return {};

@@ -108,7 +108,7 @@ BootstrapDecision Bootstrap::DecideRound(const std::map<NodeId, ProbeAnswer>& an
 BootstrapDecision Bootstrap::Decide(const std::map<NodeId, ProbeAnswer>& answers) const {
   for (const auto& [node, answer] : answers) {
     if (answer.node != node) {
-      return Denied("cluster.founders says " + Name(node) + ", but the process there is " +
+      return Denied("cluster.seed_nodes says " + Name(node) + ", but the process there is " +
                     Name(answer.node) + ": correct the list");
     }
   }
@@ -150,28 +150,29 @@ BootstrapDecision Bootstrap::DecideToBootstrap(const std::map<NodeId, ProbeAnswe
     }
     auto it = answers.find(seed_node.node);
     if (it == answers.end()) {
-      return BootstrapWait{Name(seed_node) +
-                           " has not answered: every founder must, before a cluster is founded"};
+      return BootstrapWait{
+          Name(seed_node) +
+          " has not answered: every seed node must answer before a cluster is bootstrapped"};
     }
     if (it->second.seed_nodes != seed_nodes_) {
-      return BootstrapWait{Name(seed_node) +
-                           " has another list cluster.founders: make the lists equal and restart"};
+      return BootstrapWait{
+          Name(seed_node) +
+          " has a different list in cluster.seed_nodes: make the lists equal and restart"};
     }
     disks.push_back({seed_node.node, seed_node.peer, it->second.disk_id});
   }
   if (Find(disks, self_.node) == nullptr) {
     return BootstrapWait{
-        "none of cluster.founders belongs to a cluster yet, and this node is not "
-        "one of them"};
+        "none of cluster.seed_nodes belongs to a cluster yet, and this node is not one of them"};
   }
   // Who already bootstraps has fixed the disks that vote in group 0. An empty disk that came later
   // under a seed node's id must not vote a second time in its name.
   for (const auto& [node, answer] : answers) {
     if (answer.seed_disks.empty() || answer.seed_disks == disks) continue;
-    return BootstrapWait{Name(node) +
-                         " began to found the cluster with other disks than those that answer now: "
-                         "start the nodes with those disks, or, if no cluster came of it, empty "
-                         "data_dir on all of them"};
+    return BootstrapWait{
+        Name(node) +
+        " began to bootstrap the cluster with other disks than those that answer now: start the "
+        "nodes with those disks, or, if no cluster came of it, empty data_dir on all of them"};
   }
   return BootstrapStart{std::move(disks), Uuid()};
 }
@@ -182,7 +183,7 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
     if (answer.cluster_id.IsZero()) continue;
     if (best != nullptr && best->cluster_id != answer.cluster_id) {
       return Denied(Name(best->node) + " and " + Name(node) +
-                    " belong to different clusters: correct cluster.founders");
+                    " belong to different clusters: correct cluster.seed_nodes");
     }
     if (best == nullptr || answer.metadata_version > best->metadata_version) best = &answer;
   }
@@ -231,8 +232,7 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
                      ": run versions that match"};
   }
   if (peer.node == self.node) {
-    return denied("two processes call themselves " + Name(self.node) +
-                  ": give each its own node.id");
+    return denied("two processes claim to be " + Name(self.node) + ": give each its own node.id");
   }
   if (metadata != nullptr && peer.feature_level < metadata->feature_level) {
     return denied(Name(peer.node) + " runs a program that knows feature levels up to " +
@@ -245,7 +245,7 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
   if (!self.cluster_id.IsZero() && self.cluster_id != peer.cluster_id) {
     return denied(Name(peer.node) + " belongs to cluster " + peer.cluster_id.ToString() + ", " +
                   Name(self.node) + " to " + self.cluster_id.ToString() +
-                  ": correct cluster.founders, or the data_dir of one of them");
+                  ": correct cluster.seed_nodes, or the data_dir of one of them");
   }
   if (metadata != nullptr && !metadata->cluster_id.IsZero()) {
     const NodeInfo* known = metadata->FindNode(peer.node);
@@ -264,7 +264,7 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
   const SeedDisk* seed_node = Find(self.seed_disks, peer.node);
   if (seed_node != nullptr && seed_node->disk_id != peer.disk_id) {
     return denied(Name(peer.node) + " has another disk than the one that " + Name(self.node) +
-                  " founds a cluster with");
+                  " bootstraps a cluster with");
   }
   return {};
 }

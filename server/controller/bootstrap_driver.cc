@@ -97,14 +97,14 @@ void BootstrapDriver::Impl::OnReply(uint64_t of_round, NodeId from, const Result
       LearnMembers(*answer);
       answers[from] = *std::move(answer);
     } else {
-      log::Warn("founding answer refused from={} error=\"{}\"", from.value(),
+      log::Warn("bootstrap answer refused from={} error=\"{}\"", from.value(),
                 answer.error().message);
     }
   }
   if (--unanswered == 0) DecideRound();
 }
 
-/// The controller's leader, at whom this node must register, may be none of the seed_nodes.
+/// The controller's leader, at whom this node must register, may be none of the seed nodes.
 void BootstrapDriver::Impl::LearnMembers(const ProbeAnswer& answer) {
   if (answer.metadata_version == 0) return;
   for (const SeedNode& member : answer.seed_nodes) {
@@ -131,7 +131,7 @@ void BootstrapDriver::Impl::DecideRound() {
           : seed_disks.DecideRound(answers);
   if (const auto* wait = std::get_if<BootstrapWait>(&decision)) {
     if (waits.Note("", executor.NowUs()) == 0) return;
-    log::Info("waiting to found or join a cluster node={} reason=\"{}\"", identity.node.value(),
+    log::Info("waiting to bootstrap or join a cluster node={} reason=\"{}\"", identity.node.value(),
               wait->why);
     return;
   }
@@ -146,7 +146,7 @@ void BootstrapDriver::Impl::FinishFound(BootstrapStart found) {
     return Finish(saved.error());
   }
   identity.seed_disks = std::move(found.seed_nodes);
-  log::Info("founding a cluster node={} founders={}", identity.node.value(),
+  log::Info("bootstrapping a cluster node={} seed_nodes={}", identity.node.value(),
             identity.seed_disks.size());
   if (found.cluster_id.IsZero()) return Finish(identity);
   SaveCluster(found.cluster_id);

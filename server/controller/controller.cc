@@ -272,8 +272,8 @@ void Controller::Impl::EndIfForgotten() {
 void Controller::Impl::EndForgotten() {
   const std::string name = "node " + std::to_string(options.self.id.value());
   context.host.OnRefused(
-      {ErrorCode::kPermissionDenied,
-       name + " was removed from the cluster and holds nothing any more: its data_dir can go"});
+      {ErrorCode::kPermissionDenied, name + " was removed from the cluster and holds nothing any "
+                                            "more: its data_dir can be deleted"});
 }
 
 void Controller::Impl::PostMaintenance() {

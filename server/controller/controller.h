@@ -51,8 +51,8 @@ class ControllerGroup {
 class ControllerHost {
  public:
   virtual ~ControllerHost() = default;
-  /// Each new metadata. The node publishes it, tells transport and reconciler, and stores the
-  /// cluster id.
+  /// Each new metadata version. The node publishes it, tells transport and reconciler, and stores
+  /// the cluster id.
   virtual void OnMetadata(ClusterMetadataPtr metadata) = 0;
   /// Once: Controller::is_current() holds from now on.
   virtual void OnCurrent() = 0;

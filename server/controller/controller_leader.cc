@@ -94,7 +94,7 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
     if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
     return done(std::move(answer));
   }
-  // The first topic may be asked for before the next look at the maintenance.
+  // The first topic may be asked for before the next round of maintenance.
   if (NeverHeldATopic(metadata())) FinalizeIfDue();
   Result<record::Body> body =
       std::visit([this](const auto& asked) { return Plan(asked); }, request);
@@ -153,7 +153,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
   }
   if (request.name == kGroupsTopic) {
     return OwnTopic("the topic '" + request.name +
-                    "' is the cluster's own: it is made at the first use of consumer groups");
+                    "' is internal: it is created at the first use of consumer groups");
   }
   const int32_t replication_factor = request.assignment.empty()
                                          ? request.replication_factor
@@ -219,7 +219,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
   TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
   if (topic->kind == TopicKind::kGroups) {
     return OwnTopic("the partitions of '" + request.topic +
-                    "' cannot become more: consumer groups would lose their place");
+                    "' cannot be increased: consumer groups would lose their place");
   }
   const auto present = static_cast<int32_t>(topic->partitions.size());
   if (request.total <= present) {
@@ -352,9 +352,9 @@ void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done
     std::optional<Result<int64_t>> outcome = machine_.TakeOutcome(id);
     if (outcome) return done(*std::move(outcome));
     if (!proposed.ok()) return done(proposed.error());
-    done(Error{ErrorCode::kTimeout,
-               "the controller decided, but not where it was asked: look whether "
-               "the change was made"});
+    done(Error{
+        ErrorCode::kTimeout,
+        "the controller applied the request on another node: check whether the change was made"});
   });
 }
 
@@ -364,7 +364,8 @@ void ControllerLeader::DoMaintenance(bool news) {
   if (!group_.IsReadyLeader()) return;
   AdjustMembership();
   FinalizeIfDue();
-  // A refused record makes metadata too: it must not be tried again at once because of that.
+  // A refused record makes a metadata version too: it must not be tried again at once because of
+  // that.
   if (state_->task_under_way || (news && state_->task_failed)) return;
   std::optional<record::Body> task = NextTask();
   if (!task) return;
@@ -373,7 +374,7 @@ void ControllerLeader::DoMaintenance(bool news) {
     state->task_under_way = false;
     state->task_failed = !outcome.ok();
     if (!outcome.ok()) {
-      log::Info("controller chore put off reason=\"{}\"", outcome.error().message);
+      log::Info("controller maintenance postponed reason=\"{}\"", outcome.error().message);
     }
   });
 }
@@ -403,7 +404,7 @@ void ControllerLeader::FinalizeIfDue() {
   Propose(record::SetFeatureLevel{upgrade.next}, [state = state_](const Result<int64_t>& outcome) {
     state->upgrade_under_way = false;
     if (!outcome.ok()) {
-      log::Info("finalizing put off reason=\"{}\"", outcome.error().message);
+      log::Info("finalizing postponed reason=\"{}\"", outcome.error().message);
     }
   });
 }
@@ -413,7 +414,8 @@ std::optional<record::Body> ControllerLeader::NextTask() {
   if (metadata().cluster_id.IsZero()) {
     if (options_.seed_disks.empty()) return std::nullopt;
     const Uuid cluster_id = Uuid::Make(random_);
-    log::Info("founding cluster={} founders={}", cluster_id.ToString(), options_.seed_disks.size());
+    log::Info("bootstrapping cluster={} seed_nodes={}", cluster_id.ToString(),
+              options_.seed_disks.size());
     return record::FoundCluster{cluster_id, options_.seed_disks};
   }
   const std::vector<Candidate> candidates = FitCandidates();
@@ -438,7 +440,7 @@ std::optional<record::Body> ControllerLeader::NextTask() {
   std::vector<record::ReplicaChange> changes =
       PlanFillUp(metadata(), candidates, kChangesPerRecord);
   if (changes.empty()) return std::nullopt;
-  log::Info("filling up partitions={}", changes.size());
+  log::Info("adding missing replicas partitions={}", changes.size());
   return record::ChangeReplicas{std::move(changes)};
 }
 
@@ -457,13 +459,13 @@ void ControllerLeader::AdjustMembership() {
     group_.ProposeMembership(propose->target, [state = state_](Status proposed) {
       state->membership_change_under_way = false;
       if (!proposed.ok()) {
-        log::Info("controller membership change put off reason=\"{}\"", proposed.error().message);
+        log::Info("controller membership change postponed reason=\"{}\"", proposed.error().message);
       }
     });
   } else if (const auto* transfer = std::get_if<StepTransfer>(&step)) {
     const Status handed_over = group_.TransferLeadership(transfer->to);
     if (!handed_over.ok()) {
-      log::Info("controller handover put off reason=\"{}\"", handed_over.error().message);
+      log::Info("controller handover postponed reason=\"{}\"", handed_over.error().message);
     }
   }
 }

@@ -20,7 +20,7 @@ namespace jangada::server {
 
 class ControllerLeader {
  public:
-  /// Partitions changed by one record of a task.
+  /// Partitions changed by one record of a maintenance task.
   static constexpr size_t kChangesPerRecord = 100;
 
   ControllerLeader(const Controller::Options& options, const Controller::Context& context,

@@ -21,7 +21,7 @@ namespace jangada::server {
 class MachineListener {
  public:
   virtual ~MachineListener() = default;
-  /// A new metadata; also once after each restored checkpoint.
+  /// A new version of the metadata; also once after each restored checkpoint.
   virtual void OnMetadata(ClusterMetadataPtr metadata) = 0;
   /// This node leads group 0 and may serve (true), or no longer leads it (false).
   virtual void OnLeading(bool ready) = 0;

@@ -23,7 +23,7 @@ struct Candidate {
   std::string rack;
 };
 
-/// The candidates of metadata among `fit` nodes, sorted by id.
+/// The candidates in the metadata among `fit` nodes, sorted by id.
 std::vector<Candidate> Candidates(const ClusterMetadata& metadata, const std::vector<NodeId>& fit);
 
 using Assignment = std::vector<std::vector<NodeId>>;  // the replicas of some partitions
@@ -40,7 +40,7 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
 record::ReplicaChange ChangeTo(const PartitionInfo& partition, std::vector<NodeId> replicas);
 
 /// For every partition that has `node`: another node in its place where one is free, one that is
-/// leaving where no other is (what it was to make space for may never come), none where not. A
+/// leaving where no other is (its replacement may never come), none where not. A
 /// partition whose only replica it is and for which no other node is free stays as it is.
 std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
                                                const std::vector<Candidate>& candidates,

@@ -1,4 +1,4 @@
-// Reconciler: makes this node's replicas what the cluster metadata says. Diffs each new metadata
+// Reconciler: makes this node's replicas what the cluster metadata says. Diffs each new version
 // against what runs here, moves the memberships of the groups led here towards the desired
 // replicas, and gives leaderships back to preferred leaders, gently, or away while this node's disk
 // is full. Soft state only: a restart starts over from metadata and disk. Runs on the controller's
@@ -52,10 +52,10 @@ class LocalReplicas {
 class ReconcilerFront {
  public:
   virtual ~ReconcilerFront() = default;
-  /// This node's disk. Metadata in which it has another one are of a past that this disk had no
+  /// This node's disk. Metadata in which it has another one is of a past that this disk had no
   /// part in.
   virtual Uuid disk_id() const = 0;
-  /// Last index of group 0's log on this disk when the node started. Metadata before it are
+  /// Last index of group 0's log on this disk when the node started. Metadata before it is
   /// replayed history: what this node did then must not be done again (a group that it erased must
   /// not be bootstrapped).
   virtual uint64_t replay_until() const = 0;

@@ -370,7 +370,7 @@ Error Unsupported(const std::string& what) {
 }
 
 Error Corrupt(const std::string& what) {
-  return {ErrorCode::kDataCorrupt, what + " is damaged: its bytes are none that jangada writes"};
+  return {ErrorCode::kDataCorrupt, what + " is damaged: it cannot be decoded"};
 }
 
 /// A kind of topic from the future: its partitions would be run as what they are not.

@@ -1,4 +1,4 @@
-// Coordinator: one shard of the consumer groups on this node: a Replica whose log results in groups
+// Coordinator: one shard of the consumer groups on this node: a Replica whose log holds groups
 // and committed offsets (CoordinatorState). Where it leads, it also holds the live groups: their
 // sessions and rebalances are soft state that begins anew with each leader, from what the log says
 // of them, so that members whose sessions allow it don't notice the change.

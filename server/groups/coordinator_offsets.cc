@@ -258,7 +258,7 @@ void Coordinator::DropDeletedTopics() {
     metadata_looked_at_ = metadata->version;
     return;
   }
-  log::Info("offsets of deleted topics go group={} topics={}", options_.replica.group.value(),
+  log::Info("removing offsets of deleted topics group={} topics={}", options_.replica.group.value(),
             gone.size());
   Propose(DropTopics{{gone.begin(), gone.end()}}, [](GroupError) {});
 }

@@ -163,8 +163,7 @@ Status CoordinatorState::Restore(std::string_view state) {
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,
-        "a checkpoint of consumer groups is damaged; the replica must be refilled from its "
-        "peers"};
+        "a checkpoint of consumer groups is damaged; the replica must be repaired from its peers"};
   }
   for (const auto& [id, group] : restored.groups_) {
     restored.bytes_ += kOverhead + id.size() + SizeOf(group.record);

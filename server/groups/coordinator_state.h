@@ -34,7 +34,7 @@ class CoordinatorState {
   const KeptGroup* Find(const std::string& group) const;
   const OffsetRecord* FindOffset(const std::string& group, const TopicPartition& where,
                                  const Uuid& topic_id) const;
-  /// Of the newest cluster metadata that topics of commits were looked up in. Whoever serves
+  /// Of the newest metadata version that topics of commits were looked up in. Whoever serves
   /// offsets must know it, or a later one: else a topic that it misses may merely be new.
   uint64_t metadata_version() const { return metadata_version_; }
   /// What the state takes in memory and in a checkpoint, about.

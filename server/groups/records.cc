@@ -21,7 +21,7 @@ template <size_t kKind = 0>
 Result<Command> DecodeBody(size_t kind, std::string_view bytes) {
   if constexpr (kKind == std::variant_size_v<Command>) {
     return Error{ErrorCode::kUnsupportedVersion,
-                 "the log of a shard of consumer groups has a command that this program does not "
+                 "the log of a consumer offsets partition has a command that this program does not "
                  "know; run the version that wrote it"};
   } else {
     if (kind != kKind) return DecodeBody<kKind + 1>(kind, bytes);
@@ -30,7 +30,7 @@ Result<Command> DecodeBody(size_t kind, std::string_view bytes) {
     reader(body);
     if (reader.AtEnd()) return Command(std::move(body));
     return Error{ErrorCode::kDataCorrupt,
-                 "the log of a shard of consumer groups has a command that can't be read"};
+                 "the log of a consumer offsets partition has a command that can't be read"};
   }
 }
 
@@ -68,14 +68,14 @@ Result<Command> DecodeCommand(std::string_view bytes) {
   const int64_t version = in.Varint();
   if (in.ok() && version != kCommandVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
-                 "the log of a shard of consumer groups has a command of version " +
+                 "the log of a consumer offsets partition has a command of version " +
                      std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
   }
   const int64_t kind = in.Varint();
   if (!in.ok()) {
     return Error{ErrorCode::kDataCorrupt,
-                 "the log of a shard of consumer groups has a command that can't be read"};
+                 "the log of a consumer offsets partition has a command that can't be read"};
   }
   return DecodeBody(static_cast<size_t>(kind), bytes.substr(bytes.size() - in.remaining()));
 }

@@ -121,8 +121,9 @@ Status CheckProduce(const v1::ProduceRequest& request) {
   }
   for (const auto& record : request.records()) {
     if (record.has_timestamp_ms() && record.timestamp_ms() < 0) {
-      return Invalid(Field("timestamp_ms", record.timestamp_ms()) +
-                     "it must be 0 or more (milliseconds since 1970); leave it out for now.");
+      return Invalid(
+          Field("timestamp_ms", record.timestamp_ms()) +
+          "it must be 0 or more (milliseconds since 1970); leave it out for the current time.");
     }
   }
   TRY(CheckProducer(request));

@@ -17,23 +17,21 @@ Error ErrorOf(GroupError error, const std::string& group) {
                   "again shortly."};
     case GroupError::kNotAvailable:
       return {ErrorCode::kUnavailable,
-              the_group + " has no coordinator just now: nothing was done; try again shortly."};
+              the_group + " has no coordinator: nothing was done; try again shortly."};
     case GroupError::kTimeout:
       return {ErrorCode::kTimeout, "Whether the change of the consumer group " + Quoted(group) +
-                                       " was written is not known; to repeat it does no harm."};
+                                       " was written is not known; it is safe to retry."};
     case GroupError::kUnknownMember:
       return {ErrorCode::kFailedPrecondition,
               the_group +
-                  " has members, and this is none of them (any more): join it, or wait "
+                  " has members, and the caller is not one of them (any more): join it, or wait "
                   "until it is empty."};
     case GroupError::kIllegalGeneration:
       return {ErrorCode::kFailedPrecondition,
               the_group + " went on without this member: its partitions may have another reader."};
     case GroupError::kRebalanceInProgress:
       return {ErrorCode::kFailedPrecondition,
-              the_group +
-                  " is deciding anew who reads what: this member has no partitions just "
-                  "now."};
+              the_group + " is rebalancing: this member has no partitions."};
     case GroupError::kFencedInstance:
       return {ErrorCode::kFailedPrecondition,
               "Another process has joined the consumer group " + Quoted(group) +
@@ -52,14 +50,13 @@ Error ErrorOf(GroupError error, const std::string& group) {
       return {ErrorCode::kInvalidArgument,
               "session_timeout_ms lies outside the bounds of this cluster."};
     case GroupError::kGroupFull:
-      return {ErrorCode::kFailedPrecondition, the_group + " has as many members as it may have."};
+      return {ErrorCode::kFailedPrecondition, the_group + " has reached its member limit."};
     case GroupError::kMetadataTooLarge:
       return {ErrorCode::kInvalidArgument, "The metadata of an offset may have at most " +
                                                std::to_string(kMaxOffsetMetadataBytes) + " bytes."};
     case GroupError::kTooLarge:
-      return {ErrorCode::kFailedPrecondition, "What is to be kept of the consumer group " +
-                                                  Quoted(group) +
-                                                  " is more than its coordinator may keep."};
+      return {ErrorCode::kFailedPrecondition, "The state of the consumer group " + Quoted(group) +
+                                                  " exceeds the size limit of its coordinator."};
     case GroupError::kUnknownTopic:
       return {ErrorCode::kUnknownTopic, "There is no such partition."};
     case GroupError::kGroupNotFound:

@@ -80,7 +80,7 @@ void GroupMember::OnRequest(v1::GroupMemberRequest request) {
       return Join();
     case v1::GroupMemberRequest::kLeave: leaving_ = true; return Leave();
     case v1::GroupMemberRequest::MESSAGE_NOT_SET:
-      return End(Refusal("A message of the stream says nothing that this node knows."));
+      return End(Refusal("A message of the stream has a type that this node does not know."));
   }
 }
 
@@ -299,7 +299,7 @@ void GroupMember::OnSynced(const SyncedGroup& synced) {
   }
   auto partitions = groups::DecodeAssignment(synced.assignment);
   if (!partitions) {
-    return End(Error{ErrorCode::kInternal, "What this member was assigned can't be read."});
+    return End(Error{ErrorCode::kInternal, "The assignment of this member cannot be decoded."});
   }
   if (!std::exchange(resuming_, false)) return FetchOffsets(std::move(*partitions));
   broker_.groups().Describe(group_,

@@ -56,15 +56,15 @@ std::string Sentence(const ReplicaVerdict& replica) {
     return name + "'s disk has hung for " + std::to_string(replica.disk_stalled_ms / 1000) + " s";
   }
   switch (replica.condition) {
-    case v1::REPLICA_NODE_UNKNOWN: return name + " is none of the cluster's nodes";
+    case v1::REPLICA_NODE_UNKNOWN: return name + " is not one of the cluster's nodes";
     case v1::REPLICA_NODE_DEAD: return name + " is dead";
-    case v1::REPLICA_REFILLING: return name + "'s copy was damaged and is being refilled";
+    case v1::REPLICA_REFILLING: return name + "'s copy was damaged and is being repaired";
     case v1::REPLICA_DISK_FULL: return name + "'s disk is full";
     case v1::REPLICA_JOINING: return name + " is being added";
     case v1::REPLICA_NOT_HEARD: return name + "'s replica does not answer its leader";
     case v1::REPLICA_CATCHING_UP:
       return name + " is catching up, " + std::to_string(replica.lag_entries) + " entries behind";
-    default: return name + " is whole";
+    default: return name + " is in sync";
   }
 }
 

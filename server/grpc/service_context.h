@@ -46,7 +46,8 @@ inline Error Throttled(ServiceContext& shared) {
 }
 
 inline Error Stopping() {
-  return {ErrorCode::kShuttingDown, "This node is stopping: go on at another node of the cluster."};
+  return {ErrorCode::kShuttingDown,
+          "This node is stopping: continue on another node of the cluster."};
 }
 
 }  // namespace jangada::server::grpc_api

@@ -122,8 +122,7 @@ Error ErrorFrom(const grpc::Status& status, bool reached_wire) {
     case grpc::StatusCode::CANCELLED:
       if (!reached_wire) {
         return {ErrorCode::kUnavailable,
-                "The partition's leader cannot be reached just now: nothing was done; try again "
-                "shortly."};
+                "The partition's leader cannot be reached: nothing was done; try again shortly."};
       }
       return {ErrorCode::kTimeout,
               "The partition's leader did not answer, or the connection to it broke: whether it "

@@ -44,7 +44,7 @@ void AddNode(const NodeStats& stats, Families& out) {
         "By how much this node's clock is ahead of most nodes'; negative: behind.")
       .Add(Number(stats.clock_ahead_ms) / kMillisPerSecond);
   Family& connections =
-      Gauge(out, "jangada_connections", "Established connections to each of the node's doors.");
+      Gauge(out, "jangada_connections", "Established connections to each of the node's listeners.");
   for (const auto& [api, count] : stats.connections) {
     connections.Add({{"door", api}}, Number(count));
   }
@@ -135,11 +135,12 @@ void AddDamage(const NodeStats& stats, Families& out) {
           "Times that a replica of this node was found damaged, at its start or later.")
       .Add(Number(stats.replicas.counters.damage_found));
   Counter(out, "jangada_refills_started_total",
-          "Damaged replicas of this node whose refill from their peers began.")
+          "Damaged replicas of this node whose repair from their peers began.")
       .Add(Number(stats.repairs.started));
-  Counter(out, "jangada_refills_ended_total", "Damaged replicas of this node that are whole again.")
+  Counter(out, "jangada_refills_ended_total",
+          "Damaged replicas of this node that have been repaired.")
       .Add(Number(stats.repairs.ended));
-  Gauge(out, "jangada_replicas_refilling", "Replicas of this node that are being refilled now.")
+  Gauge(out, "jangada_replicas_refilling", "Replicas of this node that are being repaired now.")
       .Add(Number(stats.repairs.now));
   Counter(out, "jangada_store_damaged_entries_total",
           "Entries that failed their checks when the store read them.")
@@ -199,7 +200,8 @@ void AddStore(const NodeStats& stats, Families& out) {
       .Add(Number(writer.group_writes));
   Counter(out, "jangada_store_written_bytes_total", "Bytes of those writes.")
       .Add(Number(writer.written_bytes));
-  Counter(out, "jangada_store_refused_writes_total", "Writes refused for want of room on the disk.")
+  Counter(out, "jangada_store_refused_writes_total",
+          "Writes refused for lack of space on the disk.")
       .Add(Number(writer.refused_writes));
   Counter(out, "jangada_store_dropped_bytes_total", "Bytes of entries that were trimmed or erased.")
       .Add(Number(writer.dropped_bytes));
@@ -261,7 +263,7 @@ void AddTransport(const TransportStats& transport, Families& out) {
       family.Add(PeerLabel(peer), Number(uint64_t{traffic.*field}));
     }
   };
-  each(Gauge(out, "jangada_peer_lanes", "Of three connections to the peer: those that stand."),
+  each(Gauge(out, "jangada_peer_lanes", "Established connections to the peer, out of three."),
        &PeerTraffic::connected);
   each(Counter(out, "jangada_peer_connects_total", "Connections to the peer that came up."),
        &PeerTraffic::connections);
@@ -281,7 +283,7 @@ void AddTransport(const TransportStats& transport, Families& out) {
   Counter(out, "jangada_peer_messages_dropped_total",
           "Messages for peers that were out of reach, or whose queue was full.")
       .Add(Number(transport.messages_dropped));
-  Counter(out, "jangada_peer_messages_malformed_total", "Messages of peers that made no sense.")
+  Counter(out, "jangada_peer_messages_malformed_total", "Invalid messages received from peers.")
       .Add(Number(transport.messages_malformed));
 }
 
@@ -314,7 +316,7 @@ void AddGrpc(const GrpcStats& api, Families& out) {
   Gauge(out, "jangada_produce_in_flight_bytes", "Produce requests received and not answered.")
       .Add(Number(api.produce_bytes));
   Gauge(out, "jangada_produce_in_flight_limit_bytes",
-        "The most of them; beyond it they are refused.")
+        "The limit on unanswered produce bytes; requests beyond it are refused.")
       .Add(Number(api.produce_limit_bytes));
   Gauge(out, "jangada_consume_in_flight_bytes",
         "Records fetched for Consume calls that their clients have not taken.")
@@ -362,8 +364,8 @@ void AddKafka(const KafkaStats& api, Families& out) {
   out.push_back(std::move(errors));
   out.push_back(std::move(latency));
   Counter(out, "jangada_kafka_unserved_requests_total",
-          "Requests of Kafka's clients of a key or version that is not served here, and what was "
-          "no request.")
+          "Requests of Kafka's clients of a key or version that is not served here, and input that "
+          "was not a request.")
       .Add(Number(api.unserved));
 }
 

@@ -180,7 +180,7 @@ asio::awaitable<bool> HttpServer::Impl::ServeOne(const std::shared_ptr<Connectio
     }
     HttpAnswer answer =
         too_large ? PlainAnswer(431, "The request's header is too large.\n")
-                  : PlainAnswer(400, "This is no HTTP/1.1 request: " + error.message() + ".\n");
+                  : PlainAnswer(400, "This is not an HTTP/1.1 request: " + error.message() + ".\n");
     co_await Write(connection, std::move(answer), nullptr);
     co_await Linger(connection);
     co_return false;

@@ -17,10 +17,10 @@ std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
   if (look.draining) return {"The node is being stopped."};
   if (look.disk_stalled_ms > 0) {
     return {"The disk has hung for " + std::to_string(look.disk_stalled_ms / 1000) +
-            " s: a write has not come back."};
+            " s: a write has not completed."};
   }
   if (!look.found_cluster) {
-    return {"The node has not found its cluster yet: is every founder running?"};
+    return {"The node has not found its cluster yet: is every seed node running?"};
   }
   if (!look.controller_known) {
     return {"The node knows no controller: are most of the nodes running?"};
@@ -32,7 +32,7 @@ std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
   }
   const ReplicaTally& tally = look.replicas;
   AddReplicas(reasons, tally, tally.missing, "have not started.");
-  AddReplicas(reasons, tally, tally.repairing, "were damaged and are being refilled.");
+  AddReplicas(reasons, tally, tally.repairing, "were damaged and are being repaired.");
   AddReplicas(reasons, tally, tally.leaderless, "know no leader.");
   AddReplicas(reasons, tally, tally.behind, "have not caught up with their leaders.");
   return reasons;
@@ -44,7 +44,7 @@ void Readiness::Observe(const NodeLook& look, int64_t now_us) {
     wanting_since_us_ = -1;
     // A follower that has just come back believes itself whole until its leader's first append.
     if (!ready_ && ++good_looks_ < kGoodLooks) {
-      reasons_ = {"The node has caught up, and is looked at once more."};
+      reasons_ = {"The node has caught up, and waits for one more readiness check."};
       return;
     }
     ready_ = true;

@@ -120,8 +120,8 @@ void ConnectionAcceptor::AwaitDescriptors() {
     const std::lock_guard lock(mutex_);
     if (const uint64_t times = notices_.Note("no descriptors", NowUs())) {
       log::Error(
-          "no file descriptor is left for connections to the {} port; raise the limit ("
-          "ulimit -n) strangers={} times={}",
+          "no file descriptor is left for connections to the {} port; raise the limit (ulimit -n) "
+          "unauthenticated={} times={}",
           options_.name, pending_.size(), times);
     }
     while (!pending_.empty()) Cut(pending_.begin(), "no file descriptor is left");
@@ -145,9 +145,9 @@ void ConnectionAcceptor::Remember(int fd) {
     Cut(std::find_if(
             pending_.begin(), pending_.end(),
             [&](const PendingConnection& pending) { return pending.far_end.first == end->first; }),
-        "too many of its address have not said who they are");
+        "too many unauthenticated connections from its address");
   } else if (pending_.size() >= options_.pending) {
-    Cut(pending_.begin(), "too many have not said who they are");
+    Cut(pending_.begin(), "too many unauthenticated connections");
   }
   pending_.push_back({.fd = fd, .far_end = *end, .since_us = NowUs()});
   by_far_end_[*end] = std::prev(pending_.end());
@@ -247,7 +247,7 @@ void ConnectionAcceptor::Forget(PendingConnections::iterator pending) {
 
 void ConnectionAcceptor::CutLate(int64_t now_us) {
   while (!pending_.empty() && now_us - pending_.front().since_us >= options_.patience_us) {
-    Cut(pending_.begin(), "it has not said who it is in time");
+    Cut(pending_.begin(), "it did not identify itself in time");
   }
 }
 

@@ -35,7 +35,7 @@ const char* LooksLike(Spoken spoken) {
     case Spoken::kKafka: return "it looks like Kafka's protocol";
     case Spoken::kUnknown: break;
   }
-  return "it is nothing that is known here";
+  return "its protocol is unknown";
 }
 
 std::string AnswerTo(Spoken spoken, const std::string& sentence) {

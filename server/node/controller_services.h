@@ -75,7 +75,7 @@ class ControllerServices final : public ControllerGroup,
   void OnPeerUnreachable(NodeId peer, bool refused);
   void OnPeerStatus(const NodeStatus& status);
   void OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply);
-  /// Tells the metadata's holder whether it is current. Now and then: a leader may be lost without
+  /// Tells the metadata cache whether it is current. Now and then: a leader may be lost without
   /// a change of role.
   void NoteCurrency();
   /// A partition's leadership changed here.

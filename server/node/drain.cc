@@ -34,7 +34,7 @@ void FinishRound(const std::shared_ptr<Rounds>& rounds, size_t led) {
     executor.After(Drain::kRoundUs, [rounds] { RunRound(rounds); });
     return;
   }
-  if (led > 0) log::Warn("stops while it leads groups={}", led);
+  if (led > 0) log::Warn("stopping while still the leader groups={}", led);
   rounds->done();
 }
 

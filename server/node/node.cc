@@ -40,7 +40,7 @@ size_t ShardCount(const Config& config) {
 
 std::vector<NodeOption> OptionsOf(const Config& config) {
   std::vector<NodeOption> options;
-  for (ConfigOption& option : DescribeConfig(config)) {
+  for (ConfigOption& option : DescribeConfigWithAliases(config)) {
     options.push_back({.key = std::move(option.key),
                        .value = std::move(option.value),
                        .default_value = std::move(option.default_value),
@@ -146,7 +146,7 @@ Status Node::Impl::Start() {
   TRY_ASSIGN(std::vector<storage::GroupState> loaded, store->Load());
   for (const storage::GroupState& state : loaded) {
     if (!state.damaged) continue;
-    log::Warn("replica is damaged and will be refilled from its peers group={} last={}",
+    log::Warn("replica is damaged and will be repaired from its peers group={} last={}",
               state.group.value(), state.last.index);
   }
   log::Info("opened data folder path={} node={} disk={} groups={}", config.data_dir, config.node.id,

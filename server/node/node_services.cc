@@ -65,7 +65,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
       [this] { OnStatusRound(); });
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
   dispatcher_.Attach(*replicas_, *publisher_, *broker_,
-                 [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); });
+                     [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); });
 }
 
 void NodeServices::OnStatusRound() {
@@ -80,7 +80,7 @@ std::map<NodeId, NodeView> NodeServices::LookAtNodes() {
   std::map<NodeId, NodeView> nodes =
       controller_services_->liveness().Nodes(controller_shard().NowUs());
   nodes[config_.self()] = {.live = true, .condition = publisher_->Condition()};
-  // The metadata that is old may know too few nodes.
+  // Old metadata may know too few nodes.
   clocks_->Look(
       &nodes, controller_services_->controller().is_current() ? metadata_.Get()->nodes.size() : 0);
   return nodes;
@@ -144,7 +144,7 @@ void NodeServices::CheckIfInSyncAgain() {
     if (!whole) return;
     store_->ForgetLostGroups(next, controller_shard(), [this](const Status& status) {
       if (!status.ok()) return Fatal(status.error());
-      log::Info("every replica of this node is whole again node={}", config_.node.id);
+      log::Info("every replica of this node is in sync again node={}", config_.node.id);
     });
   });
 }

@@ -79,7 +79,7 @@ void StatusPublisher::LogRoom(const storage::LogStore::Usage& usage) {
   if (usage.accepts_produce == had_room_) return;
   had_room_ = usage.accepts_produce;
   if (had_room_) {
-    log::Info("disk has room again; produce is accepted free_bytes={}", usage.disk_free_bytes);
+    log::Info("disk has space again; produce is accepted free_bytes={}", usage.disk_free_bytes);
   } else {
     log::Error(
         "disk has less free space than storage.min_free_bytes or than the store may need itself; "
@@ -100,8 +100,8 @@ void StatusPublisher::LogStall(const storage::LogStore::Usage& usage) {
   if (stalled) {
     stalled_since_us_ = now_us - usage.writing_us;
     log::Error(
-        "disk hangs: a write has not come back for longer than raft.disk_stall_ms; what this node "
-        "leads goes to others writing_ms={}",
+        "disk hangs: a write has not completed for longer than raft.disk_stall_ms; leadership "
+        "moves to other nodes writing_ms={}",
         usage.writing_us / 1000);
   } else {
     log::Warn("disk works again hung_ms={}", (now_us - *stalled_since_us_) / 1000);

@@ -108,7 +108,7 @@ class Partition final : public ReplicatedLog {
   int64_t log_start_offset() const;
 
  private:
-  /// The state machine that the replica owns: it applies, and tells the partition.
+  /// The state machine that the replica owns: it applies entries and tells the partition.
   class Machine;
 
   struct Fetch {

@@ -125,7 +125,7 @@ void Partition::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries
 }
 
 void Partition::AnswerNobody(Fetch fetch) {
-  fetch.done(Error{ErrorCode::kTimeout, "the fetch was given up before there were records"});
+  fetch.done(Error{ErrorCode::kTimeout, "the fetch was cancelled before there were records"});
 }
 
 // ---- list offsets ----

@@ -18,7 +18,7 @@ constexpr uint8_t kExpireProducers = 2;
 
 Error Damaged() {
   return {ErrorCode::kDataCorrupt,
-          "a partition's checkpoint is damaged; the replica must be refilled from its peers"};
+          "a partition's checkpoint is damaged; the replica must be repaired from its peers"};
 }
 
 }  // namespace

@@ -79,7 +79,7 @@ void Partition::RefuseWaiting() {
   for (const ValidBatch& batch : std::exchange(waiting_, {})) {
     batch.call->Answer(
         Error{ErrorCode::kNotLeader,
-              "this node leads the partition no longer: nothing was written; ask its leader"});
+              "this node no longer leads the partition: nothing was written; ask its leader"});
   }
 }
 

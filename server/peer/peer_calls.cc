@@ -128,7 +128,7 @@ Result<Bytes> PeerCalls::Interpret(const grpc::Status& status, Pending& pending)
   if (!pending.answer.error_code().empty()) return wire::DecodeError(pending.answer);
   const std::optional<PeerIdentity> peer = wire::DecodeIdentity(pending.answer.identity());
   if (!peer)
-    return Error{ErrorCode::kUnsupportedVersion, "an answer that does not say whose it is"};
+    return Error{ErrorCode::kUnsupportedVersion, "an answer that does not identify its sender"};
   TRY(context_.Judge(*peer));
   if (peer->node != pending.to) {
     return Error{ErrorCode::kPermissionDenied, "where " + node + " should be answers node " +

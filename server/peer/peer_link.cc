@@ -45,7 +45,7 @@ void PeerLink::Start() {
 void PeerLink::Stop(Callback<> on_stopped) {
   CHECK(!stopped_);
   stopped_ = true;
-  SetUnavailable("node " + std::to_string(peer_.value()) + " is no peer of this node any more");
+  SetUnavailable("node " + std::to_string(peer_.value()) + " is no longer a peer of this node");
   for (ConnectionClass kind : kConnectionClasses) {
     Connection& connection = state(kind);
     context_.executor.Cancel(std::exchange(connection.redial_timer, 0));
@@ -169,7 +169,7 @@ Status PeerLink::JudgeReply(const v1::PeerHelloReply& reply, const Endpoint& add
   const std::optional<PeerIdentity> peer = wire::DecodeIdentity(reply.identity());
   if (!peer) {
     return Error{ErrorCode::kUnsupportedVersion,
-                 "what answers at " + address.ToString() + " does not say which node it is"};
+                 "the process at " + address.ToString() + " does not say which node it is"};
   }
   if (peer->protocol_version == context_.identity().protocol_version && peer->node != peer_) {
     return Error{ErrorCode::kPermissionDenied, "at " + address.ToString() + " answers node " +
@@ -235,7 +235,7 @@ void PeerLink::OnEnd(ConnectionClass kind, uint64_t attempt, const grpc::Status&
 
 void PeerLink::OnLost(ConnectionClass kind, const grpc::Status& status) {
   Connection& connection = state(kind);
-  log::Info("peer stream lost peer={} lane={} reason=\"{}\"", peer_.value(),
+  log::Info("peer stream lost peer={} connection={} reason=\"{}\"", peer_.value(),
             ConnectionClassName(kind), status.error_message());
   // What waits belongs to a conversation that has a gap now; what comes from here on waits for the
   // next.

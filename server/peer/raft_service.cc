@@ -86,7 +86,8 @@ class RaftService::Stream final
     const Result<PeerIdentity> judged =
         JudgeCaller(context_, frame_.hello().from(), frame_.hello().to());
     if (judged.ok() && !wire::DecodeConnectionClass(frame_.hello().lane())) {
-      return Refuse({ErrorCode::kUnsupportedVersion, "the hello names no lane that is known here"});
+      return Refuse(
+          {ErrorCode::kUnsupportedVersion, "the hello names an unknown connection class"});
     }
     if (!judged.ok()) return Refuse(judged.error());
     peer_ = *judged;
@@ -143,7 +144,7 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
     Reply(Reply&&) = default;
     ~Reply() {
       if (question_ == nullptr) return;
-      question_->Answer(Error{ErrorCode::kTimeout, "the peer let the question go unanswered"});
+      question_->Answer(Error{ErrorCode::kTimeout, "the peer did not answer the request"});
     }
     void operator()(Result<Bytes> result) {
       if (const auto question = std::move(question_)) question->Answer(std::move(result));
@@ -163,7 +164,7 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
       const int32_t from = question.from().node_id();
       const uint64_t times = NoteRefusal(context, from, "question " + judged.error().message);
       if (times > 0) {
-        log::Warn("peer question refused peer={} method={} times={} reason=\"{}\"", from,
+        log::Warn("peer request refused peer={} method={} times={} reason=\"{}\"", from,
                   question.method(), times, judged.error().message);
       }
       return Answer(judged.error());

@@ -23,7 +23,7 @@ raft::Position ReadPosition(ByteReader* in) {
 
 Error Damaged() {
   return {ErrorCode::kDataCorrupt,
-          "the state in a checkpoint is damaged; the group must be refilled from its peers"};
+          "the state in a checkpoint is damaged; the group must be repaired from its peers"};
 }
 
 }  // namespace

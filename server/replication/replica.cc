@@ -74,7 +74,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
                  "the log of group " + std::to_string(options_.group.value()) + " begins at " +
                      std::to_string(state.first_index) + " but its checkpoint says " +
                      std::to_string(base.index + 1) +
-                     "; remove the replica so that it is refilled"};
+                     "; remove the replica so that it is repaired"};
   }
   raft::Restored restored{.hard_state = state.hard_state,
                           .snapshot = next.base.meta,
@@ -351,7 +351,8 @@ void Replica::Append(raft::EntryType type, Bytes payload, int32_t record_count,
   if (const Status ready = CheckReadyLeader(); !ready.ok()) return done(ready.error());
   // Followers may commit without this disk, and faster than it writes.
   if (type == raft::EntryType::kRecords && context_.backlog.IsFull()) {
-    return done(Error{ErrorCode::kThrottled, "too much waits for this node's disk; try again"});
+    return done(
+        Error{ErrorCode::kThrottled, "too many writes wait for this node's disk; try again"});
   }
   Touch();
   const int64_t base_offset = next_offset_;

@@ -290,7 +290,7 @@ class Replica final : private HeartbeatMember {
       }
       if (!alive.expired()) OnDamaged(found.error());
       done(Error{ErrorCode::kNotLeader,
-                 "this replica's copy is damaged and is being refilled; try again shortly"});
+                 "this replica's copy is damaged and is being repaired; try again shortly"});
     };
   }
 

@@ -39,7 +39,7 @@ void Replica::TakeCheckpoint(Callback<Status> done) {
     return;
   }
   if (!MayCheckpoint()) {
-    if (done) done(Error{ErrorCode::kUnavailable, "the replica is being refilled or has stopped"});
+    if (done) done(Error{ErrorCode::kUnavailable, "the replica is being repaired or has stopped"});
     return;
   }
   checkpointing_ = true;
@@ -56,7 +56,7 @@ void Replica::TakeCheckpoint(Callback<Status> done) {
         if (!rows.ok()) return EndCheckpoint(rows.error());
         if (!CanCheckpoint()) {  // a checkpoint was installed meanwhile, or is about to be
           return EndCheckpoint(
-              Error{ErrorCode::kUnavailable, "the replica has just begun to be refilled"});
+              Error{ErrorCode::kUnavailable, "the replica has just begun to be repaired"});
         }
         WriteTrimmedCheckpoint(*rows);
       }));
@@ -131,7 +131,7 @@ void Replica::OnStoreError(const Error& error) {
 void Replica::OnDamaged(const Error& error) {
   if (phase_ != Phase::kRunning) return;
   log::Error(
-      "log is damaged; this replica stops voting and is refilled from its peers group={} "
+      "log is damaged; this replica stops voting and is repaired from its peers group={} "
       "reason=\"{}\"",
       options_.group.value(), error.message);
   StartAgain(error);
@@ -141,7 +141,7 @@ void Replica::OnDamaged(const Error& error) {
 /// as a crash would have done: terms and votes must not wait behind them until there is room.
 void Replica::OnNoRoom(const Error& error) {
   if (phase_ != Phase::kRunning) return;
-  log::Warn("no room for records; this replica starts again without them group={} reason=\"{}\"",
+  log::Warn("no space for records; this replica starts again without them group={} reason=\"{}\"",
             options_.group.value(), error.message);
   StartAgain(error);
 }

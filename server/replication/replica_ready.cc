@@ -84,7 +84,7 @@ void Replica::InstallSnapshot(const raft::Ready::Install& install, storage::Grou
   CheckpointState& state = opened->contents;
   state.base.meta.membership = install.meta.membership;
   ++counters_.checkpoints_installed;
-  log::Info("installing a checkpoint group={} log_begins_after={} folded_up_to={}",
+  log::Info("installing a checkpoint group={} log_begins_after={} applied_up_to={}",
             options_.group.value(), install.meta.last.index, state.applied.index);
   // The checkpoint of another leader may cover less than this machine has: the state at hand is
   // then the newer of two states of the same log.
@@ -126,7 +126,7 @@ void Replica::EndRepair(storage::GroupWrite* write) {
   write->clear_damaged = true;
   if (context_.batched_heartbeats != nullptr)
     context_.batched_heartbeats->NoteChange(options_.group);
-  log::Info("log is whole; this replica votes group={}", options_.group.value());
+  log::Info("log is in sync; this replica votes group={}", options_.group.value());
   if (!std::exchange(joining_, false)) observer_.OnRepair(options_.group, RepairEvent::kEnded);
 }
 
@@ -235,7 +235,7 @@ void Replica::SendCheckpoint(const raft::SendSnapshot& order,
   const Result<CheckpointState> state = DecodeCheckpointState(checkpoint.state);
   if (!state.ok()) return OnStoreError(state.error());
   const storage::Checkpoint at_base = AtBase(checkpoint, *state);
-  log::Info("sending a checkpoint group={} to={} log_begins_after={} folded_up_to={}",
+  log::Info("sending a checkpoint group={} to={} log_begins_after={} applied_up_to={}",
             options_.group.value(), order.to.value(), at_base.meta.last.index,
             state->applied.index);
   context_.transport.Send(options_.group, {.from = options_.raft.self,

@@ -100,8 +100,10 @@ void Replica::ContinueAlone(const LoneContinuation& order, Callback<Status> done
   Touch();
   if (raft_->TermAt(order.last.index + 1) == order.term) return done({});  // ordered before
   if (const Status status = CheckOrder(order); !status.ok()) return done(status);
-  log::Warn("this replica goes on alone, as ordered group={} term={} last={} begins_at={}",
-            options_.group.value(), order.term, order.last.index, order.begin_at.value_or(-1));
+  log::Warn(
+      "this replica continues as the only voter, as recovery requested group={} term={} last={} "
+      "begins_at={}",
+      options_.group.value(), order.term, order.last.index, order.begin_at.value_or(-1));
   // Of a damaged log a part is gone that the machine may have applied.
   Recovery recovery{
       .order = order, .keep_machine = !repairing_ && !order.begin_at, .done = std::move(done)};

@@ -57,7 +57,7 @@ TEST(HostPort, WhatIsNoneIsQuotedWithWhatToWrite) {
     ASSERT_FALSE(read.ok()) << text;
     EXPECT_EQ(read.error().code, ErrorCode::kInvalidArgument);
     EXPECT_THAT(read.error().message,
-                HasSubstr("'" + std::string(text) + "' is no address of a node"));
+                HasSubstr("'" + std::string(text) + "' is not the address of a node"));
     EXPECT_THAT(read.error().message, HasSubstr(advice));
   }
 }

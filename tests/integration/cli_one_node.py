@@ -349,7 +349,7 @@ class OneNodeTest(CliTest):
     def test_an_unreachable_node_is_named_with_what_to_do(self):
         for bootstrap, code, text in (("127.0.0.1:1", 4, "can't be reached (Connection refused); start it, or name "
                                        "others with -b; asked: 127.0.0.1:1 (-b)"),
-                                      ("nowhere", 2, "no address of a node")):
+                                      ("nowhere", 2, "not the address of a node")):
             ran = Cli(bootstrap).run("topic", "list", "--timeout", "500ms")
             self.assertEqual((ran.code, ran.out), (code, ""), ran)
             self.assertIn(text, ran.err)

@@ -24,7 +24,7 @@ class ThreeNodesTest(CliTest):
             else:
                 self.assertIn(f"node {to} leads partition 0",
                               self.table("partition transfer-leader", name, "0", str(to)))
-        self.refused(2, "node 9 is no voter", "partition", "transfer-leader", name, "0", "9")
+        self.refused(2, "node 9 is not a voter", "partition", "transfer-leader", name, "0", "9")
 
     def test_partitions_move_and_the_end_is_awaited(self):
         name = self.topic(replicas=1, records=100)

@@ -144,7 +144,7 @@ TEST(ClusterTest, SigtermHandsOverEveryLeadershipBeforeTheNodeEnds) {
       << "leaderships are spread";
   EXPECT_EQ(cluster.Terminate(2), 0);
   EXPECT_GE(HandedOver(cluster.Log(2)), 2);
-  EXPECT_EQ(cluster.Log(2).find("stops while it leads"), std::string::npos);
+  EXPECT_EQ(cluster.Log(2).find("stopping while still the leader"), std::string::npos);
 }
 
 TEST(ClusterTest, FirstRecordOfANewNodeIsAcknowledgedWithinASecondOrTwo) {

@@ -207,7 +207,7 @@ TEST(DiskTest, TwoWipedNodesFoundNothing) {
       const auto view = cluster.MakeClient({node})->DescribeCluster(1'000);
       EXPECT_TRUE(!view.ok() || view->controller == 0) << "through node " << node;
       EXPECT_THAT(cluster.Log(node).substr(log_before[node]),
-                  testing::Not(HasSubstr("founding a cluster")));
+                  testing::Not(HasSubstr("bootstrapping a cluster")));
     }
   };
   expect_nothing_is_bootstrapped();

@@ -267,7 +267,7 @@ class MistakesTest(CliTest):
         self.refused(5, "node 1 is already a member", "node", "add", "1")
         self.refused(3, "there is no node 9", "node", "remove", "9")
         self.refused(3, "the cluster has no node 9; `jangada cluster nodes` lists them", "log-level", "--node", "9")
-        self.refused(2, "node 9 is no voter of this group; name a voter", "partition", "transfer-leader", "alive", "0", "9")
+        self.refused(2, "node 9 is not a voter of this group; name a voter", "partition", "transfer-leader", "alive", "0", "9")
         self.refused(3, "has no partition 9", "partition", "move", "alive", "9", "--replicas", "1")
 
 

@@ -53,7 +53,7 @@ TEST(RefusalTest, NodeOfAnotherClusterIsRefused) {
   theirs.Kill(3);
   theirs.Start(
       3, {"peer.listen=" + ours.peer_address(3), "peer.advertised=" + theirs.peer_address(3)});
-  const std::string sentence = "correct cluster.founders, or the data_dir of one of them";
+  const std::string sentence = "correct cluster.seed_nodes, or the data_dir of one of them";
   EXPECT_TRUE(Eventually([&] { return ours.Log(1).find(sentence) != std::string::npos; }));
   EXPECT_TRUE(Eventually([&] { return ours.Log(2).find(sentence) != std::string::npos; }));
   EXPECT_TRUE(Eventually([&] { return theirs.Log(3).find(sentence) != std::string::npos; }));

@@ -257,7 +257,7 @@ TEST(WatchTest, ALogFileIsRotatedByRenamingItAndSighup) {
   ASSERT_EQ(std::rename(file.c_str(), (file + ".1").c_str()), 0);
   cluster.Signal(1, SIGHUP);
   EXPECT_TRUE(Eventually(
-      [&] { return ReadFile(file).find("opened the log's file anew") != std::string::npos; }));
+      [&] { return ReadFile(file).find("reopened the log file") != std::string::npos; }));
   EXPECT_TRUE(cluster.MakeClient()->SetLogLevel(1, "debug", kCallMs).ok());
   EXPECT_THAT(ReadFile(file), HasSubstr("log level changed to=debug"));
   EXPECT_THAT(ReadFile(file + ".1"), Not(HasSubstr("log level changed")));

@@ -63,9 +63,9 @@ class ForwardedMember final
     const auto self = std::move(self_);
     if (status.ok()) return voice_.end({});
     if (DetailFrom(status)) return voice_.end(ErrorFrom(status, true));
-    voice_.end(Error{ErrorCode::kUnavailable,
-                     "The coordinator of the consumer group cannot be reached just now: begin a "
-                     "new stream."});
+    voice_.end(
+        Error{ErrorCode::kUnavailable,
+              "The coordinator of the consumer group cannot be reached: begin a new stream."});
   }
 
   void WriteOn() {

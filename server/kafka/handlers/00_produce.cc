@@ -192,7 +192,8 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
   void End() {
     if (call_.request.acks == kNoAck) {
       if (!failed_) return call_.AnswerNothing();
-      return call_.Close("a produce with acks=0 failed, and no other answer is left");
+      return call_.Close(
+          "a produce with acks=0 failed, and only closing the connection can report it");
     }
     if (call_.version() >= kFirstWithLeaderHints) NameLeaders();
     std::vector<ProduceOrder::Place> places;

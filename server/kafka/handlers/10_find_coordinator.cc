@@ -26,7 +26,7 @@ void NameNode(const ClusterView& view, const FoundCoordinator& found, Answer* an
     }
     answer->error_code = Code::kCoordinatorNotAvailable;  // it is not heard from
   }
-  answer->error_message = "the group has no coordinator just now; try again";
+  answer->error_message = "the group has no coordinator; try again";
 }
 
 struct Work {

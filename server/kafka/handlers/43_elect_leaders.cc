@@ -71,7 +71,7 @@ std::optional<NodeId> Electable(const Broker& broker, const ClusterView& view,
   const NodeId preferred = topic->partitions[static_cast<size_t>(answer->index)].replicas.front();
   const std::optional<NodeId> leader = broker.LeaderOf({name, answer->index});
   if (leader && (type == kUnclean || *leader == preferred)) {
-    Refuse(answer, Code::kElectionNotNeeded, "the partition has the leader that it should have");
+    Refuse(answer, Code::kElectionNotNeeded, "the partition has its preferred leader");
     return std::nullopt;
   }
   if (type == kUnclean) {
@@ -82,7 +82,7 @@ std::optional<NodeId> Electable(const Broker& broker, const ClusterView& view,
   const std::vector<NodeId> live = broker.LiveNodes();
   if (std::find(live.begin(), live.end(), preferred) == live.end()) {
     Refuse(answer, Code::kPreferredLeaderNotAvailable,
-           "node " + std::to_string(preferred.value()) + ", the first replica, is not there");
+           "node " + std::to_string(preferred.value()) + ", the first replica, is not available");
     return std::nullopt;
   }
   return preferred;

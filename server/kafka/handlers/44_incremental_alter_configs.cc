@@ -74,7 +74,7 @@ ConfigChanger::Resource Read(const Broker& broker,
         config.operation == Operation::kAppend || config.operation == Operation::kSubtract;
     if (!known || config.name != kListConfig) {
       return refuse(Code::kInvalidConfig,
-                    "'" + config.name + "' is no list: it can be set and deleted only");
+                    "'" + config.name + "' is not a list: it can be set and deleted only");
     }
     resource.changes[config.name] =
         ChangedList(ValueNow(broker, asked.name, config.name), config.operation, *config.value);

@@ -59,7 +59,7 @@ void GiveUpMove(Broker& broker, const TopicPartition& where, Answer* answer, Cal
     std::vector<NodeId> replicas = ReplicasBeforeMove(*view);
     if (replicas.empty()) {
       answer->error_code = Code::kNoReassignmentInProgress;
-      answer->error_message = "the partition is not on the move";
+      answer->error_message = "the partition is not being reassigned";
       return done();
     }
     if (replicas.size() != view->desired_replicas.size()) {

@@ -31,9 +31,8 @@ ConfigRefusal CheckBrokerChanges(const Broker& broker, const std::string& name,
   }
   for (const auto& [key, value] : changes) {
     if (IsIgnoredBrokerConfig(key)) continue;
-    return {Code::kInvalidConfig, "'" + key +
-                                      "' can't be set here: a node's settings stand in its "
-                                      "configuration file"};
+    return {Code::kInvalidConfig,
+            "'" + key + "' can't be set here: a node's settings are in its configuration file"};
   }
   return {};
 }

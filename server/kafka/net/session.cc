@@ -130,7 +130,8 @@ void Session::Sweep(int64_t now_us) {
   }
   if (const auto why = TakesSlowly(now_us)) return Close(*why);
   if (HoldsBack() && request_bytes_->full()) {
-    return Refuse("replies waited behind a member that joins, and there was no room for others");
+    return Refuse(
+        "replies waited behind a member that joins, and there was no buffer space for others");
   }
   if (HasEnough()) {
     frame_since_us_ = still_since_us_ = now_us;  // nothing of it is read: it is not to blame
@@ -139,14 +140,14 @@ void Session::Sweep(int64_t now_us) {
   if (cutter_.in_frame() && waiting_for_room_) {
     // Half requests wait for each other's room. One of them goes, and then another if it must.
     if (now_us - waiting_since_us_ > group_.options().stalled_us && request_bytes_->stuck()) {
-      Refuse("half requests left no room to finish any of them");
+      Refuse("partial requests filled the buffer, so none of them could finish");
     }
     return;
   }
   if (cutter_.in_frame()) {
     if (const auto why = SendsSlowly(now_us)) return Close(*why);
     if (request_bytes_->full() && Hinders(now_us)) {
-      Refuse("a request came slowly, or stopped, and there was no room for others");
+      Refuse("a request came slowly, or stopped, and there was no buffer space for others");
     }
     return;
   }

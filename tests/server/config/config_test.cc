@@ -164,14 +164,35 @@ TEST(ConfigTest, SettingsWinOverTheFile) {
 TEST(ConfigTest, SeedNodesReadTheSameFromFileAndCommandLine) {
   const LoadedConfig file = FromYaml(
       "node: {id: 2}\npeer: {listen: 127.0.0.1:6093}\n"
-      "cluster:\n  founders:\n    - {id: 1, address: '127.0.0.1:6092'}\n"
+      "cluster:\n  seed_nodes:\n    - {id: 1, address: '127.0.0.1:6092'}\n"
       "    - {id: 2, address: '127.0.0.1:6093'}\n");
   const LoadedConfig line = FromSettings({"node.id=2", "peer.listen=127.0.0.1:6093",
-                                          "cluster.founders=1@127.0.0.1:6092,2@127.0.0.1:6093"});
+                                          "cluster.seed_nodes=1@127.0.0.1:6092,2@127.0.0.1:6093"});
   EXPECT_THAT(file.problems, IsEmpty());
   EXPECT_THAT(line.problems, IsEmpty());
   EXPECT_THAT(file.config.cluster.seed_nodes, SizeIs(2));
   EXPECT_EQ(file.config.cluster.seed_nodes, line.config.cluster.seed_nodes);
+}
+
+TEST(ConfigTest, FoundersIsAnAliasOfSeedNodes) {
+  const std::string list = "1@127.0.0.1:6092,2@h:1";
+  for (const LoadedConfig& loaded :
+       {FromYaml("cluster: {founders: '" + list + "'}"), FromSettings({"cluster.founders=" + list}),
+        ParseConfig("cluster: {seed_nodes: []}", "test.yaml", {"cluster.founders=" + list})}) {
+    EXPECT_THAT(loaded.problems, IsEmpty());
+    std::map<std::string, std::string> values;
+    for (const ConfigOption& option : DescribeConfigWithAliases(loaded.config)) {
+      values[option.key] = option.value;
+    }
+    EXPECT_EQ(values["cluster.seed_nodes"], list);
+    EXPECT_EQ(values["cluster.founders"], list);
+  }
+}
+
+TEST(ConfigTest, AFileWithSeedNodesAndItsAliasIsRefused) {
+  EXPECT_THAT(FromYaml("cluster: {founders: [], seed_nodes: []}").problems,
+              ElementsAre("cluster.seed_nodes: test.yaml also sets its alias cluster.founders; "
+                          "remove one of them."));
 }
 
 TEST(ConfigTest, SizesMayCarryASuffix) {
@@ -207,7 +228,7 @@ TEST(ConfigTest, BrokenYamlIsOneSentenceWithTheLine) {
 
 TEST(ConfigTest, OptionGivenTwiceInTheFileIsRefused) {
   EXPECT_THAT(FromYaml("shards: 1\nshards: 2\n").problems,
-              ElementsAre("shards: stands twice in test.yaml; remove one of them."));
+              ElementsAre("shards: appears twice in test.yaml; remove one of them."));
 }
 
 TEST(ConfigTest, UnreadableFileIsNamed) {
@@ -220,9 +241,9 @@ TEST(ConfigTest, MalformedSettingIsRefused) {
 }
 
 TEST(ConfigTest, SeedNodesWithoutThisNodeAreRefusedUnlessJoining) {
-  const std::string others = "cluster.founders=2@127.0.0.1:6093,3@127.0.0.1:6094";
+  const std::string others = "cluster.seed_nodes=2@127.0.0.1:6093,3@127.0.0.1:6094";
   EXPECT_THAT(FromSettings({others}).problems,
-              ElementsAre(StartsWith("cluster.founders: does not list this node")));
+              ElementsAre(StartsWith("cluster.seed_nodes: does not list this node")));
   EXPECT_THAT(FromSettings({others, "cluster.join=true"}).problems, IsEmpty());
 }
 
@@ -249,7 +270,7 @@ TEST(ConfigTest, JoiningNodeMustKnowWhomToAsk) {
 }
 
 TEST(ConfigTest, SeedNodeAtAnotherAddressThanItsOwnIsRefused) {
-  EXPECT_THAT(FromSettings({"cluster.founders=1@127.0.0.1:6999"}).problems,
+  EXPECT_THAT(FromSettings({"cluster.seed_nodes=1@127.0.0.1:6999"}).problems,
               ElementsAre(HasSubstr("but peer.advertised is 127.0.0.1:6092")));
 }
 
@@ -260,10 +281,10 @@ TEST(ConfigTest, AFolderIsNoConfigAndAnEmptyFileIsTheDefaults) {
 }
 
 TEST(ConfigTest, SeedNodesThatRepeatAnIdOrAnAddressAreRefused) {
-  EXPECT_THAT(FromSettings({"cluster.founders=1@127.0.0.1:6092,2@h:1,2@h:2"}).problems,
-              ElementsAre("cluster.founders: lists node 2 twice."));
-  EXPECT_THAT(FromSettings({"cluster.founders=1@127.0.0.1:6092,2@h:1,3@h:1"}).problems,
-              ElementsAre("cluster.founders: gives h:1 to two nodes."));
+  EXPECT_THAT(FromSettings({"cluster.seed_nodes=1@127.0.0.1:6092,2@h:1,2@h:2"}).problems,
+              ElementsAre("cluster.seed_nodes: lists node 2 twice."));
+  EXPECT_THAT(FromSettings({"cluster.seed_nodes=1@127.0.0.1:6092,2@h:1,3@h:1"}).problems,
+              ElementsAre("cluster.seed_nodes: gives h:1 to two nodes."));
 }
 
 TEST(ConfigTest, SamePortTwiceIsRefused) {
@@ -320,12 +341,12 @@ TEST(ConfigTest, AnAddressOfAnotherKindIsRefusedWithWhatToWrite) {
                           "peer.listen", "peer.advertised", "http.listen", "http.advertised"}) {
     for (const char* address :
          {"PLAINTEXT://h:9999", "h:9998,h:9999", " h:9999", "h:9999 ", "h h:9999", "h", "*:9999"}) {
-      EXPECT_THAT(
-          FromSettings({std::string(key) + "=" + address}).problems,
-          Contains(StartsWith(std::string(key) + ": '" + address + "' is no address of a node")));
+      EXPECT_THAT(FromSettings({std::string(key) + "=" + address}).problems,
+                  Contains(StartsWith(std::string(key) + ": '" + address +
+                                      "' is not the address of a node")));
     }
   }
-  EXPECT_THAT(FromSettings({"cluster.founders=1@http://127.0.0.1:6092"}).problems,
+  EXPECT_THAT(FromSettings({"cluster.seed_nodes=1@http://127.0.0.1:6092"}).problems,
               ElementsAre(HasSubstr("without http://")));
 }
 
@@ -347,7 +368,7 @@ TEST(ConfigTest, BooleansAreReadInEveryWayThatYamlHasThem) {
 TEST(ConfigTest, BlanksAndCapitalsDoNotChangeNumbersAndWords) {
   const LoadedConfig loaded = FromSettings(
       {"raft.heartbeat_ms= 100", "storage.cache_bytes=8MiB\r", "storage.min_free_bytes=Auto",
-       "log.level=INFO", "node.rack= a\u00a0b ", "cluster.founders=1@127.0.0.1:6092, 2@h:6092"});
+       "log.level=INFO", "node.rack= a\u00a0b ", "cluster.seed_nodes=1@127.0.0.1:6092, 2@h:6092"});
   EXPECT_THAT(loaded.problems, IsEmpty());
   EXPECT_EQ(loaded.config.raft.heartbeat_ms, 100);
   EXPECT_EQ(loaded.config.storage.cache_bytes, 8 << 20);
@@ -373,7 +394,7 @@ TEST(ConfigTest, EveryWayToSaveAFileGivesTheSameConfig) {
     EXPECT_EQ(loaded.config.node.rack, "b");
   }
   EXPECT_THAT(FromYaml(std::string("PK\3\4\0\0", 6)).problems,
-              ElementsAre("test.yaml: is no text file; save it as plain text in UTF-8."));
+              ElementsAre("test.yaml: is not a text file; save it as plain text in UTF-8."));
 }
 
 TEST(ConfigTest, TextOfAnOlderEncodingIsRefusedWhereItWouldMeanSomethingElse) {

@@ -410,7 +410,7 @@ TEST(Bootstrap, AnotherListOfSeedNodesIsNoAgreement) {
   Bootstrap bootstrap = MakeBootstrap(seed_nodes);
   const auto decision = bootstrap.DecideRound({{NodeId(2), EmptyAnswer(2, SeedNodesList(3))}});
   ASSERT_TRUE(std::holds_alternative<BootstrapWait>(decision));
-  EXPECT_NE(std::get<BootstrapWait>(decision).why.find("another list"), std::string::npos);
+  EXPECT_NE(std::get<BootstrapWait>(decision).why.find("a different list"), std::string::npos);
   EXPECT_TRUE(std::holds_alternative<BootstrapStart>(
       bootstrap.DecideRound({{NodeId(2), EmptyAnswer(2, seed_nodes)}})));
 }

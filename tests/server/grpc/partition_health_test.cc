@@ -77,7 +77,7 @@ TEST_F(PartitionHealthTest, EveryTroubleIsNamedInTheReplicasOrder) {
   view_.replicas[2].caught_up = false;
   view_.replicas[2].match_index = 58;
   Expect(v1::PARTITION_SHORT_OF_REPLICAS,
-         "Short of replicas: node 2's copy was damaged and is being refilled, node 3 is catching "
+         "Short of replicas: node 2's copy was damaged and is being repaired, node 3 is catching "
          "up, 42 entries behind.");
   EXPECT_EQ(Judge().problems[1].lag_entries, 42u);
 }
@@ -141,7 +141,7 @@ TEST_F(PartitionHealthTest, WithoutAMajorityOfLiveReplicasNobodyCanLead) {
   nodes_[NodeId(3)].condition.repairing = {GroupId(7)};
   Expect(v1::PARTITION_WITHOUT_LEADER,
          "No leader: 2 of its 3 replicas are needed to elect one, but node 1 is dead, node 3's "
-         "copy was damaged and is being refilled.");
+         "copy was damaged and is being repaired.");
 }
 
 TEST_F(PartitionHealthTest, WithAMajorityAnElectionMustBeUnderWay) {

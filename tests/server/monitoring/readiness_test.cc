@@ -22,7 +22,7 @@ NodeLook Good() {
 TEST(ReadinessTest, TheFirstThingInTheWayIsNamed) {
   NodeLook look;
   EXPECT_THAT(ReasonsNotReady(look),
-              ElementsAre("The node has not found its cluster yet: is every founder running?"));
+              ElementsAre("The node has not found its cluster yet: is every seed node running?"));
   look.found_cluster = true;
   EXPECT_THAT(ReasonsNotReady(look),
               ElementsAre("The node knows no controller: are most of the nodes running?"));
@@ -44,7 +44,7 @@ TEST(ReadinessTest, ADiskThatHangsIsSaidAtOnce) {
   readiness.Observe(look, 2 * kSecond);
   EXPECT_FALSE(readiness.ready());
   EXPECT_THAT(readiness.reasons(),
-              ElementsAre("The disk has hung for 45 s: a write has not come back."));
+              ElementsAre("The disk has hung for 45 s: a write has not completed."));
 }
 
 TEST(ReadinessTest, EveryKindOfReplicaTroubleIsCounted) {
@@ -54,7 +54,7 @@ TEST(ReadinessTest, EveryKindOfReplicaTroubleIsCounted) {
   EXPECT_THAT(ReasonsNotReady(look),
               ElementsAre("The node has not caught up with the controller's log.",
                           "1 of its 40 replicas have not started.",
-                          "2 of its 40 replicas were damaged and are being refilled.",
+                          "2 of its 40 replicas were damaged and are being repaired.",
                           "3 of its 40 replicas know no leader.",
                           "4 of its 40 replicas have not caught up with their leaders."));
 }
