@@ -439,9 +439,9 @@ std::optional<Error> Consumer::Impl::Lost(const TopicPartition& where, Partition
   const std::string id = core_.metadata.TopicId(where.topic);
   if (partition->topic_id.empty()) partition->topic_id = id;
   if (partition->topic_id == id) return std::nullopt;
-  return Error{ErrorCode::kUnknownTopic, "topic '" + where.topic +
-                                             "' was deleted and made anew; its offsets begin at 0 "
-                                             "again, so assign it anew"};
+  return Error{ErrorCode::kUnknownTopic,
+               "topic '" + where.topic +
+                   "' was deleted and recreated; its offsets begin at 0 again, so assign it again"};
 }
 
 /// Assigns the partitions of a topic that is read as a whole, once they are known.

@@ -229,7 +229,7 @@ void PartitionQueue::Renumber() {
     if (batch.state == State::kWaiting && batch.numbered && batch.maybe_written) {
       GiveUp(&batch, {ErrorCode::kTimeout,
                       "an earlier record of the partition failed (" + last_error_.message +
-                          ") while the fate of this one was unknown; it may have been written"});
+                          ") while the outcome of this one was unknown; it may have been written"});
     }
     batch.numbered = false;
   }

@@ -131,10 +131,11 @@ Intake::Pending Producer::Impl::MakePending(const std::string& topic, Record rec
 
 void Producer::Impl::Submit(Intake::Pending pending) {
   if (Admit(&pending, options_.max_block_ms)) return;
-  Refuse(std::move(pending), {ErrorCode::kThrottled,
-                              "no room came free within " + std::to_string(options_.max_block_ms) +
-                                  " ms, for " + std::to_string(options_.buffer_bytes) +
-                                  " bytes wait for acknowledgement; this record was not sent"});
+  Refuse(std::move(pending),
+         {ErrorCode::kThrottled, "no buffer space became free within " +
+                                     std::to_string(options_.max_block_ms) + " ms, for " +
+                                     std::to_string(options_.buffer_bytes) +
+                                     " bytes wait for acknowledgement; this record was not sent"});
 }
 
 bool Producer::Impl::TrySubmit(Intake::Pending* pending) { return Admit(pending, 0); }
@@ -358,7 +359,7 @@ std::optional<Error> Producer::Impl::Gone(const Partition& partition) const {
     return std::nullopt;
   }
   return Error{ErrorCode::kUnknownTopic, "topic '" + where.topic +
-                                             "' was deleted and made anew, without partition " +
+                                             "' was deleted and recreated, without partition " +
                                              std::to_string(where.partition)};
 }
 

@@ -3,7 +3,7 @@
 #
 #   scripts/cluster.sh start [--nodes N] [--set KEY=VALUE]...   start the nodes that do not run (default: 3)
 #   scripts/cluster.sh stop                  SIGTERM to all: they hand over what they lead, and end
-#   scripts/cluster.sh status                processes and ports, then what the cluster says of itself
+#   scripts/cluster.sh status                processes and ports, then the cluster's status
 #   scripts/cluster.sh kill N                SIGKILL to node N
 #   scripts/cluster.sh pause N | resume N    SIGSTOP | SIGCONT to node N
 #   scripts/cluster.sh restart N             stop node N if it runs, and start it
@@ -73,7 +73,7 @@ save_cluster() {
 }
 
 need_node() {
-  [[ "${1:-}" =~ ^[1-9][0-9]*$ ]] || usage_error "say which node, as a number from 1 on."
+  [[ "${1:-}" =~ ^[1-9][0-9]*$ ]] || usage_error "specify which node, as a number from 1 on."
   load_cluster
   (($1 <= nodes)) || die "there are only $nodes nodes"
 }
@@ -247,7 +247,7 @@ command_stop() {
   load_cluster
   local i all=()
   for ((i = 1; i <= nodes; i++)); do all+=("$i"); done
-  stop_nodes "${all[@]}" || die "not every node ended as it should"
+  stop_nodes "${all[@]}" || die "not every node stopped cleanly"
   say "all $nodes nodes are stopped"
 }
 
@@ -323,7 +323,7 @@ case "$command" in
   kill | pause | resume | restart | logs) need_node "$node" ;;
   start | stop | status) [[ -z "$node" ]] || usage_error "$command takes no node." ;;
   wipe) ;;
-  "") usage_error "say what to do." ;;
+  "") usage_error "specify what to do." ;;
   *) usage_error "$command is not a command." ;;
 esac
 ((${#words[@]} <= 2)) || usage_error "too many words."

@@ -4,7 +4,7 @@
 #
 #   scripts/demo.sh [FILE]
 #
-# Sets up, builds, starts three nodes, makes a topic of 6 partitions with 3 replicas and produces FILE (default:
+# Sets up, builds, starts three nodes, creates a topic of 6 partitions with 3 replicas and produces FILE (default:
 # this machine's /var/log/dpkg.log, or 5,000 generated lines), a record a line, keyed by the line's third word.
 # While that runs it kills (SIGKILL) the leader of a partition that is being written. Then it reads everything
 # back through another node, and tests/tools/check_history.py judges it against the recorded acknowledgements.
@@ -99,7 +99,7 @@ wait_for() {
   local deadline=$((SECONDS + $1)) what="$2"
   shift 2
   until "$@"; do
-    ((SECONDS < deadline)) || die "waited in vain for $what"
+    ((SECONDS < deadline)) || die "timed out waiting for $what"
     sleep 0.05
   done
 }

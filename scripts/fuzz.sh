@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Feeds the decoders of bytes from outside with inputs that libFuzzer makes, and says what broke.
+# Feeds the decoders of bytes from outside with inputs that libFuzzer generates, and reports what broke.
 #
-#   scripts/fuzz.sh TARGET [--minutes M]       # one target; M is 1 unless told, fractions are allowed
+#   scripts/fuzz.sh TARGET [--minutes M]       # one target; M is 1 by default, fractions are allowed
 #   scripts/fuzz.sh all [--minutes M]          # every target, one after the other, M minutes each
 #   scripts/fuzz.sh TARGET --replay FILE       # one input again: what a failure prints
 #   scripts/fuzz.sh --list                     # the targets
@@ -29,7 +29,7 @@ while (($#)); do
     *) [[ -z "$target" ]] || usage_error "one target at a time, or all; $1 is a second one."; target="$1"; shift ;;
   esac
 done
-[[ -n "$target" ]] || usage_error "say which target: all, or one of: ${TARGETS[*]}."
+[[ -n "$target" ]] || usage_error "specify which target: all, or one of: ${TARGETS[*]}."
 [[ "$target" == all || " ${TARGETS[*]} " == *" $target "* ]] ||
   usage_error "$target is not a target; there are all, or one of: ${TARGETS[*]}."
 [[ "$minutes" =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage_error "--minutes takes a number, such as 10 or 0.5."
@@ -38,7 +38,7 @@ seconds="$(awk -v minutes="$minutes" 'BEGIN { printf "%d", minutes * 60 }')"
 
 chosen=("$target")
 if [[ "$target" == all ]]; then
-  [[ -z "$replay" ]] || usage_error "say of which target the input is."
+  [[ -z "$replay" ]] || usage_error "specify the target of the input."
   chosen=("${TARGETS[@]}")
 fi
 "$ROOT/scripts/build.sh" fuzz "${chosen[@]/#/fuzz_}" >&2

@@ -24,7 +24,7 @@ shift || true
 case "$what" in
   soak | failover | steadiness | idle | bench | burden | cold-start | build) ;;
   -h | --help) print_help; exit 0 ;;
-  "") usage_error "say what to measure." ;;
+  "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
 [[ "$what" != build ]] || exec python3 "$ROOT/tests/tools/build_cost.py" "$@"

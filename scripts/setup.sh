@@ -75,7 +75,7 @@ fi
 
 release="$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}")"
 [[ "$release" == "debian 12" ]] ||
-  say "this is ${release:-an unknown system}, not Debian 12, which is what we test on; trying all the same"
+  say "this is ${release:-an unknown system}, not Debian 12, which is what we test on; trying anyway"
 
 apt() {
   ${as_root[@]+"${as_root[@]}"} env DEBIAN_FRONTEND=noninteractive \

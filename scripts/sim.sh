@@ -30,7 +30,7 @@ case "$mode" in
     # The copy lives below build/ and is built as the checkout is, so the compiler's cache serves it.
     copy="$ROOT/build/mutants/tree"
     python3 "$ROOT/scripts/lib/mutants.py" tree "$copy" ||
-      die "a seeded bug of tests/sim/mutants does not find its place, see above; quote the code as it is now."
+      die "a seeded bug of tests/sim/mutants no longer applies, see above; quote the code as it is now."
     "$copy/scripts/build.sh" release sim >&2
     exec python3 "$ROOT/scripts/lib/mutants.py" run --sim "$copy/build/release/bin/sim" ${arguments[@]+"${arguments[@]}"}
     ;;

@@ -44,7 +44,7 @@ std::string TextOf(const BenchReport& report) {
                                 " requests/s");
   const LatencyPercentiles& latency = report.latency;
   out += Line("latency", latency.count() == 0
-                             ? "not known: no record carries the time of its sending"
+                             ? "not known: no record carries its send time"
                              : "p50 " + Ms(latency.Percentile(0.5)) + "   p99 " +
                                    Ms(latency.Percentile(0.99)) + "   p99.9 " +
                                    Ms(latency.Percentile(0.999)) + "   max " + Ms(latency.max()) +

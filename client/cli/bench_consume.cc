@@ -170,7 +170,7 @@ BenchReport Drive(const Context& context, const std::map<TopicPartition, Range>&
   report.settings = {{"fetch bytes", std::to_string(options.fetch_bytes.value)},
                      {"consumers", std::to_string(options.consumers)},
                      {"follow", options.follow ? "yes" : "no"}};
-  report.latency_of = options.follow ? "from when a record was due to when it was here"
+  report.latency_of = options.follow ? "from a record's scheduled time to its arrival"
                                      : "the wait for each piece of records";
   int64_t last_us = plan->measured_from_us;
   for (const auto& worker : workers) {
@@ -201,26 +201,25 @@ Command BenchConsumeRow() {
       .name = "consume",
       .about = "How fast records are read, or how long they take from producer to consumer",
       .more =
-          "Reads a topic from its beginning to its end, or for as long as is said. With --follow "
+          "Reads a topic from its beginning to its end, or for the given duration. With --follow "
           "it reads what `bench produce` writes meanwhile, and latency counts from when a record "
-          "was due there; both must have one clock.",
+          "was due there; both must use the same clock.",
       .arguments = {TopicArgument(&options->topic)},
-      .options = {{.names = "--follow",
-                   .target = &options->follow,
-                   .help =
-                       "Start at the end, and measure records of `bench produce` on their whole "
-                       "way"},
-                  {.names = "--consumers",
-                   .value = "N",
-                   .target = &options->consumers,
-                   .help = "So many, each with connections of its own; they share the partitions",
-                   .at_least = 1},
-                  {.names = "--fetch-bytes",
-                   .value = "BYTES",
-                   .target = &options->fetch_bytes,
-                   .help = "Of one partition in one answer",
-                   .at_least = 1}},
-      .examples = {{"Read all there is", "jangada bench consume events --duration 1m"},
+      .options =
+          {{.names = "--follow",
+            .target = &options->follow,
+            .help = "Start at the end, and measure records of `bench produce` end to end"},
+           {.names = "--consumers",
+            .value = "N",
+            .target = &options->consumers,
+            .help = "Number of consumers, each with its own connections; they share the partitions",
+            .at_least = 1},
+           {.names = "--fetch-bytes",
+            .value = "BYTES",
+            .target = &options->fetch_bytes,
+            .help = "Limit per partition in one response",
+            .at_least = 1}},
+      .examples = {{"Read the whole topic", "jangada bench consume events --duration 1m"},
                    {"From end to end, while another terminal runs bench produce events --rate 1000",
                     "jangada bench consume events --follow"}},
       .json = kBenchShape,

@@ -45,7 +45,7 @@ std::vector<Option> BenchLengthOptions(BenchLength* length) {
           {.names = "--warmup",
            .value = "TIME",
            .target = &length->warmup,
-           .help = "What comes before that does not count"}};
+           .help = "Initial period that is not measured"}};
 }
 
 Result<std::string> MakeBenchTopic(const Context& context, int32_t partitions, int32_t replicas) {

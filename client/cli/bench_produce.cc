@@ -227,7 +227,7 @@ BenchReport Drive(const Context& context, Plan* plan, std::optional<Error>* erro
 Status CheckOptions(const ProduceBenchOptions& options) {
   if (!options.topic.empty() && options.keep) {
     return Error{ErrorCode::kInvalidArgument,
-                 "--keep is for the topic that bench makes; leave it out, or the topic's name"};
+                 "--keep is for the topic that bench creates; leave it out, or the topic's name"};
   }
   return options.length.Check();
 }
@@ -269,29 +269,29 @@ Command BenchProduceRow() {
       .name = "produce",
       .about = "How fast the cluster takes records, and how long each takes",
       .more =
-          "Without --rate a closed loop: each producer keeps --in-flight records under way. With "
-          "--rate an open loop: records are due at that rate whatever the cluster does, and "
-          "latency counts from when a record was due. Only acknowledged records count. MB are "
+          "Without --rate a closed loop: each producer keeps --in-flight records in flight. With "
+          "--rate an open loop: records are due at that rate regardless of the cluster's speed, "
+          "and latency counts from when a record was due. Only acknowledged records count. MB are "
           "10^6 bytes of keys and values.",
       .arguments = {{.names = "TOPIC",
                      .target = &options->topic,
                      .help = "Where to produce",
-                     .default_text = "one is made, and deleted afterwards",
+                     .default_text = "one is created, and deleted afterwards",
                      .completion = Completion::kTopics}},
       .options = {{.names = "--partitions",
                    .value = "N",
                    .target = &options->partitions,
-                   .help = "Of the topic that is made",
+                   .help = "For the topic that bench creates",
                    .at_least = 1},
                   {.names = "--replicas",
                    .value = "N",
                    .target = &options->replicas,
-                   .help = "Of the topic that is made",
+                   .help = "For the topic that bench creates",
                    .at_least = 1,
                    .default_text = "3, or the number of nodes where there are fewer"},
                   {.names = "--keep",
                    .target = &options->keep,
-                   .help = "Do not delete the topic that is made"},
+                   .help = "Do not delete the topic that bench creates"},
                   {.names = "--record-bytes",
                    .value = "BYTES",
                    .target = &options->record_bytes,
@@ -299,8 +299,7 @@ Command BenchProduceRow() {
                   {.names = "--batch-bytes",
                    .value = "BYTES",
                    .target = &options->batch_bytes,
-                   .help =
-                       "A batch that holds so much is sent; at most the topic's max.message.bytes",
+                   .help = "A batch of this size is sent; at most the topic's max.message.bytes",
                    .at_least = 1},
                   {.names = "--linger",
                    .value = "TIME",
@@ -312,7 +311,7 @@ Command BenchProduceRow() {
                   {.names = "--compression",
                    .value = "NAME",
                    .target = &options->compression,
-                   .help = "Of the batches",
+                   .help = "Compression of the batches",
                    .one_of = CompressionNames()},
                   {.names = "--keys",
                    .value = "N",
@@ -323,12 +322,12 @@ Command BenchProduceRow() {
                   {.names = "--producers",
                    .value = "N",
                    .target = &options->producers,
-                   .help = "So many, each with connections of its own",
+                   .help = "Number of producers, each with its own connections",
                    .at_least = 1},
                   {.names = "--in-flight",
                    .value = "N",
                    .target = &options->in_flight,
-                   .help = "Records that each producer keeps under way (closed loop)",
+                   .help = "Records that each producer keeps in flight (closed loop)",
                    .at_least = 1},
                   {.names = "--rate",
                    .value = "N",

@@ -65,8 +65,8 @@ Status ShowLeaders(const Context& context) {
 
 Command LeadersRow() {
   return {.name = "leaders",
-          .about = "Who leads which partition, as far as the asked node knows",
-          .more = "Quick, for it asks one node only. `jangada partition list` asks the leaders.",
+          .about = "The leader of each partition, as known to the node that answers",
+          .more = "Fast, because it asks one node only. `jangada partition list` asks the leaders.",
           .examples = {{"Of all topics", "jangada cluster leaders"}},
           .json = R"({"partitions": [
   {"topic": "string", "partition": "integer", "leader": "integer|null",
@@ -131,7 +131,7 @@ Command ConfigRow() {
 // ---- finalize-upgrade ----
 
 Status FinalizeUpgrade(const Context& context) {
-  TRY(Confirm(context, "use what only the new program knows, so that no node can go back?"));
+  TRY(Confirm(context, "enable the new version's features, so that no node can be rolled back?"));
   TRY_ASSIGN(const uint32_t level, context.client.FinalizeUpgrade(context.timeout_ms));
   return Answer(
       context, json::FinalizedUpgrade(level),
@@ -141,15 +141,15 @@ Status FinalizeUpgrade(const Context& context) {
 Command FinalizeUpgradeRow() {
   return {
       .name = "finalize-upgrade",
-      .about = "Let the cluster use all that its upgraded programs know, for good",
+      .about = "Permanently enable the features of the upgraded version",
       .more =
-          "Until then nothing is written that the older program could not read, and every node "
-          "can go back to it. Refused, with nothing changed, while a node is down or still "
-          "runs the older program; the answer names it. It also happens by itself after a day "
-          "in which all nodes lived and ran the new program "
-          "(cluster.finalize_upgrade_after_minutes in their configuration). Asks first on a "
-          "terminal; --yes answers beforehand.",
-      .examples = {{"All nodes run the new program, and well", "jangada cluster finalize-upgrade"}},
+          "Until then nothing is written that the older program could not read, and every node can "
+          "go back to it. Refused, with nothing changed, while a node is down or still runs the "
+          "older program; the answer names it. It also happens by itself after a day in which all "
+          "nodes were live and ran the new program (cluster.finalize_upgrade_after_minutes in "
+          "their configuration). Asks first on a terminal; --yes answers beforehand.",
+      .examples = {{"After all nodes run the new version without problems",
+                    "jangada cluster finalize-upgrade"}},
       .json = R"({"feature_level": "integer"})",
       .also = {"finalise-upgrade", "finalize", "upgrade", "commit-upgrade"},
       .run = FinalizeUpgrade};
@@ -168,8 +168,8 @@ std::string FreeOf(const NodeView& node) {
 
 Command ClusterCommands() {
   return {.name = "cluster",
-          .about = "The cluster: its health, its nodes and their options, who leads what, upgrades",
-          .examples = {{"Is all well?", "jangada cluster status"}},
+          .about = "The cluster: its health, its nodes and their options, leaders, upgrades",
+          .examples = {{"Check the cluster's health", "jangada cluster status"}},
           .commands = {StatusRow(), NodesRow(), LeadersRow(), ConfigRow(), FinalizeUpgradeRow()}};
 }
 

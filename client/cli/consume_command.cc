@@ -279,15 +279,12 @@ Command ConsumeRow() {
   const auto options = std::make_shared<ConsumeOptions>();
   return {
       .name = "consume",
-      .about =
-          "Print records; stops at the end that the topic had at the start, unless told "
-          "otherwise",
+      .about = "Print records; stops at the end that the topic had at the start, by default",
       .more =
-          "Records of one partition come in the order of their offsets, partitions in any "
-          "order. It goes on when leaders change, and gives up when nothing comes for "
-          "--timeout before the end is reached. --follow ends only by an interrupt, with 0, and "
-          "says on stderr what it waits for "
-          "when nobody can be reached.",
+          "Records of one partition come in the order of their offsets, partitions in any order. "
+          "It continues when leaders change, and gives up when nothing comes for --timeout before "
+          "the end is reached. --follow ends only by an interrupt, with 0, and reports on stderr "
+          "what it waits for when no node can be reached.",
       .arguments = {TopicArgument(&options->topic)},
       .options =
           {{.names = "--from",
@@ -309,14 +306,14 @@ Command ConsumeRow() {
             .at_least = 1},
            {.names = "--follow",
             .target = &options->follow,
-            .help = "Go on with new records until interrupted"},
+            .help = "Print new records until interrupted"},
            {.names = "--format",
             .value = "FORMAT",
             .target = &options->format,
             .help = "%k key, %v value, %o offset, %p partition, %t timestamp in ms, %T the same as "
                     "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
             .default_text = "%v\\n"}},
-      .examples = {{"All there is", "jangada consume events"},
+      .examples = {{"All records", "jangada consume events"},
                    {"The last five of each partition, then every new one",
                     "jangada consume events --from -5 --follow"},
                    {"With everything that belongs to a record", "jangada consume events -o json"},

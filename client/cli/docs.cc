@@ -60,7 +60,7 @@ std::string Sections(const Command& group, const std::string& path) {
 
 constexpr const char* kOpening = R"(# The command line
 
-Made from the program itself (`jangada __manual`) and checked by a test: change the table of commands in `client/cli/`, not this
+Generated from the program itself (`jangada __manual`) and checked by a test: change the table of commands in `client/cli/`, not this
 page. `jangada COMMAND --help` says the same.
 
 Options may stand before or after the command. A wrong word gets one sentence that says what is wrong and, where something comes
@@ -80,7 +80,7 @@ Any node serves any request; the others are learnt from the one that answers. Th
 6. `127.0.0.1:7092`
 
 `--timeout` comes before a profile's `timeout`. The profile file is `~/.config/jangada/profile.yaml`; `$XDG_CONFIG_HOME` moves the folder,
-`$JANGADA_PROFILES` names another file. `jangada profile show` tells what would be asked, and why.
+`$JANGADA_PROFILES` names another file. `jangada profile show` shows what would be asked, and why.
 
 ```yaml
 default: local
@@ -92,7 +92,7 @@ profiles:
     timeout: 30s
 ```
 
-A mistake in the file is told with its line, and ends every command that needs the file with exit code 2.
+A mistake in the file is reported with its line, and ends every command that needs the file with exit code 2.
 )";
 
 constexpr const char* kOutput = R"(
@@ -117,7 +117,7 @@ constexpr const char* kCompletion = R"(
 
 ```sh
 source <(jangada completion bash)   # for this shell
-jangada completion bash >~/.local/share/bash-completion/completions/jangada   # for good
+jangada completion bash >~/.local/share/bash-completion/completions/jangada   # permanently
 ```
 
 It completes commands, options, their words, and names of topics, nodes and profiles; for topics and nodes it asks the cluster, for at most a

@@ -35,11 +35,11 @@ std::vector<ExitCodeRow> ExitCodes() {
   return {
       {"0", "done", "what was asked for was done"},
       {"1", "other failures", "a file, the terminal, damaged data: none of the below"},
-      {"2", "wrong usage", "the command line, a value or the profile file must be mended"},
+      {"2", "wrong usage", "the command line, a value or the profile file is invalid"},
       {"3", "not found", "no such topic, partition, node or profile"},
-      {"4", "unavailable",
-       "nobody answered, or not in time; a change may have been made after all"},
-      {"5", "refused", "it is there already, out of range, too large, or not possible just now"},
+      {"4", "unavailable", "no node answered in time; a change may still have been applied"},
+      {"5", "refused",
+       "already exists, out of range, too large, or not possible in the current state"},
       {"130", "interrupted", "ended by SIGINT before it was done (143: by SIGTERM)"},
   };
 }

@@ -44,19 +44,18 @@ Status ListGroups(const Context& context) {
 }
 
 Command ListRow() {
-  return {
-      .name = "list",
-      .about = "All consumer groups, of both doors",
-      .more =
-          "STATE: stable; empty (no members: what was committed is kept); "
-          "preparing-rebalance and completing-rebalance (who reads what is being decided). DOOR: "
-          "kafka or grpc, by which its members come.",
-      .examples = {{"What there is", "jangada group list"}},
-      .json = R"({"groups": [{"group": "string", "state": "string", "door": "string|null",
+  return {.name = "list",
+          .about = "All consumer groups, of both APIs",
+          .more =
+              "STATE: stable; empty (no members: what was committed is kept); preparing-rebalance "
+              "and completing-rebalance (partitions are being assigned). DOOR: kafka or grpc, the "
+              "API that its members use.",
+          .examples = {{"All groups", "jangada group list"}},
+          .json = R"({"groups": [{"group": "string", "state": "string", "door": "string|null",
  "coordinator": "integer"}],
  "unanswered": ["integer"]})",
-      .also = {"ls", "show"},
-      .run = ListGroups};
+          .also = {"ls", "show"},
+          .run = ListGroups};
 }
 
 // ---- describe ----
@@ -116,7 +115,7 @@ Command DescribeRow() {
   const auto options = std::make_shared<DescribeOptions>();
   return {
       .name = "describe",
-      .about = "What a group has committed, how far it is behind, and who reads what",
+      .about = "A group's committed offsets, lag and partition assignment",
       .more =
           "LAG: records from the committed offset to the partition's end. LAG-SECONDS: how long "
           "ago "
@@ -126,7 +125,7 @@ Command DescribeRow() {
                    .target = &options->members,
                    .help = "Its members, in place of its partitions; -o json prints both"}},
       .examples = {{"How far it is behind", "jangada group describe payments"},
-                   {"Who is in it", "jangada group describe payments --members"}},
+                   {"Its members", "jangada group describe payments --members"}},
       .json = R"({"group": "string", "state": "string", "door": "string|null",
  "coordinator": "integer", "assignor": "string|null",
  "lag_records": "integer|null", "lag_seconds": "number|null",
@@ -227,7 +226,7 @@ Command ResetRow() {
   const auto options = std::make_shared<ResetOptions>();
   return {
       .name = "reset-offsets",
-      .about = "Let a group go on elsewhere in a topic",
+      .about = "Reset a group's committed offsets in a topic",
       .more =
           "The group must have no members, and need not have existed. A time without a record at "
           "or after it means the end.",
@@ -242,9 +241,9 @@ Command ResetRow() {
                   PartitionOption(&options->partitions),
                   {.names = "--dry-run",
                    .target = &options->dry_run,
-                   .help = "Show where it would go on, and change nothing"}},
+                   .help = "Show the new offsets, and change nothing"}},
       .examples = {{"Read all again", "jangada group reset-offsets payments orders --to beginning"},
-                   {"From this morning on, only shown",
+                   {"Preview a reset to this morning",
                     "jangada group reset-offsets payments orders --to 2026-11-22T06:00:00Z "
                     "--dry-run"},
                    {"Skip one record that can't be processed",
@@ -268,7 +267,7 @@ Command DeleteRow() {
   return {.name = "delete",
           .about = "Delete a group without members, with what it has committed",
           .arguments = {GroupArgument(group.get())},
-          .examples = {{"Without a question", "jangada group delete payments --yes"}},
+          .examples = {{"Without confirmation", "jangada group delete payments --yes"}},
           .json = R"({"group": "string", "deleted": "boolean"})",
           .also = {"rm", "remove", "drop"},
           .run = [group](const Context& context) { return DeleteGroup(context, *group); }};
@@ -278,8 +277,8 @@ Command DeleteRow() {
 
 Command GroupCommands() {
   return {.name = "group",
-          .about = "List consumer groups, see how far they are behind, set them back, delete them",
-          .examples = {{"What there is", "jangada group list"}},
+          .about = "List, describe or delete consumer groups, or reset their offsets",
+          .examples = {{"All groups", "jangada group list"}},
           .also = {"groups", "consumer-groups"},
           .commands = {ListRow(), DescribeRow(), ResetRow(), DeleteRow()}};
 }

@@ -122,7 +122,7 @@ std::string NoteOf(const NodeView& node) {
                     (node.clock_ahead_ms > 0 ? " ahead" : " behind") + ": set it");
   }
   if (node.refilling_replicas > 0) {
-    notes.push_back("refilling " + Counted(node.refilling_replicas, "damaged replica"));
+    notes.push_back("repairing " + Counted(node.refilling_replicas, "damaged replica"));
   }
   return Joined(notes, ", ");
 }

@@ -8,11 +8,11 @@ int main(int argc, char** argv) {
   Command jangada{
       .name = "jangada",
       .about = "The command line of Jangada, a replicated, partitioned log",
-      .examples = {{"A topic, records into it, and out of it again",
+      .examples = {{"Create a topic, produce records and consume them",
                     "jangada topic create events --partitions 6"},
                    {"", "echo 'hello, raft' | jangada produce events"},
                    {"", "jangada consume events"},
-                   {"Is all well?", "jangada cluster status"},
+                   {"Check the cluster's health", "jangada cluster status"},
                    {"All about a command", "jangada topic create --help"}},
       .commands = {jangada::client::TopicCommands(), jangada::client::ProduceRow(),
                    jangada::client::ConsumeRow(), jangada::client::OffsetsRow(),

@@ -60,33 +60,32 @@ Status RemoveNode(const Context& context, int32_t node) {
     if (NowUs() >= give_up_us) {
       return Error{ErrorCode::kTimeout,
                    name + " is not out of the cluster after " + DurationText(patience_ms) +
-                       "; a removal that has begun goes on by itself, and `jangada cluster nodes` "
-                       "lists the node until it holds nothing"};
+                       "; a removal that has begun continues in the background, and `jangada "
+                       "cluster nodes` lists the node until it holds nothing"};
     }
-    progress.Show(name + " is on its way out: its replicas move to other nodes");
+    progress.Show(name + " is being removed: its replicas move to other nodes");
   }
 }
 
 Command RemoveRow() {
   const auto node = std::make_shared<int32_t>(0);
-  return {.name = "remove",
-          .about = "Take a node out of the cluster for good",
-          .more =
-              "Its replicas move to other nodes where there is room, and the command waits until "
-              "that is done, or --timeout is over (60s, unless given); the removal then goes on. "
-              "Its data folder can't come back under any id. Asks first on a terminal; --yes "
-              "answers beforehand.",
-          .arguments = {NodeArgument(node.get())},
-          .examples = {{"Node 3 goes", "jangada node remove 3"}},
-          .json = R"({"node": "integer", "state": "string"})",
-          .also = {"rm", "delete", "drop", "decommission"},
-          .run = [node](const Context& context) -> Status {
-            const std::string name = "node " + std::to_string(*node);
-            TRY(Confirm(context, "take " + name + " out of the cluster, for good?"));
-            TRY(RemoveNode(context, *node));
-            return Answer(context, json::NodeChange(*node, "removed"),
-                          name + " is out of the cluster");
-          }};
+  return {
+      .name = "remove",
+      .about = "Remove a node from the cluster permanently",
+      .more =
+          "Its replicas move to other nodes that can take them, and the command waits until that "
+          "is done, or --timeout is over (60s, unless given); the removal then continues. Its data "
+          "folder can't rejoin under any id. Asks first on a terminal; --yes answers beforehand.",
+      .arguments = {NodeArgument(node.get())},
+      .examples = {{"Remove node 3", "jangada node remove 3"}},
+      .json = R"({"node": "integer", "state": "string"})",
+      .also = {"rm", "delete", "drop", "decommission"},
+      .run = [node](const Context& context) -> Status {
+        const std::string name = "node " + std::to_string(*node);
+        TRY(Confirm(context, "take " + name + " out of the cluster permanently?"));
+        TRY(RemoveNode(context, *node));
+        return Answer(context, json::NodeChange(*node, "removed"), name + " is out of the cluster");
+      }};
 }
 
 // ---- log-level ----
@@ -151,14 +150,14 @@ Command NodeCommands() {
 Command LogLevelRow() {
   const auto options = std::make_shared<LogLevelOptions>();
   return {.name = "log-level",
-          .about = "How much nodes log: look, or change it while they run",
+          .about = "Show or change the log level of running nodes",
           .more =
               "From the most to the least: trace, debug, info, warn, error. Takes effect at once "
               "and lasts until the node's process ends; log.level of its configuration is what it "
               "begins with.",
           .arguments = {{.names = "LEVEL",
                          .target = &options->level,
-                         .help = "From now on",
+                         .help = "The new level",
                          .one_of = {"trace", "debug", "info", "warn", "error"}}},
           .options = {{.names = "--node",
                        .value = "NODE",
@@ -168,7 +167,7 @@ Command LogLevelRow() {
                        .comma_separated = true,
                        .default_text = "all nodes",
                        .completion = Completion::kNodes}},
-          .examples = {{"What they log", "jangada log-level"},
+          .examples = {{"Show the current levels", "jangada log-level"},
                        {"More of node 2, and back again",
                         "jangada log-level debug --node 2 && jangada log-level info --node 2"}},
           .json = R"({"nodes": [{"node": "integer", "level": "string", "before": "string|null"}]})",

@@ -59,7 +59,7 @@ Result<OffsetQuery> ParseAt(const std::string& text) {
   }
   return Error{ErrorCode::kInvalidArgument,
                "'" + text +
-                   "' is no point in a topic; use earliest, latest, max-timestamp, "
+                   "' is not a position in a topic; use earliest, latest, max-timestamp, "
                    "@milliseconds, or a time such as 2026-11-22T04:00:00Z"};
 }
 

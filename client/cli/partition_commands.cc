@@ -39,9 +39,9 @@ Command ListRow() {
   return {.name = "list",
           .about = "Partitions with their leaders, replicas, ends and state",
           .more =
-              "STATE: serving; moving (its replicas are being changed); short (a replica is "
-              "not whole); read-only (its leader's disk is full); no-leader (neither written nor "
-              "read). WHY says more.",
+              "STATE: serving; moving (its replicas are being changed); short (a replica is not in "
+              "sync); read-only (its leader's disk is full); no-leader (neither written nor read). "
+              "WHY says more.",
           .arguments = {{.names = "TOPIC",
                          .target = &options->topics,
                          .help = "Only these topics' (default: all)",
@@ -72,7 +72,7 @@ bool HasArrived(const PartitionStateView& state, std::vector<int32_t> wanted) {
 
 /// "2 of 3 replicas hold it; node 4 is 1,200 log entries behind"
 std::string ProgressOf(const PartitionStateView& state, const std::vector<int32_t>& wanted) {
-  if (!state.from_leader) return "its leader does not answer just now";
+  if (!state.from_leader) return "its leader does not answer";
   const std::vector<int32_t> holders = CaughtUpIn(state);
   const auto arrived = std::count_if(wanted.begin(), wanted.end(), [&](int32_t node) {
     return std::find(holders.begin(), holders.end(), node) != holders.end();
@@ -107,10 +107,10 @@ Status FollowMove(const Context& context, const MoveOptions& options) {
     if (progress.Due()) progress.Show("moving " + Shown(options.where) + ": " + now);
     if (NowUs() >= give_up_us) {
       return Error{ErrorCode::kTimeout,
-                   "the move goes on, but is not done within --timeout: " + now};
+                   "the move continues, but is not done within --timeout: " + now};
     }
     if (!stop.WaitFor(kLookEveryUs)) {
-      return Error{ErrorCode::kInternal, "not awaited any longer; the move goes on: " + now};
+      return Error{ErrorCode::kInternal, "stopped waiting; the move continues: " + now};
     }
   }
 }
@@ -142,15 +142,14 @@ Command MoveRow() {
           .about = "Move a partition to other nodes",
           .more =
               "They may be more or fewer than before. The new replicas are filled first; the "
-              "partition is written and read all the "
-              "while. With --wait a --timeout bounds the wait; without one it lasts until the "
-              "move is done.",
+              "partition stays available for writes and reads. With --wait a --timeout bounds the "
+              "wait; without one it lasts until the move is done.",
           .arguments = {TopicArgument(&options->where.topic),
                         PartitionArgument(&options->where.partition)},
           .options = {{.names = "--replicas",
                        .value = "NODE,...",
                        .target = &options->replicas,
-                       .help = "The nodes that shall hold it, the preferred leader first",
+                       .help = "The nodes of its replicas, the preferred leader first",
                        .required = true,
                        .at_least = 1,
                        .comma_separated = true,
@@ -158,7 +157,7 @@ Command MoveRow() {
                       {.names = "--wait",
                        .target = &options->wait,
                        .help = "Follow the move until it is done"}},
-          .examples = {{"To nodes 4, 2 and 3, and tell when it is done",
+          .examples = {{"To nodes 4, 2 and 3, and wait until it is done",
                         "jangada partition move events 0 --replicas 4,2,3 --wait"}},
           .json = R"({"topic": "string", "partition": "integer", "replicas": ["integer"],
  "done": "boolean"})",
@@ -183,14 +182,14 @@ Status TransferLeader(const Context& context, const TransferOptions& options) {
     TRY_ASSIGN(const PartitionStateView state, DescribePartition(context, options.where, left_ms));
     if (state.from_leader && state.leader == options.node) break;
     const std::string present =
-        state.from_leader ? "node " + std::to_string(state.leader) + " leads" : "nobody leads";
+        state.from_leader ? "node " + std::to_string(state.leader) + " leads" : "no node leads";
     if (NowUs() >= give_up_us) {
       return Error{ErrorCode::kTimeout, "asked for, but " + present + " " + Shown(options.where) +
                                             " as yet; look again with `jangada partition list " +
                                             options.where.topic + "`"};
     }
     if (!stop.WaitFor(kLookEveryUs / 10)) {
-      return Error{ErrorCode::kInternal, "not awaited any longer: " + present};
+      return Error{ErrorCode::kInternal, "stopped waiting: " + present};
     }
   }
   return Answer(context, json::Transferred(options.where, options.node),
@@ -205,11 +204,11 @@ Command TransferRow() {
                         PartitionArgument(&options->where.partition),
                         {.names = "NODE",
                          .target = &options->node,
-                         .help = "The node that shall lead; it must hold a replica",
+                         .help = "The new leader; it must hold a replica",
                          .required = true,
                          .at_least = 1,
                          .completion = Completion::kNodes}},
-          .examples = {{"Node 2 shall lead partition 0",
+          .examples = {{"Make node 2 the leader of partition 0",
                         "jangada partition transfer-leader events 0 2"}},
           .json = R"({"topic": "string", "partition": "integer", "leader": "integer"})",
           .also = {"transfer", "elect", "lead", "transfer-leadership"},
@@ -220,7 +219,7 @@ Command TransferRow() {
 
 Command PartitionCommands() {
   return {.name = "partition",
-          .about = "List partitions, move them between nodes, choose who leads",
+          .about = "List partitions, move them between nodes, transfer leadership",
           .examples = {{"All of a topic's", "jangada partition list events"}},
           .also = {"partitions"},
           .commands = {ListRow(), MoveRow(), TransferRow()}};

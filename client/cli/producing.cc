@@ -12,8 +12,9 @@ Result<Compression> CompressionByName(const std::string& name) {
   if (name == "gzip") return Compression::kGzip;
   if (name == "lz4") return Compression::kLz4;
   if (name == "zstd") return Compression::kZstd;
-  return Error{ErrorCode::kInvalidArgument,
-               "'" + name + "' is no compression; use one of " + Joined(CompressionNames(), ", ")};
+  return Error{
+      ErrorCode::kInvalidArgument,
+      "'" + name + "' is not a compression type; use one of " + Joined(CompressionNames(), ", ")};
 }
 
 std::vector<RecordHeader> HeadersOf(const std::map<std::string, std::string>& headers) {

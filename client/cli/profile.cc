@@ -57,7 +57,7 @@ Result<Profile> ParseProfile(const std::string& path, const std::string& name,
       profile.timeout_ms = *ms;
     } else {
       return Wrong(path, entry.first,
-                   "'" + key + "' is no setting of a profile" +
+                   "'" + key + "' is not a setting of a profile" +
                        DidYouMean(key, {"bootstrap", "timeout"}, "; use bootstrap or timeout"));
     }
   }
@@ -76,7 +76,7 @@ Status ParseEntry(const std::string& key, const YAML::Node& key_node, const YAML
   }
   if (key != "profiles") {
     return Wrong(profiles->path, key_node,
-                 "'" + key + "' means nothing here" +
+                 "'" + key + "' is not a known key" +
                      DidYouMean(key, {"profiles", "default"}, "; use profiles or default"));
   }
   if (!value.IsMap()) return Wrong(profiles->path, value, "'profiles' holds profiles by name");
@@ -116,7 +116,7 @@ Result<Profiles> ParseProfiles(const std::string& bytes, const std::string& path
   const std::optional<std::string> text = SavedText(bytes);
   if (!text) {
     return Error{ErrorCode::kInvalidArgument,
-                 path + " is no text file; save it as plain text in UTF-8"};
+                 path + " is not a text file; save it as plain text in UTF-8"};
   }
   Profiles profiles{.path = path, .exists = true, .default_name = {}, .by_name = {}};
   try {
@@ -132,9 +132,10 @@ Result<Profiles> ParseProfiles(const std::string& bytes, const std::string& path
                        DidYouMean(profiles.default_name, NamesIn(profiles), ""));
     }
   } catch (const YAML::Exception& error) {
-    return Error{ErrorCode::kInvalidArgument,
-                 path + ", line " + std::to_string(error.mark.line + 1) +
-                     ": this is no YAML: " + error.msg + UnseenMistake(*text, error.mark.line + 1)};
+    return Error{ErrorCode::kInvalidArgument, path + ", line " +
+                                                  std::to_string(error.mark.line + 1) +
+                                                  ": this is not valid YAML: " + error.msg +
+                                                  UnseenMistake(*text, error.mark.line + 1)};
   }
   return profiles;
 }

@@ -36,9 +36,10 @@ Result<RecordFormat> RecordFormat::Parse(std::string_view format) {
   RecordFormat parsed;
   std::string text;
   const auto refuse = [](std::string_view what) {
-    return Error{ErrorCode::kInvalidArgument, "'" + std::string(what) +
-                                                  "' means nothing in a format; use %k %v %o %p %t "
-                                                  "%T %h %% \\n \\t \\r \\0 \\\\"};
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "'" + std::string(what) +
+            "' is not valid in a format; use %k %v %o %p %t %T %h %% \\n \\t \\r \\0 \\\\"};
   };
   for (size_t i = 0; i < format.size(); ++i) {
     if (format[i] != '%' && format[i] != '\\') {

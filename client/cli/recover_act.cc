@@ -71,9 +71,9 @@ Result<std::vector<v1::SurveyResponse>> SurveyNodes(RecoveryCalls* calls,
     }
     if (!survey.ok()) {
       return Error{ErrorCode::kFailedPrecondition,
-                   "whoever listens at " + address + " does not say what it holds (" +
+                   "the process that listens at " + address + " does not report what it holds (" +
                        survey.error().message +
-                       "): a node that hangs is not lost; mend it or stop it, then try again"};
+                       "): a node that hangs is not lost; repair it or stop it, then try again"};
     }
     for (const v1::SurveyedNode& node : survey->nodes()) {
       if (!node.grpc_address().empty()) to_ask.push_back(node.grpc_address());
@@ -107,7 +107,7 @@ Status Recoverer::Persist(const std::function<Status()>& step) const {
     const Status status = step();
     if (!MayPass(status) || NowUs() >= give_up_us) return status;
     if (!stop.WaitFor(kLookEveryUs)) {
-      return Error{ErrorCode::kInternal, "interrupted: give the same plan again to go on"};
+      return Error{ErrorCode::kInternal, "interrupted: give the same plan again to continue"};
     }
   }
 }
@@ -129,7 +129,7 @@ Status Recoverer::CheckNodes(const Surveys& surveys) const {
     const std::string name = Name(node.node_id());
     const bool answers = found != surveys.end();
     if (answers && node.gone()) {
-      return NotAsPlanned(name + " answers, with the disk that the plan has lost");
+      return NotAsPlanned(name + " answers, with the disk that the plan lists as lost");
     }
     if (!answers && !node.gone()) {
       return NotAsPlanned(name + " does not answer, and the plan needs it");
@@ -144,7 +144,7 @@ Status Recoverer::CheckNodes(const Surveys& surveys) const {
     for (const int32_t heard : survey->heard()) {
       if (!IsGone(heard)) continue;
       return NotAsPlanned(Name(survey->node_id()) + " heard from " + Name(heard) +
-                          " in the last seconds, which the plan has lost");
+                          " in the last seconds, which the plan lists as lost");
     }
   }
   return {};
@@ -161,8 +161,8 @@ Status Recoverer::Continue(const v1::PlannedGroup& group, int64_t begin_at) {
       [&] { return to_.calls.ContinueAlone(AddressOf(group.node_id()), request, kStepMs); }));
   const std::string node = Name(group.node_id());
   to_.say(NameOf(group) +
-          (anew ? " begins anew on " + node + ", at offset " + std::to_string(begin_at)
-                : " goes on from the copy on " + node));
+          (anew ? " restarts empty on " + node + ", at offset " + std::to_string(begin_at)
+                : " continues from the copy on " + node));
   return {};
 }
 

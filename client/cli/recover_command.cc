@@ -82,15 +82,15 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
   std::string advice;
   if (Has(plan, v1::GROUP_CONTINUES)) {
     advice += Paragraph(
-        "Records up to COMMITTED are surely committed; those from there up to KEPT are kept too, "
-        "though some of them may never have been acknowledged. (A node that was restarted since "
-        "knows only what its last checkpoint says of that.) If a lost disk can still be had, "
-        "start its node in place of this.");
+        "Records up to COMMITTED are known to be committed; those from there up to KEPT are kept "
+        "too, though some of them may never have been acknowledged. (A node that was restarted "
+        "since knows only what its last checkpoint says of that.) If a lost disk is still "
+        "available, start its node instead.");
     advice += Paragraph(
-        "Nodes count as lost when nobody here reaches them: be sure that none of them runs on, "
-        "behind a broken network for instance. Once this is carried out, never start the lost "
-        "disks again: together they may still be a majority to themselves, and would serve clients "
-        "a past of their own.");
+        "Nodes count as lost when this command cannot reach them: be sure that none of them is "
+        "still running, behind a broken network for instance. Once this is carried out, never "
+        "start the lost disks again: together they may still form their own majority, and would "
+        "serve clients a divergent history.");
   }
   if (Has(plan, v1::GROUP_LOST)) {
     advice += Paragraph(
@@ -150,8 +150,8 @@ Status Plan(const Context& context, const RecoverOptions& options) {
 Status Apply(const Context& context, const RecoverOptions& options) {
   if (!options.give_up.empty() || !options.save.empty()) {
     return Error{ErrorCode::kInvalidArgument,
-                 "--apply does what the plan says, no more: give --give-up and --save when it is "
-                 "made"};
+                 "--apply does what the plan says, no more: give --give-up and --save when you "
+                 "create the plan"};
   }
   TRY_ASSIGN(const v1::RecoveryPlan plan, ReadPlan(options.apply));
   const std::string gone = NodesText(plan, [](const v1::PlannedNode& node) { return node.gone(); });
@@ -175,8 +175,8 @@ Status Apply(const Context& context, const RecoverOptions& options) {
       NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); });
   return Answer(context, PlanText(plan),
                 "recovered. For each lost node (" + removed +
-                    "): `jangada node add NODE`, then start it with an empty data folder; "
-                    "partitions fill up by themselves");
+                    "): `jangada node add NODE`, then start it with an empty data folder; replicas "
+                    "are restored automatically");
 }
 
 constexpr const char* kShape = R"({
@@ -195,34 +195,35 @@ Command RecoverRow() {
   const auto options = std::make_shared<RecoverOptions>();
   return {
       .name = "recover",
-      .about = "Go on without disks that are lost for good: first a plan, then exactly that",
+      .about = "Recover from permanently lost disks: create a plan, then apply it",
       .more =
-          "Where a majority of the replicas is lost, nobody may go on, because nobody can know "
-          "what the lost ones acknowledged. This overrules that: for each such partition, and for "
-          "the controller, the replica that has come furthest goes on alone; then the lost nodes "
-          "are removed, new ones can be admitted, and partitions fill up again. Without --apply "
-          "it changes nothing and prints what is left, up to where that is surely committed, and "
-          "what is at risk. Name every node that still runs with -b, or one that knows the others. "
-          "Never start a lost disk again afterwards: together they may still be a majority to "
-          "themselves, and would serve clients a past of their own.",
-      .options = {{.names = "--give-up",
-                   .value = "TOPIC/PARTITION",
-                   .target = &options->give_up,
-                   .help = "Let a partition of which nothing is left begin anew, empty; a topic "
-                           "without a number: all of its partitions that are lost. May be repeated",
-                   .comma_separated = true},
-                  {.names = "--save",
-                   .value = "FILE",
-                   .target = &options->save,
-                   .help = "Write the plan there, as JSON",
-                   .completion = Completion::kFiles},
-                  {.names = "--apply",
-                   .value = "FILE",
-                   .target = &options->apply,
-                   .help = "Carry out the plan of this file. Refused if a node that it has lost "
-                           "answers, or anything else is not as it was; may be repeated after an "
-                           "interruption",
-                   .completion = Completion::kFiles}},
+          "Where a majority of the replicas is lost, a partition stops, because the remaining "
+          "replicas cannot know what the lost ones acknowledged. This overrules that: for each "
+          "such partition, and for the controller, the most up-to-date replica continues alone; "
+          "then the lost nodes are removed, new ones can be admitted, and replicas are restored. "
+          "Without --apply it changes nothing and prints what is left, up to where that is known "
+          "to be committed, and what is at risk. Name every node that still runs with -b, or one "
+          "that knows the others. Never start a lost disk again afterwards: together they may "
+          "still form their own majority, and would serve clients a divergent history.",
+      .options =
+          {{.names = "--give-up",
+            .value = "TOPIC/PARTITION",
+            .target = &options->give_up,
+            .help = "Let a partition of which nothing is left restart empty; a topic without a "
+                    "number: all of its partitions that are lost. May be repeated",
+            .comma_separated = true},
+           {.names = "--save",
+            .value = "FILE",
+            .target = &options->save,
+            .help = "Write the plan there, as JSON",
+            .completion = Completion::kFiles},
+           {.names = "--apply",
+            .value = "FILE",
+            .target = &options->apply,
+            .help =
+                "Carry out the plan of this file. Refused if a node that it lists as lost answers, "
+                "or anything else is not as it was; may be repeated after an interruption",
+            .completion = Completion::kFiles}},
       .examples = {{"What can be saved?", "jangada recover --save plan.json"},
                    {"Save it", "jangada recover --apply plan.json"},
                    {"The only replica of a partition is gone",

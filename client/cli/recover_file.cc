@@ -50,7 +50,7 @@ Result<v1::RecoveryPlan> ParsePlan(const std::string& text, const std::string& n
   v1::RecoveryPlan plan;
   const std::optional<std::string> json = SavedText(text);
   if (!json) {
-    return Error{ErrorCode::kInvalidArgument, name + " is no text file; save it as UTF-8"};
+    return Error{ErrorCode::kInvalidArgument, name + " is not a text file; save it as UTF-8"};
   }
   const auto parsed = util::JsonStringToMessage(*json, &plan);
   if (!parsed.ok()) {

@@ -118,8 +118,8 @@ Result<Cluster> ClusterOf(const std::vector<v1::SurveyResponse>& surveys) {
   if (!best) {
     return NotNow(members.empty()
                       ? "no node answers that holds anything of a cluster"
-                      : "every copy of the controller's log that is left is damaged, so nobody "
-                        "knows for sure which partitions there are: nothing can be recovered");
+                      : "every copy of the controller's log that is left is damaged, so the list "
+                        "of partitions is uncertain: nothing can be recovered");
   }
   for (const v1::SurveyResponse* survey : members) {
     if (survey->node_id() == best->node) cluster.newest = survey;
@@ -138,8 +138,8 @@ Result<Cluster> ClusterOf(const std::vector<v1::SurveyResponse>& surveys) {
     for (const int32_t heard : survey->heard()) {
       if (!cluster.gone.contains(heard)) continue;
       return NotYet(Name(heard) + " does not answer here, but " + Name(id) +
-                    " heard from it in the last seconds: if it has just ended, try again; if it "
-                    "lives, run this where all nodes can be reached");
+                    " heard from it in the last seconds: if it has just ended, try again; if it is "
+                    "running, run this where all nodes can be reached");
     }
   }
   return cluster;

@@ -129,11 +129,10 @@ Result<StartPosition> ParseStartPosition(std::string_view text) {
   } else if (const auto ms = ParseTime(text)) {
     return StartPosition{.kind = Kind::kTime, .time_ms = *ms};
   }
-  return Error{
-      ErrorCode::kInvalidArgument,
-      "'" + trimmed +
-          "' is no place in a topic; use beginning, end, an offset, -N (the last N records), "
-          "@milliseconds, or a time such as 2026-11-22T04:00:00Z"};
+  return Error{ErrorCode::kInvalidArgument,
+               "'" + trimmed +
+                   "' is not a position in a topic; use beginning, end, an offset, -N (the last N "
+                   "records), @milliseconds, or a time such as 2026-11-22T04:00:00Z"};
 }
 
 }  // namespace jangada::client

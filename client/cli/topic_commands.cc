@@ -41,8 +41,9 @@ Result<std::vector<std::vector<int32_t>>> ParseAssignment(const std::vector<std:
     for (const std::string& word : PartsOf(list)) {
       const auto node = ParseInteger(word);
       if (!node || *node < 1 || *node > INT32_MAX) {
-        return Error{ErrorCode::kInvalidArgument,
-                     "'" + list + "' is no list of nodes; give --assignment 1,2,3 a partition"};
+        return Error{
+            ErrorCode::kInvalidArgument,
+            "'" + list + "' is not a list of nodes; give --assignment 1,2,3 per partition"};
       }
       nodes.push_back(static_cast<int32_t>(*node));
     }
@@ -76,7 +77,7 @@ Command CreateRow() {
   const auto options = std::make_shared<CreateOptions>();
   return {
       .name = "create",
-      .about = "Make a topic; returns once all of its partitions serve",
+      .about = "Create a topic; returns once all of its partitions serve",
       .more =
           "Settings have Kafka's names: retention.ms, retention.bytes, max.message.bytes, "
           "message.timestamp.type and their like. An unknown one is refused with the list.",
@@ -165,7 +166,7 @@ Command DescribeRow() {
               "CAUGHT-UP those that hold all of it. START and END are offsets: of the first "
               "record, and of the next one to come.",
           .arguments = {TopicArgument(name.get())},
-          .examples = {{"Who leads which partition, who has caught up",
+          .examples = {{"Show each partition's leader and in-sync replicas",
                         "jangada topic describe events"}},
           .json = R"({"topic": "string", "id": "string", "replicas": "integer",
  "configs": {"*": "string"},
@@ -178,14 +179,14 @@ Command DescribeRow() {
 Command DeleteRow() {
   const auto name = std::make_shared<std::string>();
   return {.name = "delete",
-          .about = "Delete a topic with all its records, for good",
+          .about = "Delete a topic with all its records permanently",
           .more = "Asks first on a terminal; --yes answers beforehand.",
           .arguments = {TopicArgument(name.get())},
-          .examples = {{"Without a question", "jangada topic delete events --yes"}},
+          .examples = {{"Without confirmation", "jangada topic delete events --yes"}},
           .json = R"({"topic": "string", "deleted": "boolean"})",
           .also = {"rm", "remove", "drop", "destroy"},
           .run = [name](const Context& context) -> Status {
-            TRY(Confirm(context, "delete topic " + *name + " with all its records, for good?"));
+            TRY(Confirm(context, "delete topic " + *name + " with all its records permanently?"));
             TRY(context.client.DeleteTopic(*name, context.timeout_ms));
             return Answer(context, json::DeletedTopic(*name), "deleted topic " + *name);
           }};
@@ -236,8 +237,8 @@ Command AlterRow() {
   return {.name = "alter",
           .about = "Change a topic's settings, or raise its number of partitions",
           .more =
-              "Settings change all together or not at all. The number of partitions never "
-              "sinks; when it rises, keys may belong to other partitions than before.",
+              "Settings change all together or not at all. The number of partitions cannot be "
+              "reduced; when it rises, keys may belong to other partitions than before.",
           .arguments = {TopicArgument(&options->name)},
           .options = {{.names = "--set",
                        .value = "KEY=VALUE",
@@ -252,7 +253,7 @@ Command AlterRow() {
                        .target = &options->partitions,
                        .help = "How many partitions there are afterwards",
                        .at_least = 1}},
-          .examples = {{"Keep a week, and give up the limit of size",
+          .examples = {{"Keep a week, and reset the size limit",
                         "jangada topic alter events --set retention.ms=604800000 --reset "
                         "retention.bytes"},
                        {"More partitions", "jangada topic alter events --partitions 12"}},
@@ -313,7 +314,7 @@ Status TrimTopic(const Context& context, const TrimOptions& options) {
   TRY_ASSIGN(const auto cuts, FindCuts(context, options, partitions));
   TRY(Confirm(context, "delete the records of " + options.name + " before " + options.before +
                            " (" + Counted(static_cast<int64_t>(cuts.size()), "partition") +
-                           "), for good?"));
+                           ") permanently?"));
   std::map<int32_t, int64_t> starts;
   for (const auto& [partition, cut] : cuts) {
     const auto start =
@@ -372,7 +373,7 @@ Option TopicArgument(std::string* topic) {
 Command TopicCommands() {
   return {.name = "topic",
           .about = "Create, list, describe, alter, trim or delete topics",
-          .examples = {{"What there is", "jangada topic list"},
+          .examples = {{"All groups", "jangada topic list"},
                        {"All about a command", "jangada topic create --help"}},
           .also = {"topics"},
           .commands = {CreateRow(), ListRow(), DescribeRow(), AlterRow(), TrimRow(), DeleteRow()}};

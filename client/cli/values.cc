@@ -164,7 +164,7 @@ Result<std::map<std::string, std::string>> ParsePairs(const std::vector<std::str
     const size_t equals = pair.find('=');
     if (equals == std::string::npos || equals == 0) {
       return Error{ErrorCode::kInvalidArgument,
-                   "'" + pair + "' is no setting; give " + option + " key=value"};
+                   "'" + pair + "' is not a setting; give " + option + " key=value"};
     }
     const std::string key = pair.substr(0, equals);
     if (!parsed.emplace(key, pair.substr(equals + 1)).second) {

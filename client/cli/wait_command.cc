@@ -74,7 +74,7 @@ Status Conclude(const Context& context, const WaitOptions& options,
 
 Status Wait(const Context& context, const WaitOptions& options) {
   if (!options.ready && !options.caught_up) {
-    return Error{ErrorCode::kInvalidArgument, "say what for: --ready or --caught-up"};
+    return Error{ErrorCode::kInvalidArgument, "specify what to wait for: --ready or --caught-up"};
   }
   const int64_t started_us = NowUs();
   const int64_t give_up_us = started_us + PatienceMs(context) * 1000;
@@ -87,7 +87,7 @@ Status Wait(const Context& context, const WaitOptions& options) {
     if (missing.empty() || NowUs() >= give_up_us) break;
     if (progress.Due()) progress.Show("waiting: " + Told(missing));
     if (!stop.WaitFor(kLookEveryUs)) {
-      return Error{ErrorCode::kInternal, "not awaited any longer: " + Told(missing)};
+      return Error{ErrorCode::kInternal, "stopped waiting: " + Told(missing)};
     }
   }
   progress.Wipe();

@@ -1,13 +1,13 @@
 // Client: a connection to a cluster. Give it some nodes; it learns the others, finds the leaders
-// and follows them. Producers and consumers are made from it and must end before it.
+// and follows them. Producers and consumers are created from it and must end before it.
 //
 // Threads: safe to share. A client has one thread of its own, on which the callbacks of its
 // producers run; no call of this header may be made from there (it would wait for itself, and ends
 // the process).
-// Blocking: every call with a timeout blocks until it is answered, refused for good, or out of
+// Blocking: every call with a timeout blocks until it is answered, refused permanently, or out of
 // time. A node that is dead or does not answer is passed over for the next one.
-// Errors, beside those named at the calls: kInvalidArgument (the sentence says what to mend),
-// kUnavailable (nobody could be reached, or no leader was there in time; surely not done), kTimeout
+// Errors, beside those named at the calls: kInvalidArgument (the message says what to fix),
+// kUnavailable (no node could be reached, or no leader was found in time; not applied), kTimeout
 // (a change may have been done), kShuttingDown.
 #pragma once
 
@@ -29,7 +29,7 @@ struct Core;
 class Client {
  public:
   /// Connects to nothing yet, does not block. kInvalidArgument: an address is not host:port, or an
-  /// option can't be what it is.
+  /// option is invalid.
   static Result<std::unique_ptr<Client>> Make(ClientOptions options);
   /// Ends the connections, and waits for the client's thread. Not while another thread is in a
   /// call: it would never be answered.
@@ -47,13 +47,13 @@ class Client {
                                                        int64_t timeout_ms);
 
   // ---- admin: proto/jangada/v1/admin.proto says more of what each does ----
-  // When a try's fate is unknown the call is made again. kAlreadyExists of what is made, and
-  // kUnknownTopic or kNotFound of what is taken away, then mean that the earlier try was done.
+  // When an attempt's outcome is unknown the call is retried. kAlreadyExists from a creation, and
+  // kUnknownTopic or kNotFound from a removal, then mean that the earlier try was done.
 
   /// The new topic's id, once its partitions have leaders. kAlreadyExists; kInvalidArgument:
   /// too few nodes; kFailedPrecondition: too few of them live; kTimeout: it may exist all the same.
   Result<std::string> CreateTopic(NewTopic topic, int64_t timeout_ms);
-  /// Its records are gone for good. kUnknownTopic.
+  /// Its records are gone permanently. kUnknownTopic.
   Status DeleteTopic(std::string name, int64_t timeout_ms);
   /// As the node that answers knows them.
   Result<std::vector<TopicEntry>> ListTopics(int64_t timeout_ms);
@@ -64,7 +64,7 @@ class Client {
   /// Raises the number of partitions to `total`, once the new ones have leaders. Keys may belong to
   /// other partitions afterwards. kUnknownTopic; kInvalidArgument: there are so many already.
   Status CreatePartitions(std::string topic, int32_t total, int64_t timeout_ms);
-  /// Removes the records below `before_offset`; -1: all that are committed. Answers the new log
+  /// Removes the records below `before_offset`; -1: all that are committed. Returns the new log
   /// start offset. kUnknownTopic, kOffsetOutOfRange (beyond the high watermark).
   Result<int64_t> DeleteRecords(TopicPartition where, int64_t before_offset, int64_t timeout_ms);
 
@@ -77,21 +77,21 @@ class Client {
   /// Asks the leader to hand over to node `to`, which is not awaited. kUnknownTopic,
   /// kInvalidArgument (the node has no replica that votes).
   Status TransferLeadership(TopicPartition where, int32_t to, int64_t timeout_ms);
-  /// Records the wish that the partition be on these nodes, the preferred leader first, which may
+  /// Requests that the partition be on these nodes, the preferred leader first, which may
   /// be more or fewer than before; DescribePartitions shows the progress. kUnknownTopic,
   /// kFailedPrecondition.
   Status MovePartition(TopicPartition where, std::vector<int32_t> replicas, int64_t timeout_ms);
   /// Admits a node. kAlreadyExists.
   Status AddNode(int32_t id, int64_t timeout_ms);
-  /// Takes a node out for good. kNotFound, kFailedPrecondition.
+  /// Takes a node out permanently. kNotFound, kFailedPrecondition.
   Status RemoveNode(int32_t id, int64_t timeout_ms);
-  /// Lets the cluster use all that its programs know, for good: no older program can join it any
-  /// more. Answers its feature level. kFailedPrecondition: a node is down or runs an older program;
+  /// Lets the cluster use all that its programs know, permanently: no older program can join it any
+  /// more. Returns its feature level. kFailedPrecondition: a node is down or runs an older program;
   /// the message names it, and nothing was changed.
   Result<uint32_t> FinalizeUpgrade(int64_t timeout_ms);
 
   // ---- consumer groups ----
-  /// Of all nodes, and of both doors.
+  /// Of all nodes, and of both APIs.
   Result<GroupListView> ListGroups(int64_t timeout_ms);
   /// With what it has committed, and how far it is behind. kNotFound.
   Result<GroupView> DescribeGroup(std::string group, int64_t timeout_ms);
@@ -105,7 +105,7 @@ class Client {
   // ---- what concerns one node: `node` is its id; 0: whichever answers first ----
   // kNotFound: the cluster has no such node. A node that is named is tried once, and no other.
   Result<LogLevelView> GetLogLevel(int32_t node, int64_t timeout_ms);
-  /// At once, until the node's process ends. Answers the level that it replaced.
+  /// At once, until the node's process ends. Returns the level that it replaced.
   Result<LogLevelView> SetLogLevel(int32_t node, std::string level, int64_t timeout_ms);
   /// Every option that the node runs with.
   Result<ConfigView> DescribeConfig(int32_t node, int64_t timeout_ms);

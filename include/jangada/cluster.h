@@ -1,4 +1,4 @@
-// What a cluster tells of itself and is asked about: topics, partitions, nodes, offsets. Plain
+// What a cluster reports and is asked about: topics, partitions, nodes, offsets. Plain
 // values; any thread. Meanings and units are those of proto/jangada/v1/admin.proto and log.proto.
 #pragma once
 
@@ -28,15 +28,15 @@ struct NodeView {
   std::string http_address;
   std::string peer_address;
   bool live = false;  // heard from recently by the node that answered
-  // What it told last of itself; nothing of a node that is gone.
+  // Its last reported status; empty for a node that is gone.
   bool draining = false;
   bool disk_full = false;  // it accepts no records
   int64_t disk_free_bytes = 0;
   int64_t disk_total_bytes = 0;
-  int32_t refilling_replicas = 0;  // damaged, and being refilled from their peers
+  int32_t refilling_replicas = 0;  // damaged, and being repaired from their peers
   int64_t refilled_replicas = 0;   // ... ended, since its process began
   std::string version;
-  uint32_t feature_level = 0;   // the newest that its program knows; 0: who answered cannot tell
+  uint32_t feature_level = 0;   // the newest that its program knows; 0: not known
   int64_t disk_stalled_ms = 0;  // for how long its disk has not finished a write; 0: it works
   int64_t clock_ahead_ms = 0;   // of most nodes' clocks; negative: behind; 0 also: not known
 };
@@ -48,7 +48,7 @@ struct TopicView {
     uint64_t group = 0;             // the Raft group, as the logs name it
   };
   std::string name;
-  std::string id;  // UUID: a topic that is deleted and made anew has another one
+  std::string id;  // UUID: a topic that is deleted and recreated has another one
   int32_t replication_factor = 0;
   std::vector<Partition> partitions;           // index = partition
   std::map<std::string, std::string> configs;  // only what was set
@@ -63,7 +63,7 @@ struct TopicsView {
 struct ClusterView {
   std::string cluster_id;
   int32_t answered_by = 0;
-  /// Leader of group 0; 0: who answered hears of none, so what it says may be old.
+  /// Leader of group 0; 0: the answering node knows none, so its view may be stale.
   int32_t controller = 0;
   std::vector<NodeView> nodes;
   uint32_t feature_level = 1;       // what the cluster uses of what its programs know
@@ -112,14 +112,14 @@ struct PartitionStateView {
   uint64_t group = 0;
   int32_t leader = 0;         // 0: not known
   uint64_t leader_epoch = 0;  // the Raft term
-  bool from_leader = false;   // the leader said so just now; else what it alone knows is empty
+  bool from_leader = false;   // the leader itself answered; else what it alone knows is empty
   std::vector<ReplicaStateView> replicas;
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;
   bool reassigning = false;
   std::vector<int32_t> desired_replicas;
   PartitionHealth health = PartitionHealth::kUnspecified;
-  std::vector<ReplicaProblemView> problems;  // desired replicas that are not whole
+  std::vector<ReplicaProblemView> problems;  // desired replicas that are not in sync
   std::string why;                           // one sentence; empty where it is healthy
 };
 

@@ -1,6 +1,6 @@
 // Consumer: reads partitions, each from a start of its own, straight from their leaders, and reads
-// ahead of Poll. It goes on across changes of leaders; it checks every batch's CRC, and that
-// offsets have neither holes nor repeats: of each partition Poll answers every record once, in
+// ahead of Poll. It continues across changes of leaders; it checks every batch's CRC, and that
+// offsets have neither holes nor repeats: of each partition Poll returns every record once, in
 // order.
 //
 // Threads: safe to share; pieces of one partition that several threads poll at once go to them in
@@ -57,7 +57,7 @@ class Start {
 struct ConsumedRecords {
   TopicPartition where;
   std::vector<Record> records;
-  int64_t high_watermark = 0;  // as the leader told with these records
+  int64_t high_watermark = 0;  // as the leader reported with these records
   int64_t log_start_offset = 0;
 };
 
@@ -71,9 +71,9 @@ class Consumer {
   Consumer& operator=(const Consumer&) = delete;
 
   // These wait for no node, only for the client's own thread, which runs the producers' callbacks:
-  // not to be called from those. What goes wrong with a partition is answered by Poll.
+  // not to be called from those. Poll returns a partition's errors.
 
-  /// Reads the partition from `start` on. One that was read already goes on from there: what was
+  /// Reads the partition from `start` on. One that was read already continues from there: what was
   /// read ahead is forgotten.
   void Assign(const TopicPartition& where, Start start);
   void Assign(const TopicPartition& where, int64_t offset);
@@ -87,7 +87,7 @@ class Consumer {
   /// assigned.
   Status Seek(const TopicPartition& where, Start start);
 
-  /// Poll answers nothing of a paused partition; what was read ahead is read again later.
+  /// Poll returns nothing of a paused partition; what was read ahead is read again later.
   /// kNotFound: it is not assigned.
   Status Pause(const TopicPartition& where);
   Status Resume(const TopicPartition& where);
@@ -95,18 +95,18 @@ class Consumer {
   /// The partitions that are read now. Those of a topic come a moment after AssignTopic.
   std::vector<TopicPartition> assignment() const;
 
-  /// The offset of the next record that Poll will answer of this partition. nullopt: it is not
+  /// The offset of the next record that Poll will return of this partition. nullopt: it is not
   /// assigned, or its start is being asked for.
   std::optional<int64_t> Position(const TopicPartition& where) const;
 
   /// The next records of some partition; none when the timeout passed. Blocks up to `timeout_ms`.
-  /// An error ends the reading of one partition, which its sentence names; the others go on:
-  /// kUnknownTopic (also: deleted, or deleted and made anew), kOffsetOutOfRange, kDataCorrupt (a
+  /// An error ends the reading of one partition, which its message names; the others go on:
+  /// kUnknownTopic (also: deleted, or deleted and recreated), kOffsetOutOfRange, kDataCorrupt (a
   /// batch failed its CRC, or offsets are missing), kInvalidArgument (the consumer's options).
-  /// Troubles that may pass (no leader, a broken connection) are waited out.
+  /// Transient errors (no leader, a broken connection) are retried.
   Result<ConsumedRecords> Poll(int64_t timeout_ms);
 
-  /// What reading waits for at present, for the user's eyes; empty: nothing is wrong.
+  /// What reading waits for at present, for display; empty: nothing is wrong.
   std::string trouble() const;
 
  private:

@@ -1,4 +1,4 @@
-// Consumer groups as a Client tells of them: proto/jangada/v1/group.proto says more of what each
+// Consumer groups as a Client reports them: proto/jangada/v1/group.proto says more of what each
 // means. Plain values.
 #pragma once
 
@@ -18,7 +18,7 @@ enum class GroupState {
   kStable,
 };
 
-/// By which protocol a group's members came; kUnspecified: nobody ever joined.
+/// By which protocol a group's members came; kUnspecified: no member ever joined.
 enum class GroupDoor { kUnspecified, kGrpc, kKafka };
 
 struct GroupEntry {
@@ -49,7 +49,7 @@ struct GroupPartitionView {
   int64_t log_end_offset = 0;
   int64_t lag_records = -1;  // -1: not known
   int64_t lag_ms = -1;    // age of the first record that was not read; 0: all were; -1: not known
-  std::string member_id;  // who reads it; empty: nobody
+  std::string member_id;  // the assigned member; empty: none
   std::string error;      // why its leader did not answer; empty: it did
 };
 
@@ -63,7 +63,7 @@ struct GroupView {
   std::vector<GroupPartitionView> partitions;  // by topic and number
 };
 
-/// Where a group is to go on in a partition.
+/// Where a group resumes in a partition.
 struct GroupOffset {
   TopicPartition where;
   int64_t offset = 0;

@@ -14,27 +14,28 @@ namespace jangada::client {
 struct ClientOptions {
   /// host:port of some nodes; the others are learnt from them.
   std::vector<std::string> bootstrap = {"127.0.0.1:7092"};
-  /// One try of a short question. A broken connection fails at once; this is for a node that hangs.
+  /// One attempt of a short request. A broken connection fails at once; this is for a node that
+  /// hangs.
   int64_t try_timeout_ms = 2000;
-  /// Between tries when every node was asked in vain; doubles up to the maximum.
+  /// Between tries when every node has failed; doubles up to the maximum.
   int64_t retry_backoff_ms = 20;
   int64_t max_retry_backoff_ms = 100;
-  /// How often topics in use are asked about without a reason: new partitions are seen so soon.
+  /// How often the metadata of topics in use is refreshed, which discovers new partitions.
   /// Leaders that move are learnt at once, from the nodes' answers.
   int64_t metadata_refresh_ms = 10'000;
 };
 
 struct ProducerOptions {
   /// Retries can't duplicate: batches are numbered under a producer id. Without it a batch whose
-  /// fate is unknown fails, and only one is under way per partition.
+  /// outcome is unknown fails, and only one is in flight per partition.
   bool idempotent = true;
   Compression compression = Compression::kNone;  // kNone, kGzip, kLz4 or kZstd
   int64_t linger_ms = 5;  // how long an unfilled batch waits for more; 0: not at all
-  /// A batch that holds so much, before compression, is sent. Not more than the topic's
+  /// A batch of this size, before compression, is sent. Not more than the topic's
   /// max.message.bytes (1 MiB, unless configured): a batch above it is refused with all its
   /// records.
   size_t batch_bytes = 64 << 10;
-  /// Batches of one partition under way at once, 1 to 5. However many, they stay in order.
+  /// Batches of one partition in flight at once, 1 to 5. However many, they stay in order.
   int max_in_flight = 5;
   /// From Send to the callback, retries included. Afterwards the record fails, at the latest when
   /// the try that is then under way ends (try_timeout_ms and half a second).
@@ -42,11 +43,11 @@ struct ProducerOptions {
   /// A record that takes more, before compression, is refused: nodes refuse larger requests
   /// (limits.max_request_bytes), and with such a request all that shares its connection.
   size_t max_request_bytes = 16 << 20;
-  /// Records under way take at most so much, before compression. With so much under way Send blocks
+  /// Records in flight use at most this much, before compression. At this limit Send blocks
   /// and TrySend declines. (Their batches and requests are copies: the process may need up to three
   /// times as much.)
   size_t buffer_bytes = 32 << 20;
-  /// How long Send blocks for room at most; afterwards the record fails with kThrottled.
+  /// How long Send blocks for buffer space at most; afterwards the record fails with kThrottled.
   int64_t max_block_ms = 60'000;
   /// One try of one batch. A node that answers nothing for so long is taken for dead.
   int64_t try_timeout_ms = 2500;
@@ -56,9 +57,9 @@ struct ProducerOptions {
 
 /// What to do when the offset to read from was deleted, or does not exist yet.
 enum class OutOfRangePolicy {
-  kFail,      // Poll answers kOffsetOutOfRange
-  kEarliest,  // go on at the log start offset; an offset beyond the end fails all the same
-  kLatest,    // go on at the end
+  kFail,      // Poll returns kOffsetOutOfRange
+  kEarliest,  // continue at the log start offset; an offset beyond the end fails all the same
+  kLatest,    // continue at the end
 };
 
 struct ConsumerOptions {
@@ -72,8 +73,8 @@ struct ConsumerOptions {
   OutOfRangePolicy out_of_range = OutOfRangePolicy::kFail;
 };
 
-/// kInvalidArgument says which option can't be what it is: ten years are the longest time. No
-/// client is made with such options; producers and consumers that are made with them answer this
+/// kInvalidArgument says which option is invalid: ten years are the longest time. No
+/// client is created with such options; producers and consumers created with them return this
 /// error to every Send and Poll.
 Status Check(const ClientOptions& options);
 Status Check(const ProducerOptions& options);

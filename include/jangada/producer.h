@@ -3,7 +3,7 @@
 // die. Records of one partition are written in the order of Send.
 //
 // Threads: safe to share. Callbacks run on the client's thread: they must not block, and may call
-// nothing that blocks but Send and TrySend (there Send never waits for room).
+// nothing that blocks but Send and TrySend (there Send never waits for buffer space).
 #pragma once
 
 #include <cstdint>
@@ -43,13 +43,13 @@ class Producer {
 
   /// Takes one record (its offset is ignored). Without `partition` the key decides, (murmur2(key) &
   /// 0x7fffffff) % partitions; records without a key fill a batch of one partition, then of
-  /// another. Blocks while buffer_bytes are under way, up to max_block_ms.
+  /// another. Blocks while buffer_bytes are in flight, up to max_block_ms.
   ///
-  /// `done` is called once, on the client's thread (nullptr: nobody wants to know); callbacks of
+  /// `done` is called once, on the client's thread (nullptr: no callback); callbacks of
   /// one partition come in the order of Send, but for records that are refused before they have a
   /// partition. Errors: kUnknownTopic,
-  /// kRecordTooLarge, kThrottled (there was no room in time; surely not written), kUnavailable
-  /// (surely not written), kTimeout (may have been written), kShuttingDown (closed; may have been
+  /// kRecordTooLarge, kThrottled (there was no space in time; not written), kUnavailable
+  /// (not written), kTimeout (may have been written), kShuttingDown (closed; may have been
   /// written), kInvalidArgument (the producer's options), and the broker's own.
   void Send(const std::string& topic, Record record, Callback<Result<Delivery>> done,
             std::optional<int32_t> partition = std::nullopt);
@@ -58,21 +58,21 @@ class Producer {
   [[nodiscard]] std::future<Result<Delivery>> Send(const std::string& topic, Record record,
                                                    std::optional<int32_t> partition = std::nullopt);
 
-  /// Send that never blocks. False: there is no room now; nothing was taken, `record` and `done`
+  /// Send that never blocks. False: there is no space now; nothing was taken, `record` and `done`
   /// are as they were.
   [[nodiscard]] bool TrySend(const std::string& topic, Record&& record,
                              Callback<Result<Delivery>>&& done,
                              std::optional<int32_t> partition = std::nullopt);
 
-  /// Sends at once what waits for more, and blocks until every record is through (acknowledged or
-  /// failed). False: some are still under way after the timeout. Not from a callback.
+  /// Sends at once what waits for more, and blocks until every record is complete (acknowledged or
+  /// failed). False: some are still in flight after the timeout. Not from a callback.
   bool Flush(int64_t timeout_ms);
 
-  /// Flush, then the end: what is still under way fails, and so does every later Send, with
-  /// kShuttingDown. What Flush answered. Not from a callback.
+  /// Flush, then the end: what is still in flight fails, and so does every later Send, with
+  /// kShuttingDown. Returns the result of Flush. Not from a callback.
   bool Close(int64_t timeout_ms);
 
-  /// Records sent but not through. Does not block.
+  /// Records sent but not complete. Does not block.
   int64_t under_way() const;
 
   /// Requests (batches) that were acknowledged so far. Does not block.

@@ -1,6 +1,6 @@
-// Result<T>: a value or an Error. Operating errors travel this way; nothing of ours is thrown.
+// Result<T>: a value or an Error. Operating errors travel this way; the library does not throw.
 // An Error's message is one sentence for a person: what is wrong and what to do about it. Values;
-// whoever takes the value of an error ends the process.
+// taking the value of an error aborts the process.
 #pragma once
 
 #include <ostream>
@@ -12,7 +12,7 @@
 
 namespace jangada {
 
-/// What went wrong, as a program needs to know it. Each door maps these to its own codes in one
+/// What went wrong, as a program needs to know it. Each API maps these to its own codes in one
 /// place.
 enum class ErrorCode {
   // The caller's mistake: repeating the call cannot help.
@@ -32,17 +32,17 @@ enum class ErrorCode {
   kDuplicateSequence,
   kProducerFenced,
   kUnknownProducer,
-  // Surely not done; may be tried again (kNotLeader: elsewhere).
+  // Not applied; safe to retry (kNotLeader: elsewhere).
   kNotLeader,
   kUnavailable,
   kThrottled,
   kDiskFull,
   kShuttingDown,
-  // Fate unknown: it may have been done, or may yet be.
+  // Outcome unknown: it may have been done, or may yet be.
   kTimeout,
-  // The house is on fire.
+  // Serious failures.
   kIoError,
-  kDataCorrupt,  // bytes of ours on the disk are damaged
+  kDataCorrupt,  // stored data is damaged
   kInternal,
 };
 

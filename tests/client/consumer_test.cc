@@ -102,7 +102,7 @@ TEST_F(ClientTest, ATopicThatIsMadeAnewEndsTheReadingOfTheOldOne) {
   const auto polled = consumer.Poll(kCallTimeoutMs);
   ASSERT_FALSE(polled.ok());
   EXPECT_EQ(polled.error().code, ErrorCode::kUnknownTopic);
-  EXPECT_NE(polled.error().message.find("made anew"), std::string::npos) << polled.error();
+  EXPECT_NE(polled.error().message.find("recreated"), std::string::npos) << polled.error();
 }
 
 TEST_F(ClientTest, ADamagedBatchEndsItsPartitionAndNoOther) {

@@ -62,7 +62,7 @@ class OneNodeTest(CliTest):
         self.assertRegex(self.table("topic trim", name, "--before", "end"), r"PARTITION  START\n0 +10\n")
         self.json("topic trim", name, "--before", "2000-01-01T00:00:00Z")
         self.refused(5, "11", "topic", "trim", name, "--partition", "0", "--before", "11")
-        self.refused(2, "no place in a topic", "topic", "trim", name, "--before", "noon")
+        self.refused(2, "not a position in a topic", "topic", "trim", name, "--before", "noon")
         self.refused(2, "needs --before", "topic", "trim", name)
 
     def test_topic_trim_keeps_what_came_while_its_question_was_open(self):
@@ -70,7 +70,7 @@ class OneNodeTest(CliTest):
             name = self.topic(records=3)
             trim = self.cli.on_a_terminal("topic", "trim", name, "--before", before, typed=b"y\n", TERM="dumb",
                                           when_asked=lambda: self.table("produce", name, "--value", "late"))
-            self.assertIn("for good? [y/N]", trim.out)
+            self.assertIn("permanently? [y/N]", trim.out)
             self.assertEqual(trim.code, 0, trim)
             self.assertEqual(self.table("consume", name), "late\n")
 
@@ -107,7 +107,7 @@ class OneNodeTest(CliTest):
         self.json("group reset-offsets", "readers", name, "--to", "end")
         self.assertEqual(self.json("group describe", "readers")[0]["lag_seconds"], 0)
         self.refused(5, "holds the offsets 0 to 10, not 11", "group", "reset-offsets", "readers", name, "--to", "11")
-        self.refused(2, "no place in a topic", "group", "reset-offsets", "readers", name, "--to", "noon")
+        self.refused(2, "not a position in a topic", "group", "reset-offsets", "readers", name, "--to", "noon")
         self.refused(3, "there is no topic 'nowhere'", "group", "reset-offsets", "readers", "nowhere", "--to", "end")
         self.assertIn("deleted group readers", self.table("group delete", "readers"))
         self.refused(3, 'no consumer group "readers"', "group", "delete", "readers")
@@ -168,8 +168,8 @@ class OneNodeTest(CliTest):
             self.assertEqual("".join(line[-1] for line in lines), expected, words)
         self.refused(5, "holds offsets 0 to 10", "consume", name, "--from", "11")
         self.refused(2, "excludes", "consume", name, "--until", "3", "--follow")
-        self.refused(2, "means nothing in a format", "consume", name, "--format", "%q")
-        self.refused(2, "no place in a topic; use beginning", "consume", name, "--from", "begining")
+        self.refused(2, "is not valid in a format", "consume", name, "--format", "%q")
+        self.refused(2, "not a position in a topic; use beginning", "consume", name, "--from", "begining")
 
     def test_consume_waits_for_a_count_and_says_how_many_came(self):
         name = self.topic(records=2)
@@ -198,7 +198,7 @@ class OneNodeTest(CliTest):
         self.assertEqual(empty, {"partition": 0, "offset": None, "timestamp_ms": None})
         self.assertRegex(self.table("offsets", name, "--at", "max-timestamp"), r"\n1 +\d +20\d\d-.*Z\n")
         self.assertEqual(self.json("offsets", name, "--at", "latest")[0]["partitions"][1]["offset"], 3)
-        self.refused(2, "no point in a topic", "offsets", name, "--at", "yesterday")
+        self.refused(2, "not a position in a topic", "offsets", name, "--at", "yesterday")
         self.refused(3, "counted from 0; 7 is none of them", "offsets", name, "--partition", "7")
 
     # ---- bench ----
@@ -302,7 +302,7 @@ class OneNodeTest(CliTest):
         self.assertFalse(missing["ready"])
         self.assertIn("unmade", missing["missing"][0])
         self.refused(4, "not ready after 1s: ", "wait", "--ready", "unmade", "--timeout", "1")
-        self.refused(2, "say what for", "wait")
+        self.refused(2, "specify what to wait for", "wait")
 
     def test_profiles_choose_the_cluster(self):
         elsewhere = Cli()
@@ -325,7 +325,7 @@ class OneNodeTest(CliTest):
             self.refused(3, "did you mean 'here'?", "topic", "list", "--profile", "hree")
             with open(path, "a") as file:
                 file.write("oops: 1\n")
-            self.refused(2, f"{path}, line 8: 'oops' means nothing here", "topic", "list")
+            self.refused(2, f"{path}, line 8: 'oops' is not a known key", "topic", "list")
             self.table("topic list", "-b", self.cluster.address(1))
         finally:
             self.cli = here
@@ -389,7 +389,7 @@ class OneNodeTest(CliTest):
     def test_destroying_asks_on_a_terminal(self):
         name = self.topic()
         kept = self.cli.on_a_terminal("topic", "delete", name, typed=b"n\n")
-        self.assertIn("for good? [y/N]", kept.out)
+        self.assertIn("permanently? [y/N]", kept.out)
         self.assertEqual(kept.code, 5, kept)
         self.assertIn(name, self.table("topic list"))
         self.assertEqual(self.cli.on_a_terminal("topic", "delete", name, typed=b"y\n").code, 0)

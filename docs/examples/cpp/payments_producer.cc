@@ -56,7 +56,7 @@ int main(int count_of_words, char** words) {
   auto client = Client::Make({.bootstrap = SplitAtCommas(words[1])});
   if (!client.ok()) return Fail(client.error().message);
 
-  // Whoever comes first makes the topic: 3 partitions, each on 3 nodes.
+  // The first producer creates the topic: 3 partitions, each on 3 nodes.
   const auto created = (*client)->CreateTopic(
       {.name = "payments", .partitions = 3, .replication_factor = 3}, 30'000);
   if (!created.ok() && created.error().code != ErrorCode::kAlreadyExists) {

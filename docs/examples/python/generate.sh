@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Makes Python code of Jangada's .proto files, beside this script: jangada/v1/*_pb2.py and *_pb2_grpc.py.
+# Generates Python code from Jangada's .proto files, beside this script: jangada/v1/*_pb2.py and *_pb2_grpc.py.
 #
 #   generate.sh [PROTO_FOLDER]      default: ../../../proto, as in Jangada's own tree
 #
 # On Debian:       apt-get install protobuf-compiler-grpc python3-grpcio python3-protobuf
 # Anywhere else:   pip install grpcio grpcio-tools
-# Exit: 0 made, 1 not.
+# Exit: 0 generated, 1 not.
 set -euo pipefail
 
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -75,7 +75,7 @@ TEST(Health, NotesOfANodeAreWhatAPersonShouldKnow) {
   EXPECT_EQ(NoteOf({.id = 1, .live = true}), "");
   EXPECT_EQ(
       NoteOf({.id = 1, .live = true, .draining = true, .disk_full = true, .refilling_replicas = 2}),
-      "being stopped, disk full: accepts no records, refilling 2 damaged replicas");
+      "being stopped, disk full: accepts no records, repairing 2 damaged replicas");
   EXPECT_EQ(NoteOf({.id = 1, .live = true, .disk_stalled_ms = 65'432}), "disk has hung for 1m5s");
   constexpr int64_t kHourMs = 3'600'000;
   const auto with_clock = [](int64_t ahead_ms) {

@@ -102,12 +102,12 @@ struct BrokenFile {
 
 TEST_F(ProfileTest, EveryMistakeIsToldWithItsLine) {
   for (const auto& [text, sentence] : std::initializer_list<BrokenFile>{
-           {"profiles: [", "file, line 1: this is no YAML: "},
+           {"profiles: [", "file, line 1: this is not valid YAML: "},
            {"just words", "file, line 1: must hold 'profiles:'"},
            {"profile:\n  a:\n    bootstrap: [x:1]\n",
-            "file, line 1: 'profile' means nothing here; did you mean 'profiles'?"},
+            "file, line 1: 'profile' is not a known key; did you mean 'profiles'?"},
            {"profiles:\n  a:\n    bootsrap: [x:1]\n",
-            "file, line 3: 'bootsrap' is no setting of a profile; did you mean 'bootstrap'?"},
+            "file, line 3: 'bootsrap' is not a setting of a profile; did you mean 'bootstrap'?"},
            {"profiles:\n  a:\n    timeout: 3s\n", "file, line 3: profile 'a' lacks 'bootstrap:"},
            {"profiles:\n  a:\n    bootstrap: []\n", "file, line 3: 'bootstrap' is a list"},
            {"profiles:\n  a:\n    bootstrap: [x:1]\n    timeout: soon\n",

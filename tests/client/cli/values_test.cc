@@ -72,7 +72,7 @@ TEST(Values, PairsSayWhichOneIsWrong) {
   for (const std::string bad : {"a", "=1", ""}) {
     const auto refused = ParsePairs({"a=1", bad}, "--config");
     ASSERT_FALSE(refused.ok());
-    EXPECT_EQ(refused.error().message, "'" + bad + "' is no setting; give --config key=value");
+    EXPECT_EQ(refused.error().message, "'" + bad + "' is not a setting; give --config key=value");
   }
   EXPECT_FALSE(ParsePairs({"a=1", "a=2"}, "--config").ok()) << "which of them counts?";
 }
