@@ -149,12 +149,14 @@ class Partition final : public ReplicatedLog {
   bool ProposeBatch(const ValidBatch& batch);
   bool Refuse(const ValidBatch& batch, const Error& error);
   bool Confirm(const ValidBatch& batch);
-  void OnProposalEnd(uint64_t flight, bool repeatable, const Result<ProduceResult>& result,
-                     ProduceCall& call);
+  static Error Overtaken();
+
+  // ---- partition_acknowledge.cc ----
+  void Acknowledge(uint64_t flight, bool repeatable, const Result<ProduceResult>& result,
+                   ProduceCall& call);
   void AnswerDuplicates(uint64_t flight, const Result<ProduceResult>& result);
   void OnBatchApplied(const raft::Entry& entry);
   void ForgetFlights();
-  static Error Overtaken();
 
   // ---- partition_waiting.cc ----
   static bool IsPassing(const Error& refusal);

@@ -226,13 +226,15 @@ class Replica final : private HeartbeatMember {
   void Persist(raft::Ready* ready, storage::GroupWrite write);
   void OnPersisted(uint64_t number, std::vector<raft::Message> messages);
   void Send(std::vector<raft::Message> messages);
-  void CarryOutReplicate(const raft::Replicate& order);
-  void SendEntries(const raft::Replicate& order, std::vector<raft::Entry> entries);
-  void CarryOutSnapshot(const raft::SendSnapshot& order);
-  void SendCheckpoint(const raft::SendSnapshot& order, const storage::Checkpoint& checkpoint);
   void Apply();
   void ReadForApply();
   void ApplyOne(const raft::Entry& entry);
+
+  // ---- to the followers: replica_replicate.cc ----
+  void ReplicateEntries(const raft::Replicate& order);
+  void SendEntries(const raft::Replicate& order, std::vector<raft::Entry> entries);
+  void ReplicateCheckpoint(const raft::SendSnapshot& order);
+  void SendCheckpoint(const raft::SendSnapshot& order, const storage::Checkpoint& checkpoint);
 
   // ---- signs of life: replica_heartbeats.cc ----
   raft::Ticks NowTicks() const;
@@ -256,7 +258,7 @@ class Replica final : private HeartbeatMember {
   void EndCheckpoint(const Status& status);
   void OnStoreError(const Error& error);
   void OnDamaged(const Error& error);
-  void OnNoRoom(const Error& error);
+  void OnDiskFull(const Error& error);
   void Pause(const Error& error);
   void StartAgain(const Error& error);
   void Reopen(Result<storage::GroupState> state, bool keep_machine = true);

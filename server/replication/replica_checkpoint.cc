@@ -120,7 +120,7 @@ void Replica::OnStoreError(const Error& error) {
     return;
   }
   if (error.code == ErrorCode::kDataCorrupt) return OnDamaged(error);
-  if (error.code == ErrorCode::kDiskFull) return OnNoRoom(error);
+  if (error.code == ErrorCode::kDiskFull) return OnDiskFull(error);
   log::Error("the store failed group={} reason=\"{}\"", options_.group.value(), error.message);
   StopWork();
   observer_.OnFatal(options_.group, error);
@@ -139,7 +139,7 @@ void Replica::OnDamaged(const Error& error) {
 
 /// Records that this replica had taken, but nobody was told of, are not written. It forgets them,
 /// as a crash would have done: terms and votes must not wait behind them until there is room.
-void Replica::OnNoRoom(const Error& error) {
+void Replica::OnDiskFull(const Error& error) {
   if (phase_ != Phase::kRunning) return;
   log::Warn("no space for records; this replica starts again without them group={} reason=\"{}\"",
             options_.group.value(), error.message);

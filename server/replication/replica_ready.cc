@@ -14,8 +14,6 @@ namespace {
 // Of one turn; the rest waits for the next, so that a long log holds up no other group.
 constexpr size_t kApplyEntries = 512;
 constexpr size_t kApplyBytes = 4 << 20;
-/// Of one order while much waits to leave for its follower.
-constexpr size_t kCongestedOrderBytes = 64 << 10;
 
 /// How long a replica that leads no more waits for the fate of what it proposed. A next leader
 /// decides it within an election; without one nobody does, and what waits holds memory of the
@@ -34,8 +32,8 @@ void Replica::CarryOut(raft::Ready ready) {
   AssignOffsets(&ready.entries);
   log_.OnWriting(ready.entries, ready.number);
   Send(std::move(ready.messages));
-  for (const raft::Replicate& order : ready.replicate) CarryOutReplicate(order);
-  for (const raft::SendSnapshot& order : ready.snapshots) CarryOutSnapshot(order);
+  for (const raft::Replicate& order : ready.replicate) ReplicateEntries(order);
+  for (const raft::SendSnapshot& order : ready.snapshots) ReplicateCheckpoint(order);
   Persist(&ready, std::move(write));
   if (!ready.committed.empty()) apply_to_ = ready.committed.last;
   for (const raft::ReadGrant& grant : ready.reads) reads_.OnGrant(grant, applied_state_.applied);
@@ -167,84 +165,6 @@ void Replica::Send(std::vector<raft::Message> messages) {
   for (raft::Message& message : messages) {
     context_.transport.Send(options_.group, std::move(message));
   }
-}
-
-void Replica::CarryOutReplicate(const raft::Replicate& order) {
-  const raft::IndexRange range{order.first, order.last};
-  if (range.empty()) return SendEntries(order, {});
-  size_t max_bytes = order.max_bytes;
-  if (context_.transport.IsCongested(order.to)) {
-    // Who has megabytes under way leaves the line to those who have little to say.
-    if (order.follows_unanswered) return raft_->OnSent(order.to, order.first - 1, 0);
-    max_bytes = std::min(max_bytes, kCongestedOrderBytes);
-  }
-  std::vector<raft::Entry> entries = log_.InMemory(range, max_bytes);
-  if (!entries.empty()) return SendEntries(order, std::move(entries));
-  log_.FromStore(range, max_bytes, InSession([this, order](Result<std::vector<raft::Entry>> read) {
-                   if (phase_ != Phase::kRunning) return;
-                   if (!read.ok() && read.error().code != ErrorCode::kNotFound) {
-                     return OnStoreError(read.error());
-                   }
-                   Touch();
-                   // In its own term a leader's log only grows, so what was read is what was
-                   // ordered.
-                   if (!raft_->IsLeader() || raft_->term() != order.term) return;
-                   if (read.ok() && !read->empty()) {
-                     SendEntries(order, std::move(*read));
-                   } else {
-                     raft_->OnSent(order.to, order.first - 1, 0);
-                   }
-                   ScheduleTurn();
-                 }));
-}
-
-void Replica::SendEntries(const raft::Replicate& order, std::vector<raft::Entry> entries) {
-  size_t bytes = 0;
-  for (const raft::Entry& entry : entries) bytes += entry.size();
-  const raft::Index last = entries.empty() ? order.first - 1 : entries.back().index;
-  context_.transport.Send(
-      options_.group, {.from = options_.raft.self,
-                       .to = order.to,
-                       .term = order.term,
-                       .body = raft::AppendRequest{order.prev, std::move(entries), order.commit}});
-  raft_->OnSent(order.to, last, bytes);
-}
-
-void Replica::CarryOutSnapshot(const raft::SendSnapshot& order) {
-  context_.store.ReadCheckpoint(
-      options_.group, context_.executor,
-      InSession([this, order](const Result<storage::Checkpoint>& checkpoint) {
-        if (phase_ != Phase::kRunning) return;
-        Touch();
-        if (!raft_->IsLeader() || raft_->term() != order.term) return;
-        if (checkpoint.ok()) {
-          SendCheckpoint(order, *checkpoint);
-        } else {
-          log::Warn("cannot read the checkpoint that a follower needs group={} to={} reason=\"{}\"",
-                    options_.group.value(), order.to.value(), checkpoint.error().message);
-          raft_->OnUnreachable(order.to);
-          // What is in it is in memory too: the next try finds a new one.
-          if (checkpoint.error().code == ErrorCode::kDataCorrupt) TakeCheckpoint({});
-        }
-        ScheduleTurn();
-      }));
-}
-
-void Replica::SendCheckpoint(const raft::SendSnapshot& order,
-                             const storage::Checkpoint& checkpoint) {
-  const Result<CheckpointState> state = DecodeCheckpointState(checkpoint.state);
-  if (!state.ok()) return OnStoreError(state.error());
-  const storage::Checkpoint at_base = AtBase(checkpoint, *state);
-  log::Info("sending a checkpoint group={} to={} log_begins_after={} applied_up_to={}",
-            options_.group.value(), order.to.value(), at_base.meta.last.index,
-            state->applied.index);
-  context_.transport.Send(options_.group, {.from = options_.raft.self,
-                                           .to = order.to,
-                                           .term = order.term,
-                                           .body = raft::InstallSnapshot{
-                                               at_base.meta, storage::EncodeCheckpoint(at_base)}});
-  raft_->OnSnapshotSent(order.to, at_base.meta.last.index);
-  ++counters_.checkpoints_sent;
 }
 
 // ---- 4. what is committed ----
