@@ -27,3 +27,6 @@ jangada_library(jangada_cli
 set_source_files_properties(cli/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli)
+target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
+# They run once a command, and optimising the templates of their libraries would take most of their time to compile.
+set_source_files_properties(cli/arguments.cc cli/recover_file.cc PROPERTIES COMPILE_OPTIONS -Og)

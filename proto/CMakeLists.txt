@@ -70,10 +70,10 @@ set_target_properties(jangada_messages PROPERTIES UNITY_BUILD_UNIQUE_ID JANGADA_
 #define file_default_instances JANGADA_JOIN(file_default_instances_, JANGADA_FILE)]])
 
 # For those who speak gRPC: its headers and the generated ones, compiled once.
-set(grpc_headers <grpcpp/grpcpp.h>)
+set(grpc_headers ${std_headers} <grpcpp/grpcpp.h>)
 foreach(service admin group log peer recovery)
   list(APPEND grpc_headers <jangada/v1/${service}.grpc.pb.h>)
 endforeach()
 jangada_precompiled(jangada_grpc_headers HEADERS ${grpc_headers} LIBS jangada_proto)
 jangada_precompiled(jangada_grpc_test_headers
-  HEADERS <gmock/gmock.h> <gtest/gtest.h> ${grpc_headers} LIBS jangada_test_options jangada_proto GTest::gmock)
+  HEADERS ${test_headers} ${grpc_headers} LIBS jangada_test_options jangada_proto GTest::gmock)

@@ -1,5 +1,5 @@
 # The core: base and std only (tests/raft/purity_test checks what it includes, links and calls).
-jangada_library(jangada_raft
+jangada_library(jangada_raft PRECOMPILED jangada_pure_headers
   SOURCES change.cc election.cc follow.cc invariants.cc log_positions.cc membership.cc progress.cc
           quorum.cc raft.cc read_index.cc repair.cc replication.cc term_history.cc
   PUBLIC jangada_base)

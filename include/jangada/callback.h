@@ -21,11 +21,12 @@ class CallbackOf<R(Args...)> {
   template <class Null>
   requires std::is_null_pointer_v<Null> CallbackOf(Null) {}  // NOLINT(google-explicit-constructor)
 
+  // Without std::make_unique, which has the compiler instantiate a std::unique_ptr for each lambda.
   template <class F>
   requires(!std::is_same_v<std::decay_t<F>, CallbackOf> &&
            std::is_invocable_r_v<R, std::decay_t<F>&, Args...>)
       CallbackOf(F&& function)  // NOLINT(google-explicit-constructor): a lambda is a callback
-      : target_(std::make_unique<Target<std::decay_t<F>>>(std::forward<F>(function))) {}
+      : target_(new Target<std::decay_t<F>>(std::forward<F>(function))) {}
 
   explicit operator bool() const { return target_ != nullptr; }
 

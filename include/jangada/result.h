@@ -3,10 +3,12 @@
 // taking the value of an error aborts the process.
 #pragma once
 
+#include <memory>
+#include <new>
 #include <ostream>
 #include <string>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "jangada/misuse.h"
 
@@ -63,25 +65,35 @@ struct Error {
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) : state_(std::move(value)) {}      // NOLINT(google-explicit-constructor)
-  Result(Error error) : state_(std::move(error)) {}  // NOLINT(google-explicit-constructor)
+  Result(T value) : value_(std::move(value)), ok_(true) {}  // NOLINT(google-explicit-constructor)
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  Result(Error error) : error_(std::move(error)), ok_(false) {}
 
-  bool ok() const { return std::holds_alternative<T>(state_); }
+  Result(const Result& other) requires std::is_copy_constructible_v<T> { ConstructFrom(other); }
+  Result(Result&& other) noexcept { ConstructFrom(std::move(other)); }
+  Result& operator=(Result other) noexcept {
+    Destroy();
+    ConstructFrom(std::move(other));
+    return *this;
+  }
+  ~Result() { Destroy(); }
+
+  bool ok() const { return ok_; }
   explicit operator bool() const { return ok(); }
 
   /// REQUIRES: ok().
   T& value() & {
     RequireOk();
-    return *std::get_if<T>(&state_);
+    return value_;
   }
   const T& value() const& {
     RequireOk();
-    return *std::get_if<T>(&state_);
+    return value_;
   }
   /// By value, so that a loop over what a call answered does not run over what is gone.
   T value() && {
     RequireOk();
-    return std::move(*std::get_if<T>(&state_));
+    return std::move(value_);
   }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
@@ -92,15 +104,31 @@ class [[nodiscard]] Result {
   /// REQUIRES: !ok().
   const Error& error() const {
     if (ok()) internal::Misused("error() of a Result that holds a value");
-    return *std::get_if<Error>(&state_);
+    return error_;
   }
 
  private:
   void RequireOk() const {
-    if (!ok()) internal::Misused(std::get_if<Error>(&state_)->message);
+    if (!ok()) internal::Misused(error_.message);
   }
 
-  std::variant<T, Error> state_;
+  template <class Other>
+  void ConstructFrom(Other&& other) {
+    ok_ = other.ok_;
+    if (ok_) {
+      ::new (static_cast<void*>(std::addressof(value_))) T(std::forward<Other>(other).value_);
+    } else {
+      ::new (static_cast<void*>(&error_)) Error(std::forward<Other>(other).error_);
+    }
+  }
+  void Destroy() { ok_ ? value_.~T() : error_.~Error(); }
+
+  // Not std::variant, whose instantiation for each T is a large part of the time to compile.
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
 /// Success without a value, or an Error.

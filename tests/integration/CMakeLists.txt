@@ -1,7 +1,8 @@
 # tests of integration: real jangada-server processes on free ports, in temporary folders. One at a time: they
 # measure, and the machine is theirs.
 add_library(jangada_integration STATIC load.cc server_process.cc test_cluster.cc)
-target_link_libraries(jangada_integration PUBLIC jangada_client PRIVATE jangada_options GTest::gtest)
+target_link_libraries(jangada_integration PUBLIC jangada_client PRIVATE jangada_options jangada_test_options GTest::gmock)
+target_precompile_headers(jangada_integration REUSE_FROM jangada_test_headers)
 if(TARGET jangada-server)
   target_compile_definitions(jangada_integration PRIVATE JANGADA_SERVER="$<TARGET_FILE:jangada-server>")
 else()
@@ -10,7 +11,8 @@ endif()
 foreach(test cluster_test disk_test membership_test refusal_test watch_test)
   jangada_test(${test} SOURCES ${test}.cc LIBS jangada_integration metrics_judges raw_http_client TIMEOUT 180 LABELS integration SERIAL)
 endforeach()
-jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto TIMEOUT 240 LABELS integration SERIAL)
+jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto
+  PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration SERIAL)
 target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.

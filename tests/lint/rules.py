@@ -82,7 +82,7 @@ EVERYWHERE = OURS + ["tests/"]
 BANS = [
     (r"\bstd::(recursive_|shared_|timed_)?mutex\b", "a post to the shard that owns the state",
      BELOW_LISTENERS, CROSS_THREAD),
-    (r"\bnew\s+[A-Za-z_:<]", "std::make_unique", OURS, ["server/grpc/", "server/peer/", "client/"]),
+    (r"\bnew\s+[A-Za-z_:<]", "std::make_unique", OURS, ["include/jangada/callback.h", "server/grpc/", "server/peer/", "client/"]),
     (r"\bdelete\s+[A-Za-z_*(]", "std::unique_ptr", OURS, ["server/grpc/", "server/peer/", "client/"]),
     (r"\bsleep_(for|until)\b|\busleep\(|\bnanosleep\(", "Executor::After, or a condition with a deadline",
      OURS, []),

@@ -12,7 +12,7 @@ jangada_library(jangada_sim
   PRIVATE jangada_proto RocksDB::rocksdb-shared jangada_log)
 
 add_library(jangada_sim_main OBJECT main.cc)
-target_link_libraries(jangada_sim_main PRIVATE jangada_options jangada_sim CLI11::CLI11 spdlog::spdlog)
+target_link_libraries(jangada_sim_main PRIVATE jangada_options jangada_test_options jangada_sim CLI11::CLI11 spdlog::spdlog)
 add_executable(sim $<TARGET_OBJECTS:jangada_sim_main>)
 target_link_libraries(sim PRIVATE jangada_options jangada_sim)
 

@@ -11,6 +11,6 @@ jangada_test(side_log_test SOURCES side_log_test.cc LIBS jangada_side_log)
 jangada_test(peer_dispatcher_test SOURCES peer_directory_test.cc peer_dispatcher_test.cc LIBS jangada_node_services)
 jangada_test(fresh_node_test
   SOURCES fresh_node_test.cc ../../fuzz/instant_broker.cc
-  LIBS jangada_grpc jangada_proto jangada_kafka_protocol jangada_record_batch)
+  LIBS jangada_grpc jangada_proto jangada_kafka_protocol jangada_record_batch PRECOMPILED jangada_grpc_test_headers)
 jangada_test(monotonic_waits_test
   SOURCES monotonic_waits_test.cc LIBS jangada_monotonic_waits PkgConfig::JANGADA_ABSL_SYNC)
