@@ -59,13 +59,13 @@ void ControllerServices::PlaceReplicas(GroupId group, uint64_t revision,
   }
   const uint64_t id = ++last_placement_;
   machine_->Expect(id);
-  Propose(record::EncodeCommand(
-              {id, record::ChangeReplicas{{ChangeTo(*partition, std::move(replicas))}}}),
-          [this, id, done = std::move(done)](const Status& proposed) mutable {
-            const std::optional<Result<int64_t>> outcome = machine_->TakeOutcome(id);
-            if (!outcome) return done(proposed);
-            done(outcome->ok() ? Status() : Status(outcome->error()));
-          });
+  group_->Propose(record::EncodeCommand(
+                      {id, record::ChangeReplicas{{ChangeTo(*partition, std::move(replicas))}}}),
+                  [this, id, done = std::move(done)](const Status& proposed) mutable {
+                    const std::optional<Result<int64_t>> outcome = machine_->TakeOutcome(id);
+                    if (!outcome) return done(proposed);
+                    done(outcome->ok() ? Status() : Status(outcome->error()));
+                  });
 }
 
 }  // namespace jangada::server

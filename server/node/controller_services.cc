@@ -28,12 +28,6 @@ Controller::Options FrontOptions(const Config& config, const NodeInfo& self,
   return options;
 }
 
-Callback<Result<Proposed>> StatusOnly(Callback<Status> done) {
-  return [done = std::move(done)](const Result<Proposed>& proposed) mutable {
-    done(proposed.ok() ? Status() : Status(proposed.error()));
-  };
-}
-
 }  // namespace
 
 ControllerServices::ControllerServices(const Context& context, const NodeInfo& self,
@@ -47,7 +41,7 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
                   {.executor = executor_,
                    .transport = context.transport,
                    .liveness = liveness_,
-                   .host = *this}) {
+                   .host = context.host}) {
   reconciler_ = std::make_unique<Reconciler>(Reconciler::Options{.self = self.id},
                                              Reconciler::Context{.executor = executor_,
                                                                  .transport = context.transport,
@@ -61,26 +55,25 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
   options.checkpoint_every_bytes = std::min(options.checkpoint_every_bytes, kCheckpointBytes);
   options.preferred = !identity.seed_disks.empty() && identity.seed_disks.front().node == self.id;
   replica_ = std::make_unique<Replica>(options, context.replicas.controller_host().context(),
-                                       std::move(machine), *this);
+                                       std::move(machine), context.observer);
+  group_ = std::make_unique<ControllerReplica>(*replica_);
 }
 
 ControllerServices::~ControllerServices() = default;
 
-void ControllerServices::Start(const storage::GroupState& state) {
+Status ControllerServices::Start(const storage::GroupState& state) {
   raft::Membership seed_nodes;
   for (const SeedDisk& seed_node : identity_.seed_disks)
     seed_nodes.voters.push_back(seed_node.node);
   std::sort(seed_nodes.voters.begin(), seed_nodes.voters.end());
-  if (const Status status = replica_->Start(state, seed_nodes); !status.ok()) {
-    context_.observer.OnMustStop(status.error());
-    return;
-  }
+  TRY(replica_->Start(state, seed_nodes));
   // A checkpoint at the log's end: the metadata's last entry is the log's.
   if (machine_->metadata()->version == state.last.index) start_term_ = state.last.term;
-  controller_.Start(*this, *machine_);
+  controller_.Start(*group_, *machine_);
   // A checkpoint at the log's end is the present metadata, and there may be no entry for long that
   // brings another.
   reconciler_->OnMetadata(context_.metadata.Get());
+  return {};
 }
 
 void ControllerServices::Stop(Callback<> done) {
@@ -89,19 +82,9 @@ void ControllerServices::Stop(Callback<> done) {
   replica_->Stop(std::move(done));
 }
 
-raft::RaftStatus ControllerServices::status() const { return replica_->status(); }
-
-bool ControllerServices::IsReadyLeader() const { return replica_->IsReadyLeader(); }
-
-void ControllerServices::Step(raft::Message message) { replica_->Step(std::move(message)); }
-
 void ControllerServices::OnPeerUnreachable(NodeId peer, bool refused) {
   if (refused) liveness_.OnRefused(peer);
   if (refused || replica_->IsReadyLeader()) replica_->OnPeerUnreachable(peer);
-}
-
-void ControllerServices::OnPeerStatus(const NodeStatus& status) {
-  liveness_.OnStatus(status, executor_.NowUs());
 }
 
 void ControllerServices::OnPeerCall(NodeId from, const PeerCall& call,
@@ -111,69 +94,16 @@ void ControllerServices::OnPeerCall(NodeId from, const PeerCall& call,
   } else if (call.method.starts_with(Reconciler::kCallPrefix)) {
     reconciler_->OnPeerCall(from, call, std::move(reply));
   } else {
-    reply(Error{ErrorCode::kUnsupportedVersion, "this node knows no peer call \"" + call.method +
+    reply(Error{ErrorCode::kUnsupportedVersion, "this node does not support the peer call \"" +
+                                                    call.method +
                                                     "\"; run one version on all nodes"});
   }
 }
 
-void ControllerServices::OnLeadership(GroupId group, bool ready) {
-  reconciler_->OnLeadership(group, ready);
-}
-
-void ControllerServices::Propose(Bytes command, Callback<Status> done) {
-  replica_->Append(raft::EntryType::kCommand, std::move(command), 0, StatusOnly(std::move(done)));
-}
-
-void ControllerServices::ConfirmLeads(Callback<Status> done) {
-  replica_->ReadBarrier(std::move(done));
-}
-
-void ControllerServices::ProposeMembership(const raft::MembershipTarget& target,
-                                           Callback<Status> done) {
-  replica_->ProposeMembership(target, StatusOnly(std::move(done)));
-}
-
-Status ControllerServices::TransferLeadership(NodeId to) {
-  return replica_->TransferLeadership(to);
-}
-
-void ControllerServices::OnMetadata(ClusterMetadataPtr metadata) {
-  context_.metadata.Set(metadata);
-  NoteCurrency();
-  context_.observer.OnNewMetadata(*metadata);
-  reconciler_->OnMetadata(std::move(metadata));
-}
-
 void ControllerServices::NoteCurrency() {
-  if (replica_ == nullptr) return;
   const raft::RaftStatus status = replica_->status();
   const raft::Term applied = machine_->applied_term() > 0 ? machine_->applied_term() : start_term_;
   context_.metadata.SetCurrent(status.leader.has_value() && applied == status.term);
-}
-
-bool ControllerServices::HasReadyLeader(GroupId group) const {
-  return context_.leaders.Find(group).has_value();
-}
-
-Status ControllerServices::ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
-                                                int32_t replication_factor) const {
-  TRY_ASSIGN(const TopicConfig parsed, ParseTopicConfig(configs));
-  return CheckMinInsyncReplicas(parsed.min_insync_replicas, replication_factor);
-}
-
-void ControllerServices::OnRefused(const Error& error) { context_.observer.OnMustStop(error); }
-
-void ControllerServices::OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) {
-  NoteCurrency();
-  context_.observer.OnControllerLeadership(change, ready);
-}
-
-void ControllerServices::OnRepair(GroupId group, RepairEvent event) {
-  context_.observer.OnControllerRepair(event);
-}
-
-void ControllerServices::OnFatal(GroupId group, const Error& error) {
-  context_.observer.OnMustStop(error);
 }
 
 }  // namespace jangada::server

@@ -16,12 +16,12 @@ struct Rounds {
 };
 
 /// Whether this node still leads group 0 though another could.
-bool HandOverController(ControllerServices& controller_services, bool try_now) {
-  if (!controller_services.IsReadyLeader()) return false;
-  const std::optional<NodeId> to = Successor(controller_services.status());
+bool HandOverController(Replica& controller, bool try_now) {
+  if (!controller.IsReadyLeader()) return false;
+  const std::optional<NodeId> to = Successor(controller.status());
   if (!to) return false;
   // Refused (another transfer is under way): the next round tries again.
-  if (try_now) (void)controller_services.TransferLeadership(*to);
+  if (try_now) (void)controller.TransferLeadership(*to);
   return true;
 }
 
@@ -40,7 +40,7 @@ void FinishRound(const std::shared_ptr<Rounds>& rounds, size_t led) {
 
 void RunRound(const std::shared_ptr<Rounds>& rounds) {
   const bool try_now = rounds->round++ % Drain::kRoundsPerTry == 0;
-  const size_t own = HandOverController(rounds->context.controller_services, try_now) ? 1 : 0;
+  const size_t own = HandOverController(rounds->context.controller, try_now) ? 1 : 0;
   rounds->context.replicas.HandOver(try_now, [rounds, own](size_t led) {
     rounds->context.executor.Post([rounds, own, led] { FinishRound(rounds, own + led); });
   });

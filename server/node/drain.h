@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "server/broker/replica_manager.h"
-#include "server/node/controller_services.h"
+#include "server/replication/replica.h"
 
 namespace jangada::server {
 
@@ -16,7 +16,7 @@ class Drain {
   struct Context {  // all outlive the drain
     Executor& executor;
     ReplicaManager& replicas;
-    ControllerServices& controller_services;
+    Replica& controller;
   };
   static constexpr int64_t kPatienceUs = 5'000'000;
   static constexpr int64_t kRoundUs = 50'000;

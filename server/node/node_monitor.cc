@@ -97,7 +97,7 @@ void NodeMonitor::Look() {
                 .disk_stalled_ms = context_.services.publisher().Condition().disk_stalled_ms,
                 .found_cluster = controller_services != nullptr};
   if (controller_services == nullptr || look.disk_stalled_ms > 0) return Observe(look);
-  const ReplicaVitals vitals = controller_services->vitals();
+  const ReplicaVitals vitals = controller_services->replica().vitals();
   look.controller_known = vitals.has_leader;
   look.controller_behind = vitals.repairing || vitals.lag_entries > kCaughtUpEntries;
   look.registered = controller_services->controller().registered();
@@ -193,9 +193,9 @@ void NodeMonitor::AskShards(const std::shared_ptr<Gathering>& gathering) {
       if (i == 0) {  // group 0's shard
         if (ControllerServices* const controller_services =
                 context_.services.controller_services()) {
-          stats.counters.Add(controller_services->counters());
-          controller.controller_leads = controller_services->IsReadyLeader();
-          controller.controller_known = controller_services->vitals().has_leader;
+          stats.counters.Add(controller_services->replica().counters());
+          controller.controller_leads = controller_services->replica().IsReadyLeader();
+          controller.controller_known = controller_services->replica().vitals().has_leader;
         }
         const StatusPublisher::Repairs told = context_.services.publisher().repairs();
         repairs = {.now = told.now, .started = told.begun, .ended = told.ended};

@@ -119,20 +119,23 @@ void NodeServices::StartController(const NodeIdentity& known) {
       std::make_unique<ControllerServices>(ControllerServices::Context{.config = config_,
                                                                        .transport = *network_,
                                                                        .replicas = *replicas_,
-                                                                       .leaders = leaders_,
                                                                        .metadata = metadata_,
+                                                                       .host = *this,
                                                                        .observer = *this},
                                            Self(), known, config_.cluster.seed_nodes, seed_);
   dispatcher_.SetControllerServices(controller_services_.get());
   const storage::GroupState loaded = replicas_->TakeLoaded(kControllerGroup);
   const raft::Index applied = loaded.checkpoint ? loaded.checkpoint->meta.last.index : 0;
   LearnPeersFromLog({std::max(applied + 1, loaded.first_index), loaded.last.index});
-  controller_services_->Start(loaded);
+  if (const Status started = controller_services_->Start(loaded); !started.ok()) {
+    Fatal(started.error());
+  }
   broker_->SetController(&controller_services_->controller());
 }
 
 void NodeServices::CheckIfInSyncAgain() {
-  if (controller_services_->status().repairing || !controller_services_->controller().is_current())
+  if (controller_services_->replica().status().repairing ||
+      !controller_services_->controller().is_current())
     return;
   const ClusterMetadataPtr now = metadata_.Get();
   const auto here = static_cast<size_t>(
@@ -157,7 +160,7 @@ void NodeServices::Drain(Callback<> done) {
   }
   server::Drain::Start({.executor = controller_shard(),
                         .replicas = *replicas_,
-                        .controller_services = *controller_services_},
+                        .controller = controller_services_->replica()},
                        std::move(done));
 }
 
@@ -229,18 +232,20 @@ void NodeServices::OnLeadership(GroupId group, const raft::RoleChange& change, b
     leaders_.Forget(group, change.term, config_.self());
   }
   controller_shard().Post([this, group, ready, self_leads] {
-    if (controller_services_) controller_services_->OnLeadership(group, ready);
+    if (controller_services_) controller_services_->reconciler().OnLeadership(group, ready);
     if (ready) publisher_->OnReadyToLead(self_leads);
   });
 }
 
 void NodeServices::OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) {
+  if (group == kControllerGroup) return;  // clients ask for the lag of partitions only
   const LeaderHint hint{.group = group, .leader = config_.self(), .term = term, .lagging = nodes};
   leaders_.Learn(hint);
   controller_shard().Post([this, hint] { publisher_->OnLagging(hint); });
 }
 
-void NodeServices::OnControllerLeadership(const raft::RoleChange& change, bool ready) {
+void NodeServices::OnRoleChange(GroupId, const raft::RoleChange& change, bool ready) {
+  controller_services_->NoteCurrency();
   const LeaderHint self_leads{
       .group = kControllerGroup, .leader = config_.self(), .term = change.term};
   if (ready) {
@@ -253,7 +258,20 @@ void NodeServices::OnControllerLeadership(const raft::RoleChange& change, bool r
   }
 }
 
-void NodeServices::OnNewMetadata(const ClusterMetadata& next) {
+Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
+                                          int32_t replication_factor) const {
+  TRY_ASSIGN(const TopicConfig parsed, ParseTopicConfig(configs));
+  return CheckMinInsyncReplicas(parsed.min_insync_replicas, replication_factor);
+}
+
+void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
+  metadata_.Set(metadata);
+  controller_services_->NoteCurrency();
+  FollowMetadata(*metadata);
+  controller_services_->reconciler().OnMetadata(std::move(metadata));
+}
+
+void NodeServices::FollowMetadata(const ClusterMetadata& next) {
   if (identity_.Get().cluster_id.IsZero() && !next.cluster_id.IsZero()) {
     if (const Status saved = identity_.SaveCluster(next.cluster_id); !saved.ok()) {
       Fatal(saved.error());

@@ -28,7 +28,9 @@
 
 namespace jangada::server {
 
-class NodeServices final : public ReplicasObserver, public ControllerServicesObserver {
+class NodeServices final : public ReplicasObserver,
+                           private ControllerHost,
+                           private ReplicaObserver {
  public:
   struct Surroundings {  // all outlive the services
     storage::LogStore& store;
@@ -49,7 +51,7 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
                std::function<void(const Error&)> on_fatal);
   ~NodeServices() override;
 
-  /// For the network, which is made before the services are furnished and speaks after.
+  /// For the network, which is made before the services are assembled and speaks after.
   PeerSink& sink() { return dispatcher_; }
   /// As whom this node speaks to its peers.
   PeerIdentity IdentityForPeers() const;
@@ -81,14 +83,19 @@ class NodeServices final : public ReplicasObserver, public ControllerServicesObs
   void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) override;
   void OnStoreFailed(const Error& error) override { Fatal(error); }
 
-  // ControllerServicesObserver (the controller's executor)
-  void OnNewMetadata(const ClusterMetadata& metadata) override;
-  void OnCurrent() override;
-  void OnControllerLeadership(const raft::RoleChange& change, bool ready) override;
-  void OnControllerRepair(RepairEvent event) override { OnRepair(kControllerGroup, event); }
-  void OnMustStop(const Error& error) override { Fatal(error); }
-
  private:
+  // ControllerHost, and ReplicaObserver of group 0 (the controller's executor)
+  void OnMetadata(ClusterMetadataPtr metadata) override;
+  void OnCurrent() override;
+  bool HasReadyLeader(GroupId group) const override { return leaders_.Find(group).has_value(); }
+  Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
+                              int32_t replication_factor) const override;
+  void OnRefused(const Error& error) override { Fatal(error); }
+  void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
+  void OnFatal(GroupId group, const Error& error) override { Fatal(error); }
+
+  /// Nodes may have joined, moved or left.
+  void FollowMetadata(const ClusterMetadata& metadata);
   void FindCluster();
   void StartController(const NodeIdentity& identity);
   void OnStatusRound();

@@ -45,7 +45,7 @@ void PeerDispatcher::OnPeerMessage(GroupId group, raft::Message message) {
   if (group == kControllerGroup) {
     WithControllerServices(
         [message = std::move(message)](ControllerServices& controller_services) mutable {
-          controller_services.Step(std::move(message));
+          controller_services.replica().Step(std::move(message));
         });
   } else {
     replicas_->Step(group, std::move(message));
@@ -67,8 +67,8 @@ void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
 
 void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
   leaders_.Learn(status);
-  WithControllerServices([status](ControllerServices& controller_services) {
-    controller_services.OnPeerStatus(status);
+  WithControllerServices([this, status](ControllerServices& controller_services) {
+    controller_services.liveness().OnStatus(status, replicas_->controller_host().shard().NowUs());
   });
 }
 
