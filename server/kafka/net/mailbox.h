@@ -26,6 +26,15 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
     boost::asio::post(io_, [self = shared_from_this()] { self->RunAll(); });
   }
 
+  /// Runs `task` at once on the mailbox's own thread, ahead of what is queued; else posts it.
+  template <class Task>
+  void RunOrPost(Task task) {
+    std::unique_lock lock(mutex_);
+    const bool here = !closed_ && io_.get_executor().running_in_this_thread();
+    lock.unlock();
+    here ? task() : Post(std::move(task));
+  }
+
   bool closed() const {
     const std::lock_guard lock(mutex_);
     return closed_;

@@ -277,15 +277,14 @@ void Session::OnFrame(Bytes frame) {
       [mailbox = group_.mailbox(), self = weak_from_this(), budget = request_bytes_,
        slot](Reply reply) mutable {
         CountIn(budget, &reply);
-        mailbox->Post([self = std::move(self), slot, reply = std::move(reply)]() mutable {
+        mailbox->RunOrPost([self = std::move(self), slot, reply = std::move(reply)]() mutable {
           if (const auto session = self.lock()) session->OnReply(slot, std::move(reply));
         });
       },
       address_, order_);
-  if (!parks) return;
-  // Answers come through the mailbox, so that it still waits. Whoever parks large requests must not
-  // keep the others' from being read.
   Slot& waiting = slots_[slot - first_slot_];
+  if (!parks || waiting.reply) return;
+  // A large request that is parked must not keep those of other connections from being read.
   bytes_ -= waiting.bytes();
   waiting.request = {};
   waiting.parked = true;
