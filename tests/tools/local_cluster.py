@@ -5,6 +5,8 @@ program that started them, however that ends. A `Node` is one process, also for 
 of its own. Python 3, standard library only.
 """
 
+import collections
+import contextlib
 import os
 import pathlib
 import random
@@ -60,12 +62,27 @@ def listens(port: int) -> bool:
         return False
 
 
+# Ports 10,092 to 18,090: below those of the C++ tests, and below those that outgoing connections take.
+OFFSETS = [base + step for base in (4_000, 8_000) for step in range(0, 1_000, 10)]
+_reserved: collections.deque[socket.socket] = collections.deque()
+
+
 def free_offset(nodes: int) -> int:
-    """What to add to the usual ports so that all are free, and below those that outgoing connections take."""
-    while True:
-        offset = random.randrange(11_000, 23_000)
-        if all(is_free(port + node + offset) for port in PORTS.values() for node in range(1, nodes + 1)):
-            return offset
+    """What to add to the usual ports so that all are free, for up to nine nodes.
+
+    A node that is down leaves its ports free, so a program reserves its last few offsets against tests beside it.
+    """
+    if len(_reserved) == 8:
+        _reserved.popleft().close()
+    for offset in random.sample(OFFSETS, len(OFFSETS)):
+        reservation = socket.socket(socket.AF_UNIX)
+        with contextlib.suppress(OSError):
+            reservation.bind(f"\0jangada-test-offset-{offset}")
+            if all(is_free(port + node + offset) for port in PORTS.values() for node in range(1, nodes + 1)):
+                _reserved.append(reservation)
+                return offset
+        reservation.close()
+    raise RuntimeError("other tests hold all ports")
 
 
 class Node:
