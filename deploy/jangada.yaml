@@ -178,6 +178,17 @@ metrics:
   # Unit: true or false; default: false
   per_partition: false
 
+console:
+  # Serves the web console and its JSON API at http.listen. Unless that is a loopback address, the
+  # console also needs console.password_file.
+  # Unit: true or false; default: true
+  enabled: true
+
+  # A file with the console's password, 12 characters or more; read when the node starts. With it
+  # the console is served at any address, and always asks for the password.
+  # Unit: path; default: none
+  password_file: ""
+
 log:
   # How much is logged: trace, debug, info, warn or error.
   # Unit: level; default: info

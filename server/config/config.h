@@ -85,6 +85,11 @@ struct Config {
     bool per_partition = false;
   } metrics;
 
+  struct Console {
+    bool enabled = true;
+    std::string password_file;
+  } console;
+
   struct Log {
     std::string level = "info";
     std::string file;

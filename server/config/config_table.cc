@@ -353,6 +353,14 @@ std::vector<Option> WatchRows() {
        "Adds series of each partition to /metrics: log start, high watermark, lag. A node with "
        "thousands of partitions then has thousands of series.",
        FIELD(metrics.per_partition)},
+      {"console.enabled", "true or false",
+       "Serves the web console and its JSON API at http.listen. Unless that is a loopback address, "
+       "the console also needs console.password_file.",
+       FIELD(console.enabled)},
+      {"console.password_file", "path",
+       "A file with the console's password, 12 characters or more; read when the node starts. With "
+       "it the console is served at any address, and always asks for the password.",
+       FIELD(console.password_file)},
       {"log.level",
        "level",
        "How much is logged: trace, debug, info, warn or error.",
