@@ -17,6 +17,7 @@
 namespace jangada::server {
 
 class Broker;
+class Maintenance;
 class Recovery;
 
 /// One option that the node runs with, for DescribeConfig.
@@ -41,6 +42,8 @@ struct GrpcServerOptions {
   std::vector<NodeOption> config;  // in the order in which they are described
   /// Outlives the server; without it there is no service Recovery.
   Recovery* recovery = nullptr;
+  /// Outlives the server; without it there is no service Maintenance.
+  Maintenance* maintenance = nullptr;
   /// One sentence for whoever connects and speaks something else than gRPC.
   std::string answer_to_others =
       "this is the gRPC port of a Jangada node, without TLS: gRPC clients and the jangada command "

@@ -20,6 +20,7 @@
 #include "server/cluster/cluster_clock.h"
 #include "server/replication/batched_heartbeats.h"
 #include "server/replication/checkpoint_state.h"
+#include "server/replication/copy_throttle.h"
 #include "server/replication/lag_watch.h"
 #include "server/replication/log_reader.h"
 #include "server/replication/pending_proposals.h"
@@ -134,6 +135,8 @@ class Replica final : private HeartbeatMember {
 
   void ProposeMembership(const raft::MembershipTarget& target, Callback<Result<Proposed>> done);
   Status TransferLeadership(NodeId to);
+  /// For `lease_us`, and while it leads, this replica copies its log to each learner no faster.
+  void LimitCopyRate(int64_t bytes_per_second, int64_t lease_us);
   void Campaign();
   /// Overrules the group: from now on this replica is its only voter, whoever voted before, and all
   /// that its log holds is committed. Only an operator can know that the others never come back.
@@ -343,6 +346,7 @@ class Replica final : private HeartbeatMember {
 
   // Of its followers, while it is the ready leader.
   LagWatch lag_;
+  CopyThrottle copy_throttle_;
 
   // Turns and timers.
   bool turn_scheduled_ = false;

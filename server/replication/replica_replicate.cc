@@ -13,6 +13,10 @@ constexpr size_t kCongestedOrderBytes = 64 << 10;
 
 }  // namespace
 
+void Replica::LimitCopyRate(int64_t bytes_per_second, int64_t lease_us) {
+  copy_throttle_.Limit(bytes_per_second, context_.executor.NowUs(), lease_us);
+}
+
 void Replica::ReplicateEntries(const raft::Replicate& order) {
   const raft::IndexRange range{order.first, order.last};
   if (range.empty()) return SendEntries(order, {});
@@ -21,6 +25,13 @@ void Replica::ReplicateEntries(const raft::Replicate& order) {
     // Who has megabytes under way leaves the line to those who have little to say.
     if (order.follows_unanswered) return raft_->OnSent(order.to, order.first - 1, 0);
     max_bytes = std::min(max_bytes, kCongestedOrderBytes);
+  }
+  // Never a voter: acknowledgements may be waiting for it.
+  if (const int64_t now_us = context_.executor.NowUs();
+      copy_throttle_.IsActive(now_us) && !raft_->status().membership.membership.IsVoter(order.to)) {
+    const size_t allowed = copy_throttle_.Allowance(order.to, now_us, counters_.appended_bytes);
+    if (allowed == 0) return raft_->OnSent(order.to, order.first - 1, 0);
+    max_bytes = std::min(max_bytes, allowed);
   }
   std::vector<raft::Entry> entries = log_.InMemory(range, max_bytes);
   if (!entries.empty()) return SendEntries(order, std::move(entries));
@@ -51,6 +62,7 @@ void Replica::SendEntries(const raft::Replicate& order, std::vector<raft::Entry>
                        .to = order.to,
                        .term = order.term,
                        .body = raft::AppendRequest{order.prev, std::move(entries), order.commit}});
+  copy_throttle_.OnSent(order.to, bytes);
   raft_->OnSent(order.to, last, bytes);
 }
 
