@@ -18,6 +18,7 @@ namespace jangada::server {
 
 class Broker;
 class Maintenance;
+class NodeReporter;
 class Recovery;
 
 /// One option that the node runs with, for DescribeConfig.
@@ -44,6 +45,8 @@ struct GrpcServerOptions {
   Recovery* recovery = nullptr;
   /// Outlives the server; without it there is no service Maintenance.
   Maintenance* maintenance = nullptr;
+  /// Outlives the server; without it there is no service ClusterStatus.
+  NodeReporter* reporter = nullptr;
   /// One sentence for whoever connects and speaks something else than gRPC.
   std::string answer_to_others =
       "this is the gRPC port of a Jangada node, without TLS: gRPC clients and the jangada command "
