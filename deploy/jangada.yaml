@@ -167,6 +167,18 @@ storage:
   # Unit: bytes; default: 67108864
   cache_bytes: 67108864
 
+trash:
+  # How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics at
+  # once. The same on all nodes.
+  # Unit: ms; default: 86400000
+  retention_ms: 86400000
+
+  # Deleted topics are erased early, oldest first, while a node that holds them has less free space
+  # than this. auto: 10 GiB or 10 % of the file system, whichever is less, plus
+  # storage.min_free_bytes if that is set. The same on all nodes.
+  # Unit: bytes; default: auto
+  min_free_bytes: auto
+
 limits:
   # The largest request that a gRPC client may send.
   # Unit: bytes; default: 16777216

@@ -89,8 +89,9 @@ int64_t DiskSpace::Refresh() const {
 
 DiskSpace::Limits DiskSpace::limits() const {
   const int64_t total = total_;
-  const int64_t wanted = min_free_bytes_ > 0
-                             ? min_free_bytes_
+  const int64_t configured = min_free_bytes_;
+  const int64_t wanted = configured > 0
+                             ? configured
                              : std::min(kDefaultMinFreeBytes, total / 100 * kDefaultMinFreePercent);
   // Twice: as much again lies in the ballast, which counts as free.
   const int64_t spared = 2 * still_to_write_ + to_compact_;

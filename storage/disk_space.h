@@ -56,6 +56,7 @@ class DiskSpace {
   void Tend();
   /// What compactions need for a while, beside what the store has to write anyway.
   void SetToCompact(int64_t bytes) { to_compact_ = bytes; }
+  void SetMinFreeBytes(int64_t bytes) { min_free_bytes_ = bytes; }
 
  private:
   struct Limits {  // so much must be free
@@ -70,7 +71,7 @@ class DiskSpace {
   Limits limits() const;
 
   const AskRoom ask_;
-  const int64_t min_free_bytes_;
+  std::atomic<int64_t> min_free_bytes_;
   const int64_t refresh_ms_;  // 0: always
   const int64_t still_to_write_;
   const int64_t least_free_;  // the ballast goes below this

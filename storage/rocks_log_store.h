@@ -76,6 +76,8 @@ class RocksLogStore final : public LogStore {
   std::optional<int64_t> LogBytes(GroupId group) const override;
   /// Any thread.
   StoreStats stats() const;
+  /// Replaces RocksOptions::min_free_bytes. Any thread.
+  void SetMinFreeBytes(int64_t bytes);
 
  private:
   struct Impl;

@@ -12,6 +12,7 @@ Command ProduceRow();
 Command ConsumeRow();
 Command OffsetsRow();
 Command ClusterCommands();
+Command ConfigCommands();
 Command PartitionCommands();
 Command GroupCommands();
 Command NodeCommands();

@@ -90,6 +90,8 @@ struct TopicInfo {
   int32_t replication_factor = 1;         // of new partitions, and of those that say nothing else
   std::vector<PartitionInfo> partitions;  // index = partition number
   std::map<std::string, std::string> configs;  // only what was set; defaults: topic_config.h
+  /// When it went into the trash, in milliseconds since 1970; nullopt: it is not deleted.
+  std::optional<int64_t> deleted_at_ms = {};
   friend bool operator==(const TopicInfo&, const TopicInfo&) = default;
 };
 
@@ -125,7 +127,12 @@ struct ClusterMetadata {
   std::vector<Uuid> deleted_topics;
   uint64_t next_group = 1;
   int64_t next_producer_id = 1;
+  /// Options that `jangada config set` gave to all nodes (server/config/dynamic_config.h).
   std::map<std::string, std::string> cluster_configs;
+  /// Deleted topics that can still be undeleted, by id (server/controller/trash.h). Their replicas
+  /// keep running, but they are in neither `topics` nor `groups`, so clients do not see them.
+  std::map<Uuid, std::shared_ptr<const TopicInfo>> trash;
+  std::map<GroupId, std::pair<Uuid, int32_t>> trash_groups;  // -> (topic, partition)
 
   std::shared_ptr<const TopicInfo> FindTopic(const std::string& name) const {
     auto it = topics.find(name);
@@ -138,11 +145,29 @@ struct ClusterMetadata {
     auto it = nodes.find(node);
     return it == nodes.end() ? nullptr : &it->second;
   }
-  /// The partition of a group, valid as long as this metadata; nullptr if there is none.
+  /// The topic of a group, also one in the trash; nullptr if there is none.
+  std::shared_ptr<const TopicInfo> FindTopicOfGroup(GroupId group) const {
+    if (auto it = groups.find(group); it != groups.end()) return topics.at(it->second.first);
+    auto it = trash_groups.find(group);
+    return it == trash_groups.end() ? nullptr : trash.at(it->second.first);
+  }
+  /// The partition of a group, also one in the trash, valid as long as this metadata; nullptr if
+  /// there is none.
   const PartitionInfo* FindGroup(GroupId group) const {
-    auto it = groups.find(group);
-    if (it == groups.end()) return nullptr;
-    return &topics.at(it->second.first)->partitions.at(static_cast<size_t>(it->second.second));
+    if (auto it = groups.find(group); it != groups.end()) {
+      return &topics.at(it->second.first)->partitions.at(static_cast<size_t>(it->second.second));
+    }
+    auto it = trash_groups.find(group);
+    if (it == trash_groups.end()) return nullptr;
+    return &trash.at(it->second.first)->partitions.at(static_cast<size_t>(it->second.second));
+  }
+  /// Every topic that has replicas: `topics`, then `trash`.
+  std::vector<std::shared_ptr<const TopicInfo>> StoredTopics() const {
+    std::vector<std::shared_ptr<const TopicInfo>> stored;
+    stored.reserve(topics.size() + trash.size());
+    for (const auto& [name, topic] : topics) stored.push_back(topic);
+    for (const auto& [id, topic] : trash) stored.push_back(topic);
+    return stored;
   }
 };
 

@@ -26,9 +26,12 @@ struct FeatureLevel {
 inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 1},  // 1: the first release
     {.peer_protocol = 1, .store_format = 1},  // 2: clusters have a feature level
+    {.peer_protocol = 1, .store_format = 1},  // 3: the trash, options of the whole cluster
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
+inline constexpr uint32_t kTrashFeatureLevel = 3;
+inline constexpr uint32_t kClusterConfigFeatureLevel = 3;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -45,6 +48,12 @@ struct NewField {
 /// The records of the controller. A new kind is a field of Command.
 inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Command.set_feature_level", .level = 2},
+    {.field = "jangada.v1.controller.Command.trash_topic", .level = 3},
+    {.field = "jangada.v1.controller.Command.undelete_topic", .level = 3},
+    {.field = "jangada.v1.controller.Command.purge_topics", .level = 3},
+    {.field = "jangada.v1.controller.Command.alter_cluster_configs", .level = 3},
+    {.field = "jangada.v1.controller.RemoveNode.purge", .level = 3},
+    {.field = "jangada.v1.controller.Image.trash", .level = 3},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

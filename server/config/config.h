@@ -77,6 +77,12 @@ struct Config {
     int64_t cache_bytes = 64 << 20;
   } storage;
 
+  struct Trash {
+    int64_t retention_ms = 86'400'000;
+    /// kAuto: 10 GiB or 10 % of the file system, whichever is less.
+    int64_t min_free_bytes = kAuto;
+  } trash;
+
   struct Limits {
     int64_t max_request_bytes = 16 << 20;
   } limits;

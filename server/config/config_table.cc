@@ -342,6 +342,15 @@ std::vector<Option> StorageRows() {
        FIELD(storage.checkpoint_bytes), kMiB, kTiB},
       {"storage.cache_bytes", "bytes", "Recent entries kept in memory, for the whole node.",
        FIELD(storage.cache_bytes), kMiB, kTiB},
+      {"trash.retention_ms", "ms",
+       "How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics "
+       "at once. The same on all nodes.",
+       FIELD(trash.retention_ms), 0, 8'760 * kHourMs},
+      {"trash.min_free_bytes", "bytes",
+       "Deleted topics are erased early, oldest first, while a node that holds them has less free "
+       "space than this. auto: 10 GiB or 10 % of the file system, whichever is less, plus "
+       "storage.min_free_bytes if that is set. The same on all nodes.",
+       FIELD(trash.min_free_bytes), 0, kMaxInt, "auto"},
       {"limits.max_request_bytes", "bytes", "The largest request that a gRPC client may send.",
        FIELD(limits.max_request_bytes), 64 * kKiB, kGiB},
   };

@@ -257,6 +257,10 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
       return SettleReplicas{GroupId(in.settle_replicas().group()), in.settle_replicas().revision()};
     case pb::Command::kAllotProducerIds: return AllotProducerIds{in.allot_producer_ids().count()};
     case pb::Command::kSetFeatureLevel: return SetFeatureLevel{in.set_feature_level().level()};
+    case pb::Command::kTrashTopic:
+    case pb::Command::kUndeleteTopic:
+    case pb::Command::kPurgeTopics:
+    case pb::Command::kAlterClusterConfigs:
     case pb::Command::BODY_NOT_SET: return std::nullopt;
   }
   return std::nullopt;

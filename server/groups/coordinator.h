@@ -81,6 +81,9 @@ class Coordinator final : public ReplicatedLog {
   GroupList List() const;
   void DeleteGroup(const std::string& group, Callback<GroupError> done);
 
+  /// Replaces these options, also for the groups that have members now.
+  void UpdateOptions(const GroupOptions& group, int64_t offsets_retention_ms);
+
   /// What the log says, applied so far.
   const CoordinatorState& state() const { return state_; }
 
@@ -133,8 +136,9 @@ class Coordinator final : public ReplicatedLog {
     };
   }
 
+  CoordinatorOptions options_;
+
   // Constant after construction.
-  const CoordinatorOptions options_;
   const ReplicaContext context_;
   ReplicaObserver& observer_;
 

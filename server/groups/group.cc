@@ -16,7 +16,7 @@ void Answer(Callback<T>* parked, T answer) {
 }  // namespace
 
 Group::Group(std::string id, const GroupOptions& options, Random& random)
-    : id_(std::move(id)), options_(options), random_(random) {}
+    : id_(std::move(id)), random_(random), options_(options) {}
 
 Group::Group(std::string id, const GroupOptions& options, Random& random, const GroupRecord& record,
              int64_t now_us)

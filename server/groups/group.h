@@ -54,6 +54,9 @@ class Group {
   Group(std::string id, const GroupOptions& options, Random& random, const GroupRecord& record,
         int64_t now_us);
 
+  /// For joins and rebalances from now on.
+  void set_options(const GroupOptions& options) { options_ = options; }
+
   // ---- calls of members ----
   /// `room`: what the group may still grow by.
   void Join(JoinGroup request, int64_t now_us, Callback<JoinedGroup> done,
@@ -156,8 +159,9 @@ class Group {
 
   // Constant after construction.
   const std::string id_;
-  const GroupOptions options_;
   Random& random_;
+
+  GroupOptions options_;
 
   // 1. Empty and Dead: no members. Else: there are members, or a rebalance is about to find that
   //    there are none.

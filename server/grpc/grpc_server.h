@@ -17,9 +17,11 @@
 namespace jangada::server {
 
 class Broker;
+class ConfigAdmin;
 class Maintenance;
 class NodeReporter;
 class Recovery;
+class TrashAdmin;
 
 /// One option that the node runs with, for DescribeConfig.
 struct NodeOption {
@@ -43,6 +45,9 @@ struct GrpcServerOptions {
   std::vector<NodeOption> config;  // in the order in which they are described
   /// Outlives the server; without it there is no service Recovery.
   Recovery* recovery = nullptr;
+  /// The same for the services ClusterConfig and Trash.
+  ConfigAdmin* config_admin = nullptr;
+  TrashAdmin* trash_admin = nullptr;
   /// Outlives the server; without it there is no service Maintenance.
   Maintenance* maintenance = nullptr;
   /// Outlives the server; without it there is no service ClusterStatus.

@@ -2,6 +2,7 @@
 // counted. Any thread.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -39,6 +40,10 @@ struct HandlerContext {
 
   Broker& broker;
   const KafkaOptions options;
+  // These begin as `options` says, and change while the node runs.
+  std::atomic<bool> auto_create_topics{options.auto_create_topics};
+  std::atomic<int32_t> default_partitions{options.default_partitions};
+  std::atomic<int32_t> default_replicas{options.default_replicas};
   /// What fetches hold for all connections until it has left.
   MemoryBudget fetch_bytes{kMaxKafkaFetchBytesInFlight};
   RequestMeter meter;

@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -39,6 +40,7 @@ struct PartitionOptions {
   TopicPartition where;
   ReplicaOptions replica;
   TopicConfig config;
+  bool in_trash = false;                          // see Partition::UpdateTopic
   int64_t retention_check_us = 5'000'000;         // how often a leader looks what retention removes
   int64_t producer_expiry_check_us = 60'000'000;  // ... and which producers were idle too long
   size_t max_producers = 10'000;  // remembered for idempotence; the same on every replica, for ever
@@ -103,6 +105,11 @@ class Partition final : public ReplicatedLog {
   /// Records below `offset` (-1: below the high watermark) go; answers the new log start offset.
   /// kOffsetOutOfRange above the high watermark; kTimeout.
   void DeleteRecords(int64_t offset, Callback<Result<int64_t>> done);
+
+  /// The topic was deleted or undeleted, perhaps under another name. In the trash the partition
+  /// replicates as before, but fetches end, those that wait included.
+  void UpdateTopic(const std::string& name, bool in_trash);
+  bool in_trash() const { return in_trash_; }
 
   int64_t high_watermark() const;
   int64_t log_start_offset() const;
@@ -206,6 +213,8 @@ class Partition final : public ReplicatedLog {
   const PartitionOptions options_;
   const ReplicaContext context_;
 
+  TopicPartition where_ = options_.where;
+  bool in_trash_ = options_.in_trash;
   TopicConfig config_;
   PartitionState state_;  // the machine's; above the replica, which restores it
 

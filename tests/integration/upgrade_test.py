@@ -102,11 +102,11 @@ class ReleasedDataTest(UpgradeTest):
         self.check_topics()
         self.check_groups()
         self.wait_for_upgrade()
-        self.assertIn("feature level 2\n", self.do("cluster", "finalize-upgrade"))
+        self.assertIn("feature level 3\n", self.do("cluster", "finalize-upgrade"))
         self.cluster.stop()
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
-        self.assertEqual(self.json("cluster", "status")["feature_level"], 2)
+        self.assertEqual(self.json("cluster", "status")["feature_level"], 3)
         self.assertEqual(self.digests(), expected)
         self.check_topics()
         self.check_groups()
@@ -159,15 +159,15 @@ class RollingUpgradeTest(UpgradeTest):
         for node in (2, 3, 1):
             self.change(node, self.new)
         self.wait_for_upgrade()
-        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": 2})
+        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": 3})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
 
         # By what its own folder says; and by the others, where it was killed before that was written.
-        with self.assertRaisesRegex(RuntimeError, "has version 2, known is 1; a newer jangada-server wrote it"):
+        with self.assertRaisesRegex(RuntimeError, "has version 3, known is 1; a newer jangada-server wrote it"):
             self.cluster.restart(2, self.old)
         self.change(2, self.new)
         self.cluster.kill(3)
-        with self.assertRaisesRegex(RuntimeError, "knows feature levels up to 1, and this cluster uses level 2"):
+        with self.assertRaisesRegex(RuntimeError, "knows feature levels up to 1, and this cluster uses level 3"):
             self.cluster.restart(3, self.old)
         self.change(3, self.new)
         self.change_something("after")

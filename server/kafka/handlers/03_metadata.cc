@@ -105,8 +105,7 @@ void Answer(MetadataWork& work) {
 std::map<std::string, Code> ToCreate(const Call<MetadataRequest>& call) {
   std::map<std::string, Code> names;
   const MetadataRequest& request = call.request;
-  const bool allowed =
-      call.shared().options.auto_create_topics && request.allow_auto_topic_creation;
+  const bool allowed = call.shared().auto_create_topics.load() && request.allow_auto_topic_creation;
   if (!allowed || !request.topics) return names;
   const ClusterView view(call.shared());
   for (const MetadataRequest::Topic& asked : *request.topics) {
@@ -136,7 +135,7 @@ void HandleMetadata(Call<MetadataRequest> call) {
       std::make_shared<Latch>(static_cast<int>(work->created.size()), [work] { Answer(*work); });
   for (const auto& [name, code] : work->created) {
     shared.broker.CreateTopic({.name = name,
-                               .partitions = shared.options.default_partitions,
+                               .partitions = shared.default_partitions.load(),
                                .replication_factor = replicas,
                                .timeout_us = kCreateUs},
                               // Whatever it says: either the topic is there now, or its client asks

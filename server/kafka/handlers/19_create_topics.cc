@@ -46,7 +46,7 @@ std::optional<Refusal> ReadCounts(const HandlerContext& shared, const Topic& ask
                                   server::CreateTopic* create) {
   const ClusterMetadataPtr metadata = shared.broker.metadata();
   create->partitions =
-      asked.num_partitions == -1 ? shared.options.default_partitions : asked.num_partitions;
+      asked.num_partitions == -1 ? shared.default_partitions.load() : asked.num_partitions;
   create->replication_factor = asked.replication_factor == -1 ? DefaultReplicas(shared, *metadata)
                                                               : asked.replication_factor;
   if (create->partitions < 1 || create->partitions > kMaxPartitionsOfTopic) {

@@ -47,11 +47,11 @@ Config Describe(TopicConfigRow row, const DescribeConfigsRequest& request) {
 void DescribeNode(const Call<DescribeConfigsRequest>& call, const Resource& asked,
                   DescribeConfigsResponse::Result* result) {
   std::map<std::string, std::string> rows = {
-      {"auto.create.topics.enable", call.shared().options.auto_create_topics ? "true" : "false"},
+      {"auto.create.topics.enable", call.shared().auto_create_topics.load() ? "true" : "false"},
       {"default.replication.factor",
        std::to_string(DefaultReplicas(call.shared(), *call.broker().metadata()))},
       {"delete.topic.enable", "true"},
-      {"num.partitions", std::to_string(call.shared().options.default_partitions)},
+      {"num.partitions", std::to_string(call.shared().default_partitions.load())},
   };
   for (const TopicConfigRow& row : DescribeTopicConfig({})) {  // what a topic has that sets nothing
     if (row.name == "retention.ms") rows["log.retention.ms"] = row.value;

@@ -118,7 +118,7 @@ Code CheckLeaderEpoch(const Broker& broker, const TopicPartition& where, int32_t
 }
 
 int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& metadata) {
-  if (shared.options.default_replicas > 0) return shared.options.default_replicas;
+  if (const int32_t configured = shared.default_replicas; configured > 0) return configured;
   // Seed nodes count from the beginning: a topic that is asked for while they start waits for them.
   const auto nodes = std::count_if(metadata.nodes.begin(), metadata.nodes.end(),
                                    [](const auto& node) { return !node.second.removing; });

@@ -67,6 +67,9 @@ class Listener {
   /// Waits up to `grace_us` for that, then closes the rest. After it nothing of the listener runs.
   void AwaitShutdown(int64_t grace_us);
 
+  /// For connections that come from now on; open ones stay. Any thread.
+  void SetConnectionLimits(int64_t total, int64_t per_address);
+
   int64_t connections() const;
 
  private:

@@ -24,12 +24,21 @@ using google::protobuf::FileDescriptor;
 /// or as the value of a new field. Never changes but by new messages.
 const std::map<std::string, int>& FirstFields() {
   static const std::map<std::string, int> numbers = {
-      {"Uuid", 1},          {"Endpoint", 2},       {"FounderDisk", 3},    {"NodeInfo", 9},
-      {"Replicas", 1},      {"Command", 21},       {"FoundCluster", 2},   {"RegisterNode", 1},
-      {"AdmitNode", 1},     {"RemoveNode", 1},     {"ForgetNode", 1},     {"CreateTopic", 6},
-      {"DeleteTopic", 2},   {"AddPartitions", 4},  {"ConfigChange", 3},   {"AlterTopicConfigs", 3},
-      {"ReplicaChange", 5}, {"ChangeReplicas", 1}, {"SettleReplicas", 2}, {"AllotProducerIds", 1},
-      {"Partition", 6},     {"Topic", 6},          {"Image", 10},         {"SetFeatureLevel", 1},
+      {"Uuid", 1},           {"Endpoint", 2},
+      {"FounderDisk", 3},    {"NodeInfo", 9},
+      {"Replicas", 1},       {"Command", 21},
+      {"FoundCluster", 2},   {"RegisterNode", 1},
+      {"AdmitNode", 1},      {"RemoveNode", 1},
+      {"ForgetNode", 1},     {"CreateTopic", 6},
+      {"DeleteTopic", 2},    {"AddPartitions", 4},
+      {"ConfigChange", 3},   {"AlterTopicConfigs", 3},
+      {"ReplicaChange", 5},  {"ChangeReplicas", 1},
+      {"SettleReplicas", 2}, {"AllotProducerIds", 1},
+      {"Partition", 6},      {"Topic", 6},
+      {"Image", 10},         {"SetFeatureLevel", 1},
+      {"TrashTopic", 3},     {"UndeleteTopic", 2},
+      {"PurgeTopics", 1},    {"AlterClusterConfigs", 1},
+      {"TrashedTopic", 2},
   };
   return numbers;
 }
