@@ -4,6 +4,8 @@ set(JANGADA_PROTOS
   jangada/v1/common.proto
   jangada/v1/log.proto
   jangada/v1/admin.proto
+  jangada/v1/cluster_config.proto
+  jangada/v1/trash.proto
   jangada/v1/group.proto
   jangada/v1/peer.proto
   jangada/v1/recovery.proto
