@@ -57,6 +57,8 @@ class DiskSpace {
   /// What compactions need for a while, beside what the store has to write anyway.
   void SetToCompact(int64_t bytes) { to_compact_ = bytes; }
   void SetMinFreeBytes(int64_t bytes) { min_free_bytes_ = bytes; }
+  /// As it applies to this disk now: with less free, clients may add no records.
+  int64_t min_free_bytes() const { return limits().from_clients; }
 
  private:
   struct Limits {  // so much must be free

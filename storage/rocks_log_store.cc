@@ -386,6 +386,8 @@ LogStore::Usage RocksLogStore::usage() const {
   return usage;
 }
 
+int64_t RocksLogStore::min_free_bytes() const { return impl_->space->min_free_bytes(); }
+
 std::optional<int64_t> RocksLogStore::LogBytes(GroupId group) const {
   const auto view = impl_->views.Find(group);
   return view == nullptr ? std::nullopt : std::optional(view->bytes);

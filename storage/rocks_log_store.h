@@ -78,6 +78,8 @@ class RocksLogStore final : public LogStore {
   StoreStats stats() const;
   /// Replaces RocksOptions::min_free_bytes. Any thread.
   void SetMinFreeBytes(int64_t bytes);
+  /// See DiskSpace::min_free_bytes. Any thread.
+  int64_t min_free_bytes() const;
 
  private:
   struct Impl;

@@ -204,7 +204,24 @@ PeerIdentity NodeServices::IdentityForPeers() const {
           .feature_level = kNewestFeatureLevel};
 }
 
+std::set<NodeId> NodeServices::NodesWithEmptyDisks() const {
+  std::set<NodeId> nodes;
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  for (const auto& [id, disk_id] : lost_disks_) {
+    const NodeInfo* member = metadata->FindNode(id);
+    if (member != nullptr && member->disk_id == disk_id) nodes.insert(id);
+  }
+  return nodes;
+}
+
 void NodeServices::OnPeerAdmitted(const PeerIdentity& peer) {
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  const NodeInfo* member = metadata->FindNode(peer.node);
+  lost_disks_.erase(peer.node);
+  if (peer.cluster_id.IsZero() && member != nullptr && !member->disk_id.IsZero() &&
+      member->disk_id != peer.disk_id) {
+    lost_disks_[peer.node] = member->disk_id;
+  }
   const Uuid cluster_id = identity_.Get().cluster_id;
   if (closed_ || peer.cluster_id.IsZero()) return;
   if (!cluster_id.IsZero() && peer.cluster_id != cluster_id) return;

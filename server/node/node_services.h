@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "server/broker/local_broker.h"
@@ -74,6 +75,8 @@ class NodeServices final : public ReplicasObserver,
   void Drain(Callback<> done);
   /// Group 0 ends here; `done` after its last checkpoint. No peer and no client is served any more.
   void Close(Callback<> done);
+  /// The members that last connected with an empty disk in place of the one that they had.
+  std::set<NodeId> NodesWithEmptyDisks() const;
 
   // ReplicasObserver (any shard)
   void OnLeadership(GroupId group, const raft::RoleChange& change, bool ready) override;
@@ -138,6 +141,8 @@ class NodeServices final : public ReplicasObserver,
   bool closed_ = false;                                      // likewise
   bool in_cluster_ = false;                                  // likewise
   PeerDirectory peers_;                                      // likewise
+  /// The disks that members had before they connected with an empty one. Owned likewise.
+  std::map<NodeId, Uuid> lost_disks_;
 };
 
 }  // namespace jangada::server
