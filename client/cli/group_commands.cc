@@ -1,7 +1,9 @@
 // jangada group list | describe | reset-offsets | delete
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <memory>
+#include <thread>
 #include <utility>
 
 #include "client/cli/context.h"
@@ -23,17 +25,56 @@ Option GroupArgument(std::string* group) {
 
 /// "-" where nothing is known.
 std::string NumberOrNothing(int64_t number) { return number < 0 ? "" : std::to_string(number); }
+std::string SecondsOrNothing(int64_t ms) {
+  return ms < 0 ? "" : Fixed(static_cast<double>(ms) / 1000, 1);
+}
 
 // ---- list ----
 
+/// Over the partitions in which the group has committed; not known if one of them is not.
+json::GroupLag LagOf(const GroupView& group) {
+  json::GroupLag lag;
+  for (const GroupPartitionView& partition : group.partitions) {
+    if (partition.committed_offset < 0) continue;
+    if (partition.lag_records < 0 || partition.lag_ms < 0) return {};
+    lag.records = std::max<int64_t>(lag.records, 0) + partition.lag_records;
+    lag.ms = std::max(lag.ms, partition.lag_ms);
+  }
+  return lag;
+}
+
+/// Describes some groups at a time, until `end_us`.
+std::vector<json::GroupLag> LagsOf(Client& client, const GroupListView& view, int64_t end_us) {
+  constexpr size_t kSideBySide = 8;
+  std::vector<json::GroupLag> lags(view.groups.size());
+  std::atomic<size_t> next = 0;
+  const auto describe = [&] {
+    for (size_t i = next++; i < lags.size(); i = next++) {
+      const int64_t left_ms = (end_us - NowUs()) / 1000;
+      if (left_ms <= 0) return;
+      const Result<GroupView> group = client.DescribeGroup(view.groups[i].group, left_ms);
+      if (group.ok()) lags[i] = LagOf(*group);
+    }
+  };
+  std::vector<std::thread> threads;
+  while (threads.size() < std::min(kSideBySide, lags.size())) threads.emplace_back(describe);
+  for (std::thread& thread : threads) thread.join();
+  return lags;
+}
+
 Status ListGroups(const Context& context) {
   TRY_ASSIGN(const GroupListView view, context.client.ListGroups(context.timeout_ms));
+  // Partitions without a leader must not hold up the list for the whole timeout.
+  const std::vector<json::GroupLag> lags =
+      LagsOf(context.client, view, NowUs() + context.timeout_ms / 2 * 1000);
   if (context.output.json) {
-    TRY(context.output.Print(json::Groups(view)));
+    TRY(context.output.Print(json::Groups(view, lags)));
   } else {
-    Table table({"GROUP", "STATE", "DOOR", "COORDINATOR"});
+    Table table({"GROUP", "STATE", "DOOR", "COORDINATOR", "LAG", "LAG-SECONDS"});
     for (const GroupEntry& group : view.groups) {
-      table.Add({group.group, NameOf(group.state), NameOf(group.door), group.coordinator});
+      const json::GroupLag& lag = lags[table.rows()];
+      table.Add({group.group, NameOf(group.state), NameOf(group.door), group.coordinator,
+                 NumberOrNothing(lag.records), SecondsOrNothing(lag.ms)});
     }
     TRY(context.output.Print(table.ToString(context.output.color)));
   }
@@ -45,14 +86,16 @@ Status ListGroups(const Context& context) {
 
 Command ListRow() {
   return {.name = "list",
-          .about = "All consumer groups, of both APIs",
+          .about = "All consumer groups, of both APIs, and their lag",
           .more =
               "STATE: stable; empty (no members: what was committed is kept); preparing-rebalance "
               "and completing-rebalance (partitions are being assigned). DOOR: kafka or grpc, the "
-              "API that its members use.",
+              "API that its members use. LAG: records that it has not read. LAG-SECONDS: the age "
+              "of the oldest of them. Both are left out where it has committed nothing, or a "
+              "partition does not answer.",
           .examples = {{"All groups", "jangada group list"}},
           .json = R"({"groups": [{"group": "string", "state": "string", "door": "string|null",
- "coordinator": "integer"}],
+ "coordinator": "integer", "lag_records": "integer|null", "lag_seconds": "number|null"}],
  "unanswered": ["integer"]})",
           .also = {"ls", "show"},
           .run = ListGroups};
@@ -88,8 +131,7 @@ std::string LagTable(const GroupView& group, bool color) {
     table.Add({partition.where.topic, partition.where.partition,
                NumberOrNothing(partition.committed_offset),
                answered ? std::to_string(partition.log_end_offset) : "",
-               NumberOrNothing(partition.lag_records),
-               partition.lag_ms < 0 ? "" : Fixed(static_cast<double>(partition.lag_ms) / 1000, 1),
+               NumberOrNothing(partition.lag_records), SecondsOrNothing(partition.lag_ms),
                partition.member_id});
   }
   return table.ToString(color);

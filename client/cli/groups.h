@@ -11,6 +11,7 @@ Command TopicCommands();
 Command ProduceRow();
 Command ConsumeRow();
 Command OffsetsRow();
+Command CausesRow();
 Command ClusterCommands();
 Command ConfigCommands();
 Command PartitionCommands();

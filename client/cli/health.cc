@@ -47,9 +47,6 @@ bool CountsAsMissing(Standing standing, bool all_caught_up) {
   return true;
 }
 
-/// From here on a node believes its own clock no more: common.proto's Node.clock_ahead_ms.
-constexpr int64_t kClockIsOffMs = 120'000;
-
 /// "30 days", in the largest unit of which there are two.
 std::string About(int64_t ms) {
   constexpr int64_t kMinuteMs = 60'000;

@@ -9,6 +9,9 @@
 
 namespace jangada::client {
 
+/// From here on a node believes its own clock no more: common.proto's Node.clock_ahead_ms.
+inline constexpr int64_t kClockIsOffMs = 120'000;
+
 /// How a partition stands, from good to bad.
 enum class Standing {
   kServing,          // led, and every replica is whole

@@ -161,13 +161,16 @@ std::string Transferred(const TopicPartition& where, int32_t leader) {
   return Document({{"topic", where.topic}, {"partition", where.partition}, {"leader", leader}});
 }
 
-std::string Groups(const GroupListView& view) {
+std::string Groups(const GroupListView& view, const std::vector<GroupLag>& lags) {
   Json list = Json::array();
   for (const GroupEntry& group : view.groups) {
+    const GroupLag& lag = lags.at(list.size());
     list.push_back({{"group", group.group},
                     {"state", NameOf(group.state)},
                     {"door", TextOrNull(NameOf(group.door))},
-                    {"coordinator", group.coordinator}});
+                    {"coordinator", group.coordinator},
+                    {"lag_records", OrNull(lag.records)},
+                    {"lag_seconds", SecondsOrNull(lag.ms)}});
   }
   return Document({{"groups", std::move(list)}, {"unanswered", view.unanswered}});
 }

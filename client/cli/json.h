@@ -33,7 +33,12 @@ std::string Partitions(const std::vector<PartitionReport>& partitions);
 std::string Moved(const TopicPartition& where, const std::vector<int32_t>& replicas, bool done);
 std::string Transferred(const TopicPartition& where, int32_t leader);
 
-std::string Groups(const GroupListView& view);
+struct GroupLag {
+  int64_t records = -1;  // -1: not known
+  int64_t ms = -1;
+};
+/// `lags`: one for each group.
+std::string Groups(const GroupListView& view, const std::vector<GroupLag>& lags);
 std::string Group(const GroupView& group);
 std::string ResetOffsets(const std::string& group, const std::vector<GroupOffset>& offsets,
                          bool dry_run);
