@@ -30,17 +30,16 @@ class StreamReactor final
     StartCall();
   }
 
+  /// On the loop. The requests of one turn leave together, at its end: in one packet, so that the
+  /// leader replicates and syncs them together, too.
   void Send(v1::ProduceStreamRequest request) {
     {
       const std::lock_guard lock(mutex_);
       if (ended_) return;  // on_broken is on its way
       waiting_.push_back(std::move(request));
-      if (writing_) return;
-      TakeNext();
-      AddHold();  // over the start of this write: the stream may end on another thread meanwhile
+      if (std::exchange(writing_, true)) return;
     }
-    StartWrite(&current_);
-    RemoveHold();
+    events_.Defer([self = shared_from_this()] { self->StartWriting(); });
   }
 
   /// On the loop: no callback from now on.
@@ -50,13 +49,12 @@ class StreamReactor final
   }
 
   void OnWriteDone(bool ok) override {
-    {
-      const std::lock_guard lock(mutex_);
-      writing_ = false;
-      if (!ok || ended_ || waiting_.empty()) return;  // !ok: the read fails too and ends the stream
-      TakeNext();
-    }
-    StartWrite(&current_);
+    std::unique_lock lock(mutex_);
+    writing_ = ok && !ended_ && !waiting_.empty();  // !ok: the read fails too and ends the stream
+    if (!writing_) return;
+    const grpc::WriteOptions options = TakeNext();
+    lock.unlock();
+    StartWrite(&current_, options);
   }
 
   void OnReadDone(bool ok) override {
@@ -92,11 +90,23 @@ class StreamReactor final
   }
 
  private:
+  void StartWriting() {
+    std::unique_lock lock(mutex_);
+    if (ended_) return;
+    const grpc::WriteOptions options = TakeNext();
+    AddHold();  // over the start of this write: the stream may end on another thread meanwhile
+    lock.unlock();
+    StartWrite(&current_, options);
+    RemoveHold();
+  }
+
   /// REQUIRES: mutex_ is held, waiting_ is not empty and no write is under way.
-  void TakeNext() {
-    writing_ = true;
+  grpc::WriteOptions TakeNext() {
     current_ = std::move(waiting_.front());
     waiting_.pop_front();
+    grpc::WriteOptions options;
+    if (!waiting_.empty()) options.set_buffer_hint();  // the next one follows at once
+    return options;
   }
 
   void Answer(v1::ProduceStreamResponse response) {
