@@ -5,6 +5,7 @@ import argparse
 import json
 import pathlib
 import re
+import statistics
 import subprocess
 import sys
 
@@ -17,8 +18,12 @@ RUNS = {"batches of 64 KiB": ["--batch-bytes", "64KiB"], "one record a request":
 
 def bench(cluster, words, seconds, warmup="0"):
     """What `jangada bench produce` says of one run, as its JSON."""
-    return json.loads(cluster.run("bench", "produce", TOPIC, *words, "--duration", f"{seconds}s", "--warmup", warmup,
-                                  "-o", "json", timeout=seconds + 60))
+    command = [cluster.programs / "jangada", "-b", cluster.addresses(), "bench", "produce", TOPIC, *words,
+               "--duration", f"{seconds}s", "--warmup", warmup, "-o", "json"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=seconds + 60, check=False)
+    if done.returncode != 0:
+        raise RuntimeError(f"jangada bench produce: {done.stderr.strip()}")
+    return json.loads(done.stdout)
 
 
 def row(name, report, cpu_seconds):
@@ -73,6 +78,25 @@ def measure(cluster, name, words, options):
     return True
 
 
+def compare(ours, theirs, name, words, options):
+    """Both clusters in turn, and the median of the rounds' ratios: what else the machine does meets both alike."""
+    ratios = []
+    for cluster in (ours, theirs):
+        bench(cluster, words, 2)
+    for turn in range(options.rounds):
+        speeds = {}
+        for cluster in (ours, theirs) if turn % 2 else (theirs, ours):
+            report = bench(cluster, words, options.seconds)
+            if report["failed"]:
+                say(f"NOT good: {report['failed']} records failed")
+                return False
+            speeds[cluster] = report["mb_per_s"]
+        ratios.append(speeds[ours] / speeds[theirs])
+    say(f"{name}: {statistics.median(ratios):.2f} times the MB/s of the other programs "
+        f"({min(ratios):.2f} to {max(ratios):.2f} in {options.rounds} rounds)")
+    return True
+
+
 def main():
     parser = argparse.ArgumentParser(prog="measure.sh bench", description=__doc__)
     parser.add_argument("--seconds", type=int, default=20, help="of each run")
@@ -82,6 +106,9 @@ def main():
     parser.add_argument("--perf", type=pathlib.Path, help="profile the nodes in a second run, into files of this name")
     parser.add_argument("--dir", type=pathlib.Path, default=harness.ROOT / "build" / "bench")
     parser.add_argument("--offset", type=int, default=500, help="of the ports, as for cluster.sh")
+    parser.add_argument("--against", type=pathlib.Path, metavar="FOLDER",
+                        help="then run in turn with the programs of another release, and print the ratios")
+    parser.add_argument("--rounds", type=int, default=5, help="of --against")
     options = parser.parse_args()
 
     say(f"commit {harness.commit()}, three nodes, {options.partitions} partitions, 3 replicas, records of 1 KiB, "
@@ -92,6 +119,14 @@ def main():
     with harness.Cluster(options.dir / "cluster", offset=options.offset) as cluster:
         cluster.run("topic", "create", TOPIC, "--partitions", str(options.partitions), "--replicas", "3")
         good = [measure(cluster, name, [*load, *words], options) for name, words in RUNS.items()]
+    if options.against:
+        with (harness.Cluster(options.dir / "cluster", offset=options.offset) as ours,
+              harness.Cluster(options.dir / "other", offset=options.offset + 10, programs=options.against) as theirs):
+            for cluster in (ours, theirs):
+                cluster.run("topic", "create", TOPIC, "--partitions", str(options.partitions), "--replicas", "3")
+            good += [compare(ours, theirs, name, [*load, *words], options) for name, words in RUNS.items()]
+        ours.forget()
+        theirs.forget()
     return 0 if all(good) else 1
 
 
