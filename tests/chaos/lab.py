@@ -136,7 +136,7 @@ class Workload:
 
 class Lab:
     def __init__(self, folder, nodes, seed, faults, partitions=6, rate=500, workloads=tuple(WORKLOADS), grown=False,
-                 say=print):
+                 say=print, settings=()):
         self.folder = pathlib.Path(folder)
         self.seed = seed
         self.faults = faults
@@ -144,6 +144,7 @@ class Lab:
         self.rate = rate
         self.grown = grown  # from its first node
         self.say = say
+        self.settings = list(settings)  # of the nodes that start from now on
         self.chance = random.Random(seed)
         self.network = None
         self.nodes = {}
@@ -259,7 +260,8 @@ class Lab:
 
     def start(self, number, wait=True):
         node = self.nodes[number]
-        settings = [f"cluster.join={'false' if number in node.founders else 'true'}", "storage.checkpoint_bytes=1048576"]
+        settings = [f"cluster.join={'false' if number in node.founders else 'true'}", "storage.checkpoint_bytes=1048576",
+                    *self.settings]
         environment = dict(os.environ)
         if "clock" in self.faults:
             environment.update(LD_PRELOAD=f"{STEADY_TIMERS}:{FAKETIME}", FAKETIME_TIMESTAMP_FILE=str(node.clock),
