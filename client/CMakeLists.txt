@@ -25,6 +25,11 @@ jangada_library(jangada_cli
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 set_source_files_properties(cli/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
+add_library(jangada_cli_status OBJECT cli/status_command.cc cli/status_inquiry.cc)
+target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
+target_precompile_headers(jangada_cli_status REUSE_FROM jangada_grpc_headers)
+set_source_files_properties(cli/status_command.cc cli/status_inquiry.cc PROPERTIES COMPILE_OPTIONS -Og)
+target_link_libraries(jangada_cli PRIVATE jangada_cli_status jangada_diagnosis)
 add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)

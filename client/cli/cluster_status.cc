@@ -1,4 +1,4 @@
-// jangada cluster status: the first look at 3 a.m.
+// jangada cluster status: every node, and every partition in trouble.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -131,7 +131,7 @@ Command StatusRow() {
           "`jangada wait` is for scripts that need to know. BEHIND counts replicas that have not "
           "caught "
           "up. healthy (in JSON): all nodes live and well, all partitions led and none short.",
-      .examples = {{"The first check in an incident", "jangada cluster status"}},
+      .examples = {{"The details behind `jangada status`", "jangada cluster status"}},
       .json = R"({"cluster_id": "string", "answered_by": "integer", "controller": "integer|null",
  "healthy": "boolean", "feature_level": "integer",
  "upgrade?": {"feature_level": "integer", "hindrance": "string|null"},

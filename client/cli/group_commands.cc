@@ -15,6 +15,7 @@
 #include "client/cli/start_position.h"
 #include "client/cli/table.h"
 #include "client/cli/values.h"
+#include "client/waits.h"
 
 namespace jangada::client {
 namespace {
@@ -66,7 +67,7 @@ Status ListGroups(const Context& context) {
   TRY_ASSIGN(const GroupListView view, context.client.ListGroups(context.timeout_ms));
   // Partitions without a leader must not hold up the list for the whole timeout.
   const std::vector<json::GroupLag> lags =
-      LagsOf(context.client, view, NowUs() + context.timeout_ms / 2 * 1000);
+      LagsOf(context.client, view, NowUs() + BoundedMs(context.timeout_ms) / 2 * 1000);
   if (context.output.json) {
     TRY(context.output.Print(json::Groups(view, lags)));
   } else {

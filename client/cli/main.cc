@@ -12,14 +12,14 @@ int main(int argc, char** argv) {
                     "jangada topic create events --partitions 6"},
                    {"", "echo 'hello, raft' | jangada produce events"},
                    {"", "jangada consume events"},
-                   {"Check the cluster's health", "jangada cluster status"},
+                   {"Check the cluster's health", "jangada status"},
                    {"All about a command", "jangada topic create --help"}},
-      .commands = {jangada::client::TopicCommands(), jangada::client::ProduceRow(),
-                   jangada::client::ConsumeRow(), jangada::client::OffsetsRow(),
-                   jangada::client::ClusterCommands(), jangada::client::PartitionCommands(),
-                   jangada::client::GroupCommands(), jangada::client::NodeCommands(),
-                   jangada::client::LogLevelRow(), jangada::client::WaitRow(),
-                   jangada::client::RecoverRow(), jangada::client::BenchCommands(),
-                   jangada::client::ProfileCommands()}};
+      .commands = {jangada::client::CausesRow(), jangada::client::TopicCommands(),
+                   jangada::client::ProduceRow(), jangada::client::ConsumeRow(),
+                   jangada::client::OffsetsRow(), jangada::client::ClusterCommands(),
+                   jangada::client::PartitionCommands(), jangada::client::GroupCommands(),
+                   jangada::client::NodeCommands(), jangada::client::LogLevelRow(),
+                   jangada::client::WaitRow(), jangada::client::RecoverRow(),
+                   jangada::client::BenchCommands(), jangada::client::ProfileCommands()}};
   return jangada::client::RunCommandLine(std::move(jangada), {argv + 1, argv + argc});
 }

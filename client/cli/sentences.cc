@@ -96,8 +96,7 @@ Error WithNextStep(const Error& error, const Command& command, const Context& co
     case ErrorCode::kTimeout:
       if (SaysWhatToDo(error.message)) return error;
       return {error.code, Sentence(error.message) +
-                              "; give it longer with --timeout, or look with `jangada cluster "
-                              "status`"};
+                              "; give it longer with --timeout, or look with `jangada status`"};
     default: return error;
   }
 }

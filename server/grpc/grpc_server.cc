@@ -20,6 +20,7 @@
 #include "server/grpc/log_service.h"
 #include "server/grpc/recovery_service.h"
 #include "server/grpc/service_context.h"
+#include "server/grpc/status_service.h"
 #include "server/grpc/timer.h"
 #include "server/net/connection_acceptor.h"
 
@@ -71,6 +72,7 @@ struct GrpcServer::Impl {
   grpc_api::AdminService admin_service;
   grpc_api::GroupService group_service;
   std::optional<grpc_api::RecoveryService> recovery_service;
+  std::unique_ptr<grpc::Service> status_service;
   ConnectionAcceptor front;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;
   /// Whoever watches the node still asks for these two while they end.
@@ -81,7 +83,11 @@ struct GrpcServer::Impl {
 };
 
 GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
-    : impl_(std::make_unique<Impl>(broker, options)) {}
+    : impl_(std::make_unique<Impl>(broker, options)) {
+  if (options.reporter == nullptr) return;
+  impl_->status_service =
+      grpc_api::MakeStatusService(broker, *options.reporter, [this] { return stats().groups; });
+}
 
 GrpcServer::~GrpcServer() { Shutdown(0); }
 
@@ -112,6 +118,7 @@ Status GrpcServer::Start(const std::string& address) {
   builder.RegisterService(&impl_->admin_service);
   builder.RegisterService(&impl_->group_service);
   if (impl_->recovery_service) builder.RegisterService(&*impl_->recovery_service);
+  if (impl_->status_service) builder.RegisterService(impl_->status_service.get());
   impl_->server = builder.BuildAndStart();
   if (impl_->server == nullptr) {
     return Error{ErrorCode::kInternal, "gRPC could not start a server for its clients"};
@@ -123,6 +130,7 @@ Status GrpcServer::Start(const std::string& address) {
   });
   SetServing(false);
   if (const int64_t every_us = impl_->shared.options.group_lag_every_us; every_us > 0) {
+    const std::lock_guard lock(impl_->watched);
     impl_->lag_watch = std::make_shared<grpc_api::GroupLagWatch>(impl_->shared, every_us);
   }
   log::Info("listening for grpc clients address={} port={}", address, port());
@@ -141,10 +149,10 @@ void GrpcServer::SetServing(bool serving) {
 
 GrpcStats GrpcServer::stats() const {
   const grpc_api::ServiceContext& shared = impl_->shared;
-  std::shared_ptr<grpc_api::GroupLagWatch> lag_watch;
+  std::vector<GroupLagStats> groups;
   {
     const std::lock_guard lock(impl_->watched);
-    lag_watch = impl_->lag_watch;
+    if (impl_->lag_watch) groups = impl_->lag_watch->stats();
   }
   return {.methods = shared.meter.Stats(),
           .produce_bytes = shared.produce_bytes.used(),
@@ -152,7 +160,7 @@ GrpcStats GrpcServer::stats() const {
           .throttled = shared.throttled,
           .consume_bytes = shared.consume_bytes.used(),
           .forwarded = shared.forwarding.forwarded(),
-          .groups = lag_watch ? lag_watch->stats() : std::vector<GroupLagStats>()};
+          .groups = std::move(groups)};
 }
 
 uint16_t GrpcServer::port() const {

@@ -74,6 +74,20 @@ void AddCluster(const ClusterSample& cluster, Families& out) {
       .Add(Number(cluster.controller_leads));
   Gauge(out, "jangada_topics", "Topics of the cluster.").Add(Number(cluster.topics));
   Gauge(out, "jangada_partitions", "Partitions of the cluster.").Add(Number(cluster.partitions));
+  Gauge(out, "jangada_partitions_without_leader", "Partitions of the cluster that have no leader.")
+      .Add(Number(cluster.troubled.without_leader));
+  Gauge(out, "jangada_partitions_read_only",
+        "Partitions of the cluster that refuse records because disks are full.")
+      .Add(Number(cluster.troubled.read_only));
+  Gauge(out, "jangada_partitions_short_of_replicas",
+        "Partitions of the cluster that have a leader and fewer replicas in sync than they should.")
+      .Add(Number(cluster.troubled.short_of_replicas));
+  Gauge(out, "jangada_partitions_at_risk",
+        "Partitions of the cluster that are short of replicas and would stop at one more failure.")
+      .Add(Number(cluster.troubled.at_risk));
+  Gauge(out, "jangada_partitions_moving",
+        "Partitions of the cluster whose replicas are being moved to other nodes.")
+      .Add(Number(cluster.troubled.moving));
 }
 
 // ---- replicas ----
@@ -336,7 +350,6 @@ void AddGroups(const NodeStats& stats, Families& out) {
   Gauge(out, "jangada_groups_lag_seconds",
         "Age of the oldest record that one of those groups has not read.")
       .Add(static_cast<double>(ms) / 1000);
-  if (!stats.per_partition) return;
   Family& each = Gauge(out, "jangada_group_lag_records", "Records that the group has not read.");
   for (const GroupLagStats& group : stats.grpc.groups) {
     if (group.complete) each.Add({{"group", group.group}}, Number(group.records));

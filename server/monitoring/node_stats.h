@@ -13,6 +13,7 @@
 #include "server/broker/replica_totals.h"
 #include "server/cluster/node_status.h"
 #include "server/grpc/grpc_stats.h"
+#include "server/grpc/node_reporter.h"
 #include "server/kafka/kafka_stats.h"
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/process_stats.h"
@@ -35,6 +36,7 @@ struct ClusterSample {
   size_t live_nodes = 0;
   size_t topics = 0;
   size_t partitions = 0;
+  NodeReporter::Counts troubled;
 };
 
 struct RepairSample {

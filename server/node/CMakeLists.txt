@@ -7,7 +7,7 @@ jangada_library(jangada_node_services
 
 # The composition root: threads, files, ports.
 jangada_library(jangada_node
-  SOURCES memory_trimmer.cc node.cc node_monitor.cc
+  SOURCES local_sampler.cc memory_trimmer.cc node.cc node_monitor.cc
   PUBLIC jangada_node_services
   PRIVATE jangada_grpc jangada_http jangada_kafka jangada_monitoring jangada_threads jangada_peer jangada_log)
 

@@ -16,6 +16,7 @@
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
 #include "server/node/local_recovery.h"
+#include "server/node/local_sampler.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
 #include "server/node/saved_identity.h"
@@ -84,6 +85,7 @@ struct Node::Impl {
   std::unique_ptr<NodeServices> services;
   std::unique_ptr<PeerTransport> transport;
   std::unique_ptr<LocalRecovery> recovery;
+  std::unique_ptr<NodeReporter> reporter;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<kafka::Listener> kafka_listener;  // its connections live on the shards
   std::unique_ptr<NodeMonitor> watch;
@@ -139,6 +141,12 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
     surroundings.shards.push_back(shards.back().get());
   }
   services->Assemble(surroundings, std::move(loaded));
+  reporter = std::make_unique<NodeReporter>(
+      services->broker(),
+      std::make_unique<LocalSampler>(LocalSampler::Context{.identity = *identity,
+                                                           .store = *store,
+                                                           .transport = *transport,
+                                                           .replicas = services->replicas()}));
 }
 
 Status Node::Impl::Start() {
@@ -169,6 +177,7 @@ Status Node::Impl::OpenListeners() {
   grpc_options.max_message_bytes = static_cast<size_t>(config.limits.max_request_bytes);
   grpc_options.group_lag_every_us = kGroupLagEveryUs;
   grpc_options.config = OptionsOf(config);
+  grpc_options.reporter = reporter.get();
   grpc_options.answer_to_others += "; Kafka clients go to " + config.kafka.listen.ToString() +
                                    ", browsers and probes to http://" +
                                    config.http.listen.ToString();
@@ -207,6 +216,7 @@ Status Node::Impl::OpenListeners() {
                                                              .services = *services,
                                                              .shards = shards,
                                                              .grpc = *grpc,
+                                                             .reporter = *reporter,
                                                              .kafka = *kafka_dispatcher,
                                                              .produce_waits = *produce_waits});
   return watch->Start();

@@ -109,6 +109,9 @@ void NodeMonitor::Look() {
 }
 
 void NodeMonitor::Observe(const NodeLook& look) {
+  thread_.Post([this, empty_disks = context_.services.NodesWithEmptyDisks()] {
+    context_.reporter.Observe(empty_disks);
+  });
   readiness_.Observe(look, context_.services.replicas().controller_host().shard().NowUs());
   thread_.Post([this, ready = readiness_.ready(), reasons = readiness_.reasons()] {
     Tell(ready, reasons);
@@ -263,6 +266,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.cluster.nodes = metadata->nodes.size();
   stats.cluster.topics = metadata->topics.size();
   stats.cluster.partitions = metadata->groups.size();
+  stats.cluster.troubled = context_.reporter.CountPartitions();
   for (const auto& [id, node] : context_.services.broker().Nodes()) {
     if (id == stats.node) stats.clock_ahead_ms = node.clock_ahead_ms;
     if (node.live && metadata->nodes.contains(id)) ++stats.cluster.live_nodes;

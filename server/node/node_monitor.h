@@ -38,6 +38,7 @@ class NodeMonitor {
     NodeServices& services;
     const std::vector<std::unique_ptr<Shard>>& shards;  // the services'
     GrpcServer& grpc;
+    NodeReporter& reporter;
     const kafka::Dispatcher& kafka;
     const kafka::ProduceWaits& produce_waits;
   };

@@ -32,6 +32,11 @@ add_test(NAME stopped_nodes_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/sto
 set_tests_properties(slow_line_test stopped_nodes_test PROPERTIES TIMEOUT 300 LABELS integration RUN_SERIAL TRUE SKIP_RETURN_CODE 77
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
+# What jangada status says. With JANGADA_RELEASED=FOLDER in its environment also of that release's nodes.
+add_test(NAME status_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/status_test.py)
+set_tests_properties(status_test PROPERTIES TIMEOUT 300 LABELS integration
+  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+
 # Disks that are lost for good.
 add_test(NAME recover_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/recover_test.py)
 set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration RUN_SERIAL TRUE

@@ -249,6 +249,11 @@ class OneNodeTest(CliTest):
 
     # ---- the rest of it ----
 
+    def test_status_ends_with_a_summary(self):
+        text, status = self.both("status")
+        self.assertRegex(text, r": 1 of 1 node up, [\d,]+ partitions?.*\n\Z")
+        self.assertEqual((status["answered_by"], status["controller"]), (1, 1))
+
     def test_cluster_status_of_a_healthy_cluster(self):
         self.topic()
         table, status = self.both("cluster status")

@@ -16,6 +16,7 @@ LONG_FILES = {}  # files that may be longer, with the reason
 # ---- what may include what (ARCHITECTURE.md) ----
 
 RECORD_BATCH = "storage/record_batch/"
+DIAGNOSIS = "server/diagnosis/"  # the command line applies its rules where no node can
 # The headers that are installed: the vocabulary that outsiders share with us. Below the client only values.
 PUBLIC = "jangada/"
 PUBLIC_VALUES = ["jangada/callback.h", "jangada/misuse.h", "jangada/record.h", "jangada/result.h"]
@@ -24,13 +25,14 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
     "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/replication/", "server/peer/",
-    "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", "server/grpc/",
+    "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS, "server/grpc/",
     "server/monitoring/", "server/node/", "server/main.cc",
 ]
-CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, "client/"]
+CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
 
 # Narrower than the order: what these need not know, though it stands above them.
 HIDDEN = {
+    DIAGNOSIS: SERVER_ORDER[1:SERVER_ORDER.index(DIAGNOSIS)],
     # The APIs know the broker, and nothing of what is behind it.
     "server/kafka/": ["raft/", "storage/", "server/replication/", "server/peer/"],
     "server/grpc/": ["raft/", "storage/", "server/replication/", "server/peer/"],
@@ -47,7 +49,7 @@ WALLS = {
                  "storage/space_reclaimer"],
     "grpc": ["server/grpc/", "server/peer/", "client/"],
     "google/protobuf": ["server/grpc/", "server/peer/", "server/controller/records.cc", "client/"],
-    "jangada/v1/": ["server/grpc/", "server/peer/", "server/controller/records.cc", "client/"],
+    "jangada/v1/": [DIAGNOSIS, "server/grpc/", "server/peer/", "server/controller/records.cc", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "absl/": ["server/node/monotonic_waits"],

@@ -11,9 +11,9 @@ namespace jangada::client {
 inline Command WholeTable() {
   return {.name = "jangada",
           .about = "",
-          .commands = {TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(), ClusterCommands(),
-                       PartitionCommands(), GroupCommands(), NodeCommands(), LogLevelRow(),
-                       WaitRow(), RecoverRow(), BenchCommands(), ProfileCommands()}};
+          .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
+                       ClusterCommands(), PartitionCommands(), GroupCommands(), NodeCommands(),
+                       LogLevelRow(), WaitRow(), RecoverRow(), BenchCommands(), ProfileCommands()}};
 }
 
 /// Every command and group below `group`, with its path.

@@ -11,3 +11,7 @@ jangada_test(metrics_test
   SOURCES exposition_test.cc families_test.cc metrics_doc_test.cc process_stats_test.cc readiness_test.cc
   LIBS jangada_monitoring metrics_judges)
 target_compile_definitions(metrics_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+
+# The alert rules and the dashboard of deploy/, judged by promtool, which the test fetches the first time.
+add_test(NAME alerts_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/alerts_test.py)
+set_tests_properties(alerts_test PROPERTIES TIMEOUT 300 ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

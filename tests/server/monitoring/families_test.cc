@@ -59,6 +59,7 @@ TEST(FamiliesTest, AScraperCanReadThem) {
   EXPECT_EQ(scrape.Value("jangada_groups"), 2);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_records"), 12);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_seconds"), 1.5);
+  EXPECT_EQ(scrape.Value("jangada_group_lag_seconds{group=\"readers\"}"), 1.5);
   EXPECT_EQ(scrape.Value("jangada_kafka_requests_total{request=\"Fetch\"}"), 6);
   EXPECT_EQ(scrape.Value("jangada_kafka_request_errors_total{request=\"Fetch\"}"), 2);
 }
@@ -68,7 +69,7 @@ TEST(FamiliesTest, WithoutPerPartitionTheirNumberDoesNotGrowWithPartitions) {
   EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(Sample(500))))), few);
   NodeStats asked = Sample(500);
   asked.per_partition = true;
-  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 4 * 500 + 2);
+  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 4 * 500);
 }
 
 TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {

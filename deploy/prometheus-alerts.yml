@@ -1,0 +1,129 @@
+# Alert rules for Prometheus: name this file under rule_files. They take one job for one cluster, with a name that begins
+# with "jangada". critical: clients are refused. warning: they are served, with less safety or speed.
+#
+# Every node counts the partitions of the whole cluster. One that knows no controller may be cut off, and is left out.
+groups:
+  - name: jangada
+    rules:
+      - alert: JangadaClusterDown
+        expr: max by (job) (up{job=~"jangada.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node answers Prometheus."
+          description: "Run `jangada status` for the cause."
+
+      - alert: JangadaNoController
+        expr: max by (job) (jangada_controller_known) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has no controller."
+          description: "Most nodes are down or cannot reach each other. Run `jangada status` for the cause."
+
+      - alert: JangadaPartitionsWithoutLeader
+        expr: max by (job) (jangada_partitions_without_leader and jangada_controller_known == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions can be neither written nor read."
+          description: "Run `jangada status` for the cause."
+
+      - alert: JangadaPartitionsReadOnly
+        expr: max by (job) (jangada_partitions_read_only and jangada_controller_known == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions refuse records."
+          description: "Disks are full. Add space, lower a retention or delete a topic."
+
+      - alert: JangadaPartitionsShortOfReplicas
+        expr: max by (job) (jangada_partitions_short_of_replicas and jangada_controller_known == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions are short of replicas."
+          description: "Stop no further node. Run `jangada status` for the cause."
+
+      - alert: JangadaNodeDown
+        expr: up{job=~"jangada.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+          description: "Run `jangada status` for the cause."
+
+      - alert: JangadaNodeNotReady
+        expr: jangada_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready."
+          description: "Its page /readyz says why."
+
+      - alert: JangadaNodeRestarting
+        expr: resets(jangada_uptime_seconds[30m]) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} restarted {{ $value }} times in 30 minutes."
+          description: "The last line of its log before each start says why it ended."
+
+      - alert: JangadaDiskFull
+        expr: jangada_disk_accepts_records == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full."
+          description: "Add space, lower a retention or delete a topic."
+
+      - alert: JangadaDiskFillingUp
+        expr: >-
+          jangada_disk_free_bytes / jangada_disk_total_bytes < 0.25
+          and predict_linear(jangada_disk_free_bytes[1h], 6 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within six hours."
+          description: "Add space, lower a retention or delete a topic."
+
+      - alert: JangadaDiskHung
+        expr: jangada_sync_under_way_seconds > 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs."
+          description: "Read the kernel's log there, and stop the node if it lasts."
+
+      - alert: JangadaDiskSlow
+        expr: rate(jangada_sync_duration_seconds_sum[5m]) / rate(jangada_sync_duration_seconds_count[5m]) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A sync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}."
+          description: "Look for other load on the disk, and read the kernel's log."
+
+      # Damage that a start finds is counted before the first scrape, so it shows as no increase.
+      - alert: JangadaDataDamaged
+        expr: >-
+          increase(jangada_damage_found_total[1h]) > 0
+          or (jangada_damage_found_total > 0 and jangada_uptime_seconds < 3600)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} found damaged data."
+          description: "The other replicas restore it. Check the disk (dmesg, SMART); replace it if this recurs."
+
+      - alert: JangadaClockWrong
+        expr: abs(jangada_clock_ahead_seconds) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}."
+          description: "The node deletes nothing by age. Set its clock, and check its time service."
+
+      - alert: JangadaGroupLagging
+        expr: max by (job, group) (jangada_group_lag_seconds) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind."
+          description: "Its consumers are slow or have stopped; `jangada group describe` shows where."

@@ -1,0 +1,106 @@
+#include "server/diagnosis/cause_list.h"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+
+namespace jangada::diagnosis {
+namespace {
+
+constexpr size_t kMaxListed = 6;
+/// An older time is shown with its date.
+constexpr int64_t kRecentMs = int64_t{12} * 3'600'000;
+
+std::string Expand(std::string text, bool plural, const Nodes& nodes) {
+  for (size_t open = text.find('{'); open != std::string::npos; open = text.find('{', open)) {
+    const size_t close = text.find('}', open);
+    if (close == std::string::npos) break;
+    std::string word = text.substr(open + 1, close - open - 1);
+    if (word == "nodes") {
+      word = Named(nodes);
+    } else if (word == "id") {
+      word = nodes.size() == 1 ? std::to_string(*nodes.begin()) : "ID";
+    } else if (const size_t bar = word.find('|'); bar != std::string::npos) {
+      word = plural ? word.substr(bar + 1) : word.substr(0, bar);
+    }
+    text.replace(open, close - open + 1, word);
+    open += word.size();
+  }
+  return text;
+}
+
+}  // namespace
+
+void CauseList::Add(const Finding& finding) {
+  const auto expand = [&finding](const std::string& text) {
+    return Expand(text, finding.nodes.size() != 1, finding.nodes);
+  };
+  v1::Cause& cause = causes_.emplace_back();
+  cause.set_kind(finding.kind);
+  cause.set_severity(finding.severity);
+  cause.set_what(expand(finding.what));
+  if (finding.for_ms >= 0) {
+    cause.set_since_ms(now_ms_ - finding.for_ms);
+    cause.set_what(cause.what() + " " + finding.preposition + " " + TimeAgo(finding.for_ms));
+  }
+  cause.set_impact(expand(finding.impact));
+  cause.set_next(expand(finding.next));
+  cause.set_text(cause.what() + (cause.impact().empty() ? "" : ": ") + cause.impact() + "; " +
+                 cause.next());
+  for (const int32_t node : finding.nodes) cause.add_node_ids(node);
+  cause.set_partitions(finding.partitions);
+}
+
+bool CauseList::IsHealthy() const {
+  return std::ranges::all_of(
+      causes_, [](const v1::Cause& cause) { return cause.severity() == v1::Cause::NOTICE; });
+}
+
+v1::GetStatusResponse CauseList::ToResponse() const {
+  v1::GetStatusResponse response;
+  response.set_time_ms(now_ms_);
+  response.set_healthy(IsHealthy());
+  for (const auto severity : {v1::Cause::CRITICAL, v1::Cause::WARNING, v1::Cause::NOTICE}) {
+    for (const v1::Cause& cause : causes_) {
+      if (cause.severity() == severity) *response.add_causes() = cause;
+    }
+  }
+  return response;
+}
+
+std::string CauseList::TimeAgo(int64_t ago_ms) const {
+  const std::time_t seconds =
+      (now_ms_ - ago_ms) / 1000 + int64_t{60} * utc_offset_minutes_.value_or(0);
+  std::tm time{};
+  gmtime_r(&seconds, &time);
+  std::array<char, 40> text{};
+  std::strftime(text.data(), text.size(), ago_ms < kRecentMs ? "%H:%M" : "%Y-%m-%d %H:%M", &time);
+  return std::string(text.data()) + (utc_offset_minutes_ ? "" : " UTC");
+}
+
+std::string Listed(std::vector<std::string> items) {
+  if (items.size() > kMaxListed) {
+    items[kMaxListed - 1] = std::to_string(items.size() - kMaxListed + 1) + " more";
+    items.resize(kMaxListed);
+  }
+  std::string text;
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (i > 0) text += i + 1 == items.size() ? " and " : ", ";
+    text += items[i];
+  }
+  return text;
+}
+
+std::string Named(const Nodes& nodes) {
+  std::vector<std::string> ids;
+  for (const int32_t node : nodes) ids.push_back(std::to_string(node));
+  return (nodes.size() == 1 ? "node " : "nodes ") + Listed(std::move(ids));
+}
+
+std::string Counted(int64_t count, const std::string& text) {
+  std::string digits = std::to_string(count);
+  for (size_t end = digits.size(); end > 3; end -= 3) digits.insert(end - 3, ",");
+  return digits + " " + Expand(text, count != 1, {});
+}
+
+}  // namespace jangada::diagnosis

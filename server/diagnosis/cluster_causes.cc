@@ -1,0 +1,219 @@
+// The causes that no machine's trouble explains: elections, replicas that lag or are missing,
+// changes under way, and what an operator should know of a healthy cluster.
+#include <algorithm>
+
+#include "server/diagnosis/cause_list.h"
+
+namespace jangada::diagnosis {
+namespace {
+
+/// An election or a lag that is younger is ordinary.
+constexpr int64_t kPatienceMs = 10'000;
+constexpr int64_t kRestartRememberedMs = 600'000;
+/// Restarts closer together had one reason.
+constexpr int64_t kTogetherMs = 2'000;
+
+/// Of a condition that the view may not have noticed yet.
+int64_t AgeOf(bool noticed, int64_t for_ms, const Assessment& all) {
+  if (noticed) return for_ms;
+  return all.view.uptime_ms() == kUnknownAge ? kUnknownAge : 0;
+}
+
+bool IsFresh(int64_t for_ms) { return for_ms >= 0 && for_ms < kPatienceMs; }
+
+struct Selection {
+  int32_t count = 0;
+  std::string topic;  // of one of them
+};
+
+template <class Predicate>
+Selection Select(const Assessment& all, Predicate holds) {
+  Selection selection;
+  for (const PartitionFacts& facts : all.partitions) {
+    if (!holds(facts)) continue;
+    selection.count += facts.partitions->count();
+    selection.topic = facts.partitions->topic();
+  }
+  return selection;
+}
+
+void AddElection(Finding finding, const std::string& if_it_lasts, CauseList& causes) {
+  const bool fresh = IsFresh(finding.for_ms);
+  finding.severity = fresh ? v1::Cause::WARNING : v1::Cause::CRITICAL;
+  finding.next = fresh ? "an election is under way, so ask again in a moment" : if_it_lasts;
+  causes.Add(finding);
+}
+
+void FindElections(const Assessment& all, CauseList& causes) {
+  const v1::NodeReport& view = all.view;
+  // A node that is cut off does not hear of the leaders that there are.
+  if (!all.HasMajority() || all.NodesIn(NodeState::kCutOff).contains(view.node_id())) return;
+  if (view.controller() == 0) {
+    AddElection({.kind = "no_controller",
+                 .what = "the cluster has had no controller",
+                 .for_ms = AgeOf(view.has_no_controller_for_ms(), view.no_controller_for_ms(), all),
+                 .impact = "topics and nodes cannot be changed"},
+                "start the nodes that are down, and look for group=0 in the others' logs", causes);
+  }
+  const Selection leaderless =
+      Select(all, [](const PartitionFacts& facts) { return !facts.led && facts.has_majority; });
+  if (leaderless.count == 0) return;
+  AddElection({.kind = "no_leader",
+               .what = Counted(leaderless.count, "{partition has|partitions have} had no leader"),
+               .for_ms = AgeOf(view.has_leaderless_for_ms(), view.leaderless_for_ms(), all),
+               .impact = "their clients wait",
+               .partitions = leaderless.count},
+              "enough replicas run, so check the nodes for overload; details: jangada topic "
+              "describe " +
+                  leaderless.topic,
+              causes);
+}
+
+/// Whether another cause says why the node's replicas lag.
+bool IsLagExplained(int32_t id, const Assessment& all) {
+  const NodeFacts& node = all.nodes.at(id);
+  const auto touches = [id](const auto& link) {
+    return link.first.first == id || link.first.second == id;
+  };
+  return node.state != NodeState::kUp || !node.takes_part ||
+         node.condition->has_disk_full_for_ms() || node.condition->has_repairing_for_ms() ||
+         (node.report != nullptr && node.report->has_disk_slow_for_ms()) ||
+         std::ranges::any_of(all.broken_links, touches);
+}
+
+void FindLag(const Assessment& all, CauseList& causes) {
+  for (const auto& [id, node] : all.nodes) {
+    if (IsLagExplained(id, all)) continue;
+    const Selection behind = Select(all, [id = id](const PartitionFacts& facts) {
+      return facts.led && !facts.partitions->moving() &&
+             std::ranges::count(facts.partitions->lagging(), id) > 0;
+    });
+    if (behind.count == 0) continue;
+    const Member& member = *node.member;
+    const int64_t for_ms = AgeOf(member.has_lagging_for_ms(), member.lagging_for_ms(), all);
+    causes.Add(
+        {.kind = "replicas_behind",
+         .severity = IsFresh(for_ms) ? v1::Cause::NOTICE : v1::Cause::WARNING,
+         .nodes = {id},
+         .what = "{nodes} has been behind its leaders",
+         .for_ms = for_ms,
+         .impact = Counted(behind.count, "{partition is|partitions are} short of replicas"),
+         .partitions = behind.count,
+         .next = "check its load and network if this does not return: jangada wait --caught-up"});
+  }
+}
+
+void FindMissingNodes(const Assessment& all, CauseList& causes) {
+  const Selection few = Select(all, [](const PartitionFacts& facts) {
+    return facts.partitions->replicas_size() < facts.partitions->replication_factor();
+  });
+  if (few.count == 0 || !all.NodesIn(NodeState::kUnregistered).empty()) return;
+  causes.Add(
+      {.kind = "too_few_nodes",
+       .what = "the cluster has had too few nodes",
+       .for_ms = AgeOf(all.view.has_too_few_nodes_for_ms(), all.view.too_few_nodes_for_ms(), all),
+       .impact = Counted(few.count, "{partition has|partitions have} fewer replicas than wanted"),
+       .partitions = few.count,
+       .next = "start another node after: jangada node add ID"});
+}
+
+void FindChanges(const Assessment& all, CauseList& causes) {
+  const int32_t moving = all.Counts().moving();
+  Finding change{.kind = "partitions_moving",
+                 .severity = v1::Cause::NOTICE,
+                 .what = Counted(moving, "{partition has|partitions have} been moving"),
+                 .for_ms = AgeOf(all.view.has_moving_for_ms(), all.view.moving_for_ms(), all),
+                 .partitions = moving,
+                 .next = "wait: jangada wait --caught-up"};
+  for (const auto& [id, node] : all.nodes) {
+    if (!node.member->has_removing_for_ms()) continue;
+    change.kind = "node_leaving";
+    change.nodes.insert(id);
+    change.what = "{nodes} {has|have} been leaving the cluster";
+    change.for_ms = node.member->removing_for_ms();
+    change.impact = Counted(moving, "{partition is|partitions are} still moving");
+  }
+  if (moving > 0 || !change.nodes.empty()) causes.Add(change);
+}
+
+/// Only the plain case, so that the line never asks for what balancing would not do.
+void FindIdleNodes(const Assessment& all, CauseList& causes) {
+  Finding idle{.kind = "leaders_uneven",
+               .severity = v1::Cause::NOTICE,
+               .what = "{nodes} {leads|lead} no partition of any topic",
+               .next = "spread the load: jangada cluster balance"};
+  int32_t most = 2;
+  for (const auto& [id, node] : all.nodes) {
+    const int32_t leaders = node.member->preferred_leaders();
+    if (leaders == 0 && !node.member->has_removing_for_ms()) idle.nodes.insert(id);
+    if (leaders <= most) continue;
+    most = leaders;
+    idle.impact = Named({id}) + " leads " + Counted(leaders, "partitions");
+  }
+  if (!idle.nodes.empty() && !idle.impact.empty()) causes.Add(idle);
+}
+
+void FindRestarts(const Assessment& all, CauseList& causes) {
+  Finding restart{.kind = "node_restarted",
+                  .severity = v1::Cause::NOTICE,
+                  .what = "{nodes} restarted{|, the last}",
+                  .for_ms = kRestartRememberedMs,
+                  .preposition = "at",
+                  .next = "if that was not planned, read {its log|their logs} before that time"};
+  int64_t longest_ms = 0;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.state != NodeState::kUp || node.report == nullptr) continue;
+    const int64_t uptime_ms = node.report->uptime_ms();
+    if (!node.report->restarted() || uptime_ms >= kRestartRememberedMs) continue;
+    restart.nodes.insert(id);
+    restart.for_ms = std::min(restart.for_ms, uptime_ms);
+    longest_ms = std::max(longest_ms, uptime_ms);
+  }
+  if (restart.nodes.empty()) return;
+  if (restart.nodes.size() > 1 && restart.nodes.size() == all.nodes.size() &&
+      longest_ms - restart.for_ms < kTogetherMs) {
+    restart.kind = "cluster_restarted";
+    restart.what = "all nodes restarted together";
+    restart.next = "if that was not planned, look for a power loss";
+  }
+  causes.Add(restart);
+}
+
+void FindUpgrade(const Assessment& all, CauseList& causes) {
+  if (!all.view.has_upgrade_for_ms()) return;
+  const std::string& hindrance = all.view.upgrade_hindrance();
+  causes.Add({.kind = "upgrade_unfinished",
+              .severity = v1::Cause::NOTICE,
+              .what = "an upgrade has been under way",
+              .for_ms = all.view.upgrade_for_ms(),
+              .impact = hindrance.empty() ? "all nodes run the new program" : hindrance,
+              .next = "to end it, with no way back: jangada cluster finalize-upgrade"});
+}
+
+void FindSingleCopies(const Assessment& all, CauseList& causes) {
+  const Selection single = Select(
+      all, [](const PartitionFacts& facts) { return facts.partitions->replication_factor() == 1; });
+  if (single.count == 0 || all.nodes.size() < 3) return;
+  causes.Add({.kind = "single_replica",
+              .severity = v1::Cause::NOTICE,
+              .what = Counted(single.count, "{partition has|partitions have} only one replica"),
+              .impact = "one lost disk loses records",
+              .partitions = single.count,
+              .next = "add replicas: jangada topic alter " + single.topic + " --replicas 3"});
+}
+
+}  // namespace
+
+void FindClusterCauses(const Assessment& all, CauseList& causes) {
+  FindElections(all, causes);
+  FindMissingNodes(all, causes);
+  FindLag(all, causes);
+  FindChanges(all, causes);
+  FindRestarts(all, causes);
+  if (!causes.IsHealthy()) return;  // advice can wait until the incident is over
+  FindUpgrade(all, causes);
+  FindIdleNodes(all, causes);
+  FindSingleCopies(all, causes);
+}
+
+}  // namespace jangada::diagnosis

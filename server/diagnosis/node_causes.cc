@@ -1,0 +1,335 @@
+// The causes that lie in machines: processes, the network between them, disks and clocks. Nodes
+// with the same trouble share a line.
+#include <algorithm>
+#include <cstdlib>
+
+#include "server/diagnosis/cause_list.h"
+#include "server/diagnosis/trends.h"
+
+namespace jangada::diagnosis {
+namespace {
+
+/// For this long a repair that has ended is still worth a line.
+constexpr int64_t kRepairRememberedMs = 3'600'000;
+
+/// Fills in what follows from the replicas on `finding.nodes` being out of use.
+void AddImpact(const Assessment& all, Finding& finding) {
+  int32_t stopped = 0, at_risk = 0, fewer = 0;
+  for (const PartitionFacts& facts : all.partitions) {
+    const auto is_named = [&finding](int32_t node) { return finding.nodes.contains(node); };
+    if (std::ranges::none_of(facts.partitions->replicas(), is_named)) continue;
+    if (!facts.led && !facts.has_majority) {
+      stopped += facts.partitions->count();
+    } else if (facts.short_of_replicas) {
+      (facts.at_risk ? at_risk : fewer) += facts.partitions->count();
+    }
+  }
+  std::vector<std::string> parts;
+  if (!all.HasMajority() && (all.view.controller() == 0 || stopped > 0)) {
+    parts.emplace_back("the cluster has no majority");
+  }
+  if (stopped > 0) parts.push_back(Counted(stopped, "{partition stands|partitions stand} still"));
+  if (!parts.empty()) finding.severity = v1::Cause::CRITICAL;
+  if (at_risk > 0) {
+    parts.push_back(
+        Counted(at_risk, "{partition is|partitions are} one failure from standing still"));
+  }
+  if (fewer > 0) parts.push_back(Counted(fewer, "{partition is|partitions are} short of replicas"));
+  finding.impact = Listed(std::move(parts));
+  finding.partitions = stopped + at_risk + fewer;
+}
+
+/// Of the nodes in `state`, since the last of them was heard.
+Finding Absence(const Assessment& all, NodeState state, const char* kind, const char* what) {
+  Finding finding{.kind = kind, .nodes = all.NodesIn(state), .what = what};
+  for (const int32_t id : finding.nodes) {
+    const NodeFacts& node = all.nodes.at(id);
+    const bool just_ended = state == NodeState::kDown && node.heard;
+    const int64_t for_ms = std::max(node.unheard_for_ms, just_ended ? 0 : kUnknownAge);
+    if (for_ms == kUnknownAge || (finding.for_ms >= 0 && finding.for_ms < for_ms)) continue;
+    finding.for_ms = for_ms;
+    finding.preposition = node.never_heard ? "since at least" : "since";
+  }
+  AddImpact(all, finding);
+  return finding;
+}
+
+/// A removal is refused where it would leave a partition without a majority.
+std::string LastResort(const Finding& finding) {
+  return finding.severity == v1::Cause::CRITICAL
+             ? ", or only if {its disk is|their disks are} lost for good: jangada recover"
+             : ", or if {it is|one is} gone for good: jangada node remove {id}";
+}
+
+/// Adds the finding if it is about any node.
+void Report(const Finding& finding, CauseList& causes) {
+  if (!finding.nodes.empty()) causes.Add(finding);
+}
+
+void Include(int32_t node, int64_t for_ms, Finding& finding) {
+  finding.nodes.insert(node);
+  finding.for_ms = std::max(finding.for_ms, for_ms);
+}
+
+bool Runs(const NodeFacts& node) {
+  return node.state == NodeState::kUp || node.state == NodeState::kStarting ||
+         node.state == NodeState::kHung;
+}
+
+void FindAbsent(const Assessment& all, CauseList& causes) {
+  Finding lost = Absence(all, NodeState::kDataLost, "data_lost",
+                         "{nodes} came back without {its|their} data and {has|have} been out");
+  lost.next = "mount {its|their} old {disk|disks}" +
+              (lost.severity == v1::Cause::CRITICAL
+                   ? LastResort(lost)
+                   : ", or start {it|each} empty after: jangada node remove {id} && "
+                     "jangada node add {id}");
+  Report(lost, causes);
+
+  Finding down = Absence(all, NodeState::kDown, "node_down", "{nodes} {has|have} been down");
+  if (down.for_ms == kUnknownAge) down.what = "{nodes} {is|are} down";
+  down.next = "read the end of {its log|their logs} and start {it|them}" + LastResort(down);
+  Report(down, causes);
+
+  Finding silent =
+      Absence(all, NodeState::kSilent, "node_silent", "{nodes} {has|have} not answered");
+  silent.next = "check {its machine, process|their machines, processes} and network";
+  if (!all.HasMajority()) {
+    silent.next += " (" + Named({all.view.node_id()}) + ", which says so, may be cut off itself)";
+  }
+  silent.next += LastResort(silent);
+  Report(silent, causes);
+
+  Finding hung{.kind = "node_hung",
+               .what = "a thread of {nodes} has hung",
+               .next = "/healthz names it; check for overload, else restart {nodes}"};
+  for (const int32_t id : all.NodesIn(NodeState::kHung)) {
+    Include(id, all.nodes.at(id).report->thread_hung_for_ms(), hung);
+  }
+  AddImpact(all, hung);
+  Report(hung, causes);
+}
+
+/// "nodes 1-3 and 2-3"; their nodes and the greatest age go into `finding`.
+std::string Include(const Links& links, Finding& finding) {
+  std::vector<std::string> pairs;
+  for (const auto& [ends, for_ms] : links) {
+    Include(ends.first, for_ms, finding);
+    Include(ends.second, for_ms, finding);
+    pairs.push_back(std::to_string(ends.first) + "-" + std::to_string(ends.second));
+  }
+  return links.size() == 1 ? Named(finding.nodes) : "nodes " + Listed(std::move(pairs));
+}
+
+void FindCuts(const Assessment& all, CauseList& causes) {
+  Finding cut = Absence(all, NodeState::kCutOff, "node_cut_off",
+                        "{nodes} {runs but has|run but have} been cut off from the others");
+  cut.next = "check the network and the firewall at {its peer port|their peer ports}";
+  if (all.NodesIn(NodeState::kUp).empty()) {
+    cut.kind = "network_split";
+    cut.what = "{nodes} {runs but has|run but have} not reached each other";
+    cut.next += ", and after a change of addresses cluster.seed_nodes";
+  }
+  Links others;
+  for (const auto& [ends, for_ms] : all.broken_links) {
+    if (!cut.nodes.contains(ends.first) && !cut.nodes.contains(ends.second)) {
+      others[ends] = for_ms;
+    } else if (cut.for_ms == kUnknownAge) {
+      cut.for_ms = for_ms;  // it is heard, but does not hear
+    }
+  }
+  Report(cut, causes);
+
+  Finding broken{.kind = "link_broken",
+                 .impact = "they cannot replicate to each other",
+                 .next = "check the network and the firewall between their peer ports"};
+  broken.what = "the network between " + Include(others, broken) + " has been broken";
+  Report(broken, causes);
+}
+
+void FindBadConnections(const Assessment& all, CauseList& causes) {
+  // Restarts make new connections, too.
+  const auto is_steady = [&all](int32_t id) {
+    const auto found = all.nodes.find(id);
+    return found != all.nodes.end() && Runs(found->second) && found->second.report != nullptr &&
+           found->second.report->uptime_ms() > kReconnectWindowMs;
+  };
+  Links unstable;
+  Finding closed{.kind = "client_port_unreachable",
+                 .impact = "clients may not reach the partitions that {it leads|they lead}",
+                 .next = "check grpc.advertised, the firewall and {its|their} load"};
+  std::vector<std::string> addresses;
+  for (const auto& [id, node] : all.nodes) {
+    const bool failed =
+        node.client_reach == v1::REACH_SILENT || node.client_reach == v1::REACH_REFUSED;
+    if (failed && node.state == NodeState::kUp && !node.condition->has_stopping_for_ms()) {
+      closed.nodes.insert(id);
+      addresses.push_back(node.member->grpc_address());
+    }
+    if (!is_steady(id)) continue;
+    for (const Member& member : node.report->members()) {
+      const int32_t other = member.node_id();
+      if (!member.has_reconnecting_for_ms() || !is_steady(other)) continue;
+      unstable[std::minmax(id, other)] = member.reconnecting_for_ms();
+    }
+  }
+  closed.what = "{nodes} {is|are} in the cluster but {does|do} not answer at " + Listed(addresses);
+  Report(closed, causes);
+
+  Finding breaking{.kind = "connections_unstable",
+                   .impact = "acknowledgements are late and leaders may change",
+                   .next = "look for a firewall, proxy or link that resets them"};
+  breaking.what = "the connections between " + Include(unstable, breaking) + " have kept breaking";
+  Report(breaking, causes);
+}
+
+std::string FreeSpace(const Assessment& all, const Nodes& nodes) {
+  std::vector<std::string> sizes;
+  for (const int32_t id : nodes) {
+    sizes.push_back(Counted(all.nodes.at(id).condition->disk_free_bytes() >> 20, "MiB"));
+  }
+  return Listed(std::move(sizes)) + " free";
+}
+
+void FindFullDisks(const Assessment& all, CauseList& causes) {
+  const std::string next =
+      "free or add space, or keep less: jangada topic alter TOPIC --set retention.ms=MS";
+  Finding full{.kind = "disk_full",
+               .what = "the {disk|disks} of {nodes} {has|have} been full",
+               .partitions = all.Counts().read_only(),
+               .next = next};
+  Finding low{.kind = "disk_low",
+              .what = "the {disk|disks} of {nodes} {has|have} been nearly full",
+              .next = next};
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node)) continue;
+    if (node.condition->has_disk_full_for_ms()) {
+      Include(id, node.condition->disk_full_for_ms(), full);
+    } else if (node.report != nullptr && node.report->has_disk_low_for_ms()) {
+      Include(id, node.report->disk_low_for_ms(), low);
+    }
+  }
+  full.impact = FreeSpace(all, full.nodes) + ", ";
+  if (full.partitions > 0) {
+    full.severity = v1::Cause::CRITICAL;
+    full.impact += Counted(full.partitions, "{partition refuses|partitions refuse} records");
+  } else {
+    full.impact += "so {it|they} cannot lead";
+  }
+  low.impact = FreeSpace(all, low.nodes);
+  Report(full, causes);
+  Report(low, causes);
+}
+
+void FindSlowDisks(const Assessment& all, CauseList& causes) {
+  Finding hung{.kind = "disk_hung",
+               .what = "the {disk|disks} of {nodes} {has|have} hung",
+               .next = "read the kernel's log there, and stop {nodes} if it lasts"};
+  Finding slow{.kind = "disk_slow",
+               .what = "the {disk|disks} of {nodes} {has|have} been slow",
+               .next = "look for other load on {it|them}, and read the kernel's log"};
+  int64_t sync_ms = 0;
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node)) continue;
+    if (node.condition->has_disk_hung_for_ms()) {
+      Include(id, node.condition->disk_hung_for_ms(), hung);
+    } else if (node.report != nullptr && node.report->has_disk_slow_for_ms()) {
+      Include(id, node.report->disk_slow_for_ms(), slow);
+      sync_ms = std::max(sync_ms, node.report->sync_ms());
+    }
+  }
+  AddImpact(all, hung);
+  slow.impact = "a sync takes " + Counted(sync_ms, "ms") + ", which can delay acknowledgements";
+  Report(hung, causes);
+  Report(slow, causes);
+}
+
+void FindDamage(const Assessment& all, CauseList& causes) {
+  const std::string check = "check the {disk|disks} (dmesg, SMART)";
+  Finding repairing{.kind = "data_damaged", .what = "{nodes} {has|have} held damaged data"};
+  Finding repaired{.kind = "data_damaged",
+                   .severity = v1::Cause::NOTICE,
+                   .what = "{nodes} held damaged data",
+                   .preposition = "until",
+                   .impact = "the other nodes have restored it",
+                   .next = check};
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node)) continue;
+    if (node.condition->has_repairing_for_ms()) {
+      Include(id, node.condition->repairing_for_ms(), repairing);
+    } else if (node.report != nullptr && node.report->has_repaired_ago_ms() &&
+               node.report->repaired_ago_ms() < kRepairRememberedMs) {
+      Include(id, node.report->repaired_ago_ms(), repaired);
+    }
+  }
+  AddImpact(all, repairing);
+  repairing.next = repairing.severity == v1::Cause::CRITICAL
+                       ? "start the nodes with other copies, or if there are none: jangada recover"
+                       : "stop no other node while they restore it, and " + check;
+  Report(repairing, causes);
+  Report(repaired, causes);
+}
+
+/// In the largest unit of which there are two.
+std::string Roughly(int64_t ms) {
+  const int64_t minutes = (ms + 30'000) / 60'000;
+  if (minutes < 120) return Counted(minutes, "minutes");
+  const int64_t hours = (minutes + 30) / 60;
+  return hours < 48 ? Counted(hours, "hours") : Counted((hours + 12) / 24, "days");
+}
+
+void FindWrongClocks(const Assessment& all, CauseList& causes) {
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node) || !node.member->has_clock_wrong_for_ms()) continue;
+    const int64_t ahead_ms = node.member->clock_ahead_ms();
+    causes.Add({.kind = "clock_wrong",
+                .nodes = {id},
+                .what = "the clock of {nodes} has been " + Roughly(std::abs(ahead_ms)) +
+                        (ahead_ms > 0 ? " ahead" : " behind"),
+                .for_ms = node.member->clock_wrong_for_ms(),
+                .impact = "it deletes nothing by age",
+                .next = "set it, and check its time service (chrony)"});
+  }
+}
+
+void FindComingAndGoing(const Assessment& all, CauseList& causes) {
+  Finding stopping{.kind = "node_stopping",
+                   .what = "{nodes} {has|have} been handing over {its|their} partitions to stop",
+                   .next = "stop no other node until {it is|they are} back"};
+  Finding starting{.kind = "node_starting",
+                   .what = "{nodes} {has|have} been starting",
+                   .next = "wait: jangada wait --caught-up"};
+  Finding added{.kind = "node_not_joined",
+                .what = "{nodes} {was added but has|were added but have} not joined",
+                .next =
+                    "start {it|them} with cluster.join: true and an empty data_dir, or: "
+                    "jangada node remove {id}"};
+  for (const auto& [id, node] : all.nodes) {
+    if (node.state == NodeState::kUnregistered) {
+      Include(id, node.member->unregistered_for_ms(), added);
+    } else if (node.state == NodeState::kStarting) {
+      Include(id, node.report->uptime_ms(), starting);
+    } else if (Runs(node) && node.condition->has_stopping_for_ms()) {
+      Include(id, node.condition->stopping_for_ms(), stopping);
+    }
+  }
+  AddImpact(all, added);
+  Report(stopping, causes);
+  Report(starting, causes);
+  Report(added, causes);
+}
+
+}  // namespace
+
+void FindNodeCauses(const Assessment& all, CauseList& causes) {
+  FindAbsent(all, causes);
+  FindCuts(all, causes);
+  FindDamage(all, causes);
+  FindFullDisks(all, causes);
+  FindSlowDisks(all, causes);
+  FindBadConnections(all, causes);
+  FindWrongClocks(all, causes);
+  FindComingAndGoing(all, causes);
+}
+
+}  // namespace jangada::diagnosis

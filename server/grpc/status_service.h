@@ -1,0 +1,21 @@
+// The service ClusterStatus: gathers the reports of all nodes at their gRPC ports and has them
+// diagnosed. That is another way than the peer port, so it tells a node that is cut off from one
+// that is gone. Runs on gRPC's threads; never blocks.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "server/grpc/grpc_stats.h"
+#include "server/grpc/node_reporter.h"
+
+namespace jangada::server::grpc_api {
+
+/// `broker` and `reporter` outlive the service. `group_lags`: of the groups coordinated here.
+std::unique_ptr<grpc::Service> MakeStatusService(
+    Broker& broker, NodeReporter& reporter, std::function<std::vector<GroupLagStats>()> group_lags);
+
+}  // namespace jangada::server::grpc_api

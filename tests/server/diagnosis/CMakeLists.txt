@@ -1,0 +1,1 @@
+jangada_test(diagnose_test SOURCES diagnose_test.cc LIBS jangada_diagnosis PRECOMPILED jangada_grpc_test_headers)

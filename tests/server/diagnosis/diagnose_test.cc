@@ -1,0 +1,249 @@
+// Each cause is named once, from the reports that it leads to, and its symptoms are not.
+#include "server/diagnosis/diagnose.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "server/diagnosis/partition_classes.h"
+#include "server/diagnosis/trends.h"
+
+namespace jangada::diagnosis {
+namespace {
+
+using ::testing::HasSubstr;
+
+constexpr int64_t kMinuteMs = 60'000;
+constexpr int64_t kNowMs = (48 * 60 + 17 * 60 + 30) * kMinuteMs;  // 1970-01-03 17:30
+
+/// Three healthy nodes with 1,014 partitions that node 1 leads. Node 1 is asked.
+class DiagnoseTest : public ::testing::Test {
+ protected:
+  DiagnoseTest() {
+    for (const int32_t id : {1, 2, 3}) {
+      evidence_.probes[id] = {.reach = v1::REACH_ANSWERED, .report = v1::NodeReport()};
+      Report(id).set_node_id(id);
+      Report(id).set_cluster_id("ours");
+      Report(id).set_controller(1);
+      Report(id).set_uptime_ms(kNowMs);
+      for (const int32_t member : {1, 2, 3}) {
+        Report(id).add_members()->set_node_id(member);
+        Seen(id, member).set_connected(true);
+      }
+    }
+    PartitionClasses classes(Report(1));
+    for (int i = 0; i < 1'014; ++i) {
+      classes.Add("events",
+                  {.replicas = {1, 2 + i % 2, 3 - i % 2}, .replication_factor = 3, .leader = 1});
+    }
+  }
+
+  v1::NodeReport& Report(int32_t node) { return *evidence_.probes[node].report; }
+  v1::NodeReport::Member& Seen(int32_t by, int32_t node) {
+    return *Report(by).mutable_members(node - 1);
+  }
+  v1::NodeReport::PartitionClass& Partitions() { return *Report(1).mutable_partitions(0); }
+
+  void Unheard(int32_t by, int32_t node) { Seen(by, node).set_unheard_for_ms(10 * kMinuteMs); }
+  void Lose(int32_t node, v1::Reach reach) {
+    evidence_.probes[node] = {.reach = reach};
+    for (const auto& [id, probe] : evidence_.probes) {
+      if (probe.report) Unheard(id, node);
+    }
+    Partitions().add_lagging(node);
+  }
+
+  v1::GetStatusResponse Ask() {
+    evidence_.view = Report(1);
+    return Diagnose(evidence_);
+  }
+  std::string FirstLine() { return Ask().causes().at(0).text(); }
+  /// "WARNING node_down 3, NOTICE node_restarted 2"
+  std::string Causes() {
+    std::string text;
+    const v1::GetStatusResponse status = Ask();
+    for (const v1::Cause& cause : status.causes()) {
+      if (!text.empty()) text += ", ";
+      text += v1::Cause::Severity_Name(cause.severity()) + " " + cause.kind();
+      for (const int32_t node : cause.node_ids()) text += " " + std::to_string(node);
+      EXPECT_EQ(cause.text().find_first_of("{|}\n"), std::string::npos) << cause.text();
+      EXPECT_NE(cause.next(), "");
+    }
+    return text;
+  }
+
+  Evidence evidence_{.now_ms = kNowMs, .utc_offset_minutes = 0};
+};
+
+TEST_F(DiagnoseTest, AHealthyClusterHasNoCause) {
+  EXPECT_EQ(Report(1).partitions_size(), 1);
+  EXPECT_EQ(Causes(), "");
+  EXPECT_EQ(Ask().summary(), "healthy: 3 of 3 nodes up, 1,014 partitions");
+}
+
+TEST_F(DiagnoseTest, ADeadNodeIsOneLineWithTimeImpactAndNextStep) {
+  Lose(3, v1::REACH_REFUSED);
+  EXPECT_EQ(Causes(), "WARNING node_down 3");
+  EXPECT_EQ(
+      FirstLine(),
+      "node 3 has been down since 17:20: 1,014 partitions are one failure from standing still; "
+      "read the end of its log and start it, or if it is gone for good: jangada node remove 3");
+  EXPECT_EQ(CountPartitions(Report(1)).at_risk(), 1'014);
+}
+
+TEST_F(DiagnoseTest, TheTimeIsThatOfTheNodeThatKnowsLongestInTheReadersZone) {
+  Lose(3, v1::REACH_SILENT);
+  evidence_.utc_offset_minutes = -180;
+  EXPECT_THAT(FirstLine(), HasSubstr("node 3 has not answered since 14:20:"));
+  evidence_.utc_offset_minutes.reset();
+  Seen(2, 3).set_unheard_for_ms(1'440 * kMinuteMs);
+  Seen(2, 3).set_never_heard(true);
+  EXPECT_THAT(FirstLine(), HasSubstr("since at least 1970-01-02 17:30 UTC:"));
+}
+
+TEST_F(DiagnoseTest, AClosedClientPortIsADeathOnlyOnceThePeerConnectionIsGone) {
+  evidence_.probes[3] = {.reach = v1::REACH_REFUSED};
+  EXPECT_EQ(Causes(), "WARNING client_port_unreachable 3");
+  Seen(1, 3).set_connected(false);
+  EXPECT_EQ(Causes(), "WARNING node_down 3");
+}
+
+TEST_F(DiagnoseTest, ALostMajorityExplainsTheMissingLeaders) {
+  Lose(2, v1::REACH_REFUSED);
+  Lose(3, v1::REACH_REFUSED);
+  Report(1).set_controller(0);
+  EXPECT_EQ(Causes(), "CRITICAL node_down 2 3");
+  EXPECT_THAT(FirstLine(), HasSubstr("only if their disks are lost for good: jangada recover"));
+  EXPECT_EQ(Ask().partitions().without_leader(), 1'014);
+}
+
+TEST_F(DiagnoseTest, ANodeThatAnswersTheCallerAloneIsCutOff) {
+  Lose(3, v1::REACH_SILENT);
+  EXPECT_EQ(Causes(), "WARNING node_silent 3");
+  evidence_.probes[3].caller_reach = v1::REACH_ANSWERED;
+  EXPECT_EQ(Causes(), "WARNING node_cut_off 3");
+}
+
+TEST_F(DiagnoseTest, LinksThatBreakOneWayAddUpToASplit) {
+  Unheard(3, 2);
+  EXPECT_EQ(Causes(), "WARNING link_broken 2 3");
+  Unheard(3, 1);
+  EXPECT_EQ(Causes(), "WARNING node_cut_off 3");
+  Unheard(1, 2);
+  EXPECT_EQ(Causes(), "CRITICAL network_split 1 2 3");
+}
+
+TEST_F(DiagnoseTest, TheNetworkIsNotBlamedForAStartAHungThreadOrAnotherDisk) {
+  Unheard(1, 3);
+  Unheard(2, 3);
+  Report(3).set_uptime_ms(500);
+  Seen(1, 3).set_reconnecting_for_ms(0);
+  EXPECT_EQ(Causes(), "WARNING node_starting 3");
+  Report(3).set_thread_hung_for_ms(6'000);
+  EXPECT_EQ(Causes(), "WARNING node_hung 3");
+  Report(3).set_cluster_id("theirs");
+  EXPECT_EQ(Causes(), "WARNING data_lost 3");
+}
+
+TEST_F(DiagnoseTest, AnOlderProgramWithoutAReportIsNoCause) {
+  evidence_.probes[3].report.reset();
+  EXPECT_EQ(Causes(), "");
+  Seen(1, 3).set_disk_full_for_ms(kUnknownAge);
+  EXPECT_EQ(Causes(), "WARNING disk_full 3");
+  EXPECT_FALSE(Ask().causes(0).has_since_ms());
+}
+
+TEST_F(DiagnoseTest, FullDisksAreCriticalWhereTheyStopAcknowledgements) {
+  Report(2).set_disk_low_for_ms(0);
+  EXPECT_EQ(Causes(), "WARNING disk_low 2");
+  for (const int32_t node : {2, 3}) Seen(node, node).set_disk_full_for_ms(0);
+  EXPECT_EQ(Causes(), "WARNING disk_full 2 3");
+  for (const int32_t node : {2, 3}) Partitions().add_lagging(node);
+  EXPECT_EQ(Causes(), "CRITICAL disk_full 2 3");
+}
+
+TEST_F(DiagnoseTest, LagIsACauseOnlyWhileNoDiskExplainsIt) {
+  Partitions().add_lagging(2);
+  EXPECT_EQ(Causes(), "NOTICE replicas_behind 2");
+  Seen(1, 2).set_lagging_for_ms(kMinuteMs);
+  EXPECT_EQ(Causes(), "WARNING replicas_behind 2");
+  Report(2).set_disk_slow_for_ms(0);
+  EXPECT_EQ(Causes(), "WARNING disk_slow 2");
+  Seen(2, 2).set_disk_hung_for_ms(4'000);
+  EXPECT_EQ(Causes(), "WARNING disk_hung 2");
+}
+
+TEST_F(DiagnoseTest, DamageBesideADeadNodeStopsThePartition) {
+  Seen(2, 2).set_repairing_for_ms(0);
+  Partitions().add_damaged(2);
+  EXPECT_EQ(Causes(), "WARNING data_damaged 2");
+  Lose(3, v1::REACH_REFUSED);
+  EXPECT_EQ(Causes(), "CRITICAL node_down 3, CRITICAL data_damaged 2");
+}
+
+TEST_F(DiagnoseTest, AnElectionThatLastsBecomesCriticalAndComesFirst) {
+  Seen(1, 2).set_clock_wrong_for_ms(0);
+  Partitions().set_leader(0);
+  Report(1).set_controller(0);
+  EXPECT_EQ(Causes(), "WARNING clock_wrong 2, WARNING no_controller, WARNING no_leader");
+  Report(1).set_leaderless_for_ms(kMinuteMs);
+  EXPECT_EQ(Causes(), "CRITICAL no_leader, WARNING clock_wrong 2, WARNING no_controller");
+}
+
+TEST_F(DiagnoseTest, AMoveLeavesTheClusterHealthy) {
+  Partitions().set_moving(true);
+  Partitions().add_lagging(3);
+  EXPECT_EQ(Causes(), "NOTICE partitions_moving");
+  EXPECT_EQ(Ask().summary(), "healthy: 3 of 3 nodes up, 1,014 partitions, 1,014 moving");
+  Seen(1, 2).set_removing_for_ms(0);
+  EXPECT_EQ(Causes(), "NOTICE node_leaving 2");
+}
+
+TEST_F(DiagnoseTest, ANodeThatWasAddedIsNotAskedForAgain) {
+  Partitions().mutable_replicas()->RemoveLast();
+  EXPECT_EQ(Causes(), "WARNING too_few_nodes");
+  Seen(1, 3).set_unregistered_for_ms(0);
+  EXPECT_EQ(Causes(), "WARNING node_not_joined 3");
+}
+
+TEST_F(DiagnoseTest, AdviceWaitsUntilTheIncidentIsOver) {
+  Partitions().mutable_replicas()->Truncate(1);
+  Partitions().set_replication_factor(1);
+  Seen(1, 1).set_preferred_leaders(1'014);
+  Report(1).set_upgrade_for_ms(0);
+  EXPECT_EQ(Causes(),
+            "NOTICE upgrade_unfinished, NOTICE leaders_uneven 2 3, NOTICE single_replica");
+  Seen(3, 3).set_stopping_for_ms(0);
+  EXPECT_EQ(Causes(), "WARNING node_stopping 3");
+}
+
+TEST_F(DiagnoseTest, GroupsOfAllNodesAreListedOnceByName) {
+  Report(1).add_groups()->set_group("b");
+  Report(2).add_groups()->set_group("b");
+  Report(3).add_groups()->set_group("a");
+  ASSERT_EQ(Ask().groups_size(), 2);
+  EXPECT_EQ(Ask().groups(0).group(), "a");
+}
+
+TEST(TrendsTest, AConditionThatEndedBeginsAnew) {
+  Onsets onsets;
+  onsets.BeginLook(100);
+  EXPECT_EQ(onsets.Age("unheard", 3, 30), 30);
+  onsets.BeginLook(200);
+  EXPECT_EQ(onsets.Age("unheard", 3, 30), 130);
+  EXPECT_EQ(onsets.Age("unheard", 2), 0);
+  onsets.BeginLook(300);
+  onsets.BeginLook(400);
+  EXPECT_EQ(onsets.Age("unheard", 3), 0);
+}
+
+TEST(TrendsTest, AWindowForgetsOldGrowth) {
+  CounterWindow window(10);
+  window.Add(0, 5);
+  window.Add(10, 12);
+  EXPECT_EQ(window.Increase(), 7u);
+  window.Add(11, 13);
+  EXPECT_EQ(window.Increase(), 1u);
+}
+
+}  // namespace
+}  // namespace jangada::diagnosis
