@@ -294,8 +294,9 @@ void FindWrongClocks(const Assessment& all, CauseList& causes) {
 
 void FindComingAndGoing(const Assessment& all, CauseList& causes) {
   Finding stopping{.kind = "node_stopping",
-                   .what = "{nodes} {has|have} been handing over {its|their} partitions to stop",
-                   .next = "stop no other node until {it is|they are} back"};
+                   .what = "{nodes} {has|have} been drained or stopping",
+                   .impact = "{it takes|they take} no leadership and no new replicas",
+                   .next = "finish the restart, or to call it off: jangada node undrain {id}"};
   Finding starting{.kind = "node_starting",
                    .what = "{nodes} {has|have} been starting",
                    .next = "wait: jangada wait --caught-up"};

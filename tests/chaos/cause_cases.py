@@ -72,7 +72,8 @@ def leave_free(lab: Lab, number: int, free_bytes: int) -> None:
 
 
 def kill_with_many_partitions(lab: Lab) -> None:
-    lab.run_command("topic", "create", "many", "--partitions", "1000", "--timeout", "60s", timeout=90)
+    # On a busy machine the answer may time out although the topic is made; the expected words count its partitions.
+    lab.run_command("topic", "create", "many", "--partitions", "1000", "--timeout", "60s", check=False, timeout=90)
     lab.wait_whole()
     kill(lab, 3)
 
