@@ -1,5 +1,6 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
-add_library(jangada_client_grpc OBJECT grpc_calls.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
+add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_trash.cc
+  grpc_calls.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 target_precompile_headers(jangada_client_grpc REUSE_FROM jangada_grpc_headers)
 
@@ -20,6 +21,7 @@ jangada_library(jangada_cli
     cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc cli/listener_probe.cc
     cli/node_commands.cc cli/offsets_command.cc cli/output.cc cli/partition_commands.cc cli/partition_table.cc cli/produce_command.cc
     cli/producing.cc cli/profile.cc cli/profile_commands.cc cli/recover_act.cc cli/recover_command.cc cli/recover_file.cc cli/recover_plan.cc
+    cli/config_commands.cc cli/json_records.cc cli/record_source.cc cli/trash_commands.cc
     cli/record_format.cc cli/sentences.cc cli/start_position.cc
     cli/stop_signal.cc cli/suggest.cc cli/table.cc cli/topic_commands.cc cli/values.cc cli/wait_command.cc
   PUBLIC jangada_client

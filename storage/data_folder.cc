@@ -30,11 +30,14 @@ Error CannotUse(const std::string& path, const std::string& reason) {
 
 std::string Encode(const DataFolderMeta& meta) {
   std::string body;
-  AppendBig(&body, DataFolderMeta::kFormatVersion);
+  const bool has_level = meta.feature_level > 0;
+  AppendBig(&body,
+            has_level ? DataFolderMeta::kFormatVersion : DataFolderMeta::kFirstFormatVersion);
   AppendBig(&body, meta.node.value());
   body += meta.disk_id.Raw();
   body += meta.cluster_id.Raw();
   AppendSized(&body, meta.seed_disks);
+  if (has_level) AppendBig(&body, meta.feature_level);
   std::string bytes(kMagic);
   AppendBig(&bytes, Crc32c(body));
   return bytes + body;
@@ -52,10 +55,10 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
   if (!reader.ok() || Crc32c(bytes.substr(bytes.size() - reader.remaining())) != crc)
     return damaged;
   const auto version = reader.Big<uint32_t>();
-  if (reader.ok() && version != DataFolderMeta::kFormatVersion) {
+  if (reader.ok() && version > DataFolderMeta::kFormatVersion) {
     return Error{ErrorCode::kFailedPrecondition,
                  path + " has format version " + std::to_string(version) +
-                     ", and this program knows only " +
+                     ", and this program knows versions up to " +
                      std::to_string(DataFolderMeta::kFormatVersion) +
                      "; start a newer jangada-server on it"};
   }
@@ -64,6 +67,7 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
   const auto disk_id = Uuid::FromRaw(reader.Take(16));
   const auto cluster_id = Uuid::FromRaw(reader.Take(16));
   meta.seed_disks = std::string(reader.Sized());
+  if (version != DataFolderMeta::kFirstFormatVersion) meta.feature_level = reader.Big<uint32_t>();
   if (!reader.AtEnd() || !disk_id || !cluster_id) return damaged;
   meta.disk_id = *disk_id;
   meta.cluster_id = *cluster_id;

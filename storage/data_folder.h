@@ -16,13 +16,17 @@ namespace jangada::storage {
 /// What the file `meta` says. Grows only by fields; a version that this program does not know is
 /// refused.
 struct DataFolderMeta {
-  static constexpr uint32_t kFormatVersion = 1;
+  static constexpr uint32_t kFirstFormatVersion = 1;
+  /// Has `feature_level`, and is written only once that is set: older programs refuse it.
+  static constexpr uint32_t kFormatVersion = 2;
 
   NodeId node;
   Uuid disk_id;            // made with the folder
   Uuid cluster_id;         // zero: belongs to no cluster yet
   std::string seed_disks;  // the controller's own encoding of whom it was bootstrapped with; empty:
                            // not bootstrapped here
+  /// A program must know this feature level to open the log; 0: not recorded.
+  uint32_t feature_level = 0;
 
   /// The node has bootstrapped or joined a cluster: from then on its log may hold votes and
   /// acknowledgements.

@@ -380,6 +380,8 @@ void RocksLogStore::ReadCheckpoint(GroupId group, Executor& reply_to,
       });
 }
 
+void RocksLogStore::SetMinFreeBytes(int64_t bytes) { impl_->space->SetMinFreeBytes(bytes); }
+
 LogStore::Usage RocksLogStore::usage() const {
   Usage usage = impl_->space->usage();
   usage.writing_us = impl_->writer.writing_us();

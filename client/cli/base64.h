@@ -1,6 +1,7 @@
 // Base64 (RFC 4648), for bytes that are no text. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -8,5 +9,8 @@ namespace jangada::client {
 
 /// With padding.
 std::string Base64(std::string_view bytes);
+
+/// With or without padding; nullopt for anything that Base64 would not write.
+std::optional<std::string> FromBase64(std::string_view text);
 
 }  // namespace jangada::client

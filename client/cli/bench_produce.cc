@@ -17,6 +17,7 @@
 #include "client/cli/partition_table.h"
 #include "client/cli/producing.h"
 #include "client/cli/stop_signal.h"
+#include "client/cli/trash_commands.h"
 #include "client/cli/values.h"
 #include "jangada/producer.h"
 
@@ -254,7 +255,7 @@ Status BenchProduce(const Context& context, ProduceBenchOptions options) {
   const BenchReport report = Drive(context, &plan, &error);
   Status deleted;
   if (own_topic && !options.keep) {
-    deleted = context.client.DeleteTopic(options.topic, context.timeout_ms);
+    deleted = EraseTopic(context, options.topic);
   }
   TRY(context.output.Print(context.output.json ? json::Bench(report) : TextOf(report)));
   if (error) return *error;

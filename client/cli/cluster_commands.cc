@@ -10,6 +10,7 @@
 #include "client/cli/json.h"
 #include "client/cli/table.h"
 #include "client/cli/values.h"
+#include "client/grpc_cluster_config.h"
 
 namespace jangada::client {
 namespace {
@@ -81,6 +82,18 @@ struct ConfigOptions {
   bool changed = false;
 };
 
+/// Why values may differ from the node's file; empty also if the cluster cannot say so at once.
+std::string OverridesNote(const Context& context) {
+  constexpr int64_t kPatienceMs = 2'000;
+  const auto options = ClusterConfigCalls{context.connection.bootstrap, kPatienceMs}.List();
+  if (!options.ok()) return "";
+  std::vector<std::string> keys;
+  for (const ClusterOption& option : *options) {
+    if (option.source == "cluster") keys.push_back(option.key);
+  }
+  return keys.empty() ? "" : "\nset by `jangada config set`: " + Joined(keys, ", ") + "\n";
+}
+
 Status ShowConfig(const Context& context, const ConfigOptions& options) {
   TRY_ASSIGN(ConfigView config, context.client.DescribeConfig(options.node, context.timeout_ms));
   const auto is_changed = [](const ConfigView::Option& option) {
@@ -98,16 +111,17 @@ Status ShowConfig(const Context& context, const ConfigOptions& options) {
                option.unit});
   }
   return context.output.Print("node  " + std::to_string(config.node) + "\n\n" +
-                              table.ToString(context.output.color));
+                              table.ToString(context.output.color) + OverridesNote(context));
 }
 
 Command ConfigRow() {
   const auto options = std::make_shared<ConfigOptions>();
   return {
       .name = "config",
-      .about = "The options that a node runs with: its file, its command line and the defaults",
+      .about = "The options that a node runs with: the cluster's, its own and the defaults",
       .more =
-          "Options are changed in the node's configuration file, and take effect when it "
+          "`jangada config set` changes some options for all nodes at once. The others are changed "
+          "in the node's configuration file, and take effect when it "
           "starts; deploy/jangada.yaml explains each. The settings of topics: `jangada topic "
           "describe`.",
       .options = {{.names = "--node",

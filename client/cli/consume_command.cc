@@ -316,7 +316,8 @@ Command ConsumeRow() {
       .examples = {{"All records", "jangada consume events"},
                    {"The last five of each partition, then every new one",
                     "jangada consume events --from -5 --follow"},
-                   {"With everything that belongs to a record", "jangada consume events -o json"},
+                   {"With everything that belongs to a record, as `produce --json` reads it",
+                    "jangada consume events -o json"},
                    {"One hour",
                     "jangada consume events --from 2026-11-22T04:00:00Z --until "
                     "2026-11-22T05:00:00Z"}},
@@ -324,7 +325,8 @@ Command ConsumeRow() {
  "timestamp_ms": "integer",
  "key?": "string|null", "key_base64?": "string",
  "value?": "string|null", "value_base64?": "string",
- "headers": [{"name": "string", "value?": "string|null", "value_base64?": "string"}]})",
+ "headers": [{"name": "string", "name_base64?": "string",
+              "value?": "string|null", "value_base64?": "string"}]})",
       .also = {"read", "subscribe", "sub", "tail", "fetch", "cat"},
       .run = [options](const Context& context) { return ConsumeCommand(context, *options); }};
 }

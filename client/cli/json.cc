@@ -8,6 +8,8 @@
 #include "client/cli/base64.h"
 #include "client/cli/group_names.h"
 #include "client/cli/values.h"
+#include "client/grpc_cluster_config.h"
+#include "client/grpc_trash.h"
 
 namespace jangada::client::json {
 namespace {
@@ -136,6 +138,22 @@ std::string AlteredTopic(const std::string& name, const ConfigChanges& changes,
 
 std::string DeletedTopic(const std::string& name) {
   return Document({{"topic", name}, {"deleted", true}});
+}
+
+std::string Trash(const TrashView& trash) {
+  Json topics = Json::array();
+  for (const TrashView::Topic& topic : trash.topics) {
+    topics.push_back({{"topic", topic.name},
+                      {"id", topic.id},
+                      {"partitions", topic.partitions},
+                      {"replicas", topic.replicas},
+                      {"deleted_at_ms", topic.deleted_at_ms}});
+  }
+  return Document({{"topics", topics}, {"retention_ms", trash.retention_ms}});
+}
+
+std::string UndeletedTopic(const std::string& name) {
+  return Document({{"topic", name}, {"undeleted", true}});
 }
 
 std::string Trimmed(const std::string& topic, const std::map<int32_t, int64_t>& starts) {
@@ -340,6 +358,22 @@ std::string Config(const ConfigView& config) {
   return Document({{"node", config.node}, {"options", std::move(list)}});
 }
 
+std::string ClusterOptions(const std::vector<ClusterOption>& options) {
+  Json rows = Json::array();
+  for (const ClusterOption& option : options) {
+    rows.push_back({{"key", option.key},
+                    {"value", option.value},
+                    {"source", option.source},
+                    {"unit", option.unit},
+                    {"help", option.help}});
+  }
+  return Document({{"options", rows}});
+}
+
+std::string AlteredOptions(const ConfigChanges& changes) {
+  return Document({{"set", changes.set}, {"unset", changes.reset}});
+}
+
 std::string NodeChange(int32_t node, const std::string& state) {
   return Document({{"node", node}, {"state", state}});
 }
@@ -379,6 +413,7 @@ std::string Record(const TopicPartition& where, const jangada::Record& record) {
   Json headers = Json::array();
   for (const RecordHeader& header : record.headers) {
     Json entry{{"name", header.key}};
+    if (!IsUtf8(header.key)) entry["name_base64"] = Base64(header.key);
     AddBytes(&entry, "value", header.value);
     headers.push_back(std::move(entry));
   }

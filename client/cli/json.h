@@ -15,6 +15,11 @@
 #include "jangada/client.h"
 #include "jangada/record.h"
 
+namespace jangada::client {
+struct ClusterOption;
+struct TrashView;
+}  // namespace jangada::client
+
 namespace jangada::client::json {
 
 /// One line, for stderr.
@@ -26,6 +31,8 @@ std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& pa
 std::string AlteredTopic(const std::string& name, const ConfigChanges& changes,
                          std::optional<int32_t> partitions);
 std::string DeletedTopic(const std::string& name);
+std::string Trash(const TrashView& trash);
+std::string UndeletedTopic(const std::string& name);
 /// Partition -> its first offset.
 std::string Trimmed(const std::string& topic, const std::map<int32_t, int64_t>& starts);
 
@@ -62,6 +69,8 @@ struct NodeLevel {
 };
 std::string LogLevels(const std::vector<NodeLevel>& levels);
 std::string Config(const ConfigView& config);
+std::string ClusterOptions(const std::vector<ClusterOption>& options);
+std::string AlteredOptions(const ConfigChanges& changes);
 std::string NodeChange(int32_t node, const std::string& state);
 
 struct PartitionOffsets {

@@ -13,6 +13,9 @@
 namespace jangada::client {
 namespace {
 
+/// More than the largest record takes as JSON, where a byte may become six.
+constexpr size_t kMaxLineBytes = 128 << 20;
+
 /// `is_all`: the input holds no newline.
 Status CheckFirst(std::string_view line, bool is_all) {
   if (BeginsAsUtf16(line) && line.find('\0') != std::string_view::npos) {
@@ -69,6 +72,10 @@ Result<std::optional<std::string>> LineSource::NextRaw() {
       return std::optional(std::move(line));
     }
     searched_ = buffer_.size();
+    if (searched_ - taken_ > kMaxLineBytes) {
+      return Error{ErrorCode::kRecordTooLarge,
+                   "a line is longer than 128 MiB, which no record can be; give one record a line"};
+    }
     if (ended_) break;
     TRY_ASSIGN(const bool more, Fill());
     ended_ = !more;

@@ -18,8 +18,9 @@ int main(int argc, char** argv) {
                    jangada::client::ProduceRow(), jangada::client::ConsumeRow(),
                    jangada::client::OffsetsRow(), jangada::client::ClusterCommands(),
                    jangada::client::PartitionCommands(), jangada::client::GroupCommands(),
-                   jangada::client::NodeCommands(), jangada::client::LogLevelRow(),
-                   jangada::client::WaitRow(), jangada::client::RecoverRow(),
-                   jangada::client::BenchCommands(), jangada::client::ProfileCommands()}};
+                   jangada::client::NodeCommands(), jangada::client::ConfigCommands(),
+                   jangada::client::LogLevelRow(), jangada::client::WaitRow(),
+                   jangada::client::RecoverRow(), jangada::client::BenchCommands(),
+                   jangada::client::ProfileCommands()}};
   return jangada::client::RunCommandLine(std::move(jangada), {argv + 1, argv + argc});
 }

@@ -19,9 +19,9 @@
 
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
-#include "client/cli/line_source.h"
 #include "client/cli/partition_table.h"
 #include "client/cli/producing.h"
+#include "client/cli/record_source.h"
 #include "client/cli/stop_signal.h"
 #include "client/cli/values.h"
 #include "jangada/producer.h"
@@ -66,26 +66,6 @@ class Input {
  private:
   explicit Input(int fd) : fd_(fd) {}
   int fd_;
-};
-
-/// Where the records come from: --value, or the lines of a file.
-class Records {
- public:
-  Records(const ProduceOptions& options, int fd, const StopSignal& stop)
-      : values_(options.values),
-        lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText) {}
-
-  /// nullopt at the end, or when a stop was asked for.
-  Result<std::optional<std::string>> Next() {
-    if (values_.empty()) return lines_.Next();
-    if (next_value_ == values_.size()) return std::optional<std::string>();
-    return std::optional(values_[next_value_++]);
-  }
-
- private:
-  const std::vector<std::string>& values_;
-  size_t next_value_ = 0;
-  LineSource lines_;
 };
 
 /// Lines on their way to stdout, which may block for as long as its reader likes: on a thread of
@@ -197,11 +177,20 @@ class Outcome {
 
 /// The topic is there, and so is the partition that was asked for: an empty input must not hide
 /// that it is not.
-Status CheckTopic(const Context& context, const ProduceOptions& options) {
-  std::vector<int32_t> asked;
-  if (options.partition >= 0) asked.push_back(options.partition);
-  const auto partitions = PartitionsOf(context, options.topic, asked);
-  return partitions.ok() ? Status() : Status(partitions.error());
+Result<TopicView> FindTopic(const Context& context, const ProduceOptions& options) {
+  if (options.partition >= 0) TRY(PartitionsOf(context, options.topic, {options.partition}));
+  TRY_ASSIGN(TopicsView view, context.client.DescribeTopics({options.topic}, context.timeout_ms));
+  if (!view.topics.empty()) return std::move(view.topics.front());
+  return Error{ErrorCode::kUnknownTopic, "there is no topic '" + options.topic + "'"};
+}
+
+/// Says what became of the records before input that cannot be read, so that a second run can
+/// continue there.
+Error AfterProducing(int64_t records, const Error& error) {
+  return {error.code,
+          error.message + (records == 0 ? " (nothing was produced)"
+                                        : " (produced the " + Counted(records, "record") +
+                                              " before it, and nothing after)")};
 }
 
 Status CheckOptions(const ProduceOptions& options) {
@@ -211,11 +200,76 @@ Status CheckOptions(const ProduceOptions& options) {
     return Error{ErrorCode::kInvalidArgument,
                  "--key, --key-separator and --key-field exclude each other; give one of them"};
   }
+  if (options.json && (keys > 0 || options.raw || options.null_values)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "with --json each line has its own key and value; leave out --key, "
+                 "--key-separator, --key-field, --null-values and --raw"};
+  }
+  if (options.repartition && (!options.json || options.partition >= 0)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "--repartition needs --json and excludes --partition; leave it out"};
+  }
   if (!options.values.empty() && !options.file.empty()) {
     return Error{ErrorCode::kInvalidArgument,
                  "--value and a file exclude each other; give one of them"};
   }
   return {};
+}
+
+std::vector<Option> OptionRows(ProduceOptions* options, std::vector<std::string>* key) {
+  return {{.names = "--value",
+           .value = "V",
+           .target = &options->values,
+           .help = "A record, in place of a file's lines; may be repeated"},
+          {.names = "--json",
+           .target = &options->json,
+           .help = "Each line is a record as `consume -o json` writes it, with key, headers, "
+                   "timestamp and partition; only \"value\" is required"},
+          {.names = "--repartition",
+           .target = &options->repartition,
+           .help = "With --json: place records by key, not in the partition that they name"},
+          {.names = "--key", .value = "K", .target = key, .help = "The key of every record"},
+          {.names = "--key-separator",
+           .value = "S",
+           .target = &options->key_separator,
+           .help = "The text before the first S of a line is its key, what follows is the value"},
+          {.names = "--key-field",
+           .value = "N",
+           .target = &options->key_field,
+           .help = "The Nth word of a line (from 1, separated by blanks) is its key; the value is "
+                   "the whole line",
+           .at_least = 1},
+          {.names = "--header",
+           .value = "NAME=VALUE",
+           .target = &options->headers,
+           .help = "A header of every record; may be repeated"},
+          {.names = "--raw",
+           .target = &options->raw,
+           .help = "Keep every byte of a line, also the byte-order mark and the carriage returns "
+                   "that Windows adds to a text"},
+          {.names = "--null-values",
+           .target = &options->null_values,
+           .help = "An empty value becomes null: a tombstone"},
+          {.names = "--partition",
+           .value = "N",
+           .target = &options->partition,
+           .help = "Where every record goes",
+           .at_least = 0,
+           .default_text = "by key; without one, all partitions in turn"},
+          {.names = "--compression",
+           .value = "NAME",
+           .target = &options->compression,
+           .help = "Compression of the batches",
+           .one_of = CompressionNames()},
+          {.names = "--rate",
+           .value = "N",
+           .target = &options->rate,
+           .help = "Records per second",
+           .default_text = "as fast as they go"},
+          {.names = "--print-offsets",
+           .target = &options->print_offsets,
+           .help = "Print 'PARTITION OFFSET LINE_NUMBER' as each record is acknowledged; lines "
+                   "count from 1"}};
 }
 
 }  // namespace
@@ -244,14 +298,11 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
                                    .max_block_ms = context.timeout_ms};
   TRY_ASSIGN(producer_options.compression, CompressionByName(options.compression));
   TRY_ASSIGN(const auto header_map, ParsePairs(options.headers, "--header"));
-  const std::vector<RecordHeader> headers = HeadersOf(header_map);
   TRY_ASSIGN(const Input input, Input::Open(options.file));
-  TRY(CheckTopic(context, options));
-  const std::optional<int32_t> partition =
-      options.partition < 0 ? std::nullopt : std::optional(options.partition);
+  TRY_ASSIGN(const TopicView topic, FindTopic(context, options));
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);
-  Records records(options, input.fd(), stop);
+  RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop);
   // Not where it would stand among the offsets.
   const bool shares_terminal = options.print_offsets && StdoutIsTerminal();
   Progress progress({.progress = context.output.progress && !shares_terminal});
@@ -260,27 +311,33 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   const int64_t started_us = NowUs();
   int64_t sent = 0;
   bool all_sent = false;
+  Status input_read;
   while (!stop.requested()) {
-    TRY_ASSIGN(auto line, records.Next());
-    if (!line.has_value()) {
+    Result<std::optional<PlacedRecord>> next = records.Next();
+    if (!next.ok()) input_read = next.error();
+    if (!next.ok() || !next->has_value()) {
       all_sent = !stop.requested();
       break;
     }
     if (!stop.WaitFor(pace.UntilNextUs())) break;
-    Record record = RecordOfLine(std::move(*line), options);
-    record.headers = headers;
-    const int64_t line_number = ++sent;
+    PlacedRecord& placed = **next;
+    const int64_t line_number = records.line_number();
+    ++sent;
     producer.Send(
-        options.topic, std::move(record),
+        options.topic, std::move(placed.record),
         [&outcome, line_number](const Result<Delivery>& delivery) {
           outcome.OnDelivery(line_number, delivery);
         },
-        partition);
+        placed.partition);
     if (progress.Due()) progress.Show(Grouped(outcome.acknowledged()) + " records acknowledged");
   }
   producer.Flush(context.timeout_ms + kFlushGraceMs);
   progress.Wipe();
   TRY(outcome.Verdict(sent, all_sent));
+  if (!input_read.ok()) return AfterProducing(sent, input_read.error());
+  if (const std::string warning = records.TimestampWarning(); !warning.empty()) {
+    std::cerr << "jangada: warning: " << warning << "\n";
+  }
   if (options.print_offsets) return {};
   const double seconds = static_cast<double>(NowUs() - started_us) / 1e6;
   return Answer(context, json::Produced(options.topic, sent, outcome.acknowledged(), seconds),
@@ -304,56 +361,12 @@ Command ProduceRow() {
                      .help = "Where the lines come from",
                      .default_text = "stdin",
                      .completion = Completion::kFiles}},
-      .options =
-          {{.names = "--value",
-            .value = "V",
-            .target = &options->values,
-            .help = "A record, in place of a file's lines; may be repeated"},
-           {.names = "--key", .value = "K", .target = key.get(), .help = "The key of every record"},
-           {.names = "--key-separator",
-            .value = "S",
-            .target = &options->key_separator,
-            .help = "The text before the first S of a line is its key, what follows is the value"},
-           {.names = "--key-field",
-            .value = "N",
-            .target = &options->key_field,
-            .help = "The Nth word of a line (from 1, separated by blanks) is its key; the value is "
-                    "the whole line",
-            .at_least = 1},
-           {.names = "--header",
-            .value = "NAME=VALUE",
-            .target = &options->headers,
-            .help = "A header of every record; may be repeated"},
-           {.names = "--raw",
-            .target = &options->raw,
-            .help = "Keep every byte of a line, also the byte-order mark and the carriage returns "
-                    "that Windows adds to a text"},
-           {.names = "--null-values",
-            .target = &options->null_values,
-            .help = "An empty value becomes null: a tombstone"},
-           {.names = "--partition",
-            .value = "N",
-            .target = &options->partition,
-            .help = "Where every record goes",
-            .at_least = 0,
-            .default_text = "by key; without one, all partitions in turn"},
-           {.names = "--compression",
-            .value = "NAME",
-            .target = &options->compression,
-            .help = "Compression of the batches",
-            .one_of = CompressionNames()},
-           {.names = "--rate",
-            .value = "N",
-            .target = &options->rate,
-            .help = "Records per second",
-            .default_text = "as fast as they go"},
-           {.names = "--print-offsets",
-            .target = &options->print_offsets,
-            .help = "Print 'PARTITION OFFSET LINE_NUMBER' as each record is acknowledged; lines "
-                    "count from 1"}},
+      .options = OptionRows(options.get(), key.get()),
       .examples = {{"The lines of a file", "jangada produce events events.txt"},
                    {"Keys before a colon", "jangada produce logins --key-separator : <logins.txt"},
-                   {"One record", "jangada produce events --key alice --value 'logged in'"}},
+                   {"One record", "jangada produce events --key alice --value 'logged in'"},
+                   {"Restore what `consume -o json` wrote",
+                    "jangada produce events --json events.jsonl"}},
       .json =
           R"({"topic": "string", "sent": "integer", "acknowledged": "integer", "seconds": "number"}
 # with --print-offsets, a line for each record in place of that:

@@ -23,6 +23,8 @@ struct ProduceOptions {
   bool null_values = false;  // an empty value is none: a tombstone
   int32_t partition = -1;    // -1: the key decides
   double rate = 0;           // records per second; 0: as fast as they go
+  bool json = false;         // each line is a record as `consume -o json` writes it
+  bool repartition = false;  // of such a record, "partition" is ignored
   bool print_offsets = false;
   std::string compression = "none";
 };

@@ -54,7 +54,7 @@ Command ProfileCommands() {
           .about = "Which clusters have a name, and which one is asked",
           .more = kAboutTheFile,
           .examples = {{"Ask another cluster", "jangada --profile production cluster status"}},
-          .also = {"context", "profiles", "config"},
+          .also = {"context", "profiles"},
           .commands = {{.name = "list",
                         .about = "The profiles in the file",
                         .more = kAboutTheFile,

@@ -1,4 +1,4 @@
-// jangada topic create | list | describe | alter | trim | delete
+// jangada topic create | list | describe | alter | trim; the rest is in trash_commands.cc
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -10,6 +10,7 @@
 #include "client/cli/partition_table.h"
 #include "client/cli/start_position.h"
 #include "client/cli/table.h"
+#include "client/cli/trash_commands.h"
 #include "client/cli/values.h"
 
 namespace jangada::client {
@@ -119,7 +120,7 @@ Command CreateRow() {
       .run = [options](const Context& context) { return CreateTopic(context, *options); }};
 }
 
-// ---- list, describe, delete ----
+// ---- list, describe ----
 
 Status ListTopics(const Context& context) {
   TRY_ASSIGN(const auto topics, context.client.ListTopics(context.timeout_ms));
@@ -174,22 +175,6 @@ Command DescribeRow() {
                   std::string(kPartitionShape) + "]}",
           .also = {"info", "get", "desc"},
           .run = [name](const Context& context) { return DescribeTopic(context, *name); }};
-}
-
-Command DeleteRow() {
-  const auto name = std::make_shared<std::string>();
-  return {.name = "delete",
-          .about = "Delete a topic with all its records permanently",
-          .more = "Asks first on a terminal; --yes answers beforehand.",
-          .arguments = {TopicArgument(name.get())},
-          .examples = {{"Without confirmation", "jangada topic delete events --yes"}},
-          .json = R"({"topic": "string", "deleted": "boolean"})",
-          .also = {"rm", "remove", "drop", "destroy"},
-          .run = [name](const Context& context) -> Status {
-            TRY(Confirm(context, "delete topic " + *name + " with all its records permanently?"));
-            TRY(context.client.DeleteTopic(*name, context.timeout_ms));
-            return Answer(context, json::DeletedTopic(*name), "deleted topic " + *name);
-          }};
 }
 
 // ---- alter ----
@@ -356,7 +341,7 @@ Command TrimRow() {
                     "jangada topic trim events --partition 3 --before 120000"}},
       .json =
           R"({"topic": "string", "partitions": [{"partition": "integer", "start": "integer"}]})",
-      .also = {"trim-prefix", "delete-records", "truncate", "purge", "prune"},
+      .also = {"trim-prefix", "delete-records", "truncate", "prune"},
       .run = [options](const Context& context) { return TrimTopic(context, *options); }};
 }
 
@@ -372,11 +357,12 @@ Option TopicArgument(std::string* topic) {
 
 Command TopicCommands() {
   return {.name = "topic",
-          .about = "Create, list, describe, alter, trim or delete topics",
+          .about = "Create, list, describe, alter, trim, delete or undelete topics",
           .examples = {{"All groups", "jangada topic list"},
                        {"All about a command", "jangada topic create --help"}},
           .also = {"topics"},
-          .commands = {CreateRow(), ListRow(), DescribeRow(), AlterRow(), TrimRow(), DeleteRow()}};
+          .commands = {CreateRow(), ListRow(), DescribeRow(), AlterRow(), TrimRow(),
+                       DeleteTopicRow(), TrashRow(), UndeleteTopicRow(), PurgeTopicRow()}};
 }
 
 }  // namespace jangada::client

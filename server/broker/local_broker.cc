@@ -284,6 +284,10 @@ Controller* LocalBroker::Front(Done& done) const {
   return controller;
 }
 
+void LocalBroker::Submit(request::Request request, Callback<Status> done) {
+  if (Controller* front = Front(done)) front->Submit(std::move(request), std::move(done));
+}
+
 void LocalBroker::CreateTopic(server::CreateTopic request, Callback<Result<Uuid>> done) {
   if (Controller* front = Front(done)) front->CreateTopic(std::move(request), std::move(done));
 }

@@ -76,6 +76,8 @@ class LocalBroker final : public Broker {
   void AddNode(NodeId node, Callback<Status> done) override;
   void RemoveNode(NodeId node, Callback<Status> done) override;
   void FinalizeUpgrade(Callback<Result<uint32_t>> done) override;
+  /// See Controller::Submit: for requests that only operators make.
+  void Submit(request::Request request, Callback<Status> done);
 
  private:
   /// Where a partition's data is, or kUnknownTopic.

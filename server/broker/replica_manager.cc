@@ -267,13 +267,14 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   options.where = where;
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);
+  options.in_trash = topic->deleted_at_ms.has_value();
   host.shard().Post([&host, options = std::move(options), state = std::move(state),
                      voters = std::move(voters)] { host.StartPartition(options, state, voters); });
 }
 
 groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicPartition& where,
                                                                 ReplicaOptions replica) const {
-  const Config::Groups& config = context_.config.groups;
+  const Config::Groups& config = groups_config_;
   replica.checkpoint_every_bytes = std::min(replica.checkpoint_every_bytes, kGroupsCheckpointBytes);
   replica.proposal_timeout_us = kGroupsProposalUs;
   groups::CoordinatorOptions options;
@@ -296,9 +297,25 @@ void ReplicaManager::ErasePartition(GroupId group) {
 }
 
 void ReplicaManager::UpdateConfig(GroupId group, std::shared_ptr<const TopicInfo> topic) {
-  With(group, [topic = std::move(topic)](ReplicatedLog* replicated) {
-    if (replicated != nullptr) replicated->UpdateConfig(ConfigOf(*topic));
-  });
+  ShardReplicas& host = HostOf(group);
+  const auto update = [&host, group, topic = std::move(topic)] {
+    if (ReplicatedLog* replicated = host.Find(group)) replicated->UpdateConfig(ConfigOf(*topic));
+    if (Partition* partition = host.FindPartition(group)) {
+      partition->UpdateTopic(topic->name, topic->deleted_at_ms.has_value());
+    }
+  };
+  host.shard().Post([&host, group, update] { host.AfterStart(group, update); });
+}
+
+void ReplicaManager::UpdateGroupsConfig(const Config::Groups& config) {
+  groups_config_ = config;
+  for (const auto& host : hosts_) {
+    host->shard().Post([&host = *host, options = CoordinatorOptionsOf({}, {})] {
+      for (groups::Coordinator* coordinator : host.Coordinators()) {
+        coordinator->UpdateOptions(options.group, options.offsets_retention_ms);
+      }
+    });
+  }
 }
 
 void ReplicaManager::QueryStatus(GroupId group, Callback<std::optional<raft::RaftStatus>> done) {

@@ -69,6 +69,9 @@ class ReplicaManager final : public LocalReplicas {
   void OnHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats);
   void OnPeerUnreachable(NodeId peer, bool refused);
 
+  /// For coordinators that run, and for later ones. On the controller's executor.
+  void UpdateGroupsConfig(const Config::Groups& config);
+
   /// What a group's replica on this node starts with.
   ReplicaOptions OptionsOf(GroupId group) const;
   /// What the store found of a group at start, once; a fresh state if nothing.
@@ -98,6 +101,7 @@ class ReplicaManager final : public LocalReplicas {
 
   // Owned by the controller's executor (before it runs: by the thread that starts the node).
   std::map<GroupId, storage::GroupState> loaded_;
+  Config::Groups groups_config_ = context_.config.groups;
 };
 
 /// The configuration of a topic's partitions; the default where a stored value no longer parses.

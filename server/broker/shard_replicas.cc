@@ -79,6 +79,15 @@ void ShardReplicas::Start(GroupId group, Slot slot, const storage::GroupState& s
   if (!std::exchange(watching_replay_, true)) BoundReplay();
 }
 
+void ShardReplicas::AfterStart(GroupId group, std::function<void()> task) {
+  const auto erasing = erasing_.find(group);
+  if (erasing == erasing_.end() || !erasing->second) return task();
+  erasing->second = [start = std::move(erasing->second), task = std::move(task)] {
+    start();
+    task();
+  };
+}
+
 void ShardReplicas::ErasePartition(GroupId group) {
   if (const auto erasing = erasing_.find(group); erasing != erasing_.end()) {
     erasing->second = nullptr;  // what was to start after it has gone again
@@ -161,8 +170,10 @@ void ShardReplicas::StopAll(Callback<> done) {
 ReplicaTotals ShardReplicas::stats(bool per_partition) const {
   ReplicaTotals stats{.counters = counters_of_erased_, .cache = cache_.stats()};
   for (const auto& [group, slot] : logs_) {
-    stats.Count(slot.replicated->vitals());
     stats.counters.Add(slot.replicated->counters());
+    // A deleted topic raises no alert, and its series would collide with a new one's of its name.
+    if (slot.partition != nullptr && slot.partition->in_trash()) continue;
+    stats.Count(slot.replicated->vitals());
     slot.replicated->replica().AddLagOfPeers(stats.peers);
     if (per_partition) stats.partitions.push_back(slot.replicated->gauges());
   }

@@ -69,6 +69,8 @@ class ShardReplicas final : public ReplicaObserver {
                       const raft::Membership& bootstrap);
   void StartCoordinator(const groups::CoordinatorOptions& options, const storage::GroupState& state,
                         const raft::Membership& bootstrap);
+  /// Runs `task` now; or, if the start of the group waits for an erasure, right after that start.
+  void AfterStart(GroupId group, std::function<void()> task);
   /// Stops the replica, if it runs, and erases the group.
   void ErasePartition(GroupId group);
   /// nullptr: it does not run here.

@@ -89,25 +89,6 @@ size_t EditDistance(const std::string& from, const std::string& to) {
   return row.back();
 }
 
-/// The option that a wrong name most likely meant; people also forget or misplace the part before
-/// the dot.
-std::string NearestKey(const std::string& key) {
-  std::string best;
-  size_t best_distance = key.size() / 2 + 1;
-  const std::string last = key.substr(key.rfind('.') + 1);
-  for (const Option& option : OptionTable()) {
-    const std::string option_last =
-        std::string(option.key).substr(std::string(option.key).rfind('.') + 1);
-    const size_t distance =
-        std::min(EditDistance(key, option.key), EditDistance(last, option_last) + 1);
-    if (distance < best_distance) {
-      best_distance = distance;
-      best = option.key;
-    }
-  }
-  return best;
-}
-
 void SetOption(Config& config, const std::string& key, const std::string& text,
                Problems& problems) {
   const std::string name = key == kSeedNodesAlias ? std::string(kSeedNodesKey) : key;
@@ -340,6 +321,23 @@ std::vector<std::string> PathWarnings(const Config& config) {
 }
 
 }  // namespace
+
+std::string NearestKey(const std::string& key) {
+  std::string best;
+  size_t best_distance = key.size() / 2 + 1;
+  const std::string last = key.substr(key.rfind('.') + 1);
+  for (const Option& option : OptionTable()) {
+    const std::string option_last =
+        std::string(option.key).substr(std::string(option.key).rfind('.') + 1);
+    const size_t distance =
+        std::min(EditDistance(key, option.key), EditDistance(last, option_last) + 1);
+    if (distance < best_distance) {
+      best_distance = distance;
+      best = option.key;
+    }
+  }
+  return best;
+}
 
 LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
                          const std::vector<std::string>& settings) {

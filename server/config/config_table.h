@@ -1,5 +1,5 @@
 // The table of all options: one row each, from which parsing, defaults, help and checks of one
-// value come. Private to config.cc and its tests.
+// value come. Private to this folder and its tests.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +36,10 @@ struct Option {
 };
 
 const std::vector<Option>& OptionTable();
+
+/// The option that a wrong name most likely meant; people also forget or misplace the part before
+/// the dot. Empty: none comes close.
+std::string NearestKey(const std::string& key);
 
 /// Reads one value. The error's message lacks the option's name.
 Status SetFromText(const Option& option, Config& config, const std::string& text);

@@ -33,7 +33,10 @@ jangada_library(jangada_controller
     reconciler.cc
     records.cc
     controller_client.cc
+    records_envelope.cc
     requests.cc
+    topic_requests.cc
+    trash.cc
     upgrade.cc
   PUBLIC jangada_base jangada_cluster
   PRIVATE jangada_controller_records jangada_log)

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "server/controller/upgrade.h"
+
 namespace jangada::server {
 namespace {
 
@@ -31,6 +33,21 @@ Result<std::shared_ptr<const TopicInfo>> FindTopic(const ClusterMetadata& metada
   if (!topic) return UnknownTopic(name);
   if (topic->id != id) return ChangedMeanwhile("topic '" + name + "'");
   return topic;
+}
+
+/// Replaces a topic by its edited copy, among the live ones or in the trash.
+void Replace(const std::shared_ptr<const TopicInfo>& topic, ClusterMetadata* metadata) {
+  (topic->deleted_at_ms ? metadata->trash.at(topic->id) : metadata->topics.at(topic->name)) = topic;
+}
+
+/// False: it is not there.
+bool TakeOutOfTrash(const Uuid& id, ClusterMetadata* metadata) {
+  const auto taken = metadata->trash.extract(id);
+  if (taken.empty()) return false;
+  for (const PartitionInfo& partition : taken.mapped()->partitions) {
+    metadata->trash_groups.erase(partition.group);
+  }
+  return true;
 }
 
 // ---- nodes ----
@@ -117,6 +134,7 @@ Result<int64_t> Apply(const record::RemoveNode& command, ClusterMetadata* metada
                  Name(command.node) + " is the last node of the cluster and cannot be removed"};
   }
   it->second.removing = true;
+  for (const Uuid& id : command.purge) TakeOutOfTrash(id, metadata);
   return 0;
 }
 
@@ -126,14 +144,14 @@ Result<int64_t> Apply(const record::ForgetNode& command, ClusterMetadata* metada
   if (!it->second.removing) {
     return Error{ErrorCode::kFailedPrecondition, Name(command.node) + " is not being removed"};
   }
-  for (const auto& [name, topic] : metadata->topics) {
+  for (const auto& topic : metadata->StoredTopics()) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (!Contains(partition.replicas, command.node) &&
           !Contains(partition.leaving, command.node)) {
         continue;
       }
       return Error{ErrorCode::kFailedPrecondition, Name(command.node) + " still holds partition " +
-                                                       name + "/" +
+                                                       topic->name + "/" +
                                                        std::to_string(partition.partition)};
     }
   }
@@ -198,6 +216,7 @@ Result<int64_t> Apply(const record::DeleteTopic& command, ClusterMetadata* metad
              FindTopic(*metadata, command.name, command.id));
   for (const PartitionInfo& partition : topic->partitions) metadata->groups.erase(partition.group);
   metadata->topics.erase(command.name);
+  if (metadata->WasDeleted(command.id)) return 0;  // and undeleted since
   std::vector<Uuid>& deleted = metadata->deleted_topics;
   if (deleted.size() == kMaxDeletedTopics) deleted.erase(deleted.begin());
   deleted.push_back(command.id);
@@ -217,18 +236,69 @@ Result<int64_t> Apply(const record::AddPartitions& command, ClusterMetadata* met
   return 0;
 }
 
+void ApplyChanges(const std::map<std::string, std::optional<std::string>>& changes,
+                  std::map<std::string, std::string>* configs) {
+  for (const auto& [key, value] : changes) {
+    if (value) {
+      (*configs)[key] = *value;
+    } else {
+      configs->erase(key);
+    }
+  }
+}
+
 Result<int64_t> Apply(const record::AlterTopicConfigs& command, ClusterMetadata* metadata) {
   TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
              FindTopic(*metadata, command.topic, command.topic_id));
   auto altered = std::make_shared<TopicInfo>(*topic);
-  for (const auto& [key, value] : command.changes) {
-    if (value) {
-      altered->configs[key] = *value;
-    } else {
-      altered->configs.erase(key);
-    }
-  }
+  ApplyChanges(command.changes, &altered->configs);
   metadata->topics[command.topic] = std::move(altered);
+  return 0;
+}
+
+// ---- the trash ----
+
+Result<int64_t> Apply(const record::TrashTopic& command, ClusterMetadata* metadata) {
+  if (metadata->feature_level < kTrashFeatureLevel) {
+    return NeedsFeatureLevel(kTrashFeatureLevel, metadata->feature_level);
+  }
+  TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
+             FindTopic(*metadata, command.name, command.id));
+  if (metadata->trash.contains(command.id)) return ChangedMeanwhile("the trash");
+  TRY(Apply(record::DeleteTopic{command.name, command.id}, metadata));
+  auto deleted = std::make_shared<TopicInfo>(*topic);
+  deleted->deleted_at_ms = command.deleted_at_ms;
+  for (const PartitionInfo& partition : deleted->partitions) {
+    metadata->trash_groups[partition.group] = {command.id, partition.partition};
+  }
+  metadata->trash[command.id] = std::move(deleted);
+  return 0;
+}
+
+Result<int64_t> Apply(const record::UndeleteTopic& command, ClusterMetadata* metadata) {
+  TRY(CheckTopicName(command.name));
+  const auto deleted = metadata->trash.find(command.id);
+  if (deleted == metadata->trash.end()) return ChangedMeanwhile("the trash");
+  if (metadata->FindTopic(command.name)) {
+    return Error{ErrorCode::kAlreadyExists,
+                 "another topic is called '" + command.name +
+                     "' now; delete that one first, or choose a new name with --as"};
+  }
+  auto topic = std::make_shared<TopicInfo>(*deleted->second);
+  topic->name = command.name;
+  topic->deleted_at_ms.reset();
+  TakeOutOfTrash(command.id, metadata);
+  for (const PartitionInfo& partition : topic->partitions) {
+    metadata->groups[partition.group] = {command.name, partition.partition};
+  }
+  metadata->topics[command.name] = std::move(topic);
+  return 0;
+}
+
+Result<int64_t> Apply(const record::PurgeTopics& command, ClusterMetadata* metadata) {
+  bool purged = false;
+  for (const Uuid& id : command.ids) purged |= TakeOutOfTrash(id, metadata);
+  if (!purged) return ChangedMeanwhile("the trash");
   return 0;
 }
 
@@ -267,18 +337,18 @@ void KeepFactor(int32_t wanted, PartitionInfo* partition, TopicInfo* topic) {
 }
 
 Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* metadata) {
-  std::map<std::string, std::shared_ptr<TopicInfo>> edited;  // a topic is copied once
+  std::map<GroupId, std::shared_ptr<TopicInfo>> edited;  // one copy a topic, by its first group
   int64_t changed = 0;
   std::optional<Error> refused;
   for (const record::ReplicaChange& change : command.changes) {
-    auto group = metadata->groups.find(change.group);
-    if (group == metadata->groups.end()) {
+    const std::shared_ptr<const TopicInfo> stored = metadata->FindTopicOfGroup(change.group);
+    if (!stored) {
       refused = Error{ErrorCode::kUnknownTopic, "the partition's topic was deleted meanwhile"};
       continue;
     }
-    const auto& [name, number] = group->second;
-    std::shared_ptr<TopicInfo>& topic = edited[name];
-    if (!topic) topic = std::make_shared<TopicInfo>(*metadata->topics.at(name));
+    const int32_t number = metadata->FindGroup(change.group)->partition;
+    std::shared_ptr<TopicInfo>& topic = edited[stored->partitions.front().group];
+    if (!topic) topic = std::make_shared<TopicInfo>(*stored);
     PartitionInfo& partition = topic->partitions.at(static_cast<size_t>(number));
     if (const Status status = CheckChange(*metadata, partition, change); !status.ok()) {
       refused = status.error();
@@ -293,7 +363,7 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
     ++changed;
   }
   if (changed == 0 && refused) return *refused;
-  for (auto& [name, topic] : edited) metadata->topics[name] = std::move(topic);
+  for (const auto& [first, topic] : edited) Replace(topic, metadata);
   return changed;
 }
 
@@ -303,10 +373,9 @@ Result<int64_t> Apply(const record::SettleReplicas& command, ClusterMetadata* me
     return ChangedMeanwhile("the partition's replicas");
   }
   if (partition->leaving.empty()) return 0;
-  const auto [name, number] = metadata->groups.at(command.group);
-  auto topic = std::make_shared<TopicInfo>(*metadata->topics.at(name));
-  topic->partitions.at(static_cast<size_t>(number)).leaving.clear();
-  metadata->topics[name] = std::move(topic);
+  auto topic = std::make_shared<TopicInfo>(*metadata->FindTopicOfGroup(command.group));
+  topic->partitions.at(static_cast<size_t>(partition->partition)).leaving.clear();
+  Replace(topic, metadata);
   return 0;
 }
 
@@ -318,6 +387,11 @@ Result<int64_t> Apply(const record::AllotProducerIds& command, ClusterMetadata* 
   const int64_t first = metadata->next_producer_id;
   metadata->next_producer_id += command.count;
   return first;
+}
+
+Result<int64_t> Apply(const record::AlterClusterConfigs& command, ClusterMetadata* metadata) {
+  ApplyChanges(command.changes, &metadata->cluster_configs);
+  return 0;
 }
 
 Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {

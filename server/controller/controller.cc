@@ -318,6 +318,18 @@ void Controller::Start(ControllerGroup& group, ControllerMachine& machine) {
 
 void Controller::Stop() { impl_->Stop(); }
 
+void Controller::Submit(request::Request asked, Callback<Status> done) {
+  impl_->Post([asked = std::move(asked), done = std::move(done)](Impl& self) mutable {
+    const uint32_t level = request::LevelOf(asked);
+    const auto nodes = KnownNodes(self.context.liveness, self.options.self.id, self.Now());
+    if (self.group != nullptr && IsOlderThan(level, self.group->status().leader, nodes)) {
+      return done(NeedsFeatureLevel(level, self.metadata->feature_level));
+    }
+    self.SubmitAndShow(std::move(asked), self.options.default_timeout_us, nullptr, nullptr,
+                       std::move(done));
+  });
+}
+
 void Controller::CreateTopic(server::CreateTopic create, Callback<Result<Uuid>> done) {
   impl_->Post([create = std::move(create), done = std::move(done)](Impl& self) mutable {
     const Uuid id = Uuid::Make(self.random);
@@ -345,10 +357,7 @@ void Controller::CreateTopic(server::CreateTopic create, Callback<Result<Uuid>> 
 }
 
 void Controller::DeleteTopic(std::string name, Callback<Status> done) {
-  impl_->Post([name = std::move(name), done = std::move(done)](Impl& self) mutable {
-    self.SubmitAndShow(request::DeleteTopic{{}, std::move(name)}, self.options.default_timeout_us,
-                       nullptr, nullptr, std::move(done));
-  });
+  Submit(request::DeleteTopic{{}, std::move(name)}, std::move(done));
 }
 
 void Controller::CreatePartitions(NewPartitions request, Callback<Status> done) {
@@ -370,11 +379,7 @@ void Controller::CreatePartitions(NewPartitions request, Callback<Status> done) 
 void Controller::AlterTopicConfigs(std::string topic,
                                    std::map<std::string, std::optional<std::string>> changes,
                                    Callback<Status> done) {
-  impl_->Post([topic = std::move(topic), changes = std::move(changes),
-               done = std::move(done)](Impl& self) mutable {
-    self.SubmitAndShow(request::AlterTopicConfigs{{}, std::move(topic), std::move(changes)},
-                       self.options.default_timeout_us, nullptr, nullptr, std::move(done));
-  });
+  Submit(request::AlterTopicConfigs{{}, std::move(topic), std::move(changes)}, std::move(done));
 }
 
 void Controller::InitProducer(Callback<Result<ProducerIdentity>> done) {
@@ -383,19 +388,12 @@ void Controller::InitProducer(Callback<Result<ProducerIdentity>> done) {
 
 void Controller::MovePartition(TopicPartition where, std::vector<NodeId> replicas,
                                Callback<Status> done) {
-  impl_->Post([where = std::move(where), replicas = std::move(replicas),
-               done = std::move(done)](Impl& self) mutable {
-    self.SubmitAndShow(
-        request::MovePartition{{}, std::move(where.topic), where.partition, std::move(replicas)},
-        self.options.default_timeout_us, nullptr, nullptr, std::move(done));
-  });
+  Submit(request::MovePartition{{}, std::move(where.topic), where.partition, std::move(replicas)},
+         std::move(done));
 }
 
 void Controller::AddNode(NodeId node, Callback<Status> done) {
-  impl_->Post([node, done = std::move(done)](Impl& self) mutable {
-    self.SubmitAndShow(request::AddNode{{}, node}, self.options.default_timeout_us, nullptr,
-                       nullptr, std::move(done));
-  });
+  Submit(request::AddNode{{}, node}, std::move(done));
 }
 
 void Controller::RemoveNode(NodeId node, Callback<Status> done) {
@@ -416,7 +414,7 @@ void Controller::RemoveNode(NodeId node, Callback<Status> done) {
 void Controller::FinalizeUpgrade(Callback<Result<uint32_t>> done) {
   impl_->Post([done = std::move(done)](Impl& self) mutable {
     const auto nodes = KnownNodes(self.context.liveness, self.options.self.id, self.Now());
-    if (IsOlderThanUpgrades(self.group->status().leader, nodes)) {
+    if (IsOlderThan(request::FinalizeUpgrade::kLevel, self.group->status().leader, nodes)) {
       return done(CannotFinalize(ExamineUpgrade(*self.metadata, nodes)));
     }
     self.SubmitAndShow(request::FinalizeUpgrade(), self.options.default_timeout_us, nullptr,

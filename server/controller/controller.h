@@ -27,6 +27,8 @@
 #include "server/controller/controller_machine.h"
 #include "server/controller/liveness.h"
 #include "server/controller/reconciler.h"
+#include "server/controller/requests.h"
+#include "server/controller/trash.h"
 #include "server/replication/transport.h"
 
 namespace jangada::server {
@@ -61,6 +63,10 @@ class ControllerHost {
   /// Checks config keys and values of a topic (server/cluster/topic_config.h).
   virtual Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                                       int32_t replication_factor) const = 0;
+  /// By the options that the newest metadata gives this node, and what the nodes told last.
+  virtual TrashPolicy CurrentTrashPolicy() const = 0;
+  /// An upgrade is finalized after so long without trouble; negative: only by an operator.
+  virtual int64_t FinalizeUpgradeAfterUs() const = 0;
   /// The node must stop, with this sentence: the cluster refuses it, or group 0's log can't be
   /// applied.
   virtual void OnRefused(const Error& error) = 0;
@@ -76,8 +82,6 @@ class Controller final : public MachineListener, public ReconcilerFront {
     uint64_t seed = 0;
     int64_t maintenance_us = 500'000;
     int64_t default_timeout_us = 10'000'000;
-    /// An upgrade is finalized after so long without trouble; negative: only when somebody says so.
-    int64_t finalize_upgrade_after_us = 24 * 3'600 * int64_t{1'000'000};
   };
   struct Context {  // all outlive the controller
     Executor& executor;
@@ -99,6 +103,9 @@ class Controller final : public MachineListener, public ReconcilerFront {
   void Stop();
 
   // ---- requests; any thread ----
+  /// Any request that is complete once this node's metadata shows its record. kFailedPrecondition
+  /// also where the controller's leader runs a program that does not know it.
+  void Submit(request::Request request, Callback<Status> done);
   void CreateTopic(server::CreateTopic request, Callback<Result<Uuid>> done);
   void DeleteTopic(std::string name, Callback<Status> done);
   void CreatePartitions(NewPartitions request, Callback<Status> done);

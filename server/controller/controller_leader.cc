@@ -13,48 +13,21 @@
 namespace jangada::server {
 namespace {
 
-using TopicPtr = std::shared_ptr<const TopicInfo>;
-
 bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
-constexpr int32_t kGroupsReplicas = 3;  // of the shards of consumer groups, where there are so many
-
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
-
-Error Invalid(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
-
-/// What nobody may do to the topic of the consumer groups.
-Error OwnTopic(std::string sentence) { return {ErrorCode::kPermissionDenied, std::move(sentence)}; }
-
-Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
-
-Result<TopicPtr> FindTopic(const ClusterMetadata& metadata, const std::string& name) {
-  TopicPtr topic = metadata.FindTopic(name);
-  if (topic) return topic;
-  return Error{ErrorCode::kUnknownTopic, "there is no topic '" + name + "'"};
-}
-
-/// An earlier attempt made the topic of that id, whether it is still there or was deleted since:
-/// whatever would speak against it now is no refusal.
-bool WasMadeBefore(const ClusterMetadata& metadata, const std::string& name, const Uuid& id) {
-  const TopicPtr topic = metadata.FindTopic(name);
-  return (topic && topic->id == id) || metadata.WasDeleted(id);
-}
-
-/// Changes nothing where it was made before.
-record::Body SameAgain(const std::string& name, const Uuid& id) {
-  record::CreateTopic body;
-  body.name = name;
-  body.id = id;
-  return body;
 }
 
 Assignment NewPartitionsOf(const record::Body& body) {
   if (const auto* create = std::get_if<record::CreateTopic>(&body)) return create->assignment;
   if (const auto* add = std::get_if<record::AddPartitions>(&body)) return add->assignment;
   return {};
+}
+
+void LogPurge(const ClusterMetadata& metadata, const std::vector<Uuid>& ids, const char* reason) {
+  for (const Uuid& id : ids) {
+    log::Info("purging a deleted topic topic={} id={} reason=\"{}\"", metadata.trash.at(id)->name,
+              id.ToString(), reason);
+  }
 }
 
 }  // namespace
@@ -77,7 +50,7 @@ std::vector<Candidate> ControllerLeader::FitCandidates() const {
   return Candidates(metadata(), fit);
 }
 
-// ---- requests ----
+// ---- requests; those about topics are planned in topic_requests.cc ----
 
 void ControllerLeader::Handle(const request::Request& request, Callback<request::Answer> done) {
   Handle(request, /*confirmed=*/false, std::move(done));
@@ -132,175 +105,8 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
           });
 }
 
-/// Whether the cluster bears so many partitions more.
-Status ControllerLeader::CheckRoomFor(size_t partitions) const {
-  size_t present = metadata().groups.size();
-  for (const Assignment& assignment : state_->assignments_under_way) present += assignment.size();
-  if (present + partitions <= kMaxPartitionsOfCluster) return {};
-  return Invalid("a cluster can have at most " + std::to_string(kMaxPartitionsOfCluster) +
-                 " partitions; this one has " + std::to_string(present) +
-                 ": delete topics, or give new ones fewer partitions");
-}
-
-Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request) const {
-  TRY(CheckTopicName(request.name));
-  if (WasMadeBefore(metadata(), request.name, request.id))
-    return SameAgain(request.name, request.id);
-  if (metadata().FindTopic(request.name)) {
-    return Error{ErrorCode::kAlreadyExists,
-                 "topic '" + request.name +
-                     "' already exists; choose another name, or use the one that is there"};
-  }
-  if (request.name == kGroupsTopic) {
-    return OwnTopic("the topic '" + request.name +
-                    "' is internal: it is created at the first use of consumer groups");
-  }
-  const int32_t replication_factor = request.assignment.empty()
-                                         ? request.replication_factor
-                                         : static_cast<int32_t>(request.assignment.front().size());
-  TRY(context_.host.ValidateTopicConfigs(request.configs, replication_factor));
-  record::CreateTopic body;
-  body.name = request.name;
-  body.id = request.id;
-  body.replication_factor = replication_factor;
-  body.configs = request.configs;
-  if (request.assignment.empty()) {
-    if (request.partitions > static_cast<int32_t>(kMaxPartitionsPerTopic)) {
-      return Invalid("a topic can have at most " + std::to_string(kMaxPartitionsPerTopic) +
-                     " partitions");
-    }
-    TRY(CheckRoomFor(static_cast<size_t>(std::max(request.partitions, 0))));
-    TRY_ASSIGN(body.assignment,
-               PlacePartitions(metadata(), FitCandidates(), request.partitions,
-                               request.replication_factor, state_->assignments_under_way));
-    return record::Body(std::move(body));
-  }
-  TRY(CheckRoomFor(request.assignment.size()));
-  for (const std::vector<NodeId>& replicas : request.assignment) {
-    TRY(CheckReplicas(metadata(), replicas));
-    if (replicas.size() != request.assignment.front().size()) {
-      return Invalid("every partition of a topic must have the same number of replicas");
-    }
-  }
-  body.assignment = request.assignment;
-  return record::Body(std::move(body));
-}
-
-Result<record::Body> ControllerLeader::Plan(const request::CreateGroupsTopic& request) const {
-  if (WasMadeBefore(metadata(), kGroupsTopic, request.id))
-    return SameAgain(kGroupsTopic, request.id);
-  if (metadata().FindTopic(kGroupsTopic)) {
-    return Error{ErrorCode::kAlreadyExists,
-                 std::string("topic '") + kGroupsTopic + "' already exists"};
-  }
-  record::CreateTopic body;
-  body.name = kGroupsTopic;
-  body.id = request.id;
-  body.kind = TopicKind::kGroups;
-  // Seed nodes count from the beginning: whoever asks while they start must wait for them.
-  const auto nodes = std::count_if(metadata().nodes.begin(), metadata().nodes.end(),
-                                   [](const auto& node) { return !node.second.removing; });
-  body.replication_factor = std::clamp(static_cast<int32_t>(nodes), 1, kGroupsReplicas);
-  TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
-                                              body.replication_factor));
-  return record::Body(std::move(body));
-}
-
-Result<record::Body> ControllerLeader::Plan(const request::DeleteTopic& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.name));
-  if (topic->kind == TopicKind::kGroups) {
-    return OwnTopic("the topic '" + request.name +
-                    "' holds the consumer groups and cannot be deleted; delete single groups");
-  }
-  return record::Body(record::DeleteTopic{topic->name, topic->id});
-}
-
-Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
-  if (topic->kind == TopicKind::kGroups) {
-    return OwnTopic("the partitions of '" + request.topic +
-                    "' cannot be increased: consumer groups would lose their place");
-  }
-  const auto present = static_cast<int32_t>(topic->partitions.size());
-  if (request.total <= present) {
-    return Invalid("topic '" + request.topic + "' has " + std::to_string(present) +
-                   " partitions: the new number must be greater");
-  }
-  if (request.total > static_cast<int32_t>(kMaxPartitionsPerTopic)) {
-    return Invalid("a topic can have at most " + std::to_string(kMaxPartitionsPerTopic) +
-                   " partitions");
-  }
-  TRY(CheckRoomFor(static_cast<size_t>(request.total - present)));
-  record::AddPartitions body;
-  body.topic = topic->name;
-  body.topic_id = topic->id;
-  body.first = present;
-  if (request.assignment.empty()) {
-    TRY_ASSIGN(body.assignment,
-               PlacePartitions(metadata(), FitCandidates(), request.total - present,
-                               topic->replication_factor, state_->assignments_under_way));
-    return record::Body(std::move(body));
-  }
-  if (request.assignment.size() != static_cast<size_t>(request.total - present)) {
-    return Invalid(std::to_string(request.total - present) +
-                   " partitions are new, and replicas of " +
-                   std::to_string(request.assignment.size()) + " are named: name those of each");
-  }
-  for (const std::vector<NodeId>& replicas : request.assignment) {
-    if (replicas.size() != static_cast<size_t>(topic->replication_factor)) {
-      return Invalid("topic '" + request.topic + "' has " +
-                     std::to_string(topic->replication_factor) +
-                     " replicas of each partition: name as many nodes");
-    }
-    TRY(CheckReplicas(metadata(), replicas));
-    const auto lives = [this](NodeId node) {
-      return context_.liveness.IsLive(node, context_.executor.NowUs());
-    };
-    if (std::none_of(replicas.begin(), replicas.end(), lives)) {
-      return Invalid("none of the nodes that are named for a new partition is up: start one");
-    }
-  }
-  body.assignment = request.assignment;
-  return record::Body(std::move(body));
-}
-
-Result<record::Body> ControllerLeader::Plan(const request::AlterTopicConfigs& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
-  std::map<std::string, std::string> changed;  // what is taken back needs no check of its value
-  for (const auto& [key, value] : request.changes) {
-    if (value) changed[key] = *value;
-  }
-  TRY(context_.host.ValidateTopicConfigs(changed, topic->replication_factor));
-  return record::Body(record::AlterTopicConfigs{topic->name, topic->id, request.changes});
-}
-
 Result<record::Body> ControllerLeader::Plan(const request::AllotProducerIds& request) const {
   return record::Body(record::AllotProducerIds{request.count});
-}
-
-Result<record::Body> ControllerLeader::Plan(const request::MovePartition& request) const {
-  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
-  const auto number = static_cast<size_t>(request.partition);
-  if (request.partition < 0 || number >= topic->partitions.size()) {
-    return Error{ErrorCode::kUnknownTopic, "topic '" + request.topic + "' has no partition " +
-                                               std::to_string(request.partition)};
-  }
-  const PartitionInfo& partition = topic->partitions[number];
-  if (request.replicas.size() < partition.replicas.size()) {
-    TRY(context_.host.ValidateTopicConfigs(topic->configs,
-                                           static_cast<int32_t>(request.replicas.size())));
-  }
-  TRY(CheckReplicas(metadata(), request.replicas, partition.replicas));
-  for (const NodeId node : request.replicas) {
-    if (Contains(partition.replicas, node) || Contains(partition.leaving, node) ||
-        context_.liveness.IsLive(node, context_.executor.NowUs())) {
-      continue;
-    }
-    return NotNow(Name(node) + " is down: start it before replicas move there");
-  }
-  record::ReplicaChange change = ChangeTo(partition, request.replicas);
-  change.by_hand = true;
-  return record::Body(record::ChangeReplicas{{std::move(change)}});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AddNode& request) const {
@@ -310,14 +116,24 @@ Result<record::Body> ControllerLeader::Plan(const request::AddNode& request) con
 Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) const {
   const std::vector<NodeId> live = context_.liveness.LiveNodes(context_.executor.NowUs());
   const raft::Membership& controller = group_.status().membership.membership;
-  TRY(CheckRemoval(request.node, {.metadata = metadata(),
-                                  .candidates = FitCandidates(),
-                                  .live = live,
-                                  .controller_voters = controller.voters,
-                                  .has_leader = [this](GroupId group) {
-                                    return context_.host.HasReadyLeader(group);
-                                  }}));
-  return record::Body(record::RemoveNode{request.node});
+  const std::vector<Candidate> candidates = FitCandidates();
+  const RemovalView view{
+      .metadata = metadata(),
+      .candidates = candidates,
+      .live = live,
+      .controller_voters = controller.voters,
+      .has_leader = [this](GroupId group) { return context_.host.HasReadyLeader(group); }};
+  TRY(CheckRemoval(request.node, view));
+  std::vector<Uuid> purge = TrashBlockingRemoval(request.node, view);
+  LogPurge(metadata(), purge, "it has no majority without a node that is removed");
+  return record::Body(record::RemoveNode{request.node, std::move(purge)});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::AlterClusterConfigs& request) const {
+  if (metadata().feature_level < kClusterConfigFeatureLevel && state_->upgrade_under_way) {
+    return Error{ErrorCode::kUnavailable, "an upgrade is just being finalized; retry"};
+  }
+  return record::Body(record::AlterClusterConfigs{request.changes});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {
@@ -384,14 +200,15 @@ void ControllerLeader::DoMaintenance(bool news) {
 bool ControllerLeader::IsUpgradeDue(const UpgradeView& upgrade) const {
   if (upgrade.next == 0 || !upgrade.hindrance.empty()) return false;
   if (NeverHeldATopic(metadata())) return true;
-  if (options_.finalize_upgrade_after_us < 0) return false;
+  const int64_t after_us = context_.host.FinalizeUpgradeAfterUs();
+  if (after_us < 0) return false;
   const int64_t now_us = context_.executor.NowUs();
   int64_t quiet_us = now_us - started_us_;
   for (const auto& [id, node] : metadata().nodes) {
     if (id == options_.self.id || node.disk_id.IsZero()) continue;
     quiet_us = std::min(quiet_us, context_.liveness.KnowsLevelForUs(id, upgrade.next, now_us));
   }
-  return quiet_us >= options_.finalize_upgrade_after_us;
+  return quiet_us >= after_us;
 }
 
 void ControllerLeader::FinalizeIfDue() {
@@ -409,6 +226,17 @@ void ControllerLeader::FinalizeIfDue() {
   });
 }
 
+std::optional<record::Body> ControllerLeader::NextPurge() {
+  if (metadata().trash.empty()) return std::nullopt;
+  const int64_t now_us = context_.executor.NowUs();
+  Purge purge =
+      PlanPurge(metadata(), context_.host.CurrentTrashPolicy(), now_us < reclaiming_until_us_);
+  if (purge.topics.empty()) return std::nullopt;
+  if (purge.reason == PurgeReason::kDiskShort) reclaiming_until_us_ = now_us + kReclaimUs;
+  LogPurge(metadata(), purge.topics, Describe(purge.reason));
+  return record::PurgeTopics{std::move(purge.topics)};
+}
+
 /// In the order of need; the next look finds what is left.
 std::optional<record::Body> ControllerLeader::NextTask() {
   if (metadata().cluster_id.IsZero()) {
@@ -418,6 +246,7 @@ std::optional<record::Body> ControllerLeader::NextTask() {
               options_.seed_disks.size());
     return record::FoundCluster{cluster_id, options_.seed_disks};
   }
+  if (std::optional<record::Body> purge = NextPurge()) return purge;
   const std::vector<Candidate> candidates = FitCandidates();
   const raft::RaftStatus status = group_.status();
   const raft::Membership& membership = status.membership.membership;

@@ -1,8 +1,8 @@
 // ControllerLeader: what a node does while it leads group 0. It turns requests into records
 // (checked against its metadata, which is current there; Apply checks again) and does the
 // maintenance: bootstraps the cluster, adds nodes to group 0, empties removed nodes and forgets
-// them, fills up partitions. Everything it knows is in the metadata, in group 0's status and in
-// liveness, so that a new leader just goes on. Runs on group 0's shard.
+// them, fills up partitions, purges the trash. Everything it knows is in the metadata, in group 0's
+// status and in liveness, so that a new leader just goes on. Runs on group 0's shard.
 #pragma once
 
 #include <cstdint>
@@ -42,18 +42,25 @@ class ControllerLeader {
     std::list<Assignment> assignments_under_way;  // proposed and not applied
   };
 
+  // topic_requests.cc
   Status CheckRoomFor(size_t partitions) const;
   Result<record::Body> Plan(const request::CreateTopic& request) const;
+  Result<record::Body> Plan(const request::CreateGroupsTopic& request) const;
   Result<record::Body> Plan(const request::DeleteTopic& request) const;
+  Result<record::Body> Plan(const request::EraseTopic& request) const;
+  Result<record::Body> Plan(const request::UndeleteTopic& request) const;
+  Result<record::Body> Plan(const request::PurgeTopic& request) const;
   Result<record::Body> Plan(const request::CreatePartitions& request) const;
   Result<record::Body> Plan(const request::AlterTopicConfigs& request) const;
-  Result<record::Body> Plan(const request::AllotProducerIds& request) const;
   Result<record::Body> Plan(const request::MovePartition& request) const;
+
+  // controller_leader.cc
+  Result<record::Body> Plan(const request::AllotProducerIds& request) const;
   Result<record::Body> Plan(const request::AddNode& request) const;
   Result<record::Body> Plan(const request::RemoveNode& request) const;
+  Result<record::Body> Plan(const request::AlterClusterConfigs& request) const;
   Result<record::Body> Plan(const request::RegisterNode& request) const;
   Result<record::Body> Plan(const request::SettleReplicas& request) const;
-  Result<record::Body> Plan(const request::CreateGroupsTopic& request) const;
   Result<record::Body> Plan(const request::FinalizeUpgrade& request) const;
 
   using Answered = Callback<request::Answer>;
@@ -61,6 +68,7 @@ class ControllerLeader {
   void Propose(record::Body body, Callback<Result<int64_t>> done);
   bool IsUpgradeDue(const UpgradeView& upgrade) const;
   void FinalizeIfDue();
+  std::optional<record::Body> NextPurge();
   std::optional<record::Body> NextTask();
   void AdjustMembership();
 
@@ -73,6 +81,7 @@ class ControllerLeader {
   ControllerMachine& machine_;
   const int64_t started_us_;  // before that this node could not see whether others live
   Random random_;
+  int64_t reclaiming_until_us_ = 0;                           // see PlanPurge
   std::shared_ptr<State> state_ = std::make_shared<State>();  // callbacks may outlive this
 };
 

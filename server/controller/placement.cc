@@ -163,7 +163,7 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
                                                NodeId node, size_t max_changes) {
   Load load(metadata, candidates);
   std::vector<record::ReplicaChange> changes;
-  for (const auto& [name, topic] : metadata.topics) {
+  for (const auto& topic : metadata.StoredTopics()) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == max_changes) return changes;
       if (!Contains(partition.replicas, node)) continue;
@@ -192,7 +192,7 @@ std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
                                               size_t max_changes) {
   std::optional<Load> load;  // made when it is needed: nearly always nothing is to do
   std::vector<record::ReplicaChange> changes;
-  for (const auto& [name, topic] : metadata.topics) {
+  for (const auto& topic : metadata.StoredTopics()) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == max_changes) return changes;
       const auto wanted = static_cast<size_t>(ReplicationFactorOf(*topic, partition));
@@ -215,7 +215,7 @@ std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
 }
 
 bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node) {
-  for (const auto& [name, topic] : metadata.topics) {
+  for (const auto& topic : metadata.StoredTopics()) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (Contains(partition.replicas, node) || Contains(partition.leaving, node)) return true;
     }

@@ -149,14 +149,15 @@ void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
   metadata = std::move(next);
   acted = true;
 
-  for (const auto& [name, topic] : before->topics) {
-    if (metadata->FindTopic(name) == topic) continue;
+  // A topic is recognised by its first group: in and out of the trash its name does not tell.
+  for (const TopicPtr& topic : before->StoredTopics()) {
+    if (metadata->FindTopicOfGroup(topic->partitions.front().group) == topic) continue;
     for (const PartitionInfo& partition : topic->partitions) {
       if (!IsPartition(partition.group)) DropGroup(partition.group);
     }
   }
-  for (const auto& [name, topic] : metadata->topics) {
-    const TopicPtr old = before->FindTopic(name);
+  for (const TopicPtr& topic : metadata->StoredTopics()) {
+    const TopicPtr old = before->FindTopicOfGroup(topic->partitions.front().group);
     if (old != topic) ReconcileTopic(old, topic);
   }
   // What is on disk and in no topic was deleted, unless this metadata is too old to know of it.
@@ -167,7 +168,9 @@ void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
 
 void Reconciler::Impl::ReconcileTopic(const TopicPtr& before, const TopicPtr& topic) {
   const bool same_topic = before && before->id == topic->id;
-  const bool new_configs = same_topic && before->configs != topic->configs;
+  const bool new_configs =
+      same_topic && (before->configs != topic->configs || before->name != topic->name ||
+                     before->deleted_at_ms != topic->deleted_at_ms);
   for (const PartitionInfo& partition : topic->partitions) {
     const auto number = static_cast<size_t>(partition.partition);
     const bool known = same_topic && number < before->partitions.size();

@@ -37,6 +37,7 @@ class LocalReplicas {
                               std::shared_ptr<const TopicInfo> topic, bool bootstrap) = 0;
   /// Stops the replica, if it runs, and erases all of the group's data.
   virtual void ErasePartition(GroupId group) = 0;
+  /// The topic has other settings, or went into the trash or out of it.
   virtual void UpdateConfig(GroupId group, std::shared_ptr<const TopicInfo> topic) = 0;
   /// Whether this node's disk has space for produced records.
   virtual bool HasRoom() const = 0;

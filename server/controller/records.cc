@@ -1,14 +1,11 @@
 #include "server/controller/records.h"
 
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/message.h>
-#include <google/protobuf/unknown_field_set.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "jangada/v1/controller_records.pb.h"
+#include "server/controller/records_envelope.h"
+#include "server/controller/upgrade.h"
 
 namespace jangada::server::record {
 namespace {
@@ -92,6 +89,31 @@ std::map<std::string, std::string> FromProtoMap(const ProtoMap& in) {
   return {in.begin(), in.end()};
 }
 
+std::vector<Uuid> ReadUuids(const google::protobuf::RepeatedPtrField<pb::Uuid>& in, bool* good) {
+  std::vector<Uuid> ids;
+  for (const pb::Uuid& id : in) ids.push_back(ReadUuid(id, good));
+  return ids;
+}
+
+using ConfigChanges = std::map<std::string, std::optional<std::string>>;
+
+void WriteChanges(const ConfigChanges& changes, auto* out) {
+  for (const auto& [key, value] : changes) {
+    pb::ConfigChange* change = out->add_changes();
+    change->set_key(key);
+    change->set_unset(!value.has_value());
+    if (value) change->set_value(*value);
+  }
+}
+
+ConfigChanges ReadChanges(const auto& in) {
+  ConfigChanges changes;
+  for (const pb::ConfigChange& change : in.changes()) {
+    changes[change.key()] = change.unset() ? std::nullopt : std::optional(change.value());
+  }
+  return changes;
+}
+
 // ---- commands: one Write and one Read each ----
 
 void Write(const FoundCluster& body, pb::Command* out) {
@@ -122,6 +144,7 @@ void Write(const AdmitNode& body, pb::Command* out) {
 }
 void Write(const RemoveNode& body, pb::Command* out) {
   out->mutable_remove_node()->set_node(body.node.value());
+  for (const Uuid& id : body.purge) ToProto(id, out->mutable_remove_node()->add_purge());
 }
 void Write(const ForgetNode& body, pb::Command* out) {
   out->mutable_forget_node()->set_node(body.node.value());
@@ -187,23 +210,11 @@ void Write(const AlterTopicConfigs& body, pb::Command* out) {
   pb::AlterTopicConfigs* to = out->mutable_alter_topic_configs();
   to->set_topic(body.topic);
   ToProto(body.topic_id, to->mutable_topic_id());
-  for (const auto& [key, value] : body.changes) {
-    pb::ConfigChange* change = to->add_changes();
-    change->set_key(key);
-    change->set_unset(!value.has_value());
-    if (value) change->set_value(*value);
-  }
+  WriteChanges(body.changes, to);
 }
 
 Body Read(const pb::AlterTopicConfigs& in, bool* good) {
-  AlterTopicConfigs body;
-  body.topic = in.topic();
-  body.topic_id = ReadUuid(in.topic_id(), good);
-  for (const pb::ConfigChange& change : in.changes()) {
-    body.changes[change.key()] =
-        change.unset() ? std::nullopt : std::optional<std::string>(change.value());
-  }
-  return body;
+  return AlterTopicConfigs{in.topic(), ReadUuid(in.topic_id(), good), ReadChanges(in)};
 }
 
 void Write(const ChangeReplicas& body, pb::Command* out) {
@@ -240,13 +251,39 @@ void Write(const SetFeatureLevel& body, pb::Command* out) {
   out->mutable_set_feature_level()->set_level(body.level);
 }
 
+void Write(const TrashTopic& body, pb::Command* out) {
+  pb::TrashTopic* to = out->mutable_trash_topic();
+  to->set_name(body.name);
+  ToProto(body.id, to->mutable_id());
+  to->set_deleted_at_ms(body.deleted_at_ms);
+}
+
+Body Read(const pb::TrashTopic& in, bool* good) {
+  return TrashTopic{in.name(), ReadUuid(in.id(), good), in.deleted_at_ms()};
+}
+
+void Write(const UndeleteTopic& body, pb::Command* out) {
+  ToProto(body.id, out->mutable_undelete_topic()->mutable_id());
+  out->mutable_undelete_topic()->set_name(body.name);
+}
+
+void Write(const PurgeTopics& body, pb::Command* out) {
+  pb::PurgeTopics* to = out->mutable_purge_topics();  // also without any
+  for (const Uuid& id : body.ids) ToProto(id, to->add_ids());
+}
+
+void Write(const AlterClusterConfigs& body, pb::Command* out) {
+  WriteChanges(body.changes, out->mutable_alter_cluster_configs());
+}
+
 /// nullopt: no kind of command that this program knows.
 std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
   switch (in.body_case()) {
     case pb::Command::kFoundCluster: return Read(in.found_cluster(), good);
     case pb::Command::kRegisterNode: return Read(in.register_node(), good);
     case pb::Command::kAdmitNode: return AdmitNode{NodeId(in.admit_node().node())};
-    case pb::Command::kRemoveNode: return RemoveNode{NodeId(in.remove_node().node())};
+    case pb::Command::kRemoveNode:
+      return RemoveNode{NodeId(in.remove_node().node()), ReadUuids(in.remove_node().purge(), good)};
     case pb::Command::kForgetNode: return ForgetNode{NodeId(in.forget_node().node())};
     case pb::Command::kCreateTopic: return Read(in.create_topic(), good);
     case pb::Command::kDeleteTopic: return Read(in.delete_topic(), good);
@@ -257,10 +294,12 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
       return SettleReplicas{GroupId(in.settle_replicas().group()), in.settle_replicas().revision()};
     case pb::Command::kAllotProducerIds: return AllotProducerIds{in.allot_producer_ids().count()};
     case pb::Command::kSetFeatureLevel: return SetFeatureLevel{in.set_feature_level().level()};
-    case pb::Command::kTrashTopic:
+    case pb::Command::kTrashTopic: return Read(in.trash_topic(), good);
     case pb::Command::kUndeleteTopic:
-    case pb::Command::kPurgeTopics:
+      return UndeleteTopic{ReadUuid(in.undelete_topic().id(), good), in.undelete_topic().name()};
+    case pb::Command::kPurgeTopics: return PurgeTopics{ReadUuids(in.purge_topics().ids(), good)};
     case pb::Command::kAlterClusterConfigs:
+      return AlterClusterConfigs{ReadChanges(in.alter_cluster_configs())};
     case pb::Command::BODY_NOT_SET: return std::nullopt;
   }
   return std::nullopt;
@@ -306,95 +345,10 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
   return topic;
 }
 
-// ---- bytes ----
-
-/// Equal messages give equal bytes: maps are written in the order of their keys.
-Bytes Serialize(const google::protobuf::Message& message) {
-  std::string bytes;
-  {
-    google::protobuf::io::StringOutputStream stream(&bytes);
-    google::protobuf::io::CodedOutputStream coded(&stream);
-    coded.SetSerializationDeterministic(true);
-    CHECK(message.SerializeToCodedStream(&coded));
-  }
-  return Bytes(std::move(bytes));
-}
-
-/// Calls `visit(message, field)` for every field that is set, at any depth, and `enter(message)`
-/// for `message` and every one in it.
-template <class Enter, class Visit>
-void Walk(const google::protobuf::Message& message, const Enter& enter, const Visit& visit) {
-  enter(message);
-  const google::protobuf::Reflection& reflection = *message.GetReflection();
-  std::vector<const google::protobuf::FieldDescriptor*> fields;
-  reflection.ListFields(message, &fields);
-  for (const google::protobuf::FieldDescriptor* field : fields) {
-    visit(message, *field);
-    if (field->cpp_type() != google::protobuf::FieldDescriptor::CPPTYPE_MESSAGE) continue;
-    if (!field->is_repeated()) {
-      Walk(reflection.GetMessage(message, field), enter, visit);
-      continue;
-    }
-    for (int i = 0; i < reflection.FieldSize(message, field); ++i) {
-      Walk(reflection.GetRepeatedMessage(message, field, i), enter, visit);
-    }
-  }
-}
-
-/// Fields that this program doesn't know, at any depth: a later version wrote them with a meaning.
-bool HasUnknownFields(const google::protobuf::Message& message) {
-  bool found = false;
-  Walk(
-      message,
-      [&found](const google::protobuf::Message& part) {
-        found |= !part.GetReflection()->GetUnknownFields(part).empty();
-      },
-      [](const auto&, const auto&) {});
-  return found;
-}
-
-/// The lowest feature level whose programs know all that is set in `message`.
-uint32_t LevelOf(const google::protobuf::Message& message) {
-  uint32_t level = kFirstFeatureLevel;
-  const auto raise = [&level](const google::protobuf::Message& part,
-                              const google::protobuf::FieldDescriptor& field) {
-    const bool is_number = !field.is_repeated() &&
-                           field.cpp_type() == google::protobuf::FieldDescriptor::CPPTYPE_UINT32;
-    const uint32_t value = is_number ? part.GetReflection()->GetUInt32(part, &field) : 0;
-    level = std::max(level, LevelOfField(field.full_name(), value));
-  };
-  Walk(
-      message, [](const auto&) {}, raise);
-  return level;
-}
-
-Error Unsupported(const std::string& what) {
-  return {ErrorCode::kUnsupportedVersion,
-          what + "; a newer jangada-server wrote it: start this node with that version"};
-}
-
-Error Corrupt(const std::string& what) {
-  return {ErrorCode::kDataCorrupt, what + " is damaged: it cannot be decoded"};
-}
-
 /// A kind of topic from the future: its partitions would be run as what they are not.
 Status CheckKind(uint32_t kind, const char* what) {
   if (kind <= static_cast<uint32_t>(TopicKind::kGroups)) return {};
   return Unsupported(std::string(what) + " has a kind of topic that this program doesn't know");
-}
-
-Status CheckShape(const google::protobuf::Message& message, const char* what, uint32_t version) {
-  if (version == 0) return Corrupt(what);
-  if (version > kNewestFeatureLevel) {
-    return Unsupported(std::string(what) + " has feature level " + std::to_string(version) +
-                       ", and this program knows levels up to " +
-                       std::to_string(kNewestFeatureLevel));
-  }
-  if (HasUnknownFields(message)) {
-    return Unsupported(std::string(what) + " has a field or a kind that this program doesn't know");
-  }
-  if (LevelOf(message) > version) return Corrupt(what);
-  return {};
 }
 
 }  // namespace
@@ -405,13 +359,7 @@ Result<Bytes> EncodeFor(uint32_t feature_level, const Command& command) {
   std::visit([&out](const auto& body) { Write(body, &out); }, command.body);
   const auto* raise = std::get_if<SetFeatureLevel>(&command.body);
   const uint32_t level = std::max(LevelOf(out), raise == nullptr ? 0 : raise->level);
-  if (level > feature_level && raise == nullptr) {
-    return Error{ErrorCode::kFailedPrecondition,
-                 "this needs feature level " + std::to_string(level) +
-                     ", and the cluster still uses level " + std::to_string(feature_level) +
-                     ", so that its nodes can go back to an older program: run `jangada cluster "
-                     "finalize-upgrade`, then try again"};
-  }
+  if (level > feature_level && raise == nullptr) return NeedsFeatureLevel(level, feature_level);
   out.set_version(level);
   return Serialize(out);
 }
@@ -442,6 +390,11 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   for (const auto& [id, node] : metadata.nodes) ToProto(node, out.add_nodes());
   for (const auto& [name, topic] : metadata.topics) ToProto(*topic, out.add_topics());
   for (const Uuid& id : metadata.deleted_topics) ToProto(id, out.add_deleted_topics());
+  for (const auto& [id, topic] : metadata.trash) {
+    pb::TrashedTopic* to = out.add_trash();
+    ToProto(*topic, to->mutable_topic());
+    to->set_deleted_at_ms(*topic->deleted_at_ms);
+  }
   out.set_next_group(metadata.next_group);
   out.set_next_producer_id(metadata.next_producer_id);
   ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
@@ -474,9 +427,16 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
     }
     metadata.topics[topic->name] = std::move(topic);
   }
-  for (const pb::Uuid& id : in.deleted_topics()) {
-    metadata.deleted_topics.push_back(ReadUuid(id, &good));
+  for (const pb::TrashedTopic& from : in.trash()) {
+    TRY(CheckKind(from.topic().kind(), kWhat));
+    auto topic = std::make_shared<TopicInfo>(FromProto(from.topic(), &good));
+    topic->deleted_at_ms = from.deleted_at_ms();
+    if (!metadata.trash.emplace(topic->id, topic).second) return Corrupt(kWhat);
+    for (const PartitionInfo& partition : topic->partitions) {
+      metadata.trash_groups[partition.group] = {topic->id, partition.partition};
+    }
   }
+  metadata.deleted_topics = ReadUuids(in.deleted_topics(), &good);
   metadata.next_group = in.next_group();
   metadata.next_producer_id = in.next_producer_id();
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());

@@ -57,6 +57,7 @@ struct ReplicaChange {
 /// The operator removes a node: it gets no new replicas from here on.
 struct RemoveNode {
   NodeId node;
+  std::vector<Uuid> purge = {};  // topics in the trash that could not release it
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
 
@@ -76,6 +77,7 @@ struct CreateTopic {
   friend bool operator==(const CreateTopic&, const CreateTopic&) = default;
 };
 
+/// Erases a live topic.
 struct DeleteTopic {
   std::string name;
   Uuid id;
@@ -125,9 +127,37 @@ struct SetFeatureLevel {
   friend bool operator==(const SetFeatureLevel&, const SetFeatureLevel&) = default;
 };
 
+/// Moves a live topic into the trash, which frees its name.
+struct TrashTopic {
+  std::string name;
+  Uuid id;
+  int64_t deleted_at_ms = 0;
+  friend bool operator==(const TrashTopic&, const TrashTopic&) = default;
+};
+
+/// Makes a topic in the trash live again, under `name`.
+struct UndeleteTopic {
+  Uuid id;
+  std::string name;
+  friend bool operator==(const UndeleteTopic&, const UndeleteTopic&) = default;
+};
+
+/// Erases those of the topics that are in the trash; an error if none is.
+struct PurgeTopics {
+  std::vector<Uuid> ids;
+  friend bool operator==(const PurgeTopics&, const PurgeTopics&) = default;
+};
+
+/// Sets or unsets options of all nodes.
+struct AlterClusterConfigs {
+  std::map<std::string, std::optional<std::string>> changes;  // nullopt: unset
+  friend bool operator==(const AlterClusterConfigs&, const AlterClusterConfigs&) = default;
+};
+
 using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
                           CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
-                          ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel>;
+                          ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
+                          TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs>;
 
 /// One kCommand entry of group 0.
 struct Command {

@@ -98,4 +98,15 @@ Status CheckRemoval(NodeId node, const RemovalView& view) {
   return CheckController(node, view);
 }
 
+std::vector<Uuid> TrashBlockingRemoval(NodeId node, const RemovalView& view) {
+  const auto blocks = [&](const PartitionInfo& partition) {
+    return !CheckPartition(node, view, "", partition).ok();
+  };
+  std::vector<Uuid> ids;
+  for (const auto& [id, topic] : view.metadata.trash) {
+    if (std::any_of(topic->partitions.begin(), topic->partitions.end(), blocks)) ids.push_back(id);
+  }
+  return ids;
+}
+
 }  // namespace jangada::server

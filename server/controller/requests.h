@@ -38,6 +38,7 @@ struct CreateTopic : Repeatable<true> {  // by its id
   }
 };
 
+/// Into the trash, where the cluster has one.
 struct DeleteTopic : Repeatable<false> {
   std::string name;
   static void Fields(auto& m, auto& v) { v(m.name); }
@@ -101,14 +102,45 @@ struct CreateGroupsTopic : Repeatable<true> {
 };
 
 struct FinalizeUpgrade : Repeatable<true> {
+  static constexpr uint32_t kLevel = 2;
   static void Fields(auto&, auto&) {}
+};
+
+/// Deletes a live topic, bypassing the trash.
+struct EraseTopic : Repeatable<false> {
+  static constexpr uint32_t kLevel = kTrashFeatureLevel;
+  std::string name;
+  static void Fields(auto& m, auto& v) { v(m.name); }
+};
+
+struct UndeleteTopic : Repeatable<false> {
+  static constexpr uint32_t kLevel = kTrashFeatureLevel;
+  std::string name;
+  std::optional<Uuid> id;  // nullopt: the only deleted topic of that name
+  std::string new_name;    // empty: it keeps its name
+  static void Fields(auto& m, auto& v) { v(m.name), v(m.id), v(m.new_name); }
+};
+
+struct PurgeTopic : Repeatable<false> {
+  static constexpr uint32_t kLevel = kTrashFeatureLevel;
+  std::string name;
+  std::optional<Uuid> id;  // nullopt: every deleted topic of that name
+  static void Fields(auto& m, auto& v) { v(m.name), v(m.id); }
+};
+
+/// The node that sends it has checked keys and values.
+struct AlterClusterConfigs : Repeatable<false> {
+  static constexpr uint32_t kLevel = kClusterConfigFeatureLevel;
+  std::map<std::string, std::optional<std::string>> changes;
+  static void Fields(auto& m, auto& v) { v(m.changes); }
 };
 
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
 using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
                              AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
-                             SettleReplicas, CreateGroupsTopic, FinalizeUpgrade>;
+                             SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
+                             UndeleteTopic, PurgeTopic, AlterClusterConfigs>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done
@@ -129,5 +161,7 @@ Bytes EncodeAnswer(const Answer& answer);
 Result<Answer> DecodeAnswer(std::string_view bytes);
 
 bool IsRepeatable(const Request& request);
+/// Its kLevel, if it has one: a program of a lower feature level cannot decode it.
+uint32_t LevelOf(const Request& request);
 
 }  // namespace jangada::server::request

@@ -54,9 +54,18 @@ Error CannotFinalize(const UpgradeView& upgrade) {
           "the upgrade cannot be finalized yet, and nothing was changed: " + upgrade.hindrance};
 }
 
-bool IsOlderThanUpgrades(std::optional<NodeId> leader, const std::map<NodeId, NodeView>& nodes) {
+Error NeedsFeatureLevel(uint32_t needed, uint32_t present) {
+  return {ErrorCode::kFailedPrecondition,
+          "this needs feature level " + std::to_string(needed) +
+              ", and the cluster still uses level " + std::to_string(present) +
+              ", so that its nodes can go back to an older program: run `jangada cluster "
+              "finalize-upgrade`, then try again"};
+}
+
+bool IsOlderThan(uint32_t level, std::optional<NodeId> leader,
+                 const std::map<NodeId, NodeView>& nodes) {
   const auto known = leader ? nodes.find(*leader) : nodes.end();
-  return known != nodes.end() && known->second.condition.feature_level == kFirstFeatureLevel;
+  return known != nodes.end() && known->second.condition.feature_level < level;
 }
 
 std::map<NodeId, NodeView> KnownNodes(const Liveness& liveness, NodeId self, int64_t now_us) {

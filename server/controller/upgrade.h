@@ -20,8 +20,12 @@ UpgradeView ExamineUpgrade(const ClusterMetadata& metadata,
 /// The refusal where there is a hindrance.
 Error CannotFinalize(const UpgradeView& upgrade);
 
-/// The leader of the controller would not understand the request.
-bool IsOlderThanUpgrades(std::optional<NodeId> leader, const std::map<NodeId, NodeView>& nodes);
+/// The refusal of a change that a cluster of level `present` must not record.
+Error NeedsFeatureLevel(uint32_t needed, uint32_t present);
+
+/// The leader of the controller would not understand a request of that level.
+bool IsOlderThan(uint32_t level, std::optional<NodeId> leader,
+                 const std::map<NodeId, NodeView>& nodes);
 
 /// What this node knows of all nodes, itself included.
 std::map<NodeId, NodeView> KnownNodes(const Liveness& liveness, NodeId self, int64_t now_us);

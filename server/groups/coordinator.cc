@@ -81,6 +81,12 @@ void Coordinator::NoteUse(const Command& command) {
   }
 }
 
+void Coordinator::UpdateOptions(const GroupOptions& group, int64_t offsets_retention_ms) {
+  options_.group = group;
+  options_.offsets_retention_ms = offsets_retention_ms;
+  for (const auto& [id, live] : live_) live.group->set_options(group);
+}
+
 void Coordinator::OnLeaderReady() {
   size_t members = 0;
   for (const auto& [id, kept] : state_.groups()) {

@@ -247,7 +247,8 @@ void Coordinator::DropDeletedTopics() {
   if (metadata->version < state_.metadata_version()) return;  // what is missing there may be new
   if (metadata->version == metadata_looked_at_) return;
   std::set<Uuid> there;
-  for (const auto& [name, topic] : metadata->topics) there.insert(topic->id);
+  // Offsets of a topic in the trash stay, unseen, and come back with it.
+  for (const auto& topic : metadata->StoredTopics()) there.insert(topic->id);
   std::set<Uuid> gone;
   for (const auto& [id, kept] : state_.groups()) {
     for (const auto& [name, topic] : kept.topics) {

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "server/grpc/admin_service.h"
+#include "server/grpc/cluster_config_service.h"
 #include "server/grpc/group_lag_watch.h"
 #include "server/grpc/group_service.h"
 #include "server/grpc/log_service.h"
@@ -22,6 +23,7 @@
 #include "server/grpc/service_context.h"
 #include "server/grpc/status_service.h"
 #include "server/grpc/timer.h"
+#include "server/grpc/trash_service.h"
 #include "server/net/connection_acceptor.h"
 
 namespace jangada::server {
@@ -64,6 +66,8 @@ struct GrpcServer::Impl {
         admin_service(shared),
         group_service(shared),
         front({.name = "grpc", .answer = options.answer_to_others}) {
+    if (options.config_admin != nullptr) config_service.emplace(broker, *options.config_admin);
+    if (options.trash_admin != nullptr) trash_service.emplace(broker, *options.trash_admin);
     if (options.recovery != nullptr) recovery_service.emplace(broker, *options.recovery);
   }
 
@@ -71,6 +75,8 @@ struct GrpcServer::Impl {
   grpc_api::LogService log_service;
   grpc_api::AdminService admin_service;
   grpc_api::GroupService group_service;
+  std::optional<grpc_api::ClusterConfigService> config_service;
+  std::optional<grpc_api::TrashService> trash_service;
   std::optional<grpc_api::RecoveryService> recovery_service;
   std::unique_ptr<grpc::Service> status_service;
   ConnectionAcceptor front;
@@ -117,6 +123,8 @@ Status GrpcServer::Start(const std::string& address) {
   builder.RegisterService(&impl_->log_service);
   builder.RegisterService(&impl_->admin_service);
   builder.RegisterService(&impl_->group_service);
+  if (impl_->config_service) builder.RegisterService(&*impl_->config_service);
+  if (impl_->trash_service) builder.RegisterService(&*impl_->trash_service);
   if (impl_->recovery_service) builder.RegisterService(&*impl_->recovery_service);
   if (impl_->status_service) builder.RegisterService(impl_->status_service.get());
   impl_->server = builder.BuildAndStart();

@@ -1,5 +1,6 @@
 // The calls of the service Admin that concern the node that is asked and no other: its log level
 // and the options that it runs with. Never forwarded.
+#include "server/broker/config_admin.h"
 #include "server/config/log_level.h"
 #include "server/grpc/admin_service.h"
 #include "server/grpc/unary_call.h"
@@ -31,10 +32,14 @@ grpc::ServerUnaryReactor* AdminService::DescribeConfig(grpc::CallbackServerConte
                                                        v1::DescribeConfigResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeConfig, *context, kDefaultCallUs);
   response->set_node_id(shared_.broker.self().value());
+  OptionValues dynamic;
+  if (const ConfigAdmin* admin = shared_.options.config_admin) {
+    for (const auto& [option, source] : admin->DynamicOptions()) dynamic[option.key] = option.value;
+  }
   for (const NodeOption& option : shared_.options.config) {
     auto* to = response->add_options();
     to->set_key(option.key);
-    to->set_value(option.value);
+    to->set_value(dynamic.contains(option.key) ? dynamic.at(option.key) : option.value);
     to->set_default_value(option.default_value);
     to->set_unit(option.unit);
     to->set_help(option.help);

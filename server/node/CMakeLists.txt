@@ -1,15 +1,15 @@
 # The services of a node, composed. The simulator lives on them: they link no gRPC.
 jangada_library(jangada_node_services
-  SOURCES clock_watch.cc controller_recovery.cc controller_services.cc drain.cc local_recovery.cc node_services.cc
+  SOURCES clock_watch.cc controller_recovery.cc controller_services.cc drain.cc local_admin.cc local_recovery.cc node_services.cc
     peer_directory.cc peer_dispatcher.cc saved_identity.cc status_publisher.cc
-  PUBLIC jangada_broker jangada_data_folder jangada_storage
+  PUBLIC jangada_broker jangada_data_folder jangada_dynamic_config jangada_storage
   PRIVATE jangada_log)
 
 # The composition root: threads, files, ports.
 jangada_library(jangada_node
   SOURCES local_sampler.cc memory_trimmer.cc node.cc node_monitor.cc
   PUBLIC jangada_node_services
-  PRIVATE jangada_grpc jangada_http jangada_kafka jangada_monitoring jangada_threads jangada_peer jangada_log)
+  PRIVATE jangada_grpc jangada_http jangada_kafka jangada_log_level jangada_monitoring jangada_threads jangada_peer jangada_log)
 
 jangada_library(jangada_side_log SOURCES side_log.cc PUBLIC spdlog::spdlog)
 

@@ -11,10 +11,7 @@ namespace {
 /// applies all since the last checkpoint before it serves.
 constexpr size_t kCheckpointBytes = 256 << 10;
 
-constexpr int64_t kMinuteUs = 60'000'000;
-
-Controller::Options FrontOptions(const Config& config, const NodeInfo& self,
-                                 const NodeIdentity& identity,
+Controller::Options FrontOptions(const NodeInfo& self, const NodeIdentity& identity,
                                  const std::vector<SeedNode>& seed_nodes, uint64_t seed) {
   Controller::Options options;
   options.self = self;
@@ -23,8 +20,6 @@ Controller::Options FrontOptions(const Config& config, const NodeInfo& self,
     if (seed_node.node != self.id) options.first_peers.push_back(seed_node.node);
   }
   options.seed = seed;
-  options.finalize_upgrade_after_us =
-      config.cluster.finalize_upgrade_after_minutes * kMinuteUs;  // negative: never
   return options;
 }
 
@@ -37,11 +32,10 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
       identity_(identity),
       executor_(context.replicas.controller_host().shard()),
       liveness_(self.id),
-      controller_(FrontOptions(context.config, self, identity, seed_nodes, seed),
-                  {.executor = executor_,
-                   .transport = context.transport,
-                   .liveness = liveness_,
-                   .host = context.host}) {
+      controller_(FrontOptions(self, identity, seed_nodes, seed), {.executor = executor_,
+                                                                   .transport = context.transport,
+                                                                   .liveness = liveness_,
+                                                                   .host = context.host}) {
   reconciler_ = std::make_unique<Reconciler>(Reconciler::Options{.self = self.id},
                                              Reconciler::Context{.executor = executor_,
                                                                  .transport = context.transport,

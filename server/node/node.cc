@@ -12,9 +12,11 @@
 #include "base/log.h"
 #include "base/shard.h"
 #include "base/thread_executor.h"
+#include "server/config/log_level.h"
 #include "server/grpc/grpc_server.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
+#include "server/node/local_admin.h"
 #include "server/node/local_recovery.h"
 #include "server/node/local_sampler.h"
 #include "server/node/node_monitor.h"
@@ -37,6 +39,19 @@ uint64_t EntropySeed() {
 size_t ShardCount(const Config& config) {
   if (config.shards > 0) return static_cast<size_t>(config.shards);
   return std::max(1U, std::thread::hardware_concurrency());
+}
+
+/// The store takes 0 for "auto"; an operator who says 0 means "to the last byte".
+int64_t MinFreeBytes(const Config& config) {
+  const int64_t bytes = config.storage.min_free_bytes;
+  return bytes == Config::kAuto ? 0 : std::max<int64_t>(1, bytes);
+}
+
+void SetTopicDefaults(const Config::Kafka& config, kafka::HandlerContext& handlers) {
+  handlers.auto_create_topics = config.auto_create_topics;
+  handlers.default_partitions = static_cast<int32_t>(config.default_partitions);
+  handlers.default_replicas =
+      config.default_replicas == Config::kAuto ? 0 : static_cast<int32_t>(config.default_replicas);
 }
 
 std::vector<NodeOption> OptionsOf(const Config& config) {
@@ -62,6 +77,8 @@ struct Node::Impl {
   Status OpenDisk();
   Status OpenListeners();
   void BuildServices(std::vector<storage::GroupState> loaded);
+  /// Hands dynamic options to the parts that keep a copy. On the controller's shard.
+  void Reconfigure(const Config& before, const Config& now);
   void Stop();
 
   void StopShards();
@@ -84,6 +101,7 @@ struct Node::Impl {
   std::vector<std::unique_ptr<Shard>> shards;
   std::unique_ptr<NodeServices> services;
   std::unique_ptr<PeerTransport> transport;
+  std::unique_ptr<LocalAdmin> admin;
   std::unique_ptr<LocalRecovery> recovery;
   std::unique_ptr<NodeReporter> reporter;
   std::unique_ptr<GrpcServer> grpc;
@@ -108,6 +126,7 @@ void Node::Impl::StopShards() {
 Status Node::Impl::OpenDisk() {
   Random random(EntropySeed());
   TRY_ASSIGN(folder, storage::DataFolder::Open(config.data_dir, config.self(), Uuid::Make(random)));
+  TRY(CheckFeatureLevel(folder->meta()));
   // Before anything is made there: the disk that holds the log may not be mounted yet.
   TRY(storage::CheckLogIsThere(folder->meta(), !storage::RocksLogStore::IsIn(folder->log_path())));
   identity = std::make_unique<SavedIdentity>(*folder);
@@ -115,10 +134,7 @@ Status Node::Impl::OpenDisk() {
   storage::RocksOptions options;
   options.path = folder->log_path();
   options.disk_id = folder->meta().disk_id;
-  // The store takes 0 for "auto"; an operator who says 0 means "to the last byte".
-  options.min_free_bytes = config.storage.min_free_bytes == Config::kAuto
-                               ? 0
-                               : std::max<int64_t>(1, config.storage.min_free_bytes);
+  options.min_free_bytes = MinFreeBytes(config);
   TRY_ASSIGN(store, storage::RocksLogStore::Open(options, *writer));
   return {};
 }
@@ -134,7 +150,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .on_status_round = [this] { watch->Look(); },
       // Before that a node knows no topics and nodes, or old ones,
       // and a client that is told so may believe it for minutes.
-      .on_current = [this] { kafka_listener->Open(); }};
+      .on_current = [this] { kafka_listener->Open(); },
+      .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); }};
   for (size_t i = 0; i < ShardCount(config); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
@@ -147,6 +164,15 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                                                            .store = *store,
                                                            .transport = *transport,
                                                            .replicas = services->replicas()}));
+}
+
+void Node::Impl::Reconfigure(const Config& before, const Config& now) {
+  // Only on a change, so that `jangada log-level` outlasts changes of other options.
+  if (now.log.level != before.log.level) CHECK(ChangeLogLevel(now.log.level).ok());
+  store->SetMinFreeBytes(MinFreeBytes(now));
+  SetTopicDefaults(now.kafka, kafka_dispatcher->shared());
+  kafka_listener->SetConnectionLimits(now.kafka.max_connections,
+                                      now.kafka.max_connections_per_address);
 }
 
 Status Node::Impl::Start() {
@@ -181,6 +207,9 @@ Status Node::Impl::OpenListeners() {
   grpc_options.answer_to_others += "; Kafka clients go to " + config.kafka.listen.ToString() +
                                    ", browsers and probes to http://" +
                                    config.http.listen.ToString();
+  admin = std::make_unique<LocalAdmin>(config, *services);
+  grpc_options.config_admin = admin.get();
+  grpc_options.trash_admin = admin.get();
   recovery = std::make_unique<LocalRecovery>(LocalRecovery::Context{
       .self = config.self(),
       .identity = *identity,
@@ -190,13 +219,8 @@ Status Node::Impl::OpenListeners() {
   grpc = std::make_unique<GrpcServer>(services->broker(), grpc_options);
   TRY(grpc->Start(config.grpc.listen.ToString()));
 
-  kafka::KafkaOptions kafka_options;
-  kafka_options.auto_create_topics = config.kafka.auto_create_topics;
-  kafka_options.default_partitions = static_cast<int32_t>(config.kafka.default_partitions);
-  if (config.kafka.default_replicas != Config::kAuto) {
-    kafka_options.default_replicas = static_cast<int32_t>(config.kafka.default_replicas);
-  }
-  kafka_dispatcher = std::make_unique<kafka::Dispatcher>(services->broker(), kafka_options);
+  kafka_dispatcher = std::make_unique<kafka::Dispatcher>(services->broker());
+  SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;
   listener.max_request_bytes = static_cast<size_t>(config.kafka.max_request_bytes);

@@ -176,7 +176,7 @@ void NodeMonitor::MakeMetricsPage(Callback<HttpAnswer> done) {
   auto gathering = std::make_shared<Gathering>();
   gathering->done = std::move(done);
   gathering->asked_us = thread_.NowUs();
-  gathering->stats.per_partition = context_.config.metrics.per_partition;
+  gathering->stats.per_partition = context_.services.running_config()->metrics.per_partition;
   AskShards(gathering);
   gathering->timer =
       thread_.After(kScrapePatienceUs, [this, gathering] { FinishMetrics(gathering); });

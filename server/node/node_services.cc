@@ -12,6 +12,7 @@ namespace {
 
 /// Of group 0's log in one read.
 constexpr size_t kReadBytes = 1 << 20;
+constexpr int64_t kMinuteUs = 60'000'000;
 
 Endpoint Advertised(const Config::Listener& listener) {
   return listener.advertised.value_or(listener.listen);
@@ -36,6 +37,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
   network_ = &surroundings.network;
   on_status_round_ = surroundings.on_status_round;
   on_current_ = surroundings.on_current;
+  on_config_ = surroundings.on_config;
   replicas_ =
       std::make_unique<ReplicaManager>(ReplicaManager::Context{.config = config_,
                                                                .store = *store_,
@@ -138,11 +140,13 @@ void NodeServices::CheckIfInSyncAgain() {
       !controller_services_->controller().is_current())
     return;
   const ClusterMetadataPtr now = metadata_.Get();
+  const auto is_here = [&](const auto& group) {
+    const std::vector<NodeId>& replicas = now->FindGroup(group.first)->replicas;
+    return std::find(replicas.begin(), replicas.end(), config_.self()) != replicas.end();
+  };
   const auto here = static_cast<size_t>(
-      std::count_if(now->groups.begin(), now->groups.end(), [&](const auto& group) {
-        const std::vector<NodeId>& replicas = now->FindGroup(group.first)->replicas;
-        return std::find(replicas.begin(), replicas.end(), config_.self()) != replicas.end();
-      }));
+      std::count_if(now->groups.begin(), now->groups.end(), is_here) +
+      std::count_if(now->trash_groups.begin(), now->trash_groups.end(), is_here));
   replicas_->AreInSync(here, [this, next = GroupId(now->next_group)](bool whole) {
     if (!whole) return;
     store_->ForgetLostGroups(next, controller_shard(), [this](const Status& status) {
@@ -281,10 +285,34 @@ Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::strin
   return CheckMinInsyncReplicas(parsed.min_insync_replicas, replication_factor);
 }
 
+// These two do not use running_config(): a node may lead the controller before it is current.
+TrashPolicy NodeServices::CurrentTrashPolicy() const {
+  const RunningConfig config(config_, metadata_.Get()->cluster_configs);
+  const Executor& executor = replicas_->controller_host().shard();
+  return {.retention_ms = config.trash.retention_ms,
+          .min_free_bytes = config.trash.min_free_bytes,
+          .reserved_bytes = std::max<int64_t>(0, config.storage.min_free_bytes),
+          .now_ms = date_.NowMs(executor),
+          .clock_agreed = date_.IsAgreed(executor),
+          .nodes = broker_->Nodes()};
+}
+
+int64_t NodeServices::FinalizeUpgradeAfterUs() const {
+  const RunningConfig config(config_, metadata_.Get()->cluster_configs);
+  return config.cluster.finalize_upgrade_after_minutes * kMinuteUs;
+}
+
 void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
+  // First, before any part of this node uses the level. A full disk must not end the node here: an
+  // older program still stops at the record that raised the level, and the next version retries.
+  if (const Status saved = identity_.SaveFeatureLevel(metadata->feature_level); !saved.ok()) {
+    log::Warn("cannot record the feature level reason=\"{}\"", saved.error().message);
+  }
   metadata_.Set(metadata);
   controller_services_->NoteCurrency();
   FollowMetadata(*metadata);
+  // Not while history is replayed: values that were unset long ago would be in force again.
+  if (controller_services_->controller().is_current()) FollowClusterConfig();
   controller_services_->reconciler().OnMetadata(std::move(metadata));
 }
 
@@ -301,7 +329,7 @@ void NodeServices::FollowMetadata(const ClusterMetadata& next) {
   network_->SetPeers(peers_.Addresses());
   leaders_.EraseIf([&next](GroupId group) {
     return group.value() < next.next_group && group != kControllerGroup &&
-           !next.groups.contains(group);
+           next.FindGroup(group) == nullptr;
   });
   if (!in_cluster_ && next.nodes.contains(config_.self())) {
     in_cluster_ = true;
@@ -309,7 +337,20 @@ void NodeServices::FollowMetadata(const ClusterMetadata& next) {
   }
 }
 
+void NodeServices::FollowClusterConfig() {
+  const std::shared_ptr<const RunningConfig> before = running_config();
+  const auto now = std::make_shared<const RunningConfig>(config_, metadata_.Get()->cluster_configs);
+  if (now->overrides == before->overrides) return;
+  std::string text;
+  for (const auto& [key, value] : now->overrides) text += " " + key + "=" + value;
+  log::Info("options of the cluster are in force count={}{}", now->overrides.size(), text);
+  replicas_->UpdateGroupsConfig(now->groups);
+  if (on_config_) on_config_(*before, *now);
+  running_config_.store(now);
+}
+
 void NodeServices::OnCurrent() {
+  FollowClusterConfig();
   if (on_current_) on_current_();
 }
 

@@ -20,6 +20,7 @@
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
 #include "server/config/config.h"
+#include "server/config/dynamic_config.h"
 #include "server/node/clock_watch.h"
 #include "server/node/controller_services.h"
 #include "server/node/peer_directory.h"
@@ -43,6 +44,8 @@ class NodeServices final : public ReplicasObserver,
     /// Once, on the controller's executor, when this node has registered and knows all that the
     /// cluster had decided by then; may be empty.
     std::function<void()> on_current;
+    /// On the controller's executor, when running_config() has changed; may be empty.
+    std::function<void(const Config& before, const Config& now)> on_config = {};
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -59,6 +62,9 @@ class NodeServices final : public ReplicasObserver,
 
   /// `loaded`: what the store found at start.
   void Assemble(const Surroundings& surroundings, std::vector<storage::GroupState> loaded);
+  /// The options in force: this node's own, and from on_current on the cluster's over them. Any
+  /// thread.
+  std::shared_ptr<const RunningConfig> running_config() const { return running_config_.load(); }
   LocalBroker& broker() { return *broker_; }
   ReplicaManager& replicas() { return *replicas_; }
   const StatusPublisher& publisher() const { return *publisher_; }
@@ -93,12 +99,15 @@ class NodeServices final : public ReplicasObserver,
   bool HasReadyLeader(GroupId group) const override { return leaders_.Find(group).has_value(); }
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                               int32_t replication_factor) const override;
+  TrashPolicy CurrentTrashPolicy() const override;
+  int64_t FinalizeUpgradeAfterUs() const override;
   void OnRefused(const Error& error) override { Fatal(error); }
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
   void OnFatal(GroupId group, const Error& error) override { Fatal(error); }
 
   /// Nodes may have joined, moved or left.
   void FollowMetadata(const ClusterMetadata& metadata);
+  void FollowClusterConfig();
   void FindCluster();
   void StartController(const NodeIdentity& identity);
   void OnStatusRound();
@@ -125,7 +134,11 @@ class NodeServices final : public ReplicasObserver,
   PeerNetwork* network_ = nullptr;
   std::function<void()> on_status_round_;
   std::function<void()> on_current_;
+  std::function<void(const Config&, const Config&)> on_config_;
   std::atomic<bool> fatal_said_{false};
+
+  std::atomic<std::shared_ptr<const RunningConfig>> running_config_{
+      std::make_shared<const RunningConfig>(config_, OptionValues())};
 
   // In the order of construction; each outlives what stands below it.
   MetadataCache metadata_;

@@ -5,6 +5,20 @@
 #include <vector>
 
 namespace jangada::server {
+namespace {
+
+/// Programs of lower levels cannot read a `meta` that records a level.
+constexpr uint32_t kFirstRecordedLevel = 3;
+
+}  // namespace
+
+Status CheckFeatureLevel(const storage::DataFolderMeta& meta) {
+  if (meta.feature_level <= kNewestFeatureLevel) return {};
+  return Error{ErrorCode::kUnsupportedVersion,
+               "data_dir belongs to a cluster that uses feature level " +
+                   std::to_string(meta.feature_level) + ", and this program knows levels up to " +
+                   std::to_string(kNewestFeatureLevel) + "; start a newer jangada-server on it"};
+}
 
 SavedIdentity::SavedIdentity(storage::DataFolder& folder)
     : SavedIdentity(folder.meta(),
@@ -41,6 +55,15 @@ Status SavedIdentity::SaveCluster(const Uuid& cluster_id) {
   meta_ = std::move(next);
   const std::lock_guard lock(mutex_);
   identity_.cluster_id = cluster_id;
+  return {};
+}
+
+Status SavedIdentity::SaveFeatureLevel(uint32_t level) {
+  if (level < kFirstRecordedLevel || level <= meta_.feature_level) return {};
+  storage::DataFolderMeta next = meta_;
+  next.feature_level = level;
+  TRY(save_(next));
+  meta_ = std::move(next);
   return {};
 }
 

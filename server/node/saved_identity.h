@@ -10,6 +10,9 @@
 
 namespace jangada::server {
 
+/// kUnsupportedVersion: the folder is of a cluster whose feature level this program does not know.
+Status CheckFeatureLevel(const storage::DataFolderMeta& meta);
+
 class SavedIdentity final : public IdentityStore {
  public:
   /// Replaces what the folder says, synced before it returns.
@@ -24,6 +27,8 @@ class SavedIdentity final : public IdentityStore {
 
   Status SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) override;
   Status SaveCluster(const Uuid& cluster_id) override;
+  /// From now on a program that does not know `level` refuses the folder. Writes only if it rose.
+  Status SaveFeatureLevel(uint32_t level);
 
  private:
   const Save save_;

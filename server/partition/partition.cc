@@ -114,6 +114,12 @@ void Partition::UpdateConfig(const TopicConfig& config) {
   appended_since_check_ = true;
 }
 
+void Partition::UpdateTopic(const std::string& name, bool in_trash) {
+  where_.topic = name;
+  in_trash_ = in_trash;
+  if (in_trash) waiters_.WakeAll(FetchWaiters::Wake::kNotServing);
+}
+
 ReplicaCounters Partition::counters() const {
   ReplicaCounters counters = replica_.counters();
   counters.Add(fetched_);
@@ -127,14 +133,14 @@ ReplicaVitals Partition::vitals() const {
 }
 
 PartitionGauges Partition::gauges() const {
-  PartitionGauges gauges = GaugesOf(options_.where);
+  PartitionGauges gauges = GaugesOf(where_);
   gauges.log_start_offset = log_start_offset();
   gauges.high_watermark = high_watermark();
   return gauges;
 }
 
 PartitionView Partition::View() const {
-  PartitionView view = ViewOf(options_.where, options_.replica);
+  PartitionView view = ViewOf(where_, options_.replica);
   view.log_start_offset = log_start_offset();
   view.high_watermark = high_watermark();
   return view;

@@ -44,6 +44,7 @@ Error Partition::OutOfRange(int64_t offset) const {
 }
 
 void Partition::StartFetch(Fetch fetch) {
+  if (in_trash_) return fetch.done(Gone());
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
     return fetch.done(ready.error());
   }
@@ -77,6 +78,7 @@ void Partition::StartFetchBeyondEnd(Fetch fetch) {
 }
 
 void Partition::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
+  if (in_trash_) return fetch.done(Gone());
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
     return fetch.done(ready.error());
   }

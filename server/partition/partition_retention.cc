@@ -150,7 +150,7 @@ void Partition::JudgeRecords(AgeScan scan) {
 void Partition::EndRetention(int64_t offset, int64_t due_ms) {
   if (offset > state_.log_start_offset()) {
     log::Info("retention removes records group={} topic={} partition={} from={} to={}",
-              options_.replica.group.value(), options_.where.topic, options_.where.partition,
+              options_.replica.group.value(), where_.topic, where_.partition,
               state_.log_start_offset(), offset);
     retention_under_way_ = true;
     return ProposeTrim(offset, [this](const Result<int64_t>& trimmed) {

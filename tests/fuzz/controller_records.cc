@@ -39,6 +39,7 @@ void CheckMetadata(const ClusterMetadata& metadata) {
   CHECK(back.ok());
   CHECK(back->groups == metadata.groups && back->nodes == metadata.nodes);
   CHECK_EQ(back->topics.size(), metadata.topics.size());
+  CHECK_EQ(back->trash.size(), metadata.trash.size());
 }
 
 std::vector<NodeId> Nodes(std::initializer_list<int> ids) {
@@ -73,7 +74,13 @@ std::vector<record::Body> Story() {
           record::RemoveNode{NodeId(4)},
           record::ForgetNode{NodeId(4)},
           record::DeleteTopic{"t", IdOf(9)},
-          record::SetFeatureLevel{server::kNewestFeatureLevel}};
+          record::SetFeatureLevel{server::kNewestFeatureLevel},
+          record::CreateTopic{.name = "u", .id = IdOf(10), .assignment = {Nodes({1})}},
+          record::TrashTopic{"u", IdOf(10), 1},
+          record::UndeleteTopic{IdOf(10), "v"},
+          record::TrashTopic{"v", IdOf(10), 2},
+          record::AlterClusterConfigs{{{"log.level", "warn"}}},
+          record::PurgeTopics{{IdOf(10)}}};
 }
 
 const ClusterMetadata& SomeMetadata() {
@@ -175,6 +182,10 @@ std::vector<std::string> Seeds() {
   add(request::RegisterNode{});
   add(request::SettleReplicas{});
   add(request::FinalizeUpgrade{});
+  add(request::EraseTopic{});
+  add(request::UndeleteTopic{});
+  add(request::PurgeTopic{});
+  add(request::AlterClusterConfigs{});
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer(request::Refusal({})).view()));
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer({.value = 7, .version = 3}).view()));
   const std::vector<server::SeedDisk> seed_nodes = {{NodeId(1), {"h", 6092}, IdOf(1)}};

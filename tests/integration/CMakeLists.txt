@@ -37,6 +37,13 @@ add_test(NAME status_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/status_tes
 set_tests_properties(status_test PROPERTIES TIMEOUT 300 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
+# Deleted topics, options of the whole cluster, and copies through JSON: these run beside other tests.
+foreach(test trash_test cluster_config_test produce_json_test)
+  add_test(NAME ${test} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
+  set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS integration
+    ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+endforeach()
+
 # Disks that are lost for good.
 add_test(NAME recover_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/recover_test.py)
 set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration RUN_SERIAL TRUE

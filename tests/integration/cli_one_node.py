@@ -14,7 +14,7 @@ from harness import BIN, Cluster
 class OneNodeTest(CliTest):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(nodes=1))
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, settings=["trash.min_free_bytes=0"]))
         cls.cli = Cli(cls.cluster.addresses())
 
     # ---- topics ----
@@ -35,6 +35,21 @@ class OneNodeTest(CliTest):
         self.assertIn("deleted topic one", self.table("topic delete", "one"))
         self.json("topic delete", "two")
         self.assertNotIn("two", self.table("topic list"))
+
+    def test_topic_trash_undelete_purge(self):
+        for run in (self.table, self.json):
+            name = self.topic()
+            run("topic delete", name)
+            self.assertIn(name, str(run("topic trash")))
+            run("topic undelete", name)
+            run("topic delete", name)
+            run("topic purge", name)
+            self.refused(3, "the trash holds no topic", "topic", "undelete", name)
+
+    def test_config_set_list_unset(self):
+        self.assertEqual(self.both("config set", "groups.max_members=7")[1]["set"], {"groups.max_members": "7"})
+        self.assertRegex(self.both("config list")[0], r"groups.max_members +7 +cluster")
+        self.assertEqual(self.both("config unset", "groups.max_members")[1]["unset"], ["groups.max_members"])
 
     def test_topic_create_may_be_tried_out(self):
         self.assertFalse(self.json("topic create", "dry", "--dry-run")[0]["created"])
@@ -396,6 +411,9 @@ class OneNodeTest(CliTest):
     def test_destroying_asks_on_a_terminal(self):
         name = self.topic()
         kept = self.cli.on_a_terminal("topic", "delete", name, typed=b"n\n")
+        self.assertIn("undelete` works for 24h, while the disks have space)? [y/N]", kept.out)
+        self.assertEqual(kept.code, 5, kept)
+        kept = self.cli.on_a_terminal("topic", "delete", name, "--purge", typed=b"n\n")
         self.assertIn("permanently? [y/N]", kept.out)
         self.assertEqual(kept.code, 5, kept)
         self.assertIn(name, self.table("topic list"))

@@ -77,6 +77,9 @@ class ReleasedDataTest(UpgradeTest):
             found[topic] = hashlib.sha256(b"".join(lines)).hexdigest()
         return found
 
+    def meta_versions(self) -> set[int]:
+        return {int.from_bytes((node.data / "meta").read_bytes()[12:16]) for node in self.cluster.members.values()}
+
     def expected(self, name: str) -> Any:
         return json.loads((DATA / f"{name}.json").read_text())
 
@@ -102,7 +105,10 @@ class ReleasedDataTest(UpgradeTest):
         self.check_topics()
         self.check_groups()
         self.wait_for_upgrade()
+        self.assertEqual(self.json("topic", "trash"), {"topics": [], "retention_ms": 0})
+        self.assertEqual(self.meta_versions(), {1})
         self.assertIn("feature level 3\n", self.do("cluster", "finalize-upgrade"))
+        harness.wait_until(lambda: self.meta_versions() == {2}, 30, "folders that older programs refuse")
         self.cluster.stop()
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
@@ -140,6 +146,8 @@ class RollingUpgradeTest(UpgradeTest):
         self.do("partition", "move", name, "0", "--replicas", "1,2,3", "--wait")
         self.do("partition", "move", name, "0", "--replicas", "2,3", "--wait")
         self.do("topic", "delete", name, "--yes")
+        self.do("topic", "create", name)
+        self.do("topic", "delete", name, "--yes", "--purge")
 
     def test_nodes_are_upgraded_taken_back_and_upgraded_for_good(self) -> None:
         producers = [harness.Producer(self.cluster, "load", numbered(name), RATE, self.folder / "load", name,
@@ -152,6 +160,8 @@ class RollingUpgradeTest(UpgradeTest):
             if node < 3:
                 self.refused_upgrade("node 3 still runs an older program")
             self.change_something(f"up-{node}")
+            refused = Cli(self.cluster.address(1)).run("config", "set", "log.level=warn")
+            self.assertIn("needs feature level 3", refused.err)
         self.wait_for_upgrade()
         for node in (3, 1, 2):
             self.change(node, self.old)
@@ -162,12 +172,12 @@ class RollingUpgradeTest(UpgradeTest):
         self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": 3})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
 
-        # By what its own folder says; and by the others, where it was killed before that was written.
-        with self.assertRaisesRegex(RuntimeError, "has version 3, known is 1; a newer jangada-server wrote it"):
+        # By what its own folder says, before it opens the log: after a clean stop, and after a kill.
+        with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
             self.cluster.restart(2, self.old)
         self.change(2, self.new)
         self.cluster.kill(3)
-        with self.assertRaisesRegex(RuntimeError, "knows feature levels up to 1, and this cluster uses level 3"):
+        with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
             self.cluster.restart(3, self.old)
         self.change(3, self.new)
         self.change_something("after")

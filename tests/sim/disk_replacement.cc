@@ -126,11 +126,11 @@ std::string DiskReplacement::WhyNotRemoved() const {
     return std::find(nodes.begin(), nodes.end(), *node_) != nodes.end();
   };
   const server::ClusterMetadataPtr metadata = cluster_.Metadata();
-  for (const auto& [name, topic] : metadata->topics) {
+  for (const auto& topic : metadata->StoredTopics()) {
     for (const server::PartitionInfo& partition : topic->partitions) {
       const bool is_replica = has_it(partition.replicas);
       if (!is_replica && !has_it(partition.leaving)) continue;
-      return (is_replica ? ": it is a replica of " : ": it is leaving ") + name + "/" +
+      return (is_replica ? ": it is a replica of " : ": it is leaving ") + topic->name + "/" +
              std::to_string(partition.partition) + cluster_.Describe(partition.group);
     }
   }
@@ -153,11 +153,11 @@ std::string DiskReplacement::WhyNotWhole() const {
   if (members.IsJoint() || !members.Contains(*node_) || members.voters.size() < wanted) {
     return "is not a member of group 0" + cluster_.Describe(kControllerGroup);
   }
-  for (const auto& [name, topic] : metadata->topics) {
+  for (const auto& topic : metadata->StoredTopics()) {
     for (const server::PartitionInfo& partition : topic->partitions) {
       const int32_t wanted_replicas = server::ReplicationFactorOf(*topic, partition);
       if (partition.replicas.size() < static_cast<size_t>(wanted_replicas)) {
-        return "is not used yet for " + name + "/" + std::to_string(partition.partition) +
+        return "is not used yet for " + topic->name + "/" + std::to_string(partition.partition) +
                ", which lacks a replica";
       }
     }

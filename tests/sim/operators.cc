@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "server/broker/local_broker.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/nemesis.h"
@@ -67,12 +68,23 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
   return true;
 }
 
-/// Topics that no client uses come, grow and go, so that groups begin and end among all the rest.
+/// Topics that no client uses come, grow, go and come back, so that groups begin and end among all
+/// the rest.
 void Nemesis::ChurnTopics(Random random) {
   const std::string name = "churn-" + std::to_string(random.Below(3));
   const NodeId any = OneOf(cluster_.ids(), random);
-  const auto topic = cluster_.Metadata()->FindTopic(name);
-  if (topic == nullptr) {
+  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
+  const auto topic = metadata->FindTopic(name);
+  if (topic == nullptr && !metadata->trash.empty() && random.Chance(1, 2)) {
+    const auto deleted = server::TrashByAge(*metadata).back();
+    const server::request::UndeleteTopic request{{}, deleted->name, deleted->id, name};
+    AskAdmin(
+        any,
+        [request](server::Broker& broker, Callback<Status> reply) {
+          dynamic_cast<server::LocalBroker&>(broker).Submit(request, std::move(reply));
+        },
+        Rare::kTopicUndeleted);
+  } else if (topic == nullptr) {
     server::CreateTopic request;
     request.name = name;
     request.partitions = static_cast<int32_t>(1 + random.Below(2));

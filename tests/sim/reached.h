@@ -54,6 +54,7 @@ enum class Rare : uint8_t {
   kReadOutOfRange,
   kProducerExpired,
   kTopicDeleted,
+  kTopicUndeleted,
   kPartitionMoved,
   kConfigAltered,
   // consumer groups
@@ -125,6 +126,7 @@ inline constexpr std::array<const char*, static_cast<size_t>(Rare::kCount)> kRar
     "reads below the log's start refused",
     "producers expired",
     "topics deleted",
+    "topics undeleted",
     "partitions moved",
     "settings of topics changed",
     "rebalances of groups completed",

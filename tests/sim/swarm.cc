@@ -271,6 +271,9 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   // Of a stream of its own: what is drawn above stays as it was before there were such clients.
   Random later(seed * 0x9e3779b97f4a7c15 + 0x6d657461);
   swarm.metadata_clients = later.Chance(1, 2) ? 0 : static_cast<int>(1 + later.Below(2));
+  // Deleted topics are erased at once, or while faults strike, or stay to the end of the run.
+  const uint64_t trash = later.Below(3);
+  if (trash < 2) swarm.config.trash.retention_ms = trash == 0 ? 0 : LogUniform(later, 500, 8'000);
   ChooseGroups(Random(seed * 0x9e3779b97f4a7c15 + 0x67726f757073), faults, &swarm);
   return swarm;
 }

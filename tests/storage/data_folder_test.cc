@@ -49,12 +49,14 @@ TEST_F(DataFolderTest, WhatWasSavedIsThereAtTheNextStart) {
     ASSERT_TRUE(folder.ok());
     DataFolderMeta meta = (*folder)->meta();
     meta.cluster_id = cluster;
+    meta.feature_level = 7;
     meta.seed_disks = std::string("\0\x01 founders", 11);
     ASSERT_TRUE((*folder)->Save(meta).ok());
   }
   auto again = Open(3);
   ASSERT_TRUE(again.ok());
   EXPECT_EQ((*again)->meta().cluster_id, cluster);
+  EXPECT_EQ((*again)->meta().feature_level, 7u);
   EXPECT_EQ((*again)->meta().seed_disks, std::string("\0\x01 founders", 11));
 }
 

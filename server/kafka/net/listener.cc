@@ -66,6 +66,8 @@ struct Listener::Impl {
   std::mutex mutex;  // guards the rest
   std::condition_variable changed;
   int64_t connections = 0;
+  int64_t max_connections = options.max_connections;
+  int64_t max_connections_per_address = options.max_connections_per_address;
   int64_t refused = 0;
   struct Address {
     int64_t connections = 0;
@@ -112,8 +114,7 @@ std::shared_ptr<MemoryBudget> Listener::Impl::Enter(const std::string& address) 
   const std::lock_guard lock(mutex);
   const auto known = by_address.find(address);
   const int64_t from_there = known == by_address.end() ? 0 : known->second.connections;
-  const bool room =
-      connections < options.max_connections && from_there < options.max_connections_per_address;
+  const bool room = connections < max_connections && from_there < max_connections_per_address;
   if (!room) {
     // The first of a row is worth a line; a herd of them is not.
     if (refused++ == 0) {
@@ -241,6 +242,12 @@ void Listener::AwaitShutdown(int64_t grace_us) {
     idle.get_future().wait();
     group->Close();
   }
+}
+
+void Listener::SetConnectionLimits(int64_t total, int64_t per_address) {
+  const std::lock_guard lock(impl_->mutex);
+  impl_->max_connections = total;
+  impl_->max_connections_per_address = per_address;
 }
 
 int64_t Listener::connections() const {

@@ -13,7 +13,8 @@ inline Command WholeTable() {
           .about = "",
           .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
                        ClusterCommands(), PartitionCommands(), GroupCommands(), NodeCommands(),
-                       LogLevelRow(), WaitRow(), RecoverRow(), BenchCommands(), ProfileCommands()}};
+                       ConfigCommands(), LogLevelRow(), WaitRow(), RecoverRow(), BenchCommands(),
+                       ProfileCommands()}};
 }
 
 /// Every command and group below `group`, with its path.

@@ -92,14 +92,18 @@ class TestNode final : public ControllerHost {
  public:
   TestNode(int id, FakeExecutor& executor, FakeNetwork& network, SharedLog& log,
            std::set<GroupId>& ready, int64_t finalize_upgrade_after_us)
-      : id(id), liveness(NodeId(id)), ready_(ready), network_(network), log_(log) {
+      : id(id),
+        liveness(NodeId(id)),
+        ready_(ready),
+        network_(network),
+        log_(log),
+        finalize_upgrade_after_us_(finalize_upgrade_after_us) {
     transport_ = std::make_unique<FakeTransport>(NodeId(id), network);
     Controller::Options options;
     options.self = MakeNode(id);
     options.seed_disks = MakeSeedNodes({1, 2, 3});
     options.first_peers = Nodes({1, 2, 3});
     options.seed = static_cast<uint64_t>(id);
-    options.finalize_upgrade_after_us = finalize_upgrade_after_us;
     controller = std::make_unique<Controller>(
         options, Controller::Context{executor, *transport_, liveness, *this});
     machine = std::make_unique<ControllerMachine>(*controller);
@@ -131,12 +135,15 @@ class TestNode final : public ControllerHost {
     }
     return {};
   }
+  TrashPolicy CurrentTrashPolicy() const override { return trash; }
+  int64_t FinalizeUpgradeAfterUs() const override { return finalize_upgrade_after_us_; }
   void OnRefused(const Error& error) override { refused = error; }
 
   const int id;
   Liveness liveness;
   ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
   std::optional<Error> refused;
+  TrashPolicy trash;
   std::optional<uint64_t> current_with;  // the metadata that was there when OnCurrent was called
   mutable int32_t validated_factor = 0;  // of the configs that came last
   std::unique_ptr<Controller> controller;
@@ -146,6 +153,7 @@ class TestNode final : public ControllerHost {
   std::set<GroupId>& ready_;
   FakeNetwork& network_;
   SharedLog& log_;
+  const int64_t finalize_upgrade_after_us_;
   std::unique_ptr<FakeTransport> transport_;
   std::unique_ptr<FakeGroup> group_;
 };

@@ -131,6 +131,20 @@ TEST_F(ReconcilerTest, ADeletedTopicIsErased) {
   EXPECT_EQ(host_.TakeLog(), (Log{"bootstrap t/0", "erase 1"}));
 }
 
+TEST_F(ReconcilerTest, ATopicInTheTrashRunsUntilItIsPurged) {
+  const record::CreateTopic topic = MakeTopic("t", {Nodes({1, 2, 3})});
+  MustApply(record::SetFeatureLevel{kTrashFeatureLevel}, &metadata_);
+  MustApply(topic, &metadata_);
+  Make({GroupId(1)});
+  ApplyRecord(record::TrashTopic{"t", topic.id, 1});
+  EXPECT_EQ(host_.TakeLog(), Log{"start t/0"});
+  ApplyRecord(record::UndeleteTopic{topic.id, "u"});
+  ApplyRecord(record::TrashTopic{"u", topic.id, 2});
+  EXPECT_EQ(host_.TakeLog(), (Log{"config 1", "config 1"}));
+  ApplyRecord(record::PurgeTopics{{topic.id}});
+  EXPECT_EQ(host_.TakeLog(), Log{"erase 1"});
+}
+
 TEST_F(ReconcilerTest, ATopicDeletedAndMadeAnewWhileThisNodeWasDownIsErasedAndBootstrapped) {
   MustApply(MakeTopic("t", {Nodes({1, 2, 3})}), &metadata_);
   MustApply(record::DeleteTopic{"t", metadata_.FindTopic("t")->id}, &metadata_);

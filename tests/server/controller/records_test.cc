@@ -21,7 +21,7 @@ std::vector<record::Body> EveryKind() {
   return {record::FoundCluster{MakeUuid(1), MakeSeedNodes({1, 2, 3})},
           record::RegisterNode{node},
           record::AdmitNode{NodeId(4)},
-          record::RemoveNode{NodeId(5)},
+          record::RemoveNode{NodeId(5), {MakeUuid(5)}},
           record::ForgetNode{NodeId(6)},
           create,
           record::DeleteTopic{"orders", MakeUuid(2)},
@@ -31,7 +31,11 @@ std::vector<record::Body> EveryKind() {
               {{GroupId(9), 3, Nodes({2, 1})}, {GroupId(1), 1, Nodes({3}), true, true}}},
           record::SettleReplicas{GroupId(1ULL << 40), 12},
           record::AllotProducerIds{1000},
-          record::SetFeatureLevel{kNewestFeatureLevel}};
+          record::SetFeatureLevel{kNewestFeatureLevel},
+          record::TrashTopic{"orders", MakeUuid(6), 1234},
+          record::UndeleteTopic{MakeUuid(7), "again"},
+          record::PurgeTopics{{MakeUuid(8), MakeUuid(9)}},
+          record::AlterClusterConfigs{{{"a", "b"}, {"c", std::nullopt}}}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

@@ -28,7 +28,11 @@ TEST(Requests, EveryKindSurvivesItsBytesAndMutilatedOnesAreRefused) {
       request::RegisterNode{{}, MakeNode(6, "rack")},
       request::SettleReplicas{{}, GroupId(7), 8},
       request::CreateGroupsTopic{{}, MakeUuid(9), 16},
-      request::FinalizeUpgrade()};
+      request::FinalizeUpgrade(),
+      request::EraseTopic{{}, "t"},
+      request::UndeleteTopic{{}, "t", MakeUuid(2), "u"},
+      request::PurgeTopic{{}, "t", std::nullopt},
+      request::AlterClusterConfigs{{}, alter.changes}};
   ASSERT_EQ(requests.size(), std::variant_size_v<request::Request>);
   for (size_t i = 0; i < requests.size(); ++i) {
     ASSERT_EQ(requests[i].index(), i);

@@ -38,5 +38,20 @@ TEST(SavedIdentity, SeedNodesAndClusterComeBackAfterARestart) {
   std::filesystem::remove_all(root);
 }
 
+TEST(SavedFeatureLevel, IsWrittenWhenItRisesAndKeepsOlderProgramsOut) {
+  std::vector<storage::DataFolderMeta> saved;
+  SavedIdentity identity({}, [&](const storage::DataFolderMeta& meta) {
+    saved.push_back(meta);
+    return Status();
+  });
+  for (const uint32_t level : {1U, 2U, 3U, 3U, 1U, kNewestFeatureLevel + 1}) {
+    ASSERT_TRUE(identity.SaveFeatureLevel(level).ok());
+  }
+  ASSERT_EQ(saved.size(), 2u);
+  EXPECT_EQ(saved[0].feature_level, 3u);
+  EXPECT_TRUE(CheckFeatureLevel(saved[0]).ok());
+  EXPECT_FALSE(CheckFeatureLevel(saved[1]).ok());
+}
+
 }  // namespace
 }  // namespace jangada::server

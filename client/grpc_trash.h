@@ -1,0 +1,37 @@
+// The calls of the service Trash (trash.proto), at any node. Blocks; one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+
+namespace jangada::client {
+
+struct TrashView {
+  struct Topic {
+    std::string name;
+    std::string id;
+    int32_t partitions = 0;
+    int32_t replicas = 0;
+    int64_t deleted_at_ms = 0;
+  };
+  std::vector<Topic> topics;  // oldest first
+  int64_t retention_ms = 0;   // 0: deleted topics are erased at once
+};
+
+/// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
+struct TrashCalls {
+  Result<TrashView> List() const;
+  /// `id` and `new_name` may be empty.
+  Status Undelete(const std::string& name, const std::string& id,
+                  const std::string& new_name) const;
+  Status Purge(const std::string& name, const std::string& id) const;
+  Status Erase(const std::string& name) const;
+
+  std::vector<std::string> nodes;  // host:port; at least one
+  int64_t timeout_ms = 0;          // of each call
+};
+
+}  // namespace jangada::client

@@ -1,0 +1,24 @@
+// ConfigAdmin: what an API asks about the options that change while nodes run
+// (server/config/dynamic_config.h). Any thread; `done` runs on an unspecified one. Errors: those of
+// Broker's cluster calls, and of cluster_config.proto.
+#pragma once
+
+#include <vector>
+
+#include "base/callback.h"
+#include "base/result.h"
+#include "server/config/dynamic_config.h"
+
+namespace jangada::server {
+
+class ConfigAdmin {
+ public:
+  virtual ~ConfigAdmin() = default;
+  /// As they are in force on this node.
+  virtual std::vector<DynamicOption> DynamicOptions() const = 0;
+  /// kUnavailable while this node may not know what the cluster has set.
+  virtual Status CheckCurrent() const = 0;
+  virtual void AlterClusterConfig(const OptionChanges& changes, Callback<Status> done) = 0;
+};
+
+}  // namespace jangada::server

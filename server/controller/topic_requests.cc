@@ -1,0 +1,269 @@
+// Where topics are created, grown, altered, moved, deleted and undeleted: the controller's leader
+// checks each such request against its metadata and plans the record for it. placement.h chooses
+// the nodes; apply_record.cc makes the record's change on every node. Runs on group 0's shard.
+#include <algorithm>
+#include <utility>
+
+#include "server/controller/apply_record.h"
+#include "server/controller/controller_leader.h"
+#include "server/controller/placement.h"
+#include "server/controller/trash.h"
+
+namespace jangada::server {
+namespace {
+
+using TopicPtr = std::shared_ptr<const TopicInfo>;
+
+constexpr int32_t kGroupsReplicas = 3;  // of the shards of consumer groups, where there are so many
+
+std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
+
+Error Invalid(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
+
+/// What nobody may do to the topic of the consumer groups.
+Error OwnTopic(std::string sentence) { return {ErrorCode::kPermissionDenied, std::move(sentence)}; }
+
+Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
+
+Result<TopicPtr> FindTopic(const ClusterMetadata& metadata, const std::string& name) {
+  TopicPtr topic = metadata.FindTopic(name);
+  if (topic) return topic;
+  return Error{ErrorCode::kUnknownTopic, "there is no topic '" + name + "'"};
+}
+
+/// An earlier attempt made the topic of that id, whether it is still there or was deleted since:
+/// whatever would speak against it now is no refusal.
+bool WasMadeBefore(const ClusterMetadata& metadata, const std::string& name, const Uuid& id) {
+  const TopicPtr topic = metadata.FindTopic(name);
+  return (topic && topic->id == id) || metadata.WasDeleted(id);
+}
+
+/// Changes nothing where it was made before.
+record::Body SameAgain(const std::string& name, const Uuid& id) {
+  record::CreateTopic body;
+  body.name = name;
+  body.id = id;
+  return body;
+}
+
+bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+Result<TopicPtr> FindTopicToDelete(const ClusterMetadata& metadata, const std::string& name) {
+  TRY_ASSIGN(TopicPtr topic, FindTopic(metadata, name));
+  if (topic->kind != TopicKind::kGroups) return topic;
+  return OwnTopic("the topic '" + name +
+                  "' holds the consumer groups and cannot be deleted; delete single groups");
+}
+
+Status CheckNotInternal(const std::string& name) {
+  if (name != kGroupsTopic) return {};
+  return OwnTopic("the topic '" + name +
+                  "' is internal: it is created at the first use of consumer groups");
+}
+
+/// At least one.
+Result<std::vector<Uuid>> FindInTrash(const ClusterMetadata& metadata, const std::string& name,
+                                      const std::optional<Uuid>& wanted) {
+  std::vector<Uuid> ids;
+  for (const auto& [id, topic] : metadata.trash) {
+    if (topic->name == name && (!wanted || id == *wanted)) ids.push_back(id);
+  }
+  if (!ids.empty()) return ids;
+  return Error{ErrorCode::kNotFound, "the trash holds no topic '" + name + "'" +
+                                         (wanted ? " with that id" : "") +
+                                         "; `jangada topic trash` shows what it holds"};
+}
+
+}  // namespace
+
+/// Whether the cluster bears so many partitions more. Those in the trash do not count: they are
+/// purged to make space (trash.h).
+Status ControllerLeader::CheckRoomFor(size_t partitions) const {
+  size_t present = metadata().groups.size();
+  for (const Assignment& assignment : state_->assignments_under_way) present += assignment.size();
+  if (present + partitions <= kMaxPartitionsOfCluster) return {};
+  return Invalid("a cluster can have at most " + std::to_string(kMaxPartitionsOfCluster) +
+                 " partitions; this one has " + std::to_string(present) +
+                 ": delete topics, or give new ones fewer partitions");
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request) const {
+  TRY(CheckTopicName(request.name));
+  if (WasMadeBefore(metadata(), request.name, request.id))
+    return SameAgain(request.name, request.id);
+  if (metadata().FindTopic(request.name)) {
+    return Error{ErrorCode::kAlreadyExists,
+                 "topic '" + request.name +
+                     "' already exists; choose another name, or use the one that is there"};
+  }
+  TRY(CheckNotInternal(request.name));
+  const int32_t replication_factor = request.assignment.empty()
+                                         ? request.replication_factor
+                                         : static_cast<int32_t>(request.assignment.front().size());
+  TRY(context_.host.ValidateTopicConfigs(request.configs, replication_factor));
+  record::CreateTopic body;
+  body.name = request.name;
+  body.id = request.id;
+  body.replication_factor = replication_factor;
+  body.configs = request.configs;
+  if (request.assignment.empty()) {
+    if (request.partitions > static_cast<int32_t>(kMaxPartitionsPerTopic)) {
+      return Invalid("a topic can have at most " + std::to_string(kMaxPartitionsPerTopic) +
+                     " partitions");
+    }
+    TRY(CheckRoomFor(static_cast<size_t>(std::max(request.partitions, 0))));
+    TRY_ASSIGN(body.assignment,
+               PlacePartitions(metadata(), FitCandidates(), request.partitions,
+                               request.replication_factor, state_->assignments_under_way));
+    return record::Body(std::move(body));
+  }
+  TRY(CheckRoomFor(request.assignment.size()));
+  for (const std::vector<NodeId>& replicas : request.assignment) {
+    TRY(CheckReplicas(metadata(), replicas));
+    if (replicas.size() != request.assignment.front().size()) {
+      return Invalid("every partition of a topic must have the same number of replicas");
+    }
+  }
+  body.assignment = request.assignment;
+  return record::Body(std::move(body));
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::CreateGroupsTopic& request) const {
+  if (WasMadeBefore(metadata(), kGroupsTopic, request.id))
+    return SameAgain(kGroupsTopic, request.id);
+  if (metadata().FindTopic(kGroupsTopic)) {
+    return Error{ErrorCode::kAlreadyExists,
+                 std::string("topic '") + kGroupsTopic + "' already exists"};
+  }
+  record::CreateTopic body;
+  body.name = kGroupsTopic;
+  body.id = request.id;
+  body.kind = TopicKind::kGroups;
+  // Seed nodes count from the beginning: whoever asks while they start must wait for them.
+  const auto nodes = std::count_if(metadata().nodes.begin(), metadata().nodes.end(),
+                                   [](const auto& node) { return !node.second.removing; });
+  body.replication_factor = std::clamp(static_cast<int32_t>(nodes), 1, kGroupsReplicas);
+  TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
+                                              body.replication_factor));
+  return record::Body(std::move(body));
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::DeleteTopic& request) const {
+  const TrashPolicy policy = context_.host.CurrentTrashPolicy();
+  if (metadata().feature_level < kTrashFeatureLevel || policy.retention_ms == 0) {
+    return Plan(request::EraseTopic{{}, request.name});
+  }
+  TRY_ASSIGN(const TopicPtr topic, FindTopicToDelete(metadata(), request.name));
+  return record::Body(record::TrashTopic{topic->name, topic->id, policy.now_ms});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::EraseTopic& request) const {
+  TRY_ASSIGN(const TopicPtr topic, FindTopicToDelete(metadata(), request.name));
+  return record::Body(record::DeleteTopic{topic->name, topic->id});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::UndeleteTopic& request) const {
+  TRY_ASSIGN(const std::vector<Uuid> ids, FindInTrash(metadata(), request.name, request.id));
+  if (ids.size() > 1) {
+    return NotNow("the trash holds " + std::to_string(ids.size()) + " topics called '" +
+                  request.name + "'; choose one of `jangada topic trash` with --id");
+  }
+  const std::string& name = request.new_name.empty() ? request.name : request.new_name;
+  TRY(CheckTopicName(name));
+  TRY(CheckNotInternal(name));
+  TRY(CheckRoomFor(metadata().trash.at(ids.front())->partitions.size()));
+  return record::Body(record::UndeleteTopic{ids.front(), name});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::PurgeTopic& request) const {
+  TRY_ASSIGN(std::vector<Uuid> ids, FindInTrash(metadata(), request.name, request.id));
+  return record::Body(record::PurgeTopics{std::move(ids)});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& request) const {
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
+  if (topic->kind == TopicKind::kGroups) {
+    return OwnTopic("the partitions of '" + request.topic +
+                    "' cannot be increased: consumer groups would lose their place");
+  }
+  const auto present = static_cast<int32_t>(topic->partitions.size());
+  if (request.total <= present) {
+    return Invalid("topic '" + request.topic + "' has " + std::to_string(present) +
+                   " partitions: the new number must be greater");
+  }
+  if (request.total > static_cast<int32_t>(kMaxPartitionsPerTopic)) {
+    return Invalid("a topic can have at most " + std::to_string(kMaxPartitionsPerTopic) +
+                   " partitions");
+  }
+  TRY(CheckRoomFor(static_cast<size_t>(request.total - present)));
+  record::AddPartitions body;
+  body.topic = topic->name;
+  body.topic_id = topic->id;
+  body.first = present;
+  if (request.assignment.empty()) {
+    TRY_ASSIGN(body.assignment,
+               PlacePartitions(metadata(), FitCandidates(), request.total - present,
+                               topic->replication_factor, state_->assignments_under_way));
+    return record::Body(std::move(body));
+  }
+  if (request.assignment.size() != static_cast<size_t>(request.total - present)) {
+    return Invalid(std::to_string(request.total - present) +
+                   " partitions are new, and replicas of " +
+                   std::to_string(request.assignment.size()) + " are named: name those of each");
+  }
+  for (const std::vector<NodeId>& replicas : request.assignment) {
+    if (replicas.size() != static_cast<size_t>(topic->replication_factor)) {
+      return Invalid("topic '" + request.topic + "' has " +
+                     std::to_string(topic->replication_factor) +
+                     " replicas of each partition: name as many nodes");
+    }
+    TRY(CheckReplicas(metadata(), replicas));
+    const auto lives = [this](NodeId node) {
+      return context_.liveness.IsLive(node, context_.executor.NowUs());
+    };
+    if (std::none_of(replicas.begin(), replicas.end(), lives)) {
+      return Invalid("none of the nodes that are named for a new partition is up: start one");
+    }
+  }
+  body.assignment = request.assignment;
+  return record::Body(std::move(body));
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::AlterTopicConfigs& request) const {
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
+  std::map<std::string, std::string> changed;  // what is taken back needs no check of its value
+  for (const auto& [key, value] : request.changes) {
+    if (value) changed[key] = *value;
+  }
+  TRY(context_.host.ValidateTopicConfigs(changed, topic->replication_factor));
+  return record::Body(record::AlterTopicConfigs{topic->name, topic->id, request.changes});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::MovePartition& request) const {
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
+  const auto number = static_cast<size_t>(request.partition);
+  if (request.partition < 0 || number >= topic->partitions.size()) {
+    return Error{ErrorCode::kUnknownTopic, "topic '" + request.topic + "' has no partition " +
+                                               std::to_string(request.partition)};
+  }
+  const PartitionInfo& partition = topic->partitions[number];
+  if (request.replicas.size() < partition.replicas.size()) {
+    TRY(context_.host.ValidateTopicConfigs(topic->configs,
+                                           static_cast<int32_t>(request.replicas.size())));
+  }
+  TRY(CheckReplicas(metadata(), request.replicas, partition.replicas));
+  for (const NodeId node : request.replicas) {
+    if (Contains(partition.replicas, node) || Contains(partition.leaving, node) ||
+        context_.liveness.IsLive(node, context_.executor.NowUs())) {
+      continue;
+    }
+    return NotNow(Name(node) + " is down: start it before replicas move there");
+  }
+  record::ReplicaChange change = ChangeTo(partition, request.replicas);
+  change.by_hand = true;
+  return record::Body(record::ChangeReplicas{{std::move(change)}});
+}
+
+}  // namespace jangada::server

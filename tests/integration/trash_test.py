@@ -1,0 +1,112 @@
+"""Deleted topics on real nodes: gone for clients, back with every record, and never in the way."""
+
+import subprocess
+import unittest
+
+from cluster_case import PATIENCE, ClusterCase, new_cluster
+
+
+class TrashCase(ClusterCase):
+    def fill(self, topic: str, *how: str) -> None:
+        self.do("topic", "create", topic, *how)
+        self.do("produce", topic, "--key-field", "1", data=b"".join(b"%d paid\n" % number for number in range(200)))
+
+    def trash(self) -> list[str]:
+        return [topic["topic"] for topic in self.json("topic", "trash")["topics"]]
+
+
+class OneNodeTest(TrashCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(new_cluster(1, "metrics.per_partition=true", "kafka.auto_create_topics=false"))
+        self.fill("orders")
+
+    def test_clients_see_nothing_of_it_until_it_is_back_with_the_offsets_of_groups(self) -> None:
+        records, listed = self.records("orders"), self.json("topic", "list")["topics"]
+        self.do("group", "reset-offsets", "billing", "orders", "--to", "end")
+        reader = self.enterContext(subprocess.Popen(
+            self.kcat("-C", "-t", "orders", "-o", "200", "-X", "fetch.wait.max.ms=50000"), stderr=subprocess.DEVNULL))
+        self.addCleanup(reader.kill)
+        self.eventually(lambda: self.cluster.metric("jangada_waiting_fetches") > 0, "a fetch that waits")
+        self.do("topic", "delete", "orders")
+        self.assertNotEqual(reader.wait(PATIENCE / 2), 0, "told long before its fetch would end")
+        for seen in (self.do("topic", "list"), self.do("partition", "list"), self.run_kcat("-L"), self.metrics(),
+                     self.do("group", "describe", "billing")):
+            self.assertNotIn("orders", seen)
+        self.refused(3, "there is no topic", "produce", "orders", "--value", "late")
+        self.do("topic", "undelete", "orders")
+        self.assertIn(listed[0], self.json("topic", "list")["topics"])
+        self.assertEqual(self.records("orders"), records)
+        self.assertEqual(self.json("group", "describe", "billing")["partitions"][0]["committed"], 200)
+        self.assertEqual(self.do("produce", "orders", "--value", "next", "--print-offsets"), "0 200 1\n")
+
+    def test_its_name_is_free_and_a_new_topic_of_that_name_is_never_touched(self) -> None:
+        records = self.records("orders")
+        self.do("topic", "delete", "orders")
+        self.do("topic", "create", "orders")
+        self.assertEqual(self.records("orders"), [])
+        self.refused(5, "choose a new name with --as", "topic", "undelete", "orders")
+        self.refused(5, "is internal", "topic", "undelete", "orders", "--as", "__consumer_offsets")
+        self.refused(2, "is not the id of a topic", "topic", "purge", "orders", "--id", "7")
+        self.do("topic", "delete", "orders")
+        self.refused(5, "holds 2 topics called", "topic", "undelete", "orders")
+        first = self.json("topic", "trash")["topics"][0]["id"]
+        self.do("topic", "undelete", "orders", "--id", first, "--as", "old")
+        self.assertEqual(self.records("old"), records)
+        self.assertEqual(self.json("topic", "describe", "old")["partitions"][0]["topic"], "old")
+        self.fill("orders")
+        self.do("topic", "purge", "orders")
+        self.await_log("erased replica group=2")
+        self.assertEqual(len(self.records("orders")), 200)
+        self.do("topic", "delete", "orders", "--purge")
+        self.assertEqual(self.trash(), [])
+        self.await_log("erased replica group=3")
+
+    def test_it_is_erased_when_it_expires_or_its_disk_is_short_or_full(self) -> None:
+        for group, (key, value) in enumerate([("trash.retention_ms", "1"), ("trash.min_free_bytes", "1000TiB"),
+                                              ("storage.min_free_bytes", "1000TiB")], 2):
+            self.fill("scratch")
+            self.do("topic", "delete", "scratch")
+            self.assertEqual(self.trash(), ["scratch"])
+            self.do("config", "set", key, value)
+            self.await_log(f"erased replica group={group}")
+            self.do("config", "unset", key)
+        self.assertEqual(len(self.records("orders")), 200)
+
+
+class ThreeNodesTest(TrashCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(new_cluster(3))
+        self.fill("orders", "--assignment", "1,2,3", "--assignment", "2,3,1")
+
+    def test_it_outlives_a_crash_of_all_nodes_and_a_replaced_disk(self) -> None:
+        records = self.records("orders")
+        self.fill("single", "--assignment", "3")
+        for topic in ("orders", "single"):
+            self.do("topic", "delete", topic)
+        self.cluster.kill(1, 2, 3)
+        self.cluster.wipe(3)
+        self.cluster.start(1, 2)
+        self.do("node", "remove", "3")
+        self.assertEqual(self.trash(), ["orders"])
+        self.do("node", "add", "3")
+        self.cluster.start(3)
+        self.eventually(lambda: any("adding missing replicas" in node.log.read_text()
+                                    for node in self.cluster.members.values()), "replicas on the new disk")
+        self.do("topic", "undelete", "orders")
+        self.do("wait", "--caught-up")
+        self.cluster.kill(2)
+        self.assertEqual(self.records("orders"), records)
+
+    def test_recovery_purges_it_rather_than_bring_back_a_part(self) -> None:
+        self.do("topic", "delete", "orders")
+        self.cluster.kill(2, 3)
+        plan = str(self.cluster.folder / "plan.json")
+        for step in ("--save", "--apply"):
+            ran = self.jangada("recover", step, plan)
+            self.assertEqual(ran.returncode, 0, ran)
+        self.assertEqual(self.trash(), [])
+        self.await_log("erased replica", times=2)
+
+
+if __name__ == "__main__":
+    unittest.main()
