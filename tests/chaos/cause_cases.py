@@ -183,11 +183,10 @@ def controller(lab: Lab) -> int:
     return int(json.loads(lab.run_command("cluster", "status", "-o", "json").stdout)["controller"])
 
 
-def replace_node(lab: Lab) -> None:
-    kill(lab, 3)
-    retry(lambda: lab.run_command("node", "remove", "3", "--yes"))
-    retry(lambda: lab.run_command("node", "add", "3"))
-    return_empty(lab, 3)
+def leave_a_node_idle(lab: Lab) -> None:
+    """As the first release left the leaders after node 3 was replaced."""
+    for partition in range(6):
+        lab.run_command("partition", "move", TOPIC, str(partition), "--replicas", ("1,2,3", "2,1,3")[partition % 2])
     lab.wait_whole()
 
 
@@ -229,6 +228,6 @@ CASES = [
     Case("new-addresses", renumber, "network_split", ALL, "cluster.seed_nodes", seconds=15),
     Case("address-missing", start_before_its_address, "node_down", (3,), "read the end of its log", reason_in_log=True),
     Case("controller-killed", kill_controller, "node_down", CONTROLLER, "one failure from standing still"),
-    Case("node-replaced", replace_node, "leaders_uneven", (3,), "jangada cluster balance"),
+    Case("node-leads-nothing", leave_a_node_idle, "leaders_uneven", (3,), "jangada cluster balance"),
     Case("space-around-the-limit", swing, "disk_full", (1,), "disk of node 1 has been full", swing),
 ]
