@@ -2,13 +2,15 @@
 # Installs the Debian packages that building and testing need. Quick (well under a second, no network)
 # when nothing is missing, so the other scripts call it every time.
 #
-#   scripts/setup.sh [--format] [--lint] [--docs] [--kafka] [--fuzz] [--check]
+#   scripts/setup.sh [--format] [--lint] [--docs] [--kafka] [--fuzz] [--package] [--package-test] [--check]
 #
 #   --format  also clang-format, and Python's venv, into which a test installs the linter and the type checker of Python
 #   --lint    also these and clang-tidy, which only scripts/check.sh needs
 #   --docs    also Go, where there is none, and the certificates that it fetches with: the tests of the docs build grpcurl
 #   --kafka   also Java and Maven, where there are none: bench.sh runs Apache Kafka beside us
 #   --fuzz    also clang and its libFuzzer, which only scripts/fuzz.sh needs
+#   --package       also what scripts/package.sh packs with
+#   --package-test  also what its --test makes, boots and unpacks systems with
 #   --check   installs nothing: lists what is missing and exits 1 if anything is
 #
 # Debian 12 is what we build and test on. Needs root, or sudo, only when a package is missing.
@@ -21,6 +23,7 @@ packages=(
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc  # the APIs
   librocksdb-dev libsnappy-dev libzstd-dev liblz4-dev zlib1g-dev          # storage, compression
   libboost1.81-dev libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev nlohmann-json3-dev libcli11-dev
+  libsystemd-dev                                                          # the watchdog
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests
   kcat                                                                    # tests with a stock Kafka client
   e2fsprogs xfsprogs mount procps iproute2                                # crash tests, cluster.sh
@@ -39,6 +42,8 @@ for argument in "$@"; do
     --format) packages+=(clang-format python3-venv) ;;
     --lint) packages+=(clang-format python3-venv clang-tidy) ;;
     --fuzz) packages+=(clang-14 libclang-rt-14-dev) ;;
+    --package) packages+=(ca-certificates file python3-venv) ;;
+    --package-test) packages+=(debootstrap git skopeo systemd-container umoci) ;;
     --check) check_only=true ;;
     -h | --help) print_help; exit 0 ;;
     *) usage_error "$argument is not an option of this command." ;;

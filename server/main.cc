@@ -1,11 +1,14 @@
 // jangada-server: one node of a cluster. Reads its configuration, starts the Node, and waits for
 // SIGTERM or SIGINT (a clean stop: drains and hands over; exit 0) or for a reason to end at once
 // (exit 1, the reason as one sentence on stderr and in the log). SIGHUP opens log.file anew;
-// without one it means that the terminal is gone, and stops the node.
+// without one it means that the terminal is gone, and stops the node, except under systemd. A wrong
+// configuration is exit 78 (EX_CONFIG), so that a supervisor knows that a restart will not help.
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <sysexits.h>
+#include <syslog.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -26,6 +29,7 @@
 #include "server/config/config.h"
 #include "server/config/log_level.h"
 #include "server/node/node.h"
+#include "server/node/service_manager.h"
 #include "server/node/side_log.h"
 
 namespace {
@@ -33,8 +37,11 @@ namespace {
 using jangada::Error;
 using jangada::Status;
 using jangada::server::Config;
+using jangada::server::HasServiceManager;
 using jangada::server::LoadedConfig;
 using jangada::server::Node;
+using jangada::server::ServiceManager;
+using jangada::server::StderrIsJournal;
 
 /// Why the process should end: an error, or nothing (it was asked to).
 class EndSignal {
@@ -54,6 +61,30 @@ class EndSignal {
 
 constexpr char kLogPattern[] = "%Y-%m-%dT%H:%M:%S.%e%z %l %v";
 
+/// What tells the journal the priority of a line.
+std::string JournalPrefix(spdlog::level::level_enum level) {
+  constexpr int kPriorities[spdlog::level::n_levels] = {LOG_DEBUG, LOG_DEBUG, LOG_INFO, LOG_WARNING,
+                                                        LOG_ERR,   LOG_CRIT,  LOG_INFO};
+  return "<" + std::to_string(kPriorities[level]) + ">";
+}
+
+/// Lines without time and level, which the journal keeps in fields of its own.
+class JournalFormatter final : public spdlog::formatter {
+ public:
+  void format(const spdlog::details::log_msg& line, spdlog::memory_buf_t& out) override {
+    out.append(JournalPrefix(line.level));
+    out.append(line.payload);
+    out.push_back('\n');
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<JournalFormatter>();
+  }
+};
+
+void PrintError(const std::string& sentence) {
+  std::cerr << (StderrIsJournal() ? JournalPrefix(spdlog::level::err) : "") + sentence + "\n";
+}
+
 /// Where the log goes.
 class LogSink {
  public:
@@ -66,6 +97,7 @@ class LogSink {
     std::shared_ptr<spdlog::sinks::sink> sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
     if (has_file()) sink = std::make_shared<spdlog::sinks::basic_file_sink_mt>(file_);
     sink->set_pattern(kLogPattern);
+    if (!has_file() && StderrIsJournal()) sink->set_formatter(std::make_unique<JournalFormatter>());
     sink_->set_sinks({std::move(sink)});
   }
   void OpenAnew() {
@@ -130,7 +162,7 @@ bool SetUpLog(const Config& config, LogSink& log) {
   try {
     log.Open();
   } catch (const spdlog::spdlog_ex& error) {
-    std::cerr << "log.file: cannot be opened: " << error.what() << "\n";
+    PrintError(std::string("log.file: cannot be opened: ") + error.what());
     return false;
   }
   auto side = std::make_shared<jangada::server::SideLog>(log.sink());
@@ -139,25 +171,32 @@ bool SetUpLog(const Config& config, LogSink& log) {
       .ok();  // the loader let no other word through
 }
 
-[[noreturn]] void EndAtOnce(const Error& error) {
+[[noreturn]] void EndAtOnce(const Error& error, int exit_code = 1) {
   jangada::log::Critical("the node ends reason=\"{}\"", error.message);
   FinishLog();
-  std::cerr << "jangada-server: " << error.message << std::endl;
-  _exit(1);  // no destructors: after a failed sync nothing more may be written
+  PrintError("jangada-server: " + error.message);
+  _exit(exit_code);  // no destructors: after a failed sync nothing more may be written
 }
 
 int Run(const Config& config) {
   // Whoever reads stderr may go away (a pager, a log collector that restarts): lines are lost then,
   // not the node.
   std::signal(SIGPIPE, SIG_IGN);
+  // There is no terminal to lose, and logrotate may find a file that the node no longer logs to.
+  if (HasServiceManager() && config.log.file.empty()) std::signal(SIGHUP, SIG_IGN);
   // Live as long as the process: the signal thread refers to them.
   static LogSink log(config.log.file);
   static EndSignal end;
   if (!SetUpLog(config, log)) return 1;
   WatchSignals(end, log);
   Node node(config, [](const Error& error) { end.Raise(error); });
-  if (const Status started = node.Start(); !started.ok()) EndAtOnce(started.error());
+  if (const Status started = node.Start(); !started.ok()) {
+    const bool is_misconfigured = started.error().code == jangada::ErrorCode::kInvalidArgument;
+    EndAtOnce(started.error(), is_misconfigured ? EX_CONFIG : 1);
+  }
+  auto service_manager = HasServiceManager() ? std::make_unique<ServiceManager>(node) : nullptr;
   if (const auto why = end.Wait()) EndAtOnce(*why);
+  service_manager.reset();
   node.Stop();
   return 0;
 }
@@ -187,8 +226,8 @@ int main(int argc, char** argv) {
   const LoadedConfig loaded =
       jangada::server::LoadConfig(file.empty() ? std::nullopt : std::optional(file), settings);
   if (!loaded.ok()) {
-    for (const std::string& problem : loaded.problems) std::cerr << problem << "\n";
-    return 1;
+    for (const std::string& problem : loaded.problems) PrintError(problem);
+    return EX_CONFIG;
   }
   if (print) {
     std::cout << jangada::server::ConfigToText(loaded.config);

@@ -11,6 +11,7 @@ jangada_library(jangada_node
   PUBLIC jangada_node_services
   PRIVATE jangada_grpc jangada_http jangada_kafka jangada_log_level jangada_monitoring jangada_threads jangada_peer jangada_log)
 
+jangada_library(jangada_service_manager SOURCES service_manager.cc PUBLIC jangada_node PRIVATE jangada_log systemd)
 jangada_library(jangada_side_log SOURCES side_log.cc PUBLIC spdlog::spdlog)
 
 # The semaphore under Abseil's waits: nothing of ours calls it, and libabsl_synchronization must find it.

@@ -286,4 +286,10 @@ Status Node::Start() { return impl_->Start(); }
 
 void Node::Stop() { impl_->Stop(); }
 
+void Node::CheckHealth(std::function<void(Health)> done) {
+  impl_->watch->CheckHealth([done = std::move(done)](bool alive, const std::string& page) {
+    done({.alive = alive, .summary = page.substr(0, page.find('\n'))});
+  });
+}
+
 }  // namespace jangada::server

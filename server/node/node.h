@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "base/result.h"
 #include "server/config/config.h"
@@ -32,6 +33,13 @@ class Node {
   /// Drains: hands its leaderships over, answers what is under way, writes last checkpoints,
   /// closes. REQUIRES: started.
   void Stop();
+
+  struct Health {
+    bool alive = false;   // /healthz would answer 200
+    std::string summary;  // the first line of /readyz; of /healthz if it is not alive
+  };
+  /// Any thread; `done` on another, and never if the node stops first. REQUIRES: started.
+  void CheckHealth(std::function<void(Health)> done);
 
   struct Impl;
 

@@ -144,6 +144,15 @@ HttpAnswer NodeMonitor::ReadyPage() const {
 
 // ---- alive? ----
 
+void NodeMonitor::CheckHealth(Callback<bool, std::string> done) {
+  thread_.Post([this, done = std::move(done)]() mutable {
+    MakeHealthPage([this, done = std::move(done)](const HttpAnswer& health) mutable {
+      const bool alive = health.status == 200;
+      done(alive, alive ? ReadyPage().body : health.body);
+    });
+  });
+}
+
 void NodeMonitor::MakeHealthPage(Callback<HttpAnswer> done) {
   auto probe = std::make_shared<Probe>();
   probe->done = std::move(done);

@@ -55,6 +55,8 @@ class NodeMonitor {
   void Drain();
   /// Judges whether the node is ready, and whether it rests; about once a second.
   void Look();
+  /// Whether the node is alive, with the text of /readyz, or else of /healthz. Any thread.
+  void CheckHealth(Callback<bool, std::string> done);
 
  private:
   struct Gathering;
