@@ -2,7 +2,6 @@
 add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_trash.cc
   grpc_calls.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
-target_precompile_headers(jangada_client_grpc REUSE_FROM jangada_grpc_headers)
 
 jangada_library(jangada_client
   SOURCES client.cc consumer.cc consumer_impl.cc
@@ -10,6 +9,12 @@ jangada_library(jangada_client
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
   PRIVATE jangada_proto jangada_thread_executor)
+
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()  # another project takes the client library only
+endif()
+
+target_precompile_headers(jangada_client_grpc REUSE_FROM jangada_grpc_headers)
 
 # The command line: what can be tested without a process is a library.
 find_package(CLI11 REQUIRED)
@@ -26,6 +31,8 @@ jangada_library(jangada_cli
     cli/stop_signal.cc cli/suggest.cc cli/table.cc cli/topic_commands.cc cli/values.cc cli/wait_command.cc
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
+target_sources(jangada_cli PRIVATE cli/machine/config_file.cc cli/machine/join_command.cc cli/machine/listen_command.cc
+  cli/machine/local_node.cc cli/machine/system.cc)
 set_source_files_properties(cli/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 add_library(jangada_cli_status OBJECT cli/status_command.cc cli/status_inquiry.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)

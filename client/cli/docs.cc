@@ -80,7 +80,8 @@ Any node serves any request; the others are learnt from the one that answers. Th
 6. `127.0.0.1:7092`
 
 `--timeout` comes before a profile's `timeout`. The profile file is `~/.config/jangada/profile.yaml`; `$XDG_CONFIG_HOME` moves the folder,
-`$JANGADA_PROFILES` names another file. `jangada profile show` shows what would be asked, and why.
+`$JANGADA_PROFILES` names another file. Without a file of your own, `/etc/jangada/profile.yaml` is read if it exists.
+`jangada profile show` shows what would be asked, and why.
 
 ```yaml
 default: local

@@ -7,6 +7,7 @@
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
+#include "client/cli/machine/commands.h"
 #include "client/cli/table.h"
 #include "client/cli/values.h"
 
@@ -32,7 +33,7 @@ Command AddRow() {
       .arguments = {NodeArgument(node.get())},
       .examples = {{"Node 3 has a new, empty disk", "jangada node remove 3 && jangada node add 3"}},
       .json = R"({"node": "integer", "state": "string"})",
-      .also = {"admit", "join", "new", "create"},
+      .also = {"admit", "new", "create"},
       .run = [node](const Context& context) -> Status {
         TRY(context.client.AddNode(*node, context.timeout_ms));
         return Answer(
@@ -144,7 +145,7 @@ Command NodeCommands() {
           .about = "Admit nodes to the cluster, or take them out",
           .examples = {{"A fourth node", "jangada node add 4"}},
           .also = {"nodes", "broker", "member"},
-          .commands = {AddRow(), RemoveRow()}};
+          .commands = {NodeListenRow(), NodeJoinRow(), AddRow(), RemoveRow()}};
 }
 
 Command LogLevelRow() {

@@ -216,6 +216,13 @@ Status CheckOptions(const ProduceOptions& options) {
   return {};
 }
 
+Status CreateMissingTopic(const Context& context, const std::string& topic) {
+  if (context.client.DescribeTopics({topic}, context.timeout_ms).ok()) return {};
+  const auto created = context.client.CreateTopic({.name = topic}, context.timeout_ms);
+  if (created.ok() || created.error().code == ErrorCode::kAlreadyExists) return {};
+  return created.error();
+}
+
 std::vector<Option> OptionRows(ProduceOptions* options, std::vector<std::string>* key) {
   return {{.names = "--value",
            .value = "V",
@@ -261,6 +268,9 @@ std::vector<Option> OptionRows(ProduceOptions* options, std::vector<std::string>
            .target = &options->compression,
            .help = "Compression of the batches",
            .one_of = CompressionNames()},
+          {.names = "--create",
+           .target = &options->create,
+           .help = "Create the topic if there is none, with one partition"},
           {.names = "--rate",
            .value = "N",
            .target = &options->rate,
@@ -299,6 +309,7 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   TRY_ASSIGN(producer_options.compression, CompressionByName(options.compression));
   TRY_ASSIGN(const auto header_map, ParsePairs(options.headers, "--header"));
   TRY_ASSIGN(const Input input, Input::Open(options.file));
+  if (options.create) TRY(CreateMissingTopic(context, options.topic));
   TRY_ASSIGN(const TopicView topic, FindTopic(context, options));
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);

@@ -25,6 +25,7 @@ struct ProduceOptions {
   double rate = 0;           // records per second; 0: as fast as they go
   bool json = false;         // each line is a record as `consume -o json` writes it
   bool repartition = false;  // of such a record, "partition" is ignored
+  bool create = false;       // the topic, if there is none
   bool print_offsets = false;
   std::string compression = "none";
 };

@@ -1,5 +1,6 @@
 #include "client/cli/profile.h"
 
+#include <unistd.h>
 #include <yaml-cpp/yaml.h>
 
 #include <array>
@@ -164,7 +165,10 @@ std::string ProfilesPath(const Environment& environment) {
   const auto config = environment("XDG_CONFIG_HOME");
   const std::string folder =
       config && !config->empty() ? *config : environment("HOME").value_or("") + "/.config";
-  return folder + "/jangada/profile.yaml";
+  const std::string own = folder + "/jangada/profile.yaml";
+  // `node listen` and `node join` write it, when they move this machine's node off loopback.
+  const char* const machine = "/etc/jangada/profile.yaml";
+  return access(own.c_str(), F_OK) != 0 && access(machine, R_OK) == 0 ? machine : own;
 }
 
 Result<Connection> ChooseConnection(const Choice& choice, const Environment& environment) {

@@ -17,6 +17,15 @@ class OneNodeTest(CliTest):
         cls.cluster = cls.enterClassContext(Cluster(nodes=1, settings=["trash.min_free_bytes=0"]))
         cls.cli = Cli(cls.cluster.addresses())
 
+    def test_node_listen_and_join(self):
+        """What they print; tests/packages/join_test.py tests what they do."""
+        config = self.cluster.folder / "jangada.yaml"
+        config.write_text(f"data_dir: {self.cluster.members[1].data}\ngrpc.listen: {self.cluster.address(1)}\n")
+        for path, word, state in (("node join", self.cluster.address(1), "member"), ("node listen", "127.0.0.2", "configured")):
+            table, answer = self.both(path, word, "--config", str(config), "--no-restart")
+            self.assertIn("node 1", table)
+            self.assertEqual(answer, {"node": 1, "state": state})
+
     # ---- topics ----
 
     def test_topic_create_list_describe_delete(self):

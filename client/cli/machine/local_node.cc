@@ -1,0 +1,172 @@
+#include "client/cli/machine/local_node.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+
+#include "client/cli/machine/system.h"
+
+namespace jangada::client {
+namespace {
+
+using std::filesystem::path;
+
+constexpr int64_t kUsualStartTimeoutMs = 60'000;
+constexpr char kProfileOpening[] =
+    "# Written by `jangada node listen` and `node join`; without this line they leave it alone.\n";
+
+/// What a data folder holds beside its lock: docs/storage-format.md. A node refuses to start on a
+/// folder with only one of the two, so a crash between their moves loses nothing.
+constexpr const char* kDataEntries[] = {"log", "meta"};
+
+/// The lock that a running node holds on its folder.
+class FolderLock {
+ public:
+  explicit FolderLock(const path& folder)
+      : fd_(open((folder / "lock").c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC)),
+        is_free_(fd_ < 0 ? errno == ENOENT : flock(fd_, LOCK_EX | LOCK_NB) == 0) {}
+  ~FolderLock() {
+    if (fd_ >= 0) close(fd_);
+  }
+  FolderLock(const FolderLock&) = delete;
+  FolderLock& operator=(const FolderLock&) = delete;
+
+  /// No node runs on the folder.
+  bool is_free() const { return is_free_; }
+
+ private:
+  const int fd_;
+  const bool is_free_;
+};
+
+Result<std::vector<std::string>> DataEntriesIn(const path& folder) {
+  if (folder.is_relative()) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "data_dir is " + folder.string() +
+                     ", which depends on where the node is started; write its whole path into "
+                     "the configuration"};
+  }
+  std::vector<std::string> found;
+  for (const char* name : kDataEntries) {
+    struct stat entry {};
+    if (lstat((folder / name).c_str(), &entry) == 0) {
+      found.emplace_back(name);
+    } else if (errno != ENOENT) {
+      return FileError("read", folder);
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+std::vector<Option> LocalNode::Options() {
+  return {{.names = "--config",
+           .value = "FILE",
+           .target = &config,
+           .help = "The node's configuration; the old one stays as FILE.old-N",
+           .completion = Completion::kFiles},
+          {.names = "--service",
+           .value = "UNIT",
+           .target = &service,
+           .help = "The systemd unit that runs the node"},
+          {.names = "--no-restart",
+           .target = &no_restart,
+           .help = "Without systemd: you stop the node before, and start it afterwards"}};
+}
+
+Status LocalNode::Stop() const {
+  if (no_restart) return {};
+  const Result<std::string> stopped = RunProgram({"systemctl", "stop", "--", service});
+  if (stopped.ok()) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "cannot stop the service " + service + " (" + stopped.error().message +
+                   "); name it with --service, or stop the node yourself and give --no-restart"};
+}
+
+Status LocalNode::Start() const {
+  if (no_restart || RunProgram({"systemctl", "enable", "--now", "--", service}).ok()) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               config + " is changed, but the node does not start; " + WhereToLook()};
+}
+
+std::string LocalNode::WhereToLook() const { return "`journalctl -u " + service + "` says why"; }
+
+int64_t StartTimeoutMs(const Context& context) {
+  return context.timeout_given ? context.timeout_ms : kUsualStartTimeoutMs;
+}
+
+std::string LocalGrpcAddress(const ConfigFile& config) {
+  HostPort address = config.Address("grpc.listen");
+  if (IsWildcardHost(address.host)) address.host = "localhost";
+  return AddressText(address);
+}
+
+Result<std::unique_ptr<Client>> ClientOf(const ConfigFile& config) {
+  return Client::Make({.bootstrap = {LocalGrpcAddress(config)}});
+}
+
+Result<ConfigFile::Options> ListenersAt(const ConfigFile& config, const std::string& host) {
+  if (IsWildcardHost(host) || !IsOwnHost(host)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "'" + host +
+                     "' is not an address of this machine; give one that `hostname -I` lists, "
+                     "without a port"};
+  }
+  ConfigFile::Options changes;
+  for (const std::string listener : {"peer", "grpc", "kafka"}) {
+    const HostPort now = config.Address(listener + ".listen");
+    const std::string address = AddressText({host, now.port});
+    const bool is_everywhere = IsWildcardHost(now.host);
+    if (!is_everywhere) changes[listener + ".listen"] = address;
+    changes[listener + ".advertised"] = is_everywhere ? address : "";
+  }
+  return changes;
+}
+
+Status SaveMachineProfile(const ConfigFile& config, const std::vector<NodeView>& nodes) {
+  const path file = config.path().parent_path() / "profile.yaml";
+  const Result<std::string> before = ReadWholeFile(file);
+  if (before.ok() && !before->starts_with(kProfileOpening)) return {};
+  std::string text = kProfileOpening;
+  text += "default: local\nprofiles:\n  local:\n    bootstrap:\n";
+  text += "      - \"" + LocalGrpcAddress(config) + "\"\n";
+  for (const NodeView& node : nodes) {
+    if (!node.grpc_address.empty()) text += "      - \"" + node.grpc_address + "\"\n";
+  }
+  const std::string draft = file.string() + ".new";
+  TRY(WriteFileLike(config.path(), draft, text));
+  return RenameDurably(draft, file);
+}
+
+Result<DataState> StateOfData(const ConfigFile& config) {
+  const path folder = config.Get("data_dir");
+  TRY_ASSIGN(const std::vector<std::string> entries, DataEntriesIn(folder));
+  if (entries.empty()) return DataState::kEmpty;
+  return FolderLock(folder).is_free() ? DataState::kStopped : DataState::kInUse;
+}
+
+Result<std::string> SetDataAside(const ConfigFile& config) {
+  const path folder = config.Get("data_dir");
+  const FolderLock lock(folder);
+  if (!lock.is_free()) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "a node still runs on " + folder.string() + "; stop it, and repeat the command"};
+  }
+  TRY_ASSIGN(const std::vector<std::string> entries, DataEntriesIn(folder));
+  if (entries.empty()) return std::string();
+  const path aside = UnusedPath(folder / "before-join-");
+  struct stat owner {};
+  if (stat(folder.c_str(), &owner) != 0 || mkdir(aside.c_str(), 0700) != 0 ||
+      lchown(aside.c_str(), owner.st_uid, owner.st_gid) != 0) {
+    return FileError("create", aside);
+  }
+  for (const std::string& name : entries) TRY(RenameDurably(folder / name, aside / name));
+  return aside.string();
+}
+
+}  // namespace jangada::client
