@@ -1,0 +1,69 @@
+"""Connections to some nodes, and retries over them. Any node serves any call, so one that lives is enough."""
+
+import time
+from collections.abc import Callable, Sequence
+from typing import TypeVar
+
+import grpc
+
+from ._errors import JangadaError, from_rpc
+from .v1 import admin_pb2, admin_pb2_grpc, group_pb2_grpc, log_pb2_grpc
+
+ATTEMPT_SECONDS = 10.0  # a node that hangs is passed over after this long, or after a third of a shorter timeout
+PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
+_CHANNEL_OPTIONS = [
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 1000),
+    ("grpc.max_receive_message_length", 16 << 20),  # what a node sends at most
+    ("grpc.enable_http_proxy", 0),  # $http_proxy is meant for the web
+]
+
+T = TypeVar("T")
+
+
+class Node:
+    def __init__(self, address: str) -> None:
+        self.address = address
+        self.channel = grpc.insecure_channel(address, _CHANNEL_OPTIONS)
+        self.log = log_pb2_grpc.LogStub(self.channel)
+        self.admin = admin_pb2_grpc.AdminStub(self.channel)
+        self.groups = group_pb2_grpc.ConsumerGroupStub(self.channel)
+
+
+class Nodes:
+    """Safe to share between threads."""
+
+    def __init__(self, addresses: Sequence[str], timeout: float) -> None:
+        self._all = [Node(address) for address in addresses]
+        self.current = self._all[0]
+        self.timeout = timeout
+        self.attempt_seconds = min(ATTEMPT_SECONDS, timeout / 3)
+
+    def close(self) -> None:
+        for node in self._all:
+            node.channel.close()
+
+    def pass_over(self, node: Node) -> None:
+        self.current = self._all[(self._all.index(node) + 1) % len(self._all)]
+        time.sleep(PAUSE_SECONDS)
+
+    def call(self, attempt: Callable[[Node, float], T]) -> T:
+        """Repeats attempt(node, seconds) until it succeeds, is refused for good, or the timeout is over."""
+        deadline = time.monotonic() + self.timeout
+        maybe_done = False
+        while True:
+            node = self.current
+            try:
+                return attempt(node, min(self.attempt_seconds, deadline - time.monotonic()))
+            except grpc.RpcError as failure:
+                error = from_rpc(failure, node.address)
+            except JangadaError as failure:
+                error = failure
+            error.maybe_done = maybe_done = maybe_done or error.maybe_done
+            if not error.retriable or time.monotonic() + 2 * PAUSE_SECONDS >= deadline:
+                raise error
+            self.pass_over(node)
+
+    def describe(self, topic: str) -> admin_pb2.Topic:
+        request = admin_pb2.DescribeTopicsRequest(names=[topic])
+        return self.call(lambda node, seconds: node.admin.DescribeTopics(request, timeout=seconds)).topics[0]
