@@ -1,12 +1,18 @@
 jangada_library(jangada_base SOURCES check.cc crc32c.cc host_port.cc murmur2.cc result.cc saved_text.cc utf8.cc uuid.cc version.cc)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 
+# Threads that run tasks. The core has none, hence not in jangada_base.
+jangada_library(jangada_thread_executor SOURCES thread_executor.cc PUBLIC jangada_base Threads::Threads)
+
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()  # another project takes the client library only
+endif()
+
 # Lines of the log. Only this library compiles spdlog's templates.
 find_package(fmt REQUIRED GLOBAL)
 find_package(spdlog REQUIRED GLOBAL)
 jangada_library(jangada_log SOURCES log.cc log_rate_limiter.cc PUBLIC jangada_base fmt::fmt PRIVATE spdlog::spdlog)
 
-# Threads that run tasks. The client links the first, which needs no Boost; the core links neither, hence not in jangada_base.
-jangada_library(jangada_thread_executor SOURCES thread_executor.cc PUBLIC jangada_base Threads::Threads)
+# Threads that also serve sockets.
 find_package(Boost 1.81 REQUIRED GLOBAL)
 jangada_library(jangada_threads SOURCES shard.cc PUBLIC jangada_thread_executor Boost::headers)

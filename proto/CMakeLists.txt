@@ -72,6 +72,10 @@ set_target_properties(jangada_messages PROPERTIES UNITY_BUILD_UNIQUE_ID JANGADA_
 #define schemas JANGADA_JOIN(schemas_, JANGADA_FILE)
 #define file_default_instances JANGADA_JOIN(file_default_instances_, JANGADA_FILE)]])
 
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()  # another project takes the client library only
+endif()
+
 # For those who speak gRPC: its headers and the generated ones, compiled once.
 set(grpc_headers ${std_headers} <grpcpp/grpcpp.h>)
 foreach(service admin group log peer recovery)

@@ -6,6 +6,10 @@ jangada_library(jangada_record_batch
   PUBLIC jangada_base
   PRIVATE PkgConfig::JANGADA_CODECS snappy)
 
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()  # another project takes the client library only
+endif()
+
 # The stores. RocksDB stays behind rocks_*.cc, group_writer and log_writer.
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage

@@ -1,6 +1,6 @@
 # What `cmake --install` installs: the two programs, the C++ library as one archive with its public headers
 # (include/jangada) and a package for find_package(jangada), the .proto files, the configuration with every option,
-# and what lets bash complete the command line.
+# a systemd unit, alert rules, a dashboard, and what lets bash complete the command line.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -35,7 +35,7 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/jangada-config.cmake.in
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/package/jangada-config-version.cmake
   COMPATIBILITY SameMinorVersion)
 
-install(TARGETS jangada jangada-server RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME library)
 install(TARGETS jangada_archive EXPORT jangada ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(EXPORT jangada NAMESPACE jangada:: FILE jangada-targets.cmake DESTINATION ${package_folder})
 install(FILES ${CMAKE_BINARY_DIR}/package/jangada-config.cmake ${CMAKE_BINARY_DIR}/package/jangada-config-version.cmake
@@ -45,6 +45,17 @@ foreach(proto common log admin group)  # what clients need; the others are betwe
   install(FILES ${CMAKE_SOURCE_DIR}/proto/jangada/v1/${proto}.proto
     DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada/proto/jangada/v1)
 endforeach()
-install(FILES ${CMAKE_SOURCE_DIR}/deploy/jangada.yaml ${CMAKE_SOURCE_DIR}/deploy/jangada-server.service
+
+# The Debian package's unit, for programs that are installed without the package.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS deploy/jangada.service)
+file(READ deploy/jangada.service unit)
+string(REPLACE /usr/bin/ /usr/local/bin/ unit "${unit}")
+file(WRITE ${CMAKE_BINARY_DIR}/package/jangada-server.service "${unit}")
+install(FILES ${CMAKE_BINARY_DIR}/package/jangada-server.service
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada COMPONENT local_unit)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME programs)
+install(TARGETS jangada jangada-server RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(FILES deploy/jangada.yaml deploy/prometheus-alerts.yml deploy/grafana-dashboard.json
   DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada)
 install(FILES ${completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)

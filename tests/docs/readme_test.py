@@ -1,7 +1,8 @@
 """Every command of README.md runs, in its order, as a new user types it.
 
 The commands run in a folder that looks like a fresh checkout after its build: the programs are there, and building is
-left out. Only the ports differ, so that a cluster of the user's own does not matter.
+left out. Only the ports differ, so that a cluster of the user's own does not matter. apt and systemctl have stand-ins
+here, which configure and start a real node; tests/packages/acceptance.py runs those commands on a bare Debian system.
 """
 
 import os
@@ -16,7 +17,7 @@ import workshop
 from workshop import harness
 
 # What ctest has done already, or other tests do: nothing happens, but the script must exist.
-LEFT_OUT = ("build.sh", "setup.sh", "test.sh", "demo.sh")
+LEFT_OUT = ("build.sh", "setup.sh", "test.sh", "demo.sh", "package.sh")
 PORTS = re.compile(r"127\.0\.0\.1:([6789]09[2-4])")
 
 
@@ -50,16 +51,33 @@ def in_test(block: str, offset: int) -> str:
     return re.sub(r"^cmake --install .*$", "true", block, flags=re.MULTILINE)
 
 
+def as_installed(block: str, folder: pathlib.Path, offset: int) -> str:
+    """The commands that use the package, in a subshell whose node is stopped at its end."""
+    config = (workshop.ROOT / "deploy" / "debian" / "first-node.yaml").read_text()
+    ports = {"peer": 6092, "grpc": 7092, "http": 8092, "kafka": 9092}
+    (folder / "packaged.yaml").write_text(config.replace("/var/lib/jangada", str(folder / "packaged")) + "".join(
+        f"{name}.listen: 127.0.0.1:{port + offset}\n" for name, port in ports.items()))
+    return f"""(
+        export PATH="{workshop.ROOT}/tests/packages/stand_ins:$PWD/build/release/bin:$PATH"
+        export NODE_FOLDER="$PWD" JANGADA_BOOTSTRAP=127.0.0.1:{ports["grpc"] + offset}
+        sudo() {{ "$@"; }}
+        apt() {{ cp packaged.yaml jangada.yaml; }}
+        trap 'systemctl stop jangada' EXIT
+        {block})
+    """
+
+
 class ReadmeTest(unittest.TestCase):
     def test_every_command_runs(self) -> None:
-        blocks = shell_blocks((workshop.ROOT / "README.md").read_text())
+        first, *blocks = shell_blocks((workshop.ROOT / "README.md").read_text())
         self.assertGreater(len(blocks), 4)
         offset = harness.free_offset(3)
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             make_checkout(folder)
             environment = {key: value for key, value in os.environ.items() if not key.startswith("JANGADA_")}
-            script = "set -eo pipefail\nset -x\n" + "\n".join(in_test(block, offset) for block in blocks)
+            script = "set -eo pipefail\nset -x\n" + as_installed(first, folder, offset)
+            script += "\n".join(in_test(block, offset) for block in blocks)
             try:
                 result = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True,
                                         text=True, timeout=250)
@@ -67,7 +85,7 @@ class ReadmeTest(unittest.TestCase):
                 subprocess.run(["scripts/cluster.sh", "stop"], cwd=folder, env=environment, capture_output=True,
                                timeout=60)
         self.assertEqual(result.returncode, 0, result.stdout[-3000:] + result.stderr[-3000:])
-        for expected in ("hello, raft", "hello, Kafka", "10000 payments acknowledged"):
+        for expected in ("hello, jangada", "hello, raft", "hello, Kafka", "10000 payments acknowledged"):
             self.assertIn(expected, result.stdout)
 
 

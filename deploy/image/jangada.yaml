@@ -1,0 +1,8 @@
+# The configuration in the container image: one node, for clients on the container's host. For others, set the
+# advertised addresses with --set, or mount a file in place of this one: docs/install.md.
+data_dir: /var/lib/jangada
+
+grpc: {listen: 0.0.0.0:7092, advertised: 127.0.0.1:7092}
+peer: {listen: 0.0.0.0:6092, advertised: 127.0.0.1:6092}
+http: {listen: 0.0.0.0:8092, advertised: 127.0.0.1:8092}
+kafka: {listen: 0.0.0.0:9092}

@@ -1,0 +1,24 @@
+# Jangada inside another project (FetchContent, add_subdirectory): the target jangada::client and nothing else. It needs
+# none of the server's libraries, and leaves the build type, the compiler's options and the installation to that project.
+find_package(Threads REQUIRED)
+
+add_library(jangada_options INTERFACE)
+target_include_directories(jangada_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
+target_compile_options(jangada_options INTERFACE -w)  # that project's warnings are for its own code
+
+# As in JangadaTargets.cmake, without precompiled headers, which would not fit every project's options.
+function(jangada_library name)
+  cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
+  add_library(${name} STATIC ${ARG_SOURCES})
+  target_link_libraries(${name} PUBLIC ${ARG_PUBLIC} PRIVATE jangada_options ${ARG_PRIVATE})
+endfunction()
+
+# Each of these returns after the part that the client needs.
+foreach(folder base proto storage client)
+  add_subdirectory(${folder} EXCLUDE_FROM_ALL)
+endforeach()
+
+target_include_directories(jangada_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR}/include)
+target_compile_features(jangada_client INTERFACE cxx_std_20)
+add_library(jangada::client ALIAS jangada_client)
+set(JANGADA_PROTO_DIR ${PROJECT_SOURCE_DIR}/proto CACHE INTERNAL "The .proto files of Jangada's API")

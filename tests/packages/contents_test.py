@@ -1,0 +1,69 @@
+"""What the Debian packages and the image hold, and what FetchContent builds. acceptance.py installs and runs them."""
+
+import hashlib
+import io
+import json
+import pathlib
+import re
+import sys
+import tarfile
+import tempfile
+import unittest
+
+from support import BIN, ROOT, run, write_fetching_project
+
+
+class ContentsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_the_debian_packages_have_their_files_where_the_system_looks(self) -> None:
+        run("cpack", "--config", BIN.parent / "CPackConfig.cmake", "-B", self.folder,  # without the slow steps
+            "-D", "CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS=OFF", "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none")
+        server, library = (set(re.findall(r"(?m)^-\S+ root/root .* \.(/.*)$", run("dpkg-deb", "--contents", deb)))
+                           for deb in sorted(self.folder.glob("*.deb")))
+        self.assertEqual({path for path in server if "/doc/" not in path}, {
+            "/usr/bin/jangada", "/usr/bin/jangada-server", "/lib/systemd/system/jangada.service",
+            "/etc/logrotate.d/jangada", "/usr/share/bash-completion/completions/jangada",
+            "/usr/share/jangada/jangada.yaml", "/usr/share/jangada/first-node.yaml",
+            "/usr/share/jangada/prometheus-alerts.yml", "/usr/share/jangada/grafana-dashboard.json"})
+        self.assertLess({"/usr/include/jangada/client.h", "/usr/lib/libjangada.a",
+                         "/usr/lib/cmake/jangada/jangada-config.cmake"}, library)
+        self.assertEqual(server & library, set())
+
+    def test_the_image_has_all_that_its_server_loads_and_no_root(self) -> None:
+        run(sys.executable, ROOT / "scripts" / "lib" / "oci_image.py", BIN, self.folder)
+        run("tar", "-xf", *self.folder.glob("*.oci.tar"), "-C", self.folder)
+
+        def blob(descriptor: dict[str, str]) -> bytes:
+            content = (self.folder / "blobs" / descriptor["digest"].replace(":", "/")).read_bytes()
+            self.assertEqual(descriptor["digest"], "sha256:" + hashlib.sha256(content).hexdigest())
+            return content
+
+        manifest = json.loads(blob(json.loads((self.folder / "index.json").read_text())["manifests"][0]))
+        root = self.folder / "files"
+        for layer in manifest["layers"]:
+            with tarfile.open(fileobj=io.BytesIO(blob(layer))) as tar:
+                tar.extractall(root)
+        config = json.loads(blob(manifest["config"]))["config"]
+        self.assertEqual(config["User"], "10001:10001")
+        self.assertNotIn(":0:", (root / "etc" / "passwd").read_text())
+        command = [f"{root}{word}" if word.startswith("/") else word for word in config["Entrypoint"]]
+        for library in re.findall(r"(/\S+) \(0x", run("ldd", command[0])):
+            self.assertTrue(pathlib.Path(f"{root}{library}").is_file(), library)
+        self.assertIn("data_dir: /var/lib/jangada\n", run(*command, "--print-config"))
+
+    def test_fetch_content_takes_the_client_library_only(self) -> None:
+        project, build = self.folder / "project", self.folder / "build"
+        write_fetching_project(project)
+        absent = ("RocksDB", "GTest", "Boost", "spdlog", "fmt", "CLI11", "yaml-cpp", "nlohmann_json")
+        run("cmake", "-S", project, "-B", build, "-G", "Ninja", f"-DFETCHCONTENT_SOURCE_DIR_JANGADA={ROOT}",
+            *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in absent))
+        commands = run("ninja", "-C", build, "-t", "commands")
+        self.assertEqual(set(re.findall(rf" -c {re.escape(str(ROOT))}/(\S+)/", commands)),
+                         {"base", "client", "storage/record_batch"})
+        self.assertNotRegex(commands, "-Werror|-O2|rocksdb")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,129 @@
+"""The installed Python client against three nodes. python_package_test.py and acceptance.py run this file."""
+
+import concurrent.futures
+import contextlib
+import datetime
+import io
+import itertools
+import re
+import unittest
+
+import jangada
+from jangada import JangadaError, Message, Record
+from jangada.v1 import admin_pb2_grpc, log_pb2_grpc
+
+import grpc
+from support import ROOT, Cluster
+
+
+class LosesAnswers(log_pb2_grpc.LogServicer, admin_pb2_grpc.AdminServicer):
+    """Passes calls on to a node, and fails each produce after the node has written it."""
+
+    def __init__(self, channel: grpc.Channel) -> None:
+        self.log = log_pb2_grpc.LogStub(channel)
+        self.admin = admin_pb2_grpc.AdminStub(channel)
+        self.lost = 0
+
+    def DescribeTopics(self, request: object, context: grpc.ServicerContext) -> object:
+        return self.admin.DescribeTopics(request, timeout=60)
+
+    def InitProducer(self, request: object, context: grpc.ServicerContext) -> object:
+        return self.log.InitProducer(request, timeout=60)
+
+    def Produce(self, request: object, context: grpc.ServicerContext) -> None:
+        self.log.Produce(request, timeout=60)
+        self.lost += 1
+        context.abort(grpc.StatusCode.UNAVAILABLE, "the connection broke")
+
+
+class ClientTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
+
+    def setUp(self) -> None:
+        self.client = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=60))
+        self.topic = self.id().rpartition(".")[2]
+        self.client.create_topic(self.topic, partitions=3, exist_ok=True)
+
+    def values(self, **how: object) -> list[bytes | None]:
+        return [record.value for record in self.client.consume(self.topic, **how)]
+
+    def test_the_page_runs(self) -> None:
+        shown = "".join(re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text()))
+        with contextlib.redirect_stdout(io.StringIO()) as printed:
+            exec(shown.replace("127.0.0.1:7092", self.cluster.address(1)), {})
+        self.assertIn("b'alice' b'logged in'", printed.getvalue())
+
+    def test_absent_and_empty_differ(self) -> None:
+        self.client.produce(self.topic, None, key="", headers=[("a", None), ("a", "é")], timestamp_ms=5, partition=1)
+        self.client.produce(self.topic, b"", timestamp_ms=0, partition=1)
+        self.assertEqual(list(self.client.consume(self.topic)), [
+            Record(1, 0, b"", None, (("a", None), ("a", "é".encode())), 5), Record(1, 1, None, b"", (), 0)])
+
+    def test_keys_go_where_the_command_line_puts_them(self) -> None:
+        keys = ["é" * length + str(length) for length in range(30)]
+        self.cluster.run("produce", self.topic, "--key-field", "1", *(f"--value={key}" for key in keys))
+        theirs = {record.key.decode(): record.partition for record in self.client.consume(self.topic)}
+        ours = self.client.produce_many(self.topic, [Message("", key) for key in keys])
+        self.assertEqual([position.partition for position in ours], [theirs[key] for key in keys])
+
+    def test_reading_starts_where_it_is_told(self) -> None:
+        self.client.produce_many(self.topic, [Message(str(n), timestamp_ms=n * 1000, partition=0) for n in range(3)])
+        self.assertEqual(self.values(start=datetime.datetime.fromtimestamp(1, datetime.UTC)), [b"1", b"2"])
+        self.assertEqual(self.values(start="end") + self.values(partitions=[1, 2]), [])
+        self.client.commit("readers", self.topic, {0: 2})
+        self.assertEqual(self.values(start=self.client.committed("readers", self.topic)), [b"2"])
+        self.assertEqual(self.client.end_offsets(self.topic), {0: 3, 1: 0, 2: 0})
+
+    def test_a_record_whose_answer_is_lost_is_written_once(self) -> None:
+        proxy = LosesAnswers(self.enterContext(
+            grpc.insecure_channel(self.cluster.address(1), [("grpc.enable_http_proxy", 0)])))
+        server = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor()))
+        log_pb2_grpc.add_LogServicer_to_server(proxy, server)
+        admin_pb2_grpc.add_AdminServicer_to_server(proxy, server)
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        self.addCleanup(lambda: server.stop(None).wait())
+        with jangada.Client([f"127.0.0.1:{port}", self.cluster.address(2)]) as client:
+            self.assertEqual(client.produce(self.topic, "once", partition=0), (0, 0))
+        self.assertEqual((proxy.lost, self.values()), (1, [b"once"]))
+
+    def test_writing_and_reading_go_on_when_their_node_dies(self) -> None:
+        messages = [Message(b"%1000d" % number, key=str(number)) for number in range(3000)]
+        with contextlib.closing(self.client.consume(self.topic, start="end", follow=True)) as records:
+            written = self.client.produce_many(self.topic, messages[:1500])
+            read = list(itertools.islice(records, 1000))
+            self.cluster.kill(1)
+            self.addCleanup(self.cluster.start, 1)
+            written += self.client.produce_many(self.topic, messages[1500:])
+            read += itertools.islice(records, 2000)
+        self.assertEqual({(record.partition, record.offset): record.value for record in read},
+                         {position: message.value for position, message in zip(written, messages, strict=True)})
+        with jangada.Client(self.cluster.address(1), timeout=0.3) as alone:
+            self.assertRaisesRegex(JangadaError, "does not answer", alone.topics)
+
+    def test_a_topic_that_is_created_again_takes_records(self) -> None:
+        self.client.produce(self.topic, "old", partition=0)
+        self.client.delete_topic(self.topic)
+        self.client.create_topic(self.topic)
+        self.client.produce(self.topic, "new")
+        self.assertEqual((self.client.topics()[self.topic], self.values()), (1, [b"new"]))
+
+    def test_mistakes_are_named(self) -> None:
+        for code, call in {"UNKNOWN_TOPIC": lambda: self.client.produce("nowhere", ""),
+                           "ALREADY_EXISTS": lambda: self.client.create_topic(self.topic),
+                           "RECORD_TOO_LARGE": lambda: self.client.produce(self.topic, bytes(2 << 20)),
+                           "OFFSET_OUT_OF_RANGE": lambda: self.values(start={0: 1})}.items():
+            with self.assertRaises(JangadaError) as raised:
+                call()
+            self.assertEqual((raised.exception.code, raised.exception.maybe_done), (code, False))
+        self.assertRaisesRegex(TypeError, "not dict", self.client.produce, self.topic, {})
+        self.assertRaisesRegex(ValueError, "not 'first'", self.values, start="first")
+        self.assertRaisesRegex(ValueError, "host:port", jangada.Client, "http://127.0.0.1:1")
+        self.client.produce(self.topic, "fine")
+        self.assertEqual(self.values(), [b"fine"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,57 @@
+"""The Python package: its wheel is built and unpacked outside the checkout, its types are checked, and it is used.
+
+The first run installs the tools of requirements.txt into build/python-tools, and needs Python's package registry.
+"""
+
+import os
+import pathlib
+import re
+import shutil
+import sys
+import tempfile
+import unittest
+
+from support import HERE, ROOT, run
+
+TOOLS = ROOT / "build" / "python-tools"
+
+
+def install_tools() -> None:
+    wanted, installed = HERE / "requirements.txt", TOOLS / "installed.txt"
+    if installed.exists() and installed.read_text() == wanted.read_text():
+        return
+    run(sys.executable, "-m", "venv", "--clear", TOOLS)
+    run(TOOLS / "bin" / "pip", "install", "--no-compile", "--requirement", wanted)
+    shutil.copy(wanted, installed)
+
+
+class PythonPackageTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        install_tools()
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        run("hatchling", "build", "--target", "wheel", "--directory", cls.folder, cwd=ROOT,
+            env=dict(os.environ, PATH=f"{TOOLS / 'bin'}:{os.defpath}"))
+        shutil.unpack_archive(next(cls.folder.glob("jangada-*-py3-none-any.whl")), cls.folder, "zip")
+
+    def test_the_wheel_says_that_it_is_typed_and_what_it_needs(self) -> None:
+        self.assertTrue((self.folder / "jangada" / "py.typed").exists())
+        metadata = next(self.folder.glob("*.dist-info/METADATA")).read_text()
+        self.assertEqual(re.findall(r"(?m)^Requires-Dist: (\w+)>=", metadata), ["grpcio", "protobuf"])
+
+    def test_the_client_and_its_page_pass_the_type_checker(self) -> None:
+        shown = re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text())
+        # An ignored error that is none is an error, so these lines prove that the types are more than Any.
+        wrong = ["client.produce('events', 1)  # type: ignore[arg-type]",
+                 "admin.ListTopics(admin_pb2.DeleteTopicRequest())  # type: ignore[arg-type]"]
+        (self.folder / "page.py").write_text("\n".join([*shown, *wrong]))
+        run(TOOLS / "bin" / "mypy", "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "cache", "page.py",
+            *(f"jangada/{file.name}" for file in self.folder.glob("jangada/*.py")), cwd=self.folder)
+
+    def test_the_client_works(self) -> None:
+        run(TOOLS / "bin" / "python", HERE / "python_client_cases.py",
+            env=dict(os.environ, PYTHONPATH=str(self.folder)))
+
+
+if __name__ == "__main__":
+    unittest.main()
