@@ -75,6 +75,8 @@ class JoinTest(unittest.TestCase):
         second.jangada("produce", "mine", "--create", "--value", "precious")
         second.config.chmod(0o640)
         before = second.config.read_text()
+        second.systemctl("stop")
+        second.systemctl("enable")  # for a moment it does not know its topics
         self.refused(second, 5, "has 1 topic (mine)", "join", first.address)
         self.refused(second, 5, "a node still runs", "join", first.address, "--set-aside", "--no-restart")
         second.systemctl("stop")

@@ -55,6 +55,21 @@ std::string SeedNodesOf(const ClusterView& cluster) {
   return list;
 }
 
+/// False for a moment after a start and during an election: the node's view may be old, or empty.
+bool IsCurrent(const ClusterView& cluster) {
+  return cluster.controller != 0 && FindRegistered(cluster, cluster.answered_by) != nullptr;
+}
+
+/// The first view that is current, or the last one when the time is over.
+Result<ClusterView> AwaitView(Client& client, int64_t timeout_ms) {
+  const int64_t give_up_us = NowUs() + timeout_ms * 1000;
+  while (true) {
+    TRY_ASSIGN(ClusterView view, client.DescribeCluster(timeout_ms));
+    if (IsCurrent(view) || NowUs() >= give_up_us) return view;
+    if (!StopSignal().WaitFor(kPollUs)) return Error{ErrorCode::kShuttingDown, "interrupted"};
+  }
+}
+
 /// One run of the command.
 class Join {
  public:
@@ -67,7 +82,8 @@ class Join {
     TRY_ASSIGN(const std::unique_ptr<Client> local, ClientOf(config_));
     std::optional<ClusterView> own;
     if (data == DataState::kInUse) {
-      if (auto view = local->DescribeCluster(context_.timeout_ms); view.ok()) own = *view;
+      if (auto view = AwaitView(*local, context_.timeout_ms); view.ok()) own = *view;
+      if (StopSignal::caught() != 0) return Refusal("interrupted; nothing was changed");
     }
     if (own && own->cluster_id == cluster_.cluster_id) {
       return Answer(context_, json::NodeChange(own->answered_by, "member"),
@@ -109,7 +125,7 @@ class Join {
                        "; a new node listens on loopback only, until `jangada node listen " +
                        member.host + "` is run on its machine"};
     }
-    const Result<ClusterView> view = remote_.DescribeCluster(context_.timeout_ms);
+    const Result<ClusterView> view = AwaitView(remote_, context_.timeout_ms);
     if (!view.ok()) {
       return Error{ErrorCode::kUnavailable,
                    AddressText(member) +
@@ -117,7 +133,7 @@ class Join {
                        "gRPC port of a node that serves, usually 7092"};
     }
     cluster_ = *view;
-    if (cluster_.controller != 0 && FindRegistered(cluster_, cluster_.answered_by)) return {};
+    if (IsCurrent(cluster_)) return {};
     return Error{ErrorCode::kUnavailable, "that cluster cannot admit a node now; `jangada -b " +
                                               AddressText(member) + " cluster status` says why"};
   }
@@ -173,7 +189,7 @@ class Join {
     if (options_.set_aside) return {};
     const std::string how = "give --set-aside to join without them: they stay in a folder inside " +
                             config_.Get("data_dir");
-    if (!own) {
+    if (!own || !IsCurrent(*own)) {
       return Refusal("this machine's node does not answer and may hold records; start it, or " +
                      how);
     }
