@@ -89,6 +89,8 @@ class JoinTest(unittest.TestCase):
 
         third.config.write_text(third.config.read_text().replace(str(third.data), str(aside)))
         third.systemctl("enable")
+        # Until then it sends clients to its old address, which now belongs to the other cluster.
+        wait_until(lambda: third.address in third.jangada("cluster", "nodes"), 60, "the node to record its address")
         self.assertEqual(third.jangada("consume", "mine"), "precious\n")
         self.refused(second, 5, "another cluster, which counts on it", "join", third.address, "--set-aside")
 
