@@ -241,6 +241,7 @@ command_start() {
   for i in ${missing[@]+"${missing[@]}"}; do spawn_node "$i"; done
   if $wait; then wait_until_all_serve; fi
   say "${#fresh[@]} of $nodes nodes started; clients: -b $(client_address 1)"
+  say "the console: http://127.0.0.1:$((8092 + offset))/"
 }
 
 command_stop() {

@@ -2,11 +2,12 @@
 # Installs the Debian packages that building and testing need. Quick (well under a second, no network)
 # when nothing is missing, so the other scripts call it every time.
 #
-#   scripts/setup.sh [--format] [--lint] [--docs] [--kafka] [--fuzz] [--package] [--package-test] [--check]
+#   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test] [--check]
 #
 #   --format  also clang-format, and Python's venv, into which a test installs the linter and the type checker of Python
 #   --lint    also these and clang-tidy, which only scripts/check.sh needs
 #   --docs    also Go, where there is none, and the certificates that it fetches with: the tests of the docs build grpcurl
+#   --browser also Chromium and Selenium, with which the console is tested
 #   --kafka   also Java and Maven, where there are none: bench.sh runs Apache Kafka beside us
 #   --fuzz    also clang and its libFuzzer, which only scripts/fuzz.sh needs
 #   --package       also what scripts/package.sh packs with
@@ -34,6 +35,7 @@ check_only=false
 for argument in "$@"; do
   case "$argument" in
     --docs) packages+=(ca-certificates); command -v go >/dev/null || packages+=(golang-go) ;;
+    --browser) packages+=(chromium-headless-shell chromium-driver python3-selenium fonts-dejavu-core) ;;
     --kafka)
       packages+=(ca-certificates)
       command -v java >/dev/null || packages+=(openjdk-17-jre-headless)

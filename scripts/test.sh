@@ -28,7 +28,7 @@ for argument in "$@"; do
     usage_error "$argument is not an option of this command or of ctest."
 done
 
-[[ "$preset" == asan || "$preset" == tsan ]] || "$ROOT/scripts/setup.sh" --docs --format --package
+[[ "$preset" == asan || "$preset" == tsan ]] || "$ROOT/scripts/setup.sh" --docs --browser --format --package
 "$ROOT/scripts/build.sh" "$preset"
 
 build="$ROOT/build/$preset"

@@ -12,6 +12,7 @@ add_subdirectory(kafka)
 add_subdirectory(diagnosis)
 add_subdirectory(grpc)
 add_subdirectory(monitoring)
+add_subdirectory(console)
 add_subdirectory(node)
 
 find_package(CLI11 REQUIRED)

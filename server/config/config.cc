@@ -17,6 +17,7 @@
 #include "base/saved_text.h"
 #include "base/utf8.h"
 #include "server/config/config_table.h"
+#include "server/config/console_password.h"
 
 namespace jangada::server {
 namespace {
@@ -350,6 +351,9 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   CheckTimes(loaded.config, loaded.problems);
   CheckSizes(loaded.config, loaded.problems);
   CheckPaths(loaded.config, loaded.problems);
+  if (const auto password = ReadConsolePassword(loaded.config.console); !password.ok()) {
+    loaded.problems.push_back(password.error().message);
+  }
   return loaded;
 }
 

@@ -17,7 +17,9 @@
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/parser.hpp>
+#include <cctype>
 #include <chrono>
+#include <limits>
 #include <list>
 #include <optional>
 #include <thread>
@@ -42,7 +44,7 @@ using Request = http::request_parser<http::empty_body>;
 constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 constexpr size_t kReadBytes = 1 << 10;
 /// What a client may still send after its last answer, while it is waited for to read that.
-constexpr size_t kLingerBytes = 64 << 10;
+constexpr size_t kLingerBytes = 8 << 20;
 constexpr int64_t kLingerUs = 1'000'000;
 /// Accepting failed (no descriptors left): the next try, so that the thread does not spin.
 constexpr int64_t kAcceptAgainUs = 100'000;
@@ -53,6 +55,18 @@ std::chrono::microseconds Micros(int64_t us) { return std::chrono::microseconds(
 std::string PathOf(const Request& request) {
   const auto target = request.get().target();
   return std::string(target.substr(0, target.find('?')));
+}
+
+/// What a handler is told of the request line and the headers.
+HttpRequest HeadOf(const Request& request) {
+  HttpRequest head{.method = std::string(request.get().method_string()), .path = PathOf(request)};
+  for (const auto& field : request.get()) {
+    std::string name(field.name_string());
+    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    const auto [header, first] = head.headers.try_emplace(std::move(name));
+    header->second += (first ? "" : ", ") + std::string(field.value());
+  }
+  return head;
 }
 
 }  // namespace
@@ -69,6 +83,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
     tcp::socket socket;
     asio::steady_timer deadline;  // then it is closed, and what is under way fails
     bool waiting = true;          // for a request: it may be closed in favour of another
+    bool unread_body = false;     // of the current request
   };
   using Connections = std::list<std::shared_ptr<Connection>>;
 
@@ -92,8 +107,14 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
                                  beast::flat_buffer& buffer);
   asio::awaitable<error_code> ReadHeader(const std::shared_ptr<Connection>& connection,
                                          beast::flat_buffer& buffer, Request& request);
-  asio::awaitable<HttpAnswer> Answer(const Request& request);
-  asio::awaitable<HttpAnswer> AskPage(const HttpPage& page);
+  /// nullopt: the client left, or was too slow.
+  asio::awaitable<std::optional<std::string>> ReadBody(
+      const std::shared_ptr<Connection>& connection, beast::flat_buffer& buffer, size_t length);
+  asio::awaitable<HttpAnswer> Answer(const std::shared_ptr<Connection>& connection,
+                                     beast::flat_buffer& buffer, const Request& request);
+  asio::awaitable<HttpAnswer> AskHandler(const std::shared_ptr<Connection>& connection,
+                                         beast::flat_buffer& buffer, const Request& request);
+  asio::awaitable<HttpAnswer> AskPage(const HttpPage& page, int64_t timeout_us);
   asio::awaitable<bool> Write(const std::shared_ptr<Connection>& connection, HttpAnswer answer,
                               const Request* request);
   asio::awaitable<void> Linger(const std::shared_ptr<Connection>& connection);
@@ -103,6 +124,9 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   // Constant after construction.
   const HttpPages pages;
   const HttpLimits limits;
+  // Constant after Start.
+  HttpHandler* handler = nullptr;
+  bool loopback = false;
 
   asio::io_context io{1};
   tcp::acceptor acceptor{io};
@@ -185,10 +209,10 @@ asio::awaitable<bool> HttpServer::Impl::ServeOne(const std::shared_ptr<Connectio
     co_await Linger(connection);
     co_return false;
   }
-  HttpAnswer answer = co_await Answer(request);
-  // A body is nothing that a page could want: it is not read, so nothing can follow it.
-  const bool has_body = request.chunked() || request.content_length_remaining().value_or(0) > 0;
-  const bool keep = request.keep_alive() && !has_body;
+  connection->unread_body = request.chunked() || request.content_length().value_or(0) > 0;
+  HttpAnswer answer = co_await Answer(connection, buffer, request);
+  // A body that was not read must not be taken for the next request.
+  const bool keep = request.keep_alive() && !connection->unread_body;
   if (!keep) request.get().keep_alive(false);
   const bool written = co_await Write(connection, std::move(answer), &request);
   if (written && keep) co_return true;
@@ -210,6 +234,7 @@ void HttpServer::Impl::ExpireAfter(const std::shared_ptr<Connection>& connection
 asio::awaitable<error_code> HttpServer::Impl::ReadHeader(
     const std::shared_ptr<Connection>& connection, beast::flat_buffer& buffer, Request& request) {
   request.header_limit(static_cast<uint32_t>(limits.max_header_bytes));
+  request.body_limit(std::numeric_limits<uint64_t>::max());  // the parser never reads a body
   ExpireAfter(connection, buffer.size() == 0 ? limits.idle_timeout_us : limits.header_timeout_us);
   bool began = buffer.size() > 0;
   while (true) {
@@ -232,26 +257,75 @@ asio::awaitable<error_code> HttpServer::Impl::ReadHeader(
   }
 }
 
+asio::awaitable<std::optional<std::string>> HttpServer::Impl::ReadBody(
+    const std::shared_ptr<Connection>& connection, beast::flat_buffer& buffer, size_t length) {
+  std::string body(length, '\0');
+  size_t filled = asio::buffer_copy(asio::buffer(body), buffer.data());
+  buffer.consume(filled);
+  ExpireAfter(connection, limits.body_timeout_us);
+  while (filled < length) {
+    connection->waiting = true;  // slow senders must not keep health probes out
+    auto [error, bytes] =
+        co_await connection->socket.async_read_some(asio::buffer(body) + filled, kAwait);
+    connection->waiting = false;
+    if (error) co_return std::nullopt;
+    filled += bytes;
+  }
+  connection->deadline.cancel();
+  connection->unread_body = false;
+  co_return body;
+}
+
 HttpAnswer HttpServer::Impl::NotFound(const std::string& path) const {
   std::string known;
   for (const auto& [page, make] : pages) known += (known.empty() ? "" : ", ") + page;
   return PlainAnswer(404, "There is no " + path + " here; there are " + known + ".\n");
 }
 
-asio::awaitable<HttpAnswer> HttpServer::Impl::Answer(const Request& request) {
-  const http::verb method = request.get().method();
-  if (method != http::verb::get && method != http::verb::head) {
-    co_return PlainAnswer(405, "Only GET and HEAD are served here.\n");
-  }
+asio::awaitable<HttpAnswer> HttpServer::Impl::Answer(const std::shared_ptr<Connection>& connection,
+                                                     beast::flat_buffer& buffer,
+                                                     const Request& request) {
   const std::string path = PathOf(request);
   const auto page = pages.find(path);
+  if (page == pages.end() && handler != nullptr) {
+    co_return co_await AskHandler(connection, buffer, request);
+  }
+  const http::verb method = request.get().method();
+  if (method != http::verb::get && method != http::verb::head) {
+    HttpAnswer answer = PlainAnswer(405, "Only GET and HEAD are served here.\n");
+    answer.headers.emplace_back("Allow: GET, HEAD");
+    co_return answer;
+  }
   if (page == pages.end()) co_return NotFound(path);
-  co_return co_await AskPage(page->second);
+  co_return co_await AskPage(page->second, limits.page_timeout_us);
 }
 
-asio::awaitable<HttpAnswer> HttpServer::Impl::AskPage(const HttpPage& page) {
+asio::awaitable<HttpAnswer> HttpServer::Impl::AskHandler(
+    const std::shared_ptr<Connection>& connection, beast::flat_buffer& buffer,
+    const Request& request) {
+  HttpRequest asked = HeadOf(request);
+  asked.client = FarEndOf(connection->socket.native_handle()).value_or(FarEnd()).first;
+  asked.loopback_listener = loopback;
+  std::optional<HttpAnswer> refusal = handler->Refusal(asked);
+  if (refusal) co_return std::move(*refusal);
+  if (request.chunked()) co_return PlainAnswer(411, "Send the body with a Content-Length.\n");
+  const uint64_t length = request.content_length().value_or(0);
+  if (length > limits.max_body_bytes) {
+    co_return PlainAnswer(413, "The request is too large; send at most " +
+                                   std::to_string(limits.max_body_bytes) + " bytes.\n");
+  }
+  std::optional<std::string> body = co_await ReadBody(connection, buffer, length);
+  if (!body) co_return PlainAnswer(400, "The body is shorter than its Content-Length.\n");
+  asked.body = std::move(*body);
+  const HttpPage handle = [this, &asked](Callback<HttpAnswer> done) {
+    handler->Handle(std::move(asked), std::move(done));
+  };
+  co_return co_await AskPage(handle, limits.handler_timeout_us);
+}
+
+asio::awaitable<HttpAnswer> HttpServer::Impl::AskPage(const HttpPage& page, int64_t timeout_us) {
   auto pending = std::make_shared<Pending>(io);
-  pending->timer.expires_after(Micros(limits.page_timeout_us));
+  pending->timer.expires_after(Micros(timeout_us));
   page([self = shared_from_this(), pending](HttpAnswer answer) {
     // After a stop nobody runs this, and nobody waits for it.
     asio::post(self->io, [pending, answer = std::move(answer)]() mutable {
@@ -271,8 +345,8 @@ asio::awaitable<bool> HttpServer::Impl::Write(const std::shared_ptr<Connection>&
   const auto reason = http::obsolete_reason(static_cast<http::status>(answer.status));
   std::string text = (old ? "HTTP/1.0 " : "HTTP/1.1 ") + std::to_string(answer.status) + " " +
                      std::string(reason) + "\r\nContent-Type: " + answer.content_type +
-                     "\r\nCache-Control: no-store\r\n";
-  if (answer.status == 405) text += "Allow: GET, HEAD\r\n";
+                     "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n";
+  for (const std::string& header : answer.headers) text += header + "\r\n";
   text += "Content-Length: " + std::to_string(answer.body.size()) + "\r\n";
   if (keep == old) text += keep ? "Connection: keep-alive\r\n" : "Connection: close\r\n";
   text += "\r\n";
@@ -310,6 +384,11 @@ HttpServer::HttpServer(HttpPages pages, const HttpLimits& limits)
 
 HttpServer::~HttpServer() { Stop(); }
 
+void HttpServer::SetHandler(HttpHandler* handler) {
+  CHECK(!impl_->thread.joinable());
+  impl_->handler = handler;
+}
+
 Status HttpServer::Start(const std::string& host, uint16_t port) {
   CHECK(!impl_->thread.joinable());
   const std::string address = host + ":" + std::to_string(port);
@@ -326,6 +405,7 @@ Status HttpServer::Start(const std::string& host, uint16_t port) {
       host, std::to_string(port), tcp::resolver::passive | tcp::resolver::numeric_service, error);
   if (error) return refuse(error);
   const tcp::endpoint endpoint = found.begin()->endpoint();
+  impl_->loopback = endpoint.address().is_loopback();
   tcp::acceptor& acceptor = impl_->acceptor;
   // Alone on its port (SO_REUSEPORT stays off); SO_REUSEADDR only forgives what a past process
   // left behind.

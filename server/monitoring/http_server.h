@@ -1,7 +1,7 @@
 // HttpServer: the small API for whoever watches a node: fixed pages, read with GET or HEAD over
 // HTTP/1.1. It is not for clients of the log, so every bound is tight: connections, header bytes,
 // the time a request may take to arrive and an answer to leave. Garbage gets 400, other methods
-// 405, other paths 404; who is slow or idle too long is closed.
+// 405, other paths 404 unless an HttpHandler takes them; a slow or long idle client is closed.
 //
 // The methods belong to one thread. Pages are asked for on the server's own thread and may answer
 // from any; no shard ever waits for a client of this API.
@@ -12,8 +12,11 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/callback.h"
 #include "base/result.h"
@@ -24,6 +27,7 @@ struct HttpAnswer {
   int status = 200;
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
+  std::vector<std::string> headers;  // further ones: "Allow: POST"
 };
 
 /// A few lines for people.
@@ -39,6 +43,32 @@ using HttpPage = std::function<void(Callback<HttpAnswer> done)>;
 /// By path: "/metrics".
 using HttpPages = std::map<std::string, HttpPage>;
 
+struct HttpRequest {
+  std::string method;
+  std::string path;  // without the query
+  /// By lower-case name. The values of a repeated header are joined by commas.
+  std::map<std::string, std::string> headers;
+  std::string body;
+  std::string client;              // its IP address
+  bool loopback_listener = false;  // the server listens at a loopback address
+
+  /// Empty if the header is absent.
+  std::string_view header(const std::string& name) const {
+    const auto found = headers.find(name);
+    return found == headers.end() ? std::string_view() : found->second;
+  }
+};
+
+/// Serves every path that is not a page. Called on the server's thread, which it must not block.
+class HttpHandler {
+ public:
+  virtual ~HttpHandler() = default;
+  /// Sees a request before its body is read, so that a refused client takes no memory.
+  virtual std::optional<HttpAnswer> Refusal(const HttpRequest& request) = 0;
+  /// Serves a request that was not refused; calls `done` as an HttpPage does.
+  virtual void Handle(HttpRequest request, Callback<HttpAnswer> done) = 0;
+};
+
 struct HttpLimits {
   /// A connection more closes the one that has waited longest for a request, or is itself closed
   /// where all are being answered.
@@ -48,6 +78,10 @@ struct HttpLimits {
   int64_t idle_timeout_us = 75'000'000;   // between two requests; longer than scrapes are apart
   int64_t page_timeout_us = 10'000'000;   // then 503
   int64_t write_timeout_us = 10'000'000;
+  // Of requests to the HttpHandler.
+  size_t max_body_bytes = 2 << 20;  // holds a record of 1 MiB in base64
+  int64_t body_timeout_us = 10'000'000;
+  int64_t handler_timeout_us = 35'000'000;  // then 503
 };
 
 class HttpServer {
@@ -61,6 +95,8 @@ class HttpServer {
   explicit HttpServer(HttpPages pages, const HttpLimits& limits = {});
   ~HttpServer();  // Stop(), if that was not called
 
+  /// `handler` is not called after Stop. REQUIRES: not started.
+  void SetHandler(HttpHandler* handler);
   /// Listens at `host` and `port`; port 0 takes a free one. kUnavailable: the port is busy, or the
   /// address is not this machine's.
   Status Start(const std::string& host, uint16_t port);

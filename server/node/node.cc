@@ -13,6 +13,7 @@
 #include "base/shard.h"
 #include "base/thread_executor.h"
 #include "server/config/log_level.h"
+#include "server/console/console.h"
 #include "server/grpc/grpc_server.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
@@ -106,6 +107,7 @@ struct Node::Impl {
   std::unique_ptr<NodeReporter> reporter;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<kafka::Listener> kafka_listener;  // its connections live on the shards
+  std::unique_ptr<HttpHandler> console;             // null: switched off
   std::unique_ptr<NodeMonitor> watch;
 };
 
@@ -233,6 +235,7 @@ Status Node::Impl::OpenListeners() {
   kafka_listener = std::make_unique<kafka::Listener>(*kafka_dispatcher, listener, std::move(ios));
   TRY(kafka_listener->Listen(config.kafka.listen));
 
+  TRY_ASSIGN(console, console::MakeConsole(config));
   watch = std::make_unique<NodeMonitor>(NodeMonitor::Context{.config = config,
                                                              .store = *store,
                                                              .writer = *writer,
@@ -242,7 +245,8 @@ Status Node::Impl::OpenListeners() {
                                                              .grpc = *grpc,
                                                              .reporter = *reporter,
                                                              .kafka = *kafka_dispatcher,
-                                                             .produce_waits = *produce_waits});
+                                                             .produce_waits = *produce_waits,
+                                                             .console = console.get()});
   return watch->Start();
 }
 

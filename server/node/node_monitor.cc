@@ -60,6 +60,7 @@ NodeMonitor::~NodeMonitor() { Stop(); }
 
 Status NodeMonitor::Start() {
   const Endpoint& listen = context_.config.http.listen;
+  http_.SetHandler(context_.console);
   return http_.Start(listen.host, listen.port);
 }
 

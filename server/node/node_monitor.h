@@ -41,6 +41,7 @@ class NodeMonitor {
     NodeReporter& reporter;
     const kafka::Dispatcher& kafka;
     const kafka::ProduceWaits& produce_waits;
+    HttpHandler* console = nullptr;  // serves all other paths; null: none
   };
 
   explicit NodeMonitor(const Context& context);

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <deque>
 #include <future>
@@ -29,9 +30,27 @@ using testing::StatusLine;
 
 constexpr char kRequest[] = "GET /page HTTP/1.1\r\nHost: test\r\n\r\n";
 
+/// Answers with the body that it was sent, except at /refused.
+class Echo : public HttpHandler {
+ public:
+  std::optional<HttpAnswer> Refusal(const HttpRequest& request) override {
+    ++seen;
+    if (request.path == "/refused") return PlainAnswer(403, "no\n");
+    return std::nullopt;
+  }
+  void Handle(HttpRequest request, Callback<HttpAnswer> done) override {
+    done(PlainAnswer(200, request.body));
+  }
+  std::atomic<int> seen = 0;
+};
+
+std::string PostHeader(const std::string& path, size_t length) {
+  return "POST " + path + " HTTP/1.1\r\nContent-Length: " + std::to_string(length) + "\r\n\r\n";
+}
+
 class HttpServerTest : public ::testing::Test {
  protected:
-  void Start(const HttpLimits& limits = {}) {
+  void Start(const HttpLimits& limits = {}, HttpHandler* handler = nullptr) {
     HttpPages pages;
     pages["/page"] = [](Callback<HttpAnswer> done) { done(PlainAnswer(200, "a page\n")); };
     pages["/sick"] = [](Callback<HttpAnswer> done) { done(PlainAnswer(503, "no\n")); };
@@ -43,6 +62,7 @@ class HttpServerTest : public ::testing::Test {
       held_.push_back(std::move(done));
     };
     server_ = std::make_unique<HttpServer>(std::move(pages), limits);
+    server_->SetHandler(handler);
     const Status started = server_->Start("127.0.0.1", 0);
     ASSERT_TRUE(started.ok()) << started.error();
   }
@@ -70,6 +90,7 @@ class HttpServerTest : public ::testing::Test {
     return held_.size();
   }
 
+  Echo echo_;
   std::mutex mutex_;
   std::deque<Callback<HttpAnswer>> held_;
   std::unique_ptr<HttpServer> server_;
@@ -136,6 +157,47 @@ TEST_F(HttpServerTest, PagesMayBeAnsweredLaterAndFromAnotherThread) {
 TEST_F(HttpServerTest, ALargePageArrivesWhole) {
   Start();
   EXPECT_EQ(Body(Get(port(), "/large")).size(), size_t{16} << 20);
+}
+
+// ---- the handler ----
+
+TEST_F(HttpServerTest, TheHandlerGetsWholeBodiesAndTheConnectionGoesOn) {
+  Start({}, &echo_);
+  RawClient client(port());
+  const std::string large(HttpLimits().max_body_bytes, 'x');
+  client.Send(PostHeader("/a", 3) + "one" + PostHeader("/b", large.size()) + large + kRequest);
+  EXPECT_EQ(Body(client.ReadAnswer()), "one");
+  EXPECT_TRUE(Body(client.ReadAnswer()) == large);
+  EXPECT_EQ(Body(client.ReadAnswer()), "a page\n");
+}
+
+TEST_F(HttpServerTest, ARefusedBodyIsNeitherAwaitedNorTakenForARequest) {
+  Start({.max_body_bytes = 100}, &echo_);
+  const std::pair<std::string, const char*> cases[] = {
+      {PostHeader("/refused", 100), "403"},
+      {PostHeader("/a", 101), "413"},
+      {"POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "411"}};
+  for (const auto& [header, status] : cases) {
+    RawClient client(port());
+    client.Send(header + kRequest);
+    EXPECT_THAT(StatusLine(client.ReadAnswer()), HasSubstr(status));
+    EXPECT_EQ(client.ReadAnswer(), "");
+  }
+}
+
+TEST_F(HttpServerTest, ABodyThatStallsIsCutOff) {
+  Start({.body_timeout_us = 20'000}, &echo_);
+  RawClient client(port());
+  client.Send(PostHeader("/a", 10) + "half");
+  EXPECT_TRUE(client.ReadsEnd());
+}
+
+TEST_F(HttpServerTest, ABodyThatStallsKeepsNoOtherClientOut) {
+  Start({.max_connections = 1}, &echo_);
+  RawClient client(port());
+  client.Send(PostHeader("/a", 10));
+  ASSERT_TRUE(Eventually([this] { return echo_.seen == 1; }));
+  ExpectServes();
 }
 
 // ---- mistakes ----

@@ -1,0 +1,16 @@
+# The web console: see console.h. The files of page/ are compiled in as they are.
+file(GLOB page_files CONFIGURE_DEPENDS page/*.html page/*.css page/*.js page/*.svg)
+add_custom_command(
+  OUTPUT page_files.cc
+  COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DOUTPUT=page_files.cc -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
+  DEPENDS ${page_files} embed.cmake
+  COMMENT "Embedding the console's page"
+  VERBATIM)
+
+find_package(OpenSSL REQUIRED COMPONENTS Crypto)
+jangada_library(jangada_console_access SOURCES access.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_log)
+jangada_library(jangada_console
+  SOURCES console.cc json_api.cc ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
+  PUBLIC jangada_config
+  PRIVATE jangada_console_access jangada_grpc jangada_proto jangada_thread_executor jangada_log
+  PRECOMPILED jangada_grpc_headers)

@@ -1,0 +1,115 @@
+#include "server/console/access.h"
+
+#include <arpa/inet.h>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <strings.h>
+
+#include <string_view>
+
+#include "base/log.h"
+
+namespace jangada::server::console {
+namespace {
+
+/// The port may be any: an SSH tunnel changes it.
+bool IsLoopbackHost(std::string_view header) {
+  const size_t last = header.find_last_not_of("0123456789");
+  if (last != std::string_view::npos && header[last] == ':') header = header.substr(0, last);
+  const std::string host(header);
+  in_addr v4{};
+  if (inet_pton(AF_INET, host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == 127;
+  return host == "[::1]" || strcasecmp(host.c_str(), "localhost") == 0;
+}
+
+std::optional<HttpAnswer> RequireLoopback(const HttpRequest& request) {
+  if (!request.loopback_listener) {
+    return PlainAnswer(
+        404,
+        "This port serves /healthz, /metrics and /readyz only, because http.listen is "
+        "not a loopback address; set console.password_file to serve the console here.\n");
+  }
+  bool direct = IsLoopbackHost(request.header("host"));
+  for (const char* name :
+       {"forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip"}) {
+    if (request.headers.contains(name)) direct = false;
+  }
+  if (direct) return std::nullopt;
+  return PlainAnswer(
+      403,
+      "Without a password the console answers only as localhost or 127.0.0.1, and not "
+      "through a proxy; use such an address, or set console.password_file.\n");
+}
+
+/// Sec-Fetch-Site decides, because a proxy may have changed Host. Browsers send it only to loopback
+/// and over HTTPS; elsewhere they send Origin. Other clients send neither.
+bool IsCrossOrigin(const HttpRequest& request) {
+  const std::string_view site = request.header("sec-fetch-site");
+  if (!site.empty()) return site != "same-origin";
+  const std::string_view origin = request.header("origin");
+  const std::string host(request.header("host"));
+  return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
+}
+
+/// The password in "Basic base64(user:password)"; empty if the header is anything else.
+std::string PasswordOf(std::string_view header) {
+  constexpr std::string_view kScheme = "Basic ";
+  if (header.size() <= kScheme.size() ||
+      strncasecmp(header.data(), kScheme.data(), kScheme.size()) != 0) {
+    return {};
+  }
+  header.remove_prefix(kScheme.size());
+  std::string decoded(header.size(), '\0');
+  if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(decoded.data()),
+                      reinterpret_cast<const unsigned char*>(header.data()),
+                      static_cast<int>(header.size())) < 0) {
+    return {};
+  }
+  decoded.erase(decoded.find_last_not_of('\0') + 1);  // padding decodes to zeros
+  const size_t colon = decoded.find(':');
+  return colon == std::string::npos ? std::string() : decoded.substr(colon + 1);
+}
+
+HttpAnswer AskForPassword() {
+  HttpAnswer answer = PlainAnswer(
+      401, "The console needs the password in console.password_file, with any user name.\n");
+  answer.headers.emplace_back(R"(WWW-Authenticate: Basic realm="Jangada", charset="UTF-8")");
+  return answer;
+}
+
+}  // namespace
+
+std::optional<HttpAnswer> Access::Refusal(const HttpRequest& request, int64_t now_us) {
+  if (request.method != "GET" && request.method != "HEAD" && IsCrossOrigin(request)) {
+    return PlainAnswer(403, "Pages of other sites may not call the console's API.\n");
+  }
+  return password_.empty() ? RequireLoopback(request) : RequirePassword(request, now_us);
+}
+
+std::optional<HttpAnswer> Access::RequirePassword(const HttpRequest& request, int64_t now_us) {
+  if (now_us >= window_end_us_) wrong_passwords_.clear();
+  const bool has_own_count =
+      wrong_passwords_.size() < kMaxAddresses || wrong_passwords_.contains(request.client);
+  const std::string address = has_own_count ? request.client : "others";
+  // The right password is refused too: otherwise the answers would still tell right from wrong.
+  const auto wrong = wrong_passwords_.find(address);
+  if (wrong != wrong_passwords_.end() && wrong->second >= kMaxWrongPasswords) {
+    HttpAnswer answer = PlainAnswer(429, "Too many wrong passwords; try again in a minute.\n");
+    answer.headers.emplace_back("Retry-After: 60");
+    return answer;
+  }
+  const std::string given = PasswordOf(request.header("authorization"));
+  if (given.empty()) return AskForPassword();
+  if (given.size() == password_.size() &&
+      CRYPTO_memcmp(given.data(), password_.data(), given.size()) == 0) {
+    return std::nullopt;
+  }
+  if (wrong_passwords_.empty()) window_end_us_ = now_us + kWindowUs;
+  ++wrong_passwords_[address];
+  if (const uint64_t times = log_limiter_.Note("wrong password", now_us)) {
+    log::Warn("wrong console password from={} times={}", request.client, times);
+  }
+  return AskForPassword();
+}
+
+}  // namespace jangada::server::console

@@ -1,0 +1,48 @@
+// Access: which requests may use the console. It judges a request by its headers:
+//
+// 1. Without a password the console is served only by a loopback listener, and only to requests
+//    that name a loopback host and came through no proxy. Another site can point its own name at
+//    127.0.0.1 (DNS rebinding), but the browser then sends that name as Host.
+// 2. With a password every request carries it (Basic authentication, RFC 7617), and wrong guesses
+//    are limited by client address.
+// 3. Only the console's own page, or a client that is no browser, may do more than GET and HEAD.
+//
+// It belongs to one thread, and has no clock of its own.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/log_rate_limiter.h"
+#include "server/monitoring/http_server.h"
+
+namespace jangada::server::console {
+
+class Access {
+ public:
+  /// After so many wrong passwords an address is refused for the rest of the window.
+  static constexpr int kMaxWrongPasswords = 10;
+  static constexpr int64_t kWindowUs = 60'000'000;
+  /// Addresses that are counted one by one; all further ones share one count.
+  static constexpr size_t kMaxAddresses = 1024;
+
+  /// Empty: no password.
+  explicit Access(std::string password) : password_(std::move(password)) {}
+
+  /// nullopt: the request may be served.
+  std::optional<HttpAnswer> Refusal(const HttpRequest& request, int64_t now_us);
+
+ private:
+  std::optional<HttpAnswer> RequirePassword(const HttpRequest& request, int64_t now_us);
+
+  const std::string password_;
+  int64_t window_end_us_ = 0;
+  std::map<std::string, int> wrong_passwords_;  // in this window, by address
+  LogRateLimiter log_limiter_;
+};
+
+}  // namespace jangada::server::console

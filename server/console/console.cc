@@ -1,0 +1,98 @@
+#include "server/console/console.h"
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/config/console_password.h"
+#include "server/console/access.h"
+#include "server/console/json_api.h"
+#include "server/console/page_files.h"
+
+namespace jangada::server::console {
+namespace {
+
+/// The page loads and calls only this server, cannot be framed, and cannot turn a string into
+/// markup or code (Trusted Types), so a record stays text even if the page has a bug.
+constexpr char kPolicy[] =
+    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+    "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+    "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
+
+bool IsApi(const HttpRequest& request) { return request.path.starts_with("/api/"); }
+
+const char* ContentTypeOf(std::string_view name) {
+  if (name.ends_with(".html")) return "text/html; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  if (name.ends_with(".svg")) return "image/svg+xml";
+  return "text/javascript; charset=utf-8";
+}
+
+HttpAnswer ServeFile(const std::string& path) {
+  const std::string name = path.size() > 1 ? path.substr(1) : "index.html";
+  const std::string_view text = PageFile(name);
+  if (text.empty()) {
+    return PlainAnswer(404,
+                       "There is no " + path +
+                           " here; there are /healthz, /metrics, /readyz and the console at /.\n");
+  }
+  return {.content_type = ContentTypeOf(name),
+          .body = std::string(text),
+          .headers = {kPolicy, "Cross-Origin-Resource-Policy: same-origin"}};
+}
+
+HttpAnswer WrongMethod(const std::string& allowed) {
+  HttpAnswer answer = PlainAnswer(405, "This path takes only " + allowed + ".\n");
+  answer.headers.push_back("Allow: " + allowed);
+  return answer;
+}
+
+/// Where this process reaches its own gRPC listener. A listener at "::" takes IPv4 too.
+std::string OwnGrpcAddress(Endpoint listen) {
+  if (listen.host == "0.0.0.0" || listen.host == "::") listen.host = "127.0.0.1";
+  return listen.ToString();
+}
+
+class Console final : public HttpHandler {
+ public:
+  Console(std::string password, std::string grpc_address)
+      : access_(std::move(password)), grpc_address_(std::move(grpc_address)) {}
+
+  std::optional<HttpAnswer> Refusal(const HttpRequest& request) override {
+    const auto now = std::chrono::steady_clock::now().time_since_epoch();
+    if (auto refusal = access_.Refusal(request, now / std::chrono::microseconds(1))) return refusal;
+    if (!IsApi(request)) {
+      if (request.method == "GET" || request.method == "HEAD") return std::nullopt;
+      return WrongMethod("GET, HEAD");
+    }
+    if (request.method != "POST") return WrongMethod("POST");
+    // A second guard against other sites: a browser sends this type for them only after a CORS
+    // preflight, which is never granted.
+    const std::string_view type = request.header("content-type");
+    if (type.substr(0, type.find(';')) == "application/json") return std::nullopt;
+    return PlainAnswer(415, "Send the request with Content-Type: application/json.\n");
+  }
+
+  void Handle(HttpRequest request, Callback<HttpAnswer> done) override {
+    if (!IsApi(request)) return done(ServeFile(request.path));
+    if (!api_) api_.emplace(grpc_address_);
+    api_->Call(std::move(request), std::move(done));
+  }
+
+ private:
+  Access access_;
+  const std::string grpc_address_;
+  std::optional<JsonApi> api_;  // made by the first call: an unused console costs no thread
+};
+
+}  // namespace
+
+Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config) {
+  if (!config.console.enabled) return std::unique_ptr<HttpHandler>();
+  TRY_ASSIGN(std::string password, ReadConsolePassword(config.console));
+  return std::unique_ptr<HttpHandler>(
+      std::make_unique<Console>(std::move(password), OwnGrpcAddress(config.grpc.listen)));
+}
+
+}  // namespace jangada::server::console

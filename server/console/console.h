@@ -1,0 +1,16 @@
+// The web console (docs/console.md): the static files of page/ and the JSON API that they call
+// (json_api.h), both behind the rules of access.h. It runs on the HTTP server's thread.
+#pragma once
+
+#include <memory>
+
+#include "base/result.h"
+#include "server/config/config.h"
+#include "server/monitoring/http_server.h"
+
+namespace jangada::server::console {
+
+/// Null if console.enabled is false. kInvalidArgument: the password file is not usable.
+Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config);
+
+}  // namespace jangada::server::console

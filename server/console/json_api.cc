@@ -1,0 +1,245 @@
+#include "server/console/json_api.h"
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
+#include <google/protobuf/util/json_util.h>
+#include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/grpcpp.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <list>
+#include <mutex>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "base/cut_text.h"
+#include "base/log.h"
+#include "base/thread_executor.h"
+#include "base/utf8.h"
+#include "server/broker/limits.h"
+#include "server/grpc/forwarding/peers.h"
+#include "server/grpc/status_map.h"
+#include "server/grpc/timer.h"
+
+namespace jangada::server::console {
+namespace {
+
+namespace protobuf = google::protobuf;
+
+constexpr size_t kMaxCalls = 32;
+static_assert(kMaxCalls < HttpLimits().max_connections, "health probes need connections too");
+constexpr int64_t kCallUs = 30'000'000;
+static_assert(kCallUs < HttpLimits().handler_timeout_us, "the call's own error says more");
+
+struct Method {
+  std::string_view name;
+  bool logged = false;  // it changes the cluster, so the log says who asked
+};
+
+/// What the page needs. Changing the set of nodes and recovery stay with the command line.
+constexpr Method kMethods[] = {
+    {"Admin/AlterTopicConfigs", true},
+    {"Admin/CreatePartitions", true},
+    {"Admin/CreateTopic", true},
+    {"Admin/DeleteTopic", true},
+    {"Admin/DescribeCluster"},
+    {"Admin/DescribePartitions"},
+    {"Admin/DescribeTopics"},
+    {"Admin/ListTopics"},
+    {"Admin/MovePartition", true},
+    {"ClusterStatus/GetStatus"},
+    {"ConsumerGroup/CommitOffsets", true},
+    {"ConsumerGroup/DeleteGroup", true},
+    {"ConsumerGroup/DescribeGroup"},
+    {"ConsumerGroup/ListGroups"},
+    {"Log/Fetch"},
+    {"Log/ListOffsets"},
+    {"Log/Produce"},
+    {"Trash/ListTrash"},
+    {"Trash/UndeleteTopic", true},
+};
+
+const Method* MethodAt(std::string_view path) {
+  constexpr std::string_view kPrefix = "/api/v1/";
+  if (!path.starts_with(kPrefix)) return nullptr;
+  const Method* found = std::ranges::find(kMethods, path.substr(kPrefix.size()), &Method::name);
+  return found == std::end(kMethods) ? nullptr : found;
+}
+
+const protobuf::MethodDescriptor& DescriptorOf(const Method& method) {
+  std::string name = "jangada.v1." + std::string(method.name);
+  std::ranges::replace(name, '/', '.');
+  const auto* descriptor = protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
+  CHECK(descriptor != nullptr);
+  return *descriptor;
+}
+
+std::unique_ptr<protobuf::Message> NewMessage(const protobuf::Descriptor* type) {
+  return std::unique_ptr<protobuf::Message>(
+      protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
+}
+
+int HttpStatusOf(grpc::StatusCode code) {
+  switch (code) {
+    case grpc::StatusCode::INVALID_ARGUMENT:
+    case grpc::StatusCode::FAILED_PRECONDITION:
+    case grpc::StatusCode::OUT_OF_RANGE: return 400;
+    case grpc::StatusCode::PERMISSION_DENIED: return 403;
+    case grpc::StatusCode::NOT_FOUND: return 404;
+    case grpc::StatusCode::ALREADY_EXISTS:
+    case grpc::StatusCode::ABORTED: return 409;
+    case grpc::StatusCode::RESOURCE_EXHAUSTED: return 429;
+    case grpc::StatusCode::UNAVAILABLE: return 503;
+    case grpc::StatusCode::DEADLINE_EXCEEDED: return 504;
+    default: return 500;
+  }
+}
+
+HttpAnswer JsonAnswer(int status, const protobuf::Message& message) {
+  protobuf::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  options.preserve_proto_field_names = true;
+  HttpAnswer answer{.status = status, .content_type = "application/json"};
+  if (!protobuf::util::MessageToJsonString(message, &answer.body, options).ok()) {
+    return PlainAnswer(500, "The answer cannot be written as JSON; use the gRPC API.\n");
+  }
+  answer.body += '\n';
+  return answer;
+}
+
+HttpAnswer ErrorAnswer(ErrorCode code, const std::string& message) {
+  const grpc_api::Presentation presentation = grpc_api::PresentationOf(code);
+  v1::ErrorDetail detail;
+  detail.set_code(ErrorCodeName(code));
+  detail.set_message(CutText(ToUtf8(message), grpc_api::kMaxMessageBytes));
+  detail.set_fate(presentation.fate);
+  detail.set_retriable(presentation.retriable);
+  return JsonAnswer(HttpStatusOf(presentation.code), detail);
+}
+
+HttpAnswer ErrorAnswer(const grpc::Status& status) {
+  if (const auto detail = grpc_api::DetailFrom(status)) {
+    return JsonAnswer(HttpStatusOf(status.error_code()), *detail);
+  }
+  // Without a detail the error is the gRPC library's.
+  if (status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED) {
+    return ErrorAnswer(ErrorCode::kRecordTooLarge,
+                       status.error_message() + "; send less, or ask for less, in one call.");
+  }
+  return ErrorAnswer(ErrorCode::kTimeout, "The node did not finish the call (" +
+                                              status.error_message() +
+                                              "); whether it was done is not known.");
+}
+
+HttpAnswer UnknownMethod() {
+  std::string names;
+  for (const Method& method : kMethods) {
+    names += (names.empty() ? "" : ", ") + std::string(method.name);
+  }
+  return ErrorAnswer(ErrorCode::kNotFound,
+                     "There is no such method; below /api/v1/ there are " + names + ".");
+}
+
+struct PendingCall {
+  const Method* method = nullptr;
+  HttpRequest http;
+  Callback<HttpAnswer> done;
+  std::string rpc_name;  // gRPC refers to it until the call ends
+  grpc::ClientContext context;
+  std::unique_ptr<protobuf::Message> request;
+  std::unique_ptr<protobuf::Message> response;
+};
+
+}  // namespace
+
+struct JsonApi::Impl {
+  using Calls = std::list<PendingCall>;
+
+  explicit Impl(const std::string& address)
+      : stub(grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(),
+                                       grpc_api::ChannelSettings(kMaxGrpcMessageBytes))) {}
+
+  // On `thread`.
+  void Start(Calls::iterator call);
+  void OnResponse(Calls::iterator call, const grpc::Status& status);
+  void Finish(Calls::iterator call, HttpAnswer answer);
+
+  grpc::TemplatedGenericStub<protobuf::Message, protobuf::Message> stub;
+  std::mutex mutex;
+  std::condition_variable finished;
+  Calls calls;  // the list changes under `mutex`
+  /// Shared with gRPC's callbacks, one of which may still be inside Post when the last call ends.
+  const std::shared_ptr<ThreadExecutor> thread = std::make_shared<ThreadExecutor>("console");
+};
+
+void JsonApi::Impl::Start(Calls::iterator call) {
+  const protobuf::MethodDescriptor& descriptor = DescriptorOf(*call->method);
+  call->request = NewMessage(descriptor.input_type());
+  call->response = NewMessage(descriptor.output_type());
+  const std::string json = call->http.body.empty() ? "{}" : std::move(call->http.body);
+  const auto parsed = protobuf::util::JsonStringToMessage(json, call->request.get());
+  if (!parsed.ok()) {
+    const std::string why(parsed.message());
+    return Finish(call, ErrorAnswer(ErrorCode::kInvalidArgument,
+                                    "The body must be a " + descriptor.input_type()->name() +
+                                        " in JSON: " + why.substr(0, why.find('\n'))));
+  }
+  call->rpc_name = "/jangada.v1." + std::string(call->method->name);
+  call->context.set_deadline(grpc_api::ToGrpc(grpc_api::AfterNow(kCallUs)));
+  stub.UnaryCall(&call->context, call->rpc_name, {}, call->request.get(), call->response.get(),
+                 [this, call, executor = thread](const grpc::Status& status) {
+                   executor->Post([this, call, status] { OnResponse(call, status); });
+                 });
+}
+
+void JsonApi::Impl::OnResponse(Calls::iterator call, const grpc::Status& status) {
+  constexpr size_t kLoggedBytes = 300;
+  HttpAnswer answer = status.ok() ? JsonAnswer(200, *call->response) : ErrorAnswer(status);
+  if (call->method->logged) {
+    log::Info("console call method={} from={} status={} request={{{}}}", call->method->name,
+              call->http.client, answer.status,
+              CutText(call->request->ShortDebugString(), kLoggedBytes));
+  }
+  Finish(call, std::move(answer));
+}
+
+void JsonApi::Impl::Finish(Calls::iterator call, HttpAnswer answer) {
+  Callback<HttpAnswer> done = std::move(call->done);
+  {
+    const std::lock_guard lock(mutex);
+    calls.erase(call);
+  }
+  finished.notify_one();
+  done(std::move(answer));
+}
+
+JsonApi::JsonApi(const std::string& grpc_address) : impl_(std::make_unique<Impl>(grpc_address)) {}
+
+JsonApi::~JsonApi() {
+  {
+    std::unique_lock lock(impl_->mutex);
+    for (PendingCall& call : impl_->calls) call.context.TryCancel();
+    impl_->finished.wait(lock, [this] { return impl_->calls.empty(); });
+  }
+  impl_->thread->Stop();
+}
+
+void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
+  const Method* const method = MethodAt(request.path);
+  if (method == nullptr) return done(UnknownMethod());
+  std::unique_lock lock(impl_->mutex);
+  if (impl_->calls.size() >= kMaxCalls) {
+    lock.unlock();
+    return done(ErrorAnswer(ErrorCode::kThrottled,
+                            "The console has too many calls under way; try again shortly."));
+  }
+  const auto call = impl_->calls.emplace(impl_->calls.end());
+  call->method = method;
+  call->http = std::move(request);
+  call->done = std::move(done);
+  impl_->thread->Post([impl = impl_.get(), call] { impl->Start(call); });
+}
+
+}  // namespace jangada::server::console

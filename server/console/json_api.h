@@ -1,0 +1,31 @@
+// JsonApi: POST /api/v1/SERVICE/METHOD is a unary call of the node's own gRPC API, with request and
+// response in protobuf's JSON mapping. So validation, forwarding and errors exist once, in
+// server/grpc. Only the methods that json_api.cc lists are offered.
+//
+// The methods belong to one thread. JSON is parsed and printed on a thread of the API's own, so a
+// large answer delays neither health probes nor gRPC clients.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "base/callback.h"
+#include "server/monitoring/http_server.h"
+
+namespace jangada::server::console {
+
+class JsonApi {
+ public:
+  explicit JsonApi(const std::string& grpc_address);
+  /// Cancels the calls under way and waits for their ends.
+  ~JsonApi();
+
+  /// Calls `done` once, from any thread.
+  void Call(HttpRequest request, Callback<HttpAnswer> done);
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace jangada::server::console

@@ -1,0 +1,48 @@
+// Calls of the JSON API (docs/console.md). Its 64-bit numbers are strings, and its bytes are base64.
+
+const MAX_BODY_BYTES = 2 << 20;
+const TIMEOUT_MS = 40_000; // longer than the node's own limit
+
+/** Resolves to the response, or rejects with an Error whose message is meant for the user. */
+export async function call(method, request = {}, timeoutMs = TIMEOUT_MS) {
+  const body = JSON.stringify(request);
+  if (body.length > MAX_BODY_BYTES) throw new Error("This is too large for the console; use the command line.");
+  // Relative to the page, for a proxy that adds a prefix; without user:password@, which fetch refuses.
+  const url = new URL(`api/v1/${method}`, location.origin + location.pathname);
+  let response, text;
+  try {
+    const headers = { "Content-Type": "application/json" };
+    response = await fetch(url, { method: "POST", headers, body, signal: AbortSignal.timeout(timeoutMs) });
+    text = await response.text();
+  } catch {
+    throw new Error(`The node at ${location.host} does not answer. Start it, or open the console of another node.`);
+  }
+  if (response.ok) return JSON.parse(text);
+  const isJson = response.headers.get("Content-Type") === "application/json";
+  throw new Error(isJson ? JSON.parse(text).message : text);
+}
+
+/** The states of all partitions of these topics, from their leaders. */
+export async function describePartitions(topics, waitMs = 1000) {
+  if (topics.length === 0) return []; // to the API, none means all
+  return (await call("Admin/DescribePartitions", { topics, max_wait_ms: waitMs })).partitions;
+}
+
+/** The offset of each partition at `position`, which is {at} or {timestamp_ms}; -1 where no record is that late. */
+export async function listOffsets(partitions, position) {
+  if (partitions.length === 0) return [];
+  const queries = partitions.map(({ topic, partition }) => ({ topic, partition, ...position }));
+  const { answers } = await call("Log/ListOffsets", { queries });
+  const failed = answers.find((answer) => answer.error);
+  if (failed) throw new Error(failed.error.message);
+  return answers.map((answer) => Number(answer.offset));
+}
+
+/** Runs `task` for each item, a few at a time, so that other calls still get a connection. */
+export async function forEachLimited(items, task) {
+  const queue = items.values();
+  const work = async () => {
+    for (const item of queue) await task(item);
+  };
+  await Promise.all([work(), work(), work(), work()]);
+}

@@ -1,0 +1,49 @@
+// Keys, values and headers are bytes: conversions between them and base64, text and hex.
+
+const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const lenientUtf8 = new TextDecoder("utf-8");
+const CONTROL_CHARACTER = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
+
+export function fromBase64(base64) {
+  const binary = atob(base64);
+  const bytes = new Uint8Array(binary.length);
+  for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
+  return bytes;
+}
+
+export const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+
+export const fromText = (text) => new TextEncoder().encode(text);
+
+/** Bytes that are not UTF-8 become replacement characters. */
+export const toText = (bytes) => lenientUtf8.decode(bytes);
+
+/** The text, or null if the bytes are not printable UTF-8. */
+export function printableText(bytes) {
+  try {
+    const text = strictUtf8.decode(bytes);
+    return CONTROL_CHARACTER.test(text) ? null : text;
+  } catch {
+    return null;
+  }
+}
+
+export function fromHex(text) {
+  const digits = text.replace(/\s/g, "");
+  if (digits.length % 2 || /[^0-9a-f]/i.test(digits))
+    throw new Error("Write hex as pairs of digits, such as 00 ff 1a.");
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
+}
+
+export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
+
+/** Sixteen bytes a line: position, hex, ASCII. */
+export function hexDump(bytes) {
+  const lines = [];
+  for (let at = 0; at < bytes.length; at += 16) {
+    const line = bytes.subarray(at, at + 16);
+    const ascii = String.fromCharCode(...line).replace(/[^ -~]/g, ".");
+    lines.push(`${at.toString(16).padStart(6, "0")}  ${toHex(line).padEnd(47)}  ${ascii}`);
+  }
+  return lines.join("\n");
+}

@@ -1,0 +1,93 @@
+// Starts the console: opens the view that the address names, and keeps it and the health in the header fresh.
+//
+// A view is {content, refresh(), onStatus(), close()}: its elements, an async function that fetches and shows its data,
+// and optionally what to do when status.js has news and when the user leaves.
+
+import { badge, show, titleBar } from "./dom.js";
+import { plural } from "./format.js";
+import { groupView } from "./group.js";
+import { groupsView } from "./groups.js";
+import { nodesView } from "./nodes.js";
+import { overview } from "./overview.js";
+import { poll } from "./refresh.js";
+import { refreshStatus, status } from "./status.js";
+import { topicView } from "./topic.js";
+import { topicsView } from "./topics.js";
+
+const main = document.querySelector("main");
+const failures = { status: null, view: null };
+let view;
+let stopPolling;
+
+function parseAddress() {
+  const [path, query] = location.hash.slice(2).split("?");
+  try {
+    const [section, name, tab] = path.split("/").map(decodeURIComponent);
+    return { section, name, tab, query: new URLSearchParams(query) };
+  } catch {
+    return {}; // a broken %-escape
+  }
+}
+
+function viewAt({ section, name, tab, query }) {
+  switch (section) {
+    case "":
+      return overview();
+    case "topics":
+      return name ? topicView(name, tab, query) : topicsView();
+    case "groups":
+      return name ? groupView(name) : groupsView();
+    case "nodes":
+      return nodesView();
+    default:
+      return { content: [titleBar("No such page", "Choose a section above.")], async refresh() {} };
+  }
+}
+
+function navigate() {
+  stopPolling?.();
+  view?.close?.();
+  document.querySelector("dialog")?.close();
+  const address = parseAddress();
+  view = viewAt(address);
+  main.replaceChildren(...view.content);
+  for (const link of document.querySelectorAll("header nav a")) {
+    link.setAttribute("aria-current", link.hash === `#/${address.section}` && "page");
+  }
+  const heading = main.querySelector("h1");
+  document.title = `${heading.textContent} · Jangada`;
+  ((address.tab && main.querySelector("nav [aria-current]")) || heading).focus();
+  if (status) view.onStatus?.();
+  showFailure("view", null);
+  stopPolling = poll(view.refresh, (failure) => showFailure("view", failure));
+}
+
+/** What could not be refreshed stays on the page, faded. */
+function showFailure(source, failure) {
+  failures[source] = failure;
+  const first = failures.status ?? failures.view;
+  show(document.getElementById("failure"), first?.message);
+  main.classList.toggle("stale", Boolean(first));
+}
+
+function healthBadge() {
+  if (status.healthy) return badge("good", "Healthy");
+  const problems = status.causes.filter((cause) => cause.severity !== "NOTICE");
+  return badge(problems[0].severity.toLowerCase(), plural(problems.length, "problem"));
+}
+
+function focusSearch(event) {
+  const search = main.querySelector("input[type=search]");
+  if (event.key !== "/" || !search || event.target.closest("input, textarea, select, dialog")) return;
+  event.preventDefault();
+  search.focus();
+}
+
+addEventListener("hashchange", navigate);
+addEventListener("keydown", focusSearch);
+navigate();
+poll(refreshStatus, (failure) => {
+  showFailure("status", failure);
+  show(document.getElementById("health"), failure ? badge("critical", "No answer") : healthBadge());
+  if (!failure) view.onStatus?.();
+});

@@ -1,0 +1,66 @@
+// The first view: what is wrong now, the cluster's rates, its nodes, and the groups that are furthest behind.
+
+import { chart } from "./chart.js";
+import { badge, h, link, show, titleBar } from "./dom.js";
+import { count, plural, size } from "./format.js";
+import { LAG_COLUMNS } from "./groups.js";
+import { NODE_COLUMNS, fetchNodes } from "./nodes.js";
+import { status, totalLag, traffic } from "./status.js";
+import { Table } from "./table.js";
+
+const SHOWN_GROUPS = 5;
+
+/** The sentences are the node's, the same that `jangada status` prints. */
+function causeLines() {
+  const line = (tone, label, text) => h("li", {}, badge(tone, label), h("span", {}, text));
+  return [
+    status.healthy && line("good", "healthy", status.summary.replace(/^healthy: /, "")),
+    status.causes.map(({ severity, text }) => line(severity.toLowerCase(), severity.toLowerCase(), text)),
+  ];
+}
+
+export function overview() {
+  const subtitle = h("span");
+  const causes = h("ul", { class: "causes card", "aria-label": "Status" }, h("li", {}, "Asking the nodes…"));
+  const charts = h("div", { class: "charts" });
+  const nodes = new Table({ label: "nodes", columns: NODE_COLUMNS, empty: "This node knows no cluster yet." });
+  const groups = new Table({
+    label: "groups",
+    columns: [{ title: "Group", cell: (row) => link("groups", row.group) }, ...LAG_COLUMNS],
+    empty: "No group's lag is known.",
+  });
+  const bytesPerSecond = (value) => `${size(value)}/s`;
+  return {
+    content: [
+      titleBar("Overview", subtitle),
+      causes,
+      charts,
+      h(
+        "div",
+        { class: "columns" },
+        h("section", {}, h("h2", {}, "Nodes"), nodes.element),
+        h("section", {}, h("h2", {}, "Groups furthest behind"), groups.element),
+      ),
+    ],
+    async refresh() {
+      nodes.update(await fetchNodes());
+    },
+    onStatus() {
+      show(subtitle, `as node ${status.answered_by} sees the cluster`);
+      show(causes, causeLines());
+      show(
+        charts,
+        chart("Records in", traffic.produced_records, (value) => `${count(value)}/s`),
+        chart("Bytes in", traffic.produced_bytes, bytesPerSecond),
+        chart("Bytes out", traffic.fetched_bytes, bytesPerSecond),
+        chart(
+          status.partitions?.without_leader === 0 ? "Lag of all groups" : "Lag, as far as known",
+          totalLag,
+          (value) => plural(value, "record"),
+        ),
+      );
+      nodes.update();
+      groups.update([...status.groups].sort((a, b) => b.lag_ms - a.lag_ms).slice(0, SHOWN_GROUPS));
+    },
+  };
+}

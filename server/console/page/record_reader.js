@@ -1,0 +1,142 @@
+// RecordReader: reads ranges of several partitions as one sequence, forwards or backwards. Each partition keeps the
+// order of its offsets; between partitions the timestamps decide. It fetches only as far as it is asked to read.
+
+import { call, forEachLimited } from "./api.js";
+import { fromBase64, toText } from "./bytes.js";
+import { sum } from "./format.js";
+
+// Where one read() gives up; the next one continues from there.
+const MAX_SCANNED_RECORDS = 100_000;
+const MAX_SCANNED_BYTES = 64 << 20;
+// Fetches begin small, for a quick first page, and grow for a search.
+const FIRST_FETCH = { records: 16, bytes: 16 << 10 };
+const LARGEST_FETCH = { records: 8192, bytes: 512 << 10 };
+const MAX_BUFFERED_BYTES = 2 << 20; // of one partition; one record may be larger
+
+const partsOf = (record) => [record.key, record.value, ...record.headers.map((header) => header.value)].filter(Boolean);
+const bytesOf = (record) => sum(partsOf(record), (base64) => (base64.length * 3) / 4);
+
+function contains(record, lowerCaseText) {
+  const matches = (text) => text.toLowerCase().includes(lowerCaseText);
+  return (
+    partsOf(record).some((part) => matches(toText(fromBase64(part)))) || record.headers.some(({ key }) => matches(key))
+  );
+}
+
+/** The unread part of one partition: `buffer`, whose last record comes next, and then the offsets [start, end). */
+class Cursor {
+  buffer = [];
+  #step = FIRST_FETCH;
+
+  constructor({ topic, partition, start, end }) {
+    Object.assign(this, { topic, partition, start, end });
+  }
+
+  get needsFetch() {
+    return this.buffer.length === 0 && this.start < this.end;
+  }
+  get nextTime() {
+    return Number(this.buffer.at(-1).timestamp_ms);
+  }
+
+  async fetchForwards() {
+    const { records, next } = await this.#fetch(this.start);
+    this.buffer = records.reverse();
+    this.start = next;
+    this.#grow(records);
+  }
+
+  /** A log can only be read forwards, so this reads a window that ends where the last one began. */
+  async fetchBackwards(signal) {
+    let first = Math.max(this.start, this.end - this.#step.records);
+    let window = [];
+    for (let offset = first; offset < this.end;) {
+      signal.throwIfAborted();
+      if (sum(window, bytesOf) > MAX_BUFFERED_BYTES) {
+        // larger records than expected: halve what is left
+        first = offset = Math.floor((offset + this.end) / 2);
+        window = [];
+      }
+      const { records, next } = await this.#fetch(offset);
+      window = window.concat(records);
+      offset = next;
+    }
+    this.buffer = window;
+    this.end = first;
+    this.#grow(window);
+  }
+
+  async #fetch(offset) {
+    const { topic, partition } = this;
+    const response = await call("Log/Fetch", { topic, partition, offset, max_bytes: this.#step.bytes });
+    const next = Number(response.next_offset);
+    if (next <= offset)
+      throw new Error(`Partition ${partition} has no record at offset ${offset} now; press Show again.`);
+    return { records: response.records.filter((record) => record.offset < this.end), next };
+  }
+
+  #grow(records) {
+    const fitting = Math.ceil((LARGEST_FETCH.bytes * (records.length || 1)) / (sum(records, bytesOf) + 1));
+    this.#step = {
+      records: Math.min(4 * this.#step.records, LARGEST_FETCH.records, fitting),
+      bytes: Math.min(4 * this.#step.bytes, LARGEST_FETCH.bytes),
+    };
+  }
+}
+
+export class RecordReader {
+  /** How many records it has looked at. */
+  scanned = 0;
+
+  #cursors;
+  #options;
+
+  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, search, signal}. */
+  constructor(ranges, options) {
+    this.#cursors = ranges.map((range) => new Cursor(range));
+    this.#options = options;
+  }
+
+  get done() {
+    return this.#cursors.every((cursor) => cursor.buffer.length === 0 && !cursor.needsFetch);
+  }
+
+  /** Yields the next records that match the search, up to `limit`, each with its `partition`. */
+  async *read(limit) {
+    const search = this.#options.search.toLowerCase();
+    const scanEnd = this.scanned + MAX_SCANNED_RECORDS;
+    let found = 0;
+    let bytes = 0;
+    while (found < limit && this.scanned < scanEnd && bytes < MAX_SCANNED_BYTES) {
+      while (this.#cursors.some((cursor) => cursor.needsFetch)) await this.#fetch();
+      const cursor = this.#nextCursor();
+      if (!cursor) return;
+      const record = cursor.buffer.pop();
+      this.scanned++;
+      bytes += bytesOf(record);
+      if (search && !contains(record, search)) continue;
+      found++;
+      yield { ...record, partition: cursor.partition };
+    }
+  }
+
+  async #fetch() {
+    const { backwards, signal } = this.#options;
+    await forEachLimited(
+      this.#cursors.filter((cursor) => cursor.needsFetch),
+      async (cursor) => {
+        await (backwards ? cursor.fetchBackwards(signal) : cursor.fetchForwards());
+        signal.throwIfAborted();
+      },
+    );
+  }
+
+  #nextCursor() {
+    const sign = this.#options.backwards ? -1 : 1;
+    let best;
+    for (const cursor of this.#cursors) {
+      if (cursor.buffer.length && (!best || sign * cursor.nextTime < sign * best.nextTime)) best = cursor;
+    }
+    return best;
+  }
+}

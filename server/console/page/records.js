@@ -1,0 +1,199 @@
+// The Records tab of a topic: where to read and what to search for, and the list of what was found.
+
+import { describePartitions, listOffsets } from "./api.js";
+import { button, h, route, show } from "./dom.js";
+import { input, numberInput, onlyFor, select, timeInput, valuesOf } from "./form.js";
+import { count, plural } from "./format.js";
+import { RecordReader } from "./record_reader.js";
+import { recordHeading, recordRow } from "./record_row.js";
+
+const PAGE_RECORDS = 50;
+const LEADER_WAIT_MS = 5000; // outlasts an election
+const MAX_ROWS = 500;
+const MAX_MERGED_PARTITIONS = 256; // each takes a fetch before the first record can be shown
+
+/** The ranges of offsets that `query` asks for in partitions with these states. */
+async function rangesOf(states, query) {
+  const atTime = query.from === "time" && (await listOffsets(states, { timestamp_ms: Math.max(0, query.time) }));
+  return states.map(({ topic, partition, log_start_offset, high_watermark }, i) => {
+    const end = Number(high_watermark);
+    const wanted = atTime ? atTime[i] : Number(query.offset ?? 0);
+    return { topic, partition, start: wanted < 0 ? end : Math.max(wanted, log_start_offset), end };
+  });
+}
+
+/** The answer to one query: {from, offset, time, partition, search}. */
+class Results {
+  #rows = h("div");
+  #error = h("p", { class: "error", role: "alert" });
+  #summary = h("span", { class: "muted grow", role: "status" });
+  #more = button("More", () => this.#run(() => this.#readPage()), { hidden: true });
+  #abort = new AbortController();
+  #query;
+  #reader;
+  #ends; // by partition: the offset at which records are newer than the list
+  #busy = false;
+
+  element = h(
+    "div",
+    {},
+    this.#error,
+    h("div", { class: "card" }, recordHeading(), this.#rows),
+    h("div", { class: "bar below" }, this.#summary, this.#more),
+  );
+
+  constructor(topic, query) {
+    this.#query = query;
+    this.#run(async () => {
+      const ranges = await this.#rangesIn(await describePartitions([topic], LEADER_WAIT_MS));
+      this.#ends = new Map(ranges.map(({ partition, end }) => [partition, end]));
+      this.#reader = this.#readerOf(ranges);
+      await this.#readPage();
+    });
+  }
+
+  close() {
+    this.#abort.abort();
+  }
+
+  /** Puts new records on top. More than a page of them replace the list, so that it has no gap. */
+  addNewer(states) {
+    if (!this.#ends) return;
+    this.#run(async () => {
+      const ranges = (await this.#rangesIn(states)).map((range) => ({
+        ...range,
+        start: Math.max(range.start, this.#ends.get(range.partition) ?? 0),
+      }));
+      const reader = this.#readerOf(ranges);
+      const rows = [];
+      for await (const record of reader.read(PAGE_RECORDS)) rows.push(recordRow(record));
+      for (const { partition, start, end } of ranges) this.#ends.set(partition, Math.max(start, end));
+      if (!reader.done) this.#rows.replaceChildren();
+      this.#rows.prepend(...rows);
+      while (this.#rows.childElementCount > MAX_ROWS) this.#rows.lastChild.remove();
+      this.#summary.textContent = `The newest ${plural(this.#rows.childElementCount, "record")}.`;
+      this.#more.hidden = true;
+    });
+  }
+
+  #rangesIn(states) {
+    const chosen = states.filter(({ partition }) => ["", String(partition)].includes(this.#query.partition));
+    const missing = chosen.filter((state) => !state.from_leader).map((state) => state.partition);
+    show(this.#error, missing.length > 0 && `Partitions without a leader are left out: ${missing.join(", ")}.`);
+    return rangesOf(
+      chosen.filter((state) => state.from_leader),
+      this.#query,
+    );
+  }
+
+  #readerOf(ranges) {
+    const { from, search } = this.#query;
+    return new RecordReader(ranges, { backwards: from === "end", search, signal: this.#abort.signal });
+  }
+
+  async #readPage() {
+    const { from, search } = this.#query;
+    this.#summary.textContent = search ? "Searching…" : "Reading…";
+    for await (const record of this.#reader.read(PAGE_RECORDS)) this.#rows.append(recordRow(record));
+    while (this.#rows.childElementCount > MAX_ROWS) this.#rows.firstChild.remove();
+    const shown = this.#rows.childElementCount;
+    this.#summary.textContent = [
+      shown ? `${plural(shown, "record")}, ${from === "end" ? "newest" : "oldest"} first.` : "No records found.",
+      search && `Searched ${count(this.#reader.scanned)}.`,
+      shown && this.#reader.done && "There are no more.",
+    ]
+      .filter(Boolean)
+      .join(" ");
+    this.#more.textContent = search ? "Search further" : "More";
+    this.#more.hidden = this.#reader.done;
+  }
+
+  async #run(task) {
+    if (this.#busy) return;
+    this.#busy = true;
+    try {
+      await task();
+    } catch (failure) {
+      show(this.#error, failure.message);
+      this.#summary.textContent = "Reading stopped; press Show to begin again.";
+      this.#more.hidden = true;
+    }
+    this.#busy = false;
+  }
+}
+
+function queryFields(partitions, address) {
+  const starts = [
+    ["end", "The end"],
+    ["start", "The beginning"],
+    ["offset", "An offset"],
+    ["time", "A time"],
+  ];
+  const from = select("From", "from", starts, address.get("from"));
+  const choices = partitions.map(({ partition }) => [partition, partition]);
+  if (partitions.length <= MAX_MERGED_PARTITIONS) choices.unshift(["", "All"]);
+  return [
+    select("Partition", "partition", choices, address.get("partition")),
+    from,
+    onlyFor(from, ["offset"], numberInput("Offset", "offset", { min: 0, value: address.get("offset") ?? 0 })),
+    onlyFor(from, ["time"], timeInput("time", address.get("time") ?? undefined)),
+    input("Search", "search", {
+      type: "search",
+      placeholder: "in keys, values and headers",
+      value: address.get("search"),
+    }),
+  ];
+}
+
+export function recordsTab(name, address) {
+  const form = h("form", { class: "bar" });
+  const output = h("div");
+  const follow = button("Follow", toggleFollowing, { title: "Show new records as they arrive" });
+  let following = false;
+  let results;
+
+  function setFollowing(value) {
+    following = value;
+    follow.setAttribute("aria-pressed", value);
+  }
+
+  function toggleFollowing() {
+    setFollowing(!following);
+    if (!following) return;
+    form.elements.from.value = "end";
+    form.elements.from.dispatchEvent(new Event("change", { bubbles: true }));
+    reload();
+  }
+
+  function reload() {
+    if (!form.isConnected || !form.reportValidity()) return;
+    const query = valuesOf(form);
+    if (query.time) query.time = new Date(query.time).getTime();
+    setFollowing(following && query.from === "end");
+    // The address holds the query, so that it can be passed on.
+    const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
+    if (results) history.replaceState(null, "", `${route("topics", name, "records")}?${parameters}`);
+    results?.close();
+    results = new Results(name, query);
+    output.replaceChildren(results.element);
+  }
+
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    reload();
+  };
+  return {
+    content: [form, output],
+    update(topic, partitions) {
+      if (!form.hasChildNodes()) {
+        form.append(...queryFields(partitions, address), h("button", {}, "Show"), h("span", { class: "grow" }), follow);
+        reload();
+      } else if (following && !output.querySelector(".record[open]")) {
+        // an open record is being read
+        results.addNewer(partitions);
+      }
+    },
+    reload,
+    close: () => results?.close(),
+  };
+}

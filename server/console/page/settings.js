@@ -1,0 +1,95 @@
+// The Settings tab of a topic: its configs, adding partitions, and deleting it.
+
+import { call } from "./api.js";
+import { button, h, muted, show } from "./dom.js";
+import { input, numberInput, openDialog } from "./form.js";
+import { duration, plural, size } from "./format.js";
+import { Table } from "./table.js";
+import { deleteTopic } from "./trash.js";
+
+/** Listed even when they are not set. A test compares the defaults with the server's. */
+const COMMON = [
+  { key: "retention.ms", byDefault: "604800000", help: "Older records are deleted; -1: never." },
+  {
+    key: "retention.bytes",
+    byDefault: "-1",
+    help: "A partition's oldest records beyond this size are deleted; -1: no limit.",
+  },
+  { key: "max.message.bytes", byDefault: "1048588", help: "The largest batch of records that is accepted." },
+  {
+    key: "message.timestamp.type",
+    byDefault: "CreateTime",
+    help: "CreateTime: the producer's clock. LogAppendTime: the leader's.",
+  },
+];
+
+function valueCell({ key, value, byDefault }) {
+  const inForce = value ?? byDefault;
+  const format = key.endsWith(".ms") ? duration : key.endsWith(".bytes") && size;
+  const notes = [format && inForce > 0 && format(inForce), value === undefined && "default"].filter(Boolean);
+  return [h("code", {}, inForce), notes.length > 0 && muted(` (${notes.join(", ")})`)];
+}
+
+function changeSetting(topic, setting = {}) {
+  openDialog({
+    title: `Change ${setting.key ?? "a setting"} of ${topic}`,
+    text: setting.help,
+    fields: [
+      !setting.key && input("Setting", "key", { required: true, hint: "The names and units are Kafka's." }),
+      input("Value", "value", {
+        value: setting.value,
+        placeholder: setting.byDefault,
+        hint: "Leave it empty for the default.",
+      }),
+    ],
+    action: "Save",
+    async submit({ key = setting.key, value }) {
+      await call("Admin/AlterTopicConfigs", value ? { topic, set: { [key]: value } } : { topic, reset: [key] });
+      return `${key} is now ${value || "at its default"}.`;
+    },
+  });
+}
+
+function addPartitions({ name, partitions }) {
+  const least = partitions.length + 1;
+  openDialog({
+    title: `Add partitions to ${name}`,
+    text: "This cannot be undone. A key's new records may go to another partition than its old ones.",
+    fields: [numberInput("Partitions in all", "total", { min: least, value: least })],
+    action: "Add",
+    async submit({ total }) {
+      await call("Admin/CreatePartitions", { topic: name, total: Number(total) });
+      return `${name} now has ${plural(total, "partition")}.`;
+    },
+  });
+}
+
+export function settingsTab(name) {
+  const actions = h("div", { class: "bar below" });
+  const change = (setting) =>
+    button("Change", () => changeSetting(name, setting), { "aria-label": `Change ${setting.key}` });
+  const table = new Table({
+    label: "settings",
+    columns: [
+      { title: "Setting", cell: ({ key, help }) => [h("code", {}, key), h("small", {}, help)] },
+      { title: "Value", cell: valueCell },
+      { title: "", number: true, cell: change },
+    ],
+  });
+  return {
+    content: [table.element, actions],
+    update(topic) {
+      const keys = new Set([...COMMON.map(({ key }) => key), ...Object.keys(topic.configs).sort()]);
+      table.update(
+        [...keys].map((key) => ({ key, value: topic.configs[key], ...COMMON.find((one) => one.key === key) })),
+      );
+      show(
+        actions,
+        button("Change another setting", () => changeSetting(name)),
+        button("Add partitions", () => addPartitions(topic)),
+        h("span", { class: "grow" }),
+        button("Delete topic", () => deleteTopic(name), { class: "danger" }),
+      );
+    },
+  };
+}

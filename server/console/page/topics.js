@@ -1,0 +1,97 @@
+// The list of topics. Only the leaders of the topics in view are asked for their state, so a long list costs no more
+// than a short one.
+
+import { call, describePartitions } from "./api.js";
+import { Rate, sparkline } from "./chart.js";
+import { button, h, link, muted, route, show, titleBar } from "./dom.js";
+import { input, numberInput, openDialog, parsePairs, textArea } from "./form.js";
+import { count, ifKnown } from "./format.js";
+import { endOffsets, healthOf, recordCount } from "./partitions.js";
+import { refreshNow } from "./refresh.js";
+import { Table } from "./table.js";
+import { trashSection } from "./trash.js";
+
+export const isInternal = (name) => name === "__consumer_offsets";
+
+function createTopic() {
+  openDialog({
+    title: "Create a topic",
+    fields: [
+      input("Name", "name", { required: true, hint: "Letters, digits, dots, dashes and underscores." }),
+      numberInput("Partitions", "partitions", { min: 1, value: 1, hint: "Can be raised later, but not reduced." }),
+      numberInput("Replicas", "replicas", { min: 1, required: false, placeholder: "3, or as many as there are nodes" }),
+      textArea("Settings", "configs", {
+        placeholder: "retention.ms=86400000",
+        hint: "Optional; one name=value a line.",
+      }),
+    ],
+    action: "Create",
+    async submit(values) {
+      const name = values.name.trim();
+      await call("Admin/CreateTopic", {
+        name,
+        partitions: Number(values.partitions),
+        replication_factor: Number(values.replicas),
+        configs: Object.fromEntries(parsePairs(values.configs)),
+      });
+      location.hash = route("topics", name);
+      return `Created topic ${name}.`;
+    },
+  });
+}
+
+export function topicsView() {
+  const subtitle = h("span");
+  const create = button("Create topic", createTopic, { class: "primary" });
+  const trash = trashSection();
+  let details = new Map(); // of the topics in view, by id: {partitions, rate}
+  const detailCell = (cell) => (topic) => details.has(topic.topic_id) && cell(details.get(topic.topic_id));
+  const countColumn = (title, valueOf) => ({
+    title,
+    number: true,
+    cell: (topic) => count(valueOf(topic)),
+    sort: valueOf,
+  });
+  const table = new Table({
+    label: "topics",
+    columns: [
+      {
+        title: "Topic",
+        cell: ({ name }) => [link("topics", name), isInternal(name) && muted(" internal")],
+        sort: (topic) => topic.name,
+      },
+      { title: "State", cell: detailCell(({ partitions }) => healthOf(partitions)) },
+      countColumn("Partitions", (topic) => topic.partitions),
+      countColumn("Replicas", (topic) => topic.replication_factor),
+      { title: "Records", number: true, cell: detailCell(({ partitions }) => ifKnown(recordCount(partitions), count)) },
+      {
+        title: "Records in per second",
+        number: true,
+        cell: detailCell(({ rate }) => [ifKnown(rate.last, count), sparkline(rate)]),
+      },
+    ],
+    empty: "There are no topics yet. Create one with the button above.",
+    filterBy: (topic) => topic.name,
+    onBrowse: refreshNow,
+  });
+  return {
+    content: [titleBar("Topics", subtitle, create), table.element, trash.element],
+    async refresh() {
+      const { topics } = await call("Admin/ListTopics");
+      show(subtitle, `${count(topics.length)} in all`);
+      table.update(topics.sort((a, b) => isInternal(a.name) - isInternal(b.name)));
+      const asked = table.visible;
+      const states = await describePartitions(asked.map((topic) => topic.name));
+      details = new Map(
+        asked.map(({ name, topic_id }) => {
+          const partitions = states.filter((state) => state.topic === name);
+          const rate = details.get(topic_id)?.rate ?? new Rate();
+          rate.observe(endOffsets(partitions));
+          return [topic_id, { partitions, rate }];
+        }),
+      );
+      table.update();
+      await trash.refresh();
+    },
+  };
+}

@@ -1,0 +1,103 @@
+#include "server/console/access.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+namespace jangada::server::console {
+namespace {
+
+using Headers = std::map<std::string, std::string>;
+
+constexpr char kPassword[] = "open:sesame-12";
+const Headers kRight = {{"authorization", "Basic YTpvcGVuOnNlc2FtZS0xMg=="}};  // a:open:sesame-12
+const Headers kWrong = {{"authorization", "Basic YTpvcGVuOnNlc2FtZS0xMw=="}};  // a:open:sesame-13
+
+HttpRequest Post(Headers headers, const std::string& client = "client") {
+  headers.emplace("host", "localhost:8092");
+  return {.method = "POST", .headers = headers, .client = client, .loopback_listener = true};
+}
+
+int StatusOf(Access& access, const HttpRequest& request, int64_t now_us = 0) {
+  return access.Refusal(request, now_us).value_or(HttpAnswer()).status;
+}
+
+TEST(AccessTest, WithoutAPasswordOnlyLoopbackNamesAreServed) {
+  Access access("");
+  for (const char* host :
+       {"localhost", "LocalHost:1", "127.0.0.1", "127.9.0.1:80", "[::1]", "[::1]:8092"}) {
+    EXPECT_EQ(StatusOf(access, Post({{"host", host}})), 200) << host;
+  }
+  for (const char* host :
+       {"", ":", "80", "site.test", "127.0.0.1.site.test", "localhost.site.test:8092",
+        "0.0.0.0:8092", "localhost:1, site.test:1"}) {
+    EXPECT_EQ(StatusOf(access, Post({{"host", host}})), 403) << host;
+  }
+}
+
+TEST(AccessTest, WithoutAPasswordAProxyIsRefused) {
+  Access access("");
+  EXPECT_EQ(StatusOf(access, Post({{"x-forwarded-for", "127.0.0.1"}})), 403);
+}
+
+TEST(AccessTest, BeyondLoopbackThereIsAConsoleOnlyWithAPassword) {
+  HttpRequest request = Post(kRight);
+  request.loopback_listener = false;
+  Access without("");
+  EXPECT_EQ(StatusOf(without, request), 404);
+  Access with(kPassword);
+  request.headers["host"] = "node.test";
+  EXPECT_EQ(StatusOf(with, request), 200);
+}
+
+TEST(AccessTest, OtherOriginsMayLinkToTheConsoleButNotPostEvenWithThePassword) {
+  for (const char* password : {"", kPassword}) {
+    Access access(password);
+    const auto status = [&access](const char* name, const char* value,
+                                  const char* method = "POST") {
+      HttpRequest request = Post(kRight);
+      request.headers[name] = value;
+      request.method = method;
+      return StatusOf(access, request);
+    };
+    EXPECT_EQ(status("origin", "http://localhost:8092"), 200);
+    EXPECT_EQ(status("origin", "http://localhost:3000"), 403);
+    EXPECT_EQ(status("origin", "null"), 403);
+    EXPECT_EQ(status("sec-fetch-site", "same-origin"), 200);
+    EXPECT_EQ(status("sec-fetch-site", "same-site"), 403);
+    EXPECT_EQ(status("sec-fetch-site", "cross-site"), 403);
+    EXPECT_EQ(status("sec-fetch-site", "cross-site", "GET"), 200);
+  }
+}
+
+TEST(AccessTest, OnlyTheWholePasswordIsAccepted) {
+  Access access(kPassword);
+  for (const char* header : {"", "Basic ", "Basic !!!!", "Basic Y", "Basic YTo=", "Basic YTpvcGVu",
+                             "Basic YTpvcGVuOnNlc2FtZS0xMjM=", "Token YTpvcGVuOnNlc2FtZS0xMg=="}) {
+    EXPECT_EQ(StatusOf(access, Post({{"authorization", header}})), 401) << header;
+  }
+  EXPECT_EQ(StatusOf(access, Post(kRight)), 200);
+}
+
+TEST(AccessTest, GuessingLocksOutOneAddressForOneWindow) {
+  Access access(kPassword);
+  for (int i = 0; i < Access::kMaxWrongPasswords; ++i) {
+    EXPECT_EQ(StatusOf(access, Post({})), 401);  // a browser's first request is no guess
+    EXPECT_EQ(StatusOf(access, Post(kWrong)), 401);
+  }
+  EXPECT_EQ(StatusOf(access, Post(kRight), Access::kWindowUs - 1), 429);
+  EXPECT_EQ(StatusOf(access, Post(kRight, "another")), 200);
+  EXPECT_EQ(StatusOf(access, Post(kRight), Access::kWindowUs), 200);
+}
+
+TEST(AccessTest, GuessesFromManyAddressesAreBoundedToo) {
+  Access access(kPassword);
+  for (size_t i = 0; i < Access::kMaxAddresses + Access::kMaxWrongPasswords; ++i) {
+    ASSERT_EQ(StatusOf(access, Post(kWrong, std::to_string(i))), 401);
+  }
+  EXPECT_EQ(StatusOf(access, Post(kWrong, "one more")), 429);
+}
+
+}  // namespace
+}  // namespace jangada::server::console

@@ -1,0 +1,283 @@
+"""The console in headless Chromium, on three real nodes: every view, every change, and the guards a browser keeps."""
+
+import contextlib
+import http.server
+import json
+import pathlib
+import sys
+import threading
+import time
+import unittest
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
+
+from browser import Browser, Keys
+from console_client import Client, encoded
+
+from local_cluster import Cluster, wait_until
+
+MARKUP = "<img src=x onerror=alert(1)><b>?#/%"
+NOON_MS = 1_704_121_200_000  # 2024-01-01 12:00 in the browser's time zone
+ORDERS = 300  # order n is in partition n % 3, and was written n seconds after noon
+KEYS = ".record > summary > :nth-child(4)"
+VALUES = ".record > summary > :nth-child(5)"
+PASSWORD = "twelve-letters"
+
+
+class OtherSite(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n<body>another site")
+
+
+class ConsoleTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
+        cls.api = Client(cls.cluster.port("http"))
+        cls.url = f"http://{cls.cluster.address(1, 'http')}/"
+        cls.api.call("Admin/CreateTopic", name="orders", partitions=3, configs={"retention.ms": "-1"})
+        for partition in range(3):
+            records = [{"key": encoded(str(n)), "value": encoded(f"Order {n}."), "timestamp_ms": NOON_MS + 1000 * n}
+                       for n in range(partition, ORDERS, 3)]
+            cls.api.call("Log/Produce", topic="orders", partition=partition, records=records)
+        cls.topic("late", [{"timestamp_ms": int(time.time() - 48 * 3600) * 1000}] * 7)
+        cls.api.call("ConsumerGroup/CommitOffsets", group=MARKUP, offsets=[{"topic": "late", "offset": 2}])
+        cls.page = cls.enterClassContext(contextlib.closing(Browser()))
+
+    @classmethod
+    def topic(cls, name: str, *batches: list[dict[str, Any]]) -> None:
+        cls.api.call("Admin/CreateTopic", name=name)
+        for records in batches:
+            cls.api.call("Log/Produce", topic=name, partition=0, records=records)
+
+    def tearDown(self) -> None:
+        self.assertEqual(self.page.errors(), [])
+
+    def open(self, view: str, title: str) -> None:
+        self.page.driver.get(f"{self.url}#/{view}")
+        self.page.expect_all("h1", [title])
+
+    def expect_keys(self, numbers: range) -> None:
+        self.page.expect_all(KEYS, [str(number) for number in numbers])
+
+    def confirm(self, action: str, answer: str) -> None:
+        self.page.press(action)
+        self.page.expect_all("dialog", [])
+        self.page.expect("#toast", answer)
+
+    def test_a_topic_is_read_from_the_end_an_offset_or_a_time_and_searched(self) -> None:
+        page = self.page
+        self.open("topics/orders", "orders")
+        self.expect_keys(range(299, 249, -1))
+        page.press("More")
+        self.expect_keys(range(299, 199, -1))
+        page.fill("Search", "oRDER 7.")
+        page.press("Show")
+        page.expect_all(".record", ["1 2 2024-01-01 12:00:07.000 7 Order 7."])
+        page.expect("main", "Searched 300. There are no more.")
+        page.fill("Search", "")
+        page.choose("From", "A time")
+        page.fill("Local time", "2024-01-01T12:04:58")
+        page.press("Show")
+        self.expect_keys(range(298, 300))
+        page.choose("From", "An offset")
+        page.choose("Partition", "1")
+        page.fill("Offset", "90")
+        page.press("Show")
+        self.expect_keys(range(271, 300, 3))
+        page.driver.refresh()  # the address holds the query
+        self.expect_keys(range(271, 300, 3))
+
+    def test_large_records_are_read_backwards_without_a_gap(self) -> None:
+        self.topic("large", *([{"key": encoded(str(n)), "value": encoded("x" * 720_000 * (n < 3))}] for n in range(8)))
+        self.open("topics/large", "large")
+        self.expect_keys(range(7, -1, -1))
+
+    def test_records_unfold_exactly_and_their_text_stays_text(self) -> None:
+        page = self.page
+        value = f'{{"id": 12345678901234567891, "2": [1.10, {{}}], "id": "{MARKUP}\\""}}'
+        headers = [{"key": MARKUP, "value": encoded(b"\xff\x00A")}]
+        self.topic("odd", [{}, {"value": ""}, {"value": encoded(b"\x00\x01")},
+                           {"key": encoded(MARKUP), "value": encoded(value), "headers": headers}])
+        self.open("topics/odd", "odd")
+        page.expect_all(VALUES, [value, "hex 00 01", "empty", "tombstone"])
+        page.find("//summary").send_keys(Keys.ENTER)
+        tree = f'{{3 fields}} "id": 12345678901234567891 "2": [2 items] 1.10 {{}} "id": "{MARKUP}\\""'
+        page.expect_all(".part .card", [MARKUP, tree, "000000 ff 00 41 ..A"])
+        page.expect(".part", f"Header {MARKUP}")
+        page.press("Hex")
+        page.expect(".part .card", "000000 3c 69 6d 67")
+        self.assertEqual(page.texts("main img, main b"), [])
+        self.assertEqual(page.errors(), [])
+        # Even a bug in the page could not make markup of a string.
+        refusal = page.script("try { document.body.innerHTML = '<b>' } catch (error) { return error.message }")
+        self.assertIn("TrustedHTML", refusal)
+        page.errors()
+
+    def test_a_record_is_produced_and_new_ones_are_followed(self) -> None:
+        page = self.page
+        self.topic("notes")
+        self.open("topics/notes", "notes")
+        page.expect("main", "No records found.")
+        page.press("Follow")
+        page.press("Produce record")
+        page.fill("Key", "ação")
+        page.choose("Type of value", "Bytes")
+        page.fill("Value", "ff 0")
+        page.fill("Headers", "a=b=c")
+        page.press("Produce")
+        page.expect("dialog .error", "pairs of digits")
+        page.fill("Value", "ff 00")
+        self.confirm("Produce", "partition 0 at offset 0")
+        page.expect_all(KEYS, ["ação"])
+        [record] = self.api.call("Log/Fetch", topic="notes")["records"]
+        self.assertEqual(record["value"], encoded(b"\xff\x00"))
+        self.assertEqual(record["headers"], [{"key": "a", "value": encoded("b=c")}])
+        self.api.call("Log/Produce", topic="notes", records=[{"key": encoded("later")}])
+        page.expect_all(KEYS, ["later", "ação"])
+
+    def test_a_topic_is_created_changed_deleted_and_undeleted(self) -> None:
+        page = self.page
+        self.open("topics", "Topics")
+        page.type(Keys.TAB, Keys.ENTER, "new!", Keys.ENTER)
+        page.expect("dialog .error", "new!")
+        page.type(Keys.BACKSPACE, Keys.TAB, "2", Keys.ENTER)
+        page.expect("main", "2 partitions · 3 replicas")
+        page.press("Settings")
+        page.press("Change retention.ms")
+        page.fill("Value", "7200000")
+        self.confirm("Save", "retention.ms is now 7200000")
+        page.expect("td", "7200000 (2 h)")
+        page.press("Add partitions")
+        self.confirm("Add", "3 partitions")
+        page.expect("main", "3 partitions · 3 replicas")
+        page.press("Delete topic")
+        page.field("Type the topic's name to confirm").send_keys("ne", Keys.ENTER)
+        page.expect("dialog .error", "Type new to delete")
+        self.assertIn("new", self.api.topics())
+        page.type("w", Keys.ENTER)
+        page.expect("[aria-label='deleted topics']", "new")
+        self.assertNotIn("new", self.api.topics())
+        page.press("Undelete")
+        self.confirm("Undelete", "Undeleted topic new")
+        page.expect("[aria-label=topics] a", "new")
+
+    def test_a_leader_and_replicas_are_moved(self) -> None:
+        self.api.call("Admin/CreateTopic", name="led", assignment=[{"node_ids": [1, 2]}])
+        wait_until(lambda: self.cluster.leaders("led") == {0: 1}, 60, "the preferred leader")
+        self.open("topics/led/partitions", "led")
+        self.page.press("Move leader")
+        self.confirm("Move", "handed to node 2")
+        self.page.expect("tr", "node 2 2, 1")
+        self.page.press("Change replicas")
+        self.page.fill("Nodes", "2, 1, 3")
+        self.confirm("Change", "moving to 2, 1, 3")
+        self.page.expect("tr", "node 2 2, 1, 3")
+
+    def test_long_lists_have_pages_and_a_refresh_keeps_the_focus(self) -> None:
+        page = self.page
+        for n in range(55):
+            self.api.call("ConsumerGroup/CommitOffsets", group=f"g{n}", offsets=[{"topic": "late", "offset": 7}])
+        self.open("groups", "Consumer groups")
+        page.type("/", "g5")
+        page.expect_all("td a", ["g5", "g50", "g51", "g52", "g53", "g54"])
+        page.type(Keys.BACKSPACE)
+        page.press("Group")
+        page.press("Next")
+        page.expect("td a", "g54")
+        self.assertNotIn("g9", page.texts("td a"))
+        self.api.call("ConsumerGroup/DeleteGroup", group="g54")
+        page.until(lambda: "g54" not in page.texts("td a"), "a refresh", hurry=False)
+        self.assertEqual(page.texts(":focus"), ["Next"])
+
+    def test_offsets_are_reset_and_a_group_is_deleted(self) -> None:
+        page = self.page
+        self.api.call("ConsumerGroup/CommitOffsets", group="audit", offsets=[{"topic": "orders", "offset": 5}])
+        self.open("groups/audit", "audit")
+        for target, offsets in (("The end", [100, 100, 100]), ("The beginning", [0, 0, 0]), ("A time", [100, 99, 99])):
+            page.press("Reset offsets")
+            page.choose("Continue from", target)
+            page.fill("Local time", "2024-01-01T12:04:58")
+            self.confirm("Reset", "Reset 3 partitions of orders")
+            page.expect_all("td:nth-child(3)", [str(offset) for offset in offsets])
+        page.press("Reset offsets")
+        page.choose("Continue from", "An offset")
+        page.fill("Partition", "1")
+        page.fill("Offset", "101")
+        page.press("Reset")
+        page.expect("dialog .error", "from 0 to 100")
+        page.fill("Offset", "40")
+        self.confirm("Reset", "Reset 1 partition")
+        page.expect_all("td:nth-child(3)", ["100", "40", "99"])
+        page.press("Delete group")
+        self.confirm("Delete", "Deleted group audit")
+        self.assertNotIn("audit", self.cluster.run("group", "list"))
+
+    def test_the_lists_show_sizes_and_lag(self) -> None:
+        self.open("topics", "Topics")
+        self.page.expect("tr", "orders healthy 3 3 300")
+        self.page.press("Groups")
+        self.page.expect("tr", "5 2 d")
+        self.page.press(MARKUP)
+        self.page.expect_all("h1", [MARKUP])
+        self.page.expect("tr", "late 0 2 7 5 2 d")
+
+    def test_the_page_of_another_site_can_neither_act_nor_frame(self) -> None:
+        page = self.page
+        site = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), OtherSite))
+        threading.Thread(target=site.serve_forever, args=(0.05,)).start()
+        self.addCleanup(site.shutdown)
+        page.driver.get(f"http://127.0.0.1:{site.server_port}/")
+        outcomes = page.script("""
+            const [url, body] = arguments;
+            const frame = Object.assign(document.createElement("iframe"), {src: url});
+            const loaded = new Promise((resolve) => { document.body.appendChild(frame).onload = resolve; });
+            const post = (mode) => fetch(`${url}api/v1/Admin/CreateTopic`,
+                {method: "POST", mode, body, headers: {"Content-Type": "application/json"}});
+            return loaded.then(() => Promise.allSettled([post("cors"), post("no-cors")]))
+                .then((results) => results.map((result) => result.status));
+            """, self.url, json.dumps({"name": "forged"}))
+        self.assertEqual(outcomes[0], "rejected")
+        self.assertNotIn("forged", self.api.topics())
+        self.assertIn("frame-ancestors", " ".join(page.errors()))
+
+    def test_when_a_node_dies_the_page_says_so_in_the_words_of_status(self) -> None:
+        """Node 3 dies, comes back with a password, and dies under its own console. The last test, by its name."""
+        page = self.page
+        third = self.cluster.address(3, "http")
+        self.cluster.kill(3)
+        self.open("", "Overview")
+        page.expect(".causes", "node 3")
+        page.until(lambda: any(page.texts(".causes li > :last-child")[0] == cause["text"] for cause in
+                               self.api.call("ClusterStatus/GetStatus", utc_offset_minutes=-180)["causes"]), "its text")
+        page.expect("#health", "problem")
+        page.press("Nodes")
+        page.expect("tr", "3 down")
+        file = self.cluster.folder / "password"
+        file.write_text(PASSWORD)
+        self.cluster.start(3, settings=[f"console.password_file={file}"])
+        page.driver.get(f"http://admin:{PASSWORD}@{third}/")
+        page.expect("main", "as node 3 sees")
+        self.cluster.kill(3)
+        page.expect("#failure", f"The node at {third} does not answer")
+        page.expect_all("#health", ["No answer"])
+
+    def test_rates_leave_out_counters_that_are_new_or_reset(self) -> None:
+        self.open("", "Overview")
+        rates = self.page.script("""
+            return import("/chart.js").then(({Rate}) => {
+                const rate = new Rate();
+                [{a: "10", b: "900"}, {a: "30", b: "1000"}, {a: "40", b: "5", c: "7000"}].forEach((counters, i) => {
+                    performance.now = () => 2000 * i;
+                    rate.observe(Object.entries(counters));
+                });
+                delete performance.now;
+                return rate.points.map((point) => point.value);
+            });""")
+        self.assertEqual(rates, [60, 5])
+        self.page.expect("figure", "B/s")
+
+
+if __name__ == "__main__":
+    unittest.main()
