@@ -66,7 +66,7 @@ class Nemesis {
   void FindLog(const Fault& fault, NodeId node, bool replaced, Random random);
   bool StrikeCluster(const Fault& fault, Random random);
   bool StrikePartition(FaultKind kind, Random random);
-  void ChurnTopics(Random random);
+  void ChurnTopic(const std::string& name, int steps, Random random);
   void AlterConfigs(Random random);
   /// A call whose fate only `reached` counts, where it was done.
   void AskAdmin(NodeId at, std::function<void(server::Broker&, Callback<Status>)> ask,

@@ -12,6 +12,9 @@ namespace jangada::sim {
 namespace {
 
 constexpr int64_t kPatienceUs = 5'000'000;
+/// Of one fault: enough to create a topic, delete it and undelete it, also where some calls fail.
+constexpr int kChurnSteps = 6;
+constexpr uint64_t kLongestChurnPauseUs = 1'500'000;
 
 }  // namespace
 
@@ -20,7 +23,11 @@ bool Nemesis::StrikeCluster(const Fault& fault, Random random) {
     case FaultKind::kTransfer:
     case FaultKind::kMove:
     case FaultKind::kTrim: return StrikePartition(fault.kind, random);
-    case FaultKind::kChurnTopics: ChurnTopics(random); return true;
+    case FaultKind::kChurnTopics: {
+      const std::string name = "churn-" + std::to_string(random.Below(3));
+      ChurnTopic(name, kChurnSteps, random);
+      return true;
+    }
     case FaultKind::kAlterConfigs: AlterConfigs(random); return true;
     default: return false;
   }
@@ -70,12 +77,15 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
 
 /// Topics that no client uses come, grow, go and come back, so that groups begin and end among all
 /// the rest.
-void Nemesis::ChurnTopics(Random random) {
-  const std::string name = "churn-" + std::to_string(random.Below(3));
+void Nemesis::ChurnTopic(const std::string& name, int steps, Random random) {
+  if (over_ || steps == 0) return;
+  const Random next(random.Next());
+  cluster_.world().After(static_cast<int64_t>(random.Below(kLongestChurnPauseUs)),
+                         [this, name, steps, next] { ChurnTopic(name, steps - 1, next); });
   const NodeId any = OneOf(cluster_.ids(), random);
   const server::ClusterMetadataPtr metadata = cluster_.Metadata();
   const auto topic = metadata->FindTopic(name);
-  if (topic == nullptr && !metadata->trash.empty() && random.Chance(1, 2)) {
+  if (topic == nullptr && !metadata->trash.empty() && random.Chance(3, 4)) {
     const auto deleted = server::TrashByAge(*metadata).back();
     const server::request::UndeleteTopic request{{}, deleted->name, deleted->id, name};
     AskAdmin(
