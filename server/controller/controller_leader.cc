@@ -92,6 +92,7 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
     if (body.ok()) answer.version = metadata().version;
     return done(std::move(answer));
   }
+  if (known != nullptr && known->disk_id.IsZero()) newcomers_.Add(known->id);
   std::list<Assignment>& under_way = state_->assignments_under_way;
   const auto mine = under_way.insert(under_way.end(), NewPartitionsOf(*body));
   Propose(*std::move(body),
@@ -177,7 +178,7 @@ void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done
 // ---- maintenance ----
 
 void ControllerLeader::DoMaintenance(bool news) {
-  if (!group_.IsReadyLeader()) return;
+  if (!group_.IsReadyLeader()) return newcomers_.Clear();
   AdjustMembership();
   FinalizeIfDue();
   // A refused record makes a metadata version too: it must not be tried again at once because of
@@ -268,7 +269,7 @@ std::optional<record::Body> ControllerLeader::NextTask() {
   }
   std::vector<record::ReplicaChange> changes =
       PlanFillUp(metadata(), candidates, kChangesPerRecord);
-  if (changes.empty()) return std::nullopt;
+  if (changes.empty()) return newcomers_.NextTask(metadata(), candidates);
   log::Info("adding missing replicas partitions={}", changes.size());
   return record::ChangeReplicas{std::move(changes)};
 }

@@ -1,8 +1,9 @@
 // ControllerLeader: what a node does while it leads group 0. It turns requests into records
 // (checked against its metadata, which is current there; Apply checks again) and does the
 // maintenance: bootstraps the cluster, adds nodes to group 0, empties removed nodes and forgets
-// them, fills up partitions, purges the trash. Everything it knows is in the metadata, in group 0's
-// status and in liveness, so that a new leader just goes on. Runs on group 0's shard.
+// them, fills up partitions, purges the trash. But for Newcomers, all that it knows is in the
+// metadata, in group 0's status and in liveness, so that a new leader just goes on. Runs on group
+// 0's shard.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 
 #include "base/random.h"
 #include "server/controller/controller.h"
+#include "server/controller/newcomers.h"
 #include "server/controller/placement.h"
 #include "server/controller/records.h"
 #include "server/controller/requests.h"
@@ -81,7 +83,8 @@ class ControllerLeader {
   ControllerMachine& machine_;
   const int64_t started_us_;  // before that this node could not see whether others live
   Random random_;
-  int64_t reclaiming_until_us_ = 0;                           // see PlanPurge
+  int64_t reclaiming_until_us_ = 0;  // see PlanPurge
+  Newcomers newcomers_;
   std::shared_ptr<State> state_ = std::make_shared<State>();  // callbacks may outlive this
 };
 

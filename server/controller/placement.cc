@@ -22,6 +22,25 @@ class Load {
     }
   }
 
+  /// From now on partitions of this topic are added and taken, and its leaders are levelled before
+  /// those of the cluster: a node may lead its share of all partitions and none of a busy topic.
+  void Focus(const TopicInfo& topic) {
+    if (std::exchange(focus_, &topic) == &topic) return;
+    topic_leaders_.clear();
+    for (const PartitionInfo& partition : topic.partitions)
+      ++topic_leaders_[partition.replicas.front()];
+  }
+
+  /// Whether `to` in the place of `from` levels the replicas, and crowds no rack more.
+  bool IsBetter(const std::vector<NodeId>& replicas, NodeId from, NodeId to) const {
+    const auto in_rack_of = [&](NodeId node) {
+      return std::count_if(replicas.begin(), replicas.end(), [&](NodeId other) {
+        return other != from && racks_.at(other) == racks_.at(node);
+      });
+    };
+    return Get(replicas_, from) > Get(replicas_, to) && in_rack_of(to) <= in_rack_of(from);
+  }
+
   void Add(const std::vector<NodeId>& replicas) { Count(replicas, 1); }
   void Take(const std::vector<NodeId>& replicas) { Count(replicas, -1); }
 
@@ -86,13 +105,17 @@ class Load {
   }
 
   std::vector<NodeId>::iterator LeastLeading(std::vector<NodeId>* replicas) const {
-    const auto fewer = [this](NodeId a, NodeId b) { return Get(leaders_, a) < Get(leaders_, b); };
+    const auto fewer = [this](NodeId a, NodeId b) {
+      return std::pair(Get(topic_leaders_, a), Get(leaders_, a)) <
+             std::pair(Get(topic_leaders_, b), Get(leaders_, b));
+    };
     return std::min_element(replicas->begin(), replicas->end(), fewer);
   }
 
   void Count(const std::vector<NodeId>& replicas, int by) {
     if (replicas.empty()) return;
     leaders_[replicas.front()] += by;
+    if (focus_ != nullptr) topic_leaders_[replicas.front()] += by;
     for (size_t i = 0; i < replicas.size(); ++i) {
       replicas_[replicas[i]] += by;
       for (size_t j = 0; j < i; ++j) shared_[std::minmax(replicas[i], replicas[j])] += by;
@@ -103,8 +126,32 @@ class Load {
   std::map<NodeId, std::string> racks_;
   std::map<NodeId, int> replicas_;
   std::map<NodeId, int> leaders_;
+  const TopicInfo* focus_ = nullptr;
+  std::map<NodeId, int> topic_leaders_;  // of focus_
   std::map<std::pair<NodeId, NodeId>, int> shared_;
 };
+
+/// The replicas that took the place of a removed node: older than the partition, yet not among its
+/// first voters.
+std::vector<NodeId> StandIns(const ClusterMetadata& metadata, const PartitionInfo& partition) {
+  const auto was_there = [&](NodeId id) {
+    const NodeInfo* node = metadata.FindNode(id);
+    return node != nullptr && !node->disk_id.IsZero() && node->first_group <= partition.group;
+  };
+  if (std::ranges::all_of(partition.first_voters, was_there)) return {};
+  std::vector<NodeId> nodes = partition.replicas;
+  std::erase_if(nodes, [&](NodeId node) {
+    return !was_there(node) || Contains(partition.first_voters, node);
+  });
+  return nodes;
+}
+
+bool IsAnyReplicaLeaving(const ClusterMetadata& metadata) {
+  return std::ranges::any_of(metadata.topics, [](const auto& topic) {
+    return std::ranges::any_of(topic.second->partitions,
+                               [](const PartitionInfo& one) { return !one.leaving.empty(); });
+  });
+}
 
 }  // namespace
 
@@ -167,6 +214,7 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == max_changes) return changes;
       if (!Contains(partition.replicas, node)) continue;
+      load.Focus(*topic);
       load.Take(partition.replicas);
       std::vector<NodeId> replicas = partition.replicas;
       std::erase(replicas, node);
@@ -198,6 +246,7 @@ std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
       const auto wanted = static_cast<size_t>(ReplicationFactorOf(*topic, partition));
       if (partition.replicas.size() >= wanted) continue;
       if (!load) load.emplace(metadata, candidates);
+      load->Focus(*topic);
       load->Take(partition.replicas);
       std::vector<NodeId> replicas = partition.replicas;
       while (replicas.size() < wanted) {
@@ -209,6 +258,37 @@ std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
       load->Add(replicas);
       if (replicas.size() == partition.replicas.size()) continue;
       changes.push_back(ChangeTo(partition, std::move(replicas)));
+    }
+  }
+  return changes;
+}
+
+std::optional<std::vector<record::ReplicaChange>> PlanReplacement(
+    const ClusterMetadata& metadata, const std::vector<Candidate>& candidates, NodeId newcomer) {
+  std::vector<record::ReplicaChange> changes;
+  if (metadata.FindNode(newcomer) == nullptr) return changes;
+  const auto is_amiss = [&](const auto& node) {
+    return (node.first == newcomer || !node.second.disk_id.IsZero()) &&
+           std::ranges::count(candidates, node.first, &Candidate::node) == 0;
+  };
+  if (std::ranges::any_of(metadata.nodes, is_amiss) || IsAnyReplicaLeaving(metadata))
+    return std::nullopt;
+  Load load(metadata, candidates);
+  for (const auto& [name, topic] : metadata.topics) {
+    load.Focus(*topic);
+    for (const PartitionInfo& partition : topic->partitions) {
+      if (changes.size() == kReplacementsAtOnce) return changes;
+      std::vector<NodeId> replicas = partition.replicas;
+      if (replicas.size() < 3 || Contains(replicas, newcomer)) continue;
+      for (const NodeId stand_in : StandIns(metadata, partition)) {
+        if (!load.IsBetter(replicas, stand_in, newcomer)) continue;
+        load.Take(replicas);
+        std::ranges::replace(replicas, stand_in, newcomer);
+        load.PutLeaderFirst(&replicas);
+        load.Add(replicas);
+        changes.push_back(ChangeTo(partition, replicas));
+        break;
+      }
     }
   }
   return changes;

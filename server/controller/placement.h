@@ -47,10 +47,17 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
                                                NodeId node, size_t max_changes);
 
 /// For partitions with fewer replicas than their topic asks for: candidates that are neither
-/// replicas nor leaving, appended at the end.
+/// replicas nor leaving, with their share of each topic's preferred leaders.
 std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
                                               const std::vector<Candidate>& candidates,
                                               size_t max_changes);
+
+/// The next few replicas that a new node takes over from those that stood in for a removed one,
+/// with its share of their leaders. Only of partitions that would survive its failure. Empty: it
+/// has them all. nullopt: not now, because replicas are moving or a node is no candidate.
+inline constexpr size_t kReplacementsAtOnce = 4;
+std::optional<std::vector<record::ReplicaChange>> PlanReplacement(
+    const ClusterMetadata& metadata, const std::vector<Candidate>& candidates, NodeId newcomer);
 
 /// Whether some partition has `node` as a replica, or as one that is leaving.
 bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node);

@@ -219,6 +219,45 @@ TEST(Placement, ANodeThatFillsUpGetsItsShareOfLeaderships) {
   EXPECT_LE(Range(Count(lists).leaders, AllOf(metadata)), 1);
 }
 
+void MoveAndSettle(const std::vector<record::ReplicaChange>& changes, ClusterMetadata* metadata) {
+  MustApply(record::ChangeReplicas{changes}, metadata);
+  for (const auto& change : changes)
+    MustApply(record::SettleReplicas{change.group, change.revision + 1}, metadata);
+}
+
+TEST(Placement, ANodeThatReplacesAnotherGetsItsShareOfEachTopic) {
+  for (const int nodes : {3, 4, 5, 6}) {
+    SCOPED_TRACE(nodes);
+    ClusterMetadata metadata = ClusterOf(nodes, nodes == 6 ? 3 : 0);
+    MustApply(MakeTopic("idle", *PlacePartitions(metadata, AllOf(metadata), 6 * nodes, 3)),
+              &metadata);
+    MustApply(MakeTopic("used", *PlacePartitions(metadata, AllOf(metadata), 2 * nodes, 3)),
+              &metadata);
+    const std::string rack = metadata.FindNode(NodeId(3))->rack;
+    MustApply(record::RemoveNode{NodeId(3)}, &metadata);
+    MoveAndSettle(PlanRemoval(metadata, AllOf(metadata), NodeId(3), 100), &metadata);
+    MustApply(record::ForgetNode{NodeId(3)}, &metadata);
+    MustApply(record::AdmitNode{NodeId(9)}, &metadata);
+    EXPECT_FALSE(PlanReplacement(metadata, AllOf(metadata), NodeId(9))) << "it has not started";
+    MustApply(record::RegisterNode{MakeNode(9, rack)}, &metadata);
+    MoveAndSettle(PlanFillUp(metadata, AllOf(metadata), 100), &metadata);
+    for (int round = 0; round < 10; ++round) {
+      const auto changes = PlanReplacement(metadata, AllOf(metadata), NodeId(9)).value();
+      EXPECT_LE(changes.size(), kReplacementsAtOnce);
+      MoveAndSettle(changes, &metadata);
+    }
+    Assignment used;
+    for (const auto& one : metadata.FindTopic("used")->partitions) used.push_back(one.replicas);
+    EXPECT_NEAR(Count(used).leaders[NodeId(9)], 2, nodes == 3 ? 0 : 1);
+    EXPECT_NEAR(Count(used).replicas[NodeId(9)], 6, 1);
+
+    MustApply(record::AdmitNode{NodeId(10)}, &metadata);
+    MustApply(record::RegisterNode{MakeNode(10)}, &metadata);
+    EXPECT_TRUE(PlanReplacement(metadata, AllOf(metadata), NodeId(10)).value().empty())
+        << "it replaces nobody";
+  }
+}
+
 TEST(Placement, PlansStayWithinTheirBound) {
   ClusterMetadata metadata = ClusterOf(3, 0);
   std::vector<std::vector<NodeId>> many(50, Nodes({1, 2}));
