@@ -20,6 +20,11 @@ constexpr uint64_t kRetiredEveryRounds = 4;
 /// A preferred leader whose disk was full must have had space for this long: what it leads fills
 /// it.
 constexpr int64_t kHadRoomUs = 60'000'000;
+/// Producers wait during a transfer until its target has everything, so a preferred leader takes
+/// over when it is no more than this behind the majority. Each miss allows a little more, so that
+/// one on a slow line gets its turn, too.
+constexpr int64_t kReturnLagUs = 20'000;
+constexpr int64_t kReturnLagStepUs = 5'000;
 
 /// "Does the committed membership of this group exclude me?"
 struct ExcludedQuestion {
@@ -73,6 +78,7 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   GroupId last_returned;        // leaderships of other nodes, too
   GroupId last_given_away;      // led groups, too, while there is no space
   std::map<NodeId, int64_t> last_full_us;  // of preferred leaders
+  std::map<GroupId, int64_t> misses;       // of to_return: see kReturnLagUs
   uint64_t rounds = 0;
   Executor::TimerId timer = 0;
   bool stopped = false;
@@ -94,6 +100,8 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   void OnUnsettledStatus(GroupId group, const std::optional<raft::RaftStatus>& status);
   void OnSettled(GroupId group, const PartitionInfo& partition);
   void ReturnLeaderships();
+  void ReturnIfClose(GroupId group, NodeId preferred, std::optional<raft::Index> goal,
+                     const std::optional<raft::RaftStatus>& status);
   void OnStatusWithoutRoom(GroupId group, const std::optional<raft::RaftStatus>& status);
   void HandOver(GroupId group, const std::vector<NodeId>& candidates,
                 const std::optional<raft::RaftStatus>& status);
@@ -215,6 +223,7 @@ void Reconciler::Impl::DropGroup(GroupId group) {
   led.erase(group);
   unsettled.erase(group);
   to_return.erase(group);
+  misses.erase(group);
   retired.erase(group);
   const bool here = running.erase(group) + on_disk.erase(group) > 0;
   if (here) context.host.ErasePartition(group);
@@ -301,8 +310,29 @@ void Reconciler::Impl::ReturnLeaderships() {
     ++started;
     last_returned = group;
     busy.insert(group);
-    context.host.QueryStatus(group, Then(&Impl::HandOver, group, std::vector{preferred}));
+    context.host.QueryStatus(group, Then(&Impl::ReturnIfClose, group, preferred, std::nullopt));
   }
+}
+
+/// Looks twice if need be; `goal` is what was committed at the first look.
+void Reconciler::Impl::ReturnIfClose(GroupId group, NodeId preferred,
+                                     std::optional<raft::Index> goal,
+                                     const std::optional<raft::RaftStatus>& status) {
+  busy.erase(group);
+  if (!status || !to_return.contains(group) || !IsCaughtUp(*status, preferred)) return;
+  const auto peer = std::ranges::find(status->peers, preferred, &raft::PeerStatus::node);
+  if (peer->match >= goal.value_or(status->commit)) return HandOver(group, {preferred}, status);
+  if (goal) return;
+  busy.insert(group);
+  const int64_t lag_us =
+      std::min(kReturnLagUs + misses[group]++ * kReturnLagStepUs, 2 * options.round_us);
+  context.executor.After(lag_us,
+                         [weak = weak_from_this(), group, preferred, commit = status->commit] {
+                           const auto self = weak.lock();
+                           if (!self || self->stopped) return;
+                           self->context.host.QueryStatus(
+                               group, self->Then(&Impl::ReturnIfClose, group, preferred, commit));
+                         });
 }
 
 /// A leader whose disk is full refuses every record, though the other replicas may have space.
@@ -424,6 +454,7 @@ void Reconciler::OnLeadership(GroupId group, bool leading) {
     impl_->led.erase(group);
     impl_->unsettled.erase(group);
     impl_->to_return.erase(group);
+    impl_->misses.erase(group);
   }
 }
 

@@ -232,6 +232,23 @@ TEST_F(ReconcilerTest, LeadershipGoesBackToThePreferredLeaderAfterItWasBackForAW
   EXPECT_EQ(host_.TakeLog(), Log{});
 }
 
+TEST_F(ReconcilerTest, APreferredLeaderThatTrailsTheMajorityTakesOverLateButDoes) {
+  Make();
+  ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
+  host_.Lead(GroupId(1), Nodes({1, 2, 3}));
+  reconciler_->OnLeadership(GroupId(1), true);
+  host_.TakeLog();
+  raft::RaftStatus& status = host_.statuses[GroupId(1)];
+  while (host_.log.empty() && status.last.index < 3'000) {  // an entry each 10 ms
+    status.commit = ++status.last.index;
+    status.peers[1].match = status.commit - 20;
+    Tell(2);
+    executor_.RunFor(kSecond / 100);
+  }
+  EXPECT_EQ(host_.log, Log{"transfer 1 to 2"});
+  EXPECT_GT(status.last.index, 1'000u) << "it was 200 ms behind all along";
+}
+
 TEST_F(ReconcilerTest, LeadershipsGoBackAFewAtATime) {
   Make();
   ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));
