@@ -6,6 +6,8 @@
 #   scripts/measure.sh failover [--kills N]        kill -9 of a leader to the partition's next acknowledgement
 #   scripts/measure.sh steadiness [--against FOLDER]  changes of leader under full load; how fast a silent or killed
 #                                                  leader is replaced; beside the programs of another release
+#   scripts/measure.sh rolling [--from FOLDER]     each partition's longest pause in a rolling restart under full load,
+#                                                  or an upgrade from older programs, beside planned moves of its leader
 #   scripts/measure.sh idle                        CPU and memory per node with 100 and 1,000 partitions
 #   scripts/measure.sh bench                       MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
@@ -22,13 +24,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  soak | failover | steadiness | idle | bench | burden | cold-start | build) ;;
+  soak | failover | steadiness | rolling | idle | bench | burden | cold-start | build) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
 [[ "$what" != build ]] || exec python3 "$ROOT/tests/tools/build_cost.py" "$@"
 programs=(jangada jangada-server)
-[[ "$what" != steadiness ]] || programs+=(kafka_load)
+[[ "$what" != steadiness && "$what" != rolling ]] || programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/tools/${what//-/_}.py" "$@"

@@ -4,7 +4,7 @@
 //   create    a topic; leaders    who leads its partitions
 //   produce   records of random bytes: as fast as they are acknowledged (closed loop), or at a rate
 //             (open loop: the latency of a record counts from the moment at which it was to be
-//             sent, whether or not the generator was late)
+//             sent, whether or not the generator was late); SIGUSR1 ends it early
 //   consume   everything of a topic from its beginning, by assignment
 //
 // Exit: 0 everything was acknowledged or read, 1 not, 2 wrong arguments.
@@ -16,6 +16,7 @@
 #include <atomic>
 #include <chrono>
 #include <cmath>
+#include <csignal>
 #include <cstdio>
 #include <map>
 #include <memory>
@@ -82,7 +83,13 @@ struct ProduceOptions {
   size_t batch_bytes = 128 << 10;
   int64_t batch_records = 1'000'000;
   size_t in_flight_bytes = 32 << 20;
+  int32_t round_robin = 0;  // records go to so many partitions in turn; 0: librdkafka chooses
 };
+
+/// Shorter times between two acknowledgements of a partition are not listed.
+constexpr int64_t kPauseUs = 30'000;
+
+std::atomic<bool> stop_asked = false;
 
 /// What became of the records, seen from librdkafka's thread that tells of deliveries.
 class Deliveries final : public RdKafka::DeliveryReportCb {
@@ -100,6 +107,9 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
     // From one acknowledgement to the next, over the partition that waited longest.
     int64_t& last_us = last_us_[message.partition()];
     if (last_us != 0 && now_us - last_us > longest_gap_us_) longest_gap_us_ = now_us - last_us;
+    if (last_us != 0 && now_us - last_us > kPauseUs) {
+      pauses_.push_back({message.partition(), last_us, now_us});
+    }
     last_us = now_us;
     if (first_us_ == 0) first_us_ = now_us;
   }
@@ -119,6 +129,8 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
             {"p99_ms", PercentileMs(latencies_us_, 0.99)},
             {"p999_ms", PercentileMs(latencies_us_, 0.999)}};
   }
+  /// [partition, from, to], in microseconds of the monotonic clock.
+  const Json& pauses() const { return pauses_; }
   bool all_well() const { return failed_ == 0 && acknowledged_ > 0; }
 
  private:
@@ -129,6 +141,7 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
   int64_t longest_gap_us_ = 0;
   std::map<int32_t, int64_t> last_us_;
   std::vector<uint32_t> latencies_us_;
+  Json pauses_ = Json::array();
 };
 
 /// Random bytes, so that no compression helps anybody; every record is a slice of them.
@@ -189,6 +202,7 @@ class Load {
     const bool flushed = producer_->flush(120'000) == RdKafka::ERR_NO_ERROR;
     const double seconds = static_cast<double>(NowUs() - began_us) / 1e6;
     Json report = deliveries_.Report(seconds, options_.record_bytes);
+    if (options_.round_robin > 0) report["pauses"] = deliveries_.pauses();
     report["client_cpu_seconds"] = OwnCpuSeconds() - cpu_before;
     std::printf("%s\n", report.dump().c_str());
     return flushed && deliveries_.all_well() ? 0 : 1;
@@ -208,6 +222,7 @@ class Load {
   }
 
   bool IsOver(int64_t began_us, int64_t sent) const {
+    if (stop_asked) return true;
     if (options_.records > 0) return sent >= options_.records;
     return static_cast<double>(NowUs() - began_us) / 1e6 >= options_.seconds;
   }
@@ -228,14 +243,16 @@ class Load {
   }
 
   void Send(int64_t due_us) {
+    if (options_.round_robin > 0) partition_ = (partition_ + 1) % options_.round_robin;
     const RdKafka::ErrorCode error = producer_->produce(
-        options_.topic, RdKafka::Topic::PARTITION_UA,
+        options_.topic, partition_,
         RdKafka::Producer::RK_MSG_COPY | RdKafka::Producer::RK_MSG_BLOCK, payloads_.Next(),
         options_.record_bytes, nullptr, 0, 0, reinterpret_cast<void*>(due_us));
     if (error != RdKafka::ERR_NO_ERROR) GiveUp("produce: " + RdKafka::err2str(error));
   }
 
   const ProduceOptions options_;
+  int32_t partition_ = RdKafka::Topic::PARTITION_UA;
   Payloads payloads_;
   Deliveries deliveries_;
   std::unique_ptr<RdKafka::Producer> producer_;
@@ -315,6 +332,8 @@ int main(int argc, char** argv) {
   produce->add_option("--batch-bytes", options.batch_bytes);
   produce->add_option("--batch-records", options.batch_records);
   produce->add_option("--in-flight-bytes", options.in_flight_bytes);
+  produce->add_option("--round-robin", options.round_robin,
+                      "over so many partitions, and list their pauses");
   CLI::App* leaders = add("leaders", "Prints the node that leads each partition, -1 for none");
   CLI::App* consume = add("consume", "Reads a topic from its beginning");
   try {
@@ -333,5 +352,6 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (consume->parsed()) return Consume(options.bootstrap, options.topic);
+  std::signal(SIGUSR1, [](int) { stop_asked = true; });
   return Load(options).Run();
 }
