@@ -1,5 +1,5 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
-add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_trash.cc
+add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_trash.cc
   grpc_calls.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
@@ -22,6 +22,7 @@ find_package(nlohmann_json REQUIRED)
 find_package(yaml-cpp REQUIRED)
 jangada_library(jangada_cli
   SOURCES cli/arguments.cc cli/base64.cc cli/bench.cc cli/bench_consume.cc cli/bench_options.cc cli/bench_produce.cc
+    cli/balance_command.cc cli/balance_plan.cc cli/maintenance_json.cc cli/moves.cc
     cli/cluster_commands.cc cli/cluster_status.cc cli/command.cc cli/command_line.cc cli/completion.cc cli/consume_command.cc cli/context.cc
     cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc cli/listener_probe.cc
     cli/node_commands.cc cli/offsets_command.cc cli/output.cc cli/partition_commands.cc cli/partition_table.cc cli/produce_command.cc
@@ -43,4 +44,4 @@ add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
-set_source_files_properties(cli/arguments.cc cli/recover_file.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/arguments.cc cli/maintenance_json.cc cli/recover_file.cc PROPERTIES COMPILE_OPTIONS -Og)

@@ -7,6 +7,7 @@ set(JANGADA_PROTOS
   jangada/v1/cluster_config.proto
   jangada/v1/trash.proto
   jangada/v1/group.proto
+  jangada/v1/maintenance.proto
   jangada/v1/peer.proto
   jangada/v1/recovery.proto
   jangada/v1/status.proto

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/cli/balance_command.h"
 #include "client/cli/cluster_rows.h"
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
@@ -184,7 +185,8 @@ Command ClusterCommands() {
   return {.name = "cluster",
           .about = "The cluster: its health, its nodes and their options, leaders, upgrades",
           .examples = {{"Check the cluster's health", "jangada cluster status"}},
-          .commands = {StatusRow(), NodesRow(), LeadersRow(), ConfigRow(), FinalizeUpgradeRow()}};
+          .commands = {StatusRow(), NodesRow(), LeadersRow(), BalanceRow(), ConfigRow(),
+                       FinalizeUpgradeRow()}};
 }
 
 }  // namespace jangada::client

@@ -97,7 +97,7 @@ std::vector<std::string> WhatIsMissing(const ClusterView& cluster,
     if (!node.live) {
       missing.push_back(name + (node.grpc_address.empty() ? " has not started yet" : " is down"));
     }
-    if (node.live && node.draining) missing.push_back(name + " is being stopped");
+    if (node.live && node.draining) missing.push_back(name + " is drained or being stopped");
   }
   for (const PartitionReport& report : Examine(partitions)) {
     if (!CountsAsMissing(report.standing, all_caught_up)) continue;
@@ -109,7 +109,7 @@ std::vector<std::string> WhatIsMissing(const ClusterView& cluster,
 
 std::string NoteOf(const NodeView& node) {
   std::vector<std::string> notes;
-  if (node.draining) notes.push_back("being stopped");
+  if (node.draining) notes.push_back("drained or being stopped");
   if (node.disk_full) notes.push_back("disk full: accepts no records");
   if (node.disk_stalled_ms > 0) {
     notes.push_back("disk has hung for " + DurationText(node.disk_stalled_ms / 1000 * 1000));

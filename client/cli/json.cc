@@ -129,11 +129,12 @@ std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& pa
 }
 
 std::string AlteredTopic(const std::string& name, const ConfigChanges& changes,
-                         std::optional<int32_t> partitions) {
+                         std::optional<int32_t> partitions, std::optional<int32_t> replicas) {
   return Document({{"topic", name},
                    {"set", ConfigsOf(changes.set)},
                    {"reset", changes.reset},
-                   {"partitions", partitions ? Json(*partitions) : Json()}});
+                   {"partitions", partitions ? Json(*partitions) : Json()},
+                   {"replicas", replicas ? Json(*replicas) : Json()}});
 }
 
 std::string DeletedTopic(const std::string& name) {

@@ -29,7 +29,7 @@ std::string CreatedTopic(const std::string& name, const std::string& id, bool dr
 std::string Topics(const std::vector<TopicEntry>& topics);
 std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& partitions);
 std::string AlteredTopic(const std::string& name, const ConfigChanges& changes,
-                         std::optional<int32_t> partitions);
+                         std::optional<int32_t> partitions, std::optional<int32_t> replicas);
 std::string DeletedTopic(const std::string& name);
 std::string Trash(const TrashView& trash);
 std::string UndeletedTopic(const std::string& name);

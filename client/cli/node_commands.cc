@@ -1,4 +1,4 @@
-// jangada node add | remove, log-level
+// jangada node add | remove | drain | undrain, log-level
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -8,8 +8,12 @@
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
 #include "client/cli/machine/commands.h"
+#include "client/cli/maintenance_json.h"
+#include "client/cli/sentences.h"
+#include "client/cli/stop_signal.h"
 #include "client/cli/table.h"
 #include "client/cli/values.h"
+#include "client/grpc_maintenance.h"
 
 namespace jangada::client {
 namespace {
@@ -89,6 +93,104 @@ Command RemoveRow() {
       }};
 }
 
+// ---- node drain, node undrain ----
+
+constexpr int64_t kUsualDrainMs = 30'000;
+constexpr int64_t kCheckTimeoutMs = 10'000;  // a node takes up to five seconds
+constexpr int64_t kCheckEveryUs = 200'000;
+
+struct DrainOptions {
+  int32_t node = 0;
+  bool dry_run = false;
+};
+
+Result<NodeView> FindNode(const Context& context, int32_t id) {
+  TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
+  const auto node = std::ranges::find(cluster.nodes, id, &NodeView::id);
+  if (node != cluster.nodes.end() && !node->grpc_address.empty()) return *node;
+  return Error{ErrorCode::kNotFound, "no node " + std::to_string(id) +
+                                         " has joined the cluster: see `jangada cluster nodes`"};
+}
+
+/// What is still in the way when waiting ends.
+Result<std::vector<std::string>> AwaitStop(const Context& context, MaintenanceCalls& calls,
+                                           const NodeView& node, int64_t patience_ms) {
+  const int64_t give_up_us = NowUs() + patience_ms * 1000;
+  const StopSignal stop;
+  Progress progress(context.output);
+  for (;;) {
+    const auto verdict = calls.CheckStop(node);
+    const bool late = NowUs() >= give_up_us;
+    if (!verdict.ok() && (late || verdict.error().code != ErrorCode::kUnavailable))
+      return verdict.error();
+    if (verdict.ok() && (verdict->obstacles.empty() || verdict->permanent || late))
+      return verdict->obstacles;
+    const std::string why =
+        verdict.ok() ? verdict->obstacles.front() : Sentence(verdict.error().message);
+    if (progress.Due()) progress.Show("waiting: " + why);
+    if (!stop.WaitFor(kCheckEveryUs))
+      return Error{ErrorCode::kInternal, "stopped waiting; the node stays drained: " + why};
+  }
+}
+
+Status DrainNode(const Context& context, const DrainOptions& options) {
+  TRY_ASSIGN(const NodeView node, FindNode(context, options.node));
+  MaintenanceCalls calls(kCheckTimeoutMs);
+  if (!options.dry_run) TRY(calls.SetDrained(node, true));
+  const int64_t patience_ms = context.timeout_given ? context.timeout_ms : kUsualDrainMs;
+  TRY_ASSIGN(const auto obstacles,
+             AwaitStop(context, calls, node, options.dry_run ? 0 : patience_ms));
+  const std::string id = std::to_string(node.id);
+  const std::string json = json::Drained(node.id, !options.dry_run || node.draining, obstacles);
+  const std::string state =
+      options.dry_run
+          ? "nothing was changed"
+          : "it is drained until it restarts, or until `jangada node undrain " + id + "`";
+  if (obstacles.empty()) return Answer(context, json, "node " + id + " may stop now; " + state);
+  if (context.output.json) TRY(context.output.Print(json));
+  return Error{ErrorCode::kFailedPrecondition,
+               "node " + id + " may not stop now: " + Joined(obstacles, "; ") + " (" + state + ")"};
+}
+
+Command DrainRow() {
+  const auto options = std::make_shared<DrainOptions>();
+  return {
+      .name = "drain",
+      .about = "Move all leadership off a node, and answer whether it may stop now",
+      .more =
+          "It may when it leads nothing, and the controller and every partition have a majority "
+          "without it that is caught up; other drained nodes count as stopped. Waits for that "
+          "until --timeout is over (30s, unless given), then exits with 5 and says what is in the "
+          "way. Either way the node keeps its replicas, and stays drained until it restarts or is "
+          "undrained.",
+      .arguments = {NodeArgument(&options->node)},
+      .options = {{.names = "--dry-run",
+                   .target = &options->dry_run,
+                   .help =
+                       "Only answer whether the others could go on without it; change nothing"}},
+      .examples = {{"Before node 2 is restarted", "jangada node drain 2"}},
+      .json = R"({"node": "integer", "drained": "boolean", "may_stop": "boolean",
+ "obstacles": ["string"]})",
+      .also = {"maintenance", "cordon", "ok-to-stop"},
+      .run = [options](const Context& context) { return DrainNode(context, *options); }};
+}
+
+Command UndrainRow() {
+  const auto id = std::make_shared<int32_t>(0);
+  return {.name = "undrain",
+          .about = "Let a drained node lead again",
+          .arguments = {NodeArgument(id.get())},
+          .examples = {{"Node 2 is not restarted after all", "jangada node undrain 2"}},
+          .json = R"({"node": "integer", "state": "string"})",
+          .also = {"uncordon", "resume"},
+          .run = [id](const Context& context) -> Status {
+            TRY_ASSIGN(const NodeView node, FindNode(context, *id));
+            TRY(MaintenanceCalls(context.timeout_ms).SetDrained(node, false));
+            return Answer(context, json::NodeChange(*id, "undrained"),
+                          "node " + std::to_string(*id) + " takes its leaderships back");
+          }};
+}
+
 // ---- log-level ----
 
 struct LogLevelOptions {
@@ -142,10 +244,11 @@ Status LogLevel(const Context& context, const LogLevelOptions& options) {
 
 Command NodeCommands() {
   return {.name = "node",
-          .about = "Admit nodes to the cluster, or take them out",
+          .about = "Admit nodes to the cluster, drain them, or take them out",
           .examples = {{"A fourth node", "jangada node add 4"}},
           .also = {"nodes", "broker", "member"},
-          .commands = {NodeListenRow(), NodeJoinRow(), AddRow(), RemoveRow()}};
+          .commands = {NodeListenRow(), NodeJoinRow(), AddRow(), RemoveRow(), DrainRow(),
+                       UndrainRow()}};
 }
 
 Command LogLevelRow() {

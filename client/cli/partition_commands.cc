@@ -6,6 +6,7 @@
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
+#include "client/cli/moves.h"
 #include "client/cli/partition_table.h"
 #include "client/cli/stop_signal.h"
 #include "client/cli/values.h"
@@ -62,13 +63,6 @@ struct MoveOptions {
   std::vector<int32_t> replicas;
   bool wait = false;
 };
-
-bool HasArrived(const PartitionStateView& state, std::vector<int32_t> wanted) {
-  std::vector<int32_t> voters = VotersOf(state);
-  std::vector<int32_t> desired = state.desired_replicas;
-  for (auto* nodes : {&voters, &desired, &wanted}) std::sort(nodes->begin(), nodes->end());
-  return state.from_leader && !state.reassigning && voters == wanted && desired == wanted;
-}
 
 /// "2 of 3 replicas hold it; node 4 is 1,200 log entries behind"
 std::string ProgressOf(const PartitionStateView& state, const std::vector<int32_t>& wanted) {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/cli/balance_command.h"
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
@@ -184,15 +185,18 @@ struct AlterOptions {
   std::vector<std::string> set;
   std::vector<std::string> reset;
   int32_t partitions = 0;  // 0: as they are
+  int32_t replicas = 0;    // likewise
+  MoveLimits limits;
 };
 
 Status AlterTopic(const Context& context, const AlterOptions& options) {
   ConfigChanges changes{.set = {}, .reset = options.reset};
   TRY_ASSIGN(changes.set, ParseConfigs(options.set, "--set"));
   const bool alters_configs = !changes.set.empty() || !changes.reset.empty();
-  if (!alters_configs && options.partitions == 0) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "nothing to alter; give --set KEY=VALUE, --reset KEY or --partitions N"};
+  if (!alters_configs && options.partitions == 0 && options.replicas == 0) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "nothing to alter; give --set KEY=VALUE, --reset KEY, --partitions N or --replicas N"};
   }
   std::vector<std::string> done;
   if (alters_configs) {
@@ -200,52 +204,68 @@ Status AlterTopic(const Context& context, const AlterOptions& options) {
     for (const auto& [key, value] : changes.set) done.push_back(key + "=" + value);
     for (const std::string& key : changes.reset) done.push_back(key + " back to its default");
   }
-  if (options.partitions > 0) {
-    const Status raised =
-        context.client.CreatePartitions(options.name, options.partitions, context.timeout_ms);
-    if (!raised.ok() && !done.empty()) {
-      return Error{raised.error().code, raised.error().message + " (the settings were altered: " +
-                                            Joined(done, ", ") + ")"};
-    }
-    TRY(raised);
-    done.push_back(Counted(options.partitions, "partition"));
+  const auto note = [&done](const Status& status, const std::string& what) -> Status {
+    if (status.ok()) done.push_back(what);
+    if (status.ok() || done.empty()) return status;
+    return Error{status.error().code, status.error().message + " (the settings were altered: " +
+                                          Joined(done, ", ") + ")"};
+  };
+  // First, so that new partitions begin with the new number, and an interrupted command can be
+  // repeated.
+  if (options.replicas > 0) {
+    TRY(note(AlterReplicas(context, options.name, options.replicas, options.limits),
+             Counted(options.replicas, "replica")));
   }
+  if (options.partitions > 0) {
+    TRY(note(context.client.CreatePartitions(options.name, options.partitions, context.timeout_ms),
+             Counted(options.partitions, "partition")));
+  }
+  const auto given = [](int32_t count) { return count > 0 ? std::optional(count) : std::nullopt; };
   return Answer(
       context,
-      json::AlteredTopic(options.name, changes,
-                         options.partitions > 0 ? std::optional(options.partitions) : std::nullopt),
+      json::AlteredTopic(options.name, changes, given(options.partitions), given(options.replicas)),
       "altered topic " + options.name + ": " + Joined(done, ", "));
 }
 
 Command AlterRow() {
   const auto options = std::make_shared<AlterOptions>();
-  return {.name = "alter",
-          .about = "Change a topic's settings, or raise its number of partitions",
-          .more =
-              "Settings change all together or not at all. The number of partitions cannot be "
-              "reduced; when it rises, keys may belong to other partitions than before.",
-          .arguments = {TopicArgument(&options->name)},
-          .options = {{.names = "--set",
-                       .value = "KEY=VALUE",
-                       .target = &options->set,
-                       .help = "A setting; may be repeated"},
-                      {.names = "--reset",
-                       .value = "KEY",
-                       .target = &options->reset,
-                       .help = "A setting that goes back to its default; may be repeated"},
-                      {.names = "--partitions",
-                       .value = "N",
-                       .target = &options->partitions,
-                       .help = "How many partitions there are afterwards",
-                       .at_least = 1}},
-          .examples = {{"Keep a week, and reset the size limit",
-                        "jangada topic alter events --set retention.ms=604800000 --reset "
-                        "retention.bytes"},
-                       {"More partitions", "jangada topic alter events --partitions 12"}},
-          .json = R"({"topic": "string", "set": {"*": "string"}, "reset": ["string"],
- "partitions": "integer|null"})",
-          .also = {"config", "set", "configure", "update", "add-partitions", "alter-config"},
-          .run = [options](const Context& context) { return AlterTopic(context, *options); }};
+  return {
+      .name = "alter",
+      .about = "Change a topic's settings, its number of partitions or of replicas",
+      .more =
+          "Settings change all together or not at all. The number of partitions cannot be "
+          "reduced; when it rises, keys may belong to other partitions than before. With "
+          "--replicas the command returns when every partition has so many, spread over racks and "
+          "nodes; the topic serves throughout. Before it drops replicas it asks on a terminal.",
+      .arguments = {TopicArgument(&options->name)},
+      .options = {{.names = "--set",
+                   .value = "KEY=VALUE",
+                   .target = &options->set,
+                   .help = "A setting; may be repeated"},
+                  {.names = "--reset",
+                   .value = "KEY",
+                   .target = &options->reset,
+                   .help = "A setting that goes back to its default; may be repeated"},
+                  {.names = "--partitions",
+                   .value = "N",
+                   .target = &options->partitions,
+                   .help = "How many partitions there are afterwards",
+                   .at_least = 1},
+                  {.names = "--replicas",
+                   .value = "N",
+                   .target = &options->replicas,
+                   .help = "How many copies of each partition there are afterwards",
+                   .at_least = 1},
+                  RateOption(&options->limits)},
+      .examples = {{"Keep a week, and reset the size limit",
+                    "jangada topic alter events --set retention.ms=604800000 --reset "
+                    "retention.bytes"},
+                   {"More partitions", "jangada topic alter events --partitions 12"},
+                   {"Three copies of each", "jangada topic alter events --replicas 3"}},
+      .json = R"({"topic": "string", "set": {"*": "string"}, "reset": ["string"],
+ "partitions": "integer|null", "replicas": "integer|null"})",
+      .also = {"config", "set", "configure", "update", "add-partitions", "alter-config"},
+      .run = [options](const Context& context) { return AlterTopic(context, *options); }};
 }
 
 // ---- trim ----

@@ -63,7 +63,7 @@ ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState>
 
 /// Runs `ask` on every shard and hands the sum of its answers to `done`, on the shard that answered
 /// last.
-void ReplicaManager::SumOverHosts(size_t (*ask)(ShardReplicas&, size_t), size_t argument,
+void ReplicaManager::SumOverHosts(const std::function<size_t(ShardReplicas&)>& ask,
                                   Callback<size_t> done) {
   struct Sum {
     std::atomic<size_t> left;
@@ -74,8 +74,8 @@ void ReplicaManager::SumOverHosts(size_t (*ask)(ShardReplicas&, size_t), size_t 
   sum->left = hosts_.size();
   sum->done = std::move(done);
   for (const auto& host : hosts_) {
-    host->shard().Post([&host = *host, ask, argument, sum] {
-      sum->total += ask(host, argument);
+    host->shard().Post([&host = *host, ask, sum] {
+      sum->total += ask(host);
       if (sum->left.fetch_sub(1) == 1) sum->done(sum->total);
     });
   }
@@ -100,14 +100,15 @@ void ReplicaManager::StopReplicas(Callback<> done) {
   }
 }
 
-void ReplicaManager::HandOver(bool try_now, Callback<size_t> done) {
-  SumOverHosts([](ShardReplicas& host, size_t try_it) { return host.HandOver(try_it != 0); },
-               try_now ? 1 : 0, std::move(done));
+void ReplicaManager::HandOver(bool try_now, std::vector<NodeId> unfit, Callback<size_t> done) {
+  SumOverHosts([try_now, unfit = std::move(unfit)](
+                   ShardReplicas& host) { return host.HandOver(try_now, unfit); },
+               std::move(done));
 }
 
 void ReplicaManager::AreInSync(size_t partitions, Callback<bool> done) {
   SumOverHosts(
-      [](ShardReplicas& host, size_t) { return host.IsRepairing() ? 0 : host.replica_count(); }, 0,
+      [](ShardReplicas& host) { return host.IsRepairing() ? 0 : host.replica_count(); },
       [partitions, done = std::move(done)](size_t whole) mutable { done(whole >= partitions); });
 }
 

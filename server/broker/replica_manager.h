@@ -39,8 +39,8 @@ class ReplicaManager final : public LocalReplicas {
   void StopReplicas(Callback<> done);
 
   /// Counts the groups that are led here and could be led elsewhere; with `try_now` hands each
-  /// over. `done` on an unspecified thread.
-  void HandOver(bool try_now, Callback<size_t> done);
+  /// over, but not to the `unfit`. `done` on an unspecified thread.
+  void HandOver(bool try_now, std::vector<NodeId> unfit, Callback<size_t> done);
 
   /// Whether `partitions` replicas run here and none of them is being repaired. `done` on an
   /// unspecified thread.
@@ -92,7 +92,7 @@ class ReplicaManager final : public LocalReplicas {
  private:
   groups::CoordinatorOptions CoordinatorOptionsOf(const TopicPartition& where,
                                                   ReplicaOptions replica) const;
-  void SumOverHosts(size_t (*ask)(ShardReplicas&, size_t), size_t argument, Callback<size_t> done);
+  void SumOverHosts(const std::function<size_t(ShardReplicas&)>& ask, Callback<size_t> done);
   Executor& controller_executor() { return hosts_.front()->shard(); }
 
   // Constant after construction.

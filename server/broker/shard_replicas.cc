@@ -8,10 +8,15 @@
 
 namespace jangada::server {
 
-std::optional<NodeId> Successor(const raft::RaftStatus& status) {
+std::optional<NodeId> Successor(const raft::RaftStatus& status, const std::vector<NodeId>& unfit,
+                                size_t turn) {
   const raft::PeerStatus* best = nullptr;
-  for (const raft::PeerStatus& peer : status.peers) {
-    if (!peer.voter || !peer.recently_active) continue;
+  for (size_t i = 0; i < status.peers.size(); ++i) {
+    const raft::PeerStatus& peer = status.peers[(turn + i) % status.peers.size()];
+    if (!peer.voter || !peer.recently_active || !peer.intact) continue;
+    // Producers wait until the successor has everything.
+    if (peer.match + kCaughtUpEntries < status.commit) continue;
+    if (std::ranges::count(unfit, peer.node) > 0) continue;
     if (best == nullptr || peer.match > best->match) best = &peer;
   }
   return best == nullptr ? std::nullopt : std::optional(best->node);
@@ -220,12 +225,13 @@ bool ShardReplicas::IsRepairing() const {
   });
 }
 
-size_t ShardReplicas::HandOver(bool try_now) {
+size_t ShardReplicas::HandOver(bool try_now, const std::vector<NodeId>& unfit) {
   size_t led = 0;
   for (const auto& [group, slot] : logs_) {
     if (!slot.replicated->replica().IsReadyLeader()) continue;
     const raft::RaftStatus status = slot.replicated->replica().status();
-    const std::optional<NodeId> to = Successor(status);
+    const std::optional<NodeId> to =
+        Successor(status, unfit, options_.batched_heartbeats.shard + led);
     if (!to) continue;  // alone, or the others are gone: nobody could take over
     ++led;
     // Refused (another transfer is under way): the next round tries again.

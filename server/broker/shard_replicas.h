@@ -39,9 +39,11 @@ class ReplicasObserver {
   virtual void OnStoreFailed(const Error& error) = 0;
 };
 
-/// The voter to hand a group to: active, and of those the one that matches most; nullopt if there
-/// is none. (RaftStatus.peers lists the others.)
-std::optional<NodeId> Successor(const raft::RaftStatus& status);
+/// The voter to hand a group to: active, intact, not far behind and not `unfit`, and of those the
+/// one that matches most; `turn` chooses among equals. nullopt if there is none, or `status` is not
+/// a leader's.
+std::optional<NodeId> Successor(const raft::RaftStatus& status,
+                                const std::vector<NodeId>& unfit = {}, size_t turn = 0);
 
 class ShardReplicas final : public ReplicaObserver {
  public:
@@ -92,9 +94,8 @@ class ShardReplicas final : public ReplicaObserver {
   /// Whether a replica here is still being repaired after damage.
   bool IsRepairing() const;
   size_t replica_count() const { return logs_.size(); }
-  /// How many groups with another live voter are led here. With `try_now` each is handed to the
-  /// voter that is furthest.
-  size_t HandOver(bool try_now);
+  /// How many groups that have a Successor are led here. With `try_now` each is handed to it.
+  size_t HandOver(bool try_now, const std::vector<NodeId>& unfit);
 
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
   void OnRepair(GroupId group, RepairEvent event) override;

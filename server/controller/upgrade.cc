@@ -10,7 +10,7 @@ namespace {
 std::string HindranceBy(const NodeInfo& node, const NodeView& view, uint32_t level) {
   const std::string number = std::to_string(node.id.value());
   if (view.live && view.condition.draining) {
-    return "node " + number + " is being stopped: wait until it is back";
+    return "node " + number + " is being stopped: wait until it is back, or undrain it";
   }
   if (view.live && view.condition.feature_level >= level) return "";
   if (view.live) {

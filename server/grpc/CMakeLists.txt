@@ -1,6 +1,7 @@
 # The gRPC services: see grpc_server.h.
 jangada_library(jangada_grpc
   SOURCES
+    maintenance_service.cc
     admin_service.cc arguments.cc call_meter.cc call_scope.cc consume_call.cc convert.cc cursor.cc describe_partitions.cc
     group_arguments.cc group_convert.cc group_errors.cc group_lag.cc group_lag_watch.cc group_member.cc group_service.cc group_stream.cc
     grpc_server.cc log_service.cc node_admin.cc partition_health.cc produce_stream.cc recovery_service.cc status_map.cc timer.cc

@@ -19,6 +19,7 @@
 #include "server/grpc/group_lag_watch.h"
 #include "server/grpc/group_service.h"
 #include "server/grpc/log_service.h"
+#include "server/grpc/maintenance_service.h"
 #include "server/grpc/recovery_service.h"
 #include "server/grpc/service_context.h"
 #include "server/grpc/status_service.h"
@@ -68,6 +69,9 @@ struct GrpcServer::Impl {
         front({.name = "grpc", .answer = options.answer_to_others}) {
     if (options.config_admin != nullptr) config_service.emplace(broker, *options.config_admin);
     if (options.trash_admin != nullptr) trash_service.emplace(broker, *options.trash_admin);
+    if (options.maintenance != nullptr) {
+      maintenance_service = grpc_api::MakeMaintenanceService(broker, *options.maintenance);
+    }
     if (options.recovery != nullptr) recovery_service.emplace(broker, *options.recovery);
   }
 
@@ -77,6 +81,7 @@ struct GrpcServer::Impl {
   grpc_api::GroupService group_service;
   std::optional<grpc_api::ClusterConfigService> config_service;
   std::optional<grpc_api::TrashService> trash_service;
+  std::unique_ptr<grpc::Service> maintenance_service;
   std::optional<grpc_api::RecoveryService> recovery_service;
   std::unique_ptr<grpc::Service> status_service;
   ConnectionAcceptor front;
@@ -125,6 +130,7 @@ Status GrpcServer::Start(const std::string& address) {
   builder.RegisterService(&impl_->group_service);
   if (impl_->config_service) builder.RegisterService(&*impl_->config_service);
   if (impl_->trash_service) builder.RegisterService(&*impl_->trash_service);
+  if (impl_->maintenance_service) builder.RegisterService(impl_->maintenance_service.get());
   if (impl_->recovery_service) builder.RegisterService(&*impl_->recovery_service);
   if (impl_->status_service) builder.RegisterService(impl_->status_service.get());
   impl_->server = builder.BuildAndStart();

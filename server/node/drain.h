@@ -1,13 +1,16 @@
-// Drain: before a node stops, each group that it leads is handed to the voter that is furthest, so
-// that clients notice a redirect instead of an outage. Gives up after kPatienceUs: stopping a
-// leader is safe, only slower for its clients. Runs on group 0's shard.
+// Drain: while a node is drained, by an operator or because it stops, each group that it leads is
+// handed to the voter that is furthest, so that clients notice a redirect instead of an outage. The
+// node may still be elected, since it may be the only one that can win; it then hands over again.
+// Runs on group 0's shard.
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <functional>
 
-#include "server/broker/replica_manager.h"
-#include "server/replication/replica.h"
+#include "server/broker/broker.h"
+#include "server/broker/maintenance.h"
+#include "server/node/controller_services.h"
+#include "server/node/status_publisher.h"
 
 namespace jangada::server {
 
@@ -16,15 +19,35 @@ class Drain {
   struct Context {  // all outlive the drain
     Executor& executor;
     ReplicaManager& replicas;
-    Replica& controller;
+    Broker& broker;
+    StatusPublisher& publisher;
+    /// nullptr: the node has not found its cluster yet, or is closed.
+    std::function<ControllerServices*()> controller_services;
   };
+  /// Of a stop. To stop earlier is safe, only slower for clients.
   static constexpr int64_t kPatienceUs = 5'000'000;
-  static constexpr int64_t kRoundUs = 50'000;
-  /// A follower that was asked to take over has this long before another is asked.
-  static constexpr int kRoundsPerTry = 10;
 
-  /// `done` on the context's executor, once nothing is led here or patience has ended.
-  static void Start(const Context& context, Callback<> done);
+  explicit Drain(Context context) : context_(std::move(context)) {}
+
+  /// A node that stops stays drained.
+  void Set(bool drained);
+  /// May the node stop now?
+  void Check(Callback<Result<StopVerdict>> done);
+  /// Drains for good. `done` once the other nodes can go on alone, as far as waiting helps, or
+  /// patience has ended.
+  void BeforeStop(Callback<> done);
+
+ private:
+  /// `done` gets the number of groups that are still led here though another node could.
+  void HandOver(bool try_now, Callback<size_t> done);
+  void KeepHandingOver();
+  void AwaitHandOver(int64_t deadline_us, Callback<> done);
+  void RunCheck(int64_t patience_us, int64_t limit_us, Callback<StopVerdict> done);
+
+  const Context context_;
+  bool drained_ = false;
+  bool stopping_ = false;
+  Executor::TimerId timer_ = 0;
 };
 
 }  // namespace jangada::server

@@ -18,6 +18,7 @@
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
 #include "server/node/local_admin.h"
+#include "server/node/local_maintenance.h"
 #include "server/node/local_recovery.h"
 #include "server/node/local_sampler.h"
 #include "server/node/node_monitor.h"
@@ -103,6 +104,7 @@ struct Node::Impl {
   std::unique_ptr<NodeServices> services;
   std::unique_ptr<PeerTransport> transport;
   std::unique_ptr<LocalAdmin> admin;
+  std::unique_ptr<LocalMaintenance> maintenance;
   std::unique_ptr<LocalRecovery> recovery;
   std::unique_ptr<NodeReporter> reporter;
   std::unique_ptr<GrpcServer> grpc;
@@ -212,6 +214,8 @@ Status Node::Impl::OpenListeners() {
   admin = std::make_unique<LocalAdmin>(config, *services);
   grpc_options.config_admin = admin.get();
   grpc_options.trash_admin = admin.get();
+  maintenance = std::make_unique<LocalMaintenance>(*services);
+  grpc_options.maintenance = maintenance.get();
   recovery = std::make_unique<LocalRecovery>(LocalRecovery::Context{
       .self = config.self(),
       .identity = *identity,

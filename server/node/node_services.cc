@@ -5,7 +5,6 @@
 
 #include "base/log.h"
 #include "server/cluster/feature_level.h"
-#include "server/node/drain.h"
 
 namespace jangada::server {
 namespace {
@@ -65,6 +64,12 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                .store = *store_,
                                .disk_stall_ms = config_.raft.disk_stall_ms},
       [this] { OnStatusRound(); });
+  drain_ = std::make_unique<server::Drain>(
+      server::Drain::Context{.executor = controller_shard(),
+                             .replicas = *replicas_,
+                             .broker = *broker_,
+                             .publisher = *publisher_,
+                             .controller_services = [this] { return controller_services(); }});
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
   dispatcher_.Attach(*replicas_, *publisher_, *broker_,
                      [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); });
@@ -154,18 +159,6 @@ void NodeServices::CheckIfInSyncAgain() {
       log::Info("every replica of this node is in sync again node={}", config_.node.id);
     });
   });
-}
-
-void NodeServices::Drain(Callback<> done) {
-  publisher_->Drain();
-  if (!controller_services_) {
-    done();
-    return;
-  }
-  server::Drain::Start({.executor = controller_shard(),
-                        .replicas = *replicas_,
-                        .controller = controller_services_->replica()},
-                       std::move(done));
 }
 
 void NodeServices::Close(Callback<> done) {

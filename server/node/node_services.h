@@ -23,6 +23,7 @@
 #include "server/config/dynamic_config.h"
 #include "server/node/clock_watch.h"
 #include "server/node/controller_services.h"
+#include "server/node/drain.h"
 #include "server/node/peer_directory.h"
 #include "server/node/peer_dispatcher.h"
 #include "server/node/saved_identity.h"
@@ -77,8 +78,9 @@ class NodeServices final : public ReplicasObserver,
   // ---- on the controller's executor ----
   /// Dials the seed nodes and begins to look for the cluster; what it finds it goes on with.
   void Open();
-  /// Hands over what is led here; `done` when nothing is, or patience is at its end.
-  void Drain(Callback<> done);
+  server::Drain& drain() { return *drain_; }
+  /// Before a stop: `done` when the other nodes can go on alone, or patience is at its end.
+  void Drain(Callback<> done) { drain_->BeforeStop(std::move(done)); }
   /// Group 0 ends here; `done` after its last checkpoint. No peer and no client is served any more.
   void Close(Callback<> done);
   /// The members that last connected with an empty disk in place of the one that they had.
@@ -148,6 +150,7 @@ class NodeServices final : public ReplicasObserver,
   std::unique_ptr<ReplicaManager> replicas_;
   std::unique_ptr<LocalBroker> broker_;
   std::unique_ptr<StatusPublisher> publisher_;
+  std::unique_ptr<server::Drain> drain_;                     // owned by the controller's executor
   std::unique_ptr<ClockWatch> clocks_;                       // owned by the controller's executor
   std::unique_ptr<BootstrapDriver> bootstrap_;               // owned by the controller's executor
   std::unique_ptr<ControllerServices> controller_services_;  // owned by the controller's executor

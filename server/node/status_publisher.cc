@@ -32,8 +32,8 @@ void StatusPublisher::OnReadyToLead(const LeaderHint& hint) {
   if (news_.size() == 1) context_.executor.After(kGatherUs, [this] { TellNews(); });
 }
 
-void StatusPublisher::Drain() {
-  draining_ = true;
+void StatusPublisher::SetDraining(bool draining) {
+  draining_ = draining;
   TellEveryone(Full());
   on_round_();
 }

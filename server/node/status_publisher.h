@@ -45,8 +45,8 @@ class StatusPublisher {
   void OnReadyToLead(const LeaderHint& hint);
   /// Other followers lag of a group that this node leads: the others hear of it in the next round.
   void OnLagging(const LeaderHint& hint) { lag_news_.push_back(hint); }
-  /// From now on the node is being stopped: it wants no leaderships.
-  void Drain();
+  /// A node that is drained, or being stopped, wants no leaderships.
+  void SetDraining(bool draining);
   /// A replica of this node, group 0's included, that was found damaged.
   void OnRepair(GroupId group, RepairEvent event);
   /// A node was reached (again): it hears everything now.

@@ -44,6 +44,13 @@ foreach(test trash_test cluster_config_test produce_json_test)
     ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
 
+# Nodes that are drained, added and replaced.
+foreach(case Drain Growth Replacement)
+  string(TOLOWER balance_${case}_test name)
+  add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/balance_test.py ${case}Test)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 240 LABELS integration ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+endforeach()
+
 # Disks that are lost for good.
 add_test(NAME recover_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/recover_test.py)
 set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration RUN_SERIAL TRUE

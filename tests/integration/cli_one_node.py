@@ -70,7 +70,7 @@ class OneNodeTest(CliTest):
         self.assertIn("altered topic", self.table("topic alter", name, "--set", "retention.ms=5", "--partitions", "3"))
         altered = self.json("topic alter", name, "--reset", "retention.ms", "--set", "retention.bytes=9")[0]
         self.assertEqual(altered, {"topic": name, "set": {"retention.bytes": "9"}, "reset": ["retention.ms"],
-                                   "partitions": None})
+                                   "partitions": None, "replicas": None})
         described = self.json("topic describe", name)[0]
         self.assertEqual(described["configs"], {"retention.bytes": "9"})
         self.assertEqual(len(described["partitions"]), 3)

@@ -12,6 +12,20 @@ class ThreeNodesTest(CliTest):
         cls.cluster = cls.enterClassContext(Cluster())
         cls.cli = Cli(cls.cluster.addresses())
 
+    def test_a_node_is_drained_and_a_topic_balanced(self):
+        """Runs first: later tests leave topics of one replica, whose nodes may never stop."""
+        self.table("topic create", "skewed", *["--assignment", "1,2,3"] * 3)
+        table, plan = self.both("cluster balance", "skewed", "--dry-run")
+        self.assertIn("2 moves", table)
+        self.assertEqual([node["after"]["leaders"] for node in plan["nodes"]], [1, 1, 1])
+        self.refused(3, "skewed", "cluster", "balance", "skewd")
+        self.refused(2, "--rate", "cluster", "balance", "--rate", "0")
+        self.assertTrue(self.both("node drain", "2")[1]["may_stop"])
+        self.both("node undrain", "2")
+        self.refused(3, "no node 7", "node", "drain", "7")
+        self.table("topic delete", "skewed")
+        self.table("wait", "--ready")
+
     def test_leaders_are_transferred_and_the_new_one_is_awaited(self):
         name = self.topic(replicas=3)
         self.table("wait", "--caught-up", name)

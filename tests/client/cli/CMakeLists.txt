@@ -8,4 +8,5 @@ jangada_test(cli_test
 target_compile_definitions(cli_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 add_test(NAME cli_manual_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py $<TARGET_FILE:jangada>)
 set_tests_properties(cli_manual_test PROPERTIES TIMEOUT 60)
+jangada_test(balance_plan_test SOURCES balance_plan_test.cc LIBS jangada_cli)
 jangada_test(recover_plan_test SOURCES recover_plan_test.cc LIBS jangada_cli jangada_proto)

@@ -75,7 +75,7 @@ TEST(Health, NotesOfANodeAreWhatAPersonShouldKnow) {
   EXPECT_EQ(NoteOf({.id = 1, .live = true}), "");
   EXPECT_EQ(
       NoteOf({.id = 1, .live = true, .draining = true, .disk_full = true, .refilling_replicas = 2}),
-      "being stopped, disk full: accepts no records, repairing 2 damaged replicas");
+      "drained or being stopped, disk full: accepts no records, repairing 2 damaged replicas");
   EXPECT_EQ(NoteOf({.id = 1, .live = true, .disk_stalled_ms = 65'432}), "disk has hung for 1m5s");
   constexpr int64_t kHourMs = 3'600'000;
   const auto with_clock = [](int64_t ahead_ms) {
@@ -101,9 +101,10 @@ TEST(WhatIsMissing, NamesEachThing) {
                                       .desired_replicas = {1, 2, 3},
                                       .health = PartitionHealth::kWithoutLeader,
                                       .why = "Its leader, node 2, does not answer."};
-  EXPECT_EQ(WhatIsMissing(cluster, {leaderless}, false),
-            (Texts{"the controller has no leader", "node 2 is being stopped", "node 3 is down",
-                   "partition 7 of t is no-leader (its leader, node 2, does not answer)"}));
+  EXPECT_EQ(
+      WhatIsMissing(cluster, {leaderless}, false),
+      (Texts{"the controller has no leader", "node 2 is drained or being stopped", "node 3 is down",
+             "partition 7 of t is no-leader (its leader, node 2, does not answer)"}));
 }
 
 TEST(WhatIsMissing, ReplicasCountOnlyIfTheyAreAskedFor) {

@@ -17,6 +17,16 @@ TEST(Successor, IsTheActiveVoterThatMatchesMost) {
   EXPECT_EQ(Successor(status), NodeId(3));
 }
 
+TEST(Successor, IsNeitherUnfitNorDamagedNorFarBehind) {
+  raft::RaftStatus status;
+  status.commit = 900;
+  status.peers = {Peer(2, 900, true, true), Peer(3, 900, true, true), Peer(4, 9, true, true)};
+  EXPECT_NE(Successor(status, {}, 0), Successor(status, {}, 1)) << "equals take turns";
+  EXPECT_EQ(Successor(status, {NodeId(2)}), NodeId(3));
+  status.peers[1].intact = false;
+  EXPECT_EQ(Successor(status, {NodeId(2)}), std::nullopt);
+}
+
 TEST(Successor, IsNobodyWhereNobodyCouldLead) {
   raft::RaftStatus status;
   EXPECT_EQ(Successor(status), std::nullopt);

@@ -1,0 +1,14 @@
+// What -o json prints for `cluster balance` and `node drain`; see json.h. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/cli/balance_plan.h"
+
+namespace jangada::client::json {
+
+std::string Balance(const BalancePlan& plan, bool applied);
+std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles);
+
+}  // namespace jangada::client::json

@@ -1,0 +1,74 @@
+#include "client/grpc_maintenance.h"
+
+#include "client/grpc_calls.h"
+#include "jangada/v1/maintenance.grpc.pb.h"
+
+namespace jangada::client {
+namespace {
+
+using Stub = v1::Maintenance::Stub;
+
+template <class Request, class Response>
+Result<Response> Call(Channels& channels, const NodeView& node,
+                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
+                      const Request& request, int64_t timeout_ms) {
+  grpc::ClientContext context;
+  SetDeadline(&context, timeout_ms);
+  Response response;
+  const grpc::Status status =
+      (Stub(channels.To(node.grpc_address)).*method)(&context, request, &response);
+  if (status.ok()) return response;
+  const std::string name = "node " + std::to_string(node.id);
+  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
+    return Error{ErrorCode::kUnsupportedVersion,
+                 name +
+                     " runs a release that lacks this command: run `jangada wait --caught-up`, "
+                     "then upgrade and restart the node"};
+  }
+  const Failure failure = FailureOf(status, node.grpc_address);
+  if (!failure.disconnected) return failure.error;
+  return Error{ErrorCode::kUnavailable, name + " does not answer at " + node.grpc_address +
+                                            ": see `jangada cluster status`"};
+}
+
+}  // namespace
+
+MaintenanceCalls::MaintenanceCalls(int64_t timeout_ms)
+    : timeout_ms_(timeout_ms), channels_(std::make_unique<Channels>()) {}
+
+MaintenanceCalls::~MaintenanceCalls() = default;
+
+Status MaintenanceCalls::SetDrained(const NodeView& node, bool drained) {
+  v1::SetDrainedRequest request;
+  request.set_drained(drained);
+  TRY(Call(*channels_, node, &Stub::SetDrained, request, timeout_ms_));
+  return {};
+}
+
+Result<MaintenanceCalls::StopVerdict> MaintenanceCalls::CheckStop(const NodeView& node) {
+  TRY_ASSIGN(const auto answer,
+             Call(*channels_, node, &Stub::CheckStop, v1::CheckStopRequest(), timeout_ms_));
+  return StopVerdict{{answer.obstacles().begin(), answer.obstacles().end()}, answer.permanent()};
+}
+
+Result<MaintenanceCalls::Replicas> MaintenanceCalls::DescribeReplicas(const NodeView& node) {
+  TRY_ASSIGN(const auto answer, Call(*channels_, node, &Stub::DescribeReplicas,
+                                     v1::DescribeReplicasRequest(), timeout_ms_));
+  Replicas replicas{.bytes = {}, .removing = answer.removing()};
+  for (const auto& replica : answer.replicas()) {
+    replicas.bytes[{replica.topic(), replica.partition()}] = replica.log_bytes();
+  }
+  return replicas;
+}
+
+Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartition& where,
+                                       int64_t bytes_per_second) {
+  v1::LimitCopyRateRequest request;
+  request.set_topic(where.topic);
+  request.set_partition(where.partition);
+  request.set_bytes_per_second(bytes_per_second);
+  TRY(Call(*channels_, node, &Stub::LimitCopyRate, request, timeout_ms_));
+  return {};
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,44 @@
+// The calls of the service Maintenance, each to one node and no other. Blocks; one thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "jangada/cluster.h"
+
+namespace jangada::client {
+
+class Channels;
+
+/// proto/jangada/v1/maintenance.proto says what each means. kUnsupportedVersion: the node runs an
+/// older release.
+class MaintenanceCalls {
+ public:
+  struct StopVerdict {
+    std::vector<std::string> obstacles;
+    bool permanent = false;
+  };
+  struct Replicas {
+    std::map<TopicPartition, int64_t> bytes;
+    bool removing = false;
+  };
+
+  /// `timeout_ms`: of each call.
+  explicit MaintenanceCalls(int64_t timeout_ms);
+  ~MaintenanceCalls();
+
+  Status SetDrained(const NodeView& node, bool drained);
+  Result<StopVerdict> CheckStop(const NodeView& node);
+  Result<Replicas> DescribeReplicas(const NodeView& node);
+  Status LimitCopyRate(const NodeView& node, const TopicPartition& where, int64_t bytes_per_second);
+
+ private:
+  const int64_t timeout_ms_;
+  const std::unique_ptr<Channels> channels_;
+};
+
+}  // namespace jangada::client

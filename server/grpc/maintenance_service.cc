@@ -1,0 +1,98 @@
+#include "server/grpc/maintenance_service.h"
+
+#include <algorithm>
+#include <string>
+
+#include "jangada/v1/maintenance.grpc.pb.h"
+#include "server/grpc/arguments.h"
+#include "server/grpc/status_map.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+/// More than any network carries, and safe to calculate with.
+constexpr int64_t kMaxCopyRate = int64_t{1} << 40;
+
+Result<GroupId> GroupToLimit(const v1::LimitCopyRateRequest& request,
+                             const ClusterMetadata& metadata) {
+  TRY(CheckWhere(request.topic(), request.partition()));
+  if (request.bytes_per_second() < 1) {
+    return Error{ErrorCode::kInvalidArgument, "bytes_per_second must be 1 or more."};
+  }
+  const auto topic = metadata.FindTopic(request.topic());
+  const auto number = static_cast<size_t>(request.partition());
+  if (topic != nullptr && number < topic->partitions.size()) return topic->partitions[number].group;
+  return Error{ErrorCode::kUnknownTopic, "There is no partition " + std::to_string(number) +
+                                             " of a topic \"" + request.topic() + "\"."};
+}
+
+class MaintenanceService final : public v1::Maintenance::CallbackService {
+ public:
+  MaintenanceService(Broker& broker, Maintenance& maintenance)
+      : broker_(broker), maintenance_(maintenance) {}
+
+  grpc::ServerUnaryReactor* SetDrained(grpc::CallbackServerContext* context,
+                                       const v1::SetDrainedRequest* request,
+                                       v1::SetDrainedResponse*) override {
+    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
+    maintenance_.SetDrained(request->drained(), [call] { call->Finish(grpc::Status::OK); });
+    return call;
+  }
+
+  grpc::ServerUnaryReactor* CheckStop(grpc::CallbackServerContext* context,
+                                      const v1::CheckStopRequest*,
+                                      v1::CheckStopResponse* response) override {
+    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
+    maintenance_.CheckStop([this, call, response](const Result<StopVerdict>& verdict) {
+      if (!verdict.ok()) return call->Finish(StatusOf(verdict.error(), nullptr, broker_));
+      for (const std::string& obstacle : verdict->obstacles) response->add_obstacles(obstacle);
+      response->set_permanent(verdict->permanent);
+      call->Finish(grpc::Status::OK);
+    });
+    return call;
+  }
+
+  grpc::ServerUnaryReactor* DescribeReplicas(grpc::CallbackServerContext* context,
+                                             const v1::DescribeReplicasRequest*,
+                                             v1::DescribeReplicasResponse* response) override {
+    const LogDirView disk = broker_.LogDir();
+    for (const LogDirView::Replica& replica : disk.replicas) {
+      auto* to = response->add_replicas();
+      to->set_topic(replica.where.topic);
+      to->set_partition(replica.where.partition);
+      to->set_log_bytes(replica.bytes);
+    }
+    const ClusterMetadataPtr metadata = broker_.metadata();
+    const NodeInfo* self = metadata->FindNode(broker_.self());
+    response->set_removing(self != nullptr && self->removing);
+    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
+    call->Finish(grpc::Status::OK);
+    return call;
+  }
+
+  grpc::ServerUnaryReactor* LimitCopyRate(grpc::CallbackServerContext* context,
+                                          const v1::LimitCopyRateRequest* request,
+                                          v1::LimitCopyRateResponse*) override {
+    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
+    const Result<GroupId> group = GroupToLimit(*request, *broker_.metadata());
+    if (!group.ok()) {
+      call->Finish(StatusOf(group.error(), nullptr, broker_));
+      return call;
+    }
+    maintenance_.LimitCopyRate(*group, std::min(request->bytes_per_second(), kMaxCopyRate),
+                               [call] { call->Finish(grpc::Status::OK); });
+    return call;
+  }
+
+ private:
+  Broker& broker_;
+  Maintenance& maintenance_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeMaintenanceService(Broker& broker, Maintenance& maintenance) {
+  return std::make_unique<MaintenanceService>(broker, maintenance);
+}
+
+}  // namespace jangada::server::grpc_api

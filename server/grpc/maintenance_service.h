@@ -1,0 +1,17 @@
+// The service Maintenance: drains this node, and tells and limits what balancing copies. Answered
+// here and never forwarded. Runs on gRPC's threads; never blocks.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <memory>
+
+#include "server/broker/broker.h"
+#include "server/broker/maintenance.h"
+
+namespace jangada::server::grpc_api {
+
+/// Both outlive the service.
+std::unique_ptr<grpc::Service> MakeMaintenanceService(Broker& broker, Maintenance& maintenance);
+
+}  // namespace jangada::server::grpc_api

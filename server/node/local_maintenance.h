@@ -1,0 +1,44 @@
+// LocalMaintenance: Maintenance of this node; it posts each call to the shard that it concerns.
+// Any thread.
+#pragma once
+
+#include <utility>
+
+#include "server/broker/maintenance.h"
+#include "server/node/node_services.h"
+
+namespace jangada::server {
+
+class LocalMaintenance final : public Maintenance {
+ public:
+  static constexpr int64_t kCopyRateLeaseUs = 30'000'000;
+
+  /// `services` outlive this.
+  explicit LocalMaintenance(NodeServices& services) : services_(services) {}
+
+  void SetDrained(bool drained, Callback<> done) override {
+    services_.controller_shard().Post([this, drained, done = std::move(done)]() mutable {
+      services_.drain().Set(drained);
+      done();
+    });
+  }
+
+  void CheckStop(Callback<Result<StopVerdict>> done) override {
+    services_.controller_shard().Post(
+        [this, done = std::move(done)]() mutable { services_.drain().Check(std::move(done)); });
+  }
+
+  void LimitCopyRate(GroupId group, int64_t bytes_per_second, Callback<> done) override {
+    services_.replicas().With(
+        group, [bytes_per_second, done = std::move(done)](ReplicatedLog* hosted) mutable {
+          if (hosted != nullptr)
+            hosted->replica().LimitCopyRate(bytes_per_second, kCopyRateLeaseUs);
+          done();
+        });
+  }
+
+ private:
+  NodeServices& services_;
+};
+
+}  // namespace jangada::server

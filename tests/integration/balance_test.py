@@ -1,0 +1,122 @@
+"""Real nodes are drained, balanced and replaced, and topics get other numbers of replicas; no record is lost."""
+
+import collections
+import json
+import pathlib
+import subprocess
+import sys
+import time
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
+from local_cluster import BIN, ENDS_WITH_US, Cluster, Node, free_offset  # noqa: E402
+
+
+class ClusterTest(unittest.TestCase):
+    def begin(self, nodes: int) -> None:
+        self.cluster = self.enterContext(Cluster(nodes=nodes, offset=free_offset(5)))
+
+    def ask(self, line: str, code: int = 0, data: str = "") -> str:
+        """What it prints: the answer, or with a `code` the complaint."""
+        done = subprocess.run([BIN / "jangada", "-b", self.cluster.addresses(), *line.split()], input=data,
+                              capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, code, f"{line}: {done.stdout}{done.stderr}")
+        return done.stderr if code else done.stdout
+
+    def json(self, line: str) -> Any:
+        return json.loads(self.ask(f"{line} -o json"))
+
+    def eventually(self, look: Callable[[], Any], expected: Any) -> None:
+        give_up = time.monotonic() + 60
+        while (found := look()) != expected and time.monotonic() < give_up:
+            time.sleep(0.25)
+        self.assertEqual(found, expected)
+
+    def leaders(self, topic: str) -> dict[int, int]:
+        return dict(collections.Counter(self.cluster.leaders(topic).values()))
+
+    def voters(self, topic: str) -> dict[int, int]:
+        listed = self.json(f"partition list {topic}")["partitions"]
+        return dict(collections.Counter(node for one in listed for node in one["voters"]))
+
+    def join(self, number: int) -> None:
+        cluster = self.cluster
+        self.ask(f"node add {number}")
+        cluster.members[number] = Node(number, cluster.folder / f"node-{number}", shift=number + cluster.offset)
+        cluster.members[number].start([cluster.members[1]], ["cluster.join=true"], within=ENDS_WITH_US)
+        self.ask("wait --ready")
+
+
+class DrainTest(ClusterTest):
+    def test_a_drained_node_leads_nothing_and_says_whether_it_may_stop(self) -> None:
+        self.begin(3)
+        self.ask("topic create t --partitions 6")
+        self.assertIn("node 1 may stop now", self.ask("node drain 1"))
+        self.eventually(lambda: self.leaders("t").get(1), None)
+        self.assertIn("node 1 is drained", self.ask("node drain 2 --dry-run", 5))
+        self.assertIn("node 1 is drained", self.ask("cluster balance", 5))
+
+        def first() -> Any:
+            return self.json("partition list t")["partitions"][0]
+        epoch = first()["leader_epoch"]
+        self.cluster.run("partition", "transfer-leader", "t", "0", "1", "--timeout", "2", check=False)
+        self.eventually(lambda: (now := first())["leader"] in (2, 3) and now["leader_epoch"] >= epoch + 2, True)
+
+        self.ask("node undrain 1")
+        self.eventually(lambda: self.leaders("t"), {1: 2, 2: 2, 3: 2})
+        self.ask("node drain 3")
+        self.cluster.stop(3)
+        self.assertRegex(self.ask("node drain 2 --dry-run", 5), "node 3 is .* the controller and 6 partitions")
+        self.assertIn("node 3 does not answer", self.ask("node drain 3", 4))
+        self.cluster.start(3)
+        self.ask("topic create lone --assignment 2")
+        self.assertIn("lone/0 would have no majority", self.ask("node drain 2", 5))
+        self.ask("topic delete lone")
+        self.eventually(lambda: "may stop" in self.cluster.run("node", "drain", "2", check=False), True)
+
+
+class GrowthTest(ClusterTest):
+    def test_new_nodes_get_their_share_no_faster_than_the_rate(self) -> None:
+        self.begin(1)
+        self.ask("topic create t --partitions 6")
+        records = [f"{number} {'x' * 1000}" for number in range(6000)]
+        self.ask("produce t --key-field 1", data="\n".join(records))
+        self.assertIn("the cluster has 1", self.ask("topic alter t --replicas 3", 2))
+        self.join(2)
+        self.join(3)
+
+        plan = self.json("cluster balance --dry-run")
+        self.assertEqual((len(plan["moves"]), self.voters("t")), (4, {1: 6}))
+        # Without the limit these 4 MB are moved in about a second.
+        self.assertIn("(0 of 4 moves", self.ask("cluster balance --rate 100KB --timeout 3", 4))
+        self.assertEqual(self.voters("t"), {1: 6})
+        self.assertIn("4 of 4 moves", self.ask("cluster balance"))
+        self.assertEqual(self.voters("t"), {1: 2, 2: 2, 3: 2})
+        self.assertEqual(self.json("cluster balance")["moves"], [])
+
+        self.assertEqual(self.json("topic alter t --replicas 3 --set min.insync.replicas=1")["replicas"], 3)
+        self.assertEqual(self.voters("t"), {1: 6, 2: 6, 3: 6})
+        self.ask("topic alter t --set min.insync.replicas=2")
+        self.assertIn("min.insync.replicas", self.ask("topic alter t --replicas 1", 2))
+        self.ask("topic alter t --replicas 2")
+        self.assertEqual((self.json("topic describe t")["replicas"], self.voters("t")), (2, {1: 4, 2: 4, 3: 4}))
+        self.eventually(lambda: self.leaders("t"), {1: 2, 2: 2, 3: 2})
+        self.assertEqual(sorted(self.ask("consume t").splitlines()), sorted(records))
+
+
+class ReplacementTest(ClusterTest):
+    def test_a_node_that_replaces_another_leads_its_share_of_each_topic(self) -> None:
+        self.begin(3)
+        self.ask("topic create idle --partitions 15")
+        self.ask("topic create used --partitions 6")
+        self.cluster.kill(3)
+        self.ask("node remove 3")
+        self.join(4)
+        self.eventually(lambda: self.leaders("used"), {1: 2, 2: 2, 4: 2})
+        self.eventually(lambda: self.leaders("idle"), {1: 5, 2: 5, 4: 5})
+
+
+if __name__ == "__main__":
+    unittest.main()
