@@ -25,6 +25,27 @@ class LongPoll {
   Callback<Result<FetchResult>> done_;
 };
 
+/// Retry for a read. It leaves nothing behind that an undeletion could bring back, so a topic that
+/// is gone is reported as such, whatever became of earlier attempts.
+template <class T, class Attempt>
+void RetryRead(const CallScope& scope, Attempt attempt, Callback<Result<T>> done) {
+  const auto last = std::make_shared<std::optional<Result<T>>>();
+  Retry(
+      scope, /*idempotent=*/true,
+      [last, attempt = std::move(attempt)](Callback<Status> attempted) {
+        attempt([last, attempted = std::move(attempted)](Result<T> result) mutable {
+          const Result<T>& kept = last->emplace(std::move(result));
+          attempted(kept.ok() ? Status() : Status(kept.error()));
+        });
+      },
+      [last, done = std::move(done)](const Status& status) mutable {
+        Result<T>& result = **last;
+        if (!result.ok() && result.error().code != ErrorCode::kUnknownTopic)
+          result = status.error();
+        done(std::move(result));
+      });
+}
+
 }  // namespace
 
 std::shared_ptr<Peer> ForwardingBroker::Remote(std::optional<NodeId> node, const CallScope& scope) {
@@ -86,7 +107,7 @@ void ForwardingBroker::Fetch(FetchRequest request, const CallScope& scope,
     if (leader == nullptr) return FetchLocally(std::move(fetch), scope, std::move(attempted));
     remote::Fetch(leader, fetch, OneAttempt(scope, fetch.max_wait_us), std::move(attempted));
   };
-  Retry(scope, /*idempotent=*/true, std::move(attempt), std::move(done));
+  RetryRead(scope, std::move(attempt), std::move(done));
 }
 
 /// The partition drops an abandoned fetch when it next looks; the call does not wait for that.
@@ -116,7 +137,7 @@ void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp
     if (leader == nullptr) return broker_.ListOffset(where, timestamp_ms, std::move(attempted));
     remote::ListOffset(leader, where, timestamp_ms, OneAttempt(scope), std::move(attempted));
   };
-  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+  RetryRead(scope, attempt, std::move(done));
 }
 
 void ForwardingBroker::DescribePartition(const TopicPartition& where, const CallScope& scope,
@@ -130,7 +151,7 @@ void ForwardingBroker::DescribePartition(const TopicPartition& where, const Call
     if (leader == nullptr) return broker_.DescribePartition(where, std::move(described));
     remote::DescribePartition(leader, where, OneAttempt(scope), std::move(described));
   };
-  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+  RetryRead(scope, attempt, std::move(done));
 }
 
 void ForwardingBroker::DeleteRecords(const TopicPartition& where, int64_t offset,

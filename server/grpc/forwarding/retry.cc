@@ -52,8 +52,8 @@ bool MayRetry(ErrorCode code, const CallScope& scope, TimePoint began, bool idem
 
 Error FinalError(Error last, bool an_earlier_fate_unknown) {
   if (!an_earlier_fate_unknown || FateUnknown(last.code) ||
-      last.code == ErrorCode::kDuplicateSequence || last.code == ErrorCode::kUnknownTopic) {
-    return last;  // a deleted topic holds nothing of an earlier attempt
+      last.code == ErrorCode::kDuplicateSequence) {
+    return last;
   }
   return {ErrorCode::kTimeout,
           "An earlier attempt may have been applied; the last one failed: " + last.message};

@@ -198,6 +198,13 @@ TEST_F(ForwardingBrokerTest, TryAfterAnUnknownFateDoesNotMakeItKnown) {
   EXPECT_EQ(Detail(status).fate(), v1::FATE_UNKNOWN);
 }
 
+TEST_F(ForwardingBrokerTest, DeletedTopicMayHoldABatchOfUnknownFate) {
+  leader_.broker.FailProduce([first = std::make_shared<std::atomic<bool>>(true)](const auto&) {
+    return Error{first->exchange(false) ? ErrorCode::kTimeout : ErrorCode::kUnknownTopic, "no"};
+  });
+  EXPECT_EQ(Detail(TryProduce(here_, Idempotent("once"))).fate(), v1::FATE_UNKNOWN);
+}
+
 TEST_F(ForwardingBrokerTest, LeaderThatAnswersNothingIsLookedForAnewWhenThatIsSafe) {
   TestNode& next = Node(3);
   leader_.broker.HoldAnswers(true);
