@@ -51,7 +51,8 @@ class JoinTest(unittest.TestCase):
             return machine.config.read_bytes(), sorted(machine.config.parent.iterdir()), list(machine.data.glob("b*"))
         before = state()
         done = subprocess.run(["jangada", "node", *words, "--config", machine.config, "--timeout", "60"],
-                              env=machine.environment, capture_output=True, text=True, timeout=200)
+                              env=machine.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=200)
         self.assertIn(sentence, done.stderr)
         self.assertEqual((done.returncode, state()), (code, before), done.stderr)
 
@@ -93,6 +94,28 @@ class JoinTest(unittest.TestCase):
         wait_until(lambda: third.address in third.jangada("cluster", "nodes"), 60, "the node to record its address")
         self.assertEqual(third.jangada("consume", "mine"), "precious\n")
         self.refused(second, 5, "another cluster, which counts on it", "join", third.address, "--set-aside")
+        second.systemctl("stop")
+        self.refused(second, 5, "is configured as node 2 of a cluster", "join", third.address, "--set-aside")
+        self.assertIn("is admitted", second.node("join", third.address, "--set-aside", "--yes", "--no-restart"))
+
+    def test_deleted_topics_count_and_a_failed_save_leaves_the_node_running(self) -> None:
+        first, second = self.machines(2, started=1)
+        second.config.write_text(second.config.read_text() + "trash.min_free_bytes: 0\n")
+        # The name of its draft fits into a folder, that of its backup does not.
+        second.config.symlink_to(second.config.rename(second.config.with_name("c" * 251)))
+        second.systemctl("enable")
+        second.jangada("produce", "mine", "--create", "--value", "precious")
+        second.jangada("topic", "delete", "mine", "--yes")
+        self.refused(second, 5, "has 1 deleted topic (mine)", "join", first.address)
+        second.jangada("topic", "undelete", "mine")
+        self.refused(second, 1, "File name too long", "join", first.address, "--set-aside")
+        wait_until(lambda: "mine" in second.jangada("topic", "list"), 60, "the node to know its topics")
+        self.assertEqual(second.jangada("consume", "mine"), "precious\n")
+
+        second.config.resolve().rename(second.config)
+        second.config.with_name("profile.yaml.new").mkdir()
+        self.assertRaisesRegex(AssertionError, "needs -b", second.node, "join", first.address, "--set-aside")
+        self.assertEqual(second.members(), [1, 2])
 
     def test_mistakes_change_nothing_and_an_unfinished_join_keeps_its_id(self) -> None:
         first, second = self.machines(2, started=1)

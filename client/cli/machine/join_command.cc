@@ -15,6 +15,7 @@
 #include "client/cli/machine/system.h"
 #include "client/cli/stop_signal.h"
 #include "client/cli/values.h"
+#include "client/grpc_trash.h"
 
 namespace jangada::client {
 namespace {
@@ -81,7 +82,8 @@ class Join {
     TRY_ASSIGN(const DataState data, StateOfData(config_));
     TRY_ASSIGN(const std::unique_ptr<Client> local, ClientOf(config_));
     std::optional<ClusterView> own;
-    if (data == DataState::kInUse) {
+    was_running_ = data == DataState::kInUse;
+    if (was_running_) {
       if (auto view = AwaitView(*local, context_.timeout_ms); view.ok()) own = *view;
       if (StopSignal::caught() != 0) return Refusal("interrupted; nothing was changed");
     }
@@ -186,34 +188,73 @@ class Join {
                      " of another cluster, which counts on it; first run `jangada node remove " +
                      std::to_string(own->answered_by) + "` there");
     }
-    if (options_.set_aside) return {};
+    const bool answers = own && IsCurrent(*own);
+    if (options_.set_aside) return answers ? Status() : ConfirmLeavingByConfig();
     const std::string how = "give --set-aside to join without them: they stay in a folder inside " +
                             config_.Get("data_dir");
-    if (!own || !IsCurrent(*own)) {
+    if (!answers) {
       return Refusal("this machine's node does not answer and may hold records; start it, or " +
                      how);
     }
     TRY_ASSIGN(const std::vector<TopicEntry> topics, local.ListTopics(context_.timeout_ms));
-    if (topics.empty()) return {};
+    if (topics.empty()) return CheckTrashIsEmpty(how);
     return Refusal("this machine's node has " + Counted(std::ssize(topics), "topic") + " (" +
                    topics.back().name + (topics.size() > 1 ? ", ..." : "") +
                    "), whose records cannot be merged into another cluster; " + how);
   }
 
+  Status CheckTrashIsEmpty(const std::string& how) const {
+    const Result<TrashView> trash =
+        TrashCalls{{LocalGrpcAddress(config_)}, context_.timeout_ms}.List();
+    if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
+    if (!trash.ok() || trash->topics.empty()) return {};
+    return Refusal("this machine's node has " +
+                   Counted(std::ssize(trash->topics), "deleted topic") + " (" +
+                   trash->topics.back().name + (trash->topics.size() > 1 ? ", ..." : "") +
+                   "), whose records can still be undeleted; run `jangada topic purge`, or " + how);
+  }
+
+  /// For a node that cannot be asked. Its configuration does not say whether it was removed.
+  Status ConfirmLeavingByConfig() const {
+    const std::string& seeds = config_.Get("cluster.seed_nodes");
+    const bool has_peers =
+        config_.Get("cluster.join") == "true" || seeds.find(',') != std::string::npos;
+    if (!has_peers || IsUnfinishedJoin() || context_.assume_yes) return {};
+    const std::string warning = "this machine is configured as " + Name(ConfiguredId()) +
+                                " of a cluster (" + seeds + ") that may count on it; ";
+    if (StdinIsTerminal()) return Confirm(context_, warning + "leave that cluster?");
+    return Refusal(warning + "run `jangada node remove " + std::to_string(ConfiguredId()) +
+                   "` there if it is still a member, then give --yes");
+  }
+
+  /// Moves the data aside and saves the configuration, or does neither.
+  Status SwitchTo(const ConfigFile& next) {
+    TRY_ASSIGN(const std::string before, ReadWholeFile(config_.path()));
+    TRY_ASSIGN(const std::string aside, SetDataAside(config_));
+    Status saved = next.Save();
+    if (!saved.ok()) {  // if only its last sync failed, the file is the new one
+      const Result<std::string> now = ReadWholeFile(config_.path());
+      if (now.ok() && *now == before && PutDataBack(aside).ok()) return saved;
+    }
+    if (!aside_) aside_ = aside;  // later attempts move only what a refused node has left
+    return saved;
+  }
+
   /// kAlreadyExists: another machine got the id.
   Status Apply(int32_t id, const ConfigFile& next) {
     TRY(options_.node.Stop());
-    const Result<std::string> aside = SetDataAside(config_);
-    if (!aside.ok()) {
-      (void)options_.node.Start();  // as it was; the first error is the one to tell
-      return aside.error();
+    if (Status switched = SwitchTo(next); !switched.ok()) {
+      if (was_running_ && !aside_)
+        (void)options_.node.Start();  // the first error is the one to tell
+      return switched;
     }
-    if (!aside_) aside_ = *aside;  // later attempts move only what a refused node has left
-    TRY(next.Save());
-    TRY(SaveMachineProfile(next, cluster_.nodes));
+    const Status profile = SaveMachineProfile(next, cluster_.nodes);  // the node does not need it
     TRY(remote_.AddNode(id, context_.timeout_ms));
     TRY(options_.node.Start());
-    return options_.node.no_restart ? Status() : AwaitMembership(id, next);
+    if (!options_.node.no_restart) TRY(AwaitMembership(id, next));
+    if (profile.ok()) return {};
+    return Refusal(Name(id) + " is admitted, but `jangada` on this machine needs -b to find it: " +
+                   profile.error().message);
   }
 
   Status AwaitMembership(int32_t id, const ConfigFile& config) {
@@ -259,6 +300,7 @@ class Join {
   const ConfigFile config_;           // as the command found it
   ClusterView cluster_;               // the one to join
   std::optional<std::string> aside_;  // where the data went; empty: there was none
+  bool was_running_ = false;
 };
 
 Status JoinCommand(const Context& context, const JoinOptions& options) {

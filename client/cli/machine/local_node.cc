@@ -169,4 +169,14 @@ Result<std::string> SetDataAside(const ConfigFile& config) {
   return aside.string();
 }
 
+Status PutDataBack(const std::string& aside) {
+  if (aside.empty()) return {};
+  const path from = aside;
+  TRY_ASSIGN(const std::vector<std::string> entries, DataEntriesIn(from));
+  for (const std::string& name : entries)
+    TRY(RenameDurably(from / name, from.parent_path() / name));
+  rmdir(from.c_str());
+  return {};
+}
+
 }  // namespace jangada::client

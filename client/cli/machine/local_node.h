@@ -50,5 +50,7 @@ Result<DataState> StateOfData(const ConfigFile& config);
 /// Moves the node's data into a new folder inside data_dir, itself a complete data folder, and
 /// returns its path; empty: there was no data. kFailedPrecondition: a node runs on it.
 Result<std::string> SetDataAside(const ConfigFile& config);
+/// Undoes SetDataAside, which returned `aside`.
+Status PutDataBack(const std::string& aside);
 
 }  // namespace jangada::client
