@@ -181,7 +181,9 @@ Result<Assignment> PlacePartitions(const ClusterMetadata& metadata,
         replication_factor > nodes ? ErrorCode::kInvalidArgument : ErrorCode::kFailedPrecondition,
         std::to_string(replication_factor) + " replicas need as many nodes, but only " +
             std::to_string(candidates.size()) +
-            " are up: ask for fewer replicas or start more nodes"};
+            (std::ssize(candidates) == nodes ? " are up: ask for fewer replicas or start more nodes"
+                                             : " are up and not drained: ask for fewer replicas, "
+                                               "start more nodes, or run `jangada node undrain`")};
   }
   Load load(metadata, candidates);
   for (const Assignment& assignment : under_way) {

@@ -64,6 +64,7 @@ class DrainTest(ClusterTest):
         self.cluster.run("partition", "transfer-leader", "t", "0", "1", "--timeout", "2", check=False)
         self.eventually(lambda: (now := first())["leader"] in (2, 3) and now["leader_epoch"] >= epoch + 2, True)
 
+        self.assertRegex(self.ask("topic create wide --replicas 3", 5), "2 are up and not drained.*node undrain")
         self.ask("node undrain 1")
         self.eventually(lambda: self.leaders("t"), {1: 2, 2: 2, 3: 2})
         self.ask("node drain 3")
