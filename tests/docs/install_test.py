@@ -13,6 +13,8 @@ OTHERS = {
     "bin/jangada", "bin/jangada-server", "share/jangada/jangada.yaml", "share/jangada/jangada-server.service",
     "share/jangada/proto/jangada/v1/common.proto", "share/jangada/proto/jangada/v1/log.proto",
     "share/jangada/proto/jangada/v1/admin.proto", "share/jangada/proto/jangada/v1/group.proto",
+    *(f"share/jangada/proto/jangada/v1/{name}.proto"
+      for name in ("cluster_config", "maintenance", "recovery", "status", "trash")),
     "share/jangada/prometheus-alerts.yml", "share/jangada/grafana-dashboard.json",
     "share/bash-completion/completions/jangada"}
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",
