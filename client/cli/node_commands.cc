@@ -80,14 +80,18 @@ Command RemoveRow() {
       .more =
           "Its replicas move to other nodes that can take them, and the command waits until that "
           "is done, or --timeout is over (60s, unless given); the removal then continues. Its data "
-          "folder can't rejoin under any id. Asks first on a terminal; --yes answers beforehand.",
+          "folder can't rejoin under any id. Removing a node that is down purges the deleted "
+          "topics that have no majority without it. Asks first on a terminal; --yes answers "
+          "beforehand.",
       .arguments = {NodeArgument(node.get())},
       .examples = {{"Remove node 3", "jangada node remove 3"}},
       .json = R"({"node": "integer", "state": "string"})",
       .also = {"rm", "delete", "drop", "decommission"},
       .run = [node](const Context& context) -> Status {
         const std::string name = "node " + std::to_string(*node);
-        TRY(Confirm(context, "take " + name + " out of the cluster permanently?"));
+        TRY(Confirm(context, "take " + name +
+                                 " out of the cluster permanently (if it is down, deleted topics "
+                                 "that need it are purged)?"));
         TRY(RemoveNode(context, *node));
         return Answer(context, json::NodeChange(*node, "removed"), name + " is out of the cluster");
       }};

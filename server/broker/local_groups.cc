@@ -23,6 +23,23 @@ Answer Refuse(GroupError error) {
   }
 }
 
+constexpr int64_t kMetadataBarrierUs = 2'000'000;
+
+/// A read barrier: true once this node's metadata holds all that was decided before the call. A dry
+/// run of a creation is one: the controller's leader confirms that it leads and writes nothing, and
+/// the answer waits for its metadata version. The cluster's id serves as a name that no topic has.
+void AwaitCurrentMetadata(Broker& broker, Callback<bool> done) {
+  CreateTopic dry_run;
+  dry_run.name = "__barrier-" + broker.metadata()->cluster_id.ToString();
+  dry_run.partitions = 1;
+  dry_run.replication_factor = 1;
+  dry_run.validate_only = true;
+  dry_run.timeout_us = kMetadataBarrierUs;
+  broker.CreateTopic(
+      std::move(dry_run),
+      [done = std::move(done)](const Result<Uuid>& result) mutable { done(result.ok()); });
+}
+
 }  // namespace
 
 // ---- finding ----
@@ -149,13 +166,26 @@ void LocalGroups::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
                 });
 }
 
+/// A consumer that is told "no offset" resets its position, and it may have heard of an undeletion
+/// before this node. So offsets of a topic in the trash are read again with current metadata.
 void LocalGroups::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
-  const std::string group = request.group;
-  OnCoordinator(group, std::move(done),
-                [request = std::move(request)](groups::Coordinator& coordinator,
-                                               Callback<FetchedOffsets> reply) mutable {
-                  coordinator.Fetch(std::move(request), std::move(reply));
-                });
+  const auto asked = std::make_shared<const FetchOffsets>(std::move(request));
+  const auto read = [this, asked](Callback<FetchedOffsets> then) {
+    OnCoordinator(asked->group, std::move(then),
+                  [asked](groups::Coordinator& coordinator, Callback<FetchedOffsets> reply) {
+                    coordinator.Fetch(*asked, std::move(reply));
+                  });
+  };
+  read([this, read, done = std::move(done)](FetchedOffsets first) mutable {
+    if (first.error != GroupError::kUnknownTopic) return done(std::move(first));
+    AwaitCurrentMetadata(context_.broker, [read, done = std::move(done)](bool current) mutable {
+      if (!current) return done(Refuse<FetchedOffsets>(GroupError::kLoading));
+      read([done = std::move(done)](FetchedOffsets second) mutable {
+        if (second.error == GroupError::kUnknownTopic) second.error = GroupError::kNone;
+        done(std::move(second));
+      });
+    });
+  });
 }
 
 void LocalGroups::Delete(DeleteOffsets request, Callback<OffsetErrors> done) {

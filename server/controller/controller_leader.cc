@@ -126,6 +126,16 @@ Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) 
       .has_leader = [this](GroupId group) { return context_.host.HasReadyLeader(group); }};
   TRY(CheckRemoval(request.node, view));
   std::vector<Uuid> purge = TrashBlockingRemoval(request.node, view);
+  // With the node itself up, what is in the way is another node's outage, which may pass.
+  if (!purge.empty() && std::ranges::find(live, request.node) != live.end()) {
+    const std::string& name = metadata().trash.at(purge.front())->name;
+    return Error{
+        ErrorCode::kFailedPrecondition,
+        "the deleted topic '" + name + "' cannot move off node " +
+            std::to_string(request.node.value()) +
+            " now: start or undrain the other nodes, or erase it with `jangada topic purge " +
+            name + " --id " + purge.front().ToString() + "`"};
+  }
   LogPurge(metadata(), purge, "it has no majority without a node that is removed");
   return record::Body(record::RemoveNode{request.node, std::move(purge)});
 }

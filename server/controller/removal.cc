@@ -63,8 +63,9 @@ Status CheckPartition(NodeId node, const RemovalView& view, const std::string& w
   if (!Contains(replicas, node)) return {};
   const std::vector<NodeId> rest = ReplicasWithout(node, replicas, view.candidates);
   if (rest.empty() && is_up) {
-    return NotNow(Name(node) + " holds the only replica of " + which +
-                  ", and no other node is up to take it: start one, or delete the topic");
+    return NotNow(
+        Name(node) + " holds the only replica of " + which +
+        ", and no other node is up to take it: start one, or delete the topic with --purge");
   }
   if (const Quorum now(replicas, view.live); !now.holds()) {
     return NotNow(now.Of("replicas of " + which) +

@@ -24,8 +24,8 @@ struct RemovalView {
 /// kFailedPrecondition: says which group can't spare the node, and what to do first.
 Status CheckRemoval(NodeId node, const RemovalView& view);
 
-/// The deleted topics that fail the same check. They are purged with the removal, because deleting
-/// a topic is how an operator gets it out of a removal's way.
+/// The deleted topics that fail the same check. They are purged with the removal of a node that is
+/// down, because deleting a topic is how an operator gets it out of a removal's way.
 std::vector<Uuid> TrashBlockingRemoval(NodeId node, const RemovalView& view);
 
 }  // namespace jangada::server

@@ -25,6 +25,14 @@ const TopicInfo* TopicOf(const ClusterMetadata& metadata, const TopicPartition& 
   return has ? &topic : nullptr;
 }
 
+/// Whether the group's offsets under that name belong to a topic in the trash.
+bool HasOffsetsInTrash(const ClusterMetadata& metadata, const KeptGroup* group,
+                       const std::string& name) {
+  if (group == nullptr) return false;
+  const auto found = group->topics.find(name);
+  return found != group->topics.end() && metadata.trash.contains(found->second.topic_id);
+}
+
 }  // namespace
 
 // ---- commits ----
@@ -103,7 +111,9 @@ void Coordinator::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
   }));
 }
 
-/// Offsets of a topic that is gone are as if they were gone already.
+/// Offsets of a topic that is gone are as if they were gone already. Where the request names a
+/// topic whose offsets an undeletion would bring back, the answer is complete but carries
+/// kUnknownTopic: it holds only if this node's metadata is current, which LocalGroups confirms.
 FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
   const ClusterMetadataPtr metadata = options_.metadata();
   if (metadata->version < state_.metadata_version()) {
@@ -123,6 +133,9 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
     const OffsetRecord* kept =
         topic == nullptr ? nullptr : state_.FindOffset(request.group, where, topic->id);
     if (kept == nullptr && !request.where) continue;
+    if (kept == nullptr && HasOffsetsInTrash(*metadata, state_.Find(request.group), where.topic)) {
+      answer.error = GroupError::kUnknownTopic;
+    }
     CommittedOffset& line = answer.offsets.emplace_back();
     line.where = std::move(where);
     if (kept == nullptr) continue;

@@ -5,6 +5,29 @@
 #include "server/controller/trash.h"
 
 namespace jangada::server {
+namespace {
+
+constexpr char kMinFreeKey[] = "storage.min_free_bytes";
+
+/// A limit above a disk's free space stops its producers and purges its trash. A disk that is full
+/// already has neither to lose, and must not keep the limit from being lowered for the others.
+Status CheckDisksHaveRoom(int64_t min_free_bytes, const std::map<NodeId, NodeView>& nodes) {
+  for (const auto& [id, node] : nodes) {
+    const NodeCondition& disk = node.condition;
+    if (!node.live || disk.disk_total_bytes == 0) continue;
+    const int64_t room = disk.accepts_produce ? disk.disk_free_bytes : disk.disk_total_bytes;
+    if (min_free_bytes < room) continue;
+    return Error{
+        ErrorCode::kFailedPrecondition,
+        "node " + std::to_string(id.value()) + " has only " +
+            std::to_string(disk.disk_free_bytes >> 20) +
+            " MiB free, so it would refuse records and purge its deleted topics; choose a lower " +
+            kMinFreeKey};
+  }
+  return {};
+}
+
+}  // namespace
 
 Status LocalAdmin::CheckCurrent() const {
   if (services_.broker().ControllerLeader()) return {};
@@ -50,6 +73,11 @@ void LocalAdmin::AlterClusterConfig(const OptionChanges& changes, Callback<Statu
   Result<OptionChanges> checked =
       CheckOptionChanges(config_, broker.metadata()->cluster_configs, changes);
   if (!checked.ok()) return done(checked.error());
+  if (const auto limit = checked->find(kMinFreeKey); limit != checked->end() && limit->second) {
+    const RunningConfig next(config_, {{limit->first, *limit->second}});
+    const Status fits = CheckDisksHaveRoom(next.storage.min_free_bytes, broker.Nodes());
+    if (!fits.ok()) return done(fits);
+  }
   broker.Submit(request::AlterClusterConfigs{{}, *std::move(checked)}, std::move(done));
 }
 

@@ -1,9 +1,13 @@
 """Deleted topics on real nodes: gone for clients, back with every record, and never in the way."""
 
+import socket
+import struct
 import subprocess
 import unittest
 
 from cluster_case import PATIENCE, ClusterCase, new_cluster
+
+COORDINATOR_LOAD_IN_PROGRESS = 14
 
 
 class TrashCase(ClusterCase):
@@ -13,6 +17,16 @@ class TrashCase(ClusterCase):
 
     def trash(self) -> list[str]:
         return [topic["topic"] for topic in self.json("topic", "trash")["topics"]]
+
+    def fetch_offset(self) -> tuple[int, int | None]:
+        """The error and the offset in node 1's answer to one OffsetFetch v2 of group billing for orders/0."""
+        request = struct.pack(">hhih h7s i h6s ii", 9, 2, 1, 0, 7, b"billing", 1, 6, b"orders", 1, 0)
+        with socket.create_connection(("127.0.0.1", self.cluster.port("kafka")), PATIENCE) as connection:
+            connection.sendall(struct.pack(">i", len(request)) + request)
+            with connection.makefile("rb") as stream:
+                answer = stream.read(int.from_bytes(stream.read(4)))
+        error = int.from_bytes(answer[-2:])
+        return error, None if error else int.from_bytes(answer[24:32], signed=True)
 
 
 class OneNodeTest(TrashCase):
@@ -62,14 +76,25 @@ class OneNodeTest(TrashCase):
         self.await_log("erased replica group=3")
 
     def test_it_is_erased_when_it_expires_or_its_disk_is_short_or_full(self) -> None:
-        for group, (key, value) in enumerate([("trash.retention_ms", "1"), ("trash.min_free_bytes", "1000TiB"),
-                                              ("storage.min_free_bytes", "1000TiB")], 2):
+        for group, (key, value) in enumerate([("trash.retention_ms", "1"), ("trash.min_free_bytes", "1000TiB")], 2):
             self.fill("scratch")
             self.do("topic", "delete", "scratch")
             self.assertEqual(self.trash(), ["scratch"])
             self.do("config", "set", key, value)
             self.await_log(f"erased replica group={group}")
             self.do("config", "unset", key)
+        self.fill("scratch")
+        self.do("topic", "delete", "scratch")
+        self.refused(5, "choose a lower storage.min_free_bytes", "config", "set", "storage.min_free_bytes=1000TiB")
+        for value in ("1MiB", "auto"):
+            self.do("config", "set", "storage.min_free_bytes", value)
+        self.do("config", "unset", "storage.min_free_bytes")
+        self.assertEqual(self.trash(), ["scratch"])
+        self.cluster.stop(1)
+        self.cluster.start(1, settings=["storage.min_free_bytes=1000TiB"])
+        self.await_log("erased replica group=4")
+        self.do("config", "set", "storage.min_free_bytes=1MiB")
+        self.eventually(lambda: self.cluster.metric("jangada_disk_accepts_records") == 1, "the lower limit")
         self.assertEqual(len(self.records("orders")), 200)
 
 
@@ -97,6 +122,20 @@ class ThreeNodesTest(TrashCase):
         self.cluster.kill(2)
         self.assertEqual(self.records("orders"), records)
 
+    def test_a_coordinator_that_may_have_missed_an_undeletion_does_not_deny_the_offset(self) -> None:
+        self.do("group", "reset-offsets", "billing", "orders", "--to", "7")
+        self.do("partition", "move", "__consumer_offsets", "0", "--replicas", "1")
+        self.eventually(lambda: self.fetch_offset() == (0, 7), "node 1 to coordinate")
+        for node in (2, 3):
+            self.await_log("erased replica group=3", node)
+        for words, offset in (("delete", -1), ("create", -1), ("delete --purge", -1), ("undelete", 7)):
+            self.do("topic", *words.split(), "orders")
+            self.eventually(lambda: self.fetch_offset()[0] == 0, "an answer")
+            self.assertIn(self.fetch_offset(), [(0, offset), (COORDINATOR_LOAD_IN_PROGRESS, None)], words)
+        self.do("topic", "delete", "orders")
+        self.cluster.kill(2, 3)  # for all that node 1 knows, they go on without it
+        self.assertEqual(self.fetch_offset(), (COORDINATOR_LOAD_IN_PROGRESS, None))
+
     def test_recovery_purges_it_rather_than_bring_back_a_part(self) -> None:
         self.do("topic", "delete", "orders")
         self.cluster.kill(2, 3)
@@ -106,6 +145,20 @@ class ThreeNodesTest(TrashCase):
             self.assertEqual(ran.returncode, 0, ran)
         self.assertEqual(self.trash(), [])
         self.await_log("erased replica", times=2)
+
+
+class FourNodesTest(TrashCase):
+    def test_removing_a_live_node_during_an_outage_purges_nothing(self) -> None:
+        self.cluster = self.enterContext(new_cluster(4))
+        self.fill("pair", "--assignment", "3,4")
+        self.do("topic", "delete", "pair")
+        self.cluster.kill(4)
+        self.eventually(lambda: all(sum(one["live"] for one in self.json("cluster", "nodes", node=node)["nodes"]) == 3
+                                    for node in (1, 2, 3)), "node 4 to be missed")
+        self.refused(5, "`jangada topic purge pair --id ", "node", "remove", "3")
+        self.assertEqual(self.trash(), ["pair"])
+        self.do("topic", "purge", "pair")
+        self.do("node", "remove", "3")
 
 
 if __name__ == "__main__":
