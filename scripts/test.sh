@@ -3,8 +3,8 @@
 #
 #   scripts/test.sh [release|debug|asan|tsan] [CTEST-OPTION...]
 #
-# Options after the preset go to ctest: -R NAME runs a part, -j N sets how many run at once (default: one
-# per core). Tests use loopback, free ports and temporary folders only.
+# Options after the preset go to ctest: -R NAME runs a part, -j N sets how many run at once (default: two
+# per core, one under sanitizers). Tests use loopback, free ports and temporary folders only.
 # With CI=true in the environment a skipped test is a failure, unless its reason is listed in
 # tests/allowed-skips.txt. The last line is "N passed, N failed", counted in single tests.
 # Exit: 0 all passed, 1 not, 2 wrong arguments.
@@ -44,8 +44,10 @@ export TSAN_OPTIONS="${TSAN_OPTIONS:-halt_on_error=1:second_deadlock_stack=1}"
 
 part=()
 [[ "$preset" != tsan ]] || part=(-R "$(cat "$build/tsan-tests.txt")")
+jobs="$(nproc)"
+[[ "$preset" == asan || "$preset" == tsan ]] || jobs=$((2 * jobs))  # most tests wait for timers and disks
 status=0
-ctest --test-dir "$build" --output-on-failure --no-tests=error -j "$(nproc)" \
+ctest --test-dir "$build" --output-on-failure --no-tests=error -j "$jobs" \
   --output-junit "$results/ctest.xml" ${part[@]+"${part[@]}"} "$@" || status=$?
 python3 "$ROOT/scripts/lib/test_report.py" --results "$results" \
   --allowed-skips "$ROOT/tests/allowed-skips.txt" || status=1

@@ -111,7 +111,7 @@ endfunction()
 # No SKIP_REGULAR_EXPRESSION: with it ctest counts a program that skipped one test as skipped even when
 # another of its tests failed. scripts/lib/test_report.py finds the skips in GoogleTest's own report.
 function(jangada_test name)
-  cmake_parse_arguments(ARG "SERIAL" "TIMEOUT;PRECOMPILED" "SOURCES;LIBS;LABELS;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;PRECOMPILED" "SOURCES;LIBS;LABELS;ENVIRONMENT" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
@@ -130,9 +130,6 @@ function(jangada_test name)
   endif()
   if(ARG_ENVIRONMENT)
     set_tests_properties(${name} PROPERTIES ENVIRONMENT "${ARG_ENVIRONMENT}")
-  endif()
-  if(ARG_SERIAL)
-    set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
   endif()
 endfunction()
 

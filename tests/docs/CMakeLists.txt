@@ -11,7 +11,7 @@ if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)
   endforeach()
   set_tests_properties(install_test PROPERTIES FIXTURES_SETUP installed)
   set_tests_properties(examples_test grpc_api_test kafka_examples_test readme_test
-    PROPERTIES FIXTURES_REQUIRED installed RUN_SERIAL TRUE)
+    PROPERTIES FIXTURES_REQUIRED installed)
   set_tests_properties(grpc_api_test kafka_examples_test PROPERTIES TIMEOUT 600)  # they install tools the first time
 
   add_test(NAME pages_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)

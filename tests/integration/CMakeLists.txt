@@ -1,5 +1,5 @@
-# tests of integration: real jangada-server processes on free ports, in temporary folders. One at a time: they
-# measure, and the machine is theirs.
+# tests of integration: real jangada-server processes on free ports, in temporary folders. They mostly wait, so they
+# run beside other tests; those that need a quiet machine are RUN_SERIAL.
 add_library(jangada_integration STATIC load.cc server_process.cc test_cluster.cc)
 target_link_libraries(jangada_integration PUBLIC jangada_client PRIVATE jangada_options jangada_test_options GTest::gmock)
 target_precompile_headers(jangada_integration REUSE_FROM jangada_test_headers)
@@ -9,20 +9,20 @@ else()
   target_compile_definitions(jangada_integration PRIVATE JANGADA_SERVER="jangada-server")
 endif()
 foreach(test cluster_test disk_test membership_test refusal_test watch_test)
-  jangada_test(${test} SOURCES ${test}.cc LIBS jangada_integration metrics_judges raw_http_client TIMEOUT 180 LABELS integration SERIAL)
+  jangada_test(${test} SOURCES ${test}.cc LIBS jangada_integration metrics_judges raw_http_client TIMEOUT 180 LABELS integration)
 endforeach()
 jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto
-  PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration SERIAL)
+  PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration)
 target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.
 add_test(NAME cli_integration_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/cli_test.py)
 add_test(NAME mistakes_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/mistakes_test.py)
-set_tests_properties(cli_integration_test mistakes_test PROPERTIES TIMEOUT 300 LABELS integration RUN_SERIAL TRUE
+set_tests_properties(cli_integration_test mistakes_test PROPERTIES TIMEOUT 300 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
   add_test(NAME garbage_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/garbage_test.py)
-  set_tests_properties(garbage_test PROPERTIES TIMEOUT 120 LABELS integration RUN_SERIAL TRUE
+  set_tests_properties(garbage_test PROPERTIES TIMEOUT 120 LABELS integration
     ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endif()
 
@@ -53,10 +53,10 @@ endforeach()
 
 # Disks that are lost for good.
 add_test(NAME recover_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/recover_test.py)
-set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration RUN_SERIAL TRUE
+set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
 # From the first release to this one, and back. With JANGADA_RELEASED=FOLDER in its environment also with that release's programs.
 add_test(NAME upgrade_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
-set_tests_properties(upgrade_test PROPERTIES TIMEOUT 400 LABELS integration RUN_SERIAL TRUE
+set_tests_properties(upgrade_test PROPERTIES TIMEOUT 400 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

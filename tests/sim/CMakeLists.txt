@@ -22,7 +22,7 @@ if(JANGADA_ASAN)
   set(sim_test_seeds 60)
 endif()
 add_test(NAME sim_test COMMAND sim --seeds ${sim_test_seeds} --jobs 2)
-set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2)
+set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 1000)  # first: not beside real nodes
 
 # A leader that learns of its election only when a later term has committed: the checker must bear it.
 add_test(NAME sim_late_leader_test COMMAND sim --seed 9072)
