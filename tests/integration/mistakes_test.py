@@ -235,7 +235,7 @@ class MistakesTest(CliTest):
         magic, body = meta[:8], struct.pack(">I", 7_000_000) + meta[16:]
         (future / "meta").write_bytes(magic + struct.pack(">I", crc32c(body)) + body)
         said = self.ends(f"data_dir={future}", "node.id=3")
-        self.assertIn("has format version 7000000, and this program knows only", said)
+        self.assertIn("has format version 7000000, and this program knows versions up to", said)
         self.assertIn("start a newer jangada-server on it", said)
         self.assertEqual((future / "meta").read_bytes()[12:], body, "it is left as it was")
 

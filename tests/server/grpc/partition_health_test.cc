@@ -168,7 +168,7 @@ TEST_F(PartitionHealthTest, ALeaderThatLivesAndDoesNotAnswerIsNamed) {
 TEST_F(PartitionHealthTest, ANodeThatTheClusterDoesNotHaveIsSaidSo) {
   metadata_.nodes.erase(NodeId(2));
   Expect(v1::PARTITION_SHORT_OF_REPLICAS,
-         "Short of replicas: node 2 is none of the cluster's nodes.");
+         "Short of replicas: node 2 is not one of the cluster's nodes.");
 }
 
 }  // namespace
