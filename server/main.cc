@@ -1,8 +1,8 @@
 // jangada-server: one node of a cluster. Reads its configuration, starts the Node, and waits for
 // SIGTERM or SIGINT (a clean stop: drains and hands over; exit 0) or for a reason to end at once
 // (exit 1, the reason as one sentence on stderr and in the log). SIGHUP opens log.file anew;
-// without one it means that the terminal is gone, and stops the node, except under systemd. A wrong
-// configuration is exit 78 (EX_CONFIG), so that a supervisor knows that a restart will not help.
+// without one it means that the terminal is gone, and stops the node, except under systemd. There a
+// wrong configuration is exit 78 (EX_CONFIG), so that systemd knows that a restart will not help.
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
@@ -178,6 +178,9 @@ bool SetUpLog(const Config& config, LogSink& log) {
   _exit(exit_code);  // no destructors: after a failed sync nothing more may be written
 }
 
+/// Scripts rely on exit 1; only a unit of Type=notify gets a code of its own.
+int WrongConfigExitCode() { return HasServiceManager() ? EX_CONFIG : 1; }
+
 int Run(const Config& config) {
   // Whoever reads stderr may go away (a pager, a log collector that restarts): lines are lost then,
   // not the node.
@@ -192,7 +195,7 @@ int Run(const Config& config) {
   Node node(config, [](const Error& error) { end.Raise(error); });
   if (const Status started = node.Start(); !started.ok()) {
     const bool is_misconfigured = started.error().code == jangada::ErrorCode::kInvalidArgument;
-    EndAtOnce(started.error(), is_misconfigured ? EX_CONFIG : 1);
+    EndAtOnce(started.error(), is_misconfigured ? WrongConfigExitCode() : 1);
   }
   auto service_manager = HasServiceManager() ? std::make_unique<ServiceManager>(node) : nullptr;
   if (const auto why = end.Wait()) EndAtOnce(*why);
@@ -227,7 +230,7 @@ int main(int argc, char** argv) {
       jangada::server::LoadConfig(file.empty() ? std::nullopt : std::optional(file), settings);
   if (!loaded.ok()) {
     for (const std::string& problem : loaded.problems) PrintError(problem);
-    return EX_CONFIG;
+    return WrongConfigExitCode();
   }
   if (print) {
     std::cout << jangada::server::ConfigToText(loaded.config);
