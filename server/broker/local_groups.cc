@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "server/groups/coordinator.h"
-#include "server/groups/offsets_partition.h"
+#include "server/groups/partition_of_group.h"
 
 namespace jangada::server {
 namespace {

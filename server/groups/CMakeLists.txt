@@ -2,7 +2,7 @@
 
 # What the APIs know of groups, too.
 jangada_library(jangada_consumer_protocol
-  SOURCES assignor.cc consumer_protocol.cc offsets_partition.cc
+  SOURCES assignor.cc consumer_protocol.cc partition_of_group.cc
   PUBLIC jangada_base)
 
 jangada_library(jangada_groups

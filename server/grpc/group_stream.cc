@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/groups/offsets_partition.h"
+#include "server/groups/partition_of_group.h"
 #include "server/grpc/group_arguments.h"
 #include "server/grpc/group_errors.h"
 #include "server/grpc/group_member.h"

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "server/groups/consumer_protocol.h"
-#include "server/groups/offsets_partition.h"
+#include "server/groups/partition_of_group.h"
 
 namespace jangada::server::groups {
 namespace {

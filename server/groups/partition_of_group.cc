@@ -1,4 +1,4 @@
-#include "server/groups/offsets_partition.h"
+#include "server/groups/partition_of_group.h"
 
 #include <limits>
 
