@@ -22,7 +22,10 @@ Position LogPositions::Append(Term term) {
 }
 
 void LogPositions::Truncate(Index index) {
-  CHECK_MSG(commit_ <= index, "a committed entry is never removed (State Machine Safety)");
+  CHECK_MSG(commit_ <= index,
+            "a committed entry is never removed (State Machine Safety): a node that voted has lost "
+            "what it had synced. If a data folder was restored from an older copy, stop all nodes "
+            "and see \"Backup\" in docs/operating.md");
   terms_.KeepUpTo(index);
   ForgetSyncedBeyond(index);
 }

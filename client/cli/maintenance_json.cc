@@ -34,6 +34,12 @@ std::string Balance(const BalancePlan& plan, bool applied) {
   return Document({{"applied", applied}, {"moves", moves}, {"nodes", nodes}});
 }
 
+std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes) {
+  Json topics = Json::array();
+  for (const auto& [topic, bytes] : sizes) topics.push_back({{"topic", topic}, {"bytes", bytes}});
+  return Document({{"topics", std::move(topics)}});
+}
+
 std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles) {
   return Document({{"node", node},
                    {"drained", drained},

@@ -40,9 +40,10 @@ Command AddRow() {
       .also = {"admit", "new", "create"},
       .run = [node](const Context& context) -> Status {
         TRY(context.client.AddNode(*node, context.timeout_ms));
-        return Answer(
-            context, json::NodeChange(*node, "admitted"),
-            "node " + std::to_string(*node) + " is admitted; start it with an empty data folder");
+        return Answer(context, json::NodeChange(*node, "admitted"),
+                      "node " + std::to_string(*node) +
+                          " is admitted; start it with an empty data folder and, unless it is a "
+                          "seed node, with cluster.join: true");
       }};
 }
 

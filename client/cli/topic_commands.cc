@@ -1,4 +1,4 @@
-// jangada topic create | list | describe | alter | trim; the rest is in trash_commands.cc
+// jangada topic create | list | sizes | describe | alter | trim; the rest is in trash_commands.cc
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -8,6 +8,8 @@
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
+#include "client/cli/maintenance_json.h"
+#include "client/cli/moves.h"
 #include "client/cli/partition_table.h"
 #include "client/cli/start_position.h"
 #include "client/cli/table.h"
@@ -141,6 +143,27 @@ Command ListRow() {
   {"topic": "string", "id": "string", "partitions": "integer", "replicas": "integer"}]})",
           .also = {"ls", "show", "topics"},
           .run = ListTopics};
+}
+
+Status ListSizes(const Context& context) {
+  TRY_ASSIGN(const Layout layout, ReadLayout(context));
+  std::map<std::string, int64_t> by_name;
+  for (const auto& partition : layout.partitions) by_name[partition.where.topic] += partition.bytes;
+  std::vector<std::pair<std::string, int64_t>> sizes(by_name.begin(), by_name.end());
+  std::ranges::stable_sort(sizes, [](const auto& a, const auto& b) { return a.second > b.second; });
+  if (context.output.json) return context.output.Print(json::TopicSizes(sizes));
+  Table table({"TOPIC", "SIZE"});
+  for (const auto& [topic, bytes] : sizes) table.Add({topic, BytesText(bytes)});
+  return context.output.Print(table.ToString(context.output.color));
+}
+
+Command SizesRow() {
+  return {.name = "sizes",
+          .about = "How much each topic holds, largest first",
+          .more = "Each partition counts once, with its largest replica on a live node.",
+          .examples = {{"Find what fills the disks", "jangada topic sizes"}},
+          .json = R"({"topics": [{"topic": "string", "bytes": "integer"}]})",
+          .run = ListSizes};
 }
 
 Status DescribeTopic(const Context& context, const std::string& name) {
@@ -378,10 +401,10 @@ Option TopicArgument(std::string* topic) {
 Command TopicCommands() {
   return {.name = "topic",
           .about = "Create, list, describe, alter, trim, delete or undelete topics",
-          .examples = {{"All groups", "jangada topic list"},
+          .examples = {{"All topics", "jangada topic list"},
                        {"All about a command", "jangada topic create --help"}},
           .also = {"topics"},
-          .commands = {CreateRow(), ListRow(), DescribeRow(), AlterRow(), TrimRow(),
+          .commands = {CreateRow(), ListRow(), SizesRow(), DescribeRow(), AlterRow(), TrimRow(),
                        DeleteTopicRow(), TrashRow(), UndeleteTopicRow(), PurgeTopicRow()}};
 }
 

@@ -18,6 +18,9 @@ constexpr int64_t kUsualTimeoutMs = 60'000;
 constexpr int64_t kLookEveryUs = 100'000;
 /// One look: it must not hang on a node that does.
 constexpr int64_t kLookTimeoutMs = 5'000;
+/// A cluster counts a node as live for up to 3 s after its last sign of life.
+constexpr int64_t kLivenessUs = 4'000'000;
+constexpr int64_t kProbeTimeoutMs = 1'000;
 /// What is missing is told up to so many things; the rest is counted.
 constexpr size_t kToldAtMost = 5;
 
@@ -43,6 +46,18 @@ Result<std::vector<std::string>> Look(const Context& context, const WaitOptions&
   const auto states = context.client.DescribePartitions(options.topics, timeout_ms);
   if (!states.ok()) return judge(states.error());
   return WhatIsMissing(*cluster, *states, options.caught_up);
+}
+
+/// The first node that does not answer when it is asked directly, as something that is missing.
+std::vector<std::string> SilentNode(const Context& context) {
+  const auto cluster = context.client.DescribeCluster(kProbeTimeoutMs);
+  if (!cluster.ok()) return {Sentence(cluster.error().message)};
+  for (const NodeView& node : cluster->nodes) {
+    if (!context.client.GetLogLevel(node.id, kProbeTimeoutMs).ok()) {
+      return {"node " + std::to_string(node.id) + " does not answer"};
+    }
+  }
+  return {};
 }
 
 int64_t PatienceMs(const Context& context) {
@@ -81,9 +96,17 @@ Status Wait(const Context& context, const WaitOptions& options) {
   const StopSignal stop;
   Progress progress(context.output);
   std::vector<std::string> missing;
+  int64_t ready_since_us = started_us;  // as the cluster reports it
   for (;;) {
     const int64_t left_ms = std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kLookTimeoutMs);
     TRY_ASSIGN(missing, Look(context, options, left_ms, missing));
+    if (!missing.empty()) {
+      ready_since_us = NowUs();
+    } else if (options.caught_up && NowUs() - ready_since_us < kLivenessUs) {
+      // A node may have stopped a moment ago. If the cluster still hears it after that time, it is
+      // merely unreachable from here.
+      missing = SilentNode(context);
+    }
     if (missing.empty() || NowUs() >= give_up_us) break;
     if (progress.Due()) progress.Show("waiting: " + Told(missing));
     if (!stop.WaitFor(kLookEveryUs)) {

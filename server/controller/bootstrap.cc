@@ -251,7 +251,8 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
     const NodeInfo* known = metadata->FindNode(peer.node);
     if (known == nullptr) {
       return denied(Name(peer.node) +
-                    " is not a member of this cluster (any more): run `jangada node add " +
+                    " is not a member of this cluster (any more): if it was removed on purpose, "
+                    "leave it stopped; else run `jangada node add " +
                     std::to_string(peer.node.value()) + "` to admit it");
     }
     if (!known->disk_id.IsZero() && known->disk_id != peer.disk_id) {

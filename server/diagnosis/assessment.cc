@@ -82,9 +82,12 @@ void FindBrokenLinks(Assessment& all) {
       const int32_t other_id = member.node_id();
       if (!member.has_unheard_for_ms() || !running.contains(other_id)) continue;
       NodeFacts& other = all.nodes.at(other_id);
-      if (IsYoung(node)) node.state = NodeState::kStarting;
-      if (IsYoung(other)) other.state = NodeState::kStarting;
-      if (IsYoung(node) || IsYoung(other)) continue;
+      if (IsYoung(node) || IsYoung(other)) {
+        const bool is_younger = IsYoung(node) && (!IsYoung(other) || node.report->uptime_ms() <
+                                                                         other.report->uptime_ms());
+        (is_younger ? node : other).state = NodeState::kStarting;
+        continue;
+      }
       int64_t& age = all.broken_links.emplace(std::minmax(id, other_id), kUnknownAge).first->second;
       age = std::max(age, member.unheard_for_ms());
     }

@@ -187,7 +187,8 @@ void FindUpgrade(const Assessment& all, CauseList& causes) {
               .what = "an upgrade has been under way",
               .for_ms = all.view.upgrade_for_ms(),
               .impact = hindrance.empty() ? "all nodes run the new program" : hindrance,
-              .next = "to end it, with no way back: jangada cluster finalize-upgrade"});
+              .next = std::string(hindrance.empty() ? "" : "once all nodes run the new program, ") +
+                      "to end it, with no way back: jangada cluster finalize-upgrade"});
 }
 
 void FindSingleCopies(const Assessment& all, CauseList& causes) {

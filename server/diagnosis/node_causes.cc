@@ -193,7 +193,8 @@ std::string FreeSpace(const Assessment& all, const Nodes& nodes) {
 
 void FindFullDisks(const Assessment& all, CauseList& causes) {
   const std::string next =
-      "free or add space, or keep less: jangada topic alter TOPIC --set retention.ms=MS";
+      "free or add space, or keep less: jangada topic sizes, then jangada topic alter TOPIC --set "
+      "retention.ms=MS";
   Finding full{.kind = "disk_full",
                .what = "the {disk|disks} of {nodes} {has|have} been full",
                .partitions = all.Counts().read_only(),
@@ -214,7 +215,7 @@ void FindFullDisks(const Assessment& all, CauseList& causes) {
     full.severity = v1::Cause::CRITICAL;
     full.impact += Counted(full.partitions, "{partition refuses|partitions refuse} records");
   } else {
-    full.impact += "so {it|they} cannot lead";
+    full.impact += "so {it|they} cannot lead, and no other node may stop";
   }
   low.impact = FreeSpace(all, low.nodes);
   Report(full, causes);

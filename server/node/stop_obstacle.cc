@@ -14,7 +14,9 @@ std::optional<Kind> TroubleOf(const StopView& view, GroupId group, NodeId node) 
   if (found == view.nodes.end() || !found->second.live) return Kind::kNodeDown;
   const NodeCondition& condition = found->second.condition;
   if (condition.draining) return Kind::kNodeDrained;
-  if (condition.disk_stalled_ms > 0 || std::ranges::count(condition.repairing, group) > 0) {
+  // A full disk still takes the controller's few bytes, but records only while its reserve lasts.
+  const bool full = !condition.accepts_produce && group != kControllerGroup;
+  if (full || condition.disk_stalled_ms > 0 || std::ranges::count(condition.repairing, group) > 0) {
     return Kind::kNodeImpaired;
   }
   return std::nullopt;
@@ -39,8 +41,8 @@ std::string Sentence(const StopObstacle& obstacle, const std::vector<std::string
       return "node " + id + " is drained or being stopped, so " + lost +
              ": restart it first, or run `jangada node undrain " + id + "`";
     case Kind::kNodeImpaired:
-      return "node " + id + " has a disk that hangs or replicas under repair, so " + lost +
-             ": see `jangada cluster status`";
+      return "node " + id + " has a full or hung disk, or replicas under repair, so " + lost +
+             ": see `jangada status`";
     case Kind::kNoLeader: return "no leader answers for " + groups;
     case Kind::kLedHere: return "it still leads " + groups;
     case Kind::kBehind:

@@ -3,6 +3,7 @@
 import collections
 import json
 import pathlib
+import signal
 import subprocess
 import sys
 import time
@@ -76,6 +77,14 @@ class DrainTest(ClusterTest):
         self.assertIn("lone/0 would have no majority", self.ask("node drain 2", 5))
         self.ask("topic delete lone")
         self.eventually(lambda: "may stop" in self.cluster.run("node", "drain", "2", check=False), True)
+
+    def test_a_node_that_has_just_stopped_is_not_caught_up(self) -> None:
+        self.begin(3)
+        self.ask("wait --caught-up")
+        self.cluster.members[3].signal(signal.SIGSTOP)
+        self.addCleanup(self.cluster.members[3].signal, signal.SIGCONT)
+        with self.assertRaisesRegex(RuntimeError, "not ready"):
+            self.cluster.run("wait", "--caught-up", "--timeout", "1", node=1)
 
 
 class GrowthTest(ClusterTest):

@@ -28,6 +28,13 @@ class OneNodeTest(CliTest):
 
     # ---- topics ----
 
+    def test_topic_sizes_puts_the_largest_first(self):
+        for name, lines in (("a-small", 1), ("z-large", 100)):
+            self.table("produce", name, "--create", data=("x" * 1000 + "\n") * lines)
+        table, listed = self.both("topic sizes")
+        self.assertRegex(table, r"(?s)TOPIC +SIZE\n.*z-large +[\d.]+ KiB\n.*a-small")
+        self.assertGreater(next(one["bytes"] for one in listed["topics"] if one["topic"] == "z-large"), 100_000)
+
     def test_topic_create_list_describe_delete(self):
         self.assertIn("created topic one", self.table("topic create", "one", "--config", "retention.ms=1000"))
         made = self.json("topic create", "two", "--partitions", "2")[0]

@@ -46,6 +46,15 @@ TEST_F(StopObstacleTest, ASmallLagIsWaitedForButRefusesNoStop) {
   EXPECT_TRUE(VerdictOn({{*Judge(), {"t/0"}}}).obstacles.empty());
 }
 
+TEST_F(StopObstacleTest, ANodeWhoseDiskIsFullDoesNotCount) {
+  partition_.group = GroupId(7);
+  Hold({1000, 1000, 1000});
+  view_.nodes[NodeId(1)].condition.accepts_produce = false;
+  EXPECT_EQ(Judge(), std::nullopt) << "the full node itself may stop";
+  view_.nodes[NodeId(3)].condition.accepts_produce = false;
+  EXPECT_EQ(Judge(), (StopObstacle{Kind::kNodeImpaired, NodeId(3)}));
+}
+
 TEST_F(StopObstacleTest, NodesThatAreUnderRepairDrainedOrDownDoNotCount) {
   Hold({1000, 1000, 1000});
   NodeView& other = view_.nodes[NodeId(2)];
