@@ -33,6 +33,7 @@ TOPIC = "rolling"
 GIVE_UP_S = 120
 PROBES_PER_S = 200  # of each producer, to each partition
 STEADY_S = 4
+RETAINED_BYTES = 1 << 30  # on each node, so that a run fits a memory disk
 MOVE_S = 0.9  # a move begins within a quarter of a second, and its pause with it
 
 
@@ -124,7 +125,8 @@ def pauses_of(acks: list[tuple[float, int, int, int]]) -> list[Pause]:
 def measure(operator: Operator, options: argparse.Namespace) -> dict[str, list[Pause]]:
     """The pauses that each client saw."""
     cluster, rate = operator.cluster, PROBES_PER_S * options.partitions
-    cluster.run("topic", "create", TOPIC, "--partitions", str(options.partitions), "--replicas", "3")
+    cluster.run("topic", "create", TOPIC, "--partitions", str(options.partitions), "--replicas", "3",
+                "--config", f"retention.bytes={RETAINED_BYTES // options.partitions}")
     operator.await_preferred_leaders()
     began = time.monotonic()
     with (running("jangada", "-b", cluster.addresses(), "bench", "produce", TOPIC, "--duration", "1h",
