@@ -27,11 +27,14 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 1},  // 1: the first release
     {.peer_protocol = 1, .store_format = 1},  // 2: clusters have a feature level
     {.peer_protocol = 1, .store_format = 1},  // 3: the trash, options of the whole cluster
+    {.peer_protocol = 1, .store_format = 1},  // 4: users, ACLs, several Kafka listeners
+    {.peer_protocol = 1, .store_format = 2},  // 5: each record is written once
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 inline constexpr uint32_t kTrashFeatureLevel = 3;
 inline constexpr uint32_t kClusterConfigFeatureLevel = 3;
+inline constexpr uint32_t kSecurityFeatureLevel = 4;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
