@@ -41,7 +41,13 @@ struct Config {
   Listener grpc{{"127.0.0.1", 7092}, {}};
   Listener peer{{"127.0.0.1", 6092}, {}};
   Listener http{{"127.0.0.1", 8092}, {}};
+  struct NamedListener : Listener {
+    std::string name;      // in upper case
+    std::string protocol;  // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
+  };
   struct Kafka : Listener {
+    std::string protocol = "auto";
+    std::vector<NamedListener> listeners = {};  // beside kafka.listen
     bool auto_create_topics = true;
     int64_t default_partitions = 1;
     int64_t default_replicas = kAuto;  // three, or as many as there are nodes
@@ -50,6 +56,36 @@ struct Config {
     int64_t max_connections_per_address = 5'000;
     int64_t max_request_bytes = 100 << 20;
   } kafka{{{"127.0.0.1", 9092}, {}}};
+
+  /// security_config.h says what these mean for each port.
+  struct Tls {
+    std::string dir;
+    std::string certificate_file;
+    std::string key_file;
+    std::string ca_file;
+    std::string mode = "auto";
+    std::string grpc_mode = "auto";
+    std::string kafka_mode = "auto";
+    std::string http_mode = "auto";
+    std::string client_certificates = "requested";
+    std::string http_client_certificates = "none";
+    std::vector<std::string> node_subjects = {"CN=*,OU=jangada-nodes"};
+  } tls;
+
+  struct Security {
+    bool authentication = false;
+    bool acls = false;
+    std::vector<std::string> super_users = {"User:CN=admin,OU=jangada-admins"};
+    bool allow_everyone_if_no_acl = false;
+    std::vector<std::string> sasl_mechanisms = {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"};
+    std::string principal_mapping_rules = "DEFAULT";
+    int64_t session_lifetime_ms = 0;  // 0: unlimited
+    int64_t token_lifetime_ms = 900'000;
+    std::string audit_file;  // empty: audit.log in data_dir, with authentication or ACLs
+    int64_t audit_max_bytes = 64 << 20;
+  } security;
+
+  bool allow_anonymous = false;
 
   struct Groups {
     int64_t partitions = 16;
