@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cli/command.h"
+#include "client/cli/profile.h"
 
 namespace jangada::client {
 
@@ -28,6 +29,7 @@ Result<FoundCommand> FindCommand(const Command& root, const std::vector<Option>&
 struct GlobalOptions {
   std::vector<std::string> bootstrap;
   std::string profile;
+  SecuritySettings security;
   Duration timeout;  // 0: not given
   std::string output = "table";
   bool yes = false;

@@ -20,6 +20,7 @@ struct Context {
   bool assume_yes = false;     // no question before something is destroyed
   Output output = {};
   Connection connection = {};
+  SecurityOptions security = {};  // of `client`, for commands that make further clients
 };
 
 /// Asks on the terminal whether to go on; where nobody can answer, or --yes was given: yes.

@@ -19,6 +19,7 @@ Command GroupCommands();
 Command NodeCommands();
 Command LogLevelRow();
 Command WaitRow();
+Command WhoAmIRow();
 Command RecoverRow();
 Command BenchCommands();
 Command ProfileCommands();

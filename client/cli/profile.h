@@ -21,9 +21,22 @@
 
 namespace jangada::client {
 
+/// TLS and user, as one source gives them: options, environment or a profile. Empty: not given.
+struct SecuritySettings {
+  std::string tls;  // "on" or "off"
+  std::string tls_dir;
+  std::string tls_ca;
+  std::string tls_cert;
+  std::string tls_key;
+  std::string tls_server_name;
+  std::string user;
+  std::string password_file;
+};
+
 struct Profile {
   std::vector<std::string> bootstrap;
   std::optional<int64_t> timeout_ms;
+  SecuritySettings security = {};
 };
 
 struct Profiles {
@@ -55,6 +68,7 @@ struct Connection {
   std::optional<int64_t> timeout_ms;  // of the profile
   std::string profile;                // its name; empty: none was used
   std::string because;                // "-b", "$JANGADA_BOOTSTRAP", "the default profile", ...
+  SecuritySettings security = {};     // of the profile
 };
 
 /// The first of these that is given: -b, --profile, $JANGADA_BOOTSTRAP, $JANGADA_PROFILE, the

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,22 @@
 #include "jangada/result.h"
 
 namespace jangada::client {
+
+/// How a client verifies the nodes and proves who it is. Files are PEM. They are read again after a
+/// failed handshake, so renewed certificates need no restart.
+struct SecurityOptions {
+  /// Unset: TLS is used if any other field is set, so that a password travels in plaintext only
+  /// where this is false. A client never falls back to plaintext.
+  std::optional<bool> tls = std::nullopt;
+  std::string ca_file = {};      // the authorities of the nodes' certificates; empty: the system's
+  std::string cert_file = {};    // the client's certificate; empty: none
+  std::string key_file = {};     // empty: in cert_file, or in NAME.key beside NAME.crt
+  std::string server_name = {};  // expected in the nodes' certificates; empty: the host dialed
+  /// Takes precedence over the certificate's name. The client exchanges the password for tokens,
+  /// and renews them.
+  std::string user = {};
+  std::string password = {};
+};
 
 struct ClientOptions {
   /// host:port of some nodes; the others are learnt from them.
@@ -23,6 +40,7 @@ struct ClientOptions {
   /// How often the metadata of topics in use is refreshed, which discovers new partitions.
   /// Leaders that move are learnt at once, from the nodes' answers.
   int64_t metadata_refresh_ms = 10'000;
+  SecurityOptions security = {};
 };
 
 struct ProducerOptions {

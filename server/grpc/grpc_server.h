@@ -16,8 +16,13 @@
 
 namespace jangada::server {
 
+namespace security {
+class Security;
+}
+
 class Broker;
 class ConfigAdmin;
+class GrpcTls;
 class Maintenance;
 class NodeReporter;
 class Recovery;
@@ -52,6 +57,12 @@ struct GrpcServerOptions {
   Maintenance* maintenance = nullptr;
   /// Outlives the server; without it there is no service ClusterStatus.
   NodeReporter* reporter = nullptr;
+  /// Outlives the server; without it the port and its calls to other nodes are plaintext.
+  GrpcTls* tls = nullptr;
+  /// Outlives the server; without it every call is allowed, and none is audited.
+  security::Security* security = nullptr;
+  bool authentication = false;   // passwords and tokens are checked, and a call needs a name...
+  bool allow_anonymous = false;  // ...unless this is set
   /// One sentence for whoever connects and speaks something else than gRPC.
   std::string answer_to_others =
       "this is the gRPC port of a Jangada node, without TLS: gRPC clients and the jangada command "
