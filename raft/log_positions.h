@@ -3,9 +3,9 @@
 // the shell's.
 #pragma once
 
-#include <deque>
 #include <optional>
 
+#include "base/compact_queue.h"
 #include "raft/term_history.h"
 #include "raft/types.h"
 
@@ -68,7 +68,7 @@ class LogPositions {
   Index commit_ = 0;
   Index handed_out_ = 0;
   Index applied_ = 0;
-  std::deque<Persist> persists_;  // numbers ascend
+  CompactQueue<Persist> persists_;  // numbers ascend
 };
 
 }  // namespace jangada::raft

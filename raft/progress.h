@@ -9,9 +9,9 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <optional>
 
+#include "base/compact_queue.h"
 #include "raft/types.h"
 
 namespace jangada::raft {
@@ -94,7 +94,7 @@ class Progress {
   Mode mode_ = Mode::kProbe;
   Index match_ = 0;  // its log equals ours up to here, and is synced there
   Index next_ = 1;   // the first entry to send
-  std::deque<Append> inflight_;
+  CompactQueue<Append> inflight_;
   size_t inflight_bytes_ = 0;
   std::optional<IndexRange> ordered_;  // the order that the shell has not answered yet
   Index probed_;                       // probing: what is sent, or was, begins after this entry

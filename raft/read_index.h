@@ -4,9 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <vector>
 
+#include "base/compact_queue.h"
 #include "raft/ready.h"
 #include "raft/types.h"
 
@@ -31,7 +31,7 @@ class ReadQueue {
     uint64_t read_id = 0;
     Index index = 0;  // the commit index when the read came in
   };
-  std::deque<Read> waiting_;
+  CompactQueue<Read> waiting_;
   uint64_t round_sent_ = 0;
 };
 

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <variant>
 
+#include "base/compact_queue.h"
 #include "raft/message.h"
 #include "raft/progress.h"
 #include "raft/read_index.h"
@@ -68,7 +68,7 @@ struct LeaderState {
     Index index = 0;
     size_t bytes = 0;
   };
-  std::deque<Uncommitted> uncommitted;
+  CompactQueue<Uncommitted> uncommitted;
   size_t uncommitted_bytes = 0;
 };
 

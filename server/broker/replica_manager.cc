@@ -112,7 +112,7 @@ void ReplicaManager::AreInSync(size_t partitions, Callback<bool> done) {
       [partitions, done = std::move(done)](size_t whole) mutable { done(whole >= partitions); });
 }
 
-void ReplicaManager::Tally(const std::vector<GroupId>& expected, Callback<ReplicaTally> done) {
+void ReplicaManager::Tally(Callback<ReplicaTally> done) {
   struct Sum {
     std::atomic<size_t> left;
     std::vector<ReplicaTally> tallies;  // one a shard
@@ -122,11 +122,10 @@ void ReplicaManager::Tally(const std::vector<GroupId>& expected, Callback<Replic
   sum->left = hosts_.size();
   sum->tallies.resize(hosts_.size());
   sum->done = std::move(done);
-  std::vector<std::vector<GroupId>> by_host(hosts_.size());
-  for (const GroupId group : expected) by_host[group.value() % hosts_.size()].push_back(group);
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
   for (size_t i = 0; i < hosts_.size(); ++i) {
-    hosts_[i]->shard().Post([&host = *hosts_[i], i, sum, groups = std::move(by_host[i])] {
-      sum->tallies[i] = host.Tally(groups);
+    hosts_[i]->shard().Post([&host = *hosts_[i], i, sum, metadata] {
+      sum->tallies[i] = host.Tally(metadata);
       if (sum->left.fetch_sub(1) > 1) return;
       ReplicaTally total;
       for (const ReplicaTally& tally : sum->tallies) total.Add(tally);

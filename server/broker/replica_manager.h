@@ -46,8 +46,8 @@ class ReplicaManager final : public LocalReplicas {
   /// unspecified thread.
   void AreInSync(size_t partitions, Callback<bool> done);
 
-  /// How those of the replicas `expected` here are. `done` on an unspecified thread.
-  void Tally(const std::vector<GroupId>& expected, Callback<ReplicaTally> done);
+  /// The state of the replicas that the metadata places here. `done` on an unspecified thread.
+  void Tally(Callback<ReplicaTally> done);
 
   /// All partitions' replicas on this node, those included that no metadata has named yet. On the
   /// controller's executor; `done` on an unspecified thread.

@@ -7,6 +7,18 @@
 #include "server/groups/coordinator.h"
 
 namespace jangada::server {
+namespace {
+
+/// `replica` is null if it does not run.
+ReplicaTally TallyOf(const ReplicatedLog* replica) {
+  if (replica == nullptr) return {.expected = 1, .missing = 1};
+  const ReplicaVitals vitals = replica->vitals();
+  if (vitals.repairing) return {.expected = 1, .repairing = 1};
+  if (!vitals.has_leader) return {.expected = 1, .leaderless = 1};
+  return {.expected = 1, .behind = vitals.lag_entries > kCaughtUpEntries ? 1U : 0U};
+}
+
+}  // namespace
 
 std::optional<NodeId> Successor(const raft::RaftStatus& status, const std::vector<NodeId>& unfit,
                                 size_t turn) {
@@ -109,6 +121,8 @@ void ShardReplicas::ErasePartition(GroupId group) {
   }
   // Kept alive by the callback: what is posted to it still finds it.
   auto replicated = std::shared_ptr<ReplicatedLog>(std::move(found->second.replicated));
+  replay_bytes_ -= found->second.replay_bytes;
+  in_sync_with_.reset();
   logs_.erase(found);
   counters_of_erased_.Add(replicated->counters());
   if (replicated->replica().status().repairing) OnRepair(group, RepairEvent::kDropped);
@@ -185,24 +199,21 @@ ReplicaTotals ShardReplicas::stats(bool per_partition) const {
   return stats;
 }
 
-ReplicaTally ShardReplicas::Tally(const std::vector<GroupId>& expected) const {
-  ReplicaTally tally{.expected = expected.size()};
-  for (const GroupId group : expected) {
-    const auto found = logs_.find(group);
-    if (found == logs_.end()) {
-      ++tally.missing;
-      continue;
-    }
-    const ReplicaVitals vitals = found->second.replicated->vitals();
-    if (vitals.repairing) {
-      ++tally.repairing;
-    } else if (!vitals.has_leader) {
-      ++tally.leaderless;
-    } else if (vitals.lag_entries > kCaughtUpEntries) {
-      ++tally.behind;
+ReplicaTally ShardReplicas::Tally(const ClusterMetadataPtr& metadata) {
+  CheckActive();
+  if (in_sync_with_ && in_sync_with_->topics.IsSameVersion(metadata->topics)) return tally_;
+  const BatchedHeartbeats::Options& here = options_.batched_heartbeats;
+  tally_ = {};
+  for (const auto& [name, topic] : metadata->topics) {
+    for (const PartitionInfo& partition : topic->partitions) {
+      if (partition.group.value() % here.shards != here.shard) continue;
+      if (std::ranges::count(partition.replicas, here.self) == 0) continue;
+      tally_.Add(TallyOf(Find(partition.group)));
     }
   }
-  return tally;
+  replicas_checked_ += tally_.expected;
+  in_sync_with_ = tally_.in_sync() ? metadata : nullptr;
+  return tally_;
 }
 
 ReplicaSurvey ShardReplicas::Survey() const {
@@ -241,6 +252,7 @@ size_t ShardReplicas::HandOver(bool try_now, const std::vector<NodeId>& unfit) {
 }
 
 void ShardReplicas::OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) {
+  OnActivity(group);  // a replica that is paused takes no turn
   observer_.OnLeadership(group, change, ready);
 }
 
@@ -255,17 +267,43 @@ void ShardReplicas::OnFatal(GroupId group, const Error& error) {
   observer_.OnStoreFailed(error);
 }
 
+void ShardReplicas::OnActivity(GroupId group) { active_.insert(group); }
+
+void ShardReplicas::CheckActive() {
+  for (const GroupId group : std::exchange(active_, {})) {
+    const auto found = logs_.find(group);
+    if (found == logs_.end()) continue;
+    ++replicas_checked_;
+    Slot& slot = found->second;
+    replay_bytes_ -= slot.replay_bytes;
+    slot.replay_bytes = slot.replicated->replica().replay_bytes();
+    replay_bytes_ += slot.replay_bytes;
+    if (!TallyOf(slot.replicated.get()).in_sync()) in_sync_with_.reset();
+  }
+}
+
+/// Checkpoints the replicas with the most to replay, as many as it takes: where the load is spread
+/// over thousands of partitions, each holds little.
 void ShardReplicas::BoundReplay() {
   if (stopping_) return;
-  size_t total = 0;
-  ReplicatedLog* largest = nullptr;
-  for (const auto& [group, slot] : logs_) {
-    const size_t bytes = slot.replicated->replica().replay_bytes();
-    total += bytes;
-    if (largest == nullptr || bytes > largest->replica().replay_bytes())
-      largest = slot.replicated.get();
+  CheckActive();
+  if (replay_bytes_ > options_.max_replay_bytes) {
+    std::vector<std::pair<size_t, GroupId>> sizes;
+    replay_bytes_ = 0;
+    for (auto& [group, slot] : logs_) {
+      slot.replay_bytes = slot.replicated->replica().replay_bytes();
+      replay_bytes_ += slot.replay_bytes;
+      if (slot.replay_bytes > 0) sizes.emplace_back(slot.replay_bytes, group);
+    }
+    replicas_checked_ += logs_.size();
+    std::ranges::sort(sizes, std::greater());
+    size_t left = replay_bytes_;
+    for (const auto& [bytes, group] : sizes) {
+      if (left <= options_.max_replay_bytes) break;
+      left -= bytes;
+      Find(group)->replica().TakeCheckpoint(nullptr);
+    }
   }
-  if (total > options_.max_replay_bytes) largest->replica().TakeCheckpoint(nullptr);
   shard_.After(options_.checkpoint_check_us, [this] { BoundReplay(); });
 }
 

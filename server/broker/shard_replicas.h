@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -49,7 +50,7 @@ class ShardReplicas final : public ReplicaObserver {
  public:
   struct Options {
     size_t cache_bytes = 32 << 20;
-    /// Of all groups of the shard: beyond it the one with the most to replay writes a checkpoint.
+    /// Of all groups of the shard: beyond it those with the most to replay write checkpoints.
     size_t max_replay_bytes = 512 << 20;
     size_t max_backlog_bytes = 128 << 20;  // see WriteBacklog
     int64_t checkpoint_check_us = 1'000'000;
@@ -89,7 +90,11 @@ class ShardReplicas final : public ReplicaObserver {
   /// Every partition ends its calls and writes its last checkpoint; `done` after that.
   void StopAll(Callback<> done);
   ReplicaTotals stats(bool per_partition) const;
-  ReplicaTally Tally(const std::vector<GroupId>& expected) const;
+  /// Of the replicas that `metadata` places on this shard. While the topics stay the same and all
+  /// is well, only replicas that were active are looked at.
+  ReplicaTally Tally(const ClusterMetadataPtr& metadata);
+  /// How often the periodic checks have looked at a replica.
+  uint64_t replicas_checked() const { return replicas_checked_; }
   ReplicaSurvey Survey() const;
   /// Whether a replica here is still being repaired after damage.
   bool IsRepairing() const;
@@ -100,6 +105,7 @@ class ShardReplicas final : public ReplicaObserver {
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
   void OnRepair(GroupId group, RepairEvent event) override;
   void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) override;
+  void OnActivity(GroupId group) override;
   void OnFatal(GroupId group, const Error& error) override;
 
  private:
@@ -108,11 +114,13 @@ class ShardReplicas final : public ReplicaObserver {
     std::unique_ptr<ReplicatedLog> replicated;
     Partition* partition = nullptr;
     groups::Coordinator* coordinator = nullptr;
+    size_t replay_bytes = 0;  // its part of replay_bytes_
   };
 
   bool MayStart(GroupId group, std::function<void()> later);
   void Start(GroupId group, Slot slot, const storage::GroupState& state,
              const raft::Membership& bootstrap);
+  void CheckActive();
   void BoundReplay();
 
   // Constant after construction.
@@ -126,7 +134,12 @@ class ShardReplicas final : public ReplicaObserver {
   storage::EntryCache cache_;
   WriteBacklog backlog_;
   BatchedHeartbeats batched_heartbeats_;
+  std::set<GroupId> active_;  // since the last CheckActive
   std::map<GroupId, Slot> logs_;
+  size_t replay_bytes_ = 0;          // of all replicas, as each was last checked
+  ClusterMetadataPtr in_sync_with_;  // null unless tally_ found all in sync, and still holds
+  ReplicaTally tally_;
+  uint64_t replicas_checked_ = 0;
   ReplicaCounters counters_of_erased_;
   /// Groups whose old replica still erases what it wrote, and how each is to start anew after that,
   /// if it came back meanwhile.

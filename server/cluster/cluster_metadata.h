@@ -1,6 +1,6 @@
-// ClusterMetadata: what the controller group has decided, as one immutable value. AppliedState from
-// the controller's log by ControllerMachine on every node; readers hold a shared_ptr and never see
-// a half-made change.
+// ClusterMetadata: what the controller group has decided, as one immutable value. Built from the
+// controller's log by ControllerMachine on every node; readers hold a shared_ptr and never see a
+// half-made change. Versions share their topics, so a copy does not grow with the cluster's size.
 #pragma once
 
 #include <algorithm>
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/persistent_map.h"
 #include "base/uuid.h"
 #include "server/cluster/feature_level.h"
 
@@ -112,6 +113,24 @@ struct SeedDisk {
 /// More than anybody deletes while one creation is being repeated.
 inline constexpr size_t kMaxDeletedTopics = 1'024;
 
+/// Consecutive partitions of one topic whose groups have consecutive ids.
+struct GroupRange {
+  std::shared_ptr<const TopicInfo> topic;
+  size_t first_partition = 0;
+  GroupId first;
+  GroupId last;
+};
+
+/// Numbers of partitions, kept up to date so that nobody has to count them.
+struct PartitionTotals {
+  size_t live = 0;
+  size_t in_trash = 0;
+  size_t short_of_replicas = 0;  // fewer than ReplicationFactorOf, live or in the trash
+  PersistentMap<std::vector<NodeId>, int> by_replicas;  // the live ones
+};
+
+/// `topics` and `trash` are changed through PutTopic and EraseTopic, which maintain `group_ranges`
+/// and `partitions`.
 struct ClusterMetadata {
   Uuid cluster_id;
   uint64_t version = 0;  // index of the last controller entry applied
@@ -119,9 +138,9 @@ struct ClusterMetadata {
   uint32_t feature_level = kFirstFeatureLevel;
   std::vector<SeedDisk> seed_nodes;  // as they were: never changes
   std::map<NodeId, NodeInfo> nodes;
-  std::map<std::string, std::shared_ptr<const TopicInfo>> topics;
-  std::map<GroupId, std::pair<std::string, int32_t>>
-      groups;  // partition groups -> (topic, partition)
+  PersistentMap<std::string, std::shared_ptr<const TopicInfo>> topics;
+  PersistentMap<GroupId, GroupRange> group_ranges;  // of `topics` and `trash`, by their last group
+  PartitionTotals partitions;
   /// The ids of the topics deleted last, newest last, kMaxDeletedTopics at most: a creation that a
   /// node repeats, for it does not know whether it was done, brings none of them back.
   std::vector<Uuid> deleted_topics;
@@ -130,9 +149,14 @@ struct ClusterMetadata {
   /// Options that `jangada config set` gave to all nodes (server/config/dynamic_config.h).
   std::map<std::string, std::string> cluster_configs;
   /// Deleted topics that can still be undeleted, by id (server/controller/trash.h). Their replicas
-  /// keep running, but they are in neither `topics` nor `groups`, so clients do not see them.
-  std::map<Uuid, std::shared_ptr<const TopicInfo>> trash;
-  std::map<GroupId, std::pair<Uuid, int32_t>> trash_groups;  // -> (topic, partition)
+  /// keep running, but they are not in `topics`, so clients do not see them.
+  PersistentMap<Uuid, std::shared_ptr<const TopicInfo>> trash;
+
+  /// Adds the topic, or replaces the one of its name; if it is deleted, the one of its id in the
+  /// trash.
+  void PutTopic(std::shared_ptr<const TopicInfo> topic);
+  /// REQUIRES: it is in `topics` or in `trash`.
+  void EraseTopic(std::shared_ptr<const TopicInfo> topic);
 
   std::shared_ptr<const TopicInfo> FindTopic(const std::string& name) const {
     auto it = topics.find(name);
@@ -147,27 +171,27 @@ struct ClusterMetadata {
   }
   /// The topic of a group, also one in the trash; nullptr if there is none.
   std::shared_ptr<const TopicInfo> FindTopicOfGroup(GroupId group) const {
-    if (auto it = groups.find(group); it != groups.end()) return topics.at(it->second.first);
-    auto it = trash_groups.find(group);
-    return it == trash_groups.end() ? nullptr : trash.at(it->second.first);
+    const GroupRange* range = FindRange(group);
+    return range == nullptr ? nullptr : range->topic;
   }
   /// The partition of a group, also one in the trash, valid as long as this metadata; nullptr if
   /// there is none.
   const PartitionInfo* FindGroup(GroupId group) const {
-    if (auto it = groups.find(group); it != groups.end()) {
-      return &topics.at(it->second.first)->partitions.at(static_cast<size_t>(it->second.second));
-    }
-    auto it = trash_groups.find(group);
-    if (it == trash_groups.end()) return nullptr;
-    return &trash.at(it->second.first)->partitions.at(static_cast<size_t>(it->second.second));
+    const GroupRange* range = FindRange(group);
+    if (range == nullptr) return nullptr;
+    return &range->topic->partitions[range->first_partition + group.value() - range->first.value()];
   }
   /// Every topic that has replicas: `topics`, then `trash`.
-  std::vector<std::shared_ptr<const TopicInfo>> StoredTopics() const {
-    std::vector<std::shared_ptr<const TopicInfo>> stored;
-    stored.reserve(topics.size() + trash.size());
-    for (const auto& [name, topic] : topics) stored.push_back(topic);
-    for (const auto& [id, topic] : trash) stored.push_back(topic);
-    return stored;
+  std::vector<std::shared_ptr<const TopicInfo>> StoredTopics() const;
+  /// The groups of those topics, in ascending order.
+  std::vector<GroupId> StoredGroups() const;
+  /// False if two partitions claim one group, as only a damaged checkpoint can say.
+  bool HasDistinctGroups() const;
+
+ private:
+  const GroupRange* FindRange(GroupId group) const {
+    const auto it = group_ranges.lower_bound(group);
+    return it == group_ranges.end() || group < it->second.first ? nullptr : &it->second;
   }
 };
 

@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "server/cluster/cluster_metadata.h"
+
 namespace jangada::server {
 
 void PartitionLeaders::Learn(const LeaderHint& hint) {
@@ -39,9 +41,16 @@ void PartitionLeaders::ForgetNode(NodeId node) {
   }
 }
 
-void PartitionLeaders::EraseIf(const std::function<bool(GroupId)>& gone) {
+void PartitionLeaders::EraseDeleted(const ClusterMetadata& metadata) {
   const std::lock_guard lock(mutex_);
-  std::erase_if(lines_, [&gone](const auto& line) { return gone(line.first); });
+  if (swept_version_ == metadata.version && swept_lines_ == lines_.size()) return;
+  std::erase_if(lines_, [&metadata](const auto& line) {
+    const GroupId group = line.first;
+    return group != kControllerGroup && group.value() < metadata.next_group &&
+           metadata.FindGroup(group) == nullptr;
+  });
+  swept_version_ = metadata.version;
+  swept_lines_ = lines_.size();
 }
 
 std::optional<LeaderHint> PartitionLeaders::Find(GroupId group) const {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -14,6 +13,8 @@
 #include "server/cluster/node_status.h"
 
 namespace jangada::server {
+
+struct ClusterMetadata;
 
 class PartitionLeaders {
  public:
@@ -27,8 +28,9 @@ class PartitionLeaders {
   void Forget(GroupId group, raft::Term term, NodeId node);
   /// The process of `node` is gone: it leads nothing.
   void ForgetNode(NodeId node);
-  /// Lines of groups that are no more.
-  void EraseIf(const std::function<bool(GroupId)>& gone);
+  /// Drops the lines of groups that `metadata` knows to be deleted. Free unless there is a new
+  /// version or a new line since the last call.
+  void EraseDeleted(const ClusterMetadata& metadata);
 
   std::optional<LeaderHint> Find(GroupId group) const;
   /// Every known leadership of `node`.
@@ -50,6 +52,8 @@ class PartitionLeaders {
   mutable std::mutex mutex_;
   std::map<GroupId, Line> lines_;
   uint64_t changes_ = 0;
+  uint64_t swept_version_ = 0;  // of the metadata, at the last EraseDeleted
+  size_t swept_lines_ = 0;      // that it left
 };
 
 }  // namespace jangada::server

@@ -9,8 +9,6 @@
 namespace jangada::server {
 namespace {
 
-using Topics = std::map<std::string, std::shared_ptr<const TopicInfo>>;
-
 bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
@@ -35,18 +33,10 @@ Result<std::shared_ptr<const TopicInfo>> FindTopic(const ClusterMetadata& metada
   return topic;
 }
 
-/// Replaces a topic by its edited copy, among the live ones or in the trash.
-void Replace(const std::shared_ptr<const TopicInfo>& topic, ClusterMetadata* metadata) {
-  (topic->deleted_at_ms ? metadata->trash.at(topic->id) : metadata->topics.at(topic->name)) = topic;
-}
-
 /// False: it is not there.
 bool TakeOutOfTrash(const Uuid& id, ClusterMetadata* metadata) {
-  const auto taken = metadata->trash.extract(id);
-  if (taken.empty()) return false;
-  for (const PartitionInfo& partition : taken.mapped()->partitions) {
-    metadata->trash_groups.erase(partition.group);
-  }
+  if (!metadata->trash.contains(id)) return false;
+  metadata->EraseTopic(metadata->trash.at(id));
   return true;
 }
 
@@ -170,7 +160,6 @@ void AppendPartitions(const std::vector<std::vector<NodeId>>& assignment, TopicI
     partition.replicas = replicas;
     partition.first_voters = replicas;
     partition.revision = kFirstRevision;
-    metadata->groups[partition.group] = {topic->name, partition.partition};
     topic->partitions.push_back(std::move(partition));
   }
 }
@@ -207,15 +196,14 @@ Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* metad
   topic->replication_factor = command.replication_factor;
   topic->configs = command.configs;
   AppendPartitions(command.assignment, topic.get(), metadata);
-  metadata->topics[command.name] = std::move(topic);
+  metadata->PutTopic(std::move(topic));
   return 0;
 }
 
 Result<int64_t> Apply(const record::DeleteTopic& command, ClusterMetadata* metadata) {
   TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
              FindTopic(*metadata, command.name, command.id));
-  for (const PartitionInfo& partition : topic->partitions) metadata->groups.erase(partition.group);
-  metadata->topics.erase(command.name);
+  metadata->EraseTopic(topic);
   if (metadata->WasDeleted(command.id)) return 0;  // and undeleted since
   std::vector<Uuid>& deleted = metadata->deleted_topics;
   if (deleted.size() == kMaxDeletedTopics) deleted.erase(deleted.begin());
@@ -232,7 +220,7 @@ Result<int64_t> Apply(const record::AddPartitions& command, ClusterMetadata* met
   TRY(CheckNewPartitions(*metadata, topic->partitions.size(), command.assignment));
   auto grown = std::make_shared<TopicInfo>(*topic);
   AppendPartitions(command.assignment, grown.get(), metadata);
-  metadata->topics[command.topic] = std::move(grown);
+  metadata->PutTopic(std::move(grown));
   return 0;
 }
 
@@ -252,7 +240,7 @@ Result<int64_t> Apply(const record::AlterTopicConfigs& command, ClusterMetadata*
              FindTopic(*metadata, command.topic, command.topic_id));
   auto altered = std::make_shared<TopicInfo>(*topic);
   ApplyChanges(command.changes, &altered->configs);
-  metadata->topics[command.topic] = std::move(altered);
+  metadata->PutTopic(std::move(altered));
   return 0;
 }
 
@@ -268,10 +256,7 @@ Result<int64_t> Apply(const record::TrashTopic& command, ClusterMetadata* metada
   TRY(Apply(record::DeleteTopic{command.name, command.id}, metadata));
   auto deleted = std::make_shared<TopicInfo>(*topic);
   deleted->deleted_at_ms = command.deleted_at_ms;
-  for (const PartitionInfo& partition : deleted->partitions) {
-    metadata->trash_groups[partition.group] = {command.id, partition.partition};
-  }
-  metadata->trash[command.id] = std::move(deleted);
+  metadata->PutTopic(std::move(deleted));
   return 0;
 }
 
@@ -288,10 +273,7 @@ Result<int64_t> Apply(const record::UndeleteTopic& command, ClusterMetadata* met
   topic->name = command.name;
   topic->deleted_at_ms.reset();
   TakeOutOfTrash(command.id, metadata);
-  for (const PartitionInfo& partition : topic->partitions) {
-    metadata->groups[partition.group] = {command.name, partition.partition};
-  }
-  metadata->topics[command.name] = std::move(topic);
+  metadata->PutTopic(std::move(topic));
   return 0;
 }
 
@@ -363,7 +345,7 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
     ++changed;
   }
   if (changed == 0 && refused) return *refused;
-  for (const auto& [first, topic] : edited) Replace(topic, metadata);
+  for (const auto& [first, topic] : edited) metadata->PutTopic(topic);
   return changed;
 }
 
@@ -375,7 +357,7 @@ Result<int64_t> Apply(const record::SettleReplicas& command, ClusterMetadata* me
   if (partition->leaving.empty()) return 0;
   auto topic = std::make_shared<TopicInfo>(*metadata->FindTopicOfGroup(command.group));
   topic->partitions.at(static_cast<size_t>(partition->partition)).leaving.clear();
-  Replace(topic, metadata);
+  metadata->PutTopic(topic);
   return 0;
 }
 

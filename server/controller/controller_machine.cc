@@ -12,8 +12,7 @@ ControllerMachine::ControllerMachine(MachineListener& listener)
 
 void ControllerMachine::Apply(const raft::Entry& entry) {
   if (stuck_) return;
-  ClusterMetadata metadata =
-      *metadata_;  // topics are shared: the copy costs pointers, not partitions
+  ClusterMetadata metadata = *metadata_;
   metadata.version = entry.index;
   applied_term_ = entry.term;
   if (entry.type == raft::EntryType::kCommand) {

@@ -17,9 +17,7 @@ class Load {
   Load(const ClusterMetadata& metadata, const std::vector<Candidate>& candidates)
       : candidates_(candidates) {
     for (const auto& [id, node] : metadata.nodes) racks_[id] = RackOf(node.id, node.rack);
-    for (const auto& [name, topic] : metadata.topics) {
-      for (const PartitionInfo& partition : topic->partitions) Add(partition.replicas);
-    }
+    for (const auto& [replicas, count] : metadata.partitions.by_replicas) Count(replicas, count);
   }
 
   /// From now on partitions of this topic are added and taken, and its leaders are levelled before
@@ -240,24 +238,24 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
 std::vector<record::ReplicaChange> PlanFillUp(const ClusterMetadata& metadata,
                                               const std::vector<Candidate>& candidates,
                                               size_t max_changes) {
-  std::optional<Load> load;  // made when it is needed: nearly always nothing is to do
+  if (metadata.partitions.short_of_replicas == 0) return {};
+  Load load(metadata, candidates);
   std::vector<record::ReplicaChange> changes;
   for (const auto& topic : metadata.StoredTopics()) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == max_changes) return changes;
       const auto wanted = static_cast<size_t>(ReplicationFactorOf(*topic, partition));
       if (partition.replicas.size() >= wanted) continue;
-      if (!load) load.emplace(metadata, candidates);
-      load->Focus(*topic);
-      load->Take(partition.replicas);
+      load.Focus(*topic);
+      load.Take(partition.replicas);
       std::vector<NodeId> replicas = partition.replicas;
       while (replicas.size() < wanted) {
-        const auto next = load->Best(replicas, partition.leaving);
+        const auto next = load.Best(replicas, partition.leaving);
         if (!next) break;
         replicas.push_back(*next);
       }
-      load->PutLeaderFirst(&replicas);  // a node that came back gets its share of leaderships too
-      load->Add(replicas);
+      load.PutLeaderFirst(&replicas);  // a node that came back gets its share of leaderships too
+      load.Add(replicas);
       if (replicas.size() == partition.replicas.size()) continue;
       changes.push_back(ChangeTo(partition, std::move(replicas)));
     }

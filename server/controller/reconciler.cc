@@ -158,19 +158,21 @@ void Reconciler::Impl::OnMetadata(ClusterMetadataPtr next) {
   acted = true;
 
   // A topic is recognised by its first group: in and out of the trash its name does not tell.
-  for (const TopicPtr& topic : before->StoredTopics()) {
-    if (metadata->FindTopicOfGroup(topic->partitions.front().group) == topic) continue;
-    for (const PartitionInfo& partition : topic->partitions) {
-      if (!IsPartition(partition.group)) DropGroup(partition.group);
-    }
-  }
-  for (const TopicPtr& topic : metadata->StoredTopics()) {
-    const TopicPtr old = before->FindTopicOfGroup(topic->partitions.front().group);
-    if (old != topic) ReconcileTopic(old, topic);
+  std::vector<TopicPtr> changed;
+  const auto on_change = [&](const TopicPtr* old, const TopicPtr* now) {
+    if (now != nullptr) changed.push_back(*now);
+    if (old == nullptr || IsPartition((*old)->partitions.front().group)) return;
+    for (const PartitionInfo& partition : (*old)->partitions) DropGroup(partition.group);
+  };
+  metadata->topics.VisitChangesSince(before->topics, on_change);
+  metadata->trash.VisitChangesSince(before->trash, on_change);
+  for (const TopicPtr& topic : changed) {
+    ReconcileTopic(before->FindTopicOfGroup(topic->partitions.front().group), topic);
   }
   // What is on disk and in no topic was deleted, unless this metadata is too old to know of it.
-  for (const GroupId group : std::vector<GroupId>(on_disk.begin(), on_disk.end())) {
-    if (!IsPartition(group) && group.value() < metadata->next_group) DropGroup(group);
+  const auto unknown = on_disk.lower_bound(GroupId(metadata->next_group));
+  for (const GroupId group : std::vector<GroupId>(on_disk.begin(), unknown)) {
+    if (!IsPartition(group)) DropGroup(group);
   }
 }
 

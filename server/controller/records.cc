@@ -421,26 +421,20 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
     metadata.nodes[NodeId(node.node())] = FromProto(node, &good);
   }
   for (const pb::Topic& from : in.topics()) {
-    auto topic = std::make_shared<const TopicInfo>(FromProto(from, &good));
-    for (const PartitionInfo& partition : topic->partitions) {
-      metadata.groups[partition.group] = {topic->name, partition.partition};
-    }
-    metadata.topics[topic->name] = std::move(topic);
+    metadata.PutTopic(std::make_shared<const TopicInfo>(FromProto(from, &good)));
   }
   for (const pb::TrashedTopic& from : in.trash()) {
     TRY(CheckKind(from.topic().kind(), kWhat));
-    auto topic = std::make_shared<TopicInfo>(FromProto(from.topic(), &good));
-    topic->deleted_at_ms = from.deleted_at_ms();
-    if (!metadata.trash.emplace(topic->id, topic).second) return Corrupt(kWhat);
-    for (const PartitionInfo& partition : topic->partitions) {
-      metadata.trash_groups[partition.group] = {topic->id, partition.partition};
-    }
+    TopicInfo topic = FromProto(from.topic(), &good);
+    topic.deleted_at_ms = from.deleted_at_ms();
+    if (metadata.trash.contains(topic.id)) return Corrupt(kWhat);
+    metadata.PutTopic(std::make_shared<const TopicInfo>(std::move(topic)));
   }
   metadata.deleted_topics = ReadUuids(in.deleted_topics(), &good);
   metadata.next_group = in.next_group();
   metadata.next_producer_id = in.next_producer_id();
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());
-  if (!good) return Corrupt(kWhat);
+  if (!good || !metadata.HasDistinctGroups()) return Corrupt(kWhat);
   return metadata;
 }
 

@@ -81,7 +81,7 @@ Result<std::vector<Uuid>> FindInTrash(const ClusterMetadata& metadata, const std
 /// Whether the cluster bears so many partitions more. Those in the trash do not count: they are
 /// purged to make space (trash.h).
 Status ControllerLeader::CheckRoomFor(size_t partitions) const {
-  size_t present = metadata().groups.size();
+  size_t present = metadata().partitions.live;
   for (const Assignment& assignment : state_->assignments_under_way) present += assignment.size();
   if (present + partitions <= kMaxPartitionsOfCluster) return {};
   return Invalid("a cluster can have at most " + std::to_string(kMaxPartitionsOfCluster) +

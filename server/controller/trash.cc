@@ -28,10 +28,10 @@ std::vector<Uuid> Expired(const Topics& trash, const TrashPolicy& policy) {
 
 std::vector<Uuid> TooMany(const Topics& trash, const ClusterMetadata& metadata) {
   std::vector<Uuid> ids;
-  size_t partitions = metadata.trash_groups.size();
+  size_t partitions = metadata.partitions.in_trash;
   for (const auto& topic : trash) {
     if (trash.size() - ids.size() <= kMaxTrashTopics && partitions <= kMaxTrashPartitions &&
-        partitions + metadata.groups.size() <= kMaxPartitionsOfCluster) {
+        partitions + metadata.partitions.live <= kMaxPartitionsOfCluster) {
       break;
     }
     ids.push_back(topic->id);

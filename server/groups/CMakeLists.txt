@@ -7,5 +7,5 @@ jangada_library(jangada_consumer_protocol
 
 jangada_library(jangada_groups
   SOURCES coordinator.cc coordinator_offsets.cc group.cc group_join.cc records.cc coordinator_state.cc
-  PUBLIC jangada_replication jangada_base jangada_consumer_protocol
+  PUBLIC jangada_replication jangada_cluster jangada_base jangada_consumer_protocol
   PRIVATE jangada_log)

@@ -236,7 +236,7 @@ void NodeReporter::Observe(std::set<NodeId> empty_disks) {
   }
   const std::vector<NodeId> live = state.broker.LiveNodes();
   const bool nodes_changed = std::exchange(state.live, live) != live;
-  const size_t every = std::min(state.broker.metadata()->groups.size() / kPartitionsPerSecond,
+  const size_t every = std::min(state.broker.metadata()->partitions.live / kPartitionsPerSecond,
                                 kMostSecondsBetweenLooks);
   if (nodes_changed || ++state.looks_skipped >= every) state.Look(sample);
 }

@@ -76,21 +76,6 @@ void NodeMonitor::Drain() {
   thread_.Post([this] { context_.grpc.SetServing(false); });
 }
 
-std::vector<GroupId> NodeMonitor::ExpectedReplicas() const {
-  std::vector<GroupId> expected;
-  const NodeId self = context_.config.self();
-  const ClusterMetadataPtr metadata = context_.services.broker().metadata();
-  for (const auto& [name, topic] : metadata->topics) {
-    for (const PartitionInfo& partition : topic->partitions) {
-      const std::vector<NodeId>& nodes = partition.replicas;
-      if (std::find(nodes.begin(), nodes.end(), self) != nodes.end()) {
-        expected.push_back(partition.group);
-      }
-    }
-  }
-  return expected;
-}
-
 void NodeMonitor::Look() {
   thread_.Post([this] { spare_memory_.Look(); });
   ControllerServices* const controller_services = context_.services.controller_services();
@@ -102,8 +87,7 @@ void NodeMonitor::Look() {
   look.controller_known = vitals.has_leader;
   look.controller_behind = vitals.repairing || vitals.lag_entries > kCaughtUpEntries;
   look.registered = controller_services->controller().registered();
-  context_.services.replicas().Tally(ExpectedReplicas(), [this,
-                                                          look](const ReplicaTally& tally) mutable {
+  context_.services.replicas().Tally([this, look](const ReplicaTally& tally) mutable {
     look.replicas = tally;
     context_.services.replicas().controller_host().shard().Post([this, look] { Observe(look); });
   });
@@ -275,7 +259,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   const ClusterMetadataPtr metadata = context_.services.broker().metadata();
   stats.cluster.nodes = metadata->nodes.size();
   stats.cluster.topics = metadata->topics.size();
-  stats.cluster.partitions = metadata->groups.size();
+  stats.cluster.partitions = metadata->partitions.live;
   stats.cluster.troubled = context_.reporter.CountPartitions();
   for (const auto& [id, node] : context_.services.broker().Nodes()) {
     if (id == stats.node) stats.clock_ahead_ms = node.clock_ahead_ms;

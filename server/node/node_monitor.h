@@ -67,7 +67,6 @@ class NodeMonitor {
   /// From now on /readyz, the metrics and grpc.health.v1 say so. On the watch's thread, which goes
   /// on where a shard hangs.
   void Tell(bool ready, const std::vector<std::string>& reasons);
-  std::vector<GroupId> ExpectedReplicas() const;
 
   // On the watch's thread.
   void MakeHealthPage(Callback<HttpAnswer> done);

@@ -80,6 +80,7 @@ void NodeServices::OnStatusRound() {
   if (!controller_services_) return;
   controller_services_->NoteCurrency();
   broker_->SetNodes(LookAtNodes());
+  leaders_.EraseDeleted(*metadata_.Get());
   if (store_->may_have_lost_groups()) CheckIfInSyncAgain();
 }
 
@@ -145,13 +146,11 @@ void NodeServices::CheckIfInSyncAgain() {
       !controller_services_->controller().is_current())
     return;
   const ClusterMetadataPtr now = metadata_.Get();
-  const auto is_here = [&](const auto& group) {
-    const std::vector<NodeId>& replicas = now->FindGroup(group.first)->replicas;
+  const auto is_here = [&](GroupId group) {
+    const std::vector<NodeId>& replicas = now->FindGroup(group)->replicas;
     return std::find(replicas.begin(), replicas.end(), config_.self()) != replicas.end();
   };
-  const auto here = static_cast<size_t>(
-      std::count_if(now->groups.begin(), now->groups.end(), is_here) +
-      std::count_if(now->trash_groups.begin(), now->trash_groups.end(), is_here));
+  const auto here = static_cast<size_t>(std::ranges::count_if(now->StoredGroups(), is_here));
   replicas_->AreInSync(here, [this, next = GroupId(now->next_group)](bool whole) {
     if (!whole) return;
     store_->ForgetLostGroups(next, controller_shard(), [this](const Status& status) {
@@ -320,10 +319,6 @@ void NodeServices::FollowMetadata(const ClusterMetadata& next) {
   network_->SetIdentity(IdentityForPeers());
   peers_.OnMetadata(next, metadata_.IsCurrent());
   network_->SetPeers(peers_.Addresses());
-  leaders_.EraseIf([&next](GroupId group) {
-    return group.value() < next.next_group && group != kControllerGroup &&
-           next.FindGroup(group) == nullptr;
-  });
   if (!in_cluster_ && next.nodes.contains(config_.self())) {
     in_cluster_ = true;
     publisher_->OnInCluster();

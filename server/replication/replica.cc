@@ -170,6 +170,7 @@ void Replica::ScheduleTurn() {
 
 void Replica::Turn() {
   if (phase_ != Phase::kRunning) return;
+  observer_.OnActivity(options_.group);
   Touch();
   AskForReads();
   for (int i = 0; i < kReadiesPerTurn && raft_->HasReady(); ++i) {

@@ -98,6 +98,8 @@ class ReplicaObserver {
   virtual void OnRepair(GroupId group, RepairEvent event) {}
   /// At the ready leader of `term`: other followers lag than before.
   virtual void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) {}
+  /// The replica takes a turn, in which its vitals may change. An idle one takes none.
+  virtual void OnActivity(GroupId group) {}
   /// The store failed in a way after which nothing is known: stop the node.
   virtual void OnFatal(GroupId group, const Error& error) = 0;
 };

@@ -29,7 +29,7 @@ enum Kind : uint8_t { kCommands, kMetadata, kRequest, kAnswer, kBootstrap, kPart
 
 /// Every group of metadata has its partition, and the bytes of the metadata give it back.
 void CheckMetadata(const ClusterMetadata& metadata) {
-  for (const auto& [group, where] : metadata.groups) {
+  for (const GroupId group : metadata.StoredGroups()) {
     const server::PartitionInfo* partition = metadata.FindGroup(group);
     CHECK(partition != nullptr);
     CHECK(partition->group == group);
@@ -37,7 +37,7 @@ void CheckMetadata(const ClusterMetadata& metadata) {
   const Bytes bytes = record::EncodeMetadata(metadata);
   const auto back = record::DecodeMetadata(bytes.view());
   CHECK(back.ok());
-  CHECK(back->groups == metadata.groups && back->nodes == metadata.nodes);
+  CHECK(back->StoredGroups() == metadata.StoredGroups() && back->nodes == metadata.nodes);
   CHECK_EQ(back->topics.size(), metadata.topics.size());
   CHECK_EQ(back->trash.size(), metadata.trash.size());
 }

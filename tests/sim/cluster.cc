@@ -157,13 +157,6 @@ std::string Cluster::Describe(GroupId group) {
   return out;
 }
 
-std::vector<GroupId> StoredGroups(const server::ClusterMetadata& metadata) {
-  std::vector<GroupId> groups;
-  for (const auto& [group, place] : metadata.groups) groups.push_back(group);
-  for (const auto& [group, place] : metadata.trash_groups) groups.push_back(group);
-  return groups;
-}
-
 std::string Cluster::WhyNotConverged() {
   for (const GroupId group : checker_.Groups()) {
     const server::ClusterMetadataPtr metadata = Metadata();

@@ -22,9 +22,6 @@
 
 namespace jangada::sim {
 
-/// The groups of all partitions, those in the trash included.
-std::vector<GroupId> StoredGroups(const server::ClusterMetadata& metadata);
-
 class Cluster final : public SimNode::Observer {
  public:
   Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached);

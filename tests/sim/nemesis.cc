@@ -362,7 +362,7 @@ bool Nemesis::MayDamage(NodeId victim) const {
   if (swarm_.nodes < 3 || replacement_.IsUnderWay() || growth_.IsUnderWay()) return false;
   if (!cluster_.checker().CanDoWithout(victim)) return false;
   const server::ClusterMetadataPtr metadata = cluster_.Metadata();
-  for (const GroupId group : StoredGroups(*metadata)) {  // where it is about to be needed
+  for (const GroupId group : metadata->StoredGroups()) {  // where it is about to be needed
     const std::vector<NodeId>& replicas = metadata->FindGroup(group)->replicas;
     const bool wanted = std::find(replicas.begin(), replicas.end(), victim) != replicas.end();
     if (wanted && replicas.size() < 3) return false;

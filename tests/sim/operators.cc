@@ -35,12 +35,14 @@ bool Nemesis::StrikeCluster(const Fault& fault, Random random) {
 
 bool Nemesis::StrikePartition(FaultKind kind, Random random) {
   const server::ClusterMetadataPtr metadata = cluster_.Metadata();
-  std::vector<GroupId> groups;
-  for (const auto& [group, place] : metadata->groups) groups.push_back(group);
+  std::vector<GroupId> groups = metadata->StoredGroups();
+  std::erase_if(groups, [&](GroupId one) {
+    return metadata->FindTopicOfGroup(one)->deleted_at_ms.has_value();
+  });
   if (groups.empty()) return false;
   const GroupId group = OneOf(groups, random);
-  const auto& [topic, number] = metadata->groups.at(group);
-  const server::TopicPartition where{topic, number};
+  const server::TopicPartition where{metadata->FindTopicOfGroup(group)->name,
+                                     metadata->FindGroup(group)->partition};
   const std::optional<NodeId> leader = cluster_.LeaderOf(group);
   const NodeId any = OneOf(cluster_.ids(), random);
   if (kind == FaultKind::kMove) {

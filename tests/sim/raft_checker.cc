@@ -117,10 +117,8 @@ uint64_t StateHash(const server::StateMachine& machine) {
 std::unique_ptr<server::StateMachine> RaftChecker::MakeGhostMachine(GroupId group) {
   if (group == kControllerGroup) return std::make_unique<GhostController>(decided_);
   // Nobody bootstraps a group before the metadata that names it was committed.
-  const auto place = decided_->groups.find(group);
-  const bool is_shard =
-      place != decided_->groups.end() &&
-      decided_->topics.at(place->second.first)->kind == server::TopicKind::kGroups;
+  const auto topic = decided_->FindTopicOfGroup(group);
+  const bool is_shard = topic && topic->kind == server::TopicKind::kGroups;
   if (is_shard) return std::make_unique<GhostCoordinator>(on_group_command_, judge_);
   return std::make_unique<GhostPartition>(max_producers_, reached_);
 }

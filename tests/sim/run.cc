@@ -241,7 +241,7 @@ std::set<NodeId> SimRun::ChooseDead() {
     if (metadata->FindTopic(topic.name) == nullptr) return dead;  // nobody up knows of it yet
   }
   std::vector<std::vector<NodeId>> electorates;
-  for (const GroupId group : StoredGroups(*metadata)) {
+  for (const GroupId group : metadata->StoredGroups()) {
     electorates.push_back(metadata->FindGroup(group)->replicas);
     std::sort(electorates.back().begin(), electorates.back().end());
     if (cluster_.VotersOf(group) != electorates.back()) return dead;  // a change is under way
@@ -275,7 +275,7 @@ bool SimRun::Elect() {
   GroupId waiting;
   const bool all = RunUntil(limit_us, [&] {
     if (!led(waiting = kControllerGroup)) return false;
-    for (const GroupId group : StoredGroups(*cluster_.Metadata())) {
+    for (const GroupId group : cluster_.Metadata()->StoredGroups()) {
       if (!led(waiting = group)) return false;
     }
     return true;

@@ -141,7 +141,7 @@ TEST(ApplyRecord, GroupsAreNumberedOnceAndNeverAgain) {
   ClusterMetadata metadata = MakeCluster({1, 2, 3});
   MustApply(MakeTopic("a", {Nodes({1}), Nodes({2})}), &metadata);
   MustApply(record::DeleteTopic{"a", metadata.FindTopic("a")->id}, &metadata);
-  EXPECT_TRUE(metadata.groups.empty());
+  EXPECT_TRUE(metadata.StoredGroups().empty());
   record::CreateTopic anew = MakeTopic("a", {Nodes({1})});
   anew.id = MakeUuid(77);
   MustApply(anew, &metadata);

@@ -118,7 +118,7 @@ TEST_F(ControllerTest, WhatIsBeingMadeCountsInTheBoundOfPartitionsToo) {
   }
   RunForSeconds(20);
   EXPECT_EQ(refused, 3u);
-  EXPECT_EQ(node(1).metadata->groups.size(), kMaxPartitionsOfCluster);
+  EXPECT_EQ(node(1).metadata->partitions.live, kMaxPartitionsOfCluster);
 }
 
 TEST_F(ControllerTest, AFullClusterTakesNoPartitionsMoreAndGoesOn) {
@@ -133,7 +133,7 @@ TEST_F(ControllerTest, AFullClusterTakesNoPartitionsMoreAndGoesOn) {
     const Result<Uuid> created = CreateTopic(1, wide);
     ASSERT_TRUE(created.ok() || created.error().code == ErrorCode::kTimeout) << created.error();
   }
-  ASSERT_EQ(node(1).metadata->groups.size(), kMaxPartitionsOfCluster);
+  ASSERT_EQ(node(1).metadata->partitions.live, kMaxPartitionsOfCluster);
   const Result<Uuid> late = CreateTopic(2, Topic("late", 1, 1));
   ASSERT_FALSE(late.ok());
   EXPECT_EQ(late.error().code, ErrorCode::kInvalidArgument);

@@ -82,7 +82,7 @@ void ExpectEqualMetadata(const ClusterMetadata& a, const ClusterMetadata& b) {
   EXPECT_EQ(a.feature_level, b.feature_level);
   EXPECT_EQ(a.seed_nodes, b.seed_nodes);
   EXPECT_EQ(a.nodes, b.nodes);
-  EXPECT_EQ(a.groups, b.groups);
+  EXPECT_EQ(a.StoredGroups(), b.StoredGroups());
   EXPECT_EQ(a.deleted_topics, b.deleted_topics);
   EXPECT_EQ(a.next_group, b.next_group);
   EXPECT_EQ(a.next_producer_id, b.next_producer_id);

@@ -40,14 +40,14 @@ TEST_F(TrashTest, ATopicComesBackAsItWasAlsoFromACheckpoint) {
   const ClusterMetadata before = metadata_;
   MustApply(record::TrashTopic{"t", create.id, 7}, &metadata_);
   MustApply(create, &metadata_);  // a late repetition creates nothing
-  EXPECT_TRUE(metadata_.topics.empty() && metadata_.groups.empty());
+  EXPECT_TRUE(metadata_.topics.empty() && metadata_.partitions.live == 0);
   ClusterMetadata back = record::DecodeMetadata(record::EncodeMetadata(metadata_).view()).value();
   EXPECT_EQ(back.trash.at(create.id)->deleted_at_ms, 7);
-  EXPECT_EQ(back.trash_groups, metadata_.trash_groups);
+  EXPECT_EQ(back.StoredGroups(), metadata_.StoredGroups());
   MustApply(record::UndeleteTopic{create.id, "t"}, &back);
   EXPECT_EQ(*back.FindTopic("t"), *before.FindTopic("t"));
-  EXPECT_EQ(back.groups, before.groups);
-  EXPECT_TRUE(back.trash.empty() && back.trash_groups.empty());
+  EXPECT_EQ(back.StoredGroups(), before.StoredGroups());
+  EXPECT_TRUE(back.trash.empty() && back.partitions.in_trash == 0);
 }
 
 TEST_F(TrashTest, OfAPurgeAndAnUndeletionTheFirstWins) {
