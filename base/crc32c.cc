@@ -90,6 +90,23 @@ __attribute__((target("sse4.2"))) uint32_t ExtendByInstruction(uint32_t crc,
 }
 #endif
 
+/// The product of two polynomials modulo kPolynomial. The highest bit is the coefficient of x^0.
+constexpr uint32_t Multiply(uint32_t a, uint32_t b) {
+  uint32_t product = 0;
+  for (; a != 0; a <<= 1) {
+    product ^= (a >> 31) * b;
+    b = (b >> 1) ^ (b & 1) * kPolynomial;
+  }
+  return product;
+}
+
+/// [i] is what 2^i more bytes multiply a CRC by.
+constexpr auto kShifts = [] {
+  std::array<uint32_t, 64> shifts{uint32_t{1} << (31 - 8)};  // x^8
+  for (size_t i = 1; i < shifts.size(); ++i) shifts[i] = Multiply(shifts[i - 1], shifts[i - 1]);
+  return shifts;
+}();
+
 using Extend = uint32_t (*)(uint32_t, std::string_view);
 
 Extend Choose() {
@@ -104,6 +121,13 @@ Extend Choose() {
 uint32_t ExtendCrc32c(uint32_t crc, std::string_view data) {
   static const Extend extend = Choose();
   return ~extend(~crc, data);
+}
+
+uint32_t CombineCrc32c(uint32_t first, uint32_t second, size_t second_bytes) {
+  for (size_t i = 0; second_bytes != 0; ++i, second_bytes >>= 1) {
+    if ((second_bytes & 1) != 0) first = Multiply(kShifts[i], first);
+  }
+  return first ^ second;
 }
 
 }  // namespace jangada

@@ -51,11 +51,17 @@ struct Entry {
   int64_t base_offset = kUnassignedOffset;
   int32_t record_count = 0;
   Bytes payload{};
+  /// Crc32c(payload) where this node knows it without reading the payload again, else 0. It is no
+  /// part of the entry's value and is not sent to other nodes.
+  uint32_t payload_crc = 0;
 
   Position position() const { return {index, term}; }
   /// What the entry counts for in windows and batches, in bytes.
   size_t size() const { return kOverhead + payload.size(); }
-  friend bool operator==(const Entry&, const Entry&) = default;
+  friend bool operator==(const Entry& a, const Entry& b) {
+    return a.position() == b.position() && a.type == b.type && a.base_offset == b.base_offset &&
+           a.record_count == b.record_count && a.payload == b.payload;
+  }
 
   static constexpr size_t kOverhead = 32;
 };

@@ -101,6 +101,14 @@ CacheStats EntryCache::stats() const {
   return stats;
 }
 
+void EntryCache::Release(GroupId group, raft::Index last) {
+  const auto found = runs_.find(group);
+  if (found == runs_.end()) return;
+  Run& run = found->second;
+  for (; !run.empty() && run.front().entry.index <= last; run.pop_front()) Drop(run.front());
+  if (run.empty()) runs_.erase(found);
+}
+
 void EntryCache::Erase(GroupId group) {
   const auto run = runs_.find(group);
   if (run == runs_.end()) return;

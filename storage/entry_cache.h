@@ -35,6 +35,8 @@ class EntryCache {
   std::vector<raft::Entry> FindOffset(GroupId group, int64_t offset, raft::Index last,
                                       size_t max_bytes);
 
+  /// Drops the group's entries up to and including `last`.
+  void Release(GroupId group, raft::Index last);
   void Erase(GroupId group);
 
   size_t bytes() const { return bytes_; }

@@ -41,6 +41,12 @@ struct LogDirView {
   std::vector<Replica> replicas;  // ascending
 };
 
+/// The arguments of one Broker::Fetch.
+struct PartitionFetch {
+  FetchRequest request;
+  Callback<Result<FetchResult>> done;
+};
+
 class GroupBroker;
 
 class Broker {
@@ -53,6 +59,10 @@ class Broker {
   // ---- partitions (only the leader answers) ----
   virtual void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) = 0;
   virtual void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) = 0;
+  /// Fetch for each, with one hand-over to each shard that owns any of the partitions.
+  virtual void FetchAll(std::vector<PartitionFetch> fetches) {
+    for (PartitionFetch& fetch : fetches) Fetch(std::move(fetch.request), std::move(fetch.done));
+  }
   /// Linearizable: confirmed with a quorum. `timestamp_ms` or one of the constants above.
   virtual void ListOffset(TopicPartition where, int64_t timestamp_ms,
                           Callback<Result<ListedOffset>> done) = 0;

@@ -22,6 +22,11 @@ Error NotForClients(const TopicPartition& where) {
           "topic \"" + where.topic + "\" is internal: it has no records to read or write"};
 }
 
+/// Why `host` has no partition for `group`.
+Error NoPartition(ShardReplicas& host, GroupId group, const TopicPartition& where) {
+  return host.FindCoordinator(group) == nullptr ? NotHere(where) : NotForClients(where);
+}
+
 Error NoLeader(const TopicPartition& where) {
   return {ErrorCode::kUnavailable, "partition " + std::to_string(where.partition) + " of topic \"" +
                                        where.topic + "\" has no leader; retry"};
@@ -86,7 +91,7 @@ void LocalBroker::OnPartition(const TopicPartition& where, Callback<Result<T>> d
       [&host, group = *group, where, done = std::move(done), call = std::move(call)]() mutable {
         Partition* partition = host.FindPartition(group);
         if (partition == nullptr) {
-          done(host.FindCoordinator(group) == nullptr ? NotHere(where) : NotForClients(where));
+          done(NoPartition(host, group, where));
           return;
         }
         call(*partition, host.shard(), std::move(done));
@@ -109,6 +114,37 @@ void LocalBroker::Fetch(FetchRequest request, Callback<Result<FetchResult>> done
                                              Callback<Result<FetchResult>> reply) mutable {
                 partition.Read(std::move(request), std::move(reply));
               });
+}
+
+void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
+  struct OfShard {
+    ShardReplicas* host;
+    std::vector<std::pair<GroupId, PartitionFetch>> fetches;
+  };
+  std::vector<OfShard> shards;
+  for (PartitionFetch& fetch : fetches) {
+    const Result<GroupId> group = GroupOf(fetch.request.where);
+    if (!group.ok()) {
+      fetch.done(group.error());
+      continue;
+    }
+    ShardReplicas* const host = &replicas_.HostOf(*group);
+    auto shard = std::ranges::find(shards, host, &OfShard::host);
+    if (shard == shards.end()) shard = shards.insert(shard, OfShard{host, {}});
+    shard->fetches.emplace_back(*group, std::move(fetch));
+  }
+  for (OfShard& shard : shards) {
+    Executor& executor = shard.host->shard();
+    executor.RunOrPost([shard = std::move(shard)]() mutable {
+      for (auto& [group, fetch] : shard.fetches) {
+        if (Partition* partition = shard.host->FindPartition(group)) {
+          partition->Read(std::move(fetch.request), std::move(fetch.done));
+        } else {
+          fetch.done(NoPartition(*shard.host, group, fetch.request.where));
+        }
+      }
+    });
+  }
 }
 
 void LocalBroker::ListOffset(TopicPartition where, int64_t timestamp_ms,

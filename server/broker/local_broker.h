@@ -39,6 +39,7 @@ class LocalBroker final : public Broker {
 
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;
+  void FetchAll(std::vector<PartitionFetch> fetches) override;
   void ListOffset(TopicPartition where, int64_t timestamp_ms,
                   Callback<Result<ListedOffset>> done) override;
   void DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) override;

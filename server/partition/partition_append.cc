@@ -114,6 +114,7 @@ bool Partition::ProposeBatch(const ValidBatch& batch) {
     if (!stamped.ok()) return Refuse(batch, stamped.error());
     payload = Bytes(std::move(*stamped));
   }
+  const uint32_t crc = storage::CrcOfValidBatch(payload.view());
   const uint64_t flight = ++last_flight_;
   if (batch.producer) in_flight_.OnProposed(*batch.producer, flight);
   proposing_ = flight;
@@ -136,7 +137,7 @@ bool Partition::ProposeBatch(const ValidBatch& batch) {
                       Acknowledge(flight, repeatable, proposed.error(), *call);
                     }
                   }),
-                  batch.call->deadline_us());
+                  batch.call->deadline_us(), crc);
   proposing_ = 0;
   if (!refusal_) return true;
   if (batch.producer) in_flight_.OnRefused(*batch.producer);

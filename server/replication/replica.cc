@@ -347,7 +347,7 @@ void Replica::OnPeerUnreachable(NodeId peer) {
 }
 
 void Replica::Append(raft::EntryType type, Bytes payload, int32_t record_count,
-                     Callback<Result<Proposed>> done, int64_t deadline_us) {
+                     Callback<Result<Proposed>> done, int64_t deadline_us, uint32_t payload_crc) {
   CHECK_EQ(record_count > 0, type == raft::EntryType::kRecords);
   if (const Status ready = CheckReadyLeader(); !ready.ok()) return done(ready.error());
   // Followers may commit without this disk, and faster than it writes.
@@ -361,7 +361,8 @@ void Replica::Append(raft::EntryType type, Bytes payload, int32_t record_count,
   const Result<raft::Position> position = raft_->Propose({.type = type,
                                                           .base_offset = base_offset,
                                                           .record_count = record_count,
-                                                          .payload = std::move(payload)});
+                                                          .payload = std::move(payload),
+                                                          .payload_crc = payload_crc});
   ScheduleTurn();
   if (!position.ok()) return done(position.error());
   next_offset_ += record_count;

@@ -129,9 +129,9 @@ class Replica final : private HeartbeatMember {
   /// kRecords: base offset assigned here, in order. `done` runs once: the position after commit
   /// *and* apply; kNotLeader only if it is certainly not in the log; kTimeout or kShuttingDown if
   /// its fate is unknown, at `deadline_us` of the shard's clock (0: none)
-  /// and after options.proposal_timeout_us at the latest.
+  /// and after options.proposal_timeout_us at the latest. `payload_crc`: see raft::Entry.
   void Append(raft::EntryType type, Bytes payload, int32_t record_count,
-              Callback<Result<Proposed>> done, int64_t deadline_us = 0);
+              Callback<Result<Proposed>> done, int64_t deadline_us = 0, uint32_t payload_crc = 0);
   /// The offset after the last record of this log, committed or not.
   int64_t log_end_offset() const;
 

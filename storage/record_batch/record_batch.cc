@@ -174,6 +174,11 @@ std::string ServedHead(std::string_view batch, int64_t base_offset, int32_t lead
   return head;
 }
 
+uint32_t CrcOfValidBatch(std::string_view batch) {
+  return CombineCrc32c(Crc32c(batch.substr(0, kCrcCoversFrom)),
+                       LoadBig<uint32_t>(batch.data() + kCrcAt), batch.size() - kCrcCoversFrom);
+}
+
 Result<std::string> WithAppendTime(std::string_view batch, int64_t now_ms) {
   TRY_ASSIGN(const BatchHeader header, ReadBatchHeader(batch));
   std::string copy(batch);

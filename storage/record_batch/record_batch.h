@@ -90,6 +90,9 @@ std::string WithBatchOffset(std::string_view batch, int64_t base_offset, int32_t
 inline constexpr size_t kServedHeadSize = 16;
 std::string ServedHead(std::string_view batch, int64_t base_offset, int32_t leader_epoch);
 
+/// Crc32c(batch), derived from the CRC in its header. REQUIRES: that one is right.
+uint32_t CrcOfValidBatch(std::string_view batch);
+
 /// The batch with log-append time: attribute bit set, max timestamp = now, CRC made anew. Copies.
 Result<std::string> WithAppendTime(std::string_view batch, int64_t now_ms);
 

@@ -13,6 +13,9 @@ namespace {
 
 /// Taken on the word of a length alone; most frames are smaller.
 constexpr size_t kFirstPiece = 64 << 10;
+/// A connection that has sent a large frame is trusted with up to this much for its next one, so
+/// that a producer's batches are not copied as their buffer grows.
+constexpr size_t kLargestFirstPiece = 1 << 20;
 /// Less space than this is not worth a read of its own.
 constexpr size_t kLeastSpace = 16 << 10;
 
@@ -83,7 +86,7 @@ void FrameCutter::OnHead() {
     return;
   }
   length_ = static_cast<size_t>(length);
-  capacity_ = std::min(length_, kFirstPiece);
+  capacity_ = std::min(length_, std::clamp(2 * previous_length_, kFirstPiece, kLargestFirstPiece));
   buffer_ = std::make_shared_for_overwrite<char[]>(capacity_);
   filled_ = 0;
 }
@@ -100,6 +103,7 @@ void FrameCutter::EndIfWhole() {
   if (filled_ < length_) return;
   const std::string_view view(buffer_.get(), length_);
   whole_.emplace_back(std::shared_ptr<const void>(std::exchange(buffer_, nullptr)), view);
+  previous_length_ = length_;
   head_bytes_ = length_ = capacity_ = filled_ = 0;
 }
 

@@ -1,5 +1,6 @@
 // FrameCutter: cuts the bytes of one connection into frames (a length of four bytes, then as many).
-// Memory is taken as bytes arrive, never as a length claims; each frame is an allocation of its
+// Memory is taken as bytes arrive, never as a length claims (a frame may begin with
+// twice as much as the one before it filled); each frame is an allocation of its
 // own, so that a slice of it that is kept (records in the cache) pins no other. Owned by one
 // thread.
 #pragma once
@@ -50,6 +51,7 @@ class FrameCutter {
   const size_t max_frame_bytes_;
   std::deque<Bytes> whole_;
   std::optional<std::string> failure_;
+  size_t previous_length_ = 0;
   // The frame under way.
   char head_[4] = {};
   size_t head_bytes_ = 0;
