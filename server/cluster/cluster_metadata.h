@@ -50,6 +50,8 @@ struct NodeInfo {
   Endpoint grpc;     // 7092: clients
   Endpoint kafka;    // 9092
   Endpoint http;     // 8092
+  /// The advertised addresses of its Kafka listeners besides `kafka`, by name.
+  std::map<std::string, Endpoint> kafka_listeners = {};
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
 

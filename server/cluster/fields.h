@@ -62,6 +62,11 @@ class Writer {
   template <class T>
   requires HasFields<const T, Writer>
   void operator()(const T& message) { T::Fields(message, *this); }
+  /// A container at the very end of a message, left out when empty: older programs can read the
+  /// message as long as it is.
+  void Trailing(const auto& values) {
+    if (!values.empty()) (*this)(values);
+  }
 };
 
 class Reader {
@@ -106,6 +111,11 @@ class Reader {
   template <class T>
   requires HasFields<T, Reader>
   void operator()(T& message) { T::Fields(message, *this); }
+  void Trailing(auto& values) {
+    if (in_.AtEnd()) return;
+    (*this)(values);
+    if (values.empty()) Fail();
+  }
 
  private:
   /// A count of elements: never more than there are bytes left, since each takes one at least.

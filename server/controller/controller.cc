@@ -85,8 +85,11 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
 
   void InitProducer(Callback<Result<ProducerIdentity>> done);
   void OnBlock(const Answer& answer);
+  auto Registration() const {
+    return request::RegisterNode::For(metadata->feature_level, options.self);
+  }
   void Register();
-  void RegisterIfAddedAnew();
+  void RegisterIfOutdated();
   void NoteVersion();
   bool HoldsNothing() const;
   void EndIfForgotten();
@@ -202,34 +205,35 @@ void Controller::Impl::OnBlock(const Answer& answer) {
 
 /// Until the cluster has it, or refuses it for good: that ends the process.
 void Controller::Impl::Register() {
-  client->Submit(request::RegisterNode{{}, options.self}, kRegisterPatienceUs,
-                 [this](const Answer& answer) {
-                   if (!answer.error) {
-                     registered = true;
-                     current_from = answer.version;
-                     NoteVersion();
-                     log::Info("registered node={} disk={}", options.self.id.value(),
-                               options.self.disk_id.ToString());
-                     return;
-                   }
-                   if (*answer.error == ErrorCode::kPermissionDenied) {
-                     return context.host.OnRefused({*answer.error, answer.message});
-                   }
-                   if (*answer.error == ErrorCode::kShuttingDown) return;
-                   log::Info("still registering node={} reason=\"{}\"", options.self.id.value(),
-                             answer.message);
-                   // Submitted anew from a timer: a fate unknown at the end of patience must not
-                   // recurse.
-                   After(kRegisterAgainUs, [](Impl& self) { self.Register(); });
-                 });
+  client->Submit(Registration(), kRegisterPatienceUs, [this](const Answer& answer) {
+    if (!answer.error) {
+      registered = true;
+      current_from = answer.version;
+      RegisterIfOutdated();
+      NoteVersion();
+      log::Info("registered node={} disk={}", options.self.id.value(),
+                options.self.disk_id.ToString());
+      return;
+    }
+    if (*answer.error == ErrorCode::kPermissionDenied) {
+      return context.host.OnRefused({*answer.error, answer.message});
+    }
+    if (*answer.error == ErrorCode::kShuttingDown) return;
+    log::Info("still registering node={} reason=\"{}\"", options.self.id.value(), answer.message);
+    // Submitted anew from a timer: a fate unknown at the end of patience must not
+    // recurse.
+    After(kRegisterAgainUs, [](Impl& self) { self.Register(); });
+  });
 }
 
 /// A node that was removed, and added again before it noticed and ended, is waited for: nothing is
-/// placed on it until it registers.
-void Controller::Impl::RegisterIfAddedAnew() {
+/// placed on it until it registers. Named Kafka listeners are registered once the level allows it.
+void Controller::Impl::RegisterIfOutdated() {
   if (!registered || metadata->version < current_from) return;
   const NodeInfo* known = metadata->FindNode(options.self.id);
-  if (known == nullptr || !known->disk_id.IsZero()) return;
+  if (known == nullptr) return;
+  const bool same_listeners = known->kafka_listeners == Registration().node.kafka_listeners;
+  if (!known->disk_id.IsZero() && (same_listeners || known->removing)) return;
   registered = false;
   Register();
 }
@@ -257,16 +261,15 @@ bool Controller::Impl::HoldsNothing() const {
 void Controller::Impl::EndIfForgotten() {
   if (asks_forgotten || !HoldsNothing()) return;
   asks_forgotten = true;
-  client->Submit(
-      request::RegisterNode{{}, options.self}, kForgottenPatienceUs, [this](const Answer& answer) {
-        const bool before = std::exchange(forgotten, answer.error == ErrorCode::kPermissionDenied);
-        if (forgotten && before) return EndForgotten();
-        if (forgotten) CheckWaiting();
-        After(forgotten ? kForgottenGraceUs : kAskForgottenUs, [](Impl& self) {
-          self.asks_forgotten = false;
-          self.EndIfForgotten();
-        });
-      });
+  client->Submit(Registration(), kForgottenPatienceUs, [this](const Answer& answer) {
+    const bool before = std::exchange(forgotten, answer.error == ErrorCode::kPermissionDenied);
+    if (forgotten && before) return EndForgotten();
+    if (forgotten) CheckWaiting();
+    After(forgotten ? kForgottenGraceUs : kAskForgottenUs, [](Impl& self) {
+      self.asks_forgotten = false;
+      self.EndIfForgotten();
+    });
+  });
 }
 
 void Controller::Impl::EndForgotten() {
@@ -482,7 +485,7 @@ void Controller::OnMetadata(ClusterMetadataPtr metadata) {
     if (self.stopped) return;
     self.CheckWaiting();
     self.EndIfForgotten();
-    self.RegisterIfAddedAnew();
+    self.RegisterIfOutdated();
   });
   impl_->PostMaintenance();
 }

@@ -63,6 +63,8 @@ void ToProto(const NodeInfo& node, pb::NodeInfo* out) {
   ToProto(node.kafka, out->mutable_kafka());
   ToProto(node.http, out->mutable_http());
   out->set_first_group(node.first_group.value());
+  auto& listeners = *out->mutable_kafka_listeners();
+  for (const auto& [name, at] : node.kafka_listeners) ToProto(at, &listeners[name]);
 }
 
 NodeInfo FromProto(const pb::NodeInfo& in, bool* good) {
@@ -76,6 +78,7 @@ NodeInfo FromProto(const pb::NodeInfo& in, bool* good) {
   node.kafka = FromProto(in.kafka());
   node.http = FromProto(in.http());
   node.first_group = GroupId(in.first_group());
+  for (const auto& [name, at] : in.kafka_listeners()) node.kafka_listeners[name] = FromProto(at);
   return node;
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -83,7 +84,12 @@ struct RegisterNode : Repeatable<true> {
   NodeInfo node;
   static void Fields(auto& m, auto& v) {
     v(m.node.id), v(m.node.disk_id), v(m.node.rack), v(m.node.peer), v(m.node.grpc);
-    v(m.node.kafka), v(m.node.http);
+    v(m.node.kafka), v(m.node.http), v.Trailing(m.node.kafka_listeners);
+  }
+  /// As much of `node` as a cluster of that level can record.
+  static RegisterNode For(uint32_t feature_level, NodeInfo node) {
+    if (feature_level < kSecurityFeatureLevel) node.kafka_listeners.clear();
+    return {{}, std::move(node)};
   }
 };
 

@@ -17,6 +17,8 @@
 
 namespace jangada::server::kafka {
 
+class Connection;
+
 /// What a request came to, for its connection.
 struct Reply {
   std::vector<Bytes> frame;                      // empty: nothing is sent
@@ -38,13 +40,14 @@ struct Incoming {
   std::shared_ptr<const CancellationToken> gone;  // set when the connection is closed
   std::shared_ptr<ProduceOrder> order;            // the connection's; null: none is kept
   Callback<Reply> done;
-  std::string client_address;  // without its port; empty: not known
+  std::shared_ptr<Connection> connection;
 };
 
 template <class Request>
 class Call {
  public:
   using Response = typename Request::Response;
+  using Amendment = Callback<const Request&, Response&>;
 
   Call(Incoming incoming, Request its_request)
       : request(std::move(its_request)),
@@ -56,7 +59,7 @@ class Call {
         gone_(std::move(incoming.gone)),
         order_(std::move(incoming.order)),
         client_id_(std::move(incoming.header.client_id).value_or("")),
-        client_address_(std::move(incoming.client_address)),
+        connection_(std::move(incoming.connection)),
         done_(std::move(incoming.done)) {}
   Call(Call&&) noexcept = default;
   Call& operator=(Call&&) = delete;
@@ -76,24 +79,39 @@ class Call {
   const std::shared_ptr<ProduceOrder>& order() const { return order_; }
   /// What the client calls itself; empty: nothing.
   const std::string& client_id() const { return client_id_; }
-  /// Where it is, as Kafka writes it.
-  std::string client_host() const { return "/" + client_address_; }
+  Connection& connection() const { return *connection_; }
+
+  /// `amend` sees the handler's response before it is encoded; the one added last sees it first.
+  void BeforeAnswer(Amendment amend) { amendments_.push_back(std::move(amend)); }
 
   void Answer(const Response& response, BudgetShare held = {}) {
-    EncodedResponse encoded = EncodeResponse(format_, response);
+    EncodedResponse encoded = Encode(response);
     Finish({.frame = std::move(encoded.frame), .close = {}, .held = std::move(held)},
            encoded.names_error);
   }
   /// `places`: they are kept until the response has left.
   void Answer(const Response& response, std::vector<ProduceOrder::Place> places) {
-    EncodedResponse encoded = EncodeResponse(format_, response);
+    EncodedResponse encoded = Encode(response);
     Finish({.frame = std::move(encoded.frame), .places = std::move(places)}, encoded.names_error);
   }
-  /// For requests that want no response.
-  void AnswerNothing() { Finish({}, false); }
+  /// For requests that want no response, where only closing can report an amendment.
+  void AnswerNothing() {
+    if (!amendments_.empty()) return Close("a request without a response was not authorized");
+    Finish({}, false);
+  }
+  void AnswerAndClose(const Response& response, std::string why) {
+    Finish({.frame = Encode(response).frame, .close = std::move(why)}, true);
+  }
   void Close(std::string why) { Finish({.close = std::move(why)}, true); }
 
  private:
+  EncodedResponse Encode(const Response& response) {
+    if (amendments_.empty()) return EncodeResponse(format_, response);
+    Response amended = response;
+    for (; !amendments_.empty(); amendments_.pop_back()) amendments_.back()(request, amended);
+    return EncodeResponse(format_, amended);
+  }
+
   void Finish(Reply reply, bool in_error) {
     CHECK(done_);
     shared_->meter.Ended(place_, shared_->NowUs() - began_us_, in_error);
@@ -108,7 +126,8 @@ class Call {
   std::shared_ptr<const CancellationToken> gone_;
   std::shared_ptr<ProduceOrder> order_;
   std::string client_id_;
-  std::string client_address_;
+  std::shared_ptr<Connection> connection_;
+  std::vector<Amendment> amendments_;
   Callback<Reply> done_;
 };
 

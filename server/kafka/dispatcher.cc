@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/apis.h"
 
 namespace jangada::server::kafka {
@@ -27,8 +28,9 @@ Reply Unserved(HandlerContext& shared, const RequestHeader& header, const char* 
 }  // namespace
 
 bool Dispatcher::Dispatch(Bytes frame, std::shared_ptr<const CancellationToken> gone,
-                          Callback<Reply> done, std::string client_address,
+                          Callback<Reply> done, std::shared_ptr<Connection> connection,
                           std::shared_ptr<ProduceOrder> order) {
+  if (connection == nullptr) connection = std::make_shared<Connection>();
   const size_t frame_bytes = frame.size();
   Reader reader(std::move(frame));
   RequestHeader header;
@@ -69,7 +71,7 @@ bool Dispatcher::Dispatch(Bytes frame, std::shared_ptr<const CancellationToken> 
                       .gone = std::move(gone),
                       .order = std::move(order),
                       .done = std::move(done),
-                      .client_address = std::move(client_address)});
+                      .connection = std::move(connection)});
   return api->parks;
 }
 

@@ -15,6 +15,10 @@
 #include "server/kafka/sequence_gaps.h"
 #include "server/kafka/topic_ids.h"
 
+namespace jangada::server::security {
+class Security;
+}
+
 namespace jangada::server::kafka {
 
 inline int64_t SteadyNowUs() {
@@ -30,6 +34,8 @@ struct KafkaOptions {
   int32_t default_partitions = 1;
   /// Of topics whose maker names no replication factor. 0: three, or as many as there are nodes.
   int32_t default_replicas = 0;
+  /// Null: there are no users, ACLs or audit log, and no listener has TLS or SASL.
+  security::Security* security = nullptr;
 };
 
 struct HandlerContext {

@@ -20,7 +20,9 @@ struct KafkaRequestStats {
 
 struct KafkaStats {
   std::vector<KafkaRequestStats> requests;  // every key that is served, asked or not
-  uint64_t unserved = 0;  // requests of another key or version, and what was no request
+  uint64_t unserved = 0;   // requests of another key or version, and what was no request
+  uint64_t anonymous = 0;  // requests without a name, where only allow_anonymous admits them
+  uint64_t plaintext = 0;  // requests without TLS on a listener in transition mode
 };
 
 }  // namespace jangada::server

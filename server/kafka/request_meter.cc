@@ -7,7 +7,8 @@ namespace jangada::server::kafka {
 RequestMeter::RequestMeter() : counters_(Apis().size()) {}
 
 KafkaStats RequestMeter::Stats() const {
-  KafkaStats stats{.requests = {}, .unserved = unserved_};
+  KafkaStats stats{
+      .requests = {}, .unserved = unserved_, .anonymous = anonymous_, .plaintext = plaintext_};
   for (size_t place = 0; place < counters_.size(); ++place) {
     stats.requests.push_back({.request = Apis()[place].name,
                               .latency = counters_[place].latency.Snapshot(),

@@ -24,6 +24,8 @@ class RequestMeter {
     if (in_error) counted.errors.fetch_add(1, std::memory_order_relaxed);
   }
   void Unserved() { unserved_.fetch_add(1, std::memory_order_relaxed); }
+  void Anonymous() { anonymous_.fetch_add(1, std::memory_order_relaxed); }
+  void Plaintext() { plaintext_.fetch_add(1, std::memory_order_relaxed); }
 
   KafkaStats Stats() const;
 
@@ -35,6 +37,8 @@ class RequestMeter {
 
   std::vector<Counters> counters_;  // index = place
   std::atomic<uint64_t> unserved_ = 0;
+  std::atomic<uint64_t> anonymous_ = 0;
+  std::atomic<uint64_t> plaintext_ = 0;
 };
 
 }  // namespace jangada::server::kafka

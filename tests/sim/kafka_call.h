@@ -59,8 +59,7 @@ void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
       [frame = EncodeFrame(request, version, client_id), gone](SimNode& node,
                                                                Callback<Result<Bytes>> reply) {
         node.kafka().Dispatch(
-            frame, gone,
-            [reply = std::move(reply)](server::kafka::Reply answer) mutable {
+            frame, gone, [reply = std::move(reply)](server::kafka::Reply answer) mutable {
               if (answer.close) {
                 const bool dropped = *answer.close == "a request was not answered";
                 return reply(
@@ -69,8 +68,7 @@ void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
               std::string bytes;
               for (const Bytes& piece : answer.frame) bytes += piece.view();
               reply(Bytes(std::move(bytes)));
-            },
-            "10.0.0.1");
+            });
       },
       [gone, version, done = std::move(done)](const Result<Bytes>& frame) {
         gone->Cancel();

@@ -206,7 +206,8 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     for (ProduceResponse::Topic& topic : response_.topics) {
       for (ProduceResponse::Partition& partition : topic.partitions) {
         if (partition.error_code != Code::kNotLeaderOrFollower) continue;
-        const auto hint = HintFor(call_.broker(), {topic.name, partition.index});
+        const auto hint =
+            HintFor(call_.broker(), call_.connection(), {topic.name, partition.index});
         if (!hint) continue;
         partition.current_leader = hint->leader;
         AddEndpoint(hint->endpoint, &response_.node_endpoints);

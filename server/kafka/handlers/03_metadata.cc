@@ -75,7 +75,7 @@ MetadataResponse::Topic Find(const MetadataWork& work, const ClusterView& view,
 }
 
 void Answer(MetadataWork& work) {
-  const ClusterView view(work.call.shared());
+  const ClusterView view(work.call);
   const MetadataRequest& request = work.call.request;
   MetadataResponse response;
   for (NodeEndpoint& node : view.Nodes()) {
@@ -107,7 +107,7 @@ std::map<std::string, Code> ToCreate(const Call<MetadataRequest>& call) {
   const MetadataRequest& request = call.request;
   const bool allowed = call.shared().auto_create_topics.load() && request.allow_auto_topic_creation;
   if (!allowed || !request.topics) return names;
-  const ClusterView view(call.shared());
+  const ClusterView view(call);
   for (const MetadataRequest::Topic& asked : *request.topics) {
     if (!asked.name || *asked.name == kGroupsTopic) continue;
     if (view.FindTopic(*asked.name) == nullptr && CheckTopicName(*asked.name).ok()) {

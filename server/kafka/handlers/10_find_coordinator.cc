@@ -72,7 +72,7 @@ void HandleFindCoordinator(Call<FindCoordinatorRequest> call) {
     }
     work->call.broker().groups().FindCoordinator(
         keys[i], [work, left, answer](const FoundCoordinator& found) {
-          NameNode(ClusterView(work->call.shared()), found, answer);
+          NameNode(ClusterView(work->call), found, answer);
           left->Done();
         });
   }

@@ -4,6 +4,7 @@
 // 9 on a static leader that returns is told that what it once assigned stands.
 #include <utility>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
 
@@ -41,7 +42,7 @@ void HandleJoinGroup(Call<JoinGroupRequest> call) {
                  .member_id = std::move(asked.member_id),
                  .instance_id = std::move(asked.group_instance_id),
                  .client_id = call.client_id(),
-                 .client_host = call.client_host(),
+                 .client_host = "/" + call.connection().address(),
                  .session_timeout_ms = asked.session_timeout_ms,
                  .rebalance_timeout_ms = asked.rebalance_timeout_ms < 0
                                              ? asked.session_timeout_ms

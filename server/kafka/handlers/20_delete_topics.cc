@@ -23,7 +23,7 @@ std::vector<DeleteTopicsResponse::Topic> Resolve(const Call<DeleteTopicsRequest>
     for (const std::string& name : call.request.topic_names) topics.push_back({.name = name});
     return topics;
   }
-  const ClusterView view(call.shared());
+  const ClusterView view(call);
   for (const DeleteTopicsRequest::Topic& asked : call.request.topics) {
     DeleteTopicsResponse::Topic& topic = topics.emplace_back();
     topic.name = asked.name;

@@ -93,7 +93,7 @@ std::optional<NodeId> Electable(const Broker& broker, const ClusterView& view,
 void HandleElectLeaders(Call<ElectLeadersRequest> call) {
   auto work = std::make_shared<ElectLeadersWork>(std::move(call));
   Broker& broker = work->call.broker();
-  const ClusterView view(work->call.shared());
+  const ClusterView view(work->call);
   work->response.topics = AskedFor(view, work->call.request);
   int partitions = 0;
   for (const auto& topic : work->response.topics) {

@@ -13,7 +13,7 @@ void HandleDescribeCluster(Call<DescribeClusterRequest> call) {
     response.error_message = "there are no controllers apart from the nodes: ask for brokers";
     return call.Answer(response);
   }
-  const ClusterView view(call.shared());
+  const ClusterView view(call);
   response.cluster_id = view.metadata().cluster_id.ToString();
   response.controller_id = view.ControllerId();
   response.brokers = view.Nodes();

@@ -42,7 +42,7 @@ DescribeTopicPartitionsResponse::Partition Describe(const ClusterView& view, con
 }  // namespace
 
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call) {
-  const ClusterView view(call.shared());
+  const ClusterView view(call);
   const DescribeTopicPartitionsRequest& request = call.request;
   int32_t left = std::clamp(request.response_partition_limit, 1, kMaxPartitionsOnPage);
   DescribeTopicPartitionsResponse response;

@@ -2,24 +2,39 @@
 
 #include <algorithm>
 
+#include "server/kafka/access/connection.h"
+
 namespace jangada::server::kafka {
 namespace {
 
 constexpr int32_t kUsualReplicas = 3;
 
-std::optional<NodeEndpoint> RegisteredEndpoint(const ClusterMetadata& metadata, NodeId id) {
-  const NodeInfo* node = metadata.FindNode(id);
-  if (node == nullptr || node->kafka.port == 0) return std::nullopt;
+/// nullptr: the node has not registered the connection's listener.
+const Endpoint* AddressOf(const NodeInfo* node, const Connection& connection, NodeId self) {
+  if (node == nullptr) return nullptr;
+  const ListenerPolicy& listener = connection.listener();
+  if (listener.name.empty()) return node->kafka.port == 0 ? nullptr : &node->kafka;
+  // Also before it is registered: clients take a list without nodes for a broken answer.
+  if (node->id == self) return &listener.advertised;
+  const auto found = node->kafka_listeners.find(listener.name);
+  return found == node->kafka_listeners.end() ? nullptr : &found->second;
+}
+
+std::optional<NodeEndpoint> RegisteredEndpoint(const NodeInfo* node, const Connection& connection,
+                                               NodeId self) {
+  const Endpoint* at = AddressOf(node, connection, self);
+  if (at == nullptr) return std::nullopt;
   NodeEndpoint endpoint{
-      .node_id = id.value(), .host = node->kafka.host, .port = node->kafka.port, .rack = {}};
+      .node_id = node->id.value(), .host = at->host, .port = at->port, .rack = {}};
   if (!node->rack.empty()) endpoint.rack = node->rack;
   return endpoint;
 }
 
 }  // namespace
 
-ClusterView::ClusterView(HandlerContext& shared)
+ClusterView::ClusterView(HandlerContext& shared, const Connection& connection)
     : broker_(shared.broker),
+      connection_(connection),
       topic_ids_(shared.topic_ids),
       metadata_(shared.broker.metadata()),
       only_live_(shared.broker.LiveController().has_value()) {
@@ -39,21 +54,23 @@ const TopicInfo* ClusterView::FindTopic(const Uuid& id) const {
 }
 
 bool ClusterView::IsReachable(NodeId id) const {
-  const NodeInfo* node = metadata_->FindNode(id);
-  return node != nullptr && node->kafka.port != 0 && live_.contains(id);
+  return AddressOf(metadata_->FindNode(id), connection_, broker_.self()) != nullptr &&
+         live_.contains(id);
 }
 
 std::vector<NodeEndpoint> ClusterView::Nodes() const {
   std::vector<NodeEndpoint> nodes;
   for (const auto& [id, node] : metadata_->nodes) {
     if (only_live_ && !live_.contains(id)) continue;
-    if (auto endpoint = RegisteredEndpoint(*metadata_, id)) nodes.push_back(*std::move(endpoint));
+    auto endpoint = RegisteredEndpoint(&node, connection_, broker_.self());
+    if (endpoint) nodes.push_back(*std::move(endpoint));
   }
   return nodes;
 }
 
 std::optional<NodeEndpoint> ClusterView::EndpointOf(NodeId node) const {
-  return live_.contains(node) ? RegisteredEndpoint(*metadata_, node) : std::nullopt;
+  if (!live_.contains(node)) return std::nullopt;
+  return RegisteredEndpoint(metadata_->FindNode(node), connection_, broker_.self());
 }
 
 int32_t ClusterView::ControllerId() const {
@@ -93,10 +110,12 @@ PartitionLine ClusterView::Describe(const TopicInfo& topic, const PartitionInfo&
   return line;
 }
 
-std::optional<LeaderHint> HintFor(const Broker& broker, const TopicPartition& where) {
+std::optional<LeaderHint> HintFor(const Broker& broker, const Connection& connection,
+                                  const TopicPartition& where) {
   const std::optional<KnownLeader> leader = broker.KnownLeaderOf(where);
   if (!leader || leader->node == broker.self()) return std::nullopt;
-  auto endpoint = RegisteredEndpoint(*broker.metadata(), leader->node);
+  const ClusterMetadataPtr metadata = broker.metadata();
+  auto endpoint = RegisteredEndpoint(metadata->FindNode(leader->node), connection, broker.self());
   if (!endpoint) return std::nullopt;
   return LeaderHint{{leader->node.value(), leader->epoch}, *std::move(endpoint)};
 }

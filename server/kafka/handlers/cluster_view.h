@@ -1,6 +1,7 @@
 // ClusterView: the cluster as Kafka's clients are told it, at one moment: which nodes live, who
 // leads what. Soft state of this node; a client that acts on an old one is told NOT_LEADER and asks
-// again. Built and used on one thread.
+// again. Addresses are those of the listener that was asked; a node without a listener of that name
+// counts as unreachable. Built and used on one thread.
 #pragma once
 
 #include <cstdint>
@@ -11,12 +12,12 @@
 #include <vector>
 
 #include "server/broker/broker.h"
-#include "server/kafka/handler_context.h"
+#include "server/kafka/call.h"
 #include "server/kafka/protocol/messages/common.h"
 
 namespace jangada::server::kafka {
 
-/// What everybody may do, as bits of Kafka's operations: there is no authorization yet.
+/// All operations on a topic and on the cluster, as bits of Kafka's numbers.
 inline constexpr int32_t kTopicOperations = 0b0'1101'1111'1000;  // read, write, create, delete, ...
 inline constexpr int32_t kClusterOperations = 0b1'1111'1010'0000;  // create, alter, describe, ...
 
@@ -34,7 +35,9 @@ struct PartitionLine {
 
 class ClusterView {
  public:
-  explicit ClusterView(HandlerContext& shared);
+  /// REQUIRES: the call outlives the view.
+  template <class Request>
+  explicit ClusterView(const Call<Request>& call) : ClusterView(call.shared(), call.connection()) {}
 
   const ClusterMetadata& metadata() const { return *metadata_; }
   /// nullptr: there is none.
@@ -53,9 +56,11 @@ class ClusterView {
   PartitionLine Describe(const TopicInfo& topic, const PartitionInfo& partition) const;
 
  private:
+  ClusterView(HandlerContext& shared, const Connection& connection);
   bool IsReachable(NodeId node) const;
 
   const Broker& broker_;
+  const Connection& connection_;
   TopicIds& topic_ids_;
   const ClusterMetadataPtr metadata_;
   const bool only_live_;  // are named: this node hears of a controller
@@ -68,7 +73,8 @@ struct LeaderHint {
   LeaderIdAndEpoch leader;
   NodeEndpoint endpoint;
 };
-std::optional<LeaderHint> HintFor(const Broker& broker, const TopicPartition& where);
+std::optional<LeaderHint> HintFor(const Broker& broker, const Connection& connection,
+                                  const TopicPartition& where);
 /// Adds an endpoint unless it is there.
 void AddEndpoint(const NodeEndpoint& endpoint, std::vector<NodeEndpoint>* endpoints);
 

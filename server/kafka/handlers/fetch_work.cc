@@ -43,7 +43,7 @@ void FetchWork::Start() {
 }
 
 void FetchWork::Prepare() {
-  const ClusterView view(call_.shared());
+  const ClusterView view(call_);
   const bool by_id = call_.version() >= kFirstWithIds;
   response_.topics.reserve(call_.request.topics.size());
   for (const FetchRequest::Topic& topic : call_.request.topics) {
@@ -227,7 +227,7 @@ void FetchWork::NameLeaders() {
   for (const Part& part : parts_) {
     FetchResponse::Partition& answer = AnswerOf(part);
     if (answer.error_code != Code::kNotLeaderOrFollower) continue;
-    const auto hint = HintFor(call_.broker(), part.where);
+    const auto hint = HintFor(call_.broker(), call_.connection(), part.where);
     if (!hint) continue;
     answer.current_leader = hint->leader;
     AddEndpoint(hint->endpoint, &response_.node_endpoints);

@@ -16,15 +16,20 @@
 #include "server/kafka/protocol/messages/14_sync_group.h"
 #include "server/kafka/protocol/messages/15_describe_groups.h"
 #include "server/kafka/protocol/messages/16_list_groups.h"
+#include "server/kafka/protocol/messages/17_sasl_handshake.h"
 #include "server/kafka/protocol/messages/18_api_versions.h"
 #include "server/kafka/protocol/messages/19_create_topics.h"
 #include "server/kafka/protocol/messages/20_delete_topics.h"
 #include "server/kafka/protocol/messages/21_delete_records.h"
 #include "server/kafka/protocol/messages/22_init_producer_id.h"
 #include "server/kafka/protocol/messages/23_offset_for_leader_epoch.h"
+#include "server/kafka/protocol/messages/29_describe_acls.h"
+#include "server/kafka/protocol/messages/30_create_acls.h"
+#include "server/kafka/protocol/messages/31_delete_acls.h"
 #include "server/kafka/protocol/messages/32_describe_configs.h"
 #include "server/kafka/protocol/messages/33_alter_configs.h"
 #include "server/kafka/protocol/messages/35_describe_log_dirs.h"
+#include "server/kafka/protocol/messages/36_sasl_authenticate.h"
 #include "server/kafka/protocol/messages/37_create_partitions.h"
 #include "server/kafka/protocol/messages/42_delete_groups.h"
 #include "server/kafka/protocol/messages/43_elect_leaders.h"
@@ -32,6 +37,9 @@
 #include "server/kafka/protocol/messages/45_alter_partition_reassignments.h"
 #include "server/kafka/protocol/messages/46_list_partition_reassignments.h"
 #include "server/kafka/protocol/messages/47_offset_delete.h"
+#include "server/kafka/protocol/messages/48_describe_client_quotas.h"
+#include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
+#include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/60_describe_cluster.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 
@@ -50,15 +58,20 @@ void HandleLeaveGroup(Call<LeaveGroupRequest> call);
 void HandleSyncGroup(Call<SyncGroupRequest> call);
 void HandleDescribeGroups(Call<DescribeGroupsRequest> call);
 void HandleListGroups(Call<ListGroupsRequest> call);
+void HandleSaslHandshake(Call<SaslHandshakeRequest> call);
 void HandleApiVersions(Call<ApiVersionsRequest> call);
 void HandleCreateTopics(Call<CreateTopicsRequest> call);
 void HandleDeleteTopics(Call<DeleteTopicsRequest> call);
 void HandleDeleteRecords(Call<DeleteRecordsRequest> call);
 void HandleInitProducerId(Call<InitProducerIdRequest> call);
 void HandleOffsetForLeaderEpoch(Call<OffsetForLeaderEpochRequest> call);
+void HandleDescribeAcls(Call<DescribeAclsRequest> call);
+void HandleCreateAcls(Call<CreateAclsRequest> call);
+void HandleDeleteAcls(Call<DeleteAclsRequest> call);
 void HandleDescribeConfigs(Call<DescribeConfigsRequest> call);
 void HandleAlterConfigs(Call<AlterConfigsRequest> call);
 void HandleDescribeLogDirs(Call<DescribeLogDirsRequest> call);
+void HandleSaslAuthenticate(Call<SaslAuthenticateRequest> call);
 void HandleCreatePartitions(Call<CreatePartitionsRequest> call);
 void HandleDeleteGroups(Call<DeleteGroupsRequest> call);
 void HandleElectLeaders(Call<ElectLeadersRequest> call);
@@ -66,6 +79,9 @@ void HandleIncrementalAlterConfigs(Call<IncrementalAlterConfigsRequest> call);
 void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> call);
 void HandleListPartitionReassignments(Call<ListPartitionReassignmentsRequest> call);
 void HandleOffsetDelete(Call<OffsetDeleteRequest> call);
+void HandleDescribeClientQuotas(Call<DescribeClientQuotasRequest> call);
+void HandleDescribeUserScramCredentials(Call<DescribeUserScramCredentialsRequest> call);
+void HandleAlterUserScramCredentials(Call<AlterUserScramCredentialsRequest> call);
 void HandleDescribeCluster(Call<DescribeClusterRequest> call);
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call);
 

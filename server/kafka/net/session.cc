@@ -281,7 +281,7 @@ void Session::OnFrame(Bytes frame) {
           if (const auto session = self.lock()) session->OnReply(slot, std::move(reply));
         });
       },
-      address_, order_);
+      connection_, order_);
   Slot& waiting = slots_[slot - first_slot_];
   if (!parks || waiting.reply) return;
   // A large request that is parked must not keep those of other connections from being read.

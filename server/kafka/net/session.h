@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/memory_budget.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/call.h"
 #include "server/kafka/net/frame_cutter.h"
 #include "server/kafka/net/told_refusals.h"
@@ -85,6 +86,7 @@ class Session : public std::enable_shared_from_this<Session> {
   const std::string address_;
   const std::shared_ptr<MemoryBudget> request_bytes_;
   SessionGroup& group_;
+  const std::shared_ptr<Connection> connection_ = std::make_shared<Connection>(address_);
   const std::shared_ptr<CancellationToken> gone_ = std::make_shared<CancellationToken>();
   const std::shared_ptr<ProduceOrder> order_ = std::make_shared<ProduceOrder>(gone_);
 

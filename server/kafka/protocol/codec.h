@@ -18,6 +18,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -177,6 +178,7 @@ class Reader {
   void Read(T& value, bool) {
     value = static_cast<T>(Big<typename internal::WireInt<T>::Type>());
   }
+  void Read(double& value, bool) { value = std::bit_cast<double>(Big<int64_t>()); }
   void Read(Uuid& id, bool) { id = Uuid::FromRaw(Take(16)).value_or(Uuid()); }
   void Read(std::string& text, bool) { ReadSized(text, Length<int16_t>(false).value_or(0)); }
   void Read(Bytes& bytes, bool) { bytes = Slice(Length<int32_t>(false).value_or(0)); }
@@ -320,6 +322,7 @@ class Writer {
     if constexpr (std::is_same_v<T, Code>) wrote_error_ |= value != Code::kNone;
     AppendBig(&out_, static_cast<typename internal::WireInt<T>::Type>(value));
   }
+  void Write(double value, bool) { AppendBig(&out_, std::bit_cast<int64_t>(value)); }
   void Write(const Uuid& id, bool) { out_ += id.Raw(); }
   /// No text is longer than this; a sentence that quotes what was asked may be, and is cut.
   void Write(const std::string& text, bool) {

@@ -20,15 +20,20 @@
 #include "server/kafka/protocol/messages/14_sync_group.h"
 #include "server/kafka/protocol/messages/15_describe_groups.h"
 #include "server/kafka/protocol/messages/16_list_groups.h"
+#include "server/kafka/protocol/messages/17_sasl_handshake.h"
 #include "server/kafka/protocol/messages/18_api_versions.h"
 #include "server/kafka/protocol/messages/19_create_topics.h"
 #include "server/kafka/protocol/messages/20_delete_topics.h"
 #include "server/kafka/protocol/messages/21_delete_records.h"
 #include "server/kafka/protocol/messages/22_init_producer_id.h"
 #include "server/kafka/protocol/messages/23_offset_for_leader_epoch.h"
+#include "server/kafka/protocol/messages/29_describe_acls.h"
+#include "server/kafka/protocol/messages/30_create_acls.h"
+#include "server/kafka/protocol/messages/31_delete_acls.h"
 #include "server/kafka/protocol/messages/32_describe_configs.h"
 #include "server/kafka/protocol/messages/33_alter_configs.h"
 #include "server/kafka/protocol/messages/35_describe_log_dirs.h"
+#include "server/kafka/protocol/messages/36_sasl_authenticate.h"
 #include "server/kafka/protocol/messages/37_create_partitions.h"
 #include "server/kafka/protocol/messages/42_delete_groups.h"
 #include "server/kafka/protocol/messages/43_elect_leaders.h"
@@ -36,6 +41,9 @@
 #include "server/kafka/protocol/messages/45_alter_partition_reassignments.h"
 #include "server/kafka/protocol/messages/46_list_partition_reassignments.h"
 #include "server/kafka/protocol/messages/47_offset_delete.h"
+#include "server/kafka/protocol/messages/48_describe_client_quotas.h"
+#include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
+#include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/60_describe_cluster.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 #include "tests/server/kafka/golden.h"
@@ -86,17 +94,18 @@ std::map<int16_t, Try> AddAll() {
 
 /// Of every key that is served.
 inline const std::map<int16_t, Try>& Tries() {
-  static const std::map<int16_t, Try> tries =
-      AddAll<ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
-             OffsetFetchRequest, FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest,
-             LeaveGroupRequest, SyncGroupRequest, DescribeGroupsRequest, ListGroupsRequest,
-             ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DeleteRecordsRequest,
-             InitProducerIdRequest, OffsetForLeaderEpochRequest, DescribeConfigsRequest,
-             AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest,
-             ElectLeadersRequest, DeleteGroupsRequest, OffsetDeleteRequest,
-             IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
-             ListPartitionReassignmentsRequest, DescribeClusterRequest,
-             DescribeTopicPartitionsRequest>();
+  static const std::map<int16_t, Try> tries = AddAll<
+      ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
+      OffsetFetchRequest, FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest,
+      LeaveGroupRequest, SyncGroupRequest, DescribeGroupsRequest, ListGroupsRequest,
+      ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DeleteRecordsRequest,
+      InitProducerIdRequest, OffsetForLeaderEpochRequest, DescribeConfigsRequest,
+      AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest, ElectLeadersRequest,
+      DeleteGroupsRequest, OffsetDeleteRequest, IncrementalAlterConfigsRequest,
+      AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, DescribeClusterRequest,
+      DescribeTopicPartitionsRequest, SaslHandshakeRequest, DescribeAclsRequest, CreateAclsRequest,
+      DeleteAclsRequest, SaslAuthenticateRequest, DescribeClientQuotasRequest,
+      DescribeUserScramCredentialsRequest, AlterUserScramCredentialsRequest>();
   return tries;
 }
 

@@ -21,6 +21,9 @@ messages=(
   "43 43_elect_leaders 0 2" "44 44_incremental_alter_configs 0 1"
   "45 45_alter_partition_reassignments 0 0" "46 46_list_partition_reassignments 0 0"
   "47 47_offset_delete 0 0" "60 60_describe_cluster 0 1" "75 75_describe_topic_partitions 0 0"
+  "17 17_sasl_handshake 0 1" "36 36_sasl_authenticate 0 2" "48 48_describe_client_quotas 0 1"
+  "29 29_describe_acls 0 3" "30 30_create_acls 0 3" "31 31_delete_acls 0 3"
+  "50 50_describe_user_scram_credentials 0 0" "51 51_alter_user_scram_credentials 0 0"
   "heads heads 0 2"
 )
 releases=(3.9.1 4.1.0)
