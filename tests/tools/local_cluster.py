@@ -171,6 +171,7 @@ class Cluster:
         self.offset = free_offset(nodes) if offset is None else offset
         self.settings = list(settings)
         self.programs = programs
+        self.client_options: list[str] = []  # with which the command line connects
         self.members = {number: Node(number, self.folder / f"node-{number}", shift=number + self.offset)
                         for number in range(1, nodes + 1)}
 
@@ -198,6 +199,9 @@ class Cluster:
 
     # ---- processes ----
 
+    def settings_of(self, number: int) -> list[str]:
+        return self.settings
+
     def start(self, *numbers: int, settings: Sequence[str] = (), programs: pathlib.Path | None = None,
               wait: bool = True) -> None:
         """Starts these nodes, or all, as far as they don't run; with `wait` until every node that runs serves."""
@@ -209,7 +213,7 @@ class Cluster:
                     raise RuntimeError(f"nothing was started: {node.address(listener)}, which node {node.number} "
                                        "needs, is taken by another process, perhaps another cluster")
         for node in chosen:
-            node.start(self.members.values(), [*self.settings, *settings], programs, ENDS_WITH_US)
+            node.start(self.members.values(), [*self.settings_of(node.number), *settings], programs, ENDS_WITH_US)
         if wait:
             for node in self.members.values():
                 if node in chosen or (node.runs() and not node.is_paused()):
@@ -218,7 +222,7 @@ class Cluster:
     def _wait_until_serving(self, node: Node, programs: pathlib.Path) -> None:
         """Until it answers clients, knows the controller, and hears every other node that runs."""
         def serves() -> bool:
-            done = subprocess.run([programs / "jangada", "-b", node.address(), "cluster", "status", "--timeout", "2"],
+            done = subprocess.run([*self.command(node.number, programs), "cluster", "status", "--timeout", "2"],
                                   capture_output=True, text=True, timeout=60, check=False)
             if not node.runs():
                 raise RuntimeError(f"node {node.number} ended while starting: {node.last_lines(5)}")
@@ -288,22 +292,26 @@ class Cluster:
 
     # ---- what the cluster says ----
 
+    def command(self, node: int | None = None, programs: pathlib.Path = BIN) -> list[str]:
+        """The words with which a command to one node, or to any, begins."""
+        return [str(programs / "jangada"), "-b", self.address(node) if node else self.addresses(), *self.client_options]
+
     def run(self, *words: str, node: int | None = None, check: bool = True, timeout: float = 60) -> str:
         """A command of the command line; its output."""
-        result = subprocess.run([BIN / "jangada", "-b", self.address(node) if node else self.addresses(), *words],
+        result = subprocess.run([*self.command(node), *words],
                                 capture_output=True, text=True, timeout=timeout, check=False)
         if check and result.returncode != 0:
             raise RuntimeError(f"jangada {' '.join(words)}: {result.stderr.strip()}")
         return result.stdout
 
+    def page(self, node: int, path: str) -> str:
+        with urllib.request.urlopen(f"http://{self.address(node, 'http')}{path}", timeout=10) as page:
+            return str(page.read().decode())
+
     def metric(self, name: str) -> float:
         """The sum over all nodes and labels of what they count under `name`."""
-        total = 0.0
-        for node in self.members.values():
-            with urllib.request.urlopen(f"http://{node.address('http')}/metrics", timeout=10) as page:
-                total += sum(float(line.rpartition(" ")[2]) for line in page.read().decode().splitlines()
-                             if re.match(rf"{name}[ {{]", line))
-        return total
+        lines = [line for node in self.members for line in self.page(node, "/metrics").splitlines()]
+        return sum(float(line.rpartition(" ")[2]) for line in lines if re.match(rf"{name}[ {{]", line))
 
     def leaders(self, topic: str) -> dict[int, int]:
         """{partition: node}; a partition without a leader is absent."""
@@ -332,7 +340,7 @@ class Cluster:
         folder.mkdir(parents=True, exist_ok=True)
         for partition in range(partitions):
             with open(folder / f"{partition}.txt", "wb") as out:
-                subprocess.run([BIN / "jangada", "-b", self.address(node) if node else self.addresses(),
+                subprocess.run([*self.command(node),
                                 "consume", topic, "--partition", str(partition), "--from", "beginning",
                                 "--format", r"%o\t%k\t%v\n", "--timeout", "60"],
                                stdout=out, check=True, timeout=600)
