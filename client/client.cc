@@ -161,7 +161,7 @@ Result<T> AskOnce(Core& core, const std::string& address, int64_t timeout_ms, Ca
 
 }  // namespace
 
-Client::Client(ClientOptions options) : core_(std::make_unique<Core>(std::move(options))) {}
+Client::Client(std::unique_ptr<Core> core) : core_(std::move(core)) {}
 
 Client::~Client() = default;
 
@@ -173,7 +173,7 @@ Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
     TRY(CheckAddress(address));
   }
   TRY(Check(options));
-  return std::unique_ptr<Client>(new Client(std::move(options)));
+  return std::unique_ptr<Client>(new Client(std::make_unique<Core>(std::move(options))));
 }
 
 Result<std::vector<OffsetAnswer>> Client::ListOffsets(std::vector<OffsetQuery> queries,

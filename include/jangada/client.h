@@ -119,7 +119,7 @@ class Client {
   Core& core() { return *core_; }
 
  private:
-  explicit Client(ClientOptions options);
+  explicit Client(std::unique_ptr<Core> core);
   Result<std::string> AwaitTopic(const std::string& name, int64_t timeout_ms);
   template <class T, class Call>
   Result<T> AskNode(int32_t node, int64_t timeout_ms, Call call);

@@ -52,6 +52,7 @@ struct TopicView {
   int32_t replication_factor = 0;
   std::vector<Partition> partitions;           // index = partition
   std::map<std::string, std::string> configs;  // only what was set
+  bool configs_hidden = false;                 // `configs` is left empty: an ACL is missing
 };
 
 struct TopicsView {

@@ -64,6 +64,7 @@ struct NodeStats {
   double oldest_produce_seconds = 0;  // of Kafka's clients, that no answer has left for
   HttpServer::Stats http;
   bool per_partition = false;  // replicas.partitions was asked for
+  bool names_groups = true;    // series for each consumer group
 };
 
 }  // namespace jangada::server
