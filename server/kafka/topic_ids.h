@@ -1,5 +1,5 @@
 // TopicIds: finds topics by their ids; the cluster's metadata knows them by name. Each index
-// belongs to one version of the metadata and is made at the first question after a change. Any
+// belongs to one version of the topics and is made at the first question after a change. Any
 // thread.
 #pragma once
 
@@ -21,7 +21,9 @@ class TopicIds {
 
   std::shared_ptr<const Index> IndexOf(const ClusterMetadataPtr& metadata) {
     const std::lock_guard lock(mutex_);
-    if (newest_ != nullptr && newest_->metadata == metadata) return newest_;
+    if (newest_ != nullptr && newest_->metadata->topics.IsSameVersion(metadata->topics)) {
+      return newest_;
+    }
     auto index = std::make_shared<Index>(Index{.metadata = metadata, .topics = {}});
     for (const auto& [name, topic] : metadata->topics) index->topics[topic->id] = topic.get();
     return newest_ = std::move(index);
