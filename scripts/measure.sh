@@ -9,6 +9,8 @@
 #   scripts/measure.sh rolling [--from FOLDER]     each partition's longest pause in a rolling restart under full load,
 #                                                  or an upgrade from older programs, beside planned moves of its leader
 #   scripts/measure.sh idle                        CPU and memory per node with 100 and 1,000 partitions
+#   scripts/measure.sh partitions [--per-topic N]  creation, idle, memory, rolling restart and failover with 10,000
+#                                                  partitions against 1,000; exits with 1 if one grows too fast
 #   scripts/measure.sh bench                       MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
@@ -24,7 +26,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  soak | failover | steadiness | rolling | idle | bench | burden | cold-start | build) ;;
+  soak | failover | steadiness | rolling | idle | partitions | bench | burden | cold-start | build) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
