@@ -13,7 +13,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -23,6 +22,7 @@
 
 #include "base/bytes.h"
 #include "base/callback.h"
+#include "base/compact_queue.h"
 #include "base/result.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/fetch_waiters.h"
@@ -227,7 +227,7 @@ class Partition final : public ReplicatedLog {
   UnknownProducers unknown_producers_;
 
   // Batches that wait to be proposed, in the order in which they came.
-  std::deque<ValidBatch> waiting_;
+  CompactQueue<ValidBatch> waiting_;
   size_t waiting_bytes_ = 0;
   Executor::TimerId waiting_timer_ = 0;  // set while any waits
   bool resume_scheduled_ = false;

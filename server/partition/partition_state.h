@@ -5,13 +5,13 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string_view>
 #include <variant>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/compact_queue.h"
 #include "base/result.h"
 #include "raft/types.h"
 #include "server/partition/producers.h"
@@ -106,7 +106,7 @@ class PartitionState {
   // 2. Terms and offsets ascend; at most one begins at or below log_start_offset_.
   std::vector<EpochStart> epochs_;
   // 3. Offsets ascend, timestamps descend.
-  std::deque<TimePeak> peaks_;
+  CompactQueue<TimePeak> peaks_;
   Producers producers_;
 };
 

@@ -37,7 +37,7 @@ void Partition::LookAgain() {
   waiting_timer_ = 0;
   // Whoever was late is answered, and in nobody's way. Nor does a refusal wait for others: its
   // client must hear of it with that of the batch before.
-  std::erase_if(waiting_, [this](const ValidBatch& batch) {
+  waiting_.erase_if([this](const ValidBatch& batch) {
     const bool abandoned = batch.abandoned != nullptr && batch.abandoned->cancelled();
     if (abandoned && !batch.producer) batch.call->Answer(Overtaken());
     if (batch.call->answered()) waiting_bytes_ -= batch.bytes.size();

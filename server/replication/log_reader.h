@@ -4,10 +4,10 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <vector>
 
 #include "base/callback.h"
+#include "base/compact_queue.h"
 #include "base/executor.h"
 #include "raft/types.h"
 #include "storage/log_store.h"
@@ -60,7 +60,7 @@ class LogReader {
   storage::EntryCache& cache_;
 
   // 1. Consecutive indices; numbers never go back along it.
-  std::deque<Writing> writing_;
+  CompactQueue<Writing> writing_;
 };
 
 }  // namespace jangada::server

@@ -70,7 +70,7 @@ void PendingProposals::Hasten(int64_t deadline_us) {
 void PendingProposals::OnTime(int64_t now_us) {
   if (pending_.empty() || now_us < earliest_deadline_us_) return;
   std::vector<Pending> overdue;
-  std::deque<Pending> in_time;
+  CompactQueue<Pending> in_time;
   for (Pending& pending : pending_) {
     if (pending.deadline_us <= now_us) {
       overdue.push_back(std::move(pending));
@@ -93,7 +93,7 @@ std::optional<int64_t> PendingProposals::next_deadline_us() const {
 }
 
 void PendingProposals::FailAll(const Error& error) {
-  std::deque<Pending> all = std::move(pending_);
+  CompactQueue<Pending> all = std::move(pending_);
   pending_.clear();
   for (Pending& pending : all) pending.done(error);
 }

@@ -5,10 +5,10 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 
 #include "base/callback.h"
+#include "base/compact_queue.h"
 #include "base/result.h"
 #include "raft/types.h"
 
@@ -57,7 +57,7 @@ class PendingProposals {
   Pending TakeFront();
 
   // 1. Terms never go back, and within a term indices grow: one term's proposals follow each other.
-  std::deque<Pending> pending_;
+  CompactQueue<Pending> pending_;
   // 2. No deadline of pending_ is earlier.
   int64_t earliest_deadline_us_ = 0;
 };

@@ -39,7 +39,7 @@ void WriteQueue::Reset() {
 }
 
 /// In a later turn: a callback may own the last hold on the replica, and with it this queue.
-void WriteQueue::Forget(std::deque<Item> items) {
+void WriteQueue::Forget(CompactQueue<Item> items) {
   for (const Item& item : items) backlog_.Take(item.bytes);
   executor_.Post([items = std::move(items)] {});
 }
@@ -84,9 +84,9 @@ void WriteQueue::Merge(Item* first, Item second) {
 void WriteQueue::Submit() {
   if (in_flight_ || failed_ || queue_.empty()) return;
   while (queue_.size() > 1 && MayMerge(queue_[0], queue_[1])) {
-    Item second = std::move(queue_[1]);
-    queue_.erase(queue_.begin() + 1);
-    Merge(&queue_[0], std::move(second));
+    Merge(&queue_[0], std::move(queue_[1]));
+    queue_[1] = std::move(queue_[0]);
+    queue_.pop_front();
   }
   in_flight_ = true;
   store_.Persist(queue_.front().write, executor_,
@@ -101,7 +101,7 @@ void WriteQueue::OnDone(const Status& status) {
                                         status.error().code == ErrorCode::kDataCorrupt);
   if (refused) {
     // Only an erasure builds on nothing that went before.
-    std::deque<Item> dropped;
+    CompactQueue<Item> dropped;
     while (!queue_.empty() && !queue_.front().write.erase) {
       dropped.push_back(std::move(queue_.front()));
       queue_.pop_front();

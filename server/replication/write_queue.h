@@ -4,11 +4,11 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <vector>
 
 #include "base/callback.h"
+#include "base/compact_queue.h"
 #include "base/executor.h"
 #include "storage/log_store.h"
 
@@ -59,7 +59,7 @@ class WriteQueue {
 
   static bool MayMerge(const Item& first, const Item& second);
   static void Merge(Item* first, Item second);
-  void Forget(std::deque<Item> items);
+  void Forget(CompactQueue<Item> items);
   void Submit();
   void OnDone(const Status& status);
   void RunIfIdle();
@@ -73,7 +73,7 @@ class WriteQueue {
 
   // 1. The front of queue_ is what is in flight.
   // 2. failed_ implies that nothing is in flight.
-  std::deque<Item> queue_;
+  CompactQueue<Item> queue_;
   bool in_flight_ = false;
   bool failed_ = false;
   std::vector<Callback<>> when_idle_;
