@@ -59,8 +59,12 @@ void Raft::CampaignWithin(Ticks ticks) {
   election_deadline_ = std::min(election_deadline_, now_ + random_.Between(0, ticks));
 }
 
+bool Raft::IsElectionDue() const {
+  return now_ >= election_deadline_ && leading() == nullptr && MayCampaign();
+}
+
 void Raft::TickElection() {
-  if (!MayCampaign() || now_ < election_deadline_) return;
+  if (!IsElectionDue()) return;
   if (IsDiskStalled(options_.election_ticks)) {
     ResetElectionTimer();  // its vote could not become durable, and as a leader it would step down
   } else {

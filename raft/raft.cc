@@ -92,12 +92,12 @@ Raft::Raft(const Options& options, Restored restored, Ticks now)
 
 // ---- time ----
 
-void Raft::Tick(Ticks now) {
+void Raft::Tick(Ticks now, bool may_campaign) {
   const Ticks passed = now > now_ ? now - now_ : 0;
   now_ += passed;
   if (leading() != nullptr) {
     TickLeader(passed);
-  } else {
+  } else if (may_campaign) {
     TickElection();
   }
   CheckInvariants();

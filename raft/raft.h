@@ -107,7 +107,9 @@ class Raft {
 
   // ---- time ----
   /// Moves the core's clock to `now` (monotone; ticks may be skipped) and does what is due.
-  void Tick(Ticks now);
+  /// Without `may_campaign` an election that is due waits for a later Tick.
+  void Tick(Ticks now, bool may_campaign = true);
+  bool IsElectionDue() const;
   /// The tick at which something is next due, or kNever. Tick need not be called before it.
   Ticks NextDue() const;
 
@@ -136,6 +138,9 @@ class Raft {
   /// leader for those of every peer, with nothing to send. While the shell sees them come it need
   /// not call Tick, whatever NextDue says; when they stop it says when they came last, and ticks.
   bool WaitsForSignsOnly() const;
+  /// The same of a leader with a quorum, apart from peers that are not recently active. All that
+  /// Tick would do is send heartbeats to those, so the shell may call it less often.
+  bool WaitsForSignsAndAbsentPeers() const;
 
   // ---- requests; refused with kNotLeader, kUnavailable (transfer under way) or kThrottled (window
   // full) ----

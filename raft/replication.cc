@@ -95,6 +95,17 @@ bool Raft::WaitsForSignsOnly() const {
                       [this](const auto& entry) { return NeedsHeartbeat(entry.second); });
 }
 
+bool Raft::WaitsForSignsAndAbsentPeers() const {
+  const LeaderState* leader = leading();
+  if (leader == nullptr || leader->transfer || log_.OldestPersist()) return false;
+  const auto can_wait = [this](const auto& entry) {
+    const PeerState& peer = entry.second;
+    const bool absent = Since(peer.progress.heard_at()) >= options_.election_ticks;
+    return absent ? !peer.removed_by.has_value() : !NeedsHeartbeat(peer);
+  };
+  return std::ranges::all_of(leader->peers, can_wait) && HeardQuorum();
+}
+
 void Raft::HeardFollower(NodeId node, Ticks at) {
   PeerState* peer = PeerOf(node);
   if (peer == nullptr) return;

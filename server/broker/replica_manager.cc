@@ -49,7 +49,8 @@ ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState>
       .batched_heartbeats = {.self = config.self(),
                              .shards = static_cast<uint32_t>(shards),
                              .interval_us = config.raft.heartbeat_ms * 1000},
-      .date = &context_.date};
+      .date = &context_.date,
+      .max_elections = context_.base.replica.max_elections};
   for (size_t i = 0; i < shards; ++i) {
     options.batched_heartbeats.shard = static_cast<uint32_t>(i);
     hosts_.push_back(std::make_unique<ShardReplicas>(options, *context_.shards[i], context_.store,

@@ -9,6 +9,9 @@
 namespace jangada::server {
 namespace {
 
+/// Enough to share frames and syncs, and few enough to end well within an election timeout.
+constexpr size_t kMaxElections = 128;
+
 /// `replica` is null if it does not run.
 ReplicaTally TallyOf(const ReplicatedLog* replica) {
   if (replica == nullptr) return {.expected = 1, .missing = 1};
@@ -43,7 +46,10 @@ ShardReplicas::ShardReplicas(const Options& options, Executor& shard, storage::L
       observer_(observer),
       cache_(options.cache_bytes),
       backlog_(options.max_backlog_bytes),
-      batched_heartbeats_(options.batched_heartbeats, shard_, transport) {}
+      batched_heartbeats_(options.batched_heartbeats, shard_, transport),
+      elections_(options.max_elections.value_or(kMaxElections), shard_, [this](GroupId group) {
+        if (ReplicatedLog* replicated = Find(group)) replicated->replica().OnTurnToCampaign();
+      }) {}
 
 ReplicaContext ShardReplicas::context() {
   return {.executor = shard_,
@@ -52,7 +58,8 @@ ReplicaContext ShardReplicas::context() {
           .transport = transport_,
           .backlog = backlog_,
           .batched_heartbeats = &batched_heartbeats_,
-          .date = options_.date};
+          .date = options_.date,
+          .elections = &elections_};
 }
 
 void ShardReplicas::StartPartition(const PartitionOptions& options,
@@ -123,6 +130,7 @@ void ShardReplicas::ErasePartition(GroupId group) {
   auto replicated = std::shared_ptr<ReplicatedLog>(std::move(found->second.replicated));
   replay_bytes_ -= found->second.replay_bytes;
   in_sync_with_.reset();
+  elections_.OnRoleChange(group, raft::Role::kFollower, false);
   logs_.erase(found);
   counters_of_erased_.Add(replicated->counters());
   if (replicated->replica().status().repairing) OnRepair(group, RepairEvent::kDropped);
@@ -237,22 +245,40 @@ bool ShardReplicas::IsRepairing() const {
 }
 
 size_t ShardReplicas::HandOver(bool try_now, const std::vector<NodeId>& unfit) {
+  if (try_now) handovers_ = {.unfit = unfit};
   size_t led = 0;
   for (const auto& [group, slot] : logs_) {
-    if (!slot.replicated->replica().IsReadyLeader()) continue;
-    const raft::RaftStatus status = slot.replicated->replica().status();
-    const std::optional<NodeId> to =
-        Successor(status, unfit, options_.batched_heartbeats.shard + led);
-    if (!to) continue;  // alone, or the others are gone: nobody could take over
+    const Replica& replica = slot.replicated->replica();
+    // Alone, or the others are gone: nobody could take over.
+    if (!replica.IsReadyLeader() || !Successor(replica.status(), unfit)) continue;
     ++led;
-    // Refused (another transfer is under way): the next round tries again.
-    if (try_now) (void)slot.replicated->TransferLeadership(*to);
+    if (try_now) handovers_.waiting.push_back(group);
   }
+  HandOverNext();
   return led;
+}
+
+/// A partition takes no records while it is handed over, so it waits for its turn before that.
+void ShardReplicas::HandOverNext() {
+  while (!handovers_.waiting.empty() && handovers_.under_way.size() < elections_.limit()) {
+    const GroupId group = handovers_.waiting.front();
+    handovers_.waiting.pop_front();
+    ReplicatedLog* const replicated = Find(group);
+    if (replicated == nullptr) continue;
+    const std::optional<NodeId> to =
+        Successor(replicated->replica().status(), handovers_.unfit,
+                  options_.batched_heartbeats.shard + handovers_.begun++);
+    // Refused (another transfer is under way): the next round tries again.
+    if (to && replicated->TransferLeadership(*to).ok()) handovers_.under_way.insert(group);
+  }
 }
 
 void ShardReplicas::OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) {
   OnActivity(group);  // a replica that is paused takes no turn
+  elections_.OnRoleChange(group, change.role, ready);
+  if (change.leader && handovers_.under_way.erase(group) > 0 && !handovers_.waiting.empty()) {
+    shard_.Post([this] { HandOverNext(); });
+  }
   observer_.OnLeadership(group, change, ready);
 }
 

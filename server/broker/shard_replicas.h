@@ -16,6 +16,7 @@
 #include "server/broker/replica_totals.h"
 #include "server/partition/partition.h"
 #include "server/replication/batched_heartbeats.h"
+#include "server/replication/election_queue.h"
 #include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
 
@@ -56,6 +57,8 @@ class ShardReplicas final : public ReplicaObserver {
     int64_t checkpoint_check_us = 1'000'000;
     BatchedHeartbeats::Options batched_heartbeats;
     const ClusterClock* date = nullptr;  // the node's; see ReplicaContext
+    /// Elections at a time, and handovers of a drain; nullopt: the default.
+    std::optional<size_t> max_elections = {};
   };
 
   /// All outlive the host. `shard` flushes the transport at the end of its turns, and runs no more
@@ -99,7 +102,8 @@ class ShardReplicas final : public ReplicaObserver {
   /// Whether a replica here is still being repaired after damage.
   bool IsRepairing() const;
   size_t replica_count() const { return logs_.size(); }
-  /// How many groups that have a Successor are led here. With `try_now` each is handed to it.
+  /// How many groups that have a Successor are led here. With `try_now` each is handed to it,
+  /// max_elections at a time.
   size_t HandOver(bool try_now, const std::vector<NodeId>& unfit);
 
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
@@ -117,9 +121,18 @@ class ShardReplicas final : public ReplicaObserver {
     size_t replay_bytes = 0;  // its part of replay_bytes_
   };
 
+  /// What is left to do of the last HandOver.
+  struct Handovers {
+    std::vector<NodeId> unfit;
+    CompactQueue<GroupId> waiting;
+    std::set<GroupId> under_way;
+    size_t begun = 0;
+  };
+
   bool MayStart(GroupId group, std::function<void()> later);
   void Start(GroupId group, Slot slot, const storage::GroupState& state,
              const raft::Membership& bootstrap);
+  void HandOverNext();
   void CheckActive();
   void BoundReplay();
 
@@ -134,6 +147,8 @@ class ShardReplicas final : public ReplicaObserver {
   storage::EntryCache cache_;
   WriteBacklog backlog_;
   BatchedHeartbeats batched_heartbeats_;
+  ElectionQueue elections_;
+  Handovers handovers_;
   std::set<GroupId> active_;  // since the last CheckActive
   std::map<GroupId, Slot> logs_;
   size_t replay_bytes_ = 0;          // of all replicas, as each was last checked

@@ -1,6 +1,6 @@
 #include "server/cluster/partition_leaders.h"
 
-#include <set>
+#include <algorithm>
 #include <utility>
 
 #include "server/cluster/cluster_metadata.h"
@@ -15,10 +15,11 @@ void PartitionLeaders::Learn(const LeaderHint& hint) {
 void PartitionLeaders::Learn(const NodeStatus& status) {
   const std::lock_guard lock(mutex_);
   if (status.full) {
-    std::set<GroupId> led;
-    for (const LeaderHint& hint : status.leaders) led.insert(hint.group);
+    std::vector<GroupId> led;
+    for (const LeaderHint& hint : status.leaders) led.push_back(hint.group);
+    std::ranges::sort(led);
     for (auto& [group, line] : lines_) {
-      if (line.leader == status.from && !led.contains(group)) {
+      if (line.leader == status.from && !std::ranges::binary_search(led, group)) {
         SetLocked(&line, {std::nullopt, line.term});
       }
     }

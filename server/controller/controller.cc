@@ -59,8 +59,6 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   Executor::TimerId wait_timer = 0;
   Executor::TimerId maintenance_timer = 0;
   bool maintenance_posted = false;
-  std::optional<NodeId> hint;                               // who was said to lead
-  size_t turns = 0;                                         // of asking around
   std::list<Callback<Result<ProducerIdentity>>> producers;  // waiting for a block of ids
   int64_t next_producer_id = 0;
   int64_t producer_ids_end = 0;
@@ -79,6 +77,9 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   void SubmitAndShow(request::Request request, int64_t timeout_us, std::function<bool()> shows,
                      const char* unfinished, Callback<Status> done);
   void WaitFor(Waiting wait);
+  bool Shows(const Waiting& wait) const {
+    return metadata->version >= wait.version && (!wait.shows || wait.shows());
+  }
   void CheckWaiting();
   bool HasLeaders(const TopicInfo& topic) const;
   bool ShowsTopic(const std::string& name, const Uuid& id) const;
@@ -140,14 +141,15 @@ void Controller::Impl::SubmitAndShow(request::Request request, int64_t timeout_u
 }
 
 void Controller::Impl::WaitFor(Waiting wait) {
+  if (Shows(wait)) return wait.done(true);
   waiting.push_back(std::move(wait));
-  CheckWaiting();
+  if (wait_timer == 0) CheckWaiting();
 }
 
 void Controller::Impl::CheckWaiting() {
   std::list<std::pair<Callback<bool>, bool>> finished;  // called when the list is no longer walked
   for (auto it = waiting.begin(); it != waiting.end();) {
-    const bool shown = metadata->version >= it->version && (!it->shows || it->shows());
+    const bool shown = Shows(*it);
     if (shown || Now() >= it->deadline_us) {
       finished.emplace_back(std::move(it->done), shown);
       it = waiting.erase(it);
@@ -165,10 +167,8 @@ void Controller::Impl::CheckWaiting() {
 }
 
 bool Controller::Impl::HasLeaders(const TopicInfo& topic) const {
-  return std::all_of(topic.partitions.begin(), topic.partitions.end(),
-                     [this](const PartitionInfo& partition) {
-                       return context.host.HasReadyLeader(partition.group);
-                     });
+  return std::all_of(topic.partitions.rbegin(), topic.partitions.rend(),  // the last are led last
+                     [this](const auto& one) { return context.host.HasReadyLeader(one.group); });
 }
 
 /// All its partitions have leaders; or the topic is gone again, so that waiting is useless.
@@ -480,9 +480,9 @@ void Controller::OnMetadata(ClusterMetadataPtr metadata) {
   impl_->client->SetNodes(*metadata);
   impl_->context.host.OnMetadata(std::move(metadata));
   impl_->NoteVersion();
-  // After Apply: what waits may ask for more.
-  impl_->Post([](Impl& self) {
-    if (self.stopped) return;
+  // After Apply: what waits may ask for more. Once for all the records of a turn.
+  impl_->Post([version = impl_->metadata->version](Impl& self) {
+    if (self.stopped || self.metadata->version != version) return;
     self.CheckWaiting();
     self.EndIfForgotten();
     self.RegisterIfOutdated();

@@ -13,6 +13,10 @@ constexpr int64_t kRetryUs = 50'000;
 /// Of one attempt of a request that may be repeated: the node asked may hang.
 constexpr int64_t kAttemptUs = 2'000'000;
 
+bool IsCreation(const Request& request) {
+  return std::holds_alternative<request::CreateTopic>(request);
+}
+
 /// No effect, and another try may succeed.
 bool IsSurelyNotDone(ErrorCode code) {
   return code == ErrorCode::kNotLeader || code == ErrorCode::kUnavailable ||
@@ -70,8 +74,21 @@ void ControllerClient::Submit(Request request, int64_t timeout_us, Callback<Answ
   asked->deadline_timer = executor_.After(timeout_us, [weak = weak_from_this(), asked] {
     if (auto self = weak.lock()) self->OnDeadline(asked);
   });
-  pending_.push_back(asked);
+  asked->queued = IsCreation(asked->request);
+  std::list<PendingPtr>& list = asked->queued ? queued_ : pending_;
+  asked->place = list.insert(list.end(), asked);
+  if (asked->queued) return StartQueued();
   Try(asked);
+}
+
+void ControllerClient::StartQueued() {
+  while (!queued_.empty() && creations_ < kMaxCreationsUnderWay) {
+    const PendingPtr asked = queued_.front();
+    pending_.splice(pending_.end(), queued_, asked->place);
+    asked->queued = false;
+    ++creations_;
+    Try(asked);
+  }
 }
 
 void ControllerClient::Try(const PendingPtr& asked) {
@@ -149,6 +166,13 @@ void ControllerClient::OnAnswer(const PendingPtr& asked, Answer answer) {
 }
 
 void ControllerClient::OnDeadline(const PendingPtr& asked) {
+  if (asked->queued) {
+    return Finish(
+        asked,
+        request::Refusal(
+            {ErrorCode::kUnavailable,
+             "other topics are still waiting to be created: nothing was changed, try again"}));
+  }
   if (asked->under_way) {
     return Finish(asked, request::Refusal({ErrorCode::kTimeout,
                                            "the controller did not answer in time: the change may "
@@ -166,7 +190,15 @@ void ControllerClient::OnDeadline(const PendingPtr& asked) {
 
 void ControllerClient::Finish(const PendingPtr& asked, Answer answer) {
   if (!asked->done) return;
-  pending_.remove(asked);
+  (asked->queued ? queued_ : pending_).erase(asked->place);
+  if (!asked->queued && IsCreation(asked->request)) {
+    --creations_;
+    if (!queued_.empty()) {
+      executor_.Post([weak = weak_from_this()] {
+        if (auto self = weak.lock()) self->StartQueued();
+      });
+    }
+  }
   executor_.Cancel(asked->deadline_timer);
   Callback<Answer> done = std::exchange(asked->done, nullptr);
   done(std::move(answer));
@@ -174,7 +206,9 @@ void ControllerClient::Finish(const PendingPtr& asked, Answer answer) {
 
 void ControllerClient::Stop() {
   if (std::exchange(stopped_, true)) return;
-  for (const PendingPtr& asked : std::list<PendingPtr>(pending_)) {
+  std::list<PendingPtr> all = pending_;
+  all.insert(all.end(), queued_.begin(), queued_.end());
+  for (const PendingPtr& asked : all) {
     Finish(asked, request::Refusal({ErrorCode::kShuttingDown,
                                     "this node is being stopped: what it was "
                                     "asked may have been done"}));

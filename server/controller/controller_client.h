@@ -38,6 +38,9 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   void Submit(request::Request request, int64_t timeout_us, Callback<request::Answer> done);
   void Stop();
 
+  /// Further topics wait here: thousands in one request would outlast an attempt and be sent again.
+  static constexpr size_t kMaxCreationsUnderWay = 64;
+
  private:
   struct Pending {
     request::Request request;
@@ -47,9 +50,12 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
     bool under_way = false;             // somebody may be acting on it
     bool unknown_before = false;        // the fate of an earlier attempt is unknown
     std::optional<Error> last_refusal;  // why it is not done yet
+    bool queued = false;
+    std::list<std::shared_ptr<Pending>>::iterator place;  // in queued_, or else in pending_
   };
   using PendingPtr = std::shared_ptr<Pending>;
 
+  void StartQueued();
   void Try(const PendingPtr& asked);
   void Ask(const PendingPtr& asked, NodeId whom);
   void TryLater(const PendingPtr& asked);
@@ -69,6 +75,8 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
 
   // Owned by the executor.
   std::list<PendingPtr> pending_;
+  std::list<PendingPtr> queued_;  // creations that were not tried yet
+  size_t creations_ = 0;          // in pending_
   std::vector<NodeId> peers_;
   std::optional<NodeId> hint_;  // who was said to lead
   size_t turns_ = 0;            // of asking around

@@ -26,6 +26,11 @@ constexpr int64_t kHadRoomUs = 60'000'000;
 constexpr int64_t kReturnLagUs = 20'000;
 constexpr int64_t kReturnLagStepUs = 5'000;
 
+/// A round grows with the node's replicas, so that thousands of leaderships are back in seconds.
+constexpr size_t kReplicasPerTransfer = 64;
+constexpr size_t kMostTransfersPerRound = 256;
+constexpr size_t kReplicasPerStep = 16;
+
 /// "Does the committed membership of this group exclude me?"
 struct ExcludedQuestion {
   GroupId group;
@@ -249,10 +254,11 @@ void Reconciler::Impl::SortLed(GroupId group) {
 
 // ---- groups led here ----
 
-/// Up to steps_per_round of `groups`, which take turns: `last` is the one asked last.
+/// Some of `groups`, which take turns: `last` is the one asked last.
 void Reconciler::Impl::AskInTurns(const std::set<GroupId>& groups, GroupId* last,
                                   OnStatus on_status) {
-  size_t left = std::min(options.steps_per_round, groups.size());
+  const size_t most = std::max(options.steps_per_round, running.size() / kReplicasPerStep);
+  size_t left = std::min(most, groups.size());
   auto it = groups.upper_bound(*last);
   for (; left > 0; --left, ++it) {
     if (it == groups.end()) it = groups.begin();
@@ -293,10 +299,13 @@ void Reconciler::Impl::OnSettled(GroupId group, const PartitionInfo& partition) 
 }
 
 void Reconciler::Impl::ReturnLeaderships() {
+  const size_t most =
+      std::max(options.transfers_per_round,
+               std::min(running.size() / kReplicasPerTransfer, kMostTransfersPerRound));
   size_t started = 0;
   auto next = to_return.upper_bound(last_returned);
   for (size_t left = to_return.size(); left > 0; --left, ++next) {
-    if (started == options.transfers_per_round) return;
+    if (started == most) return;
     if (next == to_return.end()) next = to_return.begin();
     const GroupId group = *next;
     const PartitionInfo* partition = metadata->FindGroup(group);

@@ -70,8 +70,8 @@ class Reconciler {
     NodeId self;
     int64_t round_us = 250'000;             // between two looks at unsettled groups
     int64_t preferred_live_us = 3'000'000;  // a preferred leader must have been back for this long
-    size_t transfers_per_round = 4;         // leaderships handed back at most
-    size_t steps_per_round = 64;            // groups asked for their status at most
+    size_t transfers_per_round = 4;         // leaderships handed back; more on a large node
+    size_t steps_per_round = 64;            // groups asked for their status; likewise
   };
   struct Context {  // all outlive the reconciler
     Executor& executor;

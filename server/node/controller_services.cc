@@ -7,8 +7,7 @@
 namespace jangada::server {
 namespace {
 
-/// With thousands of partitions each record takes a millisecond to apply, and a node that starts
-/// applies all since the last checkpoint before it serves.
+/// A node that starts applies all records since the last checkpoint before it serves.
 constexpr size_t kCheckpointBytes = 256 << 10;
 
 Controller::Options FrontOptions(const NodeInfo& self, const NodeIdentity& identity,

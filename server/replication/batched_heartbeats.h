@@ -90,6 +90,7 @@ class BatchedHeartbeats {
                                             raft::Index commit) const;
   /// Grows with each batched heartbeat that came in: while it stands still, both answers above do.
   uint64_t heard() const { return heard_; }
+  size_t member_count() const { return members_.size(); }
   /// By which this shard's replicas judge who is silent.
   const ListeningClock& clock() const { return clock_; }
 

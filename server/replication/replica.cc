@@ -8,11 +8,10 @@
 namespace jangada::server {
 namespace {
 
-constexpr raft::Ticks kCoarseTicks = 10;      // the grid of far deadlines
-constexpr int kReadiesPerTurn = 8;            // then other replicas of the shard have their turn
-constexpr int64_t kTrimTurns = 64;            // of groups that trim after their start
-constexpr int64_t kDeadlineGridUs = 10'000;   // of proposals
-constexpr int64_t kCampaignEveryUs = 50'000;  // see kCampaignTries
+constexpr raft::Ticks kCoarseTicks = 10;     // the grid of far deadlines
+constexpr int kReadiesPerTurn = 8;           // then other replicas of the shard have their turn
+constexpr int64_t kTrimTurns = 64;           // of groups that trim after their start
+constexpr int64_t kDeadlineGridUs = 10'000;  // of proposals
 
 Error ShuttingDown() {
   return {ErrorCode::kShuttingDown, "this node is shutting down; try another one"};
@@ -196,6 +195,7 @@ void Replica::ArmTimer() {
   std::optional<int64_t> due_us = proposals_.next_deadline_us();
   if (phase_ == Phase::kRunning) {
     resting_ = MayRest();
+    slow_heartbeat_ = resting_ ? std::nullopt : NextSlowHeartbeat();
     WatchLag();
     if (const auto core_us = CoreDueUs()) due_us = due_us ? std::min(*due_us, *core_us) : *core_us;
   }
@@ -208,8 +208,8 @@ void Replica::ArmTimer() {
 
 /// When the core wants to be called, by the shard's clock; nullopt: a message will tell.
 std::optional<int64_t> Replica::CoreDueUs() const {
-  raft::Ticks due = raft_->NextDue();
-  if (due == raft::kNever || resting_) return std::nullopt;
+  raft::Ticks due = slow_heartbeat_.value_or(raft_->NextDue());
+  if (due == raft::kNever || resting_ || WaitsToCampaign()) return std::nullopt;
   // Thousands of followers wait for leaders that live: far deadlines fire early, on a grid that
   // they share, and by then have mostly moved. A real one is then waited for to the tick.
   if (due > NowTicks() + kCoarseTicks) due -= due % kCoarseTicks;
@@ -240,17 +240,6 @@ void Replica::AskForReads() {
   } else {
     reads_.Refused(id.error());
   }
-}
-
-void Replica::CampaignUntilLed(int tries) {
-  if (phase_ != Phase::kRunning || raft_->leader().has_value() || tries == 0) return;
-  Touch();
-  raft_->Campaign();
-  ScheduleTurn();
-  campaign_timer_ = context_.executor.After(kCampaignEveryUs, InSession([this, tries] {
-                                              campaign_timer_ = 0;
-                                              CampaignUntilLed(tries - 1);
-                                            }));
 }
 
 // ---- who may serve ----
@@ -335,12 +324,19 @@ void Replica::Step(raft::Message message) {
   Touch();
   raft_->Step(std::move(message));
   // Answers to an idle leader's heartbeats change nothing: no turn for the thousands of them.
-  if (raft_->IsLeader() && !raft_->HasReady() && !resting_) return;
+  if (raft_->IsLeader() && !raft_->HasReady() && !resting_ && !slow_heartbeat_) return;
   ScheduleTurn();
 }
 
 void Replica::OnPeerUnreachable(NodeId peer) {
   if (phase_ != Phase::kRunning) return;
+  // Each failed dial says so again, to thousands of groups that have nothing to do about it.
+  if (const auto leader = raft_->leader(); leader && leader != peer && !raft_->IsLeader()) return;
+  if (slow_heartbeat_ && raft_->IsLeader()) {
+    raft_->OnUnreachable(peer);
+    if (!raft_->WaitsForSignsAndAbsentPeers()) ScheduleTurn();
+    return;
+  }
   Touch();
   raft_->OnUnreachable(peer);
   ScheduleTurn();
@@ -397,13 +393,6 @@ Status Replica::TransferLeadership(NodeId to) {
   const Status status = raft_->TransferLeadership(to);
   ScheduleTurn();
   return status;
-}
-
-void Replica::Campaign() {
-  if (phase_ != Phase::kRunning) return;
-  Touch();
-  raft_->Campaign();
-  ScheduleTurn();
 }
 
 void Replica::ReadBarrier(Callback<Status> done) {

@@ -5,7 +5,8 @@
 //
 // Its functions stand in replica.cc (life, turns, requests), replica_ready.cc (carrying out a
 // Ready), replica_heartbeats.cc (signs of life in bulk), replica_checkpoint.cc (checkpoints, trims,
-// snapshots, damage) and replica_recovery.cc (going on without a majority).
+// snapshots, damage), replica_campaign.cc (starting elections) and replica_recovery.cc (going on
+// without a majority).
 #pragma once
 
 #include <cstdint>
@@ -40,7 +41,7 @@ namespace jangada::server {
 
 class WriteBacklog;
 
-class BatchedHeartbeats;
+class ElectionQueue;
 
 struct ReplicaOptions {
   GroupId group;
@@ -53,6 +54,8 @@ struct ReplicaOptions {
   /// The log start offset moved: what lies below it is dropped from the disk, but no more often
   /// than this.
   int64_t trim_interval_us = 10'000'000;
+  /// For tests, in place of the node's own: the limit of its shard's ElectionQueue.
+  std::optional<size_t> max_elections = {};
 };
 
 /// What a replica needs of its surroundings; all outlive it.
@@ -65,6 +68,7 @@ struct ReplicaContext {
   BatchedHeartbeats* batched_heartbeats =
       nullptr;  // the shard's; without them every group sends its own heartbeats
   const ClusterClock* date = nullptr;  // the node's; without it the shard's own clock is believed
+  ElectionQueue* elections = nullptr;  // the shard's; without it no campaign waits
 
   /// Whether what is old may be deleted now: never by a clock that most nodes contradict.
   bool MayDeleteByAge() const { return date == nullptr || date->IsAgreed(executor); }
@@ -140,6 +144,8 @@ class Replica final : private HeartbeatMember {
   /// For `lease_us`, and while it leads, this replica copies its log to each learner no faster.
   void LimitCopyRate(int64_t bytes_per_second, int64_t lease_us);
   void Campaign();
+  /// From the shard's ElectionQueue.
+  void OnTurnToCampaign();
   /// Overrules the group: from now on this replica is its only voter, whoever voted before, and all
   /// that its log holds is committed. Only an operator can know that the others never come back.
   /// `done` once that is durable; ordered again it changes nothing. kFailedPrecondition: this
@@ -216,9 +222,14 @@ class Replica final : private HeartbeatMember {
   void OnTimer();
   void LookAround();
   void AskForReads();
-  void CampaignUntilLed(int tries);
   Status CheckRunning() const;
   Error NotLeader() const;
+
+  // ---- starting elections: replica_campaign.cc ----
+  /// False: it is in line now.
+  bool AskToCampaign();
+  bool WaitsToCampaign() const;
+  void CampaignUntilLed(int tries);
 
   // ---- carrying out a Ready: replica_ready.cc ----
   void CarryOut(raft::Ready ready);
@@ -248,6 +259,7 @@ class Replica final : private HeartbeatMember {
   void HearDisk();
   void HearHeartbeats() const override;
   bool MayRest() const;
+  std::optional<raft::Ticks> NextSlowHeartbeat() const;
   void WatchLag();
   void OnHeartbeatChange() override;
   void NoteHeartbeatState();
@@ -345,6 +357,7 @@ class Replica final : private HeartbeatMember {
   mutable uint64_t heard_batched_heartbeats_ =
       0;                  // BatchedHeartbeats::heard() when the core was last told of them
   bool resting_ = false;  // no timer for the core: the batched heartbeats speak for the group
+  std::optional<raft::Ticks> slow_heartbeat_;  // it would rest but for absent peers
 
   // Of its followers, while it is the ready leader.
   LagWatch lag_;
@@ -356,6 +369,7 @@ class Replica final : private HeartbeatMember {
   int64_t timer_at_us_ = 0;
   Executor::TimerId trim_timer_ = 0;
   Executor::TimerId campaign_timer_ = 0;
+  int campaign_tries_ = 0;  // left to CampaignUntilLed, while it waits in line
   std::shared_ptr<bool> session_ = std::make_shared<bool>(true);
 };
 

@@ -4,9 +4,17 @@
 // which knows what it is worth (raft.h, "signs of life").
 #include <algorithm>
 
+#include "base/random.h"
+#include "server/replication/election_queue.h"
 #include "server/replication/replica.h"
 
 namespace jangada::server {
+namespace {
+
+/// An absent peer gets at least every so many of a leader's heartbeats.
+constexpr raft::Ticks kMaxHeartbeatStride = 30;
+
+}  // namespace
 
 // ---- time, and what may have been heard by now ----
 
@@ -20,7 +28,9 @@ raft::Ticks Replica::NowTicks() const {
 void Replica::Touch() {
   HearHeartbeats();
   HearDisk();
-  raft_->Tick(NowTicks());
+  const raft::Ticks now = NowTicks();
+  raft_->Tick(now, /*may_campaign=*/false);
+  if (raft_->IsElectionDue() && AskToCampaign()) raft_->Tick(now);
 }
 
 /// Where a write waits for long the disk is busy, or hangs: the store knows which.
@@ -75,6 +85,30 @@ bool Replica::MayRest() const {
   });
 }
 
+/// While a node is down no group with a replica there can rest. So that thousands of heartbeats for
+/// it neither occupy the shard nor flood it when it returns, idle leaders take turns. A voter that
+/// returns need not wait for that: its pre-vote wakes the leader. nullopt: the usual pace.
+std::optional<raft::Ticks> Replica::NextSlowHeartbeat() const {
+  const BatchedHeartbeats* batched = context_.batched_heartbeats;
+  if (batched == nullptr || context_.elections == nullptr || options_.group == kControllerGroup) {
+    return std::nullopt;
+  }
+  const raft::Ticks stride = std::min<raft::Ticks>(
+      batched->member_count() / context_.elections->limit(), kMaxHeartbeatStride);
+  if (stride < 2 || !raft_->WaitsForSignsAndAbsentPeers()) return std::nullopt;
+  bool fresh = true;  // then it is woken when an active peer falls silent
+  raft_->VisitPeers([&](const raft::PeerStatus& peer) {
+    if (!peer.recently_active) return;
+    const auto sign =
+        batched->FromFollower(options_.group, peer.node, raft_->term(), raft_->commit());
+    fresh = fresh && sign && sign->fresh;
+  });
+  if (!fresh) return std::nullopt;
+  const raft::Ticks beat = NowTicks() / options_.raft.heartbeat_ticks;
+  const raft::Ticks phase = Random(options_.group.value()).Below(stride);
+  return (beat + stride - (beat + phase) % stride) * options_.raft.heartbeat_ticks;
+}
+
 /// A leader that does not rest has its heartbeats to look at; one that rests has heard from every
 /// follower that it holds everything.
 void Replica::WatchLag() {
@@ -91,7 +125,7 @@ void Replica::WatchLag() {
 }
 
 void Replica::OnHeartbeatChange() {
-  if (!resting_ || phase_ != Phase::kRunning) return;
+  if ((!resting_ && !slow_heartbeat_) || phase_ != Phase::kRunning) return;
   resting_ = false;
   LookAround();
 }

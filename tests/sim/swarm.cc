@@ -274,6 +274,8 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   // Deleted topics are erased at once, or while faults strike, or stay to the end of the run.
   const uint64_t trash = later.Below(3);
   if (trash < 2) swarm.config.trash.retention_ms = trash == 0 ? 0 : LogUniform(later, 500, 8'000);
+  // A few groups then wait in line and slow their heartbeats as thousands do on a real node.
+  if (later.Chance(1, 3)) swarm.base.replica.max_elections = 1 + later.Below(2);
   ChooseGroups(Random(seed * 0x9e3779b97f4a7c15 + 0x67726f757073), faults, &swarm);
   return swarm;
 }
