@@ -139,7 +139,14 @@ void Metadata::Adopt(Topic* topic, const TopicsView& view) {
   topic->id = view.topics.front().id;
   topic->as_of_us = topic->asked_at_us;
   topic->leaders.clear();
+  topic->last_named.resize(view.topics.front().partitions.size());
   for (const TopicView::Partition& partition : view.topics.front().partitions) {
+    // A node that stops hands its partitions over one after the other. The last of them must not
+    // pay with a long backoff for the questions about the first.
+    int32_t& named = topic->last_named[topic->leaders.size()];
+    if (partition.leader != 0 && std::exchange(named, partition.leader) != partition.leader) {
+      topic->backoff_us = 0;
+    }
     const auto leader = addresses.find(partition.leader);
     topic->leaders.push_back(leader == addresses.end() ? std::string() : leader->second);
   }

@@ -37,7 +37,7 @@ class Metadata {
   std::string TroubleOf(const std::string& topic) const;
 
   /// Asks for news of the topic: at once the first time, then ever less often while they are wanted
-  /// again.
+  /// again and no answer names a new leader.
   void Want(const std::string& topic);
 
   /// While anybody follows a topic it is asked about now and then without a reason, so that new
@@ -59,6 +59,7 @@ class Metadata {
  private:
   struct Topic {
     std::vector<std::string> leaders;  // by partition
+    std::vector<int32_t> last_named;   // by partition: the leader that an answer named last
     std::string id;
     bool known = false;
     int64_t unknown_since_us = 0;

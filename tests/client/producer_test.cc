@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "base/random.h"
+#include "client/core.h"
 #include "tests/client/client_fixture.h"
 
 namespace jangada::client {
@@ -65,6 +66,22 @@ TEST_F(ClientTest, LeadersThatMoveAllTheTimeAreFollowed) {
   mover.join();
   ASSERT_TRUE(flushed);
   ExpectEachOnceInOrder(deliveries, "t", 3, kCount);
+}
+
+TEST_F(ClientTest, AnAnswerThatNamesANewLeaderEndsTheBackoffOfMetadata) {
+  CreateTopic("t", 3, NodeId(1));
+  options_.retry_backoff_ms = options_.max_retry_backoff_ms = 60'000;
+  client_ = *Client::Make(options_);
+  Core& core = client_->core();
+  for (int32_t partition = 0; partition < 3; ++partition) {
+    SetLeader(At("t", partition), NodeId(2));
+    core.loop.RunAndWait([&] { core.metadata.Want("t"); });
+    ASSERT_TRUE(Eventually([&] {
+      std::string leader;
+      core.loop.RunAndWait([&] { leader = core.metadata.LeaderOf({"t", partition}); });
+      return leader == options_.bootstrap[1];
+    }));
+  }
 }
 
 TEST_F(ClientTest, TroublesThatPassAreWaitedOut) {
