@@ -24,7 +24,7 @@ jangada_library(jangada_cli
   SOURCES cli/arguments.cc cli/base64.cc cli/bench.cc cli/bench_consume.cc cli/bench_options.cc cli/bench_produce.cc
     cli/balance_command.cc cli/balance_plan.cc cli/maintenance_json.cc cli/moves.cc
     cli/cluster_commands.cc cli/cluster_status.cc cli/command.cc cli/command_line.cc cli/completion.cc cli/consume_command.cc cli/context.cc
-    cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc cli/listener_probe.cc
+    cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/catch_up_watch.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc cli/listener_probe.cc
     cli/node_commands.cc cli/offsets_command.cc cli/output.cc cli/partition_commands.cc cli/partition_table.cc cli/produce_command.cc
     cli/producing.cc cli/profile.cc cli/profile_commands.cc cli/recover_act.cc cli/recover_command.cc cli/recover_file.cc cli/recover_plan.cc
     cli/config_commands.cc cli/json_records.cc cli/record_source.cc cli/trash_commands.cc

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/cli/catch_up_watch.h"
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
 #include "client/cli/health.h"
@@ -33,7 +34,8 @@ struct WaitOptions {
 /// One look. An error that may pass is something that is missing, too; `before` is what was missing
 /// at the last look, which counts on where this one had no time to look.
 Result<std::vector<std::string>> Look(const Context& context, const WaitOptions& options,
-                                      int64_t timeout_ms, const std::vector<std::string>& before) {
+                                      int64_t timeout_ms, const std::vector<std::string>& before,
+                                      CatchUpWatch& watch) {
   const auto judge = [&](const Error& error) -> Result<std::vector<std::string>> {
     const bool stays =
         error.code == ErrorCode::kInvalidArgument || error.code == ErrorCode::kUnsupportedVersion;
@@ -45,7 +47,10 @@ Result<std::vector<std::string>> Look(const Context& context, const WaitOptions&
   if (!cluster.ok()) return judge(cluster.error());
   const auto states = context.client.DescribePartitions(options.topics, timeout_ms);
   if (!states.ok()) return judge(states.error());
-  return WhatIsMissing(*cluster, *states, options.caught_up);
+  std::vector<std::string> missing = WhatIsMissing(*cluster, *states, options.caught_up);
+  if (missing.empty() && options.caught_up) return watch.Look(*states);
+  watch = {};
+  return missing;
 }
 
 /// The first node that does not answer when it is asked directly, as something that is missing.
@@ -95,11 +100,12 @@ Status Wait(const Context& context, const WaitOptions& options) {
   const int64_t give_up_us = started_us + PatienceMs(context) * 1000;
   const StopSignal stop;
   Progress progress(context.output);
+  CatchUpWatch watch;
   std::vector<std::string> missing;
   int64_t ready_since_us = started_us;  // as the cluster reports it
   for (;;) {
     const int64_t left_ms = std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kLookTimeoutMs);
-    TRY_ASSIGN(missing, Look(context, options, left_ms, missing));
+    TRY_ASSIGN(missing, Look(context, options, left_ms, missing, watch));
     if (!missing.empty()) {
       ready_since_us = NowUs();
     } else if (options.caught_up && NowUs() - ready_since_us < kLivenessUs) {
