@@ -21,7 +21,7 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(yaml-cpp REQUIRED)
 jangada_library(jangada_cli
-  SOURCES cli/arguments.cc cli/base64.cc cli/bench.cc cli/bench_consume.cc cli/bench_options.cc cli/bench_produce.cc
+  SOURCES cli/arguments.cc cli/bench.cc cli/bench_consume.cc cli/bench_options.cc cli/bench_produce.cc
     cli/balance_command.cc cli/balance_plan.cc cli/maintenance_json.cc cli/moves.cc
     cli/cluster_commands.cc cli/cluster_status.cc cli/command.cc cli/command_line.cc cli/completion.cc cli/consume_command.cc cli/context.cc
     cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/catch_up_watch.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc cli/listener_probe.cc

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/utf8.h"
-#include "client/cli/base64.h"
 #include "client/cli/group_names.h"
 #include "client/cli/values.h"
 #include "client/grpc_cluster_config.h"

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/base64.h"
 #include "base/cut_text.h"
 #include "base/utf8.h"
-#include "client/cli/base64.h"
 #include "client/cli/suggest.h"
 #include "client/cli/values.h"
 

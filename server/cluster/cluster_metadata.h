@@ -18,6 +18,10 @@
 
 namespace jangada::server {
 
+namespace security {
+struct SecurityState;
+}
+
 struct Endpoint {
   std::string host;  // without the brackets of an IPv6 address
   uint16_t port = 0;
@@ -150,6 +154,8 @@ struct ClusterMetadata {
   int64_t next_producer_id = 1;
   /// Options that `jangada config set` gave to all nodes (server/config/dynamic_config.h).
   std::map<std::string, std::string> cluster_configs;
+  /// Users and ACLs; nullptr until the first is created. It holds secrets.
+  std::shared_ptr<const security::SecurityState> security;
   /// Deleted topics that can still be undeleted, by id (server/controller/trash.h). Their replicas
   /// keep running, but they are not in `topics`, so clients do not see them.
   PersistentMap<Uuid, std::shared_ptr<const TopicInfo>> trash;

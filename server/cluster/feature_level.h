@@ -58,6 +58,9 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.RemoveNode.purge", .level = 3},
     {.field = "jangada.v1.controller.Image.trash", .level = 3},
     {.field = "jangada.v1.controller.NodeInfo.kafka_listeners", .level = 4},
+    {.field = "jangada.v1.controller.Command.alter_user", .level = 4},
+    {.field = "jangada.v1.controller.Command.alter_acls", .level = 4},
+    {.field = "jangada.v1.controller.Image.security", .level = 4},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -35,8 +35,9 @@ jangada_library(jangada_controller
     controller_client.cc
     records_envelope.cc
     requests.cc
+    security_records.cc
     topic_requests.cc
     trash.cc
     upgrade.cc
-  PUBLIC jangada_base jangada_cluster
+  PUBLIC jangada_base jangada_cluster jangada_security_state
   PRIVATE jangada_controller_records jangada_log)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/controller/upgrade.h"
+#include "server/security/security_state.h"
 
 namespace jangada::server {
 namespace {
@@ -374,6 +375,24 @@ Result<int64_t> Apply(const record::AllotProducerIds& command, ClusterMetadata* 
 Result<int64_t> Apply(const record::AlterClusterConfigs& command, ClusterMetadata* metadata) {
   ApplyChanges(command.changes, &metadata->cluster_configs);
   return 0;
+}
+
+Result<int64_t> SetSecurity(Result<security::SecurityState> state, ClusterMetadata* metadata) {
+  if (metadata->feature_level < kSecurityFeatureLevel) {
+    return NeedsFeatureLevel(kSecurityFeatureLevel, metadata->feature_level);
+  }
+  if (!state.ok()) return state.error();
+  metadata->security = std::make_shared<const security::SecurityState>(*std::move(state));
+  return 0;
+}
+
+Result<int64_t> Apply(const record::AlterUser& command, ClusterMetadata* metadata) {
+  return SetSecurity(OrEmpty(metadata->security).WithUser(command.change, command.token_key),
+                     metadata);
+}
+
+Result<int64_t> Apply(const record::AlterAcls& command, ClusterMetadata* metadata) {
+  return SetSecurity(OrEmpty(metadata->security).WithAcls(command.add, command.remove), metadata);
 }
 
 Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {

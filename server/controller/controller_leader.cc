@@ -140,11 +140,26 @@ Result<record::Body> ControllerLeader::Plan(const request::RemoveNode& request) 
   return record::Body(record::RemoveNode{request.node, std::move(purge)});
 }
 
-Result<record::Body> ControllerLeader::Plan(const request::AlterClusterConfigs& request) const {
-  if (metadata().feature_level < kClusterConfigFeatureLevel && state_->upgrade_under_way) {
+Status ControllerLeader::CheckNotFinalizing(uint32_t needed_level) const {
+  if (metadata().feature_level < needed_level && state_->upgrade_under_way) {
     return Error{ErrorCode::kUnavailable, "an upgrade is just being finalized; retry"};
   }
+  return {};
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::AlterClusterConfigs& request) const {
+  TRY(CheckNotFinalizing(kClusterConfigFeatureLevel));
   return record::Body(record::AlterClusterConfigs{request.changes});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::AlterUser& request) const {
+  TRY(CheckNotFinalizing(kSecurityFeatureLevel));
+  return record::Body(record::AlterUser{request.change, request.token_key});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::AlterAcls& request) const {
+  TRY(CheckNotFinalizing(kSecurityFeatureLevel));
+  return record::Body(record::AlterAcls{request.add, request.remove});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {

@@ -57,10 +57,13 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::MovePartition& request) const;
 
   // controller_leader.cc
+  Status CheckNotFinalizing(uint32_t needed_level) const;
   Result<record::Body> Plan(const request::AllotProducerIds& request) const;
   Result<record::Body> Plan(const request::AddNode& request) const;
   Result<record::Body> Plan(const request::RemoveNode& request) const;
   Result<record::Body> Plan(const request::AlterClusterConfigs& request) const;
+  Result<record::Body> Plan(const request::AlterUser& request) const;
+  Result<record::Body> Plan(const request::AlterAcls& request) const;
   Result<record::Body> Plan(const request::RegisterNode& request) const;
   Result<record::Body> Plan(const request::SettleReplicas& request) const;
   Result<record::Body> Plan(const request::FinalizeUpgrade& request) const;

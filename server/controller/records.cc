@@ -5,6 +5,7 @@
 
 #include "jangada/v1/controller_records.pb.h"
 #include "server/controller/records_envelope.h"
+#include "server/controller/security_records.h"
 #include "server/controller/upgrade.h"
 
 namespace jangada::server::record {
@@ -303,6 +304,8 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kPurgeTopics: return PurgeTopics{ReadUuids(in.purge_topics().ids(), good)};
     case pb::Command::kAlterClusterConfigs:
       return AlterClusterConfigs{ReadChanges(in.alter_cluster_configs())};
+    case pb::Command::kAlterUser: return ReadAlterUser(in.alter_user(), good);
+    case pb::Command::kAlterAcls: return ReadAlterAcls(in.alter_acls(), good);
     case pb::Command::BODY_NOT_SET: return std::nullopt;
   }
   return std::nullopt;
@@ -401,6 +404,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   out.set_next_group(metadata.next_group);
   out.set_next_producer_id(metadata.next_producer_id);
   ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
+  if (metadata.security) WriteSecurity(*metadata.security, out.mutable_security());
   // A record of an older kind was turned into something that older programs cannot read.
   DCHECK(LevelOf(out) <= metadata.feature_level);
   return Serialize(out);
@@ -437,6 +441,7 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
   metadata.next_group = in.next_group();
   metadata.next_producer_id = in.next_producer_id();
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());
+  if (in.has_security()) metadata.security = ReadSecurity(in.security(), &good);
   if (!good || !metadata.HasDistinctGroups()) return Corrupt(kWhat);
   return metadata;
 }

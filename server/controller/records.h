@@ -18,6 +18,8 @@
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/cluster/feature_level.h"
+#include "server/security/acl.h"
+#include "server/security/user.h"
 
 namespace jangada::server::record {
 
@@ -154,10 +156,23 @@ struct AlterClusterConfigs {
   friend bool operator==(const AlterClusterConfigs&, const AlterClusterConfigs&) = default;
 };
 
-using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
-                          CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
-                          ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
-                          TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs>;
+struct AlterUser {
+  security::UserChange change;
+  std::string token_key;  // taken if the cluster has none
+  friend bool operator==(const AlterUser&, const AlterUser&) = default;
+};
+
+struct AlterAcls {
+  std::vector<security::Acl> add;
+  std::vector<security::Acl> remove;
+  friend bool operator==(const AlterAcls&, const AlterAcls&) = default;
+};
+
+using Body =
+    std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
+                 DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
+                 AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
+                 AlterClusterConfigs, AlterUser, AlterAcls>;
 
 /// One kCommand entry of group 0.
 struct Command {

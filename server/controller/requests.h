@@ -16,6 +16,8 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/security/acl.h"
+#include "server/security/user.h"
 
 namespace jangada::server::request {
 
@@ -141,12 +143,27 @@ struct AlterClusterConfigs : Repeatable<false> {
   static void Fields(auto& m, auto& v) { v(m.changes); }
 };
 
+struct AlterUser : Repeatable<false> {
+  static constexpr uint32_t kLevel = kSecurityFeatureLevel;
+  security::UserChange change;
+  /// In case the cluster has none. The sender draws it: the controller's random numbers are seeded.
+  std::string token_key;
+  static void Fields(auto& m, auto& v) { v(m.change), v(m.token_key); }
+};
+
+struct AlterAcls : Repeatable<false> {  // a late repetition could undo a later change
+  static constexpr uint32_t kLevel = kSecurityFeatureLevel;
+  std::vector<security::Acl> add;
+  std::vector<security::Acl> remove;
+  static void Fields(auto& m, auto& v) { v(m.add), v(m.remove); }
+};
+
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
 using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
                              AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
                              SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
-                             UndeleteTopic, PurgeTopic, AlterClusterConfigs>;
+                             UndeleteTopic, PurgeTopic, AlterClusterConfigs, AlterUser, AlterAcls>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

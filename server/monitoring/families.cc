@@ -382,6 +382,18 @@ void AddKafka(const KafkaStats& api, Families& out) {
       .Add(Number(api.unserved));
 }
 
+void AddSecurity(const security::SecurityStats& stats, Families& out) {
+  Counter(out, "jangada_logins_total", "Passwords that were accepted.").Add(Number(stats.logins));
+  Counter(out, "jangada_failed_logins_total", "Credentials that were wrong or missing.")
+      .Add(Number(stats.failed_logins));
+  Counter(out, "jangada_throttled_logins_total", "Logins that were told to try again later.")
+      .Add(Number(stats.throttled_logins));
+  Counter(out, "jangada_denied_operations_total", "Operations that the ACLs did not allow.")
+      .Add(Number(stats.denied_requests));
+  Counter(out, "jangada_audit_dropped_lines_total", "Lines that were left out of the audit log.")
+      .Add(Number(stats.dropped_audit_lines));
+}
+
 void AddHttp(const HttpServer::Stats& http, Families& out) {
   Counter(out, "jangada_http_requests_total", "HTTP requests that were answered.")
       .Add(Number(http.requests));
@@ -411,6 +423,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   Gauge(out, "jangada_kafka_oldest_produce_seconds",
         "For how long the oldest Produce of a Kafka client has waited for its answer.")
       .Add(stats.oldest_produce_seconds);
+  AddSecurity(stats.security, out);
   AddHttp(stats.http, out);
   if (stats.per_partition) AddPartitions(stats.replicas.partitions, out);
   return out;

@@ -18,6 +18,7 @@
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/process_stats.h"
 #include "server/peer/transport_stats.h"
+#include "server/security/security_stats.h"
 #include "storage/store_stats.h"
 
 namespace jangada::server {
@@ -59,6 +60,7 @@ struct NodeStats {
   ReplicaTotals replicas;  // of the shards that answered, and of group 0
   storage::StoreStats store;
   TransportStats transport;
+  security::SecurityStats security;
   GrpcStats grpc;
   KafkaStats kafka;
   double oldest_produce_seconds = 0;  // of Kafka's clients, that no answer has left for

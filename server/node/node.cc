@@ -21,10 +21,12 @@
 #include "server/node/local_maintenance.h"
 #include "server/node/local_recovery.h"
 #include "server/node/local_sampler.h"
+#include "server/node/local_security.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
 #include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
+#include "server/security/worker_pool.h"
 #include "storage/data_folder.h"
 #include "storage/rocks_log_store.h"
 
@@ -96,6 +98,7 @@ struct Node::Impl {
   std::unique_ptr<SavedIdentity> identity;
   std::unique_ptr<storage::RocksLogStore> store;
   std::unique_ptr<ThreadExecutor> writer;  // stops before the store goes
+  std::unique_ptr<security::Security> security;
   // Made with the APIs; but what partitions still hold of Kafka calls refers to it.
   std::unique_ptr<kafka::Dispatcher> kafka_dispatcher;
   const std::shared_ptr<kafka::ProduceWaits> produce_waits =
@@ -104,6 +107,7 @@ struct Node::Impl {
   std::unique_ptr<NodeServices> services;
   std::unique_ptr<PeerTransport> transport;
   std::unique_ptr<LocalAdmin> admin;
+  std::unique_ptr<LocalSecurity> local_security;
   std::unique_ptr<LocalMaintenance> maintenance;
   std::unique_ptr<LocalRecovery> recovery;
   std::unique_ptr<NodeReporter> reporter;
@@ -115,6 +119,7 @@ struct Node::Impl {
 
 Node::Impl::~Impl() {
   // As if killed: threads first, so that nothing calls into what goes next.
+  if (security) security->workers().Stop();
   if (watch) watch->Stop();
   kafka_listener.reset();
   if (grpc) grpc->Shutdown(0);
@@ -155,13 +160,15 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       // Before that a node knows no topics and nodes, or old ones,
       // and a client that is told so may believe it for minutes.
       .on_current = [this] { kafka_listener->Open(); },
-      .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); }};
+      .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
+      .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); }};
   for (size_t i = 0; i < ShardCount(config); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
     surroundings.shards.push_back(shards.back().get());
   }
   services->Assemble(surroundings, std::move(loaded));
+  local_security = std::make_unique<LocalSecurity>(*security, services->broker());
   reporter = std::make_unique<NodeReporter>(
       services->broker(),
       std::make_unique<LocalSampler>(LocalSampler::Context{.identity = *identity,
@@ -181,6 +188,7 @@ void Node::Impl::Reconfigure(const Config& before, const Config& now) {
 
 Status Node::Impl::Start() {
   TRY(OpenDisk());
+  TRY_ASSIGN(security, OpenSecurity(config));
   TRY_ASSIGN(std::vector<storage::GroupState> loaded, store->Load());
   for (const storage::GroupState& state : loaded) {
     if (!state.damaged) continue;
@@ -246,6 +254,7 @@ Status Node::Impl::OpenListeners() {
                                                              .transport = *transport,
                                                              .services = *services,
                                                              .shards = shards,
+                                                             .security = *security,
                                                              .grpc = *grpc,
                                                              .reporter = *reporter,
                                                              .kafka = *kafka_dispatcher,
@@ -278,6 +287,7 @@ void Node::Impl::Stop() {
   services->replicas().StopReplicas([&stopped] { stopped.set_value(); });
   stopped.get_future().wait();
   grpc_ended.wait();
+  security->workers().Stop();
   watch->Stop();
   transport->Shutdown();
   StopShards();

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "server/monitoring/exposition.h"
 #include "server/monitoring/families.h"
+#include "server/security/security.h"
 
 namespace jangada::server {
 namespace {
@@ -255,6 +256,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.transport = context_.transport.stats();
   stats.grpc = context_.grpc.stats();
   stats.kafka = context_.kafka.stats();
+  stats.security = context_.security.stats();
   stats.oldest_produce_seconds = static_cast<double>(context_.produce_waits.LongestUs()) / 1e6;
   const ClusterMetadataPtr metadata = context_.services.broker().metadata();
   stats.cluster.nodes = metadata->nodes.size();

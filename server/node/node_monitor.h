@@ -28,6 +28,10 @@
 
 namespace jangada::server {
 
+namespace security {
+class Security;
+}
+
 class NodeMonitor {
  public:
   struct Context {  // all outlive the watch
@@ -37,6 +41,7 @@ class NodeMonitor {
     PeerTransport& transport;
     NodeServices& services;
     const std::vector<std::unique_ptr<Shard>>& shards;  // the services'
+    const security::Security& security;
     GrpcServer& grpc;
     NodeReporter& reporter;
     const kafka::Dispatcher& kafka;

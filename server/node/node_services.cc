@@ -36,6 +36,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
   network_ = &surroundings.network;
   on_status_round_ = surroundings.on_status_round;
   on_current_ = surroundings.on_current;
+  on_current_metadata_ = surroundings.on_current_metadata;
   on_config_ = surroundings.on_config;
   replicas_ =
       std::make_unique<ReplicaManager>(ReplicaManager::Context{.config = config_,
@@ -304,7 +305,10 @@ void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
   controller_services_->NoteCurrency();
   FollowMetadata(*metadata);
   // Not while history is replayed: values that were unset long ago would be in force again.
-  if (controller_services_->controller().is_current()) FollowClusterConfig();
+  if (controller_services_->controller().is_current()) {
+    FollowClusterConfig();
+    if (on_current_metadata_) on_current_metadata_(*metadata);
+  }
   controller_services_->reconciler().OnMetadata(std::move(metadata));
 }
 
@@ -339,6 +343,7 @@ void NodeServices::FollowClusterConfig() {
 
 void NodeServices::OnCurrent() {
   FollowClusterConfig();
+  if (on_current_metadata_) on_current_metadata_(*metadata_.Get());
   if (on_current_) on_current_();
 }
 

@@ -47,6 +47,9 @@ class NodeServices final : public ReplicasObserver,
     std::function<void()> on_current;
     /// On the controller's executor, when running_config() has changed; may be empty.
     std::function<void(const Config& before, const Config& now)> on_config = {};
+    /// On the controller's executor, just before on_current and with each version of the metadata
+    /// after it; may be empty.
+    std::function<void(const ClusterMetadata&)> on_current_metadata = {};
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -136,6 +139,7 @@ class NodeServices final : public ReplicasObserver,
   PeerNetwork* network_ = nullptr;
   std::function<void()> on_status_round_;
   std::function<void()> on_current_;
+  std::function<void(const ClusterMetadata&)> on_current_metadata_;
   std::function<void(const Config&, const Config&)> on_config_;
   std::atomic<bool> fatal_said_{false};
 

@@ -10,6 +10,7 @@
 #include "server/controller/bootstrap.h"
 #include "server/controller/records.h"
 #include "server/controller/requests.h"
+#include "server/security/security_state.h"
 #include "tests/fuzz/target.h"
 
 namespace jangada::fuzz {
@@ -40,6 +41,8 @@ void CheckMetadata(const ClusterMetadata& metadata) {
   CHECK(back->StoredGroups() == metadata.StoredGroups() && back->nodes == metadata.nodes);
   CHECK_EQ(back->topics.size(), metadata.topics.size());
   CHECK_EQ(back->trash.size(), metadata.trash.size());
+  CHECK(OrEmpty(back->security).acls->Find({}) == OrEmpty(metadata.security).acls->Find({}));
+  CHECK_EQ(OrEmpty(back->security).users.size(), OrEmpty(metadata.security).users.size());
 }
 
 std::vector<NodeId> Nodes(std::initializer_list<int> ids) {
@@ -62,6 +65,10 @@ std::vector<record::Body> Story() {
   create.assignment = {Nodes({1, 2}), Nodes({2, 3})};
   create.configs = {{"retention.ms", "1000"}};
   server::NodeInfo node{.id = NodeId(1), .disk_id = IdOf(1), .rack = "r", .peer = {"h", 6092}};
+  const std::string key(32, 'k');
+  const server::security::UserChange user{
+      .name = "alice", .set = {{.salt = "s", .stored_key = key, .server_key = key}}};
+  const server::security::Acl acl{.resource_name = "t", .principal = "User:alice", .host = "::1"};
   return {record::FoundCluster{IdOf(7), seed_nodes},
           record::RegisterNode{node},
           record::AdmitNode{NodeId(4)},
@@ -80,6 +87,8 @@ std::vector<record::Body> Story() {
           record::UndeleteTopic{IdOf(10), "v"},
           record::TrashTopic{"v", IdOf(10), 2},
           record::AlterClusterConfigs{{{"log.level", "warn"}}},
+          record::AlterUser{user, key},
+          record::AlterAcls{{acl}, {acl}},
           record::PurgeTopics{{IdOf(10)}}};
 }
 
@@ -186,6 +195,8 @@ std::vector<std::string> Seeds() {
   add(request::UndeleteTopic{});
   add(request::PurgeTopic{});
   add(request::AlterClusterConfigs{});
+  add(request::AlterUser{{}, {.name = "alice", .set = {{.salt = "s"}}}, "key"});
+  add(request::AlterAcls{{}, {{.resource_name = "t"}}, {}});
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer(request::Refusal({})).view()));
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer({.value = 7, .version = 3}).view()));
   const std::vector<server::SeedDisk> seed_nodes = {{NodeId(1), {"h", 6092}, IdOf(1)}};

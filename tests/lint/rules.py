@@ -24,8 +24,8 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
-    "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/replication/", "server/peer/",
-    "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS, "server/grpc/",
+    "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/replication/",
+    "server/peer/", "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS, "server/grpc/",
     "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
 CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
@@ -50,10 +50,12 @@ WALLS = {
     "grpc": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
-    "jangada/v1/": [DIAGNOSIS, "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "client/"],
+    "jangada/v1/": [DIAGNOSIS, "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
+                    "server/controller/security_records", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
-    "openssl/": ["server/console/access.cc"],
+    "re2/": ["server/security/principal_mapper.cc"],
+    "openssl/": ["server/security/crypto.cc", "server/console/access.cc"],
     "absl/": ["server/node/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/service_manager.cc"],

@@ -5,7 +5,7 @@
 
 #include <thread>
 
-#include "client/cli/base64.h"
+#include "base/base64.h"
 #include "client/cli/exit_code.h"
 #include "client/cli/line_source.h"
 #include "client/cli/produce_command.h"

@@ -38,7 +38,10 @@ const std::map<std::string, int>& FirstFields() {
       {"Image", 10},         {"SetFeatureLevel", 1},
       {"TrashTopic", 3},     {"UndeleteTopic", 2},
       {"PurgeTopics", 1},    {"AlterClusterConfigs", 1},
-      {"TrashedTopic", 2},
+      {"TrashedTopic", 2},   {"ScramCredential", 5},
+      {"User", 2},           {"Acl", 7},
+      {"AlterUser", 4},      {"AlterAcls", 2},
+      {"Security", 4},
   };
   return numbers;
 }

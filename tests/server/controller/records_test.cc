@@ -18,6 +18,14 @@ std::vector<record::Body> EveryKind() {
   node.removing = true;
   node.kafka = {"h", 65535};
   node.http = {"::1", 1};
+  const security::UserChange user{
+      "alice",
+      security::UserChange::Mode::kReplace,
+      {{security::ScramMechanism::kSha512, 8192, "salt", "stored", "server"}},
+      {security::ScramMechanism::kSha256}};
+  const security::Acl acl{
+      security::ResourceType::kGroup, security::PatternType::kPrefixed, "g", "User:alice", "::1",
+      security::Operation::kRead,     security::Permission::kDeny};
   return {record::FoundCluster{MakeUuid(1), MakeSeedNodes({1, 2, 3})},
           record::RegisterNode{node},
           record::AdmitNode{NodeId(4)},
@@ -35,7 +43,9 @@ std::vector<record::Body> EveryKind() {
           record::TrashTopic{"orders", MakeUuid(6), 1234},
           record::UndeleteTopic{MakeUuid(7), "again"},
           record::PurgeTopics{{MakeUuid(8), MakeUuid(9)}},
-          record::AlterClusterConfigs{{{"a", "b"}, {"c", std::nullopt}}}};
+          record::AlterClusterConfigs{{{"a", "b"}, {"c", std::nullopt}}},
+          record::AlterUser{user, "key"},
+          record::AlterAcls{{acl}, {acl, {}}}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

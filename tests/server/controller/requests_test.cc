@@ -32,7 +32,9 @@ TEST(Requests, EveryKindSurvivesItsBytesAndMutilatedOnesAreRefused) {
       request::EraseTopic{{}, "t"},
       request::UndeleteTopic{{}, "t", MakeUuid(2), "u"},
       request::PurgeTopic{{}, "t", std::nullopt},
-      request::AlterClusterConfigs{{}, alter.changes}};
+      request::AlterClusterConfigs{{}, alter.changes},
+      request::AlterUser{{}, {.name = "alice", .set = {{.salt = "s"}}}, "key"},
+      request::AlterAcls{{}, {{.resource_name = "t"}}, {{.principal = "User:bob"}}}};
   ASSERT_EQ(requests.size(), std::variant_size_v<request::Request>);
   for (size_t i = 0; i < requests.size(); ++i) {
     ASSERT_EQ(requests[i].index(), i);

@@ -1,9 +1,9 @@
-#include "client/cli/base64.h"
+#include "base/base64.h"
 
 #include <array>
 #include <cstdint>
 
-namespace jangada::client {
+namespace jangada {
 namespace {
 
 constexpr std::string_view kLetters =
@@ -55,4 +55,4 @@ std::optional<std::string> FromBase64(std::string_view text) {
   return out;
 }
 
-}  // namespace jangada::client
+}  // namespace jangada

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace jangada::client {
+namespace jangada {
 
 /// With padding.
 std::string Base64(std::string_view bytes);
@@ -13,4 +13,4 @@ std::string Base64(std::string_view bytes);
 /// With or without padding; nullopt for anything that Base64 would not write.
 std::optional<std::string> FromBase64(std::string_view text);
 
-}  // namespace jangada::client
+}  // namespace jangada

@@ -1,0 +1,21 @@
+// Caller: who sends a request, and from where. A plain value; any thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace jangada::server::security {
+
+inline constexpr std::string_view kAnonymous = "User:ANONYMOUS";
+
+inline std::string UserPrincipal(std::string_view name) { return "User:" + std::string(name); }
+
+struct Caller {
+  std::string principal = std::string(kAnonymous);
+  std::string host = {};      // the IP address, as CanonicalHost spells it
+  std::string_view api = {};  // a literal, for the audit log: "kafka", "grpc", "console"
+  /// A super user by its certificate, such as a node. Never derived from a name.
+  bool super_user = false;
+};
+
+}  // namespace jangada::server::security

@@ -1,0 +1,131 @@
+// Security: what the APIs of a node ask about a caller: who it is, what it may do, and the audit
+// log of what it did. Which port demands a login is the APIs' own matter.
+//
+// It fails closed: until the node has loaded the cluster's users and ACLs, no password or token is
+// accepted, and where ACLs are enforced only super users are allowed anything.
+//
+// Any thread; nothing here blocks. A `done` is called exactly once, on a worker or at once.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/callback.h"
+#include "base/result.h"
+#include "server/security/acl.h"
+#include "server/security/caller.h"
+#include "server/security/security_stats.h"
+
+namespace jangada::server::security {
+
+class SaslExchange;
+class SecurityAdmin;
+struct SecurityState;
+class WorkerPool;
+
+inline constexpr std::array<std::string_view, 3> kSaslMechanisms = {"PLAIN", "SCRAM-SHA-256",
+                                                                    "SCRAM-SHA-512"};
+/// Longer SASL messages are refused.
+inline constexpr size_t kMaxSaslMessageBytes = 4'096;
+
+struct SecurityOptions {
+  int32_t node_id = 0;
+  bool enforce_acls = false;
+  std::vector<std::string> super_users = {};  // principals
+  bool allow_everyone_if_no_acl = false;
+  std::string principal_mapping = "DEFAULT";  // as Kafka's ssl.principal.mapping.rules
+  int64_t token_lifetime_ms = 900'000;
+  std::string audit_file = {};  // empty: no audit log
+  int64_t audit_max_bytes = 64 << 20;
+  size_t worker_threads = 1;  // see WorkerPool
+};
+
+struct SaslStep {
+  std::string reply;      // for the client; may be empty
+  std::string principal;  // empty: the exchange goes on
+};
+
+struct Token {
+  std::string text;  // fit for a bearer token of HTTP
+  std::string principal;
+  int64_t lifetime_ms = 0;
+};
+
+struct AuditEvent {
+  std::string_view action;         // the request: "CreateTopics"
+  std::string_view resource_type;  // "topic", "group", "user", "acl", "node", "config", "cluster"
+  std::string_view resource = {};  // its name
+  std::string_view detail = {};    // "partitions=3"; never a secret
+};
+
+class Security {
+ public:
+  /// Fails for mapping rules that cannot be read and for an audit file that cannot be written.
+  static Result<std::unique_ptr<Security>> Open(SecurityOptions options);
+  ~Security();
+
+  // ---- who it is ----
+  // `from` gives host and API. Failures are counted, audited and delayed here. kPermissionDenied:
+  // wrong or malformed, with a sentence for the client. kUnavailable, kThrottled: no verdict; the
+  // client should try again.
+
+  /// nullptr: `mechanism` is not among kSaslMechanisms.
+  std::shared_ptr<SaslExchange> BeginSasl(std::string_view mechanism) const;
+  /// Answers the client's next message. REQUIRES: the exchange's previous step is done.
+  void StepSasl(const Caller& from, std::shared_ptr<SaslExchange> exchange, std::string message,
+                Callback<Result<SaslStep>> done);
+  /// The token is valid on all nodes until it expires or the user's credentials change.
+  void Login(const Caller& from, std::string user, std::string password,
+             Callback<Result<Token>> done);
+  /// Takes microseconds. `age_ms`: since the call began; a stream outlives the expiry of its token.
+  Result<std::string> PrincipalOfToken(const Caller& from, std::string_view token,
+                                       int64_t age_ms = 0);
+  /// `subject`: of a verified certificate, as in RFC 2253 ("CN=alice,O=Example"). That of a super
+  /// user is not mapped.
+  Result<std::string> PrincipalOfSubject(const Caller& from, std::string_view subject);
+  /// Counts and audits what an API refuses by itself: no credentials, a bad certificate.
+  void NoteFailedLogin(const Caller& from, std::string_view reason);
+
+  // ---- what it may do; everything, unless ACLs are enforced ----
+
+  bool enforces_acls() const;
+  /// Leaves no trace: for filtering lists, and for the first of two alternatives.
+  bool Allows(const Caller& caller, Operation operation, Resource resource) const;
+  /// Whether there can be any resource of the type on which the operation is allowed.
+  bool AllowsAny(const Caller& caller, Operation operation, ResourceType type) const;
+  /// Kafka's "authorized operations": bit n stands for the operation of number n.
+  int32_t AllowedOperations(const Caller& caller, Resource resource) const;
+  /// As Allows, but a refusal is counted and audited under `action`, the request's name.
+  /// kPermissionDenied names the missing ACL; kUnavailable: the ACLs are not loaded yet.
+  Status Authorize(const Caller& caller, Operation operation, Resource resource,
+                   std::string_view action);
+  /// kUnavailable until users and ACLs are loaded: a list filtered before that would look empty.
+  Status CheckLoaded() const;
+
+  // ---- what it did ----
+
+  /// For an authorized change, once its outcome is known.
+  void Audit(const Caller& caller, const AuditEvent& event, const Status& outcome);
+
+  WorkerPool& workers();
+  /// REQUIRES: SetAdmin was called.
+  SecurityAdmin& admin();
+
+  // ---- for the node ----
+
+  void SetAdmin(SecurityAdmin& admin);
+  /// The cluster's present users and ACLs; nullptr: it has none.
+  void Load(std::shared_ptr<const SecurityState> state);
+  SecurityStats stats() const;
+
+ private:
+  struct Impl;
+  explicit Security(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace jangada::server::security

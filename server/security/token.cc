@@ -1,0 +1,60 @@
+#include "server/security/token.h"
+
+#include "base/base64.h"
+#include "base/coding.h"
+#include "server/security/crypto.h"
+
+namespace jangada::server::security {
+namespace {
+
+// After the prefix, in base64: the expiry and the users' revision (64 bits each), the user's name
+// with its length, and the signature.
+constexpr std::string_view kPrefix = "j1.";
+constexpr ScramMechanism kHash = ScramMechanism::kSha256;
+constexpr size_t kMaxTokenBytes = 512;
+
+std::string Sign(const SecurityState& state, std::string_view claims, const User* user) {
+  std::string text = "token:" + std::string(claims);
+  if (user != nullptr) {
+    for (const ScramCredential& credential : user->credentials) text += credential.stored_key;
+  }
+  return Hmac(kHash, state.token_key, text);
+}
+
+Error NotValid() {
+  return {ErrorCode::kPermissionDenied,
+          "the token is not valid, or its user has changed; log in again"};
+}
+
+}  // namespace
+
+std::string IssueToken(const SecurityState& state, const User& user, int64_t expires_at_ms) {
+  std::string claims;
+  AppendBig(&claims, expires_at_ms);
+  AppendBig(&claims, state.users_revision);
+  AppendSized(&claims, user.name);
+  return std::string(kPrefix) + Base64(claims + Sign(state, claims, &user));
+}
+
+Result<std::string> VerifyToken(const SecurityState& state, std::string_view token,
+                                int64_t now_ms) {
+  if (!token.starts_with(kPrefix) || token.size() > kMaxTokenBytes) return NotValid();
+  const std::string bytes = FromBase64(token.substr(kPrefix.size())).value_or("");
+  ByteReader reader(bytes);
+  const auto expires_at_ms = reader.Big<int64_t>();
+  const auto revision = reader.Big<uint64_t>();
+  const std::string_view name = reader.Sized();
+  const std::string_view signature = reader.Take(DigestBytes(kHash));
+  if (!reader.AtEnd()) return NotValid();
+  if (now_ms >= expires_at_ms) {
+    return Error{ErrorCode::kPermissionDenied, "the token has expired; log in again"};
+  }
+  const User* user = state.FindUser(name);
+  const std::string_view claims(bytes.data(), bytes.size() - signature.size());
+  if (SecretsEqual(Sign(state, claims, user), signature) && user != nullptr) return user->name;
+  if (revision <= state.users_revision) return NotValid();
+  return Error{ErrorCode::kUnavailable,
+               "the token is newer than the users that this node knows; retry"};
+}
+
+}  // namespace jangada::server::security

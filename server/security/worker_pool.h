@@ -1,0 +1,33 @@
+// WorkerPool: a few threads for TLS handshakes and password hashing, which would stall Raft on a
+// shard. Its queue is bounded, and every task that it accepts is run. Any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include "base/callback.h"
+
+namespace jangada::server::security {
+
+class WorkerPool {
+ public:
+  /// Without `threads`, for tests, a task runs at once on the caller's.
+  WorkerPool(size_t threads, size_t max_queued);
+  ~WorkerPool();  // stops
+
+  /// Runs `task` no earlier than `delay_us` from now; it holds no thread until then. False: the
+  /// queue is full or the pool has stopped, and `task` is destroyed unrun. Delayed tasks have a
+  /// queue of their own.
+  [[nodiscard]] bool TrySubmit(Callback<> task, int64_t delay_us = 0);
+
+  /// Runs what is queued, without its delay, and ends the threads. Idempotent.
+  /// REQUIRES: not called from a task.
+  void Stop();
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace jangada::server::security
