@@ -121,6 +121,21 @@ TEST_F(ControllerTest, WhatIsBeingMadeCountsInTheBoundOfPartitionsToo) {
   EXPECT_EQ(node(1).metadata->partitions.live, kMaxPartitionsOfCluster);
 }
 
+TEST_F(ControllerTest, ManyCreationsWaitTheirTurnAndAllAreAnswered) {
+  BootThree();
+  size_t answers = 0;
+  for (int i = 0; i < 300; ++i) {
+    node(2).controller->CreateTopic(Topic("t" + std::to_string(i), 1, 1), [&](auto) { ++answers; });
+  }
+  const int calls = network_.calls();
+  network_.LoseAnswers(64);
+  RunForSeconds(1);
+  EXPECT_EQ(network_.calls() - calls, 64);
+  RunForSeconds(20);
+  EXPECT_EQ(answers, 300u);
+  EXPECT_EQ(node(2).metadata->topics.size(), 300u);
+}
+
 TEST_F(ControllerTest, AFullClusterTakesNoPartitionsMoreAndGoesOn) {
   BootThree();
   const auto several = static_cast<int>(kMaxPartitionsPerTopic);

@@ -264,6 +264,18 @@ TEST_F(ReconcilerTest, LeadershipsGoBackAFewAtATime) {
   EXPECT_LE(host_.log.size(), 2 * Reconciler::Options().transfers_per_round);
 }
 
+TEST_F(ReconcilerTest, ThousandsOfLeadershipsGoBackInSeconds) {
+  Make();
+  ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(6'000, Nodes({2, 1, 3}))));
+  for (uint64_t group = 1; group <= 1'000; ++group) {
+    host_.Lead(GroupId(group), Nodes({1, 2, 3}));
+    reconciler_->OnLeadership(GroupId(group), true);
+  }
+  host_.TakeLog();
+  RunForSeconds(7);
+  EXPECT_EQ(std::set(host_.log.begin(), host_.log.end()).size(), 1'000u);
+}
+
 TEST_F(ReconcilerTest, LeadershipsThatCannotGoBackYetHoldUpNoOthers) {
   Make();
   ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));

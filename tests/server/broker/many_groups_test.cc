@@ -1,0 +1,214 @@
+// The work that many groups cause, counted on three shards in virtual time. Each node takes a fixed
+// time for a message, so that messages queue up as they do with ten times as many real groups.
+#include <gtest/gtest.h>
+
+#include "base/timers.h"
+#include "server/broker/shard_replicas.h"
+#include "storage/mem_log_store.h"
+#include "tests/server/broker/lonely_replicas.h"
+
+namespace jangada::server {
+namespace {
+
+constexpr size_t kGroups = 600;
+constexpr size_t kAtOnce = 16;
+constexpr int64_t kMessageUs = 1'000;
+constexpr int64_t kSecond = 1'000'000;
+const std::vector kNodes = {NodeId(1), NodeId(2), NodeId(3)};
+
+class VirtualTime final : public Executor {
+ public:
+  void Post(Callback<> task) override { After(0, std::move(task)); }
+  void Defer(Callback<> task) override { After(0, std::move(task)); }
+  TimerId After(int64_t us, Callback<> task) override {
+    return timers_.Add(now_us_ + us, std::move(task));
+  }
+  void Cancel(TimerId timer) override { timers_.Cancel(timer); }
+  int64_t NowUs() const override { return now_us_; }
+  int64_t WallNowMs() const override { return now_us_ / 1000; }
+  bool IsCurrent() const override { return true; }
+
+  /// Returns how many tasks ran.
+  size_t RunFor(int64_t us) {
+    const int64_t end_us = now_us_ + us;
+    size_t tasks = 0;
+    for (; timers_.NextDeadline().value_or(INT64_MAX) <= end_us; ++tasks) {
+      now_us_ = *timers_.NextDeadline();
+      timers_.TakeDue(now_us_)();
+    }
+    now_us_ = end_us;
+    return tasks;
+  }
+
+ private:
+  int64_t now_us_ = kSecond;
+  Timers timers_;
+};
+
+struct Node final : Transport {
+  Node(NodeId self, VirtualTime& time, std::map<NodeId, Node*>& network,
+       ShardReplicas::Options options)
+      : self(self),
+        time(time),
+        network(network),
+        store(time),
+        shard(options, time, store, *this, observer) {}
+
+  void Deliver(NodeId to, Callback<ShardReplicas&> arrive) {
+    if (!network.contains(self) || !network.contains(to)) return;
+    Node& peer = *network.at(to);
+    peer.busy_until_us = std::max(peer.busy_until_us, time.NowUs()) + kMessageUs;
+    time.After(peer.busy_until_us - time.NowUs(),
+               [&peer, arrive = std::move(arrive)]() mutable { arrive(peer.shard); });
+  }
+  void Send(GroupId group, raft::Message message) override {
+    ++sent;
+    Deliver(message.to, [group, message](ShardReplicas& there) { there.Step(group, message); });
+  }
+  void SendHeartbeatBatch(NodeId to, HeartbeatBatch batch) override {
+    Deliver(to, [this, batch](ShardReplicas& there) {
+      there.batched_heartbeats().OnHeartbeatBatch(self, batch);
+    });
+  }
+  void SendStatus(NodeId, const NodeStatus&) override {}
+  void Call(NodeId, PeerCall, int64_t, Callback<Result<Bytes>>) override {}
+
+  const NodeId self;
+  VirtualTime& time;
+  std::map<NodeId, Node*>& network;  // those that are connected
+  int64_t busy_until_us = 0;
+  size_t sent = 0;
+  storage::MemLogStore store;
+  NoObserver observer;
+  ShardReplicas shard;
+};
+
+class ManyGroupsTest : public testing::Test {
+ protected:
+  void Create(ShardReplicas::Options options = {.max_elections = kAtOnce}) {
+    auto topic = std::make_shared<TopicInfo>();
+    for (size_t i = 1; i <= kGroups; ++i)
+      topic->partitions.push_back({.group = GroupId(i), .replicas = kNodes});
+    metadata_->PutTopic(topic);
+    for (const NodeId id : kNodes) {
+      options.batched_heartbeats.self = id;
+      network_[id] =
+          nodes_.emplace_back(std::make_unique<Node>(id, time_, network_, options)).get();
+      for (size_t i = 1; i <= kGroups; ++i) Start(id, GroupId(i), kNodes, kNodes[i % 3] == id);
+    }
+    time_.RunFor(10 * kSecond);
+  }
+  void Start(NodeId id, GroupId group, const std::vector<NodeId>& voters, bool preferred) {
+    PartitionOptions options;
+    options.replica.group = group;
+    options.replica.preferred = preferred;
+    options.replica.raft.self = id;
+    options.replica.raft.heartbeat_ticks = 10;  // as a node has them
+    options.replica.raft.election_ticks = 50;
+    options.replica.raft.seed = group.value() * 3 + static_cast<uint64_t>(id.value());
+    node(id.value()).shard.StartPartition(options, {.group = group}, {.voters = voters});
+  }
+  void Kill(int id) {
+    network_.erase(NodeId(id));
+    for (auto& [other, one] : network_) one->shard.OnPeerUnreachable(NodeId(id), true);
+  }
+  ReplicaTotals Totals() const {
+    ReplicaTotals totals;
+    for (const auto& [id, one] : network_) totals.Add(one->shard.stats(false));
+    return totals;
+  }
+  uint64_t Elections() const { return Totals().counters.elections_started; }
+  Node& node(int id) { return *nodes_.at(static_cast<size_t>(id - 1)); }
+
+  VirtualTime time_;
+  std::map<NodeId, Node*> network_;
+  std::vector<std::unique_ptr<Node>> nodes_;
+  std::shared_ptr<ClusterMetadata> metadata_ = std::make_shared<ClusterMetadata>();
+};
+
+TEST_F(ManyGroupsTest, CreationAndFailoverTakeAboutOneElectionAGroup) {
+  Create();
+  ASSERT_EQ(Totals().leaders, kGroups);
+  EXPECT_LE(Elections(), kGroups * 11 / 10);
+  Kill(3);
+  const uint64_t before = Elections();
+  const size_t orphans = kGroups - Totals().leaders;
+  time_.RunFor(3 * kSecond);
+  EXPECT_EQ(Totals().leaders, kGroups);
+  EXPECT_LE(Elections() - before, orphans * 11 / 10);
+}
+
+TEST_F(ManyGroupsTest, WithoutTheLimitElectionsTimeEachOtherOut) {
+  Create({.max_elections = kGroups});
+  EXPECT_LT(Totals().leaders, kGroups) << "the other tests run on too fast a network";
+}
+
+TEST_F(ManyGroupsTest, ADrainTakesOneElectionAGroup) {
+  Create();
+  const uint64_t before = Elections();
+  const size_t sent = node(1).sent;
+  const size_t led = node(1).shard.HandOver(true, {});
+  time_.RunFor(0);
+  EXPECT_LE(node(1).sent - sent, kAtOnce);
+  time_.RunFor(3 * kSecond);
+  EXPECT_EQ(node(1).shard.stats(false).leaders, 0u);
+  EXPECT_EQ(Totals().leaders, kGroups);
+  EXPECT_EQ(Elections() - before, led);
+}
+
+TEST_F(ManyGroupsTest, IdleReplicasAreNotCheckedAndTroubleIsStillSeen) {
+  Create();
+  ShardReplicas& shard = node(1).shard;
+  ASSERT_EQ(shard.Tally(metadata_).expected, kGroups);
+  const uint64_t checked = shard.replicas_checked();
+  time_.RunFor(10 * kSecond);
+  EXPECT_TRUE(shard.Tally(std::make_shared<ClusterMetadata>(*metadata_)).in_sync());
+  EXPECT_EQ(shard.replicas_checked(), checked);
+  network_.erase(NodeId(1));
+  time_.RunFor(10 * kSecond);
+  EXPECT_EQ(shard.Tally(metadata_).leaderless, kGroups);
+}
+
+TEST_F(ManyGroupsTest, ANodeThatIsDownGetsFewHeartbeatsAndRejoinsWithoutElections) {
+  Create();
+  Kill(3);
+  time_.RunFor(5 * kSecond);
+  const size_t sent = node(1).sent + node(2).sent;
+  time_.RunFor(3 * kSecond);
+  EXPECT_EQ(node(1).sent + node(2).sent - sent, kGroups);
+  network_[NodeId(3)] = &node(3);
+  const uint64_t before = Elections();
+  time_.RunFor(8 * kSecond);
+  EXPECT_TRUE(node(3).shard.Tally(metadata_).in_sync());
+  EXPECT_EQ(Totals().peers[NodeId(3)].lag_entries, 0u);
+  EXPECT_EQ(Elections(), before);
+}
+
+TEST_F(ManyGroupsTest, LeadersWithSlowHeartbeatsStillNoticeALostQuorum) {
+  Create();
+  Kill(3);
+  time_.RunFor(5 * kSecond);
+  network_.erase(NodeId(2));
+  time_.RunFor(kSecond);
+  EXPECT_EQ(Totals().leaders, 0u);
+}
+
+TEST_F(ManyGroupsTest, GroupsWithoutAMajorityDoNotBlockTheLine) {
+  Create();
+  Kill(2);
+  Kill(3);
+  time_.RunFor(5 * kSecond);
+  Start(NodeId(1), GroupId(kGroups + 1), {NodeId(1)}, true);
+  time_.RunFor(int64_t{kGroups / kAtOnce + 2} * ElectionQueue::kPreVoteUs);
+  EXPECT_EQ(Totals().leaders, 1u);
+}
+
+TEST_F(ManyGroupsTest, TheReplayBoundHoldsWhenEachGroupHasLittle) {
+  Create({.max_replay_bytes = 1'000, .max_elections = kAtOnce});
+  const ReplicaTotals totals = node(1).shard.stats(false);
+  EXPECT_LE(totals.replay_bytes, 1'000u);
+  EXPECT_GT(totals.counters.checkpoints_written, kGroups / 2);
+}
+
+}  // namespace
+}  // namespace jangada::server
