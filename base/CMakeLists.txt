@@ -4,6 +4,10 @@ set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VE
 # Threads that run tasks. The core has none, hence not in jangada_base.
 jangada_library(jangada_thread_executor SOURCES thread_executor.cc PUBLIC jangada_base Threads::Threads)
 
+# Certificates and keys.
+find_package(OpenSSL 3 REQUIRED GLOBAL)
+jangada_library(jangada_x509 SOURCES x509.cc PUBLIC jangada_base OpenSSL::Crypto)
+
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
 endif()

@@ -40,8 +40,13 @@ target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto n
 target_precompile_headers(jangada_cli_status REUSE_FROM jangada_grpc_headers)
 set_source_files_properties(cli/status_command.cc cli/status_inquiry.cc PROPERTIES COMPILE_OPTIONS -Og)
 target_link_libraries(jangada_cli PRIVATE jangada_cli_status jangada_diagnosis)
+jangada_library(jangada_cli_cert
+  SOURCES cli/cert/authority.cc cli/cert/commands.cc cli/cert/folder.cc
+  PUBLIC jangada_cli jangada_x509
+  PRIVATE nlohmann_json::nlohmann_json)
+set_source_files_properties(cli/cert/commands.cc PROPERTIES COMPILE_OPTIONS -Og)
 add_executable(jangada cli/main.cc)
-target_link_libraries(jangada PRIVATE jangada_options jangada_cli)
+target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
 set_source_files_properties(cli/arguments.cc cli/maintenance_json.cc cli/recover_file.cc PROPERTIES COMPILE_OPTIONS -Og)

@@ -72,6 +72,17 @@ kafka:
   # Unit: host:port; default: none
   advertised: ""
 
+  # Of kafka.listen: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. auto: TLS as tls.kafka_mode says,
+  # and SASL if security.authentication is on.
+  # Unit: protocol; default: auto
+  protocol: auto
+
+  # Further listeners, such as one for clients outside a NAT. A client is told the other nodes'
+  # listeners of the same name. On a command line: NAME=PROTOCOL://listen/advertised, separated by
+  # commas.
+  # Unit: list of {name, listen, advertised, protocol}; default: none
+  listeners: []
+
   # A topic that a Kafka client asks for by name is created if it does not exist and the client
   # allows it (producers do).
   # Unit: true or false; default: true
@@ -102,6 +113,103 @@ kafka:
   # the topic's max.message.bytes bounds each batch.
   # Unit: bytes; default: 104857600
   max_request_bytes: 104857600
+
+tls:
+  # A folder with tls.crt, tls.key and ca.crt, as `jangada cert create` makes one for each node. New
+  # connections use changed files without a restart.
+  # Unit: path; default: none
+  dir: ""
+
+  # The node's certificate and then its intermediates, in PEM; by default tls.crt in tls.dir.
+  # Unit: path; default: none
+  certificate_file: ""
+
+  # Its private key, in PEM without a passphrase; by default tls.key in tls.dir.
+  # Unit: path; default: none
+  key_file: ""
+
+  # The authorities that sign the certificates of nodes and clients, in PEM; by default ca.crt in
+  # tls.dir.
+  # Unit: path; default: none
+  ca_file: ""
+
+  # TLS between nodes, and the default of the other ports: off, transition (TLS and plaintext) or
+  # required. auto: required if the node has a certificate.
+  # Unit: mode; default: auto
+  mode: auto
+
+  # Of grpc.listen: transition or required. auto: as tls.mode.
+  # Unit: mode; default: auto
+  grpc_mode: auto
+
+  # Of kafka.listen: off, transition or required. auto: as tls.mode.
+  # Unit: mode; default: auto
+  kafka_mode: auto
+
+  # Of http.listen: off, transition or required. auto: as tls.mode.
+  # Unit: mode; default: auto
+  http_mode: auto
+
+  # Whether Kafka and gRPC clients show a certificate over TLS: none, requested or required.
+  # Unit: word; default: requested
+  client_certificates: requested
+
+  # The same for the HTTP port: none or required.
+  # Unit: word; default: none
+  http_client_certificates: none
+
+  # The subjects of the nodes' certificates, separated by semicolons; * stands for any text within
+  # one attribute. Whoever has such a certificate may do everything.
+  # Unit: list of subjects; default: CN=*,OU=jangada-nodes
+  node_subjects: CN=*,OU=jangada-nodes
+
+security:
+  # Clients must authenticate, by password or by certificate. Needs the node's certificate.
+  # Unit: true or false; default: false
+  authentication: false
+
+  # Clients may do only what an ACL allows. Needs security.authentication.
+  # Unit: true or false; default: false
+  acls: false
+
+  # Who may do everything, separated by semicolons; by default the administrator of `jangada cert
+  # create`.
+  # Unit: list of principals; default: User:CN=admin,OU=jangada-admins
+  super_users: User:CN=admin,OU=jangada-admins
+
+  # A resource without any ACL is open to every client that is let in.
+  # Unit: true or false; default: false
+  allow_everyone_if_no_acl: false
+
+  # The SASL mechanisms that Kafka clients may use.
+  # Unit: list of mechanisms; default: SCRAM-SHA-256;SCRAM-SHA-512;PLAIN
+  sasl_mechanisms: SCRAM-SHA-256;SCRAM-SHA-512;PLAIN
+
+  # How a certificate's subject becomes a user's name, as in Kafka's ssl.principal.mapping.rules.
+  # DEFAULT: the whole subject.
+  # Unit: rules; default: DEFAULT
+  principal_mapping_rules: DEFAULT
+
+  # A Kafka client that uses SASL must authenticate again within this time; 0 is never.
+  # Unit: ms; default: 0
+  session_lifetime_ms: 0
+
+  # How long the token is valid that a gRPC client gets for its password.
+  # Unit: ms; default: 900000
+  token_lifetime_ms: 900000
+
+  # The audit log. By default audit.log in data_dir if security.authentication is on, else none.
+  # Unit: path; default: none
+  audit_file: ""
+
+  # Bounds the audit log; its oldest lines are dropped.
+  # Unit: bytes; default: 67108864
+  audit_max_bytes: 67108864
+
+# Lets clients in that do not authenticate, as User:ANONYMOUS. A node that listens beyond loopback
+# needs this or security.authentication.
+# Unit: true or false; default: false
+allow_anonymous: false
 
 groups:
   # Partitions of the topic that keeps consumer groups and their offsets; read once, when the first

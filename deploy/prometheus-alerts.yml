@@ -120,6 +120,28 @@ groups:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}."
           description: "The node deletes nothing by age. Set its clock, and check its time service."
 
+      - alert: JangadaCertificateExpiring
+        expr: jangada_tls_certificate_days_left < 30 >= 7
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanize }} days."
+          description: "Renew it (`jangada cert renew`) and replace the file; no restart is needed."
+
+      - alert: JangadaCertificateAlmostExpired
+        expr: jangada_tls_certificate_days_left < 7
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than a week left."
+          description: "After that no client or node can connect. Renew it (`jangada cert renew`) and replace the file."
+
+      - alert: JangadaCertificateFilesRefused
+        expr: jangada_tls_files_refused == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its changed TLS files."
+          description: "It keeps the old certificate, but would not start again. Its log names the file and the reason."
+
       - alert: JangadaGroupLagging
         expr: max by (job, group) (jangada_group_lag_seconds) > 900
         for: 15m

@@ -1,5 +1,6 @@
 // jangada: the command line. Its table of commands, a line for each part of it; each part is in the
 // file of its name (topic_commands.cc, ...). The exit code says how it went (exit_code.h).
+#include "client/cli/cert/commands.h"
 #include "client/cli/command_line.h"
 #include "client/cli/groups.h"
 
@@ -21,6 +22,6 @@ int main(int argc, char** argv) {
                    jangada::client::NodeCommands(), jangada::client::ConfigCommands(),
                    jangada::client::LogLevelRow(), jangada::client::WaitRow(),
                    jangada::client::RecoverRow(), jangada::client::BenchCommands(),
-                   jangada::client::ProfileCommands()}};
+                   jangada::client::CertCommands(), jangada::client::ProfileCommands()}};
   return jangada::client::RunCommandLine(std::move(jangada), {argv + 1, argv + argc});
 }

@@ -18,6 +18,8 @@
 #include "base/utf8.h"
 #include "server/config/config_table.h"
 #include "server/config/console_password.h"
+#include "server/config/flatten_yaml.h"
+#include "server/config/security_config.h"
 
 namespace jangada::server {
 namespace {
@@ -27,53 +29,6 @@ using Problems = std::vector<std::string>;
 constexpr const char* kSeedNodesKey = "cluster.seed_nodes";
 /// The name that older releases use for the same option.
 constexpr const char* kSeedNodesAlias = "cluster.founders";
-
-/// A seed node in the file is `{id: 1, address: host:port}` or "1@host:port"; both become the
-/// latter.
-std::string SeedNodeText(const YAML::Node& item, const std::string& key, Problems& problems) {
-  if (item.IsScalar()) return item.Scalar();
-  if (item.IsMap() && item.size() == 2 && item["id"] && item["address"] && item["id"].IsScalar() &&
-      item["address"].IsScalar()) {
-    return item["id"].Scalar() + "@" + item["address"].Scalar();
-  }
-  problems.push_back(key + ": each seed node must be written as {id: 1, address: host:port}.");
-  return "";
-}
-
-/// "raft", where options are called raft.something.
-bool IsSection(const std::string& key) {
-  const std::vector<Option>& options = OptionTable();
-  return std::any_of(options.begin(), options.end(), [&key](const Option& option) {
-    return std::string_view(option.key).starts_with(key + ".");
-  });
-}
-
-void Flatten(const YAML::Node& node, const std::string& key,
-             std::vector<std::pair<std::string, std::string>>& pairs, Problems& problems) {
-  if (node.IsMap()) {
-    for (const auto& item : node) {
-      if (!item.first.IsScalar()) {
-        problems.push_back((key.empty() ? "file" : key) + ": the names of options must be words.");
-        continue;
-      }
-      const std::string name = item.first.Scalar();
-      Flatten(item.second, key.empty() ? name : key + "." + name, pairs, problems);
-    }
-    return;
-  }
-  if (node.IsNull() && IsSection(key)) return;  // all its options are commented out
-  std::string text;
-  if (node.IsScalar()) text = node.Scalar();
-  if (node.IsSequence()) {
-    const size_t before = problems.size();
-    for (const auto& item : node) {
-      if (!text.empty()) text += ',';
-      text += SeedNodeText(item, key, problems);
-    }
-    if (problems.size() != before) return;
-  }
-  pairs.emplace_back(key, text);
-}
 
 /// Edits (insert, delete, replace) from one word to the other.
 size_t EditDistance(const std::string& from, const std::string& to) {
@@ -90,12 +45,18 @@ size_t EditDistance(const std::string& from, const std::string& to) {
   return row.back();
 }
 
-void SetOption(Config& config, const std::string& key, const std::string& text,
-               Problems& problems) {
+/// A Config while it is read.
+struct Draft {
+  Config& config;
+  bool predates_security = true;  // by the options that were set so far
+};
+
+void SetOption(Draft& draft, const std::string& key, const std::string& text, Problems& problems) {
   const std::string name = key == kSeedNodesAlias ? std::string(kSeedNodesKey) : key;
   for (const Option& option : OptionTable()) {
     if (name != option.key) continue;
-    if (Status status = SetFromText(option, config, text); !status.ok()) {
+    if (!PredatesSecurity(key)) draft.predates_security = false;
+    if (Status status = SetFromText(option, draft.config, text); !status.ok()) {
       problems.push_back(key + ": " + status.error().message);
     }
     return;
@@ -122,7 +83,7 @@ YAML::Node LoadDocument(const std::string& text, const std::string& source, Prob
   return {};
 }
 
-void ApplyYaml(Config& config, const std::string& bytes, const std::string& source,
+void ApplyYaml(Draft& draft, const std::string& bytes, const std::string& source,
                Problems& problems) {
   const std::optional<std::string> text = SavedText(bytes);
   if (!text) {
@@ -133,7 +94,7 @@ void ApplyYaml(Config& config, const std::string& bytes, const std::string& sour
   try {
     const YAML::Node root = LoadDocument(*text, source, problems);
     if (root.IsNull()) return;
-    Flatten(root, "", pairs, problems);
+    FlattenYaml(root, "", pairs, problems);
   } catch (const YAML::Exception& error) {
     problems.push_back(source + ": is not valid YAML: line " + std::to_string(error.mark.line + 1) +
                        ": " + error.msg + UnseenMistake(*text, error.mark.line + 1) + ".");
@@ -145,7 +106,7 @@ void ApplyYaml(Config& config, const std::string& bytes, const std::string& sour
       problems.push_back(key + ": appears twice in " + source + "; remove one of them.");
       continue;
     }
-    SetOption(config, key, text, problems);
+    SetOption(draft, key, text, problems);
   }
   if (seen.contains(kSeedNodesKey) && seen.contains(kSeedNodesAlias)) {
     problems.push_back(std::string(kSeedNodesKey) + ": " + source + " also sets its alias " +
@@ -153,33 +114,32 @@ void ApplyYaml(Config& config, const std::string& bytes, const std::string& sour
   }
 }
 
-void ApplySettings(Config& config, const std::vector<std::string>& settings, Problems& problems) {
+void ApplySettings(Draft& draft, const std::vector<std::string>& settings, Problems& problems) {
   for (const std::string& setting : settings) {
     const size_t equals = setting.find('=');
     if (equals == std::string::npos || equals == 0) {
       problems.push_back("--set " + setting + ": must be written as key=value.");
       continue;
     }
-    SetOption(config, setting.substr(0, equals), setting.substr(equals + 1), problems);
+    SetOption(draft, setting.substr(0, equals), setting.substr(equals + 1), problems);
   }
-}
-
-bool IsLoopback(const std::string& host) {
-  return host == "localhost" || host.starts_with("127.") || host == "::1";
 }
 
 bool IsWildcard(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
 
 struct NamedListener {
-  const char* name;
+  std::string name;
   Config::Listener* listener;
 };
 
 std::vector<NamedListener> Listeners(Config& config) {
-  return {{"grpc", &config.grpc},
-          {"peer", &config.peer},
-          {"kafka", &config.kafka},
-          {"http", &config.http}};
+  std::vector<NamedListener> all = {{"grpc", &config.grpc},
+                                    {"peer", &config.peer},
+                                    {"kafka", &config.kafka},
+                                    {"http", &config.http}};
+  for (auto& listener : config.kafka.listeners)
+    all.push_back({"kafka.listeners." + listener.name, &listener});
+  return all;
 }
 
 void CheckListeners(Config& config, Problems& problems) {
@@ -343,11 +303,13 @@ std::string NearestKey(const std::string& key) {
 LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
                          const std::vector<std::string>& settings) {
   LoadedConfig loaded;
-  ApplyYaml(loaded.config, yaml, source, loaded.problems);
-  ApplySettings(loaded.config, settings, loaded.problems);
+  Draft draft{loaded.config};
+  ApplyYaml(draft, yaml, source, loaded.problems);
+  ApplySettings(draft, settings, loaded.problems);
   FitElectionTimeout(loaded.config.raft);
   CheckListeners(loaded.config, loaded.problems);
   CheckSeedNodes(loaded.config, loaded.problems);
+  CheckSecurity(loaded.config, draft.predates_security, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);
   CheckSizes(loaded.config, loaded.problems);
   CheckPaths(loaded.config, loaded.problems);

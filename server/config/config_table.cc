@@ -1,13 +1,9 @@
-// The options' rows, and how each kind of value is read and written. Pure.
+// The options' rows. Pure.
 #include "server/config/config_table.h"
 
-#include <algorithm>
-#include <charconv>
 #include <limits>
 #include <utility>
 
-#include "base/host_port.h"
-#include "base/utf8.h"
 #include "server/config/log_level.h"
 
 namespace jangada::server {
@@ -20,185 +16,16 @@ constexpr int64_t kTiB = int64_t{1} << 40;
 constexpr int64_t kHourMs = 3600 * 1000;
 constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
 
-Error Wrong(std::string sentence) {
-  return Error{ErrorCode::kInvalidArgument, std::move(sentence)};
-}
-
-/// Blanks around a word or a number mean nothing; quotes in a file and shells keep them.
-std::string_view Trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const size_t begin = std::min(text.find_first_not_of(kBlanks), text.size());
-  return text.substr(begin, text.find_last_not_of(kBlanks) + 1 - begin);
-}
-
-/// A no-break space, as text from a web page has it, looks like a blank.
-std::string WithPlainBlanks(std::string text) {
-  constexpr std::string_view kNoBreakSpace = "\u00a0";
-  for (size_t at = 0; (at = text.find(kNoBreakSpace, at)) != std::string::npos;) {
-    text.replace(at, kNoBreakSpace.size(), " ");
-  }
-  return std::string(Trimmed(text));
-}
-
-/// YAML has `False`, `FALSE` and `false` for one thing, and people write names of levels so too.
-bool IsWord(std::string_view text, std::string_view word) {
-  const auto small = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::equal(text.begin(), text.end(), word.begin(), word.end(),
-                    [&](char one, char other) { return small(one) == small(other); });
-}
-
-std::optional<int64_t> ReadInteger(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
-/// Sizes may carry a suffix: 64MiB.
-std::optional<int64_t> ReadSize(std::string_view text) {
-  constexpr std::pair<std::string_view, int64_t> kSuffixes[] = {
-      {"KiB", kKiB}, {"MiB", kMiB}, {"GiB", kGiB}, {"TiB", kTiB}};
-  for (const auto& [suffix, factor] : kSuffixes) {
-    if (!text.ends_with(suffix)) continue;
-    text.remove_suffix(suffix.size());
-    while (text.ends_with(' ')) text.remove_suffix(1);
-    const auto value = ReadInteger(text);
-    if (!value || *value > kMaxInt / factor || *value < -kMaxInt / factor) return std::nullopt;
-    return *value * factor;
-  }
-  return ReadInteger(text);
-}
-
-Result<Endpoint> ReadEndpoint(std::string_view text) {
-  auto address = ParseHostPort(text);
-  if (!address.ok()) return Wrong(address.error().message + ".");
-  return Endpoint{std::move(address->host), address->port};
-}
-
-Result<SeedNode> ReadSeedNode(std::string_view text) {
-  const size_t at = text.find('@');
-  const auto id = at == std::string_view::npos ? std::nullopt : ReadInteger(text.substr(0, at));
-  if (!id || *id < 1 || *id > std::numeric_limits<int32_t>::max()) {
-    return Wrong("'" + std::string(text) +
-                 "' is not a seed node; write id@host:port with an id of 1 or more.");
-  }
-  TRY_ASSIGN(Endpoint peer, ReadEndpoint(text.substr(at + 1)));
-  return SeedNode{NodeId(static_cast<int32_t>(*id)), std::move(peer)};
-}
-
-std::string Range(const Option& option) {
-  std::string text = "must be a number";
-  if (option.max == kMaxInt) {
-    text += " of " + std::to_string(option.min) + " or more";
-  } else {
-    text += " from " + std::to_string(option.min) + " to " + std::to_string(option.max);
-  }
-  const bool is_size = std::string_view(option.unit) == "bytes";
-  return text + " (" + option.unit + (is_size ? "; 64KiB, 64MiB and 64GiB are understood" : "") +
-         ")" + (option.special != nullptr ? std::string(", or ") + option.special : "");
-}
-
-// ---- one overload a kind of field ----
-
-Status Set(const Option& option, std::string& field, const std::string& text) {
-  if (text.empty() && option.required) return Wrong("must not be empty.");
-  if (std::string_view(option.unit) == "path") {  // any bytes may be a file's name
-    field = text;
-    return {};
-  }
-  // The other nodes are told it, and could not read anything else.
-  if (!IsUtf8(text)) return Wrong("is not written in UTF-8; save the file as UTF-8.");
-  if (option.allowed.empty()) {
-    field = WithPlainBlanks(text);
-    return {};
-  }
-  const std::string_view word = Trimmed(text);
-  std::string choices;
-  for (const char* one : option.allowed) {
-    if (IsWord(word, one)) {
-      field = one;
-      return {};
-    }
-    choices += (choices.empty() ? "" : ", ") + std::string(one);
-  }
-  return Wrong("'" + text + "' is none of " + choices + ".");
-}
-
-Status Set(const Option& option, int64_t& field, const std::string& text) {
-  const std::string_view word = Trimmed(text);
-  if (option.special != nullptr && IsWord(word, option.special)) {
-    field = -1;
-    return {};
-  }
-  const auto value = std::string_view(option.unit) == "bytes" ? ReadSize(word) : ReadInteger(word);
-  if (!value || *value < option.min || *value > option.max) {
-    return Wrong("'" + text + "' is not valid here: it " + Range(option) + ".");
-  }
-  field = *value;
-  return {};
-}
-
-Status Set(const Option&, bool& field, const std::string& text) {
-  for (const auto& [yes, no] : {std::pair{"true", "false"}, {"yes", "no"}, {"on", "off"}}) {
-    const bool is_yes = IsWord(Trimmed(text), yes);
-    if (!is_yes && !IsWord(Trimmed(text), no)) continue;
-    field = is_yes;
-    return {};
-  }
-  return Wrong("'" + text + "' is neither true nor false.");
-}
-
-Status Set(const Option&, Endpoint& field, const std::string& text) {
-  TRY_ASSIGN(field, ReadEndpoint(text));
-  return {};
-}
-
-Status Set(const Option&, std::optional<Endpoint>& field, const std::string& text) {
-  field.reset();
-  if (text.empty()) return {};
-  TRY_ASSIGN(field, ReadEndpoint(text));
-  return {};
-}
-
-Status Set(const Option&, std::vector<SeedNode>& field, const std::string& text) {
-  std::vector<SeedNode> seed_nodes;
-  for (size_t begin = 0; begin < text.size();) {
-    const size_t comma = std::min(text.find(',', begin), text.size());
-    const std::string_view one = std::string_view(text).substr(begin, comma - begin);
-    TRY_ASSIGN(SeedNode seed_node, ReadSeedNode(Trimmed(one)));
-    seed_nodes.push_back(std::move(seed_node));
-    begin = comma + 1;
-  }
-  field = std::move(seed_nodes);
-  return {};
-}
-
-std::string Text(const Option&, const std::string& field) { return field; }
-std::string Text(const Option& option, int64_t field) {
-  if (option.special != nullptr && field == -1) return option.special;
-  return std::to_string(field);
-}
-std::string Text(const Option&, bool field) { return field ? "true" : "false"; }
-std::string Text(const Option&, const Endpoint& field) { return field.ToString(); }
-std::string Text(const Option&, const std::optional<Endpoint>& field) {
-  return field ? field->ToString() : "";
-}
-std::string Text(const Option&, const std::vector<SeedNode>& field) {
-  std::string text;
-  for (const SeedNode& seed_node : field) {
-    if (!text.empty()) text += ',';
-    text += std::to_string(seed_node.node.value()) + "@" + seed_node.peer.ToString();
-  }
-  return text;
-}
-
-// ---- rows ----
-
 /// The field's accessor, of the type that the variant knows it by.
 #define FIELD(path)          \
   +[](Config & c) -> auto& { \
     return c.path;           \
   }
+
+Option OneOf(Option option, std::vector<const char*> words) {
+  option.allowed = std::move(words);
+  return option;
+}
 
 std::vector<Option> NodeRows() {
   return {
@@ -260,6 +87,17 @@ std::vector<Option> KafkaRows() {
        "The address advertised to Kafka clients; by default the host of peer.advertised with the "
        "port of kafka.listen.",
        FIELD(kafka.advertised)},
+      OneOf({"kafka.protocol", "protocol",
+             "Of kafka.listen: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. auto: TLS as "
+             "tls.kafka_mode says, and SASL if security.authentication is on.",
+             FIELD(kafka.protocol)},
+            {"auto", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}),
+      OneOf({"kafka.listeners", "list of {name, listen, advertised, protocol}",
+             "Further listeners, such as one for clients outside a NAT. A client is told the other "
+             "nodes' listeners of the same name. On a command line: "
+             "NAME=PROTOCOL://listen/advertised, separated by commas.",
+             FIELD(kafka.listeners)},
+            {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}),
       {"kafka.auto_create_topics", "true or false",
        "A topic that a Kafka client asks for by name is created if it does not exist and the "
        "client allows it (producers do).",
@@ -282,6 +120,94 @@ std::vector<Option> KafkaRows() {
        "The largest request that a Kafka client may send. Some put a batch for each partition into "
        "one; the topic's max.message.bytes bounds each batch.",
        FIELD(kafka.max_request_bytes), 64 * kKiB, kGiB},
+  };
+}
+
+std::vector<Option> TlsRows() {
+  return {
+      {"tls.dir", "path",
+       "A folder with tls.crt, tls.key and ca.crt, as `jangada cert create` makes one for each "
+       "node. New connections use changed files without a restart.",
+       FIELD(tls.dir)},
+      {"tls.certificate_file", "path",
+       "The node's certificate and then its intermediates, in PEM; by default tls.crt in tls.dir.",
+       FIELD(tls.certificate_file)},
+      {"tls.key_file", "path",
+       "Its private key, in PEM without a passphrase; by default tls.key in tls.dir.",
+       FIELD(tls.key_file)},
+      {"tls.ca_file", "path",
+       "The authorities that sign the certificates of nodes and clients, in PEM; by default ca.crt "
+       "in tls.dir.",
+       FIELD(tls.ca_file)},
+      OneOf({"tls.mode", "mode",
+             "TLS between nodes, and the default of the other ports: off, transition (TLS and "
+             "plaintext) or required. auto: required if the node has a certificate.",
+             FIELD(tls.mode)},
+            {"auto", "off", "transition", "required"}),
+      OneOf({"tls.grpc_mode", "mode", "Of grpc.listen: transition or required. auto: as tls.mode.",
+             FIELD(tls.grpc_mode)},
+            {"auto", "transition", "required"}),
+      OneOf({"tls.kafka_mode", "mode",
+             "Of kafka.listen: off, transition or required. auto: as tls.mode.",
+             FIELD(tls.kafka_mode)},
+            {"auto", "off", "transition", "required"}),
+      OneOf(
+          {"tls.http_mode", "mode",
+           "Of http.listen: off, transition or required. auto: as tls.mode.", FIELD(tls.http_mode)},
+          {"auto", "off", "transition", "required"}),
+      OneOf({"tls.client_certificates", "word",
+             "Whether Kafka and gRPC clients show a certificate over TLS: none, requested or "
+             "required.",
+             FIELD(tls.client_certificates)},
+            {"none", "requested", "required"}),
+      OneOf({"tls.http_client_certificates", "word",
+             "The same for the HTTP port: none or required.", FIELD(tls.http_client_certificates)},
+            {"none", "required"}),
+      {"tls.node_subjects", "list of subjects",
+       "The subjects of the nodes' certificates, separated by semicolons; * stands for any text "
+       "within one attribute. Whoever has such a certificate may do everything.",
+       FIELD(tls.node_subjects)},
+  };
+}
+
+std::vector<Option> SecurityRows() {
+  return {
+      {"security.authentication", "true or false",
+       "Clients must authenticate, by password or by certificate. Needs the node's certificate.",
+       FIELD(security.authentication)},
+      {"security.acls", "true or false",
+       "Clients may do only what an ACL allows. Needs security.authentication.",
+       FIELD(security.acls)},
+      {"security.super_users", "list of principals",
+       "Who may do everything, separated by semicolons; by default the administrator of `jangada "
+       "cert create`.",
+       FIELD(security.super_users)},
+      {"security.allow_everyone_if_no_acl", "true or false",
+       "A resource without any ACL is open to every client that is let in.",
+       FIELD(security.allow_everyone_if_no_acl)},
+      OneOf({"security.sasl_mechanisms", "list of mechanisms",
+             "The SASL mechanisms that Kafka clients may use.", FIELD(security.sasl_mechanisms)},
+            {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"}),
+      {"security.principal_mapping_rules", "rules",
+       "How a certificate's subject becomes a user's name, as in Kafka's "
+       "ssl.principal.mapping.rules. DEFAULT: the whole subject.",
+       FIELD(security.principal_mapping_rules)},
+      {"security.session_lifetime_ms", "ms",
+       "A Kafka client that uses SASL must authenticate again within this time; 0 is never.",
+       FIELD(security.session_lifetime_ms), 0, 8'760 * kHourMs},
+      {"security.token_lifetime_ms", "ms",
+       "How long the token is valid that a gRPC client gets for its password.",
+       FIELD(security.token_lifetime_ms), 1'000, 24 * kHourMs},
+      {"security.audit_file", "path",
+       "The audit log. By default audit.log in data_dir if security.authentication is on, else "
+       "none.",
+       FIELD(security.audit_file)},
+      {"security.audit_max_bytes", "bytes", "Bounds the audit log; its oldest lines are dropped.",
+       FIELD(security.audit_max_bytes), 64 * kKiB, kTiB},
+      {"allow_anonymous", "true or false",
+       "Lets clients in that do not authenticate, as User:ANONYMOUS. A node that listens beyond "
+       "loopback needs this or security.authentication.",
+       FIELD(allow_anonymous)},
   };
 }
 
@@ -391,23 +317,13 @@ std::vector<Option> WatchRows() {
 const std::vector<Option>& OptionTable() {
   static const std::vector<Option> table = [] {
     std::vector<Option> rows;
-    for (auto* section :
-         {NodeRows, ListenerRows, KafkaRows, GroupsRows, RaftRows, StorageRows, WatchRows}) {
+    for (auto* section : {NodeRows, ListenerRows, KafkaRows, TlsRows, SecurityRows, GroupsRows,
+                          RaftRows, StorageRows, WatchRows}) {
       for (Option& row : section()) rows.push_back(std::move(row));
     }
     return rows;
   }();
   return table;
-}
-
-Status SetFromText(const Option& option, Config& config, const std::string& text) {
-  return std::visit([&](auto field) { return Set(option, field(config), text); }, option.field);
-}
-
-std::string ToText(const Option& option, const Config& config) {
-  // The accessors serve both directions; reading through them changes nothing.
-  return std::visit([&](auto field) { return Text(option, field(const_cast<Config&>(config))); },
-                    option.field);
 }
 
 }  // namespace jangada::server

@@ -21,7 +21,8 @@ template <class T>
 using FieldOf = T& (*)(Config&);
 using OptionField =
     std::variant<FieldOf<std::string>, FieldOf<int64_t>, FieldOf<bool>, FieldOf<Endpoint>,
-                 FieldOf<std::optional<Endpoint>>, FieldOf<std::vector<SeedNode>>>;
+                 FieldOf<std::optional<Endpoint>>, FieldOf<std::vector<SeedNode>>,
+                 FieldOf<std::vector<std::string>>, FieldOf<std::vector<Config::NamedListener>>>;
 
 struct Option {
   const char* key;

@@ -10,5 +10,5 @@ jangada_library(jangada_grpc
     forwarding/remote_leader.cc forwarding/retry.cc
     cluster_config_service.cc trash_service.cc
   PUBLIC jangada_base
-  PRIVATE jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster jangada_diagnosis jangada_proto jangada_record_batch grpc++_reflection jangada_log
+  PRIVATE jangada_consumer_protocol jangada_grpc_tls jangada_net jangada_log_level jangada_cluster jangada_diagnosis jangada_proto jangada_record_batch grpc++_reflection jangada_log
   PRECOMPILED jangada_grpc_headers)

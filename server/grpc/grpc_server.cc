@@ -25,7 +25,7 @@
 #include "server/grpc/status_service.h"
 #include "server/grpc/timer.h"
 #include "server/grpc/trash_service.h"
-#include "server/net/connection_acceptor.h"
+#include "server/net/grpc_port.h"
 
 namespace jangada::server {
 namespace {
@@ -85,7 +85,7 @@ struct GrpcServer::Impl {
   std::optional<grpc_api::RecoveryService> recovery_service;
   std::unique_ptr<grpc::Service> status_service;
   ConnectionAcceptor front;
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;
+  GrpcPort port{front};
   /// Whoever watches the node still asks for these two while they end.
   mutable std::mutex watched;
   std::shared_ptr<grpc_api::GroupLagWatch> lag_watch;  // changes under `watched`
@@ -122,9 +122,7 @@ Status GrpcServer::Start(const std::string& address) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kMinClientPingMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
-  using External = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
-  impl_->acceptor = builder.experimental().AddExternalConnectionAcceptor(
-      External::FROM_FD, grpc::InsecureServerCredentials());
+  impl_->port.AddTo(builder, impl_->shared.options.tls, GrpcPortKind::kClient);
   builder.RegisterService(&impl_->log_service);
   builder.RegisterService(&impl_->admin_service);
   builder.RegisterService(&impl_->group_service);
@@ -137,11 +135,7 @@ Status GrpcServer::Start(const std::string& address) {
   if (impl_->server == nullptr) {
     return Error{ErrorCode::kInternal, "gRPC could not start a server for its clients"};
   }
-  impl_->front.Start([impl = impl_.get()](int fd) {
-    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-    connection.fd = fd;
-    impl->acceptor->HandleNewConnection(&connection);
-  });
+  impl_->port.Start();
   SetServing(false);
   if (const int64_t every_us = impl_->shared.options.group_lag_every_us; every_us > 0) {
     const std::lock_guard lock(impl_->watched);

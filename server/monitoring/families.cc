@@ -394,6 +394,23 @@ void AddSecurity(const security::SecurityStats& stats, Families& out) {
       .Add(Number(stats.dropped_audit_lines));
 }
 
+void AddTls(const TlsStats& tls, Families& out) {
+  Family& days = Gauge(out, "jangada_tls_certificate_days_left",
+                       "Until the node's certificate or its authority expires.");
+  if (tls.days_left) days.Add(*tls.days_left);
+  Counter(out, "jangada_tls_reloads_total", "Changes of the TLS files that took effect.")
+      .Add(Number(tls.reloads));
+  Gauge(out, "jangada_tls_files_refused", "The TLS files have changed and cannot be used.")
+      .Add(tls.files_refused ? 1 : 0);
+  Family& failed = Counter(out, "jangada_tls_failed_handshakes_total", "Failed TLS handshakes.");
+  for (const auto& [port, count] : tls.failed_handshakes)
+    failed.Add({{"port", port}}, Number(count));
+  Family& plain = Counter(out, "jangada_tls_plaintext_connections_total",
+                          "Connections that a port in transition took without TLS.");
+  for (const auto& [port, count] : tls.plaintext_connections)
+    plain.Add({{"port", port}}, Number(count));
+}
+
 void AddHttp(const HttpServer::Stats& http, Families& out) {
   Counter(out, "jangada_http_requests_total", "HTTP requests that were answered.")
       .Add(Number(http.requests));
@@ -424,6 +441,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
         "For how long the oldest Produce of a Kafka client has waited for its answer.")
       .Add(stats.oldest_produce_seconds);
   AddSecurity(stats.security, out);
+  AddTls(stats.tls, out);
   AddHttp(stats.http, out);
   if (stats.per_partition) AddPartitions(stats.replicas.partitions, out);
   return out;

@@ -12,7 +12,6 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/error.hpp>
@@ -27,6 +26,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "server/monitoring/http_server_stream.h"
 #include "server/net/sockets.h"
 
 namespace jangada::server {
@@ -81,6 +81,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
       deadline.cancel();
     }
     tcp::socket socket;
+    HttpStream stream{socket};
     asio::steady_timer deadline;  // then it is closed, and what is under way fails
     bool waiting = true;          // for a request: it may be closed in favour of another
     bool unread_body = false;     // of the current request
@@ -127,6 +128,9 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   // Constant after Start.
   HttpHandler* handler = nullptr;
   bool loopback = false;
+  const TlsContext* tls = nullptr;
+  TlsMode tls_mode = TlsMode::kOff;
+  ClientCertificates client_certificates = ClientCertificates::kNone;
 
   asio::io_context io{1};
   tcp::acceptor acceptor{io};
@@ -179,6 +183,16 @@ asio::awaitable<void> HttpServer::Impl::Serve(Connections::iterator place) {
   const std::shared_ptr<Connection> connection = *place;
   // A little more than a header: what is pipelined behind it waits in the kernel.
   beast::flat_buffer buffer(limits.max_header_bytes + 1024);
+  if (tls_mode != TlsMode::kOff) {
+    ExpireAfter(connection, limits.handshake_timeout_us);
+    const bool accepted = co_await connection->stream.Accept(*tls, client_certificates);
+    if (!accepted) {
+      co_await Linger(connection);  // so that the client reads the alert
+      connection->Close();
+    } else if (tls_mode == TlsMode::kTransition && !connection->stream.is_tls()) {
+      tls->CountPlaintext("http");
+    }
+  }
   while (co_await ServeOne(connection, buffer)) {
     connection->waiting = true;
     connections.splice(connections.end(), connections, place);
@@ -249,9 +263,8 @@ asio::awaitable<error_code> HttpServer::Impl::ReadHeader(
     }
     if (buffer.size() == buffer.max_size()) co_return http::error::buffer_overflow;
     const size_t space = std::min(kReadBytes, buffer.max_size() - buffer.size());
-    auto [error, bytes] =
-        co_await connection->socket.async_read_some(buffer.prepare(space), kAwait);
-    if (error) co_return error;
+    const size_t bytes = co_await connection->stream.ReadSome(buffer.prepare(space));
+    if (bytes == 0) co_return http::error::end_of_stream;
     buffer.commit(bytes);
     if (!std::exchange(began, true)) ExpireAfter(connection, limits.header_timeout_us);
   }
@@ -265,10 +278,9 @@ asio::awaitable<std::optional<std::string>> HttpServer::Impl::ReadBody(
   ExpireAfter(connection, limits.body_timeout_us);
   while (filled < length) {
     connection->waiting = true;  // slow senders must not keep health probes out
-    auto [error, bytes] =
-        co_await connection->socket.async_read_some(asio::buffer(body) + filled, kAwait);
+    const size_t bytes = co_await connection->stream.ReadSome(asio::buffer(body) + filled);
     connection->waiting = false;
-    if (error) co_return std::nullopt;
+    if (bytes == 0) co_return std::nullopt;
     filled += bytes;
   }
   connection->deadline.cancel();
@@ -285,6 +297,9 @@ HttpAnswer HttpServer::Impl::NotFound(const std::string& path) const {
 asio::awaitable<HttpAnswer> HttpServer::Impl::Answer(const std::shared_ptr<Connection>& connection,
                                                      beast::flat_buffer& buffer,
                                                      const Request& request) {
+  if (tls_mode == TlsMode::kRequired && !connection->stream.is_tls()) {
+    co_return PlainAnswer(400, "This port requires TLS; use https:// in place of http://.\n");
+  }
   const std::string path = PathOf(request);
   const auto page = pages.find(path);
   if (page == pages.end() && handler != nullptr) {
@@ -306,6 +321,7 @@ asio::awaitable<HttpAnswer> HttpServer::Impl::AskHandler(
   HttpRequest asked = HeadOf(request);
   asked.client = FarEndOf(connection->socket.native_handle()).value_or(FarEnd()).first;
   asked.loopback_listener = loopback;
+  asked.tls = connection->stream.is_tls();
   std::optional<HttpAnswer> refusal = handler->Refusal(asked);
   if (refusal) co_return std::move(*refusal);
   if (request.chunked()) co_return PlainAnswer(411, "Send the body with a Content-Length.\n");
@@ -354,14 +370,12 @@ asio::awaitable<bool> HttpServer::Impl::Write(const std::shared_ptr<Connection>&
   if (!head) text += answer.body;
   ++requests;
   ExpireAfter(connection, limits.write_timeout_us);
-  auto [error, bytes] = co_await asio::async_write(connection->socket, asio::buffer(text), kAwait);
-  co_return !error;
+  co_return co_await connection->stream.Write(text);
 }
 
 /// The last answer would be lost if the socket were closed while bytes of the client's lie unread.
 asio::awaitable<void> HttpServer::Impl::Linger(const std::shared_ptr<Connection>& connection) {
-  error_code ignored;
-  connection->socket.shutdown(tcp::socket::shutdown_send, ignored);
+  connection->stream.EndWriting();
   ExpireAfter(connection, kLingerUs);
   std::array<char, 4096> rest;
   for (size_t read = 0; read < kLingerBytes;) {
@@ -387,6 +401,14 @@ HttpServer::~HttpServer() { Stop(); }
 void HttpServer::SetHandler(HttpHandler* handler) {
   CHECK(!impl_->thread.joinable());
   impl_->handler = handler;
+}
+
+void HttpServer::SetTls(const TlsContext* tls, TlsMode mode,
+                        ClientCertificates client_certificates) {
+  CHECK(!impl_->thread.joinable() && (tls != nullptr || mode == TlsMode::kOff));
+  impl_->tls = tls;
+  impl_->tls_mode = mode;
+  impl_->client_certificates = client_certificates;
 }
 
 Status HttpServer::Start(const std::string& host, uint16_t port) {

@@ -20,8 +20,11 @@
 
 #include "base/callback.h"
 #include "base/result.h"
+#include "server/net/tls_mode.h"
 
 namespace jangada::server {
+
+class TlsContext;
 
 struct HttpAnswer {
   int status = 200;
@@ -51,6 +54,7 @@ struct HttpRequest {
   std::string body;
   std::string client;              // its IP address
   bool loopback_listener = false;  // the server listens at a loopback address
+  bool tls = false;                // it came over TLS
 
   /// Empty if the header is absent.
   std::string_view header(const std::string& name) const {
@@ -75,8 +79,9 @@ struct HttpLimits {
   size_t max_connections = 64;
   size_t max_header_bytes = 8 << 10;
   int64_t header_timeout_us = 5'000'000;  // from a request's first byte to the end of its header
-  int64_t idle_timeout_us = 75'000'000;   // between two requests; longer than scrapes are apart
-  int64_t page_timeout_us = 10'000'000;   // then 503
+  int64_t handshake_timeout_us = 10'000'000;  // from the accept on
+  int64_t idle_timeout_us = 75'000'000;       // between two requests; longer than scrapes are apart
+  int64_t page_timeout_us = 10'000'000;       // then 503
   int64_t write_timeout_us = 10'000'000;
   // Of requests to the HttpHandler.
   size_t max_body_bytes = 2 << 20;  // holds a record of 1 MiB in base64
@@ -97,6 +102,9 @@ class HttpServer {
 
   /// `handler` is not called after Stop. REQUIRES: not started.
   void SetHandler(HttpHandler* handler);
+  /// `tls` outlives the server, and may be null if `mode` is kOff. The process must ignore SIGPIPE.
+  /// REQUIRES: not started.
+  void SetTls(const TlsContext* tls, TlsMode mode, ClientCertificates client_certificates);
   /// Listens at `host` and `port`; port 0 takes a free one. kUnavailable: the port is busy, or the
   /// address is not this machine's.
   Status Start(const std::string& host, uint16_t port);

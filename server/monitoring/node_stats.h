@@ -17,6 +17,7 @@
 #include "server/kafka/kafka_stats.h"
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/process_stats.h"
+#include "server/net/tls_stats.h"
 #include "server/peer/transport_stats.h"
 #include "server/security/security_stats.h"
 #include "storage/store_stats.h"
@@ -65,6 +66,7 @@ struct NodeStats {
   KafkaStats kafka;
   double oldest_produce_seconds = 0;  // of Kafka's clients, that no answer has left for
   HttpServer::Stats http;
+  TlsStats tls;
   bool per_partition = false;  // replicas.partitions was asked for
   bool names_groups = true;    // series for each consumer group
 };

@@ -3,3 +3,14 @@ jangada_library(jangada_net
   SOURCES connection_acceptor.cc first_bytes.cc sockets.cc vanish_watch.cc
   PUBLIC jangada_base
   PRIVATE jangada_log)
+
+# The node's certificate, and what gRPC makes of it.
+jangada_library(jangada_tls
+  SOURCES tls_context.cc
+  PUBLIC jangada_x509 OpenSSL::SSL
+  PRIVATE jangada_log jangada_thread_executor)
+jangada_library(jangada_grpc_tls
+  SOURCES grpc_port.cc grpc_tls.cc
+  PUBLIC jangada_net jangada_tls
+  PRIVATE jangada_proto jangada_log
+  PRECOMPILED jangada_grpc_headers)

@@ -37,9 +37,10 @@ Status ConnectionAcceptor::Open(const std::string& host, uint16_t port) {
   return {};
 }
 
-void ConnectionAcceptor::Start(std::function<void(int fd)> hand_over) {
+void ConnectionAcceptor::Start(PlaintextHandler on_plaintext, TlsHandler on_tls) {
   CHECK(!listening_.sockets.empty() && !thread_.joinable());
-  hand_over_ = std::move(hand_over);
+  on_plaintext_ = std::move(on_plaintext);
+  on_tls_ = std::move(on_tls);
   wake_fd_ = eventfd(0, EFD_CLOEXEC);
   CHECK_GE(wake_fd_, 0);
   thread_ = std::thread([this] { Run(); });
@@ -74,7 +75,13 @@ void ConnectionAcceptor::Run() {
       if (stopping_) return;
     }
     // Outside the mutex: gRPC may tell at once that it admitted one.
-    for (const int fd : LookAtSpeakers(awaited)) hand_over_(fd);
+    for (const Handover& next : LookAtSpeakers(awaited)) {
+      if (next.hello.empty()) {
+        on_plaintext_(next.fd);
+      } else {
+        on_tls_(next.fd, next.hello);
+      }
+    }
     for (size_t i = 0; i < listening_.sockets.size(); ++i) {
       if (awaited[1 + i].revents != 0) AcceptAll(listening_.sockets[i]);
     }
@@ -88,8 +95,10 @@ std::vector<pollfd> ConnectionAcceptor::WhatToAwait(int* timeout_ms) {
   const int64_t now_us = NowUs();
   CutLate(now_us);
   for (PendingConnection& pending : pending_) {
-    pending.polled = pending.state == State::kHandedOver ? 0 : awaited.size();
-    if (pending.polled > 0) awaited.push_back({pending.fd, POLLIN, 0});
+    pending.polled = awaited.size();
+    // Of one that is gRPC's only the end matters, which poll reports unasked.
+    const short events = pending.state == State::kHandedOver ? 0 : POLLIN;
+    awaited.push_back({pending.fd, events, 0});
   }
   if (!pending_.empty()) {
     const int64_t left_us = pending_.front().since_us + options_.patience_us - now_us;
@@ -156,49 +165,73 @@ void ConnectionAcceptor::Remember(int fd) {
 
 // ---- first bytes ----
 
-std::vector<int> ConnectionAcceptor::LookAtSpeakers(const std::vector<pollfd>& awaited) {
-  std::vector<int> handed_over;
+std::vector<ConnectionAcceptor::Handover> ConnectionAcceptor::LookAtSpeakers(
+    const std::vector<pollfd>& awaited) {
+  std::vector<Handover> handed_over;
   const std::lock_guard lock(mutex_);
   for (auto next = pending_.begin(); next != pending_.end();) {
     const auto pending = next++;
     if (pending->polled == 0 || awaited[pending->polled].revents == 0) continue;
     if (pending->state == State::kAnswered) {
       Drain(pending);
-    } else if (const int fd = LookAt(pending); fd >= 0) {
-      handed_over.push_back(fd);
+    } else if (pending->state == State::kHandedOver) {
+      Forget(pending);
+    } else if (Handover ready = LookAt(pending); ready.fd >= 0) {
+      handed_over.push_back(std::move(ready));
     }
   }
   return handed_over;
 }
 
-int ConnectionAcceptor::LookAt(PendingConnections::iterator pending) {
+ConnectionAcceptor::Handover ConnectionAcceptor::LookAt(PendingConnections::iterator pending) {
+  if (pending->state == State::kHello) return ReadHello(pending);
   char first[kTellingBytes];
   const ssize_t got = recv(pending->fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT);
-  if (got < 0 && (errno == EAGAIN || errno == EINTR)) return -1;
+  if (got < 0 && (errno == EAGAIN || errno == EINTR)) return {};
   if (got <= 0) {
     Forget(pending);  // it left without a word, as probes of a port do
-    return -1;
+    return {};
   }
   const Spoken spoken = WhatIsSpoken({first, static_cast<size_t>(got)});
-  if (spoken == Spoken::kHttp2) return HandOver(pending);
+  if (spoken == Spoken::kHttp2 && on_plaintext_) return HandOver(pending);
+  if (spoken == Spoken::kTls && on_tls_) {
+    SetOption(pending->fd, SOL_SOCKET, SO_RCVLOWAT, 1);
+    pending->state = State::kHello;
+    return ReadHello(pending);
+  }
   Answer(pending, spoken);
-  return -1;
+  return {};
 }
 
-int ConnectionAcceptor::HandOver(PendingConnections::iterator pending) {
+ConnectionAcceptor::Handover ConnectionAcceptor::ReadHello(PendingConnections::iterator pending) {
+  char bytes[4 << 10];
+  while (const size_t missing = MissingOfTlsRecord(pending->hello)) {
+    const ssize_t got = recv(pending->fd, bytes, std::min(missing, sizeof bytes), MSG_DONTWAIT);
+    if (got <= 0) {
+      if (got == 0 || (errno != EAGAIN && errno != EINTR)) Forget(pending);
+      return {};
+    }
+    pending->hello.append(bytes, static_cast<size_t>(got));
+  }
+  return HandOver(pending);
+}
+
+ConnectionAcceptor::Handover ConnectionAcceptor::HandOver(PendingConnections::iterator pending) {
   const int fd = pending->fd;
+  std::string hello = std::exchange(pending->hello, {});
   SetOption(fd, SOL_SOCKET, SO_RCVLOWAT, 1);
-  pending->fd = options_.waits_for_admission ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+  pending->fd = options_.waits_for_admission || !hello.empty() ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
   if (pending->fd >= 0) {
     pending->state = State::kHandedOver;
   } else {
     Forget(pending);
   }
-  return fd;
+  return {fd, std::move(hello)};
 }
 
 void ConnectionAcceptor::Answer(PendingConnections::iterator pending, Spoken spoken) {
-  const std::string why = LooksLike(spoken);
+  const std::string why =
+      spoken == Spoken::kHttp2 ? "it uses no TLS, which this port requires" : LooksLike(spoken);
   if (const uint64_t times = notices_.Note(why, NowUs())) {
     log::Warn("connection to the {} port refused from={} times={} reason=\"{}; {}\"", options_.name,
               pending->far_end.first, times, why, options_.answer);
@@ -247,7 +280,11 @@ void ConnectionAcceptor::Forget(PendingConnections::iterator pending) {
 
 void ConnectionAcceptor::CutLate(int64_t now_us) {
   while (!pending_.empty() && now_us - pending_.front().since_us >= options_.patience_us) {
-    Cut(pending_.begin(), "it did not identify itself in time");
+    if (pending_.front().state == State::kHandedOver && !options_.waits_for_admission) {
+      Forget(pending_.begin());  // it may be idle after a good handshake; its handler knows
+    } else {
+      Cut(pending_.begin(), "it did not identify itself in time");
+    }
   }
 }
 

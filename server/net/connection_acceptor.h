@@ -1,10 +1,11 @@
 // ConnectionAcceptor: the listening end of a gRPC port. gRPC bounds neither the number of
 // connections nor how long one may stay silent, and to somebody who speaks something else it says
 // nothing that he understands. So the API accepts connections itself and looks at their first
-// bytes: those that begin as HTTP/2 does are handed on to gRPC, the others get one sentence. A
-// connection is pending until it was handed on or, where the API waits for more, admitted.
-// Pending connections are bounded, in all and by address, and in time; where there is no room the
-// oldest one is cut, so that whoever opens connections and says nothing keeps nobody out.
+// bytes: those that begin as HTTP/2 or TLS does are handed on to gRPC, if the port takes that, and
+// the others get one sentence. A connection is pending until it was handed on or, with TLS and
+// where the API waits for more, admitted. Pending connections are bounded, in all and by address,
+// and in time; where there is no room the oldest one is cut, so that whoever opens connections and
+// says nothing keeps nobody out.
 //
 // Its own thread accepts, looks and cuts. Open, Start, Stop: whoever owns the API, in that order;
 // OnAdmitted: any thread.
@@ -51,9 +52,16 @@ class ConnectionAcceptor {
   Status Open(const std::string& host, uint16_t port);
   uint16_t port() const { return listening_.port; }
 
-  /// From now on each new connection that begins as HTTP/2 does is given to `hand_over`, which owns
-  /// the descriptor then; nothing of it was read.
-  void Start(std::function<void(int fd)> hand_over);
+  const Options& options() const { return options_; }
+
+  /// Owns the descriptor, of which nothing was read.
+  using PlaintextHandler = std::function<void(int fd)>;
+  /// Owns the descriptor, of which `hello`, the first record, was read. It ends a handshake that
+  /// takes longer than the patience.
+  using TlsHandler = std::function<void(int fd, const std::string& hello)>;
+
+  /// From now on each new connection goes to its handler; without one it is refused.
+  void Start(PlaintextHandler on_plaintext, TlsHandler on_tls = nullptr);
   /// No connection is accepted or handed over after this; those that were stay. Idempotent.
   void Stop();
 
@@ -65,6 +73,7 @@ class ConnectionAcceptor {
  private:
   enum class State : uint8_t {
     kSilent,      // we wait for its first bytes
+    kHello,       // we wait for the rest of its first TLS record
     kHandedOver,  // it is gRPC's, and not admitted yet
     kAnswered,    // it has its sentence; we wait until it leaves
   };
@@ -73,7 +82,12 @@ class ConnectionAcceptor {
     State state = State::kSilent;
     FarEnd far_end;
     int64_t since_us = 0;
-    size_t polled = 0;  // its place in what the thread waits for; 0: none
+    size_t polled = 0;       // its place in what the thread waits for; 0: none
+    std::string hello = {};  // what has come of its first TLS record
+  };
+  struct Handover {
+    int fd = -1;             // -1: there is nothing to hand over
+    std::string hello = {};  // empty: plaintext
   };
   using PendingConnections = std::list<PendingConnection>;  // oldest first
 
@@ -85,12 +99,13 @@ class ConnectionAcceptor {
   void AwaitDescriptors();
   void Remember(int fd);
   /// Descriptors to hand over, of those pending connections that have spoken.
-  std::vector<int> LookAtSpeakers(const std::vector<pollfd>& awaited);
+  std::vector<Handover> LookAtSpeakers(const std::vector<pollfd>& awaited);
 
   // REQUIRES: mutex_ held.
-  /// Its descriptor is to be handed over; -1: not (it may be gone).
-  int LookAt(PendingConnections::iterator pending);
-  int HandOver(PendingConnections::iterator pending);
+  // After these three the connection may be gone.
+  Handover LookAt(PendingConnections::iterator pending);
+  Handover ReadHello(PendingConnections::iterator pending);
+  Handover HandOver(PendingConnections::iterator pending);
   void Answer(PendingConnections::iterator pending, Spoken spoken);
   void Drain(PendingConnections::iterator pending);
   void Cut(PendingConnections::iterator pending, const char* why);
@@ -98,10 +113,11 @@ class ConnectionAcceptor {
   void CutLate(int64_t now_us);
 
   const Options options_;
-  // Constant after Open (after Start: wake_fd_, hand_over_).
+  // Constant after Open (after Start: wake_fd_, the handlers).
   Listening listening_;
   int wake_fd_ = -1;
-  std::function<void(int fd)> hand_over_;
+  PlaintextHandler on_plaintext_;
+  TlsHandler on_tls_;
   std::thread thread_;
   LogRateLimiter notices_;
 

@@ -27,6 +27,15 @@ Spoken WhatIsSpoken(std::string_view first) {
   return Spoken::kUnknown;
 }
 
+size_t MissingOfTlsRecord(std::string_view first) {
+  constexpr size_t kHeaderBytes = 5;  // type, version, length: RFC 8446, 5.1
+  constexpr size_t kMaxLength = 1 << 14;
+  if (first.size() < kHeaderBytes) return kHeaderBytes - first.size();
+  const size_t length =
+      static_cast<unsigned char>(first[3]) * 256U + static_cast<unsigned char>(first[4]);
+  return length > kMaxLength ? 0 : length - std::min(length, first.size() - kHeaderBytes);
+}
+
 const char* LooksLike(Spoken spoken) {
   switch (spoken) {
     case Spoken::kHttp2: return "it looks like HTTP/2";

@@ -16,6 +16,10 @@ inline constexpr size_t kTellingBytes = 4;
 /// `first`: kTellingBytes or more, or all there ever were.
 Spoken WhatIsSpoken(std::string_view first);
 
+/// How many bytes to read next of a TLS record that begins with `first`. 0: it is complete, or
+/// longer than a record may be.
+size_t MissingOfTlsRecord(std::string_view first);
+
 /// For the log: "it looks like HTTP/1".
 const char* LooksLike(Spoken spoken);
 

@@ -36,6 +36,7 @@ class GrpcTls {
                                                const Options& options);
   ~GrpcTls();
 
+  const TlsContext& context() const;
   TlsMode mode(GrpcPortKind port) const;
   /// A handshake on the peer port succeeds only with a node's certificate.
   std::shared_ptr<grpc::ServerCredentials> ServerCredentials(GrpcPortKind port) const;

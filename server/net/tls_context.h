@@ -1,5 +1,5 @@
 // TlsContext: the node's certificate, key and trusted authorities. A thread of its own reads the
-// files every second: new connections use new contents once these are complete, valid and belong
+// files twice a second: new connections use new contents once these are complete, valid and belong
 // together, and until then the old ones stay. Open connections are not touched. Any thread.
 #pragma once
 
@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "base/x509.h"
 #include "server/net/tls_mode.h"
+#include "server/net/tls_stats.h"
 
 namespace jangada::server {
 
@@ -38,13 +39,6 @@ class TlsContext {
     std::vector<std::string> node_subjects;
   };
 
-  struct Stats {
-    /// Until the first certificate expires on the path from the node's to its authority.
-    double days_left = 0;
-    uint64_t reloads = 0;
-    bool files_refused = false;  // the files hold something else than what is in use
-  };
-
   /// kInvalidArgument names the file and what is wrong with it.
   static Result<std::unique_ptr<TlsContext>> Open(Options options);
   ~TlsContext();
@@ -60,21 +54,23 @@ class TlsContext {
   /// Why a handshake failed; names the certificate if one was refused. Call it on the thread of the
   /// failed call, whose OpenSSL error queue it empties.
   static std::string HandshakeFailure(const SSL* connection);
-  /// Logs a failed handshake, at a bounded rate. `port`: "kafka"; `from` may be empty.
+  /// Counts a failed handshake, and logs it at a bounded rate. `port`: "kafka"; `from` may be
+  /// empty.
   void LogRefusal(std::string_view port, std::string_view from, const std::string& reason) const;
+  /// Counts a connection that a port in transition took without TLS.
+  void CountPlaintext(std::string_view port) const;
 
   // For gRPC, which makes its own SSL_CTX.
 
   /// Verifies the other side's chain against the current authorities.
   Result<PeerCertificate> Verify(x509::Certificates chain, x509::Role role) const;
-  /// `watcher` gets the key and the chain as one PEM text, now and after each reload. There is one
-  /// watcher; null removes it.
-  void WatchIdentity(std::function<void(const std::string& pem)> watcher);
 
-  /// What the thread does every second.
-  void Refresh();
+  using IdentityWatcher = std::function<Status(const std::string& pem)>;
+  /// `watcher` gets the key and the chain as one PEM text, now and at each reload, which fails if
+  /// it does. There is one watcher; null removes it.
+  Status WatchIdentity(IdentityWatcher watcher);
 
-  Stats stats() const;
+  TlsStats stats() const;
 
  private:
   struct Impl;

@@ -24,6 +24,7 @@
 #include "server/node/local_security.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
+#include "server/node/node_tls.h"
 #include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
 #include "server/security/worker_pool.h"
@@ -94,6 +95,8 @@ struct Node::Impl {
   const std::function<void(const Error&)> on_fatal;
 
   // In the order of construction; each outlives what stands below it.
+  std::shared_ptr<TlsContext> tls;    // null without TLS
+  std::unique_ptr<GrpcTls> grpc_tls;  // likewise
   std::unique_ptr<storage::DataFolder> folder;
   std::unique_ptr<SavedIdentity> identity;
   std::unique_ptr<storage::RocksLogStore> store;
@@ -150,7 +153,8 @@ Status Node::Impl::OpenDisk() {
 
 void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
   services = std::make_unique<NodeServices>(config, *identity, EntropySeed(), on_fatal);
-  transport = std::make_unique<PeerTransport>(services->IdentityForPeers(), services->sink());
+  transport = std::make_unique<PeerTransport>(services->IdentityForPeers(), services->sink(),
+                                              grpc_tls.get());
   NodeServices::Surroundings surroundings{
       .store = *store,
       .network = *transport,
@@ -187,6 +191,8 @@ void Node::Impl::Reconfigure(const Config& before, const Config& now) {
 }
 
 Status Node::Impl::Start() {
+  TRY_ASSIGN(tls, OpenTls(config));
+  TRY_ASSIGN(grpc_tls, OpenGrpcTls(config, tls));
   TRY(OpenDisk());
   TRY_ASSIGN(security, OpenSecurity(config));
   TRY_ASSIGN(std::vector<storage::GroupState> loaded, store->Load());
@@ -207,6 +213,7 @@ Status Node::Impl::Start() {
             config.kafka.listen.ToString(), config.peer.listen.ToString(),
             config.http.listen.ToString());
   for (const std::string& warning : ConfigWarnings(config)) log::Warn("{}", warning);
+  for (const std::string& warning : SecurityWarnings(config)) log::Warn("{}", warning);
   return {};
 }
 
@@ -216,9 +223,12 @@ Status Node::Impl::OpenListeners() {
   grpc_options.group_lag_every_us = kGroupLagEveryUs;
   grpc_options.config = OptionsOf(config);
   grpc_options.reporter = reporter.get();
-  grpc_options.answer_to_others += "; Kafka clients go to " + config.kafka.listen.ToString() +
-                                   ", browsers and probes to http://" +
-                                   config.http.listen.ToString();
+  grpc_options.tls = grpc_tls.get();
+  if (grpc_tls) grpc_options.answer_to_others = "this is the gRPC port of a Jangada node, with TLS";
+  grpc_options.answer_to_others +=
+      "; Kafka clients go to " + config.kafka.listen.ToString() + ", browsers and probes to " +
+      (HttpTls(config).mode == TlsMode::kOff ? "http://" : "https://") +
+      config.http.listen.ToString();
   admin = std::make_unique<LocalAdmin>(config, *services);
   grpc_options.config_admin = admin.get();
   grpc_options.trash_admin = admin.get();
@@ -259,7 +269,8 @@ Status Node::Impl::OpenListeners() {
                                                              .reporter = *reporter,
                                                              .kafka = *kafka_dispatcher,
                                                              .produce_waits = *produce_waits,
-                                                             .console = console.get()});
+                                                             .console = console.get(),
+                                                             .tls = tls.get()});
   return watch->Start();
 }
 

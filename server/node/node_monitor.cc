@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/config/security_config.h"
 #include "server/monitoring/exposition.h"
 #include "server/monitoring/families.h"
+#include "server/net/tls_context.h"
 #include "server/security/security.h"
 
 namespace jangada::server {
@@ -62,6 +64,8 @@ NodeMonitor::~NodeMonitor() { Stop(); }
 Status NodeMonitor::Start() {
   const Endpoint& listen = context_.config.http.listen;
   http_.SetHandler(context_.console);
+  const PortTls port = HttpTls(context_.config);
+  http_.SetTls(context_.tls, port.mode, port.client_certificates);
   return http_.Start(listen.host, listen.port);
 }
 
@@ -240,6 +244,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.uptime_seconds = static_cast<double>(thread_.NowUs() - began_us_) / 1e6;
   stats.process = ReadProcessStats();
   stats.http = http_.stats();
+  if (context_.tls != nullptr) stats.tls = context_.tls->stats();
   stats.connections = {{"grpc", CountConnections(config.grpc.listen.port)},
                        {"kafka", CountConnections(config.kafka.listen.port)},
                        {"peer", CountConnections(config.peer.listen.port)},

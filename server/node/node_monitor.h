@@ -47,6 +47,7 @@ class NodeMonitor {
     const kafka::Dispatcher& kafka;
     const kafka::ProduceWaits& produce_waits;
     HttpHandler* console = nullptr;  // serves all other paths; null: none
+    const TlsContext* tls = nullptr;
   };
 
   explicit NodeMonitor(const Context& context);

@@ -18,6 +18,8 @@
 
 namespace jangada::server {
 
+class GrpcTls;
+
 /// A silently dead peer is noticed after at most the sum of both, by the control connection.
 inline constexpr int kKeepaliveTimeMs = 2'000;
 inline constexpr int kKeepaliveTimeoutMs = 2'000;
@@ -48,6 +50,7 @@ struct PeerContext {
   Executor& executor;      // the transport's own thread: dials, retries, drops
   LogRateLimiter notices;  // what would otherwise fill the log
   const NodeId self;
+  GrpcTls* tls = nullptr;  // set before the first dial; null: plaintext
 
   /// Of one peer; as long-lived as the context.
   struct PeerCounters {

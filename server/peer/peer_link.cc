@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "server/net/grpc_tls.h"
 
 namespace jangada::server {
 namespace {
@@ -114,14 +115,16 @@ Result<std::shared_ptr<v1::Peer::Stub>> PeerLink::stub() const {
   return stub_;
 }
 
-void PeerLink::Dial(ConnectionClass kind) {
+void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
   Connection& connection = state(kind);
   CHECK(stream(kind) == nullptr);
   const uint64_t attempt = ++connection.attempt;
   connection.refused = false;
   connection.dialed = addresses_.current();
-  auto channel = grpc::CreateCustomChannel(
-      connection.dialed.ToString(), grpc::InsecureChannelCredentials(), DialerArguments(kind));
+  connection.with_tls = context_.tls != nullptr && !plaintext;
+  auto channel = grpc::CreateCustomChannel(connection.dialed.ToString(),
+                                           NodeCredentials(context_.tls, connection.with_tls),
+                                           DialerArguments(kind));
   if (kind == ConnectionClass::kControl) {
     const std::lock_guard lock(stub_mutex_);
     if (stub_ == nullptr) unavailable_.clear();  // questions wait for the connection
@@ -203,7 +206,9 @@ void PeerLink::OnConnected(ConnectionClass kind) {
   last_refusal_.clear();
   SetUnavailable("");
   addresses_.OnReached();
-  log::Info("peer connected peer={} address={}", peer_.value(), connection.dialed.ToString());
+  if (context_.tls != nullptr) context_.tls->SetPlaintext(peer_, !connection.with_tls);
+  log::Info("peer connected peer={} address={} tls={}", peer_.value(), connection.dialed.ToString(),
+            connection.with_tls);
   // The other connections need not wait for their turn, and what is sent on them from here on waits
   // for them.
   for (ConnectionClass other : kConnectionClasses) {
@@ -228,6 +233,8 @@ void PeerLink::OnEnd(ConnectionClass kind, uint64_t attempt, const grpc::Status&
   }
   if (std::exchange(connection.connected, false)) {
     OnLost(kind, status);
+  } else if (connection.with_tls && context_.tls->MayFallBack(status)) {
+    Dial(kind, /*plaintext=*/true);
   } else {
     OnDialFailed(kind, status);
   }

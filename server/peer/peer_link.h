@@ -67,6 +67,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     // Executor only.
     uint64_t attempt = 0;  // tells the events of this dial from those of an earlier one
     Endpoint dialed;
+    bool with_tls = false;
     bool connected = false;
     bool refused = false;  // by either side
     int64_t connected_at_us = 0;
@@ -75,7 +76,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     Executor::TimerId handshake_timer = 0;
   };
 
-  void Dial(ConnectionClass kind);
+  /// With TLS, if this node has it, unless `plaintext`.
+  void Dial(ConnectionClass kind, bool plaintext = false);
   void OnReply(ConnectionClass kind, uint64_t attempt, const v1::PeerHelloReply& reply);
   void OnEnd(ConnectionClass kind, uint64_t attempt, const grpc::Status& status);
   void OnConnected(ConnectionClass kind);

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/shard.h"
-#include "server/net/connection_acceptor.h"
+#include "server/net/grpc_port.h"
 #include "server/peer/peer_calls.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_link.h"
@@ -111,7 +111,7 @@ struct PeerTransport::Impl {
   ConnectionAcceptor listener{PeerPort()};
   RaftService service;
   PeerCalls calls{context};
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;
+  GrpcPort port{listener};
   std::unique_ptr<grpc::Server> server;
 
   std::atomic<bool> waiting = false;      // something was queued since the last flush
@@ -124,8 +124,9 @@ struct PeerTransport::Impl {
   std::condition_variable no_links;
 };
 
-PeerTransport::PeerTransport(const PeerIdentity& identity, PeerSink& sink)
+PeerTransport::PeerTransport(const PeerIdentity& identity, PeerSink& sink, GrpcTls* tls)
     : impl_(std::make_unique<Impl>(identity, sink)) {
+  impl_->context.tls = tls;
   impl_->executor.Start();
 }
 
@@ -142,19 +143,13 @@ Status PeerTransport::Start(const Endpoint& listen) {
   for (const auto& [name, value] : CommonChannelArguments())
     builder.AddChannelArgument(name, value);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsOfConnection);
-  using External = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
-  impl_->acceptor = builder.experimental().AddExternalConnectionAcceptor(
-      External::FROM_FD, grpc::InsecureServerCredentials());
+  impl_->port.AddTo(builder, impl_->context.tls, GrpcPortKind::kPeer);
   builder.RegisterService(&impl_->service);
   impl_->server = builder.BuildAndStart();
   if (impl_->server == nullptr) {
     return Error{ErrorCode::kInternal, "gRPC could not start a server for the peers"};
   }
-  impl_->listener.Start([impl = impl_.get()](int fd) {
-    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
-    connection.fd = fd;
-    impl->acceptor->HandleNewConnection(&connection);
-  });
+  impl_->port.Start();
   log::Info("listening for peers address={}:{}", listen.host, port());
   return {};
 }

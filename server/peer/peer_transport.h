@@ -16,13 +16,15 @@
 
 namespace jangada::server {
 
+class GrpcTls;
+
 class PeerTransport final : public PeerNetwork {
  public:
   /// Connections of one address that have not said hello; of all four times as many.
   static constexpr size_t kMaxPendingOfAddress = 64;
 
-  /// `sink` outlives the transport.
-  PeerTransport(const PeerIdentity& identity, PeerSink& sink);
+  /// `sink` and `tls` (null: plaintext) outlive the transport.
+  PeerTransport(const PeerIdentity& identity, PeerSink& sink, GrpcTls* tls = nullptr);
   ~PeerTransport() override;  // Shutdown(), if that was not called
 
   /// Listens for the peers (port 0: any free port) and starts to dial. Once.

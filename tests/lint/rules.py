@@ -47,7 +47,7 @@ HIDDEN = {
 WALLS = {
     "rocksdb/": ["storage/rocks_", "storage/log_writer", "storage/group_writer",
                  "storage/space_reclaimer"],
-    "grpc": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
+    "grpc": ["server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
@@ -55,7 +55,8 @@ WALLS = {
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/security/principal_mapper.cc"],
-    "openssl/": ["server/security/crypto.cc", "server/console/access.cc"],
+    "openssl/": ["base/x509", "server/net/tls_", "server/monitoring/http_server_stream", "client/cli/cert/",
+                 "server/security/crypto.cc", "server/console/access.cc"],
     "absl/": ["server/node/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/service_manager.cc"],
@@ -112,7 +113,7 @@ BANS = [
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
-    (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/config_table.cc", "storage/record_batch/codec.cc"]),
+    (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

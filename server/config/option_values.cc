@@ -1,0 +1,291 @@
+// How each kind of option value is read and written. Pure.
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+#include <limits>
+#include <utility>
+
+#include "base/host_port.h"
+#include "base/utf8.h"
+#include "server/config/config_table.h"
+#include "server/config/security_config.h"
+
+namespace jangada::server {
+namespace {
+
+constexpr int64_t kKiB = 1 << 10;
+constexpr int64_t kMiB = 1 << 20;
+constexpr int64_t kGiB = 1 << 30;
+constexpr int64_t kTiB = int64_t{1} << 40;
+constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
+
+Error Wrong(std::string sentence) {
+  return Error{ErrorCode::kInvalidArgument, std::move(sentence)};
+}
+
+/// Blanks around a word or a number mean nothing; quotes in a file and shells keep them.
+std::string_view Trimmed(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  const size_t begin = std::min(text.find_first_not_of(kBlanks), text.size());
+  return text.substr(begin, text.find_last_not_of(kBlanks) + 1 - begin);
+}
+
+/// A no-break space, as text from a web page has it, looks like a blank.
+std::string WithPlainBlanks(std::string text) {
+  constexpr std::string_view kNoBreakSpace = "\u00a0";
+  for (size_t at = 0; (at = text.find(kNoBreakSpace, at)) != std::string::npos;) {
+    text.replace(at, kNoBreakSpace.size(), " ");
+  }
+  return std::string(Trimmed(text));
+}
+
+/// YAML has `False`, `FALSE` and `false` for one thing, and people write names of levels so too.
+bool IsWord(std::string_view text, std::string_view word) {
+  const auto small = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
+  return std::equal(text.begin(), text.end(), word.begin(), word.end(),
+                    [&](char one, char other) { return small(one) == small(other); });
+}
+
+std::optional<int64_t> ReadInteger(std::string_view text) {
+  int64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+/// Sizes may carry a suffix: 64MiB.
+std::optional<int64_t> ReadSize(std::string_view text) {
+  constexpr std::pair<std::string_view, int64_t> kSuffixes[] = {
+      {"KiB", kKiB}, {"MiB", kMiB}, {"GiB", kGiB}, {"TiB", kTiB}};
+  for (const auto& [suffix, factor] : kSuffixes) {
+    if (!text.ends_with(suffix)) continue;
+    text.remove_suffix(suffix.size());
+    while (text.ends_with(' ')) text.remove_suffix(1);
+    const auto value = ReadInteger(text);
+    if (!value || *value > kMaxInt / factor || *value < -kMaxInt / factor) return std::nullopt;
+    return *value * factor;
+  }
+  return ReadInteger(text);
+}
+
+Result<Endpoint> ReadEndpoint(std::string_view text) {
+  auto address = ParseHostPort(text);
+  if (!address.ok()) return Wrong(address.error().message + ".");
+  return Endpoint{std::move(address->host), address->port};
+}
+
+Result<SeedNode> ReadSeedNode(std::string_view text) {
+  const size_t at = text.find('@');
+  const auto id = at == std::string_view::npos ? std::nullopt : ReadInteger(text.substr(0, at));
+  if (!id || *id < 1 || *id > std::numeric_limits<int32_t>::max()) {
+    return Wrong("'" + std::string(text) +
+                 "' is not a seed node; write id@host:port with an id of 1 or more.");
+  }
+  TRY_ASSIGN(Endpoint peer, ReadEndpoint(text.substr(at + 1)));
+  return SeedNode{NodeId(static_cast<int32_t>(*id)), std::move(peer)};
+}
+
+std::string Range(const Option& option) {
+  std::string text = "must be a number";
+  if (option.max == kMaxInt) {
+    text += " of " + std::to_string(option.min) + " or more";
+  } else {
+    text += " from " + std::to_string(option.min) + " to " + std::to_string(option.max);
+  }
+  const bool is_size = std::string_view(option.unit) == "bytes";
+  return text + " (" + option.unit + (is_size ? "; 64KiB, 64MiB and 64GiB are understood" : "") +
+         ")" + (option.special != nullptr ? std::string(", or ") + option.special : "");
+}
+
+// ---- one overload a kind of field ----
+
+Status Set(const Option& option, std::string& field, const std::string& text) {
+  if (text.empty() && option.required) return Wrong("must not be empty.");
+  if (std::string_view(option.unit) == "path") {  // any bytes may be a file's name
+    field = text;
+    return {};
+  }
+  // The other nodes are told it, and could not read anything else.
+  if (!IsUtf8(text)) return Wrong("is not written in UTF-8; save the file as UTF-8.");
+  if (option.allowed.empty()) {
+    field = WithPlainBlanks(text);
+    return {};
+  }
+  const std::string_view word = Trimmed(text);
+  std::string choices;
+  for (const char* one : option.allowed) {
+    if (IsWord(word, one)) {
+      field = one;
+      return {};
+    }
+    choices += (choices.empty() ? "" : ", ") + std::string(one);
+  }
+  return Wrong("'" + text + "' is none of " + choices + ".");
+}
+
+Status Set(const Option& option, int64_t& field, const std::string& text) {
+  const std::string_view word = Trimmed(text);
+  if (option.special != nullptr && IsWord(word, option.special)) {
+    field = -1;
+    return {};
+  }
+  const auto value = std::string_view(option.unit) == "bytes" ? ReadSize(word) : ReadInteger(word);
+  if (!value || *value < option.min || *value > option.max) {
+    return Wrong("'" + text + "' is not valid here: it " + Range(option) + ".");
+  }
+  field = *value;
+  return {};
+}
+
+Status Set(const Option&, bool& field, const std::string& text) {
+  for (const auto& [yes, no] : {std::pair{"true", "false"}, {"yes", "no"}, {"on", "off"}}) {
+    const bool is_yes = IsWord(Trimmed(text), yes);
+    if (!is_yes && !IsWord(Trimmed(text), no)) continue;
+    field = is_yes;
+    return {};
+  }
+  return Wrong("'" + text + "' is neither true nor false.");
+}
+
+Status Set(const Option&, Endpoint& field, const std::string& text) {
+  TRY_ASSIGN(field, ReadEndpoint(text));
+  return {};
+}
+
+Status Set(const Option&, std::optional<Endpoint>& field, const std::string& text) {
+  field.reset();
+  if (text.empty()) return {};
+  TRY_ASSIGN(field, ReadEndpoint(text));
+  return {};
+}
+
+Status Set(const Option&, std::vector<SeedNode>& field, const std::string& text) {
+  std::vector<SeedNode> seed_nodes;
+  for (size_t begin = 0; begin < text.size();) {
+    const size_t comma = std::min(text.find(',', begin), text.size());
+    const std::string_view one = std::string_view(text).substr(begin, comma - begin);
+    TRY_ASSIGN(SeedNode seed_node, ReadSeedNode(Trimmed(one)));
+    seed_nodes.push_back(std::move(seed_node));
+    begin = comma + 1;
+  }
+  field = std::move(seed_nodes);
+  return {};
+}
+
+/// The items that are not empty. A backslash escapes a separator, and stays, as subjects have it.
+std::vector<std::string> Split(const std::string& text, std::string_view separators) {
+  std::vector<std::string> items(1);
+  bool escaped = false;
+  for (const char c : text) {
+    if (!escaped && separators.find(c) != std::string_view::npos) {
+      items.emplace_back();
+    } else {
+      items.back() += c;
+    }
+    escaped = !escaped && c == '\\';
+  }
+  for (std::string& item : items) item = WithPlainBlanks(item);
+  std::erase(items, "");
+  return items;
+}
+
+Status Set(const Option& option, std::vector<std::string>& field, const std::string& text) {
+  std::vector<std::string> items;
+  // Subjects have commas in them, fixed words have none.
+  for (const std::string& item : Split(text, option.allowed.empty() ? ";\n" : ";,\n")) {
+    TRY(Set(option, items.emplace_back(), item));
+  }
+  if (items.empty() && !option.allowed.empty()) return Wrong("must not be empty.");
+  field = std::move(items);
+  return {};
+}
+
+/// NAME=PROTOCOL://listen/advertised. As in Kafka, the name is by default the protocol.
+Result<Config::NamedListener> ReadListener(const Option& option, const std::string& text) {
+  constexpr size_t kMaxNameBytes = 32;
+  const size_t scheme = text.find("://");
+  if (scheme == std::string::npos) {
+    return Wrong("'" + text + "' is not a listener; write NAME=PROTOCOL://host:port.");
+  }
+  const std::string head = text.substr(0, scheme);
+  const std::string addresses = text.substr(scheme + 3);
+  Config::NamedListener listener;
+  TRY(Set(option, listener.protocol, head.substr(head.find('=') + 1)));
+  std::string& name = listener.name;
+  name = WithPlainBlanks(head.substr(0, head.find('=')));
+  for (char& c : name) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  if (name.empty() || name.size() > kMaxNameBytes ||
+      name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != std::string::npos) {
+    return Wrong("'" + name + "' is not a listener's name; use 1 to 32 letters, digits, _ and -.");
+  }
+  const size_t slash = addresses.find('/');
+  TRY(Set(option, listener.listen, addresses.substr(0, slash)));
+  if (slash != std::string::npos)
+    TRY(Set(option, listener.advertised, addresses.substr(slash + 1)));
+  return listener;
+}
+
+Status Set(const Option& option, std::vector<Config::NamedListener>& field,
+           const std::string& text) {
+  constexpr size_t kMaxListeners = 8;
+  std::vector<Config::NamedListener> listeners;
+  for (const std::string& item : Split(text, ",;\n")) {
+    TRY_ASSIGN(Config::NamedListener listener, ReadListener(option, item));
+    if (listener.name == kDefaultListenerName ||
+        std::ranges::count(listeners, listener.name, &Config::NamedListener::name) > 0) {
+      return Wrong("two listeners are named " + listener.name +
+                   " (kafka.listen is DEFAULT); rename one.");
+    }
+    if (listeners.size() == kMaxListeners) return Wrong("must list at most 8 listeners.");
+    listeners.push_back(std::move(listener));
+  }
+  field = std::move(listeners);
+  return {};
+}
+
+std::string Text(const Option&, const std::vector<std::string>& field) {
+  std::string text;
+  for (const std::string& item : field) text += (text.empty() ? "" : ";") + item;
+  return text;
+}
+std::string Text(const Option&, const std::vector<Config::NamedListener>& field) {
+  std::string text;
+  for (const Config::NamedListener& listener : field) {
+    if (!text.empty()) text += ',';
+    text += listener.name + "=" + listener.protocol + "://" + listener.listen.ToString();
+    if (listener.advertised) text += "/" + listener.advertised->ToString();
+  }
+  return text;
+}
+std::string Text(const Option&, const std::string& field) { return field; }
+std::string Text(const Option& option, int64_t field) {
+  if (option.special != nullptr && field == -1) return option.special;
+  return std::to_string(field);
+}
+std::string Text(const Option&, bool field) { return field ? "true" : "false"; }
+std::string Text(const Option&, const Endpoint& field) { return field.ToString(); }
+std::string Text(const Option&, const std::optional<Endpoint>& field) {
+  return field ? field->ToString() : "";
+}
+std::string Text(const Option&, const std::vector<SeedNode>& field) {
+  std::string text;
+  for (const SeedNode& seed_node : field) {
+    if (!text.empty()) text += ',';
+    text += std::to_string(seed_node.node.value()) + "@" + seed_node.peer.ToString();
+  }
+  return text;
+}
+
+}  // namespace
+
+Status SetFromText(const Option& option, Config& config, const std::string& text) {
+  return std::visit([&](auto field) { return Set(option, field(config), text); }, option.field);
+}
+
+std::string ToText(const Option& option, const Config& config) {
+  // The accessors serve both directions; reading through them changes nothing.
+  return std::visit([&](auto field) { return Text(option, field(const_cast<Config&>(config))); },
+                    option.field);
+}
+
+}  // namespace jangada::server
