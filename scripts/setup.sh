@@ -28,6 +28,7 @@ packages=(
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests
   kcat                                                                    # tests with a stock Kafka client
   e2fsprogs xfsprogs mount procps iproute2                                # crash tests, cluster.sh
+  openssl                                                                 # tests: another authority's certificates
   curl                                                                    # the README's tour
   nftables strace libfaketime librdkafka-dev                              # chaos.sh
 )

@@ -6,3 +6,6 @@ grpc: {listen: 0.0.0.0:7092, advertised: 127.0.0.1:7092}
 peer: {listen: 0.0.0.0:6092, advertised: 127.0.0.1:6092}
 http: {listen: 0.0.0.0:8092, advertised: 127.0.0.1:8092}
 kafka: {listen: 0.0.0.0:9092}
+
+# The node starts only with authentication, or with --set allow_anonymous=true.
+allow_anonymous: false

@@ -28,6 +28,7 @@
 #include "base/log.h"
 #include "server/monitoring/http_server_stream.h"
 #include "server/net/sockets.h"
+#include "server/net/tls_context.h"
 
 namespace jangada::server {
 namespace {

@@ -261,7 +261,7 @@ class Lab:
     def start(self, number, wait=True):
         node = self.nodes[number]
         settings = [f"cluster.join={'false' if number in node.founders else 'true'}", "storage.checkpoint_bytes=1048576",
-                    *self.settings]
+                    "allow_anonymous=true", *self.settings]
         environment = dict(os.environ)
         if "clock" in self.faults:
             environment.update(LD_PRELOAD=f"{STEADY_TIMERS}:{FAKETIME}", FAKETIME_TIMESTAMP_FILE=str(node.clock),

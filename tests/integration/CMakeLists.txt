@@ -44,6 +44,13 @@ foreach(test trash_test cluster_config_test produce_json_test)
     ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
 
+# TLS on the gRPC, peer and HTTP ports, and the files behind it.
+foreach(test tls_files_test tls_ports_test)
+  add_test(NAME ${test} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
+  set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS integration
+    ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+endforeach()
+
 # Nodes that are drained, added and replaced.
 foreach(case Drain Growth Replacement)
   string(TOLOWER balance_${case}_test name)

@@ -26,6 +26,16 @@ class OneNodeTest(CliTest):
             self.assertIn("node 1", table)
             self.assertEqual(answer, {"node": 1, "state": state})
 
+    def test_cert(self):
+        """What they print; tls_files_test.py tests what they make."""
+        folder = str(self.cluster.folder / "certs")
+        self.assertIn("tls.dir: ", self.table("cert create", folder, "--node", "one.test"))
+        self.assertEqual(self.json("cert create", folder, "--client", "alice")[0]["certificates"][0]["subject"], "CN=alice")
+        for path, count in (("cert renew", 3), ("cert list", 4)):
+            table, answer = self.both(path, folder)
+            self.assertIn("one.test,localhost,127.0.0.1,::1", table)
+            self.assertEqual(len(answer["certificates"]), count)
+
     # ---- topics ----
 
     def test_topic_sizes_puts_the_largest_first(self):

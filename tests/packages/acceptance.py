@@ -61,10 +61,11 @@ class DebianTest(unittest.TestCase):
         listen, join = shown("docs/install.md", "node listen").splitlines()
         self.assertRaisesRegex(AssertionError, "until `jangada node listen 10.0.0.1`", third.sh, join)
         self.assertRaisesRegex(AssertionError, "not an address of this machine", third.sh, listen)
+        self.assertRaisesRegex(AssertionError, "open to other machines", first.sh, "jangada node listen 10.0.0.1")
         first.sh(listen)
         self.assertRaisesRegex(AssertionError, "with sudo", third.sh, "sudo -u nobody jangada node join 10.0.0.1")
         self.assertRaisesRegex(AssertionError, "give --set-aside", second.sh, join)
-        self.assertIn("node 2 of", second.sh("jangada node join 10.0.0.1 --set-aside"))
+        self.assertIn("node 2 of", second.sh("jangada node join 10.0.0.1 --set-aside --allow-anonymous"))
         self.assertIn("node 3 of a cluster of 3", third.sh(join))
         self.assertEqual(third.unit("UnitFileState"), "enabled")
         third.sh(shown("docs/install.md", "--replicas 3"))
@@ -179,7 +180,8 @@ class ImageTest(unittest.TestCase):
         prepare = 'ip link set lo up; mount -t tmpfs tmpfs "$0/dev"; cp -a /dev/{null,urandom} "$0/dev"; exec "$@"'
         container = self.enterContext(subprocess.Popen(
             ["unshare", "--net", "--pid", "--kill-child", f"--mount-proc={files}/proc", "bash", "-ec", prepare, files,
-             *inside, *process["args"], "--set", "node.id=5"], stderr=subprocess.PIPE, text=True))
+             *inside, *process["args"], "--set", "node.id=5", "--set", "allow_anonymous=true"],
+            stderr=subprocess.PIPE, text=True))
         self.assertTrue(any("node is ready node=5" in line for line in container.stderr))
         server = run("pgrep", "--parent", container.pid).strip()
         try:

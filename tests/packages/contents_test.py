@@ -51,7 +51,8 @@ class ContentsTest(unittest.TestCase):
         command = [f"{root}{word}" if word.startswith("/") else word for word in config["Entrypoint"]]
         for library in re.findall(r"(/\S+) \(0x", run("ldd", command[0])):
             self.assertTrue(pathlib.Path(f"{root}{library}").is_file(), library)
-        self.assertIn("data_dir: /var/lib/jangada\n", run(*command, "--print-config"))
+        self.assertRaisesRegex(AssertionError, "open to other machines", run, *command, "--print-config")
+        self.assertIn("data_dir: /var/lib/jangada\n", run(*command, "--set=allow_anonymous=true", "--print-config"))
 
     def test_fetch_content_takes_the_client_library_only(self) -> None:
         project, build = self.folder / "project", self.folder / "build"

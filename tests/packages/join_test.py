@@ -71,6 +71,19 @@ class JoinTest(unittest.TestCase):
         self.assertIn("of that cluster already", others[0].node("join", first.address))
         self.assertRegex(others[0].config.read_text(), r'(?s)^# Ours\.\n.*\nshards: 1\n.*\n  rack: "a: b"\n')
 
+    def test_closed_nodes_join_by_their_own_certificates(self) -> None:
+        first, second = machines = self.machines(2, started=0)
+        certs = first.config.parent / "certs"
+        run(BIN / "jangada", "cert", "create", certs, "--node", "1=127.0.0.2", "--node", "2=127.0.0.1")
+        for number, machine in enumerate(machines, 1):
+            machine.config.write_text(machine.config.read_text() + f"tls.dir: {certs}/node-{number}\n"
+                                      "security.authentication: true\nsecurity.acls: true\n")
+        first.node("listen", "127.0.0.2")
+        self.assertIn("node 2 of a cluster of 2", second.node("join", f"127.0.0.2:{first.port}"))
+        self.assertIn("allow_anonymous: false", second.config.read_text())
+        self.assertRaisesRegex(AssertionError, "--user", run, "jangada", "topic", "list", env=second.environment)
+        run("jangada", "topic", "list", "--tls-dir", certs / "admin", env=second.environment)
+
     def test_records_are_never_lost(self) -> None:
         first, second, third = self.machines(3, started=2)
         second.jangada("produce", "mine", "--create", "--value", "precious")
@@ -139,7 +152,8 @@ class JoinTest(unittest.TestCase):
         (machine,) = self.machines(1, started=0)
         machine.config.write_text("cluster:\n  founders:\n    - {id: 1, address: 127.0.0.1:6092}\n"
                                   "    - {id: 11, address: 127.0.0.1:6093}\nkafka.listen: 0.0.0.0:9\n", "utf-16")
-        machine.node("listen", "127.0.0.2", "--no-restart")
+        self.refused(machine, 5, "kafka.listen: 0.0.0.0:9 is open to other machines", "listen", "127.0.0.2")
+        machine.node("listen", "127.0.0.2", "--no-restart", "--allow-anonymous")
         printed = run(BIN / "jangada-server", "--config", machine.config, "--print-config")
         for line in ("cluster.seed_nodes: 1@127.0.0.2:6092,11@127.0.0.1:6093", "grpc.listen: 127.0.0.2:7092",
                      "kafka.listen: 0.0.0.0:9", "kafka.advertised: 127.0.0.2:9", "http.listen: 127.0.0.1:8092"):

@@ -80,7 +80,7 @@ class Join {
   Status Run(const HostPort& member) {
     TRY(FindCluster(member));
     TRY_ASSIGN(const DataState data, StateOfData(config_));
-    TRY_ASSIGN(const std::unique_ptr<Client> local, ClientOf(config_));
+    TRY_ASSIGN(const std::unique_ptr<Client> local, ClientOf(context_, config_));
     std::optional<ClusterView> own;
     was_running_ = data == DataState::kInUse;
     if (was_running_) {
@@ -128,6 +128,7 @@ class Join {
                        member.host + "` is run on its machine"};
     }
     const Result<ClusterView> view = AwaitView(remote_, context_.timeout_ms);
+    if (!view.ok() && view.error().code == ErrorCode::kPermissionDenied) return view.error();
     if (!view.ok()) {
       return Error{ErrorCode::kUnavailable,
                    AddressText(member) +
@@ -167,7 +168,7 @@ class Join {
     changes["node.id"] = std::to_string(id);
     changes["cluster.join"] = "true";
     changes["cluster.seed_nodes"] = SeedNodesOf(cluster_);
-    TRY_ASSIGN(ConfigFile next, config_.With(changes));
+    TRY_ASSIGN(ConfigFile next, options_.node.Reconfigure(config_, changes));
     for (const NodeView& node : cluster_.nodes) {
       if (node.peer_address != next.Get("peer.advertised") &&
           node.peer_address != config_.Get("peer.advertised")) {
@@ -259,7 +260,7 @@ class Join {
 
   Status AwaitMembership(int32_t id, const ConfigFile& config) {
     const std::string& address = config.Get("peer.advertised");
-    TRY_ASSIGN(const std::unique_ptr<Client> local, ClientOf(config));
+    TRY_ASSIGN(const std::unique_ptr<Client> local, ClientOf(context_, config));
     const int64_t give_up_us = NowUs() + StartTimeoutMs(context_) * 1000;
     const StopSignal stop;
     do {
@@ -309,7 +310,8 @@ Status JoinCommand(const Context& context, const JoinOptions& options) {
   const std::string port = has_port ? "" : ":" + std::to_string(kUsualGrpcPort);
   TRY_ASSIGN(const HostPort member, ParseHostPort(options.member + port));
   TRY_ASSIGN(ConfigFile config, ConfigFile::Read(options.node.config));
-  TRY_ASSIGN(const auto remote, Client::Make({.bootstrap = {AddressText(member)}}));
+  TRY_ASSIGN(const auto remote, Client::Make({.bootstrap = {AddressText(member)},
+                                              .security = SecurityOf(context, config)}));
   return Join(context, options, std::move(config), *remote).Run(member);
 }
 

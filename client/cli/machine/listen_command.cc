@@ -28,11 +28,14 @@ std::string SeedNodesAt(const ConfigFile& config, const std::string& host) {
 
 /// Until the cluster has recorded the new address, which is what joining nodes are told.
 Status AwaitNewAddress(const Context& context, const LocalNode& node, const ConfigFile& config) {
-  TRY_ASSIGN(const std::unique_ptr<Client> client, ClientOf(config));
+  TRY_ASSIGN(const std::unique_ptr<Client> client, ClientOf(context, config));
   const int64_t give_up_us = NowUs() + StartTimeoutMs(context) * 1000;
   const StopSignal stop;
   do {
     const Result<ClusterView> cluster = client->DescribeCluster(context.timeout_ms);
+    if (!cluster.ok() && cluster.error().code == ErrorCode::kPermissionDenied) {
+      return Error{cluster.error().code, "the node was restarted, but " + cluster.error().message};
+    }
     if (!cluster.ok()) continue;
     for (const NodeView& member : cluster->nodes) {
       if (member.peer_address == config.Get("peer.advertised")) return {};
@@ -47,7 +50,8 @@ Status Listen(const Context& context, const LocalNode& node, const std::string& 
   TRY_ASSIGN(const ConfigFile before, ConfigFile::Read(node.config));
   TRY_ASSIGN(ConfigFile::Options changes, ListenersAt(before, host));
   changes["cluster.seed_nodes"] = SeedNodesAt(before, host);
-  TRY_ASSIGN(const ConfigFile config, before.With(changes));
+  TRY_ASSIGN(const ConfigFile config, node.Reconfigure(before, changes));
+  TRY(ClientOf(context, config));  // reads the certificate, while nothing is changed yet
   TRY(node.Stop());
   const Status saved = config.Save();
   const Status started = node.Start();  // with the old configuration, if need be
@@ -63,7 +67,8 @@ Status Listen(const Context& context, const LocalNode& node, const std::string& 
   TRY(AwaitNewAddress(context, node, config));
   return Answer(context, json::NodeChange(id, "listening"),
                 name + " listens at " + host + "; on each other machine run: jangada node join " +
-                    config.Get("grpc.advertised"));
+                    config.Get("grpc.advertised") +
+                    (config.Get("allow_anonymous") == "true" ? " --allow-anonymous" : ""));
 }
 
 }  // namespace
@@ -75,8 +80,8 @@ Command NodeListenRow() {
           .about = "Let other machines reach this machine's node",
           .more =
               "Moves the node's gRPC, Kafka and peer ports to an address of this machine and "
-              "restarts it; its records stay. These ports have no authentication, so choose a "
-              "network that you trust. The HTTP port stays where it is. Needs root.",
+              "restarts it; its records stay. The configuration must turn on authentication, "
+              "unless you give --allow-anonymous. The HTTP port stays where it is. Needs root.",
           .arguments = {{.names = "HOST",
                          .target = host.get(),
                          .help = "An IP address or a name of this machine",

@@ -7,6 +7,8 @@
 
 #include <cerrno>
 #include <filesystem>
+#include <iomanip>
+#include <sstream>
 
 #include "client/cli/machine/system.h"
 
@@ -62,6 +64,10 @@ Result<std::vector<std::string>> DataEntriesIn(const path& folder) {
   return found;
 }
 
+bool HasTls(const ConfigFile& config) {
+  return !config.Get("tls.certificate_file").empty() && config.Get("tls.mode") != "off";
+}
+
 }  // namespace
 
 std::vector<Option> LocalNode::Options() {
@@ -76,7 +82,21 @@ std::vector<Option> LocalNode::Options() {
            .help = "The systemd unit that runs the node"},
           {.names = "--no-restart",
            .target = &no_restart,
-           .help = "Without systemd: you stop the node before, and start it afterwards"}};
+           .help = "Without systemd: you stop the node before, and start it afterwards"},
+          {.names = "--allow-anonymous",
+           .target = &allow_anonymous,
+           .help = "Let in clients that do not authenticate; only for a network that you trust"}};
+}
+
+Result<ConfigFile> LocalNode::Reconfigure(const ConfigFile& before,
+                                          ConfigFile::Options changes) const {
+  const bool may_be_open = allow_anonymous || before.Get("allow_anonymous") == "true";
+  changes["allow_anonymous"] = may_be_open ? "true" : "false";
+  Result<ConfigFile> next = before.With(changes);
+  if (next.ok() || may_be_open) return next;
+  changes["allow_anonymous"] = "true";
+  TRY(before.With(changes));  // something else is wrong
+  return Error{next.error().code, next.error().message + " --allow-anonymous does the latter."};
 }
 
 Status LocalNode::Stop() const {
@@ -101,13 +121,27 @@ int64_t StartTimeoutMs(const Context& context) {
 }
 
 std::string LocalGrpcAddress(const ConfigFile& config) {
+  // A certificate is valid for the name that clients use, and perhaps for no other.
+  if (HasTls(config)) return config.Get("grpc.advertised");
   HostPort address = config.Address("grpc.listen");
   if (IsWildcardHost(address.host)) address.host = "localhost";
   return AddressText(address);
 }
 
-Result<std::unique_ptr<Client>> ClientOf(const ConfigFile& config) {
-  return Client::Make({.bootstrap = {LocalGrpcAddress(config)}});
+SecurityOptions SecurityOf(const Context& context, const ConfigFile& config) {
+  SecurityOptions security = context.security;
+  if (!HasTls(config) || !security.tls.value_or(true)) return security;
+  if (security.ca_file.empty()) security.ca_file = config.Get("tls.ca_file");
+  if (security.cert_file.empty() && security.user.empty()) {
+    security.cert_file = config.Get("tls.certificate_file");
+    security.key_file = config.Get("tls.key_file");
+  }
+  return security;
+}
+
+Result<std::unique_ptr<Client>> ClientOf(const Context& context, const ConfigFile& config) {
+  return Client::Make(
+      {.bootstrap = {LocalGrpcAddress(config)}, .security = SecurityOf(context, config)});
 }
 
 Result<ConfigFile::Options> ListenersAt(const ConfigFile& config, const std::string& host) {
@@ -137,6 +171,11 @@ Status SaveMachineProfile(const ConfigFile& config, const std::vector<NodeView>&
   text += "      - \"" + LocalGrpcAddress(config) + "\"\n";
   for (const NodeView& node : nodes) {
     if (!node.grpc_address.empty()) text += "      - \"" + node.grpc_address + "\"\n";
+  }
+  if (HasTls(config)) {
+    std::ostringstream quoted;
+    quoted << std::quoted(config.Get("tls.ca_file"));
+    text += "    tls_ca: " + quoted.str() + "\n";
   }
   const std::string draft = file.string() + ".new";
   TRY(WriteFileLike(config.path(), draft, text));

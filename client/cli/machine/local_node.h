@@ -19,8 +19,13 @@ struct LocalNode {
   std::string config = "/etc/jangada/jangada.yaml";
   std::string service = "jangada";
   bool no_restart = false;  // the caller stops and starts the node: the calls below do nothing
+  bool allow_anonymous = false;
 
   std::vector<Option> Options();
+
+  /// `before` with the changes and, if it was given, with --allow-anonymous. kFailedPrecondition:
+  /// the node would be open to other machines by accident.
+  Result<ConfigFile> Reconfigure(const ConfigFile& before, ConfigFile::Options changes) const;
 
   Status Stop() const;
   /// Now, and at every boot.
@@ -34,7 +39,9 @@ int64_t StartTimeoutMs(const Context& context);
 
 /// Where a client on this machine reaches the node.
 std::string LocalGrpcAddress(const ConfigFile& config);
-Result<std::unique_ptr<Client>> ClientOf(const ConfigFile& config);
+/// The caller's identity if one was given; else the node's own certificate, which root can read.
+SecurityOptions SecurityOf(const Context& context, const ConfigFile& config);
+Result<std::unique_ptr<Client>> ClientOf(const Context& context, const ConfigFile& config);
 
 /// The changes that move the peer, gRPC and Kafka listeners to `host`, with the ports that they
 /// have. kInvalidArgument: that is no address of this machine.

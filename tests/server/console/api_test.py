@@ -112,7 +112,7 @@ class NodeTest(unittest.TestCase):
             return
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         everywhere = ["http.listen=0.0.0.0:8092", "http.advertised=127.0.0.1:8092",
-                      "grpc.listen=0.0.0.0:7092", "grpc.advertised=127.0.0.1:7092"]
+                      "grpc.listen=0.0.0.0:7092", "grpc.advertised=127.0.0.1:7092", "allow_anonymous=true"]
         with Cluster(nodes=1, offset=0, settings=everywhere) as cluster:
             self.assertEqual(self.statuses(cluster), [404, 404, 200, 200])
             self.assertIn("set console.password_file", Client(8092).send("/").text)

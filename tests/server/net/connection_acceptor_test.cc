@@ -17,15 +17,17 @@ constexpr auto kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// A door behind which nobody talks; what is handed over is kept open until its end.
 class ConnectionAcceptorTest : public ::testing::Test {
  protected:
-  void Open(ConnectionAcceptor::Options options) {
+  void Open(ConnectionAcceptor::Options options, bool with_tls = false) {
     options.name = "test";
     options.answer = "this port speaks gRPC";
     door_ = std::make_unique<ConnectionAcceptor>(std::move(options));
     ASSERT_TRUE(door_->Open("127.0.0.1", 0).ok());
-    door_->Start([this](int fd) {
+    const ConnectionAcceptor::TlsHandler keep = [this](int fd, const std::string& hello) {
       const std::lock_guard lock(mutex_);
       handed_over_.push_back(fd);
-    });
+      hello_ = hello;
+    };
+    door_->Start([keep](int fd) { keep(fd, ""); }, with_tls ? keep : nullptr);
   }
   void TearDown() override {
     door_->Stop();
@@ -53,7 +55,32 @@ class ConnectionAcceptorTest : public ::testing::Test {
   std::unique_ptr<ConnectionAcceptor> door_;
   std::mutex mutex_;
   std::vector<int> handed_over_;
+  std::string hello_;
 };
+
+// ---- TLS ----
+
+const std::string kTlsRecord("\x16\x03\x01\x00\x05hello", 10);
+
+TEST_F(ConnectionAcceptorTest, HandsOverTlsWithItsWholeFirstRecordAndNoMore) {
+  Open({}, /*with_tls=*/true);
+  const Connection client(door_->port());
+  for (const char byte : kTlsRecord + "more") client.Say(std::string(1, byte));
+  ASSERT_TRUE(WaitForHandedOver(1));
+  EXPECT_EQ(hello_, kTlsRecord);
+  EXPECT_EQ(door_->pending(), 1u);
+  shutdown(handed_over_.front(), SHUT_RDWR);
+  EXPECT_TRUE(WaitForPending(0));
+}
+
+TEST_F(ConnectionAcceptorTest, CutsTheOldestTlsHandshakeForANewConnection) {
+  Open({.pending = 1}, /*with_tls=*/true);
+  const Connection first(door_->port());
+  first.Say(kTlsRecord);
+  ASSERT_TRUE(WaitForHandedOver(1));
+  const Connection second = Speaker();
+  EXPECT_TRUE(Eventually([&] { return first.IsCut(); }));
+}
 
 // ---- first bytes ----
 
