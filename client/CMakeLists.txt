@@ -1,14 +1,16 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
 add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_trash.cc
-  grpc_calls.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
+  grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
+find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
   SOURCES client.cc consumer.cc consumer_impl.cc
     identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc node_streams.cc producer.cc read_ahead.cc
+    port_probe.cc tls_settings.cc token_cache.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
-  PRIVATE jangada_proto jangada_thread_executor)
+  PRIVATE jangada_proto jangada_thread_executor jangada_x509 OpenSSL::SSL)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
@@ -24,14 +26,15 @@ jangada_library(jangada_cli
   SOURCES cli/arguments.cc cli/bench.cc cli/bench_consume.cc cli/bench_options.cc cli/bench_produce.cc
     cli/balance_command.cc cli/balance_plan.cc cli/maintenance_json.cc cli/moves.cc
     cli/cluster_commands.cc cli/cluster_status.cc cli/command.cc cli/command_line.cc cli/completion.cc cli/consume_command.cc cli/context.cc
-    cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/catch_up_watch.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc cli/listener_probe.cc
+    cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/catch_up_watch.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc
     cli/node_commands.cc cli/offsets_command.cc cli/output.cc cli/partition_commands.cc cli/partition_table.cc cli/produce_command.cc
     cli/producing.cc cli/profile.cc cli/profile_commands.cc cli/recover_act.cc cli/recover_command.cc cli/recover_file.cc cli/recover_plan.cc
     cli/config_commands.cc cli/json_records.cc cli/record_source.cc cli/trash_commands.cc
+    cli/password.cc cli/security_settings.cc cli/whoami_command.cc
     cli/record_format.cc cli/sentences.cc cli/start_position.cc
     cli/stop_signal.cc cli/suggest.cc cli/table.cc cli/topic_commands.cc cli/values.cc cli/wait_command.cc
   PUBLIC jangada_client
-  PRIVATE CLI11::CLI11 jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
+  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 target_sources(jangada_cli PRIVATE cli/machine/config_file.cc cli/machine/join_command.cc cli/machine/listen_command.cc
   cli/machine/local_node.cc cli/machine/system.cc)
 set_source_files_properties(cli/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")

@@ -173,7 +173,9 @@ Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
     TRY(CheckAddress(address));
   }
   TRY(Check(options));
-  return std::unique_ptr<Client>(new Client(std::make_unique<Core>(std::move(options))));
+  TRY_ASSIGN(TlsSettings tls, LoadTlsSettings(options.security));
+  auto core = std::make_unique<Core>(std::move(options), std::move(tls));
+  return std::unique_ptr<Client>(new Client(std::move(core)));
 }
 
 Result<std::vector<OffsetAnswer>> Client::ListOffsets(std::vector<OffsetQuery> queries,

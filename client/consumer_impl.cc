@@ -9,8 +9,6 @@
 namespace jangada::client {
 namespace {
 
-/// A node may not have heard yet of a topic that was made a moment ago.
-constexpr int64_t kUnknownTopicGraceUs = 1'000'000;
 /// With very many partitions each may still fetch so much at a time.
 constexpr size_t kLeastFetchBytes = 64 << 10;
 
@@ -405,9 +403,7 @@ void Consumer::Impl::Free(size_t bytes) {
 // ---- metadata ----
 
 void Consumer::Impl::OnMetadata(const std::string& name) {
-  const int64_t unknown_since_us = core_.metadata.UnknownSinceUs(name);
-  const bool gone =
-      unknown_since_us != 0 && core_.loop.NowUs() - unknown_since_us > kUnknownTopicGraceUs;
+  const bool gone = core_.metadata.IsGone(name) || core_.metadata.RefusalOf(name).has_value();
   std::vector<TopicPartition> of_topic;
   for (const auto& [where, partition] : partitions_) {
     if (where.topic == name) of_topic.push_back(where);
@@ -426,6 +422,7 @@ void Consumer::Impl::OnMetadata(const std::string& name) {
 /// Why the partition can't be read any more, if so.
 std::optional<Error> Consumer::Impl::Lost(const TopicPartition& where, Partition* partition,
                                           bool gone) {
+  if (auto refusal = core_.metadata.RefusalOf(where.topic)) return refusal;
   if (gone) return Error{ErrorCode::kUnknownTopic, "there is no topic '" + where.topic + "'"};
   const std::optional<int32_t> count = core_.metadata.PartitionCount(where.topic);
   if (!count.has_value()) return std::nullopt;
@@ -461,10 +458,11 @@ void Consumer::Impl::ExpandTopic(const std::string& name, bool gone) {
   if (gone) {
     core_.metadata.Unfollow(name);
     topics_.erase(it);
+    const Error unknown{ErrorCode::kUnknownTopic,
+                        "there is no topic '" + name + "'; create it first"};
     ahead_.Push({.where = {name, -1},
                  .batches = {},
-                 .error = Error{ErrorCode::kUnknownTopic,
-                                "there is no topic '" + name + "'; create it first"}});
+                 .error = core_.metadata.RefusalOf(name).value_or(unknown)});
   } else {
     ahead_.set_trouble({name, -1}, core_.metadata.TroubleOf(name));
     core_.metadata.Want(name);

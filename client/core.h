@@ -8,15 +8,21 @@
 #include "base/thread_executor.h"
 #include "client/metadata.h"
 #include "client/node_ring.h"
+#include "client/tls_settings.h"
 #include "client/wire.h"
 #include "jangada/options.h"
 
 namespace jangada::client {
 
+/// See grpc_channels.h, which needs gRPC's headers.
+std::shared_ptr<Channels> MakeChannels(Executor& loop, const ClientOptions& options,
+                                       TlsSettings tls);
+
 struct Core {
-  explicit Core(ClientOptions client_options)
+  Core(ClientOptions client_options, TlsSettings tls)
       : options(std::move(client_options)),
-        wire(MakeGrpcWire(loop)),
+        channels(MakeChannels(loop, options, std::move(tls))),
+        wire(MakeGrpcWire(loop, *channels)),
         nodes(options.bootstrap),
         metadata(loop, *wire, nodes, options) {}
 
@@ -25,6 +31,7 @@ struct Core {
 
   const ClientOptions options;
   ThreadExecutor loop{"jangada-client"};
+  const std::shared_ptr<Channels> channels;
   std::unique_ptr<Wire> wire;
   NodeRing nodes;
   Metadata metadata;

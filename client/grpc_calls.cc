@@ -8,15 +8,6 @@
 namespace jangada::client {
 namespace {
 
-constexpr int kMaxMessageBytes = 64 << 20;
-constexpr int kFirstReconnectMs = 50;
-constexpr int kMaxReconnectMs = 500;
-/// gRPC's name for this is the minimal backoff, but it is how long one connection attempt may take.
-constexpr int kConnectTimeoutMs = 1000;
-/// A connection over which nothing comes back any more is given up, whatever TCP still hopes for.
-constexpr int kKeepaliveMs = 10'000;
-constexpr int kKeepaliveTimeoutMs = 5'000;
-
 ErrorCode CodeByName(const std::string& name) {
   for (int code = 0; code <= static_cast<int>(ErrorCode::kInternal); ++code) {
     if (name == ErrorCodeName(static_cast<ErrorCode>(code))) return static_cast<ErrorCode>(code);
@@ -61,25 +52,6 @@ Failure LocalFailure(const grpc::Status& status, const std::string& node) {
 }
 
 }  // namespace
-
-std::shared_ptr<grpc::Channel> Channels::To(const std::string& address) {
-  const std::lock_guard lock(mutex_);
-  std::shared_ptr<grpc::Channel>& channel = channels_[address];
-  if (channel == nullptr) {
-    grpc::ChannelArguments arguments;
-    arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
-    arguments.SetMaxSendMessageSize(kMaxMessageBytes);
-    arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kFirstReconnectMs);
-    arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
-    arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
-    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
-    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
-    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are reached directly
-    arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // retries are ours: only we know a call's fate
-    channel = grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
-  }
-  return channel;
-}
 
 void CallsUnderWay::Add(grpc::ClientContext* context, std::shared_ptr<void> owner) {
   std::vector<std::shared_ptr<void>> dead;  // buried after the lock

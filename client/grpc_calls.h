@@ -1,4 +1,4 @@
-// What every gRPC call of the client shares: a channel per node, the set of calls under way, and
+// What every gRPC call of the client shares: the set of calls under way, and
 // the one map grpc::Status -> Failure. Included only by the .cc files behind Wire. Any thread.
 #pragma once
 
@@ -19,16 +19,6 @@ class ErrorDetail;
 }
 
 namespace jangada::client {
-
-/// One channel per address, made when first asked for and kept: gRPC reconnects it by itself.
-class Channels {
- public:
-  std::shared_ptr<grpc::Channel> To(const std::string& address);
-
- private:
-  std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;
-};
 
 /// The calls under way, so that a client that closes can cancel them and wait for gRPC to let go.
 /// It owns them, and buries them on a thread of the client's: a call may hold the last channel of
@@ -58,9 +48,8 @@ void SetDeadline(grpc::ClientContext* context, int64_t timeout_ms);
 /// The node answers kNotLeader instead of forwarding: the client routes by itself.
 void ForbidForwarding(grpc::ClientContext* context);
 
-std::unique_ptr<ProduceStream> OpenGrpcProduceStream(const std::shared_ptr<grpc::Channel>& channel,
-                                                     const std::string& node, CallsUnderWay& calls,
-                                                     Executor& events,
+std::unique_ptr<ProduceStream> OpenGrpcProduceStream(Channels& channels, const std::string& node,
+                                                     CallsUnderWay& calls, Executor& events,
                                                      ProduceStreamEvents callbacks);
 
 }  // namespace jangada::client

@@ -6,7 +6,7 @@
 namespace jangada::client {
 
 Result<std::vector<ClusterOption>> ClusterConfigCalls::List() const {
-  TRY_ASSIGN(const auto response, CallAnyNode(nodes, timeout_ms, CallKind::kRead,
+  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead,
                                               &v1::ClusterConfig::Stub::ListClusterConfig,
                                               v1::ListClusterConfigRequest()));
   std::vector<ClusterOption> options;
@@ -22,7 +22,7 @@ Status ClusterConfigCalls::Alter(const std::map<std::string, std::string>& value
   v1::AlterClusterConfigRequest request;
   for (const auto& [key, value] : values) (*request.mutable_values())[key] = value;
   for (const std::string& key : unset) request.add_unset(key);
-  TRY(CallAnyNode(nodes, timeout_ms, CallKind::kChange,
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange,
                   &v1::ClusterConfig::Stub::AlterClusterConfig, request));
   return {};
 }

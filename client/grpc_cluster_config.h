@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "jangada/client.h"
 
 namespace jangada::client {
 
@@ -24,8 +25,8 @@ struct ClusterConfigCalls {
   Status Alter(const std::map<std::string, std::string>& values,
                const std::vector<std::string>& unset) const;
 
-  std::vector<std::string> nodes;  // host:port; at least one
-  int64_t timeout_ms = 0;          // of each call
+  Client& client;
+  int64_t timeout_ms = 0;  // of each call
 };
 
 }  // namespace jangada::client

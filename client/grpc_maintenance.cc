@@ -1,6 +1,7 @@
 #include "client/grpc_maintenance.h"
 
-#include "client/grpc_calls.h"
+#include "client/core.h"
+#include "client/grpc_channels.h"
 #include "jangada/v1/maintenance.grpc.pb.h"
 
 namespace jangada::client {
@@ -12,47 +13,43 @@ template <class Request, class Response>
 Result<Response> Call(Channels& channels, const NodeView& node,
                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
                       const Request& request, int64_t timeout_ms) {
-  grpc::ClientContext context;
-  SetDeadline(&context, timeout_ms);
-  Response response;
-  const grpc::Status status =
-      (Stub(channels.To(node.grpc_address)).*method)(&context, request, &response);
-  if (status.ok()) return response;
+  Reply<Response> reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+  if (reply.ok()) return std::move(reply.value());
+  const Failure& failure = reply.failure();
   const std::string name = "node " + std::to_string(node.id);
-  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
+  if (failure.error.code == ErrorCode::kUnsupportedVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  name +
                      " runs a release that lacks this command: run `jangada wait --caught-up`, "
                      "then upgrade and restart the node"};
   }
-  const Failure failure = FailureOf(status, node.grpc_address);
-  if (!failure.disconnected) return failure.error;
+  if (!failure.disconnected || failure.error.code == ErrorCode::kPermissionDenied) {
+    return failure.error;
+  }
   return Error{ErrorCode::kUnavailable, name + " does not answer at " + node.grpc_address +
                                             ": see `jangada cluster status`"};
 }
 
 }  // namespace
 
-MaintenanceCalls::MaintenanceCalls(int64_t timeout_ms)
-    : timeout_ms_(timeout_ms), channels_(std::make_unique<Channels>()) {}
-
-MaintenanceCalls::~MaintenanceCalls() = default;
+MaintenanceCalls::MaintenanceCalls(Client& client, int64_t timeout_ms)
+    : timeout_ms_(timeout_ms), channels_(*client.core().channels) {}
 
 Status MaintenanceCalls::SetDrained(const NodeView& node, bool drained) {
   v1::SetDrainedRequest request;
   request.set_drained(drained);
-  TRY(Call(*channels_, node, &Stub::SetDrained, request, timeout_ms_));
+  TRY(Call(channels_, node, &Stub::SetDrained, request, timeout_ms_));
   return {};
 }
 
 Result<MaintenanceCalls::StopVerdict> MaintenanceCalls::CheckStop(const NodeView& node) {
   TRY_ASSIGN(const auto answer,
-             Call(*channels_, node, &Stub::CheckStop, v1::CheckStopRequest(), timeout_ms_));
+             Call(channels_, node, &Stub::CheckStop, v1::CheckStopRequest(), timeout_ms_));
   return StopVerdict{{answer.obstacles().begin(), answer.obstacles().end()}, answer.permanent()};
 }
 
 Result<MaintenanceCalls::Replicas> MaintenanceCalls::DescribeReplicas(const NodeView& node) {
-  TRY_ASSIGN(const auto answer, Call(*channels_, node, &Stub::DescribeReplicas,
+  TRY_ASSIGN(const auto answer, Call(channels_, node, &Stub::DescribeReplicas,
                                      v1::DescribeReplicasRequest(), timeout_ms_));
   Replicas replicas{.bytes = {}, .removing = answer.removing()};
   for (const auto& replica : answer.replicas()) {
@@ -67,7 +64,7 @@ Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartitio
   request.set_topic(where.topic);
   request.set_partition(where.partition);
   request.set_bytes_per_second(bytes_per_second);
-  TRY(Call(*channels_, node, &Stub::LimitCopyRate, request, timeout_ms_));
+  TRY(Call(channels_, node, &Stub::LimitCopyRate, request, timeout_ms_));
   return {};
 }
 

@@ -3,12 +3,11 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
-#include "jangada/cluster.h"
+#include "jangada/client.h"
 
 namespace jangada::client {
 
@@ -28,8 +27,7 @@ class MaintenanceCalls {
   };
 
   /// `timeout_ms`: of each call.
-  explicit MaintenanceCalls(int64_t timeout_ms);
-  ~MaintenanceCalls();
+  MaintenanceCalls(Client& client, int64_t timeout_ms);
 
   Status SetDrained(const NodeView& node, bool drained);
   Result<StopVerdict> CheckStop(const NodeView& node);
@@ -38,7 +36,7 @@ class MaintenanceCalls {
 
  private:
   const int64_t timeout_ms_;
-  const std::unique_ptr<Channels> channels_;
+  Channels& channels_;
 };
 
 }  // namespace jangada::client

@@ -4,30 +4,35 @@
 #include <deque>
 #include <utility>
 
-#include "client/grpc_calls.h"
+#include "client/grpc_channels.h"
 #include "jangada/v1/log.grpc.pb.h"
 
 namespace jangada::client {
 namespace {
 
 constexpr int64_t kMostProduceMs = 120'000;  // that nodes take (log.proto)
+/// Less than a try takes by default, so that what waited for a login is known not to be sent.
+constexpr int64_t kLoginWaitMs = 2'000;
 
 class StreamReactor final
     : public std::enable_shared_from_this<StreamReactor>,
       public grpc::ClientBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse> {
  public:
-  StreamReactor(std::string node, CallsUnderWay& calls, Executor& events,
+  StreamReactor(Channels& channels, std::string node, CallsUnderWay& calls, Executor& events,
                 ProduceStreamEvents callbacks)
-      : node_(std::move(node)), calls_(calls), events_(events), callbacks_(std::move(callbacks)) {}
+      : channels_(channels),
+        node_(std::move(node)),
+        calls_(calls),
+        events_(events),
+        callbacks_(std::move(callbacks)) {}
 
-  void Start(const std::shared_ptr<grpc::Channel>& channel) {
-    stub_ = v1::Log::NewStub(channel);
-    ForbidForwarding(&context_);
-    calls_.Add(&context_, shared_from_this());
-    stub_->async()->ProduceStream(&context_, this);
-    AddHold();  // writes start outside of reactions; released when the stream ends
-    StartRead(&response_);
-    StartCall();
+  /// On the loop.
+  void Start() {
+    channels_.Authenticate(node_, &context_, kLoginWaitMs,
+                           [self = shared_from_this()](const Reply<Nothing>& reply) {
+                             if (self->abandoned_) return;
+                             reply.ok() ? self->Open() : self->PostBroken(reply.failure());
+                           });
   }
 
   /// On the loop. The requests of one turn leave together, at its end: in one packet, so that the
@@ -81,18 +86,34 @@ class StreamReactor final
                  .retriable = true,
                  .disconnected = true};
     } else {
-      failure = FailureOf(status, node_);
+      failure = *channels_.Outcome(node_, status);
     }
-    events_.Post([self = shared_from_this(), failure = std::move(failure)]() mutable {
-      if (!self->abandoned_) self->callbacks_.on_broken(std::move(failure));
-    });
+    PostBroken(std::move(failure));
     calls_.Remove(&context_);  // after this the Wire may go, and this with it
   }
 
  private:
+  void Open() {
+    stub_ = v1::Log::NewStub(channels_.To(node_));
+    ForbidForwarding(&context_);
+    calls_.Add(&context_, shared_from_this());
+    stub_->async()->ProduceStream(&context_, this);
+    AddHold();  // writes start outside of reactions; released when the stream ends
+    StartRead(&response_);
+    StartCall();
+    StartWriting();
+  }
+
+  void PostBroken(Failure failure) {
+    events_.Post([self = shared_from_this(), failure = std::move(failure)]() mutable {
+      if (!self->abandoned_) self->callbacks_.on_broken(std::move(failure));
+    });
+  }
+
   void StartWriting() {
     std::unique_lock lock(mutex_);
-    if (ended_) return;
+    writing_ = !ended_ && !waiting_.empty();
+    if (!writing_) return;
     const grpc::WriteOptions options = TakeNext();
     AddHold();  // over the start of this write: the stream may end on another thread meanwhile
     lock.unlock();
@@ -120,7 +141,8 @@ class StreamReactor final
     }
   }
 
-  // Constant after Start.
+  // Constant after Open.
+  Channels& channels_;
   const std::string node_;
   CallsUnderWay& calls_;
   Executor& events_;
@@ -138,7 +160,7 @@ class StreamReactor final
   std::mutex mutex_;
   std::deque<v1::ProduceStreamRequest> waiting_;
   v1::ProduceStreamRequest current_;
-  bool writing_ = false;
+  bool writing_ = true;  // or not open yet
   bool ended_ = false;
 };
 
@@ -166,12 +188,12 @@ class GrpcProduceStream final : public ProduceStream {
 
 }  // namespace
 
-std::unique_ptr<ProduceStream> OpenGrpcProduceStream(const std::shared_ptr<grpc::Channel>& channel,
-                                                     const std::string& node, CallsUnderWay& calls,
-                                                     Executor& events,
+std::unique_ptr<ProduceStream> OpenGrpcProduceStream(Channels& channels, const std::string& node,
+                                                     CallsUnderWay& calls, Executor& events,
                                                      ProduceStreamEvents callbacks) {
-  auto reactor = std::make_shared<StreamReactor>(node, calls, events, std::move(callbacks));
-  reactor->Start(channel);
+  auto reactor =
+      std::make_shared<StreamReactor>(channels, node, calls, events, std::move(callbacks));
+  reactor->Start();
   return std::make_unique<GrpcProduceStream>(std::move(reactor));
 }
 

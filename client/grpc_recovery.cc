@@ -2,6 +2,8 @@
 
 #include <memory>
 
+#include "client/core.h"
+#include "client/grpc_channels.h"
 #include "jangada/v1/recovery.grpc.pb.h"
 
 namespace jangada::client {
@@ -10,15 +12,12 @@ namespace {
 using Stub = v1::Recovery::Stub;
 
 template <class Request, class Response>
-Result<Response> Call(const std::shared_ptr<grpc::Channel>& channel, const std::string& address,
+Result<Response> Call(Channels& channels, const std::string& address,
                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
                       const Request& request, int64_t timeout_ms) {
-  grpc::ClientContext context;
-  SetDeadline(&context, timeout_ms);
-  Response response;
-  const grpc::Status status = (Stub(channel).*method)(&context, request, &response);
-  if (!status.ok()) return FailureOf(status, address).error;
-  return response;
+  Reply<Response> reply = channels.Call(address, method, request, timeout_ms);
+  if (!reply.ok()) return reply.failure().error;
+  return std::move(reply.value());
 }
 
 template <class T>
@@ -28,20 +27,20 @@ Status WithoutAnswer(const Result<T>& result) {
 
 }  // namespace
 
+RecoveryCalls::RecoveryCalls(Client& client) : channels_(*client.core().channels) {}
+
 Result<v1::SurveyResponse> RecoveryCalls::Survey(const std::string& address, int64_t timeout_ms) {
-  return Call(channels_.To(address), address, &Stub::Survey, v1::SurveyRequest(), timeout_ms);
+  return Call(channels_, address, &Stub::Survey, v1::SurveyRequest(), timeout_ms);
 }
 
 Status RecoveryCalls::ContinueAlone(const std::string& address,
                                     const v1::ContinueAloneRequest& request, int64_t timeout_ms) {
-  return WithoutAnswer(
-      Call(channels_.To(address), address, &Stub::ContinueAlone, request, timeout_ms));
+  return WithoutAnswer(Call(channels_, address, &Stub::ContinueAlone, request, timeout_ms));
 }
 
 Status RecoveryCalls::PlaceReplicas(const std::string& address,
                                     const v1::PlaceReplicasRequest& request, int64_t timeout_ms) {
-  return WithoutAnswer(
-      Call(channels_.To(address), address, &Stub::PlaceReplicas, request, timeout_ms));
+  return WithoutAnswer(Call(channels_, address, &Stub::PlaceReplicas, request, timeout_ms));
 }
 
 }  // namespace jangada::client

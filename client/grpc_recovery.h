@@ -5,13 +5,17 @@
 #include <string>
 
 #include "base/result.h"
-#include "client/grpc_calls.h"
+#include "jangada/client.h"
 #include "jangada/v1/recovery.pb.h"
 
 namespace jangada::client {
 
+class Channels;
+
 class RecoveryCalls {
  public:
+  explicit RecoveryCalls(Client& client);
+
   /// kUnavailable: nobody listens there. kTimeout: somebody does, and does not answer.
   Result<v1::SurveyResponse> Survey(const std::string& address, int64_t timeout_ms);
   Status ContinueAlone(const std::string& address, const v1::ContinueAloneRequest& request,
@@ -20,7 +24,7 @@ class RecoveryCalls {
                        int64_t timeout_ms);
 
  private:
-  Channels channels_;
+  Channels& channels_;
 };
 
 }  // namespace jangada::client

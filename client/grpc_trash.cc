@@ -6,7 +6,7 @@
 namespace jangada::client {
 
 Result<TrashView> TrashCalls::List() const {
-  TRY_ASSIGN(const auto response, CallAnyNode(nodes, timeout_ms, CallKind::kRead,
+  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead,
                                               &v1::Trash::Stub::ListTrash, v1::ListTrashRequest()));
   TrashView view{.topics = {}, .retention_ms = response.retention_ms()};
   for (const auto& topic : response.topics()) {
@@ -22,7 +22,7 @@ Status TrashCalls::Undelete(const std::string& name, const std::string& id,
   request.set_name(name);
   request.set_topic_id(id);
   request.set_new_name(new_name);
-  TRY(CallAnyNode(nodes, timeout_ms, CallKind::kChange, &v1::Trash::Stub::UndeleteTopic, request));
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Trash::Stub::UndeleteTopic, request));
   return {};
 }
 
@@ -30,14 +30,14 @@ Status TrashCalls::Purge(const std::string& name, const std::string& id) const {
   v1::PurgeTopicRequest request;
   request.set_name(name);
   request.set_topic_id(id);
-  TRY(CallAnyNode(nodes, timeout_ms, CallKind::kChange, &v1::Trash::Stub::PurgeTopic, request));
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Trash::Stub::PurgeTopic, request));
   return {};
 }
 
 Status TrashCalls::Erase(const std::string& name) const {
   v1::EraseTopicRequest request;
   request.set_name(name);
-  TRY(CallAnyNode(nodes, timeout_ms, CallKind::kChange, &v1::Trash::Stub::EraseTopic, request));
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Trash::Stub::EraseTopic, request));
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "jangada/client.h"
 
 namespace jangada::client {
 
@@ -30,8 +31,8 @@ struct TrashCalls {
   Status Purge(const std::string& name, const std::string& id) const;
   Status Erase(const std::string& name) const;
 
-  std::vector<std::string> nodes;  // host:port; at least one
-  int64_t timeout_ms = 0;          // of each call
+  Client& client;
+  int64_t timeout_ms = 0;  // of each call
 };
 
 }  // namespace jangada::client

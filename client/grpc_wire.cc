@@ -7,7 +7,7 @@
 #include <functional>
 #include <utility>
 
-#include "client/grpc_calls.h"
+#include "client/grpc_channels.h"
 #include "client/grpc_views.h"
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/group.grpc.pb.h"
@@ -23,6 +23,7 @@ struct Call {
   Request request;
   Response response;
   std::string node;
+  int64_t timeout_ms = 0;
   Done<T> done;
 };
 
@@ -56,12 +57,12 @@ Nothing ToNothing(const Response&) {
 
 class GrpcWire final : public Wire {
  public:
-  explicit GrpcWire(Executor& events) : events_(events) {}
+  GrpcWire(Executor& events, Channels& channels) : events_(events), channels_(channels) {}
   ~GrpcWire() override { calls_.CancelAndWait(); }
 
   std::unique_ptr<ProduceStream> OpenProduceStream(const std::string& node,
                                                    ProduceStreamEvents events) override {
-    return OpenGrpcProduceStream(channels_.To(node), node, calls_, events_, std::move(events));
+    return OpenGrpcProduceStream(channels_, node, calls_, events_, std::move(events));
   }
 
   void InitProducer(const std::string& node, int64_t timeout_ms,
@@ -387,6 +388,7 @@ class GrpcWire final : public Wire {
     auto call = std::make_shared<Call<Request, Response, T>>();
     SetDeadline(&call->context, timeout_ms);
     call->node = node;
+    call->timeout_ms = timeout_ms;
     call->done = std::move(done);
     return call;
   }
@@ -398,32 +400,42 @@ class GrpcWire final : public Wire {
                                                             Response*,
                                                             std::function<void(grpc::Status)>),
              Convert convert) {
-    calls_.Add(&call->context, call);
-    const auto stub = Service::NewStub(channels_.To(call->node));
-    (stub->async()->*method)(&call->context, &call->request, &call->response,
-                             [this, call = call.get(), convert](const grpc::Status& status) {
-                               Finish(call, status, status.ok() ? T(convert(call->response)) : T());
-                             });
+    const auto start = [this, call, method, convert](const Reply<Nothing>& authenticated) {
+      if (!authenticated.ok()) return Post<T>(std::move(call->done), authenticated.failure());
+      calls_.Add(&call->context, call);
+      const auto stub = Service::NewStub(channels_.To(call->node));
+      (stub->async()->*method)(&call->context, &call->request, &call->response,
+                               [this, call = call.get(), convert](const grpc::Status& status) {
+                                 Finish(call, status,
+                                        status.ok() ? T(convert(call->response)) : T());
+                               });
+    };
+    channels_.Authenticate(call->node, &call->context, call->timeout_ms, start);
+  }
+
+  template <class T>
+  void Post(Done<T> done, Reply<T> reply) {
+    events_.Post(
+        [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); });
   }
 
   /// On gRPC's thread, once.
   template <class Request, class Response, class T>
   void Finish(Call<Request, Response, T>* call, const grpc::Status& status, T value) {
-    Reply<T> reply =
-        status.ok() ? Reply<T>(std::move(value)) : Reply<T>(FailureOf(status, call->node));
-    events_.Post([done = std::move(call->done), reply = std::move(reply)]() mutable {
-      done(std::move(reply));
-    });
+    const std::optional<Failure> failure = channels_.Outcome(call->node, status);
+    Post(std::move(call->done), failure ? Reply<T>(*failure) : Reply<T>(std::move(value)));
     calls_.Remove(&call->context);  // after this the Wire may go
   }
 
   Executor& events_;
-  Channels channels_;
+  Channels& channels_;
   CallsUnderWay calls_;
 };
 
 }  // namespace
 
-std::unique_ptr<Wire> MakeGrpcWire(Executor& events) { return std::make_unique<GrpcWire>(events); }
+std::unique_ptr<Wire> MakeGrpcWire(Executor& events, Channels& channels) {
+  return std::make_unique<GrpcWire>(events, channels);
+}
 
 }  // namespace jangada::client

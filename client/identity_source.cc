@@ -14,6 +14,8 @@ void IdentitySource::Ask() {
 
 void IdentitySource::OnAnswer(const std::string& node, const Reply<ProducerIdentity>& reply) {
   asking_ = false;
+  refusal_.reset();
+  if (!reply.ok() && IsRefusal(reply.failure())) refusal_ = reply.failure().error;
   const bool may_pass = !reply.ok() && (reply.failure().disconnected || reply.failure().retriable);
   if (reply.ok()) {
     core_.nodes.Answered(node);

@@ -26,6 +26,8 @@ class IdentitySource : public std::enable_shared_from_this<IdentitySource> {
   const std::optional<ProducerIdentity>& identity() const { return identity_; }
   /// Of the identity: they count from 1.
   uint64_t generation() const { return generation_; }
+  /// The last answer, if it was a refusal of the client's credentials or rights.
+  const std::optional<Error>& refusal() const { return refusal_; }
 
  private:
   void OnAnswer(const std::string& node, const Reply<ProducerIdentity>& reply);
@@ -34,6 +36,7 @@ class IdentitySource : public std::enable_shared_from_this<IdentitySource> {
   const int64_t pause_ms_;
   Callback<> on_news_;
   std::optional<ProducerIdentity> identity_;
+  std::optional<Error> refusal_;
   uint64_t generation_ = 0;
   bool asking_ = false;  // or it pauses
 };

@@ -10,6 +10,8 @@ namespace {
 constexpr int64_t kAskTimeoutMs = 500;
 /// A topic that was not asked for so long is asked for at once.
 constexpr int64_t kQuietUs = 1'000'000;
+/// A node may not have heard yet of a topic that was made a moment ago.
+constexpr int64_t kUnknownTopicGraceUs = 1'000'000;
 
 }  // namespace
 
@@ -51,6 +53,17 @@ std::string Metadata::TroubleOf(const std::string& topic) const {
   return it == topics_.end() ? std::string() : it->second.trouble;
 }
 
+std::optional<Error> Metadata::RefusalOf(const std::string& topic) const {
+  const auto it = topics_.find(topic);
+  if (it == topics_.end() || !it->second.refused) return std::nullopt;
+  return Error{ErrorCode::kPermissionDenied, it->second.trouble};
+}
+
+bool Metadata::IsGone(const std::string& topic) const {
+  const int64_t since_us = UnknownSinceUs(topic);
+  return since_us != 0 && loop_.NowUs() - since_us > kUnknownTopicGraceUs;
+}
+
 bool Metadata::IsStale(const Topic& topic) const {
   return loop_.NowUs() - topic.asked_at_us > kQuietUs;
 }
@@ -83,7 +96,7 @@ void Metadata::Unfollow(const std::string& name) {
 void Metadata::RefreshLater(const std::string& name) {
   topics_[name].refresh = loop_.After(options_.metadata_refresh_ms * 1000, [this, name] {
     const Topic& topic = topics_[name];
-    if (!topic.asking && topic.timer == 0) Ask(name);
+    if (!topic.asking && topic.timer == 0 && !topic.refused) Ask(name);
     RefreshLater(name);
   });
 }
@@ -102,6 +115,7 @@ void Metadata::OnAnswer(const std::string& name, const std::string& node, Reply<
   Topic& topic = topics_[name];
   topic.asking = false;
   topic.trouble = reply.ok() ? std::string() : reply.failure().error.message;
+  topic.refused = !reply.ok() && IsRefusal(reply.failure());
   if (reply.ok()) {
     const bool hears = reply.value().controller != 0;
     hears ? nodes_.Answered(node) : nodes_.Failed(node);
@@ -109,12 +123,12 @@ void Metadata::OnAnswer(const std::string& name, const std::string& node, Reply<
     // A node that is cut off from the others says what it remembers: rather another's word.
     if (!hears && topic.old_answers < nodes_.size() && !nodes_.AllFailed()) return Ask(name);
     Adopt(&topic, reply.value());
-  } else if (reply.failure().error.code == ErrorCode::kUnknownTopic) {
+  } else if (topic.refused || reply.failure().error.code == ErrorCode::kUnknownTopic) {
     nodes_.Answered(node);
     topic.known = false;
     topic.as_of_us = topic.asked_at_us;
     topic.leaders.clear();
-    if (topic.unknown_since_us == 0) topic.unknown_since_us = loop_.NowUs();
+    if (topic.unknown_since_us == 0 && !topic.refused) topic.unknown_since_us = loop_.NowUs();
   } else {
     nodes_.Failed(node);
     if (!nodes_.AllFailed()) {

@@ -35,6 +35,10 @@ class Metadata {
   /// Why nobody told anything of the topic when we asked last, for the user's eyes; empty: somebody
   /// did.
   std::string TroubleOf(const std::string& topic) const;
+  /// The last answer about the topic, if it was a refusal of the client's credentials or rights.
+  std::optional<Error> RefusalOf(const std::string& topic) const;
+  /// Whether nodes have denied the topic's existence for longer than a new topic needs to spread.
+  bool IsGone(const std::string& topic) const;
 
   /// Asks for news of the topic: at once the first time, then ever less often while they are wanted
   /// again and no answer names a new leader.
@@ -70,6 +74,7 @@ class Metadata {
     int64_t as_of_us = 0;
     size_t old_answers = 0;  // in a row, of nodes that hear of no controller
     std::string trouble;
+    bool refused = false;
     int followers = 0;
     Executor::TimerId refresh = 0;  // runs while there are followers
   };

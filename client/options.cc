@@ -1,5 +1,6 @@
 #include "jangada/options.h"
 
+#include "base/utf8.h"
 #include "client/partition_queue.h"
 #include "client/waits.h"
 
@@ -31,9 +32,23 @@ Status CheckRetries(const Options& options) {
   return CheckWait("max_retry_backoff_ms", options.max_retry_backoff_ms, 1);
 }
 
+Status CheckSecurity(const SecurityOptions& options) {
+  if (options.user.empty() != options.password.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "a login needs a user and a password; give both"};
+  }
+  if (!IsUtf8(options.user) || !IsUtf8(options.password)) {
+    return Error{ErrorCode::kInvalidArgument, "the user and the password must be UTF-8"};
+  }
+  if (options.cert_file.empty() && !options.key_file.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "a key is given without its certificate; give both"};
+  }
+  return {};
+}
+
 }  // namespace
 
 Status Check(const ClientOptions& options) {
+  TRY(CheckSecurity(options.security));
   TRY(CheckRetries(options));
   return CheckWait("metadata_refresh_ms", options.metadata_refresh_ms, 1);
 }

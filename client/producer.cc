@@ -21,8 +21,6 @@
 namespace jangada::client {
 namespace {
 
-/// A node may not have heard yet of a topic that was made a moment ago.
-constexpr int64_t kUnknownTopicGraceUs = 1'000'000;
 constexpr int kLastRounds = 1'000;
 /// What a request has beside its batch: names and numbers.
 constexpr size_t kRequestOverhead = 4 << 10;
@@ -270,10 +268,11 @@ void Producer::Impl::PlaceWaiting(const std::string& name, Topic* topic) {
     topic->flushing = topic->flushing && !topic->waiting.empty();
     if (topic->waiting.empty()) return;
   }
-  const int64_t unknown_since_us = core_.metadata.UnknownSinceUs(name);
-  if (unknown_since_us != 0 && core_.loop.NowUs() - unknown_since_us > kUnknownTopicGraceUs) {
-    // Those that were sent since a node was asked may be for a topic that was made since.
-    FailWaiting(topic, core_.metadata.AsOfUs(name) + options_.delivery_timeout_ms * 1000,
+  // Those that were sent since a node was asked may be for a topic, or a right, that is newer.
+  const int64_t asked_us = core_.metadata.AsOfUs(name) + options_.delivery_timeout_ms * 1000;
+  if (const auto refusal = core_.metadata.RefusalOf(name)) FailWaiting(topic, asked_us, *refusal);
+  if (core_.metadata.IsGone(name)) {
+    FailWaiting(topic, asked_us,
                 {ErrorCode::kUnknownTopic, "there is no topic '" + name + "'; create it first"});
   }
   FailWaiting(topic, core_.loop.NowUs(),
@@ -349,8 +348,8 @@ void Producer::Impl::Place(Topic* topic, Intake::Pending pending) {
 
 std::optional<Error> Producer::Impl::Gone(const Partition& partition) const {
   const TopicPartition& where = partition.where;
-  const int64_t unknown_since_us = core_.metadata.UnknownSinceUs(where.topic);
-  if (unknown_since_us != 0 && core_.loop.NowUs() - unknown_since_us > kUnknownTopicGraceUs) {
+  if (auto refusal = core_.metadata.RefusalOf(where.topic)) return refusal;
+  if (core_.metadata.IsGone(where.topic)) {
     return Error{ErrorCode::kUnknownTopic, "there is no topic '" + where.topic + "' any more"};
   }
   const std::optional<int32_t> count = core_.metadata.PartitionCount(where.topic);
@@ -434,7 +433,9 @@ void Producer::Impl::OnIdentity() {
   if (closed_) return;
   for (auto& [name, topic] : topics_) {
     for (const auto& partition : topic.partitions) {
-      if (partition->queue.needs_identity()) Pump(partition.get());
+      if (!partition->queue.needs_identity()) continue;
+      if (identities_->refusal()) partition->queue.GiveUpWaiting(*identities_->refusal());
+      Pump(partition.get());
     }
   }
 }

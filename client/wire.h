@@ -24,6 +24,8 @@
 
 namespace jangada::client {
 
+class Channels;
+
 /// Why a try failed, with what a program needs to go on.
 struct Failure {
   Error error = {};
@@ -35,6 +37,11 @@ struct Failure {
   int32_t leader_node_id = 0;
   std::string leader_address = {};
 };
+
+/// Credentials or rights are wrong or missing, and no retry can help.
+inline bool IsRefusal(const Failure& failure) {
+  return failure.error.code == ErrorCode::kPermissionDenied && !failure.retriable;
+}
 
 template <class T>
 class Reply {
@@ -168,8 +175,8 @@ class Wire {
   virtual void CheckHealth(const std::string& node, int64_t timeout_ms, Done<bool> done) = 0;
 };
 
-/// The real one. `events` is where callbacks are posted; it outlives the Wire. The destructor
+/// The real one. `events` is where callbacks are posted; both outlive the Wire. The destructor
 /// cancels what is under way and waits for gRPC to let go.
-std::unique_ptr<Wire> MakeGrpcWire(Executor& events);
+std::unique_ptr<Wire> MakeGrpcWire(Executor& events, Channels& channels);
 
 }  // namespace jangada::client

@@ -32,7 +32,7 @@ struct ConsumeBenchOptions {
 /// What all consumers of a run know.
 struct Plan {
   const ConsumeBenchOptions& options;
-  std::vector<std::string> bootstrap;
+  ClientOptions client;
   int64_t measured_from_us = 0;
   int64_t ends_us = 0;
   std::atomic<int64_t> records_left = INT64_MAX;
@@ -54,7 +54,7 @@ class Worker {
 
   /// On a thread of its own, until the end of the run, or of the topic.
   void Run() {
-    auto client = Client::Make({.bootstrap = plan_.bootstrap});
+    auto client = Client::Make(plan_.client);
     CHECK(client.ok());  // the same addresses made a client before
     Consumer consumer(**client,
                       {.fetch_bytes = static_cast<int32_t>(plan_.options.fetch_bytes.value),
@@ -186,7 +186,8 @@ BenchReport Drive(const Context& context, const std::map<TopicPartition, Range>&
 Status BenchConsume(const Context& context, const ConsumeBenchOptions& options) {
   TRY(options.length.Check());
   TRY_ASSIGN(const auto ranges, FindRanges(context, options));
-  Plan plan{.options = options, .bootstrap = context.connection.bootstrap};
+  Plan plan{.options = options,
+            .client = {.bootstrap = context.connection.bootstrap, .security = context.security}};
   std::optional<Error> error;
   const BenchReport report = Drive(context, ranges, &plan, &error);
   TRY(context.output.Print(context.output.json ? json::Bench(report) : TextOf(report)));

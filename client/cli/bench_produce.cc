@@ -47,7 +47,7 @@ struct ProduceBenchOptions {
 struct Plan {
   const ProduceBenchOptions& options;
   ProducerOptions producer_options;
-  std::vector<std::string> bootstrap;
+  ClientOptions client;
   int64_t started_us = 0;
   int64_t measured_from_us = 0;  // earlier records are warm-up
   int64_t ends_us = 0;
@@ -64,7 +64,7 @@ class Worker {
 
   /// On a thread of its own, until the end of the run.
   void Run() {
-    auto client = Client::Make({.bootstrap = plan_.bootstrap});
+    auto client = Client::Make(plan_.client);
     CHECK(client.ok());  // the same addresses made a client before
     Producer producer(**client, plan_.producer_options);
     const int64_t share = Share();
@@ -239,7 +239,7 @@ Status BenchProduce(const Context& context, ProduceBenchOptions options) {
             .producer_options = {.linger_ms = options.linger.ms,
                                  .batch_bytes = static_cast<size_t>(options.batch_bytes.value),
                                  .delivery_timeout_ms = context.timeout_ms},
-            .bootstrap = context.connection.bootstrap};
+            .client = {.bootstrap = context.connection.bootstrap, .security = context.security}};
   TRY_ASSIGN(plan.producer_options.compression, CompressionByName(options.compression));
   if (options.one_per_request) {
     plan.producer_options.batch_bytes = 1;  // the first record fills it

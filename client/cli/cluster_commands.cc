@@ -86,7 +86,7 @@ struct ConfigOptions {
 /// Why values may differ from the node's file; empty also if the cluster cannot say so at once.
 std::string OverridesNote(const Context& context) {
   constexpr int64_t kPatienceMs = 2'000;
-  const auto options = ClusterConfigCalls{context.connection.bootstrap, kPatienceMs}.List();
+  const auto options = ClusterConfigCalls{context.client, kPatienceMs}.List();
   if (!options.ok()) return "";
   std::vector<std::string> keys;
   for (const ClusterOption& option : *options) {

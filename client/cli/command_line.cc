@@ -13,6 +13,7 @@
 #include "client/cli/exit_code.h"
 #include "client/cli/help.h"
 #include "client/cli/json.h"
+#include "client/cli/security_settings.h"
 #include "client/cli/sentences.h"
 #include "client/cli/stop_signal.h"
 #include "client/cli/suggest.h"
@@ -95,7 +96,7 @@ class Run {
     const Status parsed =
         ParseArguments(found->path, found->command->arguments, options, found->rest);
     if (!parsed.ok()) return Fail(parsed.error(), help);
-    return Execute(*found->command);
+    return Execute(*found->command, found->path);
   }
 
  private:
@@ -104,14 +105,30 @@ class Run {
     return printed.ok() ? kExitDone : Fail(printed.error(), "");
   }
 
-  int Execute(const Command& command) {
+  /// A command that may not dial at all must not stop for a password that it was not given.
+  Result<SecurityOptions> Credentials(Connection* connection, bool needed) const {
+    TRY_ASSIGN(connection->security,
+               ChooseSecurity(globals_.security, *connection, FromEnvironment));
+    SecurityOptions options = ToOptions(connection->security);
+    const Result<std::string> password = PasswordOf(connection->security, /*may_prompt=*/needed);
+    if (password.ok()) options.password = *password;
+    if (!password.ok() && needed) return password.error();
+    return options;
+  }
+
+  int Execute(const Command& command, const std::string& path) {
     Connection connection{.bootstrap = {"127.0.0.1:7092"}};
     if (!command.local) {
       auto chosen = ChooseConnection({globals_.bootstrap, globals_.profile}, FromEnvironment);
       if (!chosen.ok()) return Fail(chosen.error(), "");
       connection = *std::move(chosen);
     }
-    auto client = Client::Make({.bootstrap = connection.bootstrap});
+    const bool dials = !command.local && !path.starts_with("profile");
+    const bool user_named = command.local && !globals_.security.user.empty();
+    const auto security = Credentials(&connection, dials || user_named);
+    if (!security.ok()) return Fail(security.error(), "");
+    auto client = Client::Make(
+        {.bootstrap = connection.bootstrap, .security = dials ? *security : SecurityOptions()});
     if (!client.ok()) return Fail(client.error(), "");
     const bool given = globals_.timeout.ms > 0;
     const Context context{
@@ -120,7 +137,8 @@ class Run {
         .timeout_given = given || connection.timeout_ms.has_value(),
         .assume_yes = globals_.yes,
         .output = OutputFor(globals_.output == "json"),
-        .connection = connection};
+        .connection = connection,
+        .security = *security};
     const Status status = command.run(context);
     if (status.ok()) return kExitDone;
     return Fail(WithNextStep(status.error(), command, context), "");
@@ -183,10 +201,11 @@ class Run {
       for (const auto& [name, profile] : profiles->by_name) names.push_back(name);
       return names;
     }
-    const auto connection =
-        ChooseConnection({globals_.bootstrap, globals_.profile}, FromEnvironment);
+    auto connection = ChooseConnection({globals_.bootstrap, globals_.profile}, FromEnvironment);
     if (!connection.ok()) return names;
-    const auto client = Client::Make({.bootstrap = connection->bootstrap});
+    const auto security = Credentials(&*connection, /*needed=*/false);
+    if (!security.ok()) return names;
+    const auto client = Client::Make({.bootstrap = connection->bootstrap, .security = *security});
     if (!client.ok()) return names;
     if (kind == Completion::kTopics) return TopicNames(**client, kCompletionTimeoutMs);
     const auto cluster = (*client)->DescribeCluster(kCompletionTimeoutMs);
@@ -223,33 +242,36 @@ Command CompletionRow() {
 }  // namespace
 
 std::vector<Option> OptionsOf(GlobalOptions* values) {
-  return {{.names = "-b,--bootstrap",
-           .value = "ADDRESS,...",
-           .target = &values->bootstrap,
-           .help = "Nodes to ask, HOST:PORT; one that answers is enough",
-           .comma_separated = true,
-           .default_text = "$JANGADA_BOOTSTRAP, the default profile, 127.0.0.1:7092"},
-          {.names = "--profile",
-           .value = "NAME",
-           .target = &values->profile,
-           .help = "The nodes that have this name in the profile file",
-           .default_text = "$JANGADA_PROFILE",
-           .completion = Completion::kProfiles},
-          {.names = "--timeout",
-           .value = "TIME",
-           .target = &values->timeout,
-           .help = "When to give up: 10, 10s, 500ms, 2m",
-           .at_least = 1,
-           .default_text = "10s"},
-          {.names = "-o,--output",
-           .value = "FORM",
-           .target = &values->output,
-           .help = "How to print",
-           .one_of = {"table", "json"}},
-          {.names = "-y,--yes",
-           .target = &values->yes,
-           .help = "Do not ask before something is destroyed"},
-          {.names = "-h,--help", .target = &values->help, .help = "What a command does and takes"}};
+  std::vector<Option> options = {
+      {.names = "-b,--bootstrap",
+       .value = "ADDRESS,...",
+       .target = &values->bootstrap,
+       .help = "Nodes to ask, HOST:PORT; one that answers is enough",
+       .comma_separated = true,
+       .default_text = "$JANGADA_BOOTSTRAP, the default profile, 127.0.0.1:7092"},
+      {.names = "--profile",
+       .value = "NAME",
+       .target = &values->profile,
+       .help = "The nodes that have this name in the profile file",
+       .default_text = "$JANGADA_PROFILE",
+       .completion = Completion::kProfiles},
+      {.names = "--timeout",
+       .value = "TIME",
+       .target = &values->timeout,
+       .help = "When to give up: 10, 10s, 500ms, 2m",
+       .at_least = 1,
+       .default_text = "10s"},
+      {.names = "-o,--output",
+       .value = "FORM",
+       .target = &values->output,
+       .help = "How to print",
+       .one_of = {"table", "json"}},
+      {.names = "-y,--yes",
+       .target = &values->yes,
+       .help = "Do not ask before something is destroyed"},
+      {.names = "-h,--help", .target = &values->help, .help = "What a command does and takes"}};
+  for (Option& option : OptionsOf(&values->security)) options.push_back(std::move(option));
+  return options;
 }
 
 Result<FoundCommand> FindCommand(const Command& root, const std::vector<Option>& global_options,
@@ -290,6 +312,8 @@ Result<FoundCommand> FindCommand(const Command& root, const std::vector<Option>&
 }
 
 int RunCommandLine(Command root, const std::vector<std::string>& words) {
+  // gRPC would print a line for each failed handshake, beside our own sentence.
+  setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);
   root.commands.push_back(CompletionRow());
   // Two that are about the table itself: Run does them.
   for (const char* name : {"__complete", "__manual"}) {

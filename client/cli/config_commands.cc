@@ -15,9 +15,7 @@ using Words = std::vector<std::string>;
 
 constexpr const char* kChangedShape = R"({"set": {"*": "string"}, "unset": ["string"]})";
 
-ClusterConfigCalls Calls(const Context& context) {
-  return {context.connection.bootstrap, context.timeout_ms};
-}
+ClusterConfigCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
 
 Status ListOptions(const Context& context) {
   TRY_ASSIGN(const std::vector<ClusterOption> options, Calls(context).List());

@@ -91,9 +91,17 @@ profiles:
   production:
     bootstrap: [log1.example.com:7092, log2.example.com:7092]
     timeout: 30s
+    tls_ca: production/ca.crt
+    user: alice
+    password_file: ~/secrets/jangada
 ```
 
 A mistake in the file is reported with its line, and ends every command that needs the file with exit code 2.
+
+Each setting of TLS and the user is an option (`--tls-ca`), a variable (`$JANGADA_TLS_CA`) and a key of a profile (`tls_ca`). Options come
+first, then a profile named by `--profile`, the variables, any other profile. With `-b` or `$JANGADA_BOOTSTRAP` no profile is read, so its
+credentials go to no other cluster. Paths in a profile start at the file's folder. A password comes from a file (`-`: stdin) or from a
+prompt. A user takes precedence over a client certificate; `jangada whoami` shows the result.
 )";
 
 constexpr const char* kOutput = R"(

@@ -38,8 +38,7 @@ std::vector<ExitCodeRow> ExitCodes() {
       {"2", "wrong usage", "the command line, a value or the profile file is invalid"},
       {"3", "not found", "no such topic, partition, node or profile"},
       {"4", "unavailable", "no node answered in time; a change may still have been applied"},
-      {"5", "refused",
-       "already exists, out of range, too large, or not possible in the current state"},
+      {"5", "refused", "not allowed, already exists, out of range, too large, or not possible now"},
       {"130", "interrupted", "ended by SIGINT before it was done (143: by SIGTERM)"},
   };
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/cli/exit_code.h"
+#include "client/cli/security_settings.h"
 #include "client/cli/values.h"
 
 namespace jangada::client {
@@ -122,7 +123,13 @@ std::string HelpOf(const Command& command, const std::string& path,
   out += Section("Commands", CommandRows(command));
   out += Section("Arguments", RowsOf(command.arguments));
   out += Section("Options", RowsOf(command.options));
-  out += Section("Options of every command, before or after it", RowsOf(global_options));
+  SecuritySettings unused;
+  const std::vector<Option> security = OptionsOf(&unused);
+  std::vector<Option> general = global_options;
+  std::erase_if(general, [&](const Option& one) { return FindOption(security, one.names); });
+  out += Section("Options of every command, before or after it", RowsOf(general));
+  out += path.empty() ? Section("TLS and authentication", RowsOf(security))
+                      : "  For --user, --tls-dir and the other credentials see `jangada --help`.\n";
   out += Examples(command);
   if (!command.json.empty()) out += "\nPrints with -o json:\n" + Indented(command.json);
   if (!path.empty()) return out + ExitCodeLine();

@@ -468,6 +468,13 @@ std::string Completion(const std::string& shell, const std::string& script) {
   return Document({{"shell", shell}, {"script", script}});
 }
 
+std::string Identity(const IdentityView& identity) {
+  return Document({{"principal", identity.principal},
+                   {"authenticated_by", identity.authenticated_by},
+                   {"host", identity.host},
+                   {"acls_enforced", identity.acls_enforced}});
+}
+
 std::string ProfileList(const Profiles& profiles) {
   Json list = Json::array();
   for (const auto& [name, profile] : profiles.by_name) {

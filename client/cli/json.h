@@ -12,6 +12,7 @@
 #include "client/cli/bench.h"
 #include "client/cli/health.h"
 #include "client/cli/profile.h"
+#include "client/grpc_auth.h"
 #include "jangada/client.h"
 #include "jangada/record.h"
 
@@ -95,6 +96,7 @@ std::string Bench(const BenchReport& report);
 
 std::string Completion(const std::string& shell, const std::string& script);
 
+std::string Identity(const IdentityView& identity);
 std::string ProfileList(const Profiles& profiles);
 std::string ProfileInUse(const Connection& connection, int64_t timeout_ms);
 

@@ -6,22 +6,22 @@
 
 int main(int argc, char** argv) {
   using jangada::client::Command;
-  Command jangada{
-      .name = "jangada",
-      .about = "The command line of Jangada, a replicated, partitioned log",
-      .examples = {{"Create a topic, produce records and consume them",
-                    "jangada topic create events --partitions 6"},
-                   {"", "echo 'hello, raft' | jangada produce events"},
-                   {"", "jangada consume events"},
-                   {"Check the cluster's health", "jangada status"},
-                   {"All about a command", "jangada topic create --help"}},
-      .commands = {jangada::client::CausesRow(), jangada::client::TopicCommands(),
-                   jangada::client::ProduceRow(), jangada::client::ConsumeRow(),
-                   jangada::client::OffsetsRow(), jangada::client::ClusterCommands(),
-                   jangada::client::PartitionCommands(), jangada::client::GroupCommands(),
-                   jangada::client::NodeCommands(), jangada::client::ConfigCommands(),
-                   jangada::client::LogLevelRow(), jangada::client::WaitRow(),
-                   jangada::client::RecoverRow(), jangada::client::BenchCommands(),
-                   jangada::client::CertCommands(), jangada::client::ProfileCommands()}};
+  Command jangada{.name = "jangada",
+                  .about = "The command line of Jangada, a replicated, partitioned log",
+                  .examples = {{"Create a topic, produce records and consume them",
+                                "jangada topic create events --partitions 6"},
+                               {"", "echo 'hello, raft' | jangada produce events"},
+                               {"", "jangada consume events"},
+                               {"Check the cluster's health", "jangada status"},
+                               {"All about a command", "jangada topic create --help"}},
+                  .commands = {jangada::client::CausesRow(), jangada::client::TopicCommands(),
+                               jangada::client::ProduceRow(), jangada::client::ConsumeRow(),
+                               jangada::client::OffsetsRow(), jangada::client::ClusterCommands(),
+                               jangada::client::PartitionCommands(),
+                               jangada::client::GroupCommands(), jangada::client::NodeCommands(),
+                               jangada::client::ConfigCommands(), jangada::client::LogLevelRow(),
+                               jangada::client::WaitRow(), jangada::client::RecoverRow(),
+                               jangada::client::BenchCommands(), jangada::client::CertCommands(),
+                               jangada::client::ProfileCommands(), jangada::client::WhoAmIRow()}};
   return jangada::client::RunCommandLine(std::move(jangada), {argv + 1, argv + argc});
 }

@@ -200,7 +200,7 @@ class Mover {
   const Layout& layout_;
   const std::vector<Move>& moves_;
   const MoveLimits limits_;
-  MaintenanceCalls calls_{kCallTimeoutMs};
+  MaintenanceCalls calls_{context_.client, kCallTimeoutMs};
   Progress progress_;
   std::list<Active> active_;
   size_t next_ = 0;  // the first move that has not begun
@@ -231,7 +231,7 @@ Result<Layout> ReadLayout(const Context& context) {
   }
   Layout layout;
   std::map<TopicPartition, int64_t> sizes;
-  MaintenanceCalls calls(kCallTimeoutMs);
+  MaintenanceCalls calls(context.client, kCallTimeoutMs);
   for (const NodeView& node : view.nodes) {
     Layout::Node& entry = layout.nodes[node.id] = {node};
     if (!node.live || node.grpc_address.empty()) {

@@ -140,7 +140,7 @@ Result<std::vector<std::string>> AwaitStop(const Context& context, MaintenanceCa
 
 Status DrainNode(const Context& context, const DrainOptions& options) {
   TRY_ASSIGN(const NodeView node, FindNode(context, options.node));
-  MaintenanceCalls calls(kCheckTimeoutMs);
+  MaintenanceCalls calls(context.client, kCheckTimeoutMs);
   if (!options.dry_run) TRY(calls.SetDrained(node, true));
   const int64_t patience_ms = context.timeout_given ? context.timeout_ms : kUsualDrainMs;
   TRY_ASSIGN(const auto obstacles,
@@ -190,7 +190,7 @@ Command UndrainRow() {
           .also = {"uncordon", "resume"},
           .run = [id](const Context& context) -> Status {
             TRY_ASSIGN(const NodeView node, FindNode(context, *id));
-            TRY(MaintenanceCalls(context.timeout_ms).SetDrained(node, false));
+            TRY(MaintenanceCalls(context.client, context.timeout_ms).SetDrained(node, false));
             return Answer(context, json::NodeChange(*id, "undrained"),
                           "node " + std::to_string(*id) + " takes its leaderships back");
           }};

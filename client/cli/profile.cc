@@ -6,10 +6,13 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "base/saved_text.h"
+#include "client/cli/security_settings.h"
 #include "client/cli/suggest.h"
 #include "client/cli/values.h"
 #include "client/waits.h"
@@ -41,6 +44,34 @@ Result<std::vector<std::string>> ParseBootstrap(const std::string& path, const Y
   return addresses;
 }
 
+/// A relative path starts at the profile file's folder, so a profile works from anywhere.
+std::string ResolvePath(const std::string& value, const std::string& profile_file) {
+  const char* const home = std::getenv("HOME");
+  if (value.starts_with("~/") && home != nullptr) return home + value.substr(1);
+  return (std::filesystem::path(profile_file).parent_path() / value).string();
+}
+
+Status ParseSecurity(const std::string& path, const YAML::Node& key_node, const YAML::Node& value,
+                     SecuritySettings* settings) {
+  const std::string& key = key_node.Scalar();
+  std::vector<std::string> keys = {"bootstrap", "timeout"};
+  for (const SecuritySetting& setting : AllSecuritySettings()) {
+    if (keys.emplace_back(setting.key) != key) continue;
+    if (!value.IsScalar() || value.Scalar().empty()) {
+      return Wrong(path, key_node, "'" + key + "' needs one value");
+    }
+    settings->*setting.field = setting.is_path ? ResolvePath(value.Scalar(), path) : value.Scalar();
+    if (key != "tls") return {};
+    bool on = false;
+    if (!YAML::convert<bool>::decode(value, on)) return Wrong(path, value, "'tls' is on or off");
+    settings->tls = on ? "on" : "off";
+    return {};
+  }
+  return Wrong(path, key_node,
+               "'" + key + "' is not a setting of a profile" +
+                   DidYouMean(key, keys, "; use " + Joined(keys, ", ")));
+}
+
 Result<Profile> ParseProfile(const std::string& path, const std::string& name,
                              const YAML::Node& node) {
   if (!node.IsMap()) {
@@ -57,9 +88,7 @@ Result<Profile> ParseProfile(const std::string& path, const std::string& name,
         return Wrong(path, entry.second, "'timeout' is a length such as 30s");
       profile.timeout_ms = *ms;
     } else {
-      return Wrong(path, entry.first,
-                   "'" + key + "' is not a setting of a profile" +
-                       DidYouMean(key, {"bootstrap", "timeout"}, "; use bootstrap or timeout"));
+      TRY(ParseSecurity(path, entry.first, entry.second, &profile.security));
     }
   }
   if (profile.bootstrap.empty()) {
@@ -108,7 +137,8 @@ Result<Connection> UseProfile(const std::string& name, std::string because,
   return Connection{.bootstrap = found->second.bootstrap,
                     .timeout_ms = found->second.timeout_ms,
                     .profile = name,
-                    .because = std::move(because)};
+                    .because = std::move(because),
+                    .security = found->second.security};
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ struct Connection {
   std::optional<int64_t> timeout_ms;  // of the profile
   std::string profile;                // its name; empty: none was used
   std::string because;                // "-b", "$JANGADA_BOOTSTRAP", "the default profile", ...
-  SecuritySettings security = {};     // of the profile
+  SecuritySettings security = {};     // of the profile, or what ChooseSecurity made of it
 };
 
 /// The first of these that is given: -b, --profile, $JANGADA_BOOTSTRAP, $JANGADA_PROFILE, the

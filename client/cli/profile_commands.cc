@@ -1,10 +1,12 @@
 // jangada profile list | show
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
 #include "client/cli/context.h"
 #include "client/cli/groups.h"
 #include "client/cli/json.h"
+#include "client/cli/security_settings.h"
 #include "client/cli/table.h"
 #include "client/cli/values.h"
 
@@ -14,7 +16,8 @@ namespace {
 constexpr const char* kAboutTheFile =
     "The file is ~/.config/jangada/profile.yaml ($XDG_CONFIG_HOME and $JANGADA_PROFILES move it): "
     "'profiles:' holds names, each with 'bootstrap: [HOST:PORT, ...]' and, if wanted, 'timeout: "
-    "30s'; 'default: NAME' chooses one of them.";
+    "30s' and credentials, named like their options ('tls_dir', 'user'); 'default: NAME' chooses "
+    "one of them.";
 
 std::optional<std::string> FromEnvironment(const std::string& name) {
   const char* value = std::getenv(name.c_str());
@@ -41,10 +44,17 @@ Status ShowProfile(const Context& context) {
   if (context.output.json) {
     return context.output.Print(json::ProfileInUse(connection, context.timeout_ms));
   }
+  std::string credentials;
+  for (const SecuritySetting& setting : AllSecuritySettings()) {
+    const std::string& value = connection.security.*setting.field;
+    std::string key = setting.key;
+    key.resize(std::max<size_t>(key.size(), 10), ' ');
+    if (!value.empty()) credentials += key + " " + value + "\n";
+  }
   return context.output.Print("bootstrap  " + Joined(connection.bootstrap, ",") + "\ntimeout    " +
                               DurationText(context.timeout_ms) + "\nprofile    " +
                               (connection.profile.empty() ? "none" : connection.profile) +
-                              "\nbecause    " + connection.because + "\n");
+                              "\nbecause    " + connection.because + "\n" + credentials);
 }
 
 }  // namespace

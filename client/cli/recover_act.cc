@@ -5,11 +5,11 @@
 #include <set>
 #include <utility>
 
-#include "client/cli/listener_probe.h"
 #include "client/cli/output.h"
 #include "client/cli/recover_plan.h"
 #include "client/cli/stop_signal.h"
 #include "client/cli/values.h"
+#include "client/port_probe.h"
 
 namespace jangada::client {
 namespace {
@@ -63,6 +63,7 @@ Result<std::vector<v1::SurveyResponse>> SurveyNodes(RecoveryCalls* calls,
     to_ask.pop_back();
     if (!asked.insert(address).second) continue;
     Result<v1::SurveyResponse> survey = calls->Survey(address, kLookMs);
+    if (!survey.ok() && survey.error().code == ErrorCode::kPermissionDenied) return survey.error();
     // gRPC can't tell a node that hangs from one that is gone: the first still has its port.
     if (!survey.ok() && survey.error().code == ErrorCode::kUnavailable &&
         !TakesConnections(address, kConnectMs)) {

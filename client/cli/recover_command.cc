@@ -125,7 +125,7 @@ std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, b
 
 /// Nodes need some seconds to notice that others have just gone.
 Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOptions& options) {
-  RecoveryCalls calls;
+  RecoveryCalls calls(context.client);
   const PlanOptions wishes{.give_up = options.give_up,
                            .lowest_term = LowestTerm(WallNowUs() / 1'000'000)};
   const int64_t give_up_us = NowUs() + context.timeout_ms * 1000;
@@ -157,7 +157,7 @@ Status Apply(const Context& context, const RecoverOptions& options) {
   const std::string gone = NodesText(plan, [](const v1::PlannedNode& node) { return node.gone(); });
   TRY(Confirm(context, "carry out " + options.apply + ", and never start the old disks of nodes " +
                            gone + " again?"));
-  RecoveryCalls calls;
+  RecoveryCalls calls(context.client);
   const int64_t patience_ms = context.timeout_given ? context.timeout_ms : kUsualPatienceMs;
   Status said;
   Recoverer recoverer(plan, {.calls = calls,

@@ -69,8 +69,7 @@ std::string AsJson(const v1::GetStatusResponse& status) {
 }
 
 Status ShowCauses(const Context& context) {
-  const v1::GetStatusResponse status =
-      InquireStatus(context.connection.bootstrap, context.timeout_ms);
+  TRY_ASSIGN(const v1::GetStatusResponse status, InquireStatus(context.client, context.timeout_ms));
   TRY(context.output.Print(context.output.json ? AsJson(status)
                                                : AsText(status, context.output.color)));
   if (status.causes().empty() || status.causes(0).severity() != v1::Cause::CRITICAL) return {};

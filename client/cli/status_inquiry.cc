@@ -10,7 +10,8 @@
 
 #include "client/cli/health.h"
 #include "client/cli/output.h"
-#include "client/grpc_calls.h"
+#include "client/core.h"
+#include "client/grpc_channels.h"
 #include "client/waits.h"
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/status.grpc.pb.h"
@@ -83,12 +84,15 @@ int32_t UtcOffsetMinutes() {
 
 class Inquiry {
  public:
-  explicit Inquiry(int64_t timeout_ms)
-      : probe_ms_(std::max<int64_t>(timeout_ms / 5, 1)), end_us_(NowUs() + timeout_ms * 1000) {}
+  Inquiry(Channels& channels, int64_t timeout_ms)
+      : probe_ms_(std::max<int64_t>(timeout_ms / 5, 1)),
+        end_us_(NowUs() + timeout_ms * 1000),
+        channels_(channels) {}
 
-  v1::GetStatusResponse Run(const std::vector<std::string>& bootstrap) {
+  Result<v1::GetStatusResponse> Run(const std::vector<std::string>& bootstrap) {
     AskAll({bootstrap.begin(), bootstrap.end()});
     if (best_.empty()) {
+      for (const auto& [address, refusal] : refusals_) TRY(refusal);
       std::map<std::string, v1::Reach> reaches;
       for (const auto& [address, probe] : probes_) reaches[address] = probe.caller_reach;
       return diagnosis::DiagnoseSilence(reaches, WallNowUs() / 1000);
@@ -111,7 +115,8 @@ class Inquiry {
     std::vector<std::thread> threads;
     for (const std::string& address : addresses) {
       if (address.empty() || probes_.contains(address)) continue;
-      threads.emplace_back([this, &address, &probe = probes_[address]] { probe = Ask(address); });
+      threads.emplace_back([this, &address, &probe = probes_[address],
+                            &refusal = refusals_[address]] { probe = Ask(address, &refusal); });
     }
     for (std::thread& thread : threads) thread.join();
     for (const auto& [address, probe] : probes_) {
@@ -121,20 +126,23 @@ class Inquiry {
     }
   }
 
-  Probe Ask(const std::string& address) {
-    const std::shared_ptr<grpc::Channel> channel = channels_.To(address);
-    grpc::ClientContext context, older_context;
-    SetDeadline(&context, probe_ms_);
-    SetDeadline(&older_context, probe_ms_);
-    v1::NodeReport report;
-    grpc::Status status = v1::ClusterStatus::Stub(channel).GetNodeReport(&context, {}, &report);
-    if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-      v1::DescribeClusterResponse cluster;
-      status = v1::Admin::Stub(channel).DescribeCluster(&older_context, {}, &cluster);
-      report = ReportOf(cluster);
+  Probe Ask(const std::string& address, Status* refusal) {
+    Reply<v1::NodeReport> report =
+        channels_.Call(address, &v1::ClusterStatus::Stub::GetNodeReport, {}, probe_ms_);
+    if (!report.ok() && report.failure().error.code == ErrorCode::kUnsupportedVersion) {
+      const auto cluster =
+          channels_.Call(address, &v1::Admin::Stub::DescribeCluster, {}, probe_ms_);
+      report = cluster.ok() ? Reply(ReportOf(cluster.value())) : cluster.failure();
     }
-    if (!status.ok()) return {.caller_reach = diagnosis::ReachOfFailure(status.error_message())};
-    return {.caller_reach = v1::REACH_ANSWERED, .report = std::move(report)};
+    if (report.ok()) return {.caller_reach = v1::REACH_ANSWERED, .report = report.value()};
+    const Failure& failure = report.failure();
+    // A node that has not loaded its users yet answers kUnavailable.
+    const bool turned_away =
+        failure.error.code == ErrorCode::kPermissionDenied ||
+        (failure.error.code == ErrorCode::kUnavailable && !failure.disconnected);
+    if (!turned_away) return {.caller_reach = diagnosis::ReachOfFailure(failure.error.message)};
+    *refusal = failure.error;
+    return {.caller_reach = v1::REACH_ANSWERED};
   }
 
   /// The member may have answered under another name, or at a new address.
@@ -164,40 +172,37 @@ class Inquiry {
     if (view().uptime_ms() == kUnknownAge) {
       AddPartitions(evidence.view);
     } else if (!view().cluster_id().empty()) {  // else it knows no address to ask at
-      grpc::ClientContext context;
-      SetDeadline(&context, MsLeft());
-      v1::GetStatusResponse response;
-      v1::ClusterStatus::Stub stub(channels_.To(best_));
-      if (stub.GetStatus(&context, request, &response).ok()) return response;
+      const auto answer =
+          channels_.Call(best_, &v1::ClusterStatus::Stub::GetStatus, request, MsLeft());
+      if (answer.ok()) return answer.value();
     }
     return diagnosis::Diagnose(evidence);
   }
 
   /// A node of the first release asks each partition's leader.
   void AddPartitions(v1::NodeReport& report) {
-    grpc::ClientContext context;
-    SetDeadline(&context, MsLeft());
-    v1::DescribePartitionsResponse response;
-    v1::Admin::Stub stub(channels_.To(best_));
-    if (!stub.DescribePartitions(&context, {}, &response).ok()) return;
+    const auto answer = channels_.Call(best_, &v1::Admin::Stub::DescribePartitions, {}, MsLeft());
+    if (!answer.ok()) return;
     diagnosis::PartitionClasses classes(report);
-    for (const v1::PartitionState& partition : response.partitions()) {
+    for (const v1::PartitionState& partition : answer.value().partitions()) {
       classes.Add(partition.topic(), StateOf(partition));
     }
   }
 
   const int64_t probe_ms_;
   const int64_t end_us_;
-  Channels channels_;
-  std::map<std::string, Probe> probes_;  // by address
-  std::string best_;                     // the address of the node that knows most; empty: none
-  std::string cluster_id_;               // of the best node among those that the caller named
+  Channels& channels_;
+  std::map<std::string, Status> refusals_;  // by address
+  std::map<std::string, Probe> probes_;     // by address
+  std::string best_;                        // the address of the node that knows most; empty: none
+  std::string cluster_id_;                  // of the best node among those that the caller named
 };
 
 }  // namespace
 
-v1::GetStatusResponse InquireStatus(const std::vector<std::string>& bootstrap, int64_t timeout_ms) {
-  return Inquiry(BoundedMs(timeout_ms)).Run(bootstrap);
+Result<v1::GetStatusResponse> InquireStatus(Client& client, int64_t timeout_ms) {
+  const Core& core = client.core();
+  return Inquiry(*core.channels, BoundedMs(timeout_ms)).Run(core.options.bootstrap);
 }
 
 }  // namespace jangada::client

@@ -4,14 +4,14 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <vector>
 
+#include "jangada/client.h"
 #include "jangada/v1/status.pb.h"
 
 namespace jangada::client {
 
-/// Never fails: a silence is a cause, too. A node that hangs costs a fifth of `timeout_ms`.
-v1::GetStatusResponse InquireStatus(const std::vector<std::string>& bootstrap, int64_t timeout_ms);
+/// Fails only where all nodes that answer turn the client away: a silence is a cause, too.
+/// A node that hangs costs a fifth of `timeout_ms`.
+Result<v1::GetStatusResponse> InquireStatus(Client& client, int64_t timeout_ms);
 
 }  // namespace jangada::client

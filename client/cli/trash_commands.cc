@@ -18,9 +18,7 @@ struct TrashOptions {
   bool purge = false;
 };
 
-TrashCalls Calls(const Context& context) {
-  return {context.connection.bootstrap, context.timeout_ms};
-}
+TrashCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
 
 Option DeletedTopicArgument(std::string* name) {
   return {

@@ -37,8 +37,9 @@ Result<std::vector<std::string>> Look(const Context& context, const WaitOptions&
                                       int64_t timeout_ms, const std::vector<std::string>& before,
                                       CatchUpWatch& watch) {
   const auto judge = [&](const Error& error) -> Result<std::vector<std::string>> {
-    const bool stays =
-        error.code == ErrorCode::kInvalidArgument || error.code == ErrorCode::kUnsupportedVersion;
+    const bool stays = error.code == ErrorCode::kInvalidArgument ||
+                       error.code == ErrorCode::kUnsupportedVersion ||
+                       error.code == ErrorCode::kPermissionDenied;
     if (stays) return error;
     if (error.code == ErrorCode::kTimeout && !before.empty()) return before;
     return std::vector<std::string>{Sentence(error.message)};
@@ -58,7 +59,9 @@ std::vector<std::string> SilentNode(const Context& context) {
   const auto cluster = context.client.DescribeCluster(kProbeTimeoutMs);
   if (!cluster.ok()) return {Sentence(cluster.error().message)};
   for (const NodeView& node : cluster->nodes) {
-    if (!context.client.GetLogLevel(node.id, kProbeTimeoutMs).ok()) {
+    // Unlike other calls to one node, a health check needs no ACL.
+    if (node.grpc_address.empty() ||
+        !context.client.IsServing(node.grpc_address, kProbeTimeoutMs).ok()) {
       return {"node " + std::to_string(node.id) + " does not answer"};
     }
   }

@@ -37,6 +37,6 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "The C++ client library, its headers and CMake package, and the .proto files.")
 # gRPC's own CMake package fails without the code generators.
 string(JOIN ", " CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS
-  libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev pkg-config)
+  libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc liblz4-dev libsnappy-dev libssl-dev libzstd-dev zlib1g-dev pkg-config)
 
 include(CPack)

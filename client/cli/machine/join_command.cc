@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "client/cli/json.h"
-#include "client/cli/listener_probe.h"
 #include "client/cli/machine/commands.h"
 #include "client/cli/machine/local_node.h"
 #include "client/cli/machine/system.h"
 #include "client/cli/stop_signal.h"
 #include "client/cli/values.h"
 #include "client/grpc_trash.h"
+#include "client/port_probe.h"
 
 namespace jangada::client {
 namespace {
@@ -198,15 +198,14 @@ class Join {
                      how);
     }
     TRY_ASSIGN(const std::vector<TopicEntry> topics, local.ListTopics(context_.timeout_ms));
-    if (topics.empty()) return CheckTrashIsEmpty(how);
+    if (topics.empty()) return CheckTrashIsEmpty(local, how);
     return Refusal("this machine's node has " + Counted(std::ssize(topics), "topic") + " (" +
                    topics.back().name + (topics.size() > 1 ? ", ..." : "") +
                    "), whose records cannot be merged into another cluster; " + how);
   }
 
-  Status CheckTrashIsEmpty(const std::string& how) const {
-    const Result<TrashView> trash =
-        TrashCalls{{LocalGrpcAddress(config_)}, context_.timeout_ms}.List();
+  Status CheckTrashIsEmpty(Client& local, const std::string& how) const {
+    const Result<TrashView> trash = TrashCalls{local, context_.timeout_ms}.List();
     if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
     if (!trash.ok() || trash->topics.empty()) return {};
     return Refusal("this machine's node has " +
