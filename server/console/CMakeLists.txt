@@ -12,5 +12,5 @@ jangada_library(jangada_console_access SOURCES access.cc PUBLIC jangada_base PRI
 jangada_library(jangada_console
   SOURCES console.cc json_api.cc ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
   PUBLIC jangada_config
-  PRIVATE jangada_console_access jangada_grpc jangada_proto jangada_thread_executor jangada_log
+  PRIVATE jangada_console_access jangada_grpc jangada_grpc_tls jangada_proto jangada_thread_executor jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "base/utf8.h"
 
 namespace jangada::server::console {
 namespace {
@@ -51,8 +52,37 @@ bool IsCrossOrigin(const HttpRequest& request) {
   return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
 }
 
-/// The password in "Basic base64(user:password)"; empty if the header is anything else.
-std::string PasswordOf(std::string_view header) {
+HttpAnswer AskForPassword() {
+  return AskForLogin(
+      "The console needs the password in console.password_file, with any user name.");
+}
+
+std::optional<HttpAnswer> RequireUser(const HttpRequest& request, bool tls_required) {
+  if (!tls_required && !request.loopback_listener) {
+    return PlainAnswer(
+        404,
+        "This port serves /healthz, /metrics and /readyz only, because passwords could cross the "
+        "network in plaintext; set tls.http_mode to required to serve the console here.\n");
+  }
+  const Credentials given = CredentialsOf(request);
+  if (!given.password.empty() && IsUtf8(given.user) && IsUtf8(given.password)) return std::nullopt;
+  return AskForLogin("Sign in as a user of the cluster; `jangada user create` makes one.");
+}
+
+}  // namespace
+
+std::string Credentials::Digest() const {
+  std::string digest(EVP_MAX_MD_SIZE, '\0');
+  const int done =
+      EVP_Digest(password.data(), password.size(), reinterpret_cast<unsigned char*>(digest.data()),
+                 nullptr, EVP_sha256(), nullptr);
+  CHECK(done == 1);
+  return digest;
+}
+
+/// From "Basic base64(user:password)".
+Credentials CredentialsOf(const HttpRequest& request) {
+  std::string_view header = request.header("authorization");
   constexpr std::string_view kScheme = "Basic ";
   if (header.size() <= kScheme.size() ||
       strncasecmp(header.data(), kScheme.data(), kScheme.size()) != 0) {
@@ -67,22 +97,21 @@ std::string PasswordOf(std::string_view header) {
   }
   decoded.erase(decoded.find_last_not_of('\0') + 1);  // padding decodes to zeros
   const size_t colon = decoded.find(':');
-  return colon == std::string::npos ? std::string() : decoded.substr(colon + 1);
+  if (colon == std::string::npos) return {};
+  return {decoded.substr(0, colon), decoded.substr(colon + 1)};
 }
 
-HttpAnswer AskForPassword() {
-  HttpAnswer answer = PlainAnswer(
-      401, "The console needs the password in console.password_file, with any user name.\n");
+HttpAnswer AskForLogin(const std::string& sentence) {
+  HttpAnswer answer = PlainAnswer(401, sentence + "\n");
   answer.headers.emplace_back(R"(WWW-Authenticate: Basic realm="Jangada", charset="UTF-8")");
   return answer;
 }
-
-}  // namespace
 
 std::optional<HttpAnswer> Access::Refusal(const HttpRequest& request, int64_t now_us) {
   if (request.method != "GET" && request.method != "HEAD" && IsCrossOrigin(request)) {
     return PlainAnswer(403, "Pages of other sites may not call the console's API.\n");
   }
+  if (users_) return RequireUser(request, users_->tls_required);
   return password_.empty() ? RequireLoopback(request) : RequirePassword(request, now_us);
 }
 
@@ -98,7 +127,7 @@ std::optional<HttpAnswer> Access::RequirePassword(const HttpRequest& request, in
     answer.headers.emplace_back("Retry-After: 60");
     return answer;
   }
-  const std::string given = PasswordOf(request.header("authorization"));
+  const std::string given = CredentialsOf(request).password;
   if (given.empty()) return AskForPassword();
   if (given.size() == password_.size() &&
       CRYPTO_memcmp(given.data(), password_.data(), given.size()) == 0) {

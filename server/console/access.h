@@ -5,7 +5,9 @@
 //    127.0.0.1 (DNS rebinding), but the browser then sends that name as Host.
 // 2. With a password every request carries it (Basic authentication, RFC 7617), and wrong guesses
 //    are limited by client address.
-// 3. Only the console's own page, or a client that is no browser, may do more than GET and HEAD.
+// 3. On a closed node every request carries a user of the cluster and its password, which JsonApi
+//    checks. They must not cross a network in plaintext.
+// 4. Only the console's own page, or a client that is no browser, may do more than GET and HEAD.
 //
 // It belongs to one thread, and has no clock of its own.
 #pragma once
@@ -22,6 +24,18 @@
 
 namespace jangada::server::console {
 
+struct Credentials {
+  std::string user;
+  std::string password;  // empty: the request carries none
+
+  /// To recognise the password without keeping it.
+  std::string Digest() const;
+};
+Credentials CredentialsOf(const HttpRequest& request);
+
+/// Makes a browser ask for a user and a password.
+HttpAnswer AskForLogin(const std::string& sentence);
+
 class Access {
  public:
   /// After so many wrong passwords an address is refused for the rest of the window.
@@ -32,6 +46,12 @@ class Access {
 
   /// Empty: no password.
   explicit Access(std::string password) : password_(std::move(password)) {}
+  struct ClusterUsers {
+    bool tls_required = false;  // on the HTTP port
+  };
+  explicit Access(ClusterUsers users) : users_(users) {}
+
+  bool uses_cluster_users() const { return users_.has_value(); }
 
   /// nullopt: the request may be served.
   std::optional<HttpAnswer> Refusal(const HttpRequest& request, int64_t now_us);
@@ -40,6 +60,7 @@ class Access {
   std::optional<HttpAnswer> RequirePassword(const HttpRequest& request, int64_t now_us);
 
   const std::string password_;
+  const std::optional<ClusterUsers> users_;
   int64_t window_end_us_ = 0;
   std::map<std::string, int> wrong_passwords_;  // in this window, by address
   LogRateLimiter log_limiter_;

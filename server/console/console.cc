@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/config/console_password.h"
+#include "server/config/security_config.h"
 #include "server/console/access.h"
 #include "server/console/json_api.h"
 #include "server/console/page_files.h"
@@ -56,8 +57,9 @@ std::string OwnGrpcAddress(Endpoint listen) {
 
 class Console final : public HttpHandler {
  public:
-  Console(std::string password, std::string grpc_address)
-      : access_(std::move(password)), grpc_address_(std::move(grpc_address)) {}
+  /// `rule`: what Access is made of.
+  Console(auto rule, const Config& config, const GrpcTls* tls)
+      : access_(std::move(rule)), grpc_address_(OwnGrpcAddress(config.grpc.listen)), tls_(tls) {}
 
   std::optional<HttpAnswer> Refusal(const HttpRequest& request) override {
     const auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -75,24 +77,36 @@ class Console final : public HttpHandler {
   }
 
   void Handle(HttpRequest request, Callback<HttpAnswer> done) override {
-    if (!IsApi(request)) return done(ServeFile(request.path));
-    if (!api_) api_.emplace(grpc_address_);
-    api_->Call(std::move(request), std::move(done));
+    const bool logs_in = access_.uses_cluster_users();
+    if (!IsApi(request) && !logs_in) return done(ServeFile(request.path));
+    if (!api_) api_.emplace(grpc_address_, tls_, logs_in);
+    if (IsApi(request)) return api_->Call(std::move(request), std::move(done));
+    // A browser asks for the password again if the page itself is refused.
+    std::string path = std::exchange(request.path, "/api/v1/Auth/WhoAmI");
+    request.body.clear();
+    api_->Call(std::move(request),
+               [path = std::move(path), done = std::move(done)](HttpAnswer login) mutable {
+                 done(login.status == 200 ? ServeFile(path) : std::move(login));
+               });
   }
 
  private:
   Access access_;
   const std::string grpc_address_;
+  const GrpcTls* const tls_;
   std::optional<JsonApi> api_;  // made by the first call: an unused console costs no thread
 };
 
 }  // namespace
 
-Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config) {
+Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config, const GrpcTls* tls) {
   if (!config.console.enabled) return std::unique_ptr<HttpHandler>();
+  if (config.security.authentication && !config.allow_anonymous) {
+    const Access::ClusterUsers users{.tls_required = HttpTls(config).mode == TlsMode::kRequired};
+    return std::unique_ptr<HttpHandler>(std::make_unique<Console>(users, config, tls));
+  }
   TRY_ASSIGN(std::string password, ReadConsolePassword(config.console));
-  return std::unique_ptr<HttpHandler>(
-      std::make_unique<Console>(std::move(password), OwnGrpcAddress(config.grpc.listen)));
+  return std::unique_ptr<HttpHandler>(std::make_unique<Console>(std::move(password), config, tls));
 }
 
 }  // namespace jangada::server::console

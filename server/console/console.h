@@ -8,9 +8,14 @@
 #include "server/config/config.h"
 #include "server/monitoring/http_server.h"
 
+namespace jangada::server {
+class GrpcTls;
+}
+
 namespace jangada::server::console {
 
 /// Null if console.enabled is false. kInvalidArgument: the password file is not usable.
-Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config);
+/// `tls`, of the gRPC port, outlives the console; null: plaintext.
+Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config, const GrpcTls* tls);
 
 }  // namespace jangada::server::console

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <list>
+#include <map>
 #include <mutex>
 #include <string_view>
 #include <utility>
@@ -18,10 +19,14 @@
 #include "base/log.h"
 #include "base/thread_executor.h"
 #include "base/utf8.h"
+#include "jangada/v1/auth.pb.h"
 #include "server/broker/limits.h"
+#include "server/console/access.h"
+#include "server/grpc/call_scope.h"
 #include "server/grpc/forwarding/peers.h"
 #include "server/grpc/status_map.h"
 #include "server/grpc/timer.h"
+#include "server/net/grpc_tls.h"
 
 namespace jangada::server::console {
 namespace {
@@ -30,6 +35,8 @@ namespace protobuf = google::protobuf;
 
 constexpr size_t kMaxCalls = 32;
 static_assert(kMaxCalls < HttpLimits().max_connections, "health probes need connections too");
+/// Beyond it all sessions are forgotten, which costs each user one more hashing.
+constexpr size_t kMaxSessions = 1024;
 constexpr int64_t kCallUs = 30'000'000;
 static_assert(kCallUs < HttpLimits().handler_timeout_us, "the call's own error says more");
 
@@ -49,6 +56,7 @@ constexpr Method kMethods[] = {
     {"Admin/DescribeTopics"},
     {"Admin/ListTopics"},
     {"Admin/MovePartition", true},
+    {"Auth/WhoAmI"},
     {"ClusterStatus/GetStatus"},
     {"ConsumerGroup/CommitOffsets", true},
     {"ConsumerGroup/DeleteGroup", true},
@@ -120,6 +128,9 @@ HttpAnswer ErrorAnswer(ErrorCode code, const std::string& message) {
 }
 
 HttpAnswer ErrorAnswer(const grpc::Status& status) {
+  if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
+    return AskForLogin(status.error_message());
+  }
   if (const auto detail = grpc_api::DetailFrom(status)) {
     return JsonAnswer(HttpStatusOf(status.error_code()), *detail);
   }
@@ -142,12 +153,26 @@ HttpAnswer UnknownMethod() {
                      "There is no such method; below /api/v1/ there are " + names + ".");
 }
 
+/// Spares the hashing of a password that a browser sends with every request.
+struct Session {
+  std::string password_digest;
+  std::string token;
+  grpc_api::TimePoint renew_at;
+};
+
 struct PendingCall {
   const Method* method = nullptr;
   HttpRequest http;
   Callback<HttpAnswer> done;
-  std::string rpc_name;  // gRPC refers to it until the call ends
-  grpc::ClientContext context;
+  struct Rpc {
+    std::string name;  // gRPC refers to it until the call ends
+    grpc::ClientContext context;
+  };
+  std::list<Rpc> rpcs;  // the last is under way; the list changes under the API's mutex
+  grpc_api::TimePoint deadline = grpc_api::AfterNow(kCallUs);
+  Credentials credentials;
+  v1::LoginRequest login;
+  std::optional<v1::LoginResponse> token;  // once this call has begun a login
   std::unique_ptr<protobuf::Message> request;
   std::unique_ptr<protobuf::Message> response;
 };
@@ -157,38 +182,86 @@ struct PendingCall {
 struct JsonApi::Impl {
   using Calls = std::list<PendingCall>;
 
-  explicit Impl(const std::string& address)
-      : stub(grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(),
+  Impl(const std::string& address, const GrpcTls* tls, bool with_logins)
+      : logs_in(with_logins),
+        stub(grpc::CreateCustomChannel(address, NodeCredentials(tls, tls != nullptr),
                                        grpc_api::ChannelSettings(kMaxGrpcMessageBytes))) {}
 
   // On `thread`.
   void Start(Calls::iterator call);
+  void LogIn(Calls::iterator call);
+  void OnLogin(Calls::iterator call, const grpc::Status& status);
+  void Invoke(Calls::iterator call, const std::string& token);
+  PendingCall::Rpc& NewRpc(Calls::iterator call, std::string_view method);
   void OnResponse(Calls::iterator call, const grpc::Status& status);
   void Finish(Calls::iterator call, HttpAnswer answer);
 
+  const bool logs_in;
+  std::map<std::pair<std::string, std::string>, Session> sessions;  // by client and user
   grpc::TemplatedGenericStub<protobuf::Message, protobuf::Message> stub;
   std::mutex mutex;
   std::condition_variable finished;
-  Calls calls;  // the list changes under `mutex`
+  Calls calls;           // the list changes under `mutex`
+  bool closing = false;  // under `mutex`
   /// Shared with gRPC's callbacks, one of which may still be inside Post when the last call ends.
   const std::shared_ptr<ThreadExecutor> thread = std::make_shared<ThreadExecutor>("console");
 };
 
 void JsonApi::Impl::Start(Calls::iterator call) {
+  if (!logs_in) return Invoke(call, "");
+  call->credentials = CredentialsOf(call->http);
+  const auto session = sessions.find({call->http.client, call->credentials.user});
+  const bool known = session != sessions.end() && grpc_api::Now() < session->second.renew_at &&
+                     session->second.password_digest == call->credentials.Digest();
+  known ? Invoke(call, session->second.token) : LogIn(call);
+}
+
+PendingCall::Rpc& JsonApi::Impl::NewRpc(Calls::iterator call, std::string_view method) {
+  const std::lock_guard lock(mutex);
+  PendingCall::Rpc& rpc = call->rpcs.emplace_back();
+  rpc.name = "/jangada.v1." + std::string(method);
+  rpc.context.set_deadline(grpc_api::ToGrpc(call->deadline));
+  rpc.context.AddMetadata(grpc_api::kClientKey, call->http.client);
+  if (closing) rpc.context.TryCancel();
+  return rpc;
+}
+
+void JsonApi::Impl::LogIn(Calls::iterator call) {
+  // A wrong password ends the session too: otherwise a right guess would bypass the throttle.
+  sessions.erase({call->http.client, call->credentials.user});
+  call->login.set_user(call->credentials.user);
+  call->login.set_password(call->credentials.password);
+  PendingCall::Rpc& rpc = NewRpc(call, "Auth/Login");
+  stub.UnaryCall(&rpc.context, rpc.name, {}, &call->login, &call->token.emplace(),
+                 [this, call, executor = thread](const grpc::Status& status) {
+                   executor->Post([this, call, status] { OnLogin(call, status); });
+                 });
+}
+
+void JsonApi::Impl::OnLogin(Calls::iterator call, const grpc::Status& status) {
+  if (!status.ok()) return Finish(call, ErrorAnswer(status));
+  if (sessions.size() >= kMaxSessions) sessions.clear();
+  sessions[{call->http.client, call->credentials.user}] = {
+      call->credentials.Digest(), call->token->token(),
+      grpc_api::AfterNow(call->token->lifetime_ms() / 2 * 1000)};
+  Invoke(call, call->token->token());
+}
+
+void JsonApi::Impl::Invoke(Calls::iterator call, const std::string& token) {
   const protobuf::MethodDescriptor& descriptor = DescriptorOf(*call->method);
   call->request = NewMessage(descriptor.input_type());
   call->response = NewMessage(descriptor.output_type());
-  const std::string json = call->http.body.empty() ? "{}" : std::move(call->http.body);
-  const auto parsed = protobuf::util::JsonStringToMessage(json, call->request.get());
+  if (call->http.body.empty()) call->http.body = "{}";
+  const auto parsed = protobuf::util::JsonStringToMessage(call->http.body, call->request.get());
   if (!parsed.ok()) {
     const std::string why(parsed.message());
     return Finish(call, ErrorAnswer(ErrorCode::kInvalidArgument,
                                     "The body must be a " + descriptor.input_type()->name() +
                                         " in JSON: " + why.substr(0, why.find('\n'))));
   }
-  call->rpc_name = "/jangada.v1." + std::string(call->method->name);
-  call->context.set_deadline(grpc_api::ToGrpc(grpc_api::AfterNow(kCallUs)));
-  stub.UnaryCall(&call->context, call->rpc_name, {}, call->request.get(), call->response.get(),
+  PendingCall::Rpc& rpc = NewRpc(call, call->method->name);
+  if (logs_in) rpc.context.AddMetadata(grpc_api::kAuthorizationKey, "Bearer " + token);
+  stub.UnaryCall(&rpc.context, rpc.name, {}, call->request.get(), call->response.get(),
                  [this, call, executor = thread](const grpc::Status& status) {
                    executor->Post([this, call, status] { OnResponse(call, status); });
                  });
@@ -196,6 +269,8 @@ void JsonApi::Impl::Start(Calls::iterator call) {
 
 void JsonApi::Impl::OnResponse(Calls::iterator call, const grpc::Status& status) {
   constexpr size_t kLoggedBytes = 300;
+  const bool rejected = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
+  if (rejected && logs_in && !call->token) return LogIn(call);
   HttpAnswer answer = status.ok() ? JsonAnswer(200, *call->response) : ErrorAnswer(status);
   if (call->method->logged) {
     log::Info("console call method={} from={} status={} request={{{}}}", call->method->name,
@@ -215,12 +290,16 @@ void JsonApi::Impl::Finish(Calls::iterator call, HttpAnswer answer) {
   done(std::move(answer));
 }
 
-JsonApi::JsonApi(const std::string& grpc_address) : impl_(std::make_unique<Impl>(grpc_address)) {}
+JsonApi::JsonApi(const std::string& grpc_address, const GrpcTls* tls, bool logs_in)
+    : impl_(std::make_unique<Impl>(grpc_address, tls, logs_in)) {}
 
 JsonApi::~JsonApi() {
   {
     std::unique_lock lock(impl_->mutex);
-    for (PendingCall& call : impl_->calls) call.context.TryCancel();
+    impl_->closing = true;
+    for (PendingCall& call : impl_->calls) {
+      if (!call.rpcs.empty()) call.rpcs.back().context.TryCancel();
+    }
     impl_->finished.wait(lock, [this] { return impl_->calls.empty(); });
   }
   impl_->thread->Stop();

@@ -1,6 +1,7 @@
 // JsonApi: POST /api/v1/SERVICE/METHOD is a unary call of the node's own gRPC API, with request and
 // response in protobuf's JSON mapping. So validation, forwarding and errors exist once, in
-// server/grpc. Only the methods that json_api.cc lists are offered.
+// server/grpc. Only the methods that json_api.cc lists are offered. A call has the rights of the
+// request's user, or else of an anonymous client, and never those of the node.
 //
 // The methods belong to one thread. JSON is parsed and printed on a thread of the API's own, so a
 // large answer delays neither health probes nor gRPC clients.
@@ -12,11 +13,16 @@
 #include "base/callback.h"
 #include "server/monitoring/http_server.h"
 
+namespace jangada::server {
+class GrpcTls;
+}
+
 namespace jangada::server::console {
 
 class JsonApi {
  public:
-  explicit JsonApi(const std::string& grpc_address);
+  /// `tls` outlives this; null: plaintext. `logs_in`: with the credentials of each request.
+  JsonApi(const std::string& grpc_address, const GrpcTls* tls, bool logs_in);
   /// Cancels the calls under way and waits for their ends.
   ~JsonApi();
 

@@ -52,6 +52,7 @@ grpc::ServerUnaryReactor* AdminService::CreateTopic(grpc::CallbackServerContext*
                                                     const v1::CreateTopicRequest* request,
                                                     v1::CreateTopicResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kCreateTopic, *context, kMaxCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   auto create = CreateTopicFrom(*request);
   if (!create.ok()) {
     call->Fail(create.error());
@@ -72,8 +73,9 @@ grpc::ServerUnaryReactor* AdminService::CreateTopic(grpc::CallbackServerContext*
 
 grpc::ServerUnaryReactor* AdminService::DeleteTopic(grpc::CallbackServerContext* context,
                                                     const v1::DeleteTopicRequest* request,
-                                                    v1::DeleteTopicResponse*) {
+                                                    v1::DeleteTopicResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDeleteTopic, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (Checked(call, CheckTopicName(request->name()))) {
     shared_.broker.DeleteTopic(request->name(), AnswerTo(call));
   }
@@ -81,9 +83,10 @@ grpc::ServerUnaryReactor* AdminService::DeleteTopic(grpc::CallbackServerContext*
 }
 
 grpc::ServerUnaryReactor* AdminService::ListTopics(grpc::CallbackServerContext* context,
-                                                   const v1::ListTopicsRequest*,
+                                                   const v1::ListTopicsRequest* request,
                                                    v1::ListTopicsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kListTopics, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   for (const auto& [name, topic] : shared_.broker.metadata()->topics) {
     auto* entry = response->add_topics();
     entry->set_name(name);
@@ -99,6 +102,7 @@ grpc::ServerUnaryReactor* AdminService::DescribeTopics(grpc::CallbackServerConte
                                                        const v1::DescribeTopicsRequest* request,
                                                        v1::DescribeTopicsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeTopics, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   const auto describe =
       [this, request](const ClusterMetadata& metadata) -> Result<v1::DescribeTopicsResponse> {
     v1::DescribeTopicsResponse described;
@@ -126,8 +130,9 @@ grpc::ServerUnaryReactor* AdminService::DescribeTopics(grpc::CallbackServerConte
 
 grpc::ServerUnaryReactor* AdminService::AlterTopicConfigs(
     grpc::CallbackServerContext* context, const v1::AlterTopicConfigsRequest* request,
-    v1::AlterTopicConfigsResponse*) {
+    v1::AlterTopicConfigsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kAlterTopicConfigs, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   auto changes = ConfigChangesFrom(*request);
   if (!changes.ok()) {
     call->Fail(changes.error());
@@ -139,8 +144,9 @@ grpc::ServerUnaryReactor* AdminService::AlterTopicConfigs(
 
 grpc::ServerUnaryReactor* AdminService::CreatePartitions(grpc::CallbackServerContext* context,
                                                          const v1::CreatePartitionsRequest* request,
-                                                         v1::CreatePartitionsResponse*) {
+                                                         v1::CreatePartitionsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kCreatePartitions, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (!Checked(call, CheckTopicName(request->topic()))) return call;
   if (request->total() < 1 || request->total() > kMaxPartitionsOfTopic) {
     call->Fail({ErrorCode::kInvalidArgument,
@@ -155,9 +161,10 @@ grpc::ServerUnaryReactor* AdminService::CreatePartitions(grpc::CallbackServerCon
 }
 
 grpc::ServerUnaryReactor* AdminService::DescribeCluster(grpc::CallbackServerContext* context,
-                                                        const v1::DescribeClusterRequest*,
+                                                        const v1::DescribeClusterRequest* request,
                                                         v1::DescribeClusterResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeCluster, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   const ClusterMetadataPtr metadata = shared_.broker.metadata();
   response->set_cluster_id(metadata->cluster_id.ToString());
   response->set_node_id(shared_.broker.self().value());
@@ -173,8 +180,9 @@ grpc::ServerUnaryReactor* AdminService::DescribeCluster(grpc::CallbackServerCont
 
 grpc::ServerUnaryReactor* AdminService::TransferLeadership(
     grpc::CallbackServerContext* context, const v1::TransferLeadershipRequest* request,
-    v1::TransferLeadershipResponse*) {
+    v1::TransferLeadershipResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kTransferLeadership, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
   if (!Checked(call, CheckNodeId("to_node_id", request->to_node_id()))) return call;
   const TopicPartition where{request->topic(), request->partition()};
@@ -185,8 +193,9 @@ grpc::ServerUnaryReactor* AdminService::TransferLeadership(
 
 grpc::ServerUnaryReactor* AdminService::MovePartition(grpc::CallbackServerContext* context,
                                                       const v1::MovePartitionRequest* request,
-                                                      v1::MovePartitionResponse*) {
+                                                      v1::MovePartitionResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kMovePartition, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
   auto replicas = ReplicasFrom("replicas", request->replicas());
   if (!replicas.ok()) {
@@ -202,6 +211,7 @@ grpc::ServerUnaryReactor* AdminService::DeleteRecords(grpc::CallbackServerContex
                                                       const v1::DeleteRecordsRequest* request,
                                                       v1::DeleteRecordsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDeleteRecords, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
   const TopicPartition where{request->topic(), request->partition()};
   auto deleted = [call, response, where](Result<int64_t> log_start_offset) {
@@ -228,8 +238,9 @@ grpc::ServerUnaryReactor* AdminService::DeleteRecords(grpc::CallbackServerContex
 
 grpc::ServerUnaryReactor* AdminService::AddNode(grpc::CallbackServerContext* context,
                                                 const v1::AddNodeRequest* request,
-                                                v1::AddNodeResponse*) {
+                                                v1::AddNodeResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kAddNode, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (Checked(call, CheckNodeId("node_id", request->node_id()))) {
     shared_.broker.AddNode(NodeId(request->node_id()), AnswerTo(call));
   }
@@ -238,8 +249,9 @@ grpc::ServerUnaryReactor* AdminService::AddNode(grpc::CallbackServerContext* con
 
 grpc::ServerUnaryReactor* AdminService::RemoveNode(grpc::CallbackServerContext* context,
                                                    const v1::RemoveNodeRequest* request,
-                                                   v1::RemoveNodeResponse*) {
+                                                   v1::RemoveNodeResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kRemoveNode, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (Checked(call, CheckNodeId("node_id", request->node_id()))) {
     shared_.broker.RemoveNode(NodeId(request->node_id()), AnswerTo(call));
   }
@@ -247,9 +259,10 @@ grpc::ServerUnaryReactor* AdminService::RemoveNode(grpc::CallbackServerContext* 
 }
 
 grpc::ServerUnaryReactor* AdminService::FinalizeUpgrade(grpc::CallbackServerContext* context,
-                                                        const v1::FinalizeUpgradeRequest*,
+                                                        const v1::FinalizeUpgradeRequest* request,
                                                         v1::FinalizeUpgradeResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kFinalizeUpgrade, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   shared_.broker.FinalizeUpgrade([call, response](Result<uint32_t> level) {
     if (!level.ok()) return call->Fail(level.error());
     response->set_feature_level(*level);

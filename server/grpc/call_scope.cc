@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/grpc/access/gate.h"
+
 namespace jangada::server::grpc_api {
 namespace {
 
@@ -11,6 +13,15 @@ bool IsSet(const grpc::CallbackServerContext& context, const char* key) {
 }
 
 }  // namespace
+
+void CallScope::SetCaller(const Admission& admission) {
+  if (admission.anonymous()) anonymous_client = admission.caller().host;
+}
+
+void CallScope::MarkForwarded(grpc::ClientContext* context) const {
+  context->AddMetadata(kForwardedKey, "1");
+  if (anonymous_client) context->AddMetadata(kClientKey, *anonymous_client);
+}
 
 CallScope ScopeOf(const grpc::CallbackServerContext& context, int64_t limit_us,
                   std::shared_ptr<CancellationToken> cancellation) {

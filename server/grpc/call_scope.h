@@ -5,6 +5,8 @@
 #include <grpcpp/grpcpp.h>
 
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "base/cancellation_token.h"
 #include "server/grpc/timer.h"
@@ -13,12 +15,23 @@ namespace jangada::server::grpc_api {
 
 inline constexpr char kForwardedKey[] = "jangada-forwarded";
 inline constexpr char kNoForwardKey[] = "jangada-no-forward";
+inline constexpr char kAuthorizationKey[] = "authorization";
+/// From a node: the address of the client for which it calls. See access/gate.h.
+inline constexpr char kClientKey[] = "jangada-client";
+
+class Admission;
 
 struct CallScope {
   bool forwarded = false;   // comes from another node, which waits and tries again itself
   bool no_forward = false;  // the client routes itself
   TimePoint deadline;
   std::shared_ptr<CancellationToken> cancellation;
+  /// The host of a client without a name: another node applies its own rules to such a call.
+  std::optional<std::string> anonymous_client = std::nullopt;
+
+  void SetCaller(const Admission& admission);
+  /// Marks a call to another node as made for this one.
+  void MarkForwarded(grpc::ClientContext* context) const;
 
   /// Answer from this node alone, and at once if it does not lead.
   bool local_only() const { return forwarded || no_forward; }

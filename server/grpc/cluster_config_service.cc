@@ -7,9 +7,9 @@
 namespace jangada::server::grpc_api {
 
 grpc::ServerUnaryReactor* ClusterConfigService::ListClusterConfig(
-    grpc::CallbackServerContext* context, const v1::ListClusterConfigRequest*,
+    grpc::CallbackServerContext* context, const v1::ListClusterConfigRequest* request,
     v1::ListClusterConfigResponse* response) {
-  return ServePlain(context, broker_, [&](Callback<Status> answer) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
     if (const Status current = admin_.CheckCurrent(); !current.ok()) return answer(current);
     for (const auto& [option, source] : admin_.DynamicOptions()) {
       auto* to = response->add_options();
@@ -25,8 +25,8 @@ grpc::ServerUnaryReactor* ClusterConfigService::ListClusterConfig(
 
 grpc::ServerUnaryReactor* ClusterConfigService::AlterClusterConfig(
     grpc::CallbackServerContext* context, const v1::AlterClusterConfigRequest* request,
-    v1::AlterClusterConfigResponse*) {
-  return ServePlain(context, broker_, [&](Callback<Status> answer) {
+    v1::AlterClusterConfigResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
     OptionChanges changes;
     for (const std::string& key : request->unset()) changes[key] = std::nullopt;
     for (const auto& [key, value] : request->values()) {

@@ -3,15 +3,15 @@
 #pragma once
 
 #include "jangada/v1/cluster_config.grpc.pb.h"
-#include "server/broker/broker.h"
 #include "server/broker/config_admin.h"
+#include "server/grpc/access/gate.h"
 
 namespace jangada::server::grpc_api {
 
 class ClusterConfigService final : public v1::ClusterConfig::CallbackService {
  public:
   /// Both outlive the service.
-  ClusterConfigService(Broker& broker, ConfigAdmin& admin) : broker_(broker), admin_(admin) {}
+  ClusterConfigService(Gate& gate, ConfigAdmin& admin) : gate_(gate), admin_(admin) {}
 
   grpc::ServerUnaryReactor* ListClusterConfig(grpc::CallbackServerContext* context,
                                               const v1::ListClusterConfigRequest* request,
@@ -21,7 +21,7 @@ class ClusterConfigService final : public v1::ClusterConfig::CallbackService {
                                                v1::AlterClusterConfigResponse* response) override;
 
  private:
-  Broker& broker_;
+  Gate& gate_;
   ConfigAdmin& admin_;
 };
 

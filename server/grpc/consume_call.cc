@@ -23,13 +23,16 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
   ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
               const v1::ConsumeRequest& request)
       : shared_(shared),
+        admission_(shared.gate.Admit(context, request)),
         scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())),
         request_(request) {
+    scope_.SetCaller(admission_);
     shared_.meter.Began(Method::kConsume);
   }
 
   void Begin(std::shared_ptr<ConsumeCall> self) {
     self_ = std::move(self);
+    if (!admission_.ok()) return Fail(admission_.refusal());
     BeginWork();
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->Fail(Stopping(), nullptr);
@@ -71,10 +74,12 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
   void BeginWork();
   void EndWork();
   void Fail(const Error& error, const TopicPartition* where);
+  void Fail(const grpc::Status& status);
   void FinishIfOver();
 
   ServiceContext& shared_;
-  const CallScope scope_;
+  const Admission admission_;
+  CallScope scope_;  // constant after construction
   const v1::ConsumeRequest request_;
   std::shared_ptr<ConsumeCall> self_;
   uint64_t stopping_id_ = 0;
@@ -184,6 +189,10 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
 
 void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
   Cursor* cursor = &cursors_[i];
+  // After the read, so that no record leaves that was written after a right was taken away.
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Fail(known);
+  const Status allowed = admission_.AuthorizeTopic(cursor->where.topic);
+  if (!allowed.ok()) return Fail(allowed.error(), &cursor->where);
   if (!result.ok()) return Restart(i, result.error());
   cursor->high_watermark = result->high_watermark;
   cursor->log_start_offset = result->log_start_offset;
@@ -306,9 +315,13 @@ void ConsumeCall::EndWork() {
 }
 
 void ConsumeCall::Fail(const Error& error, const TopicPartition* where) {
+  Fail(StatusOf(error, where, shared_.broker));
+}
+
+void ConsumeCall::Fail(const grpc::Status& status) {
   {
     const std::lock_guard lock(mutex_);
-    if (!failure_) failure_ = StatusOf(error, where, shared_.broker);
+    if (!failure_) failure_ = status;
   }
   scope_.cancellation->Cancel();
   FinishIfOver();

@@ -93,6 +93,7 @@ grpc::ServerUnaryReactor* AdminService::DescribePartitions(
     grpc::CallbackServerContext* context, const v1::DescribePartitionsRequest* request,
     v1::DescribePartitionsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribePartitions, *context, kMaxCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   const auto wait_us =
       WaitOf("max_wait_ms", request->max_wait_ms(), kDefaultDescribeWaitUs, kMaxFetchWaitUs);
   if (!wait_us.ok()) {

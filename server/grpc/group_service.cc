@@ -98,6 +98,7 @@ void FillLags(ServiceContext& shared, const CallScope& scope, v1::DescribeGroupR
   // These are questions of our own: also where the call came from another node, they may go on.
   CallScope part = scope.WithDeadline(AfterNow(kPartUs));
   part.forwarded = part.no_forward = false;
+  part.anonymous_client.reset();
   auto latch = std::make_shared<Latch>(response->partitions_size(), std::move(done));
   for (auto& partition : *response->mutable_partitions()) {
     FillLag(shared, part, &partition, [latch] { latch->Done(); });
@@ -140,6 +141,7 @@ grpc::ServerUnaryReactor* GroupService::FindCoordinator(grpc::CallbackServerCont
                                                         const v1::FindCoordinatorRequest* request,
                                                         v1::FindCoordinatorResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kFindCoordinator, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (const Status checked = CheckGroup(request->group()); !checked.ok()) {
     call->Fail(checked.error());
     return call;
@@ -159,9 +161,10 @@ grpc::ServerUnaryReactor* GroupService::FindCoordinator(grpc::CallbackServerCont
 }
 
 grpc::ServerUnaryReactor* GroupService::ListGroups(grpc::CallbackServerContext* context,
-                                                   const v1::ListGroupsRequest*,
+                                                   const v1::ListGroupsRequest* request,
                                                    v1::ListGroupsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kListGroups, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (call->scope().local_only()) {
     ListHere(shared_, [call, response](Result<v1::ListGroupsResponse> here) {
       if (!here.ok()) return call->Fail(here.error());
@@ -195,6 +198,7 @@ grpc::ServerUnaryReactor* GroupService::DescribeGroup(grpc::CallbackServerContex
                                                       const v1::DescribeGroupRequest* request,
                                                       v1::DescribeGroupResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeGroup, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (const Status checked = CheckGroup(request->group()); !checked.ok()) {
     call->Fail(checked.error());
     return call;
@@ -211,6 +215,7 @@ grpc::ServerUnaryReactor* GroupService::DeleteGroup(grpc::CallbackServerContext*
                                                     const v1::DeleteGroupRequest* request,
                                                     v1::DeleteGroupResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDeleteGroup, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (const Status checked = CheckGroup(request->group()); !checked.ok()) {
     call->Fail(checked.error());
     return call;
@@ -236,6 +241,7 @@ grpc::ServerUnaryReactor* GroupService::CommitOffsets(grpc::CallbackServerContex
                                                       const v1::CommitOffsetsRequest* request,
                                                       v1::CommitOffsetsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kCommitOffsets, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   const Status checked = CheckGroup(request->group());
   const auto offsets = OffsetsFrom(request->offsets());
   if (!checked.ok() || !offsets.ok()) {
@@ -270,6 +276,7 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
                                                      const v1::FetchOffsetsRequest* request,
                                                      v1::FetchOffsetsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kFetchOffsets, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   Status checked = CheckGroup(request->group());
   if (checked.ok()) checked = CheckPartitions(request->partitions());
   if (!checked.ok()) {

@@ -29,12 +29,15 @@ class GroupStreamCall final
   GroupStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
         client_host_(HostOf(context.peer())),
+        admission_(shared.gate.Admit(context, v1::GroupMemberRequest())),
         scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
+    scope_.SetCaller(admission_);
     shared_.meter.Began(Method::kJoin);
   }
 
   void Begin(std::shared_ptr<GroupStreamCall> self) {
     self_ = std::move(self);
+    if (!admission_.ok()) return Refuse(admission_.refusal());
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->GiveUp(Stopping());
     });
@@ -51,6 +54,8 @@ class GroupStreamCall final
     self_.reset();
   }
 
+  grpc::Status CheckAccess();
+  void Refuse(const grpc::Status& status);
   void FindEnd();
   void OnFound(const Result<NodeId>& node);
   MemberVoice Voice();
@@ -67,11 +72,13 @@ class GroupStreamCall final
 
   ServiceContext& shared_;
   const std::string client_host_;
-  const CallScope scope_;
+  const Admission admission_;
+  CallScope scope_;  // constant after construction
   std::shared_ptr<GroupStreamCall> self_;
   uint64_t stopping_id_ = 0;
-  v1::GroupMemberRequest read_;  // the read's, then FindEnd's or the member's, never both
-  std::string group_;            // written before there is an end
+  v1::GroupMemberRequest read_;          // the read's, then FindEnd's or the member's, never both
+  v1::GroupMemberRequest subscription_;  // the reads'
+  std::string group_;                    // written before there is an end
 
   // Under mutex_.
   std::mutex mutex_;
@@ -82,6 +89,7 @@ class GroupStreamCall final
   bool writing_ = false;
   bool finding_ = false;          // FindEnd is at work, and uses the API
   std::optional<Status> ending_;  // once all is written that was said
+  grpc::Status refusal_;          // unless OK, it takes the place of `ending_`
   bool gone_ = false;             // nobody hears us any more
   bool finished_ = false;
 };
@@ -89,6 +97,7 @@ class GroupStreamCall final
 void GroupStreamCall::OnReadDone(bool ok) {
   const std::shared_ptr<MemberEnd> to = end();
   if (!ok) return GiveUp({});  // it says no more, or its connection broke: who knows
+  if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return Refuse(allowed);
   if (to == nullptr) return FindEnd();
   if (read_.has_commit()) {
     const std::lock_guard lock(mutex_);
@@ -96,6 +105,23 @@ void GroupStreamCall::OnReadDone(bool ok) {
   }
   to->Take(std::move(read_));
   Taken();
+}
+
+/// Each message needs the rights of the subscription again, so a heartbeat notices their loss.
+grpc::Status GroupStreamCall::CheckAccess() {
+  if (grpc::Status known = admission_.Reauthenticate(); !known.ok()) return known;
+  Status allowed = admission_.Authorize(subscription_);
+  if (allowed.ok()) allowed = admission_.Authorize(read_);
+  if (read_.has_subscribe() && !subscription_.has_subscribe()) subscription_ = read_;
+  return allowed.ok() ? grpc::Status::OK : StatusOf(allowed.error(), nullptr, shared_.broker);
+}
+
+void GroupStreamCall::Refuse(const grpc::Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    refusal_ = status;
+  }
+  GiveUp({});
 }
 
 /// The first message says where to go. Until that is found nothing more is read.
@@ -169,6 +195,7 @@ void GroupStreamCall::Say(v1::GroupMemberResponse response) {
   {
     const std::lock_guard lock(mutex_);
     if (gone_ || ending_) return;
+    admission_.Hide(v1::GroupMemberRequest::descriptor(), &response);
     said_.push_back(std::move(response));
   }
   WriteOn();
@@ -241,6 +268,8 @@ void GroupStreamCall::FinishIfOver() {
     finished_ = true;
     if (gone_) {
       status = grpc::Status::CANCELLED;
+    } else if (!refusal_.ok()) {
+      status = refusal_;
     } else if (!ending_->ok()) {
       const TopicPartition shard = OffsetsPartitionOf(group_, shared_.broker);
       status = StatusOf(ending_->error(), &shard, shared_.broker);

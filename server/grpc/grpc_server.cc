@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "server/grpc/admin_service.h"
+#include "server/grpc/auth_service.h"
 #include "server/grpc/cluster_config_service.h"
 #include "server/grpc/group_lag_watch.h"
 #include "server/grpc/group_service.h"
@@ -67,18 +68,21 @@ struct GrpcServer::Impl {
         admin_service(shared),
         group_service(shared),
         front({.name = "grpc", .answer = options.answer_to_others}) {
-    if (options.config_admin != nullptr) config_service.emplace(broker, *options.config_admin);
-    if (options.trash_admin != nullptr) trash_service.emplace(broker, *options.trash_admin);
+    if (options.security != nullptr) auth_service = grpc_api::MakeAuthService(shared.gate);
+    if (options.config_admin != nullptr) config_service.emplace(shared.gate, *options.config_admin);
+    if (options.trash_admin != nullptr) trash_service.emplace(shared.gate, *options.trash_admin);
     if (options.maintenance != nullptr) {
-      maintenance_service = grpc_api::MakeMaintenanceService(broker, *options.maintenance);
+      maintenance_service =
+          grpc_api::MakeMaintenanceService(shared.gate, broker, *options.maintenance);
     }
-    if (options.recovery != nullptr) recovery_service.emplace(broker, *options.recovery);
+    if (options.recovery != nullptr) recovery_service.emplace(shared.gate, *options.recovery);
   }
 
   grpc_api::ServiceContext shared;
   grpc_api::LogService log_service;
   grpc_api::AdminService admin_service;
   grpc_api::GroupService group_service;
+  std::unique_ptr<grpc::Service> auth_service;
   std::optional<grpc_api::ClusterConfigService> config_service;
   std::optional<grpc_api::TrashService> trash_service;
   std::unique_ptr<grpc::Service> maintenance_service;
@@ -96,8 +100,8 @@ struct GrpcServer::Impl {
 GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
     : impl_(std::make_unique<Impl>(broker, options)) {
   if (options.reporter == nullptr) return;
-  impl_->status_service =
-      grpc_api::MakeStatusService(broker, *options.reporter, [this] { return stats().groups; });
+  impl_->status_service = grpc_api::MakeStatusService(impl_->shared, *options.reporter,
+                                                      [this] { return stats().groups; });
 }
 
 GrpcServer::~GrpcServer() { Shutdown(0); }
@@ -126,6 +130,7 @@ Status GrpcServer::Start(const std::string& address) {
   builder.RegisterService(&impl_->log_service);
   builder.RegisterService(&impl_->admin_service);
   builder.RegisterService(&impl_->group_service);
+  if (impl_->auth_service) builder.RegisterService(impl_->auth_service.get());
   if (impl_->config_service) builder.RegisterService(&*impl_->config_service);
   if (impl_->trash_service) builder.RegisterService(&*impl_->trash_service);
   if (impl_->maintenance_service) builder.RegisterService(impl_->maintenance_service.get());
@@ -168,7 +173,8 @@ GrpcStats GrpcServer::stats() const {
           .throttled = shared.throttled,
           .consume_bytes = shared.consume_bytes.used(),
           .forwarded = shared.forwarding.forwarded(),
-          .groups = std::move(groups)};
+          .groups = std::move(groups),
+          .anonymous_calls = shared.gate.anonymous_calls()};
 }
 
 uint16_t GrpcServer::port() const {

@@ -86,9 +86,10 @@ void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& 
 }  // namespace
 
 grpc::ServerUnaryReactor* LogService::InitProducer(grpc::CallbackServerContext* context,
-                                                   const v1::InitProducerRequest*,
+                                                   const v1::InitProducerRequest* request,
                                                    v1::InitProducerResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kInitProducer, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   shared_.forwarding.InitProducer(call->scope(),
                                   [call, response](Result<ProducerIdentity> identity) {
                                     if (!identity.ok()) return call->Fail(identity.error());
@@ -104,6 +105,7 @@ grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* conte
                                               v1::ProduceResponse* response) {
   const auto limit_us = WaitOf("timeout_ms", request->timeout_ms(), kDefaultCallUs, kMaxCallUs);
   auto* call = new UnaryCall(shared_, Method::kProduce, *context, limit_us.ok() ? *limit_us : 0);
+  if (!call->Admit(*context, *request, response)) return call;
   if (const Status checked = CheckProduce(*request); !checked.ok()) {
     call->Fail(checked.error());
     return call;
@@ -150,6 +152,7 @@ grpc::ServerUnaryReactor* LogService::Fetch(grpc::CallbackServerContext* context
                                             v1::FetchResponse* response) {
   const int64_t wait_us = int64_t{std::max(request->max_wait_ms(), 0)} * 1000;
   auto* call = new UnaryCall(shared_, Method::kFetch, *context, kDefaultCallUs + wait_us);
+  if (!call->Admit(*context, *request, response)) return call;
   if (const Status checked = CheckFetch(*request); !checked.ok()) {
     call->Fail(checked.error());
     return call;
@@ -180,6 +183,7 @@ grpc::ServerUnaryReactor* LogService::ListOffsets(grpc::CallbackServerContext* c
                                                   const v1::ListOffsetsRequest* request,
                                                   v1::ListOffsetsResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kListOffsets, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   if (const Status checked = CheckListOffsets(*request); !checked.ok()) {
     call->Fail(checked.error());
     return call;

@@ -5,7 +5,7 @@
 
 #include "jangada/v1/maintenance.grpc.pb.h"
 #include "server/grpc/arguments.h"
-#include "server/grpc/status_map.h"
+#include "server/grpc/plain_call.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -28,71 +28,73 @@ Result<GroupId> GroupToLimit(const v1::LimitCopyRateRequest& request,
 
 class MaintenanceService final : public v1::Maintenance::CallbackService {
  public:
-  MaintenanceService(Broker& broker, Maintenance& maintenance)
-      : broker_(broker), maintenance_(maintenance) {}
+  MaintenanceService(Gate& gate, Broker& broker, Maintenance& maintenance)
+      : gate_(gate), broker_(broker), maintenance_(maintenance) {}
 
   grpc::ServerUnaryReactor* SetDrained(grpc::CallbackServerContext* context,
                                        const v1::SetDrainedRequest* request,
-                                       v1::SetDrainedResponse*) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    maintenance_.SetDrained(request->drained(), [call] { call->Finish(grpc::Status::OK); });
-    return call;
+                                       v1::SetDrainedResponse* response) override {
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      maintenance_.SetDrained(request->drained(),
+                              [answer = std::move(answer)]() mutable { answer(Status()); });
+    });
   }
 
   grpc::ServerUnaryReactor* CheckStop(grpc::CallbackServerContext* context,
-                                      const v1::CheckStopRequest*,
+                                      const v1::CheckStopRequest* request,
                                       v1::CheckStopResponse* response) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    maintenance_.CheckStop([this, call, response](const Result<StopVerdict>& verdict) {
-      if (!verdict.ok()) return call->Finish(StatusOf(verdict.error(), nullptr, broker_));
-      for (const std::string& obstacle : verdict->obstacles) response->add_obstacles(obstacle);
-      response->set_permanent(verdict->permanent);
-      call->Finish(grpc::Status::OK);
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      maintenance_.CheckStop(
+          [response, answer = std::move(answer)](const Result<StopVerdict>& verdict) mutable {
+            if (!verdict.ok()) return answer(verdict.error());
+            for (const std::string& obstacle : verdict->obstacles)
+              response->add_obstacles(obstacle);
+            response->set_permanent(verdict->permanent);
+            answer(Status());
+          });
     });
-    return call;
   }
 
   grpc::ServerUnaryReactor* DescribeReplicas(grpc::CallbackServerContext* context,
-                                             const v1::DescribeReplicasRequest*,
+                                             const v1::DescribeReplicasRequest* request,
                                              v1::DescribeReplicasResponse* response) override {
-    const LogDirView disk = broker_.LogDir();
-    for (const LogDirView::Replica& replica : disk.replicas) {
-      auto* to = response->add_replicas();
-      to->set_topic(replica.where.topic);
-      to->set_partition(replica.where.partition);
-      to->set_log_bytes(replica.bytes);
-    }
-    const ClusterMetadataPtr metadata = broker_.metadata();
-    const NodeInfo* self = metadata->FindNode(broker_.self());
-    response->set_removing(self != nullptr && self->removing);
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    call->Finish(grpc::Status::OK);
-    return call;
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      const LogDirView disk = broker_.LogDir();
+      for (const LogDirView::Replica& replica : disk.replicas) {
+        auto* to = response->add_replicas();
+        to->set_topic(replica.where.topic);
+        to->set_partition(replica.where.partition);
+        to->set_log_bytes(replica.bytes);
+      }
+      const ClusterMetadataPtr metadata = broker_.metadata();
+      const NodeInfo* self = metadata->FindNode(broker_.self());
+      response->set_removing(self != nullptr && self->removing);
+      answer(Status());
+    });
   }
 
   grpc::ServerUnaryReactor* LimitCopyRate(grpc::CallbackServerContext* context,
                                           const v1::LimitCopyRateRequest* request,
-                                          v1::LimitCopyRateResponse*) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    const Result<GroupId> group = GroupToLimit(*request, *broker_.metadata());
-    if (!group.ok()) {
-      call->Finish(StatusOf(group.error(), nullptr, broker_));
-      return call;
-    }
-    maintenance_.LimitCopyRate(*group, std::min(request->bytes_per_second(), kMaxCopyRate),
-                               [call] { call->Finish(grpc::Status::OK); });
-    return call;
+                                          v1::LimitCopyRateResponse* response) override {
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      const Result<GroupId> group = GroupToLimit(*request, *broker_.metadata());
+      if (!group.ok()) return answer(group.error());
+      maintenance_.LimitCopyRate(*group, std::min(request->bytes_per_second(), kMaxCopyRate),
+                                 [answer = std::move(answer)]() mutable { answer(Status()); });
+    });
   }
 
  private:
+  Gate& gate_;
   Broker& broker_;
   Maintenance& maintenance_;
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeMaintenanceService(Broker& broker, Maintenance& maintenance) {
-  return std::make_unique<MaintenanceService>(broker, maintenance);
+std::unique_ptr<grpc::Service> MakeMaintenanceService(Gate& gate, Broker& broker,
+                                                      Maintenance& maintenance) {
+  return std::make_unique<MaintenanceService>(gate, broker, maintenance);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -8,10 +8,12 @@
 
 #include "server/broker/broker.h"
 #include "server/broker/maintenance.h"
+#include "server/grpc/access/gate.h"
 
 namespace jangada::server::grpc_api {
 
-/// Both outlive the service.
-std::unique_ptr<grpc::Service> MakeMaintenanceService(Broker& broker, Maintenance& maintenance);
+/// All outlive the service.
+std::unique_ptr<grpc::Service> MakeMaintenanceService(Gate& gate, Broker& broker,
+                                                      Maintenance& maintenance);
 
 }  // namespace jangada::server::grpc_api

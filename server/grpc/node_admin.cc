@@ -8,9 +8,10 @@
 namespace jangada::server::grpc_api {
 
 grpc::ServerUnaryReactor* AdminService::GetLogLevel(grpc::CallbackServerContext* context,
-                                                    const v1::GetLogLevelRequest*,
+                                                    const v1::GetLogLevelRequest* request,
                                                     v1::GetLogLevelResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kGetLogLevel, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   response->set_node_id(shared_.broker.self().value());
   response->set_level(LogLevel());
   call->Answer();
@@ -21,6 +22,7 @@ grpc::ServerUnaryReactor* AdminService::SetLogLevel(grpc::CallbackServerContext*
                                                     const v1::SetLogLevelRequest* request,
                                                     v1::SetLogLevelResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kSetLogLevel, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   response->set_node_id(shared_.broker.self().value());
   response->set_previous_level(LogLevel());
   call->AnswerWith(ChangeLogLevel(request->level()));
@@ -28,9 +30,10 @@ grpc::ServerUnaryReactor* AdminService::SetLogLevel(grpc::CallbackServerContext*
 }
 
 grpc::ServerUnaryReactor* AdminService::DescribeConfig(grpc::CallbackServerContext* context,
-                                                       const v1::DescribeConfigRequest*,
+                                                       const v1::DescribeConfigRequest* request,
                                                        v1::DescribeConfigResponse* response) {
   auto* call = new UnaryCall(shared_, Method::kDescribeConfig, *context, kDefaultCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
   response->set_node_id(shared_.broker.self().value());
   OptionValues dynamic;
   if (const ConfigAdmin* admin = shared_.options.config_admin) {

@@ -4,18 +4,32 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <type_traits>
+
+#include "server/grpc/access/gate.h"
 #include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
 
-/// Runs `serve(answer)` now; the call ends when `answer` gets its Status, on any thread.
+/// If the gate admits the call, runs `serve(answer)` or `serve(admission, answer)` now. The call
+/// ends when `answer` gets its Status, on any thread.
 template <class Serve>
-grpc::ServerUnaryReactor* ServePlain(grpc::CallbackServerContext* context, const Broker& broker,
-                                     const Serve& serve) {
+grpc::ServerUnaryReactor* ServePlain(grpc::CallbackServerContext* context, Gate& gate,
+                                     const google::protobuf::Message& request,
+                                     google::protobuf::Message* response, const Serve& serve) {
   grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-  serve([call, &broker](const Status& status) {
-    call->Finish(status.ok() ? grpc::Status::OK : StatusOf(status.error(), nullptr, broker));
-  });
+  const Admission admission = gate.Admit(*context, request);
+  const auto answer = [call, admission, &gate, &request, response](const Status& status) {
+    admission.Conclude(request, status, response);
+    call->Finish(status.ok() ? grpc::Status::OK : StatusOf(status.error(), nullptr, gate.broker()));
+  };
+  if (!admission.ok()) {
+    call->Finish(admission.refusal());
+  } else if constexpr (std::is_invocable_v<Serve, Callback<Status>>) {
+    serve(answer);
+  } else {
+    serve(admission, answer);
+  }
   return call;
 }
 

@@ -22,12 +22,15 @@ class ProduceStreamCall final
  public:
   ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
+        admission_(shared.gate.Admit(context, v1::ProduceStreamRequest())),
         scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
+    scope_.SetCaller(admission_);
     shared_.meter.Began(Method::kProduceStream);
   }
 
   void Begin(std::shared_ptr<ProduceStreamCall> self) {
     self_ = std::move(self);
+    if (!admission_.ok()) return Refuse(admission_.refusal());
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->Stop();
     });
@@ -67,6 +70,7 @@ class ProduceStreamCall final
   void Append(Ticket ticket);
   void Answer(Ticket ticket, Result<ProduceResult> result);
   void Stop();
+  void Refuse(const grpc::Status& status);
 
   void Taken();
   void ReadOn();
@@ -75,7 +79,8 @@ class ProduceStreamCall final
   void FinishIfOver();
 
   ServiceContext& shared_;
-  const CallScope scope_;
+  const Admission admission_;
+  CallScope scope_;  // constant after construction
   std::shared_ptr<ProduceStreamCall> self_;
   uint64_t stopping_id_ = 0;
   v1::ProduceStreamRequest read_;  // belongs to the read, then to Take, never to both
@@ -89,7 +94,8 @@ class ProduceStreamCall final
   bool reading_ = true;   // a read is under way, or its request is being taken
   bool writing_ = false;
   bool half_closed_ = false;  // no further request comes
-  bool stopped_ = false;      // the node stops: no further request is read
+  bool stopped_ = false;      // no further request is read
+  grpc::Status refusal_;      // why; OK: the node stops
   bool gone_ = false;         // nobody hears us any more
   bool finished_ = false;
 };
@@ -114,7 +120,12 @@ void ProduceStreamCall::OnReadDone(bool ok) {
     bytes_ += ticket.bytes;
   }
   ticket.where = {read_.produce().topic(), read_.produce().partition()};
-  const Status checked = CheckProduce(read_.produce());
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) {
+    Refuse(known);
+    return Answer(std::move(ticket), ErrorFrom(known, /*reached_wire=*/true));
+  }
+  Status checked = admission_.Authorize(read_);
+  if (checked.ok()) checked = CheckProduce(read_.produce());
   if (checked.ok()) {
     ticket.until =
         AfterNow(*WaitOf("timeout_ms", read_.produce().timeout_ms(), kDefaultCallUs, kMaxCallUs));
@@ -268,6 +279,15 @@ void ProduceStreamCall::Stop() {
   FinishIfOver();
 }
 
+/// The requests that were read are still answered; the status says that all others were not done.
+void ProduceStreamCall::Refuse(const grpc::Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    refusal_ = status;
+  }
+  Stop();
+}
+
 /// REQUIRES: mutex_ held, gone_, nothing being written.
 void ProduceStreamCall::DropAcks() {
   requests_ -= acks_.size();
@@ -284,7 +304,7 @@ void ProduceStreamCall::FinishIfOver() {
     if (gone_) {
       status = grpc::Status::CANCELLED;
     } else if (!half_closed_) {
-      status = StatusOf(Stopping(), nullptr, shared_.broker);
+      status = refusal_.ok() ? StatusOf(Stopping(), nullptr, shared_.broker) : refusal_;
     }
   }
   shared_.meter.Ended(Method::kProduceStream, status.error_code());

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "server/grpc/arguments.h"
-#include "server/grpc/status_map.h"
+#include "server/grpc/plain_call.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -67,57 +67,46 @@ void ToProto(const NodeSurvey& survey, v1::SurveyResponse* out) {
 
 }  // namespace
 
-Callback<Status> RecoveryService::AnswerTo(grpc::ServerUnaryReactor* call) {
-  return [this, call](const Status& status) {
-    call->Finish(status.ok() ? grpc::Status::OK : StatusOf(status.error(), nullptr, broker_));
-  };
-}
-
 grpc::ServerUnaryReactor* RecoveryService::Survey(grpc::CallbackServerContext* context,
-                                                  const v1::SurveyRequest*,
+                                                  const v1::SurveyRequest* request,
                                                   v1::SurveyResponse* response) {
-  grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-  recovery_.Survey([response, answer = AnswerTo(call)](Result<NodeSurvey> survey) mutable {
-    if (!survey.ok()) return answer(survey.error());
-    ToProto(*survey, response);
-    answer({});
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+    recovery_.Survey([response, answer = std::move(answer)](Result<NodeSurvey> survey) mutable {
+      if (!survey.ok()) return answer(survey.error());
+      ToProto(*survey, response);
+      answer({});
+    });
   });
-  return call;
 }
 
 grpc::ServerUnaryReactor* RecoveryService::ContinueAlone(grpc::CallbackServerContext* context,
                                                          const v1::ContinueAloneRequest* request,
-                                                         v1::ContinueAloneResponse*) {
-  grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-  Callback<Status> answer = AnswerTo(call);
-  server::ContinueAlone order{.group = GroupId(request->group_id()),
-                              .last = {request->last().index(), request->last().term()},
-                              .term = request->term(),
-                              .begin_at = std::nullopt};
-  if (request->has_begin_at()) order.begin_at = request->begin_at();
-  const bool of_controller = order.group == GroupId();
-  if (order.begin_at && (*order.begin_at < 0 || of_controller)) {
-    answer(Error{ErrorCode::kInvalidArgument,
-                 "begin_at must be an offset of a partition: 0 or more; the controller has none."});
-    return call;
-  }
-  recovery_.ContinueAlone(order, std::move(answer));
-  return call;
+                                                         v1::ContinueAloneResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+    server::ContinueAlone order{.group = GroupId(request->group_id()),
+                                .last = {request->last().index(), request->last().term()},
+                                .term = request->term(),
+                                .begin_at = std::nullopt};
+    if (request->has_begin_at()) order.begin_at = request->begin_at();
+    const bool of_controller = order.group == GroupId();
+    if (order.begin_at && (*order.begin_at < 0 || of_controller)) {
+      return answer(
+          Error{ErrorCode::kInvalidArgument,
+                "begin_at must be an offset of a partition: 0 or more; the controller has none."});
+    }
+    recovery_.ContinueAlone(order, std::move(answer));
+  });
 }
 
 grpc::ServerUnaryReactor* RecoveryService::PlaceReplicas(grpc::CallbackServerContext* context,
                                                          const v1::PlaceReplicasRequest* request,
-                                                         v1::PlaceReplicasResponse*) {
-  grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-  Callback<Status> answer = AnswerTo(call);
-  Result<std::vector<NodeId>> replicas = ReplicasFrom("replicas", request->replicas());
-  if (!replicas.ok()) {
-    answer(replicas.error());
-    return call;
-  }
-  recovery_.PlaceReplicas(GroupId(request->group_id()), request->revision(), *std::move(replicas),
-                          std::move(answer));
-  return call;
+                                                         v1::PlaceReplicasResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+    Result<std::vector<NodeId>> replicas = ReplicasFrom("replicas", request->replicas());
+    if (!replicas.ok()) return answer(replicas.error());
+    recovery_.PlaceReplicas(GroupId(request->group_id()), request->revision(), *std::move(replicas),
+                            std::move(answer));
+  });
 }
 
 }  // namespace jangada::server::grpc_api

@@ -4,15 +4,15 @@
 #pragma once
 
 #include "jangada/v1/recovery.grpc.pb.h"
-#include "server/broker/broker.h"
 #include "server/broker/recovery.h"
+#include "server/grpc/access/gate.h"
 
 namespace jangada::server::grpc_api {
 
 class RecoveryService final : public v1::Recovery::CallbackService {
  public:
   /// Both outlive the service.
-  RecoveryService(Broker& broker, Recovery& recovery) : broker_(broker), recovery_(recovery) {}
+  RecoveryService(Gate& gate, Recovery& recovery) : gate_(gate), recovery_(recovery) {}
 
   grpc::ServerUnaryReactor* Survey(grpc::CallbackServerContext* context,
                                    const v1::SurveyRequest* request,
@@ -25,9 +25,7 @@ class RecoveryService final : public v1::Recovery::CallbackService {
                                           v1::PlaceReplicasResponse* response) override;
 
  private:
-  Callback<Status> AnswerTo(grpc::ServerUnaryReactor* call);
-
-  Broker& broker_;
+  Gate& gate_;
   Recovery& recovery_;
 };
 

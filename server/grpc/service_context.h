@@ -9,6 +9,7 @@
 #include "base/cancellation_token.h"
 #include "base/memory_budget.h"
 #include "server/broker/broker.h"
+#include "server/grpc/access/gate.h"
 #include "server/grpc/call_meter.h"
 #include "server/grpc/forwarding/forwarding_broker.h"
 #include "server/grpc/grpc_server.h"
@@ -19,12 +20,14 @@ struct ServiceContext {
   ServiceContext(Broker& its_broker, const GrpcServerOptions& its_options)
       : broker(its_broker),
         options(its_options),
-        forwarding(its_broker, its_options.max_message_bytes),
+        gate(its_broker, options),
+        forwarding(its_broker, its_options.max_message_bytes, its_options.tls),
         produce_bytes(its_options.max_produce_bytes_in_flight),
         consume_bytes(its_options.max_consume_bytes_in_flight) {}
 
   Broker& broker;
   const GrpcServerOptions options;
+  Gate gate;
   ForwardingBroker forwarding;
   MemoryBudget produce_bytes;
   MemoryBudget consume_bytes;

@@ -35,6 +35,14 @@ Error Told(const Error& error, const Broker& broker) {
       "done; try again shortly."};
 }
 
+grpc::Status WithDetail(grpc::StatusCode code, const v1::ErrorDetail& detail) {
+  v1::RpcStatus rich;
+  rich.set_code(code);
+  rich.set_message(detail.message());
+  rich.add_details()->PackFrom(detail);
+  return grpc::Status(code, detail.message(), rich.SerializeAsString());
+}
+
 }  // namespace
 
 Presentation PresentationOf(ErrorCode code) {
@@ -89,13 +97,14 @@ v1::ErrorDetail DetailOf(const Error& error, const TopicPartition* where, const 
 }
 
 grpc::Status StatusOf(const Error& error, const TopicPartition* where, const Broker& broker) {
-  const v1::ErrorDetail detail = DetailOf(error, where, broker);
-  const grpc::StatusCode code = PresentationOf(Told(error, broker).code).code;
-  v1::RpcStatus rich;
-  rich.set_code(code);
-  rich.set_message(detail.message());
-  rich.add_details()->PackFrom(detail);
-  return grpc::Status(code, detail.message(), rich.SerializeAsString());
+  return WithDetail(PresentationOf(Told(error, broker).code).code, DetailOf(error, where, broker));
+}
+
+grpc::Status Unauthenticated(const Error& error, bool retriable, const Broker& broker) {
+  if (error.code != ErrorCode::kPermissionDenied) return StatusOf(error, nullptr, broker);
+  v1::ErrorDetail detail = DetailOf(error, nullptr, broker);
+  detail.set_retriable(retriable);
+  return WithDetail(grpc::StatusCode::UNAUTHENTICATED, detail);
 }
 
 std::optional<v1::ErrorDetail> DetailFrom(const grpc::Status& status) {

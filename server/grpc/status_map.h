@@ -36,6 +36,10 @@ v1::ErrorDetail DetailOf(const Error& error, const TopicPartition* where, const 
 /// OK is not an Error: every status made here carries the detail.
 grpc::Status StatusOf(const Error& error, const TopicPartition* where, const Broker& broker);
 
+/// For an error about credentials, whose kPermissionDenied becomes UNAUTHENTICATED. `retriable`:
+/// after a new login.
+grpc::Status Unauthenticated(const Error& error, bool retriable, const Broker& broker);
+
 /// What another node said, read from the status's details; nullopt if the status has none.
 std::optional<v1::ErrorDetail> DetailFrom(const grpc::Status& status);
 

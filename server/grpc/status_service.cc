@@ -14,8 +14,9 @@
 #include "server/diagnosis/diagnose.h"
 #include "server/grpc/call_scope.h"
 #include "server/grpc/forwarding/peers.h"
-#include "server/grpc/status_map.h"
+#include "server/grpc/plain_call.h"
 #include "server/grpc/timer.h"
+#include "server/net/grpc_tls.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -38,11 +39,20 @@ struct Inquiry {
   v1::GetNodeReportRequest request;
   std::list<Call> calls;
   diagnosis::Evidence evidence;
+  Callback<Status> answer;
 };
 
+void HideFrom(const Admission& admission, diagnosis::Evidence& evidence) {
+  const auto* const rpc = v1::GetNodeReportRequest::descriptor();
+  admission.Hide(rpc, &evidence.view);
+  for (auto& [node, probe] : evidence.probes) {
+    if (probe.report) admission.Hide(rpc, &*probe.report);
+  }
+}
+
 void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& probe) {
-  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-    probe.reach = v1::REACH_ANSWERED;  // by an older program
+  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED || DetailFrom(status)) {
+    probe.reach = v1::REACH_ANSWERED;  // by an older program, or one that wants a certificate
   } else if (!status.ok()) {
     probe.reach = diagnosis::ReachOfFailure(status.error_message());
   } else if (call.report.node_id() != call.node.value()) {
@@ -55,45 +65,52 @@ void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& p
 
 class StatusService final : public v1::ClusterStatus::CallbackService {
  public:
-  StatusService(Broker& broker, NodeReporter& reporter,
+  StatusService(ServiceContext& shared, NodeReporter& reporter,
                 std::function<std::vector<GroupLagStats>()> group_lags)
-      : broker_(broker), reporter_(reporter), group_lags_(std::move(group_lags)) {}
+      : broker_(shared.broker),
+        gate_(shared.gate),
+        tls_(shared.options.tls),
+        reporter_(reporter),
+        group_lags_(std::move(group_lags)) {}
 
   grpc::ServerUnaryReactor* GetNodeReport(grpc::CallbackServerContext* context,
                                           const v1::GetNodeReportRequest* request,
                                           v1::NodeReport* response) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    FillReport(*request, response, [call] { call->Finish(grpc::Status::OK); });
-    return call;
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      FillReport(*request, response, [answer = std::move(answer)]() mutable { answer(Status()); });
+    });
   }
 
   grpc::ServerUnaryReactor* GetStatus(grpc::CallbackServerContext* context,
                                       const v1::GetStatusRequest* request,
                                       v1::GetStatusResponse* response) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    const int32_t offset = request->utc_offset_minutes();
-    if (offset < -kMaxUtcOffsetMinutes || offset > kMaxUtcOffsetMinutes) {
-      const Error error{ErrorCode::kInvalidArgument,
-                        "utc_offset_minutes must be between -1440 and 1440; leave it out for UTC."};
-      call->Finish(StatusOf(error, nullptr, broker_));
-      return call;
-    }
-    const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
-    const auto answer = [this, inquiry, call, response] {
-      inquiry->evidence.now_ms = broker_.DateMs();
-      *response = diagnosis::Diagnose(inquiry->evidence);
-      call->Finish(grpc::Status::OK);
+    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
+      const int32_t offset = request->utc_offset_minutes();
+      if (offset < -kMaxUtcOffsetMinutes || offset > kMaxUtcOffsetMinutes) {
+        return answer(
+            Error{ErrorCode::kInvalidArgument,
+                  "utc_offset_minutes must be between -1440 and 1440; leave it out for UTC."});
+      }
+      const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
+      inquiry->answer = std::move(answer);
+      const auto diagnose = [this, inquiry, admission, response] {
+        inquiry->evidence.now_ms = broker_.DateMs();
+        HideFrom(admission, inquiry->evidence);
+        *response = diagnosis::Diagnose(inquiry->evidence);
+        inquiry->answer(Status());
+      };
+      // This node's own report comes last: its ages are then those of the answer's time.
+      AskOthers(inquiry, ScopeOf(*context, kProbeUs, nullptr).deadline, [this, inquiry, diagnose] {
+        FillReport(inquiry->request, &inquiry->evidence.view, diagnose);
+      });
     };
-    // This node's own report comes last: its ages are then those of the answer's time.
-    AskOthers(inquiry, ScopeOf(*context, kProbeUs, nullptr).deadline, [this, inquiry, answer] {
-      FillReport(inquiry->request, &inquiry->evidence.view, answer);
-    });
-    return call;
+    return ServePlain(context, gate_, *request, response, serve);
   }
 
  private:
   struct Connection {
     Endpoint address;
+    bool with_tls = false;
     std::shared_ptr<Stub> stub;
   };
 
@@ -150,10 +167,13 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
     for (const auto& [id, node] : metadata->nodes) {
       if (id == broker_.self() || node.grpc.port == 0) continue;
       Connection& connection = connections_[id];
-      if (connection.stub == nullptr || connection.address != node.grpc) {
-        connection = {node.grpc, std::make_shared<Stub>(grpc::CreateCustomChannel(
-                                     node.grpc.ToString(), grpc::InsecureChannelCredentials(),
-                                     ChannelSettings(kMaxGrpcMessageBytes)))};
+      const bool with_tls = DialsWithTls(tls_, id);
+      if (connection.stub == nullptr || connection.address != node.grpc ||
+          connection.with_tls != with_tls) {
+        connection = {node.grpc, with_tls,
+                      std::make_shared<Stub>(grpc::CreateCustomChannel(
+                          node.grpc.ToString(), NodeCredentials(tls_, with_tls),
+                          ChannelSettings(kMaxGrpcMessageBytes)))};
       }
       Inquiry::Call& call = inquiry->calls.emplace_back();
       call.node = id;
@@ -188,6 +208,8 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
   }
 
   Broker& broker_;
+  Gate& gate_;
+  const GrpcTls* const tls_;
   NodeReporter& reporter_;
   const std::function<std::vector<GroupLagStats>()> group_lags_;
 
@@ -198,9 +220,9 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
 }  // namespace
 
 std::unique_ptr<grpc::Service> MakeStatusService(
-    Broker& broker, NodeReporter& reporter,
+    ServiceContext& shared, NodeReporter& reporter,
     std::function<std::vector<GroupLagStats>()> group_lags) {
-  return std::make_unique<StatusService>(broker, reporter, std::move(group_lags));
+  return std::make_unique<StatusService>(shared, reporter, std::move(group_lags));
 }
 
 }  // namespace jangada::server::grpc_api

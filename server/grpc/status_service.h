@@ -11,11 +11,13 @@
 
 #include "server/grpc/grpc_stats.h"
 #include "server/grpc/node_reporter.h"
+#include "server/grpc/service_context.h"
 
 namespace jangada::server::grpc_api {
 
-/// `broker` and `reporter` outlive the service. `group_lags`: of the groups coordinated here.
+/// `shared` and `reporter` outlive the service. `group_lags`: of the groups coordinated here.
 std::unique_ptr<grpc::Service> MakeStatusService(
-    Broker& broker, NodeReporter& reporter, std::function<std::vector<GroupLagStats>()> group_lags);
+    ServiceContext& shared, NodeReporter& reporter,
+    std::function<std::vector<GroupLagStats>()> group_lags);
 
 }  // namespace jangada::server::grpc_api

@@ -20,9 +20,9 @@ Result<std::optional<Uuid>> CheckedId(const std::string& name, const std::string
 }  // namespace
 
 grpc::ServerUnaryReactor* TrashService::ListTrash(grpc::CallbackServerContext* context,
-                                                  const v1::ListTrashRequest*,
+                                                  const v1::ListTrashRequest* request,
                                                   v1::ListTrashResponse* response) {
-  return ServePlain(context, broker_, [&](Callback<Status> answer) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
     const Result<TrashContents> trash = admin_.ListTrash();
     if (!trash.ok()) return answer(trash.error());
     response->set_retention_ms(trash->retention_ms);
@@ -40,8 +40,8 @@ grpc::ServerUnaryReactor* TrashService::ListTrash(grpc::CallbackServerContext* c
 
 grpc::ServerUnaryReactor* TrashService::UndeleteTopic(grpc::CallbackServerContext* context,
                                                       const v1::UndeleteTopicRequest* request,
-                                                      v1::UndeleteTopicResponse*) {
-  return ServePlain(context, broker_, [&](Callback<Status> answer) {
+                                                      v1::UndeleteTopicResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
     const auto id = CheckedId(request->name(), request->topic_id());
     if (!id.ok()) return answer(id.error());
     const Status named =
@@ -53,8 +53,8 @@ grpc::ServerUnaryReactor* TrashService::UndeleteTopic(grpc::CallbackServerContex
 
 grpc::ServerUnaryReactor* TrashService::PurgeTopic(grpc::CallbackServerContext* context,
                                                    const v1::PurgeTopicRequest* request,
-                                                   v1::PurgeTopicResponse*) {
-  return ServePlain(context, broker_, [&](Callback<Status> answer) {
+                                                   v1::PurgeTopicResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
     const auto id = CheckedId(request->name(), request->topic_id());
     if (!id.ok()) return answer(id.error());
     admin_.PurgeTopic(request->name(), *id, std::move(answer));
@@ -63,8 +63,8 @@ grpc::ServerUnaryReactor* TrashService::PurgeTopic(grpc::CallbackServerContext* 
 
 grpc::ServerUnaryReactor* TrashService::EraseTopic(grpc::CallbackServerContext* context,
                                                    const v1::EraseTopicRequest* request,
-                                                   v1::EraseTopicResponse*) {
-  return ServePlain(context, broker_, [&](Callback<Status> answer) {
+                                                   v1::EraseTopicResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
     if (const Status named = CheckTopicName(request->name()); !named.ok()) return answer(named);
     admin_.EraseTopic(request->name(), std::move(answer));
   });

@@ -2,15 +2,15 @@
 #pragma once
 
 #include "jangada/v1/trash.grpc.pb.h"
-#include "server/broker/broker.h"
 #include "server/broker/trash_admin.h"
+#include "server/grpc/access/gate.h"
 
 namespace jangada::server::grpc_api {
 
 class TrashService final : public v1::Trash::CallbackService {
  public:
   /// Both outlive the service.
-  TrashService(Broker& broker, TrashAdmin& admin) : broker_(broker), admin_(admin) {}
+  TrashService(Gate& gate, TrashAdmin& admin) : gate_(gate), admin_(admin) {}
 
   grpc::ServerUnaryReactor* ListTrash(grpc::CallbackServerContext* context,
                                       const v1::ListTrashRequest* request,
@@ -26,7 +26,7 @@ class TrashService final : public v1::Trash::CallbackService {
                                        v1::EraseTopicResponse* response) override;
 
  private:
-  Broker& broker_;
+  Gate& gate_;
   TrashAdmin& admin_;
 };
 

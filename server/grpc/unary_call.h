@@ -6,6 +6,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <memory>
+#include <optional>
 
 #include "base/memory_budget.h"
 #include "server/grpc/call_scope.h"
@@ -24,6 +25,21 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
     shared_.meter.Began(method_);
   }
 
+  /// The first thing that a handler does. False: the gate has refused the call, and it has ended.
+  [[nodiscard]] bool Admit(const grpc::CallbackServerContext& context,
+                           const google::protobuf::Message& request,
+                           google::protobuf::Message* response) {
+    admission_ = shared_.gate.Admit(context, request);
+    if (!admission_->ok()) {
+      End(admission_->refusal());
+      return false;
+    }
+    request_ = &request;
+    response_ = response;
+    scope_.SetCaller(*admission_);
+    return true;
+  }
+
   ServiceContext& shared() { return shared_; }
   const CallScope& scope() const { return scope_; }
 
@@ -31,14 +47,17 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   void Hold(BudgetShare share) { share_ = std::move(share); }
 
   // One of these ends the call, and this object with it.
-  void Answer() { End(grpc::Status::OK); }
-  void Fail(const Error& error) { End(StatusOf(error, nullptr, shared_.broker)); }
-  void Fail(const Error& error, const TopicPartition& where) {
-    End(StatusOf(error, &where, shared_.broker));
-  }
+  void Answer() { Conclude(Status(), nullptr); }
+  void Fail(const Error& error) { Conclude(error, nullptr); }
+  void Fail(const Error& error, const TopicPartition& where) { Conclude(error, &where); }
   void AnswerWith(const Status& status) { status.ok() ? Answer() : Fail(status.error()); }
 
  private:
+  void Conclude(const Status& outcome, const TopicPartition* where) {
+    CHECK_MSG(request_ != nullptr, "a handler must call Admit first");
+    admission_->Conclude(*request_, outcome, response_);
+    End(outcome.ok() ? grpc::Status::OK : StatusOf(outcome.error(), where, shared_.broker));
+  }
   void End(const grpc::Status& status) {
     shared_.meter.Answered(method_, -MicrosUntil(began_));
     shared_.meter.Ended(method_, status.error_code());
@@ -50,7 +69,12 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   ServiceContext& shared_;
   const Method method_;
   const TimePoint began_ = Now();
-  const CallScope scope_;
+  // Constant after Admit.
+  CallScope scope_;
+  std::optional<Admission> admission_;
+  const google::protobuf::Message* request_ = nullptr;
+  google::protobuf::Message* response_ = nullptr;
+
   BudgetShare share_;
 };
 

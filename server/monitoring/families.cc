@@ -324,6 +324,9 @@ void AddGrpc(const GrpcStats& api, Families& out) {
   out.push_back(std::move(open));
   Counter(out, "jangada_grpc_forwarded_total", "gRPC calls passed on to the node that leads.")
       .Add(Number(api.forwarded));
+  Counter(out, "jangada_grpc_anonymous_calls_total",
+          "gRPC calls let in without a token or a certificate.")
+      .Add(Number(api.anonymous_calls));
   Counter(out, "jangada_grpc_throttled_total",
           "Produce requests refused because too much was unanswered.")
       .Add(Number(api.throttled));
@@ -352,12 +355,14 @@ void AddGroups(const NodeStats& stats, Families& out) {
       .Add(static_cast<double>(ms) / 1000);
   Family& each = Gauge(out, "jangada_group_lag_records", "Records that the group has not read.");
   for (const GroupLagStats& group : stats.grpc.groups) {
-    if (group.complete) each.Add({{"group", group.group}}, Number(group.records));
+    if (group.complete && stats.names_groups)
+      each.Add({{"group", group.group}}, Number(group.records));
   }
   Family& ages = Gauge(out, "jangada_group_lag_seconds",
                        "Age of the oldest record that the group has not read.");
   for (const GroupLagStats& group : stats.grpc.groups) {
-    if (group.complete) ages.Add({{"group", group.group}}, static_cast<double>(group.ms) / 1000);
+    if (group.complete && stats.names_groups)
+      ages.Add({{"group", group.group}}, static_cast<double>(group.ms) / 1000);
   }
 }
 

@@ -224,6 +224,9 @@ Status Node::Impl::OpenListeners() {
   grpc_options.config = OptionsOf(config);
   grpc_options.reporter = reporter.get();
   grpc_options.tls = grpc_tls.get();
+  grpc_options.security = security.get();
+  grpc_options.authentication = config.security.authentication;
+  grpc_options.allow_anonymous = config.allow_anonymous;
   if (grpc_tls) grpc_options.answer_to_others = "this is the gRPC port of a Jangada node, with TLS";
   grpc_options.answer_to_others +=
       "; Kafka clients go to " + config.kafka.listen.ToString() + ", browsers and probes to " +
@@ -257,7 +260,7 @@ Status Node::Impl::OpenListeners() {
   kafka_listener = std::make_unique<kafka::Listener>(*kafka_dispatcher, listener, std::move(ios));
   TRY(kafka_listener->Listen(config.kafka.listen));
 
-  TRY_ASSIGN(console, console::MakeConsole(config));
+  TRY_ASSIGN(console, console::MakeConsole(config, grpc_tls.get()));
   watch = std::make_unique<NodeMonitor>(NodeMonitor::Context{.config = config,
                                                              .store = *store,
                                                              .writer = *writer,

@@ -24,6 +24,15 @@ std::string Lines(const std::vector<std::string>& sentences) {
   return text;
 }
 
+/// /metrics needs no login, so a closed node does not tell the network which groups there are.
+bool MayNameGroups(const Config& config) {
+  const PortTls http = HttpTls(config);
+  return !(config.security.authentication || config.security.acls) ||
+         IsLoopback(config.http.listen.host) ||
+         (http.mode == TlsMode::kRequired &&
+          http.client_certificates == ClientCertificates::kRequired);
+}
+
 }  // namespace
 
 /// One scrape. On the watch's thread.
@@ -260,6 +269,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.store = context_.store.stats();
   stats.transport = context_.transport.stats();
   stats.grpc = context_.grpc.stats();
+  stats.names_groups = stats.per_partition || MayNameGroups(config);
   stats.kafka = context_.kafka.stats();
   stats.security = context_.security.stats();
   stats.oldest_produce_seconds = static_cast<double>(context_.produce_waits.LongestUs()) / 1e6;

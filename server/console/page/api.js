@@ -19,7 +19,9 @@ export async function call(method, request = {}, timeoutMs = TIMEOUT_MS) {
   }
   if (response.ok) return JSON.parse(text);
   const isJson = response.headers.get("Content-Type") === "application/json";
-  throw new Error(isJson ? JSON.parse(text).message : text);
+  const error = new Error(isJson ? JSON.parse(text).message : text);
+  error.denied = isJson && response.status === 403; // the user lacks a right
+  throw error;
 }
 
 /** The states of all partitions of these topics, from their leaders. */

@@ -1,8 +1,9 @@
 // Starts the console: opens the view that the address names, and keeps it and the health in the header fresh.
 //
-// A view is {content, refresh(), onStatus(), close()}: its elements, an async function that fetches and shows its data,
-// and optionally what to do when status.js has news and when the user leaves.
+// A view is {content, refresh(), onStatus(), onStatusDenied(), close()}: its elements, an async function that fetches
+// and shows its data, and optionally what to do when status.js has news or is refused, and when the user leaves.
 
+import { call } from "./api.js";
 import { badge, show, titleBar } from "./dom.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
@@ -76,6 +77,13 @@ function healthBadge() {
   return badge(problems[0].severity.toLowerCase(), plural(problems.length, "problem"));
 }
 
+async function showUser() {
+  const { principal, authenticated_by } = await call("Auth/WhoAmI");
+  const user = document.getElementById("user");
+  user.hidden = authenticated_by === "none";
+  show(user, principal.replace(/^User:/, ""));
+}
+
 function focusSearch(event) {
   const search = main.querySelector("input[type=search]");
   if (event.key !== "/" || !search || event.target.closest("input, textarea, select, dialog")) return;
@@ -86,7 +94,15 @@ function focusSearch(event) {
 addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
 navigate();
+showUser().catch(() => {}); // the polls report a node that does not answer
 poll(refreshStatus, (failure) => {
+  if (failure?.denied) {
+    // A user who may not describe the cluster can still work with topics and groups.
+    showFailure("status", null);
+    show(document.getElementById("health"));
+    view.onStatusDenied?.(failure.message);
+    return;
+  }
   showFailure("status", failure);
   show(document.getElementById("health"), failure ? badge("critical", "No answer") : healthBadge());
   if (!failure) view.onStatus?.();

@@ -45,6 +45,9 @@ export function overview() {
     async refresh() {
       nodes.update(await fetchNodes());
     },
+    onStatusDenied(message) {
+      show(causes, h("li", {}, message));
+    },
     onStatus() {
       show(subtitle, `as node ${status.answered_by} sees the cluster`);
       show(causes, causeLines());

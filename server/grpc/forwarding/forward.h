@@ -65,7 +65,7 @@ void Forward(std::shared_ptr<Peer> peer, std::type_identity_t<Async>* stub,
   call->request = std::move(request);
   call->done = std::move(done);
   call->context.set_deadline(ToGrpc(scope.deadline));
-  call->context.AddMetadata(kForwardedKey, "1");
+  scope.MarkForwarded(&call->context);
   call->cancellation = scope.cancellation;
   call->cancel_id = scope.cancellation->OnCancel([call] { call->context.TryCancel(); });
   (stub->*method)(&call->context, &call->request, &call->response, [call](grpc::Status status) {

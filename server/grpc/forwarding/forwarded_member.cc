@@ -20,9 +20,9 @@ class ForwardedMember final
   ForwardedMember(std::shared_ptr<Peer> peer, MemberVoice voice)
       : peer_(std::move(peer)), voice_(std::move(voice)) {}
 
-  void Begin() {
+  void Begin(const CallScope& scope) {
     self_ = shared_from_this();
-    context_.AddMetadata(kForwardedKey, "1");
+    scope.MarkForwarded(&context_);
     peer_->groups.async()->Join(&context_, this);
     // Writes begin outside of the reactor's callbacks, until the last of which it must not end.
     AddHold();
@@ -100,9 +100,10 @@ class ForwardedMember final
 
 }  // namespace
 
-std::shared_ptr<MemberEnd> ForwardMember(std::shared_ptr<Peer> peer, MemberVoice voice) {
+std::shared_ptr<MemberEnd> ForwardMember(std::shared_ptr<Peer> peer, const CallScope& scope,
+                                         MemberVoice voice) {
   auto member = std::make_shared<ForwardedMember>(std::move(peer), std::move(voice));
-  member->Begin();
+  member->Begin(scope);
   return member;
 }
 

@@ -4,11 +4,13 @@
 
 #include <memory>
 
+#include "server/grpc/call_scope.h"
 #include "server/grpc/forwarding/peers.h"
 #include "server/grpc/group_member.h"
 
 namespace jangada::server::grpc_api {
 
-std::shared_ptr<MemberEnd> ForwardMember(std::shared_ptr<Peer> peer, MemberVoice voice);
+std::shared_ptr<MemberEnd> ForwardMember(std::shared_ptr<Peer> peer, const CallScope& scope,
+                                         MemberVoice voice);
 
 }  // namespace jangada::server::grpc_api

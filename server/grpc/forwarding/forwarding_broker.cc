@@ -197,7 +197,7 @@ void ForwardingBroker::FindCoordinatorOnce(const std::string& group,
 std::shared_ptr<MemberEnd> ForwardingBroker::JoinAt(NodeId coordinator, const CallScope& scope,
                                                     MemberVoice voice) {
   auto peer = Remote(coordinator, scope);
-  return peer == nullptr ? nullptr : ForwardMember(std::move(peer), std::move(voice));
+  return peer == nullptr ? nullptr : ForwardMember(std::move(peer), scope, std::move(voice));
 }
 
 void ForwardingBroker::ListGroupsAt(NodeId node, const CallScope& scope,

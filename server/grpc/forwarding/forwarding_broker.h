@@ -32,8 +32,8 @@ struct GroupCall {
 
 class ForwardingBroker {
  public:
-  ForwardingBroker(Broker& broker, size_t max_message_bytes)
-      : broker_(broker), peers_(max_message_bytes) {}
+  ForwardingBroker(Broker& broker, size_t max_message_bytes, const GrpcTls* tls = nullptr)
+      : broker_(broker), peers_(max_message_bytes, tls) {}
 
   /// Calls that went to another node so far.
   uint64_t forwarded() const { return forwarded_; }

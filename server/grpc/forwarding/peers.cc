@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/broker/limits.h"
+#include "server/net/grpc_tls.h"
 
 namespace jangada::server::grpc_api {
 
@@ -27,12 +28,14 @@ grpc::ChannelArguments ChannelSettings(size_t max_message_bytes) {
 }
 
 std::shared_ptr<Peer> Peers::At(NodeId node, const std::string& address) {
+  const bool with_tls = DialsWithTls(tls_, node);
   const std::lock_guard lock(mutex_);
   Entry& entry = peers_[node];
-  if (entry.peer == nullptr || entry.address != address) {
+  if (entry.peer == nullptr || entry.address != address || entry.with_tls != with_tls) {
+    entry.with_tls = with_tls;
     entry.address = address;
     entry.peer = std::make_shared<Peer>(grpc::CreateCustomChannel(
-        address, grpc::InsecureChannelCredentials(), ChannelSettings(max_message_bytes_)));
+        address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_)));
   }
   return entry.peer;
 }

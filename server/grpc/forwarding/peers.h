@@ -14,6 +14,10 @@
 #include "jangada/v1/group.grpc.pb.h"
 #include "jangada/v1/log.grpc.pb.h"
 
+namespace jangada::server {
+class GrpcTls;
+}
+
 namespace jangada::server::grpc_api {
 
 struct Peer {
@@ -26,7 +30,9 @@ struct Peer {
 
 class Peers {
  public:
-  explicit Peers(size_t max_message_bytes) : max_message_bytes_(max_message_bytes) {}
+  /// `tls` outlives this; null: plaintext.
+  Peers(size_t max_message_bytes, const GrpcTls* tls)
+      : max_message_bytes_(max_message_bytes), tls_(tls) {}
 
   /// `node` listens at `address`. Its older address, if another, is forgotten once its calls have
   /// ended.
@@ -35,9 +41,11 @@ class Peers {
  private:
   struct Entry {
     std::string address;
+    bool with_tls = false;
     std::shared_ptr<Peer> peer;
   };
   const size_t max_message_bytes_;
+  const GrpcTls* const tls_;
   std::mutex mutex_;
   std::map<NodeId, Entry> peers_;
 };

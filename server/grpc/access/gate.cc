@@ -1,0 +1,227 @@
+#include "server/grpc/access/gate.h"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "base/cut_text.h"
+#include "server/grpc/access/rpc_rules.h"
+#include "server/grpc/call_scope.h"
+#include "server/grpc/status_map.h"
+#include "server/net/grpc_tls.h"
+#include "server/security/security.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+using security::Operation;
+using security::Resource;
+using security::ResourceType;
+
+constexpr size_t kMaxAuditDetailBytes = 1'000;
+/// The age of a stream as far as its token is concerned, whatever the wall clock does meanwhile.
+constexpr int64_t kStreamAgeMs = int64_t{10} * 365 * 24 * 3600 * 1000;
+
+std::optional<std::string_view> Header(const grpc::CallbackServerContext& context,
+                                       const char* key) {
+  const auto found = context.client_metadata().find(key);
+  if (found == context.client_metadata().end()) return std::nullopt;
+  return std::string_view(found->second.data(), found->second.size());
+}
+
+/// Empty for another scheme.
+std::string_view BearerToken(std::string_view header) {
+  constexpr std::string_view kScheme = "Bearer ";
+  const bool is_bearer = header.size() > kScheme.size() &&
+                         strncasecmp(header.data(), kScheme.data(), kScheme.size()) == 0;
+  return is_bearer ? header.substr(kScheme.size()) : std::string_view();
+}
+
+Error Denied(const security::Caller& caller, Operation operation, const std::string& what) {
+  return {ErrorCode::kPermissionDenied,
+          caller.principal + " is not allowed the operation '" + std::string(NameOf(operation)) +
+              "' on " + what + "; an administrator can change that with `jangada acl`"};
+}
+
+}  // namespace
+
+std::string AddressOfPeer(std::string_view peer) {
+  peer.remove_prefix(peer.find(':') + 1);
+  peer = peer.substr(0, peer.rfind(':'));
+  if (peer.starts_with("%5B")) peer = peer.substr(3, peer.find('%', 3) - 3);
+  return security::CanonicalHost(peer);
+}
+
+// ---- who calls ----
+
+bool Gate::enforces_acls() const { return security() != nullptr && security()->enforces_acls(); }
+
+Admission Gate::Admit(const grpc::CallbackServerContext& context,
+                      const google::protobuf::Message& request) {
+  Admission admission(*this);
+  admission.rule_ = RuleOf(request.GetDescriptor());
+  if (admission.rule_ == nullptr) {
+    const Error error{ErrorCode::kPermissionDenied, "This call has no access rule; report that."};
+    admission.refusal_ = StatusOf(error, nullptr, broker_);
+    return admission;
+  }
+  if (security() == nullptr) return admission;
+  admission.refusal_ = Identify(context, &admission);
+  if (!admission.ok()) return admission;
+  if (const Status allowed = admission.Authorize(request); !allowed.ok()) {
+    admission.refusal_ = StatusOf(allowed.error(), nullptr, broker_);
+  }
+  return admission;
+}
+
+grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admission* admission) {
+  const std::optional<PeerCertificate> certificate = CertificateOf(options_.tls, context);
+  const bool from_node = certificate && certificate->is_node;
+  const std::optional<std::string_view> client =
+      from_node ? Header(context, kClientKey) : std::nullopt;
+  admission->forwarded_by_node_ = from_node && Header(context, kForwardedKey);
+  security::Caller& caller = admission->caller_;
+  caller.host = client ? security::CanonicalHost(*client) : AddressOfPeer(context.peer());
+  caller.api = client && !admission->forwarded_by_node_ ? "console" : "grpc";
+  if (admission->rule_->before_login) return grpc::Status::OK;
+
+  // In front of a node without TLS or authentication, the header may be meant for a proxy.
+  const bool checks_tokens = options_.authentication || options_.tls != nullptr;
+  if (const auto header = Header(context, kAuthorizationKey); header && checks_tokens) {
+    admission->token_ = BearerToken(*header);
+    Result<std::string> principal = security()->PrincipalOfToken(caller, admission->token_);
+    if (!principal.ok()) return Unauthenticated(principal.error(), /*retriable=*/true, broker_);
+    caller.principal = *std::move(principal);
+    admission->authenticated_by_ = "password";
+  } else if (certificate && !client) {
+    Result<std::string> principal =
+        from_node ? security::UserPrincipal(certificate->subject)
+                  : security()->PrincipalOfSubject(caller, certificate->subject);
+    if (!principal.ok()) return Unauthenticated(principal.error(), /*retriable=*/false, broker_);
+    caller.principal = *std::move(principal);
+    caller.super_user = from_node;
+    admission->authenticated_by_ = "certificate";
+  } else if (options_.authentication && !options_.allow_anonymous) {
+    security()->NoteFailedLogin(
+        caller, std::string(admission->rule_->method()) + " without a token or a certificate");
+    const Error error{ErrorCode::kPermissionDenied,
+                      "This cluster requires authentication; give a user and a password (--user), "
+                      "or a client certificate (--tls-dir or --tls-cert)."};
+    return Unauthenticated(error, /*retriable=*/false, broker_);
+  } else {
+    anonymous_calls_.fetch_add(1, std::memory_order_relaxed);
+  }
+  return grpc::Status::OK;
+}
+
+grpc::Status Admission::Reauthenticate() const {
+  if (token_.empty()) return grpc::Status::OK;
+  const auto principal = gate_->security()->PrincipalOfToken(caller_, token_, kStreamAgeMs);
+  if (principal.ok()) return grpc::Status::OK;
+  return Unauthenticated(principal.error(), /*retriable=*/true, gate_->broker());
+}
+
+// ---- what it may do ----
+
+Status Admission::Authorize(const Message& request) const {
+  if (!gate_->enforces_acls()) return {};
+  const security::Security& security = *gate_->security();
+  // Until the ACLs are loaded a filtered list would look empty, to all but super users.
+  if (!rule_->filters.empty() &&
+      !security.Allows(caller_, Operation::kDescribe, Resource::Cluster())) {
+    TRY(security.CheckLoaded());
+  }
+  for (const Need& need : rule_->needs) {
+    if (!need.only_with.empty() && need.only_with.ValueIn(request).empty()) continue;
+    TRY(Check(need, request));
+  }
+  return {};
+}
+
+Status Admission::Check(const Need& need, const Message& request) const {
+  security::Security& security = *gate_->security();
+  const auto require = [&](Resource resource) {
+    return security.Authorize(caller_, need.operation, resource, rule_->method());
+  };
+  switch (need.on) {
+    case Need::On::kCluster: return require(Resource::Cluster());
+    case Need::On::kEveryTopic: return CheckEveryTopic(need);
+    case Need::On::kAnyTopic: {
+      if (security.AllowsAny(caller_, need.operation, need.type)) return {};
+      const Status allowed = security.Authorize(caller_, Operation::kIdempotentWrite,
+                                                Resource::Cluster(), rule_->method());
+      if (allowed.ok() || allowed.error().code != ErrorCode::kPermissionDenied) return allowed;
+      return Denied(caller_, need.operation, "any topic");
+    }
+    case Need::On::kNamedOrCluster:
+      if (security.Allows(caller_, need.operation, Resource::Cluster())) return {};
+      break;
+    case Need::On::kNamed: break;
+  }
+  return need.field.ForEach(request, [&](const std::string& name) {
+    return require({need.type, name});
+  });
+}
+
+Status Admission::CheckEveryTopic(const Need& need) const {
+  const auto require = [&](const std::string& name) {
+    return gate_->security()
+        ->Authorize(caller_, need.operation, Resource::Topic(name), rule_->method())
+        .ok();
+  };
+  const ClusterMetadataPtr metadata = gate_->broker().metadata();
+  bool allowed = true;
+  for (const auto& [name, topic] : metadata->topics) allowed = allowed && require(name);
+  for (const auto& [id, topic] : metadata->trash) allowed = allowed && require(topic->name);
+  // Only the audit log names the topic.
+  return allowed ? Status() : Denied(caller_, need.operation, "every topic");
+}
+
+Status Admission::AuthorizeTopic(const std::string& topic) const {
+  if (!gate_->enforces_acls()) return {};
+  for (const Need& need : rule_->needs) {
+    CHECK(need.on == Need::On::kNamed && need.type == ResourceType::kTopic);
+    TRY(gate_->security()->Authorize(caller_, need.operation, Resource::Topic(topic),
+                                     rule_->method()));
+  }
+  return {};
+}
+
+// ---- what it may see, and what it did ----
+
+void Admission::Hide(const google::protobuf::Descriptor* request, Message* response) const {
+  using enum Filter::How;
+  if (!gate_->enforces_acls() || caller_.super_user) return;
+  const security::Security& security = *gate_->security();
+  for (const Filter& filter : RuleOf(request)->filters) {
+    const Operation operation =
+        filter.how == kClearConfigs ? Operation::kDescribeConfigs : Operation::kDescribe;
+    if (filter.how == kDropUnlessCluster &&
+        security.Allows(caller_, operation, Resource::Cluster())) {
+      continue;
+    }
+    filter.field.Retain(response, [&](const std::string& name, Message* element) {
+      if (security.Allows(caller_, operation, {filter.type, name})) return true;
+      const google::protobuf::Descriptor& type = *element->GetDescriptor();
+      if (filter.how == kMaskTopic) {
+        element->GetReflection()->SetString(element, type.FindFieldByName("topic"), "TOPIC");
+      } else if (filter.how == kClearConfigs) {
+        element->GetReflection()->ClearField(element, type.FindFieldByName("configs"));
+      }
+      return filter.how == kMaskTopic || filter.how == kClearConfigs;
+    });
+  }
+}
+
+void Admission::Conclude(const Message& request, const Status& outcome, Message* response) const {
+  if (gate_->security() == nullptr) return;
+  if (outcome.ok() && !rule_->filters.empty()) Hide(request.GetDescriptor(), response);
+  if (rule_->audit.resource_type.empty() || forwarded_by_node_) return;
+  const std::string resource = rule_->audit.field.ValueIn(request);
+  const std::string detail = CutText(request.ShortDebugString(), kMaxAuditDetailBytes);
+  gate_->security()->Audit(caller_, {rule_->method(), rule_->audit.resource_type, resource, detail},
+                           outcome);
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,102 @@
+// Gate: every call passes it before its handler does anything. It finds out who calls, and applies
+// the call's row of rpc_rules.h. The caller is the first of these:
+//
+// 1. the user of the call's token;
+// 2. anonymous, if the call carries `jangada-client`: a node says so when it calls for the console
+//    or for an anonymous client, who must not gain the node's rights;
+// 3. the name of the client certificate; a node is a super user;
+// 4. anonymous.
+//
+// Any thread; nothing blocks.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <atomic>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "server/grpc/grpc_server.h"
+#include "server/security/caller.h"
+
+namespace google::protobuf {
+class Descriptor;
+class Message;
+}  // namespace google::protobuf
+
+namespace jangada::server::grpc_api {
+
+class Gate;
+struct Need;
+struct RpcRule;
+
+/// The gate's decision on one call. Immutable. All but the first two methods REQUIRE: ok().
+class Admission {
+ public:
+  using Message = google::protobuf::Message;
+
+  bool ok() const { return refusal_.ok(); }
+  const grpc::Status& refusal() const { return refusal_; }
+
+  const security::Caller& caller() const { return caller_; }
+  /// "password", "certificate" or "none".
+  std::string_view authenticated_by() const { return authenticated_by_; }
+  bool anonymous() const { return authenticated_by_ == "none"; }
+
+  // A stream asks again for each message. It outlives the expiry of its token, but not the
+  // deletion of its user or a new password.
+  grpc::Status Reauthenticate() const;
+  Status Authorize(const Message& request) const;
+  /// As Authorize, for one of the topics that the first request named.
+  Status AuthorizeTopic(const std::string& topic) const;
+
+  /// Removes what the caller may not see from a response of the RPC that takes `request`.
+  void Hide(const google::protobuf::Descriptor* request, Message* response) const;
+  /// Before a unary call is answered: filters its response, and audits a change.
+  void Conclude(const Message& request, const Status& outcome, Message* response) const;
+
+ private:
+  friend class Gate;
+  explicit Admission(const Gate& gate) : gate_(&gate) {}
+
+  Status Check(const Need& need, const Message& request) const;
+  Status CheckEveryTopic(const Need& need) const;
+
+  const Gate* gate_;
+  const RpcRule* rule_ = nullptr;
+  grpc::Status refusal_;
+  security::Caller caller_;
+  std::string_view authenticated_by_ = "none";
+  std::string token_;
+  bool forwarded_by_node_ = false;  // which audits the call
+};
+
+class Gate {
+ public:
+  /// Both outlive the gate.
+  Gate(const Broker& broker, const GrpcServerOptions& options)
+      : broker_(broker), options_(options) {}
+
+  /// For a stream of requests `request` is an empty one.
+  Admission Admit(const grpc::CallbackServerContext& context,
+                  const google::protobuf::Message& request);
+
+  const Broker& broker() const { return broker_; }
+  /// Null: every call is allowed.
+  security::Security* security() const { return options_.security; }
+  bool enforces_acls() const;
+  uint64_t anonymous_calls() const { return anonymous_calls_; }
+
+ private:
+  grpc::Status Identify(const grpc::CallbackServerContext& context, Admission* admission);
+
+  const Broker& broker_;
+  const GrpcServerOptions& options_;
+  std::atomic<uint64_t> anonymous_calls_ = 0;
+};
+
+/// "::1" of gRPC's "ipv6:%5B::1%5D:4711", as ACLs spell a host.
+std::string AddressOfPeer(std::string_view peer);
+
+}  // namespace jangada::server::grpc_api
