@@ -52,6 +52,10 @@ class PythonPackageTest(unittest.TestCase):
         run(TOOLS / "bin" / "python", HERE / "python_client_cases.py",
             env=dict(os.environ, PYTHONPATH=str(self.folder)))
 
+    def test_the_client_works_at_a_closed_node(self) -> None:
+        run(TOOLS / "bin" / "python", HERE / "python_security_cases.py", timeout=200,
+            env=dict(os.environ, PYTHONPATH=str(self.folder)))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -8,9 +8,11 @@ from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "tools"))
+from closed_cluster import ADMIN, ClosedCluster  # noqa: E402
 from local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, wait_until  # noqa: E402
 
-__all__ = ["BIN", "HERE", "PORTS", "ROOT", "Cluster", "free_offset", "run", "wait_until", "write_fetching_project"]
+__all__ = ["ADMIN", "BIN", "HERE", "PORTS", "ROOT", "ClosedCluster", "Cluster", "free_offset", "run", "wait_until",
+           "write_fetching_project"]
 
 
 def run(*words: object, timeout: float = 500, **options: Any) -> str:

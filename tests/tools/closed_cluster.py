@@ -104,6 +104,12 @@ class ClosedCluster(Cluster):
         subprocess.run([BIN / "jangada", "cert", command, self.certificates, *words], stdout=subprocess.DEVNULL,
                        timeout=60, check=True)
 
+    def expire(self, tls_dir: pathlib.Path) -> None:
+        """Replaces the certificate in a folder by one that ended yesterday."""
+        subprocess.run(["openssl", "x509", "-in", tls_dir / "tls.crt", "-out", tls_dir / "expired.crt", "-days", "-1",
+                        "-CA", self.ca_file, "-CAkey", self.certificates / "ca.key"], timeout=60, check=True)
+        (tls_dir / "expired.crt").replace(tls_dir / "tls.crt")
+
     def certified(self, name: str) -> Identity:
         """A new client with a certificate."""
         self.cert("create", "--client", name)

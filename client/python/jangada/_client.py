@@ -10,7 +10,8 @@ from ._errors import JangadaError, from_detail
 from ._nodes import Nodes
 from ._producer import Producer
 from ._records import Data, Headers, Message, Position, Record
-from .v1 import admin_pb2, group_pb2
+from ._security import File, choose
+from .v1 import admin_pb2, auth_pb2, group_pb2
 
 
 class Client:
@@ -19,9 +20,15 @@ class Client:
     `bootstrap` names the gRPC addresses of nodes, as a list or as "host:port,host:port"; by default those of
     $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client uses these nodes only, so name several. Calls block. They retry at
     the next node for `timeout` seconds, then raise JangadaError.
+
+    The other arguments are the command line's options for TLS and the user, and default to the same variables, such as
+    $JANGADA_TLS_CA. Any of them turns TLS on, unless `tls` is False. Files are read once, here.
     """
 
-    def __init__(self, bootstrap: str | Sequence[str] | None = None, *, timeout: float = 30.0) -> None:
+    def __init__(self, bootstrap: str | Sequence[str] | None = None, *, timeout: float = 30.0, tls: bool | None = None,
+                 tls_dir: File = None, tls_ca: File = None, tls_cert: File = None, tls_key: File = None,
+                 tls_server_name: str | None = None, user: str | None = None, password: str | None = None,
+                 password_file: File = None) -> None:
         if bootstrap is None:
             bootstrap = os.environ.get("JANGADA_BOOTSTRAP") or "127.0.0.1:7092"
         addresses = [one.strip() for one in (bootstrap.split(",") if isinstance(bootstrap, str) else bootstrap)]
@@ -29,7 +36,9 @@ class Client:
             raise ValueError(f"bootstrap is host:port of one or more nodes, such as 127.0.0.1:7092, not {bootstrap!r}")
         if not timeout > 0:
             raise ValueError(f"timeout is a number of seconds above 0, not {timeout!r}")
-        self._nodes = Nodes(addresses, timeout)
+        security = choose(tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, server_name=tls_server_name,
+                          user=user, password=password, password_file=password_file)
+        self._nodes = Nodes(addresses, timeout, security)
         self._producer = Producer(self._nodes)
 
     def close(self) -> None:
@@ -40,6 +49,11 @@ class Client:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def whoami(self) -> str:
+        """The principal that ACLs see: "User:alice"."""
+        request = auth_pb2.WhoAmIRequest()
+        return self._nodes.call(lambda node, seconds: node.auth.WhoAmI(request, timeout=seconds)).principal
 
     def create_topic(self, name: str, *, partitions: int = 1, replicas: int | None = None,
                      configs: Mapping[str, str] | None = None, exist_ok: bool = False) -> None:

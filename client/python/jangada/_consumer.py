@@ -7,7 +7,7 @@ from typing import Literal
 
 import grpc
 
-from ._errors import JangadaError, from_detail, from_rpc
+from ._errors import JangadaError, from_detail
 from ._nodes import Node, Nodes
 from ._records import Record
 from .v1 import common_pb2, log_pb2
@@ -77,7 +77,7 @@ class Consumer:
             try:
                 yield from self._stream(node)
             except grpc.RpcError as failure:
-                error = from_rpc(failure, node.address)
+                error = node.error_of(failure)
                 is_stuck = not self._follow and time.monotonic() - self._last_progress > self._nodes.timeout
                 if not error.retriable or is_stuck:
                     raise error from None

@@ -7,7 +7,10 @@ from typing import TypeVar
 import grpc
 
 from ._errors import JangadaError, from_rpc
-from .v1 import admin_pb2, admin_pb2_grpc, group_pb2_grpc, log_pb2_grpc
+from ._login import Login
+from ._security import Security
+from ._tls import diagnose
+from .v1 import admin_pb2, admin_pb2_grpc, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc
 
 ATTEMPT_SECONDS = 10.0  # a node that hangs is passed over after this long, or after a third of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
@@ -22,19 +25,33 @@ T = TypeVar("T")
 
 
 class Node:
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, security: Security) -> None:
         self.address = address
-        self.channel = grpc.insecure_channel(address, _CHANNEL_OPTIONS)
-        self.log = log_pb2_grpc.LogStub(self.channel)
-        self.admin = admin_pb2_grpc.AdminStub(self.channel)
-        self.groups = group_pb2_grpc.ConsumerGroupStub(self.channel)
+        if tls := security.tls:
+            override = [("grpc.ssl_target_name_override", tls.server_name)] if tls.server_name else []
+            self.channel = grpc.secure_channel(address, tls.credentials, [*_CHANNEL_OPTIONS, *override])
+        else:
+            self.channel = grpc.insecure_channel(address, _CHANNEL_OPTIONS)
+        self.login = Login(address, self.channel, security.user, security.password) if security.user else None
+        channel = grpc.intercept_channel(self.channel, self.login) if self.login else self.channel
+        self.log = log_pb2_grpc.LogStub(channel)
+        self.admin = admin_pb2_grpc.AdminStub(channel)
+        self.auth = auth_pb2_grpc.AuthStub(channel)
+        self.groups = group_pb2_grpc.ConsumerGroupStub(channel)
+
+    def error_of(self, failure: grpc.RpcError) -> JangadaError:
+        if self.login and failure.code() == grpc.StatusCode.UNAUTHENTICATED:
+            self.login.forget()
+        return from_rpc(failure, self.address)
 
 
 class Nodes:
     """Safe to share between threads."""
 
-    def __init__(self, addresses: Sequence[str], timeout: float) -> None:
-        self._all = [Node(address) for address in addresses]
+    def __init__(self, addresses: Sequence[str], timeout: float, security: Security) -> None:
+        self._tls = security.tls
+        self._reached_a_node = False
+        self._all = [Node(address, security) for address in addresses]
         self.current = self._all[0]
         self.timeout = timeout
         self.attempt_seconds = min(ATTEMPT_SECONDS, timeout / 3)
@@ -51,14 +68,26 @@ class Nodes:
         """Repeats attempt(node, seconds) until it succeeds, is refused for good, or the timeout is over."""
         deadline = time.monotonic() + self.timeout
         maybe_done = False
+        faults: dict[Node, str | None] = {}  # of TLS, by the nodes to which no connection was made
         while True:
             node = self.current
             try:
-                return attempt(node, min(self.attempt_seconds, deadline - time.monotonic()))
+                if node.login:
+                    node.login.refresh(min(self.attempt_seconds, deadline - time.monotonic()))
+                answer = attempt(node, min(self.attempt_seconds, deadline - time.monotonic()))
+                self._reached_a_node = True
+                return answer
             except grpc.RpcError as failure:
-                error = from_rpc(failure, node.address)
+                error = node.error_of(failure)
             except JangadaError as failure:
                 error = failure
+            if error.code == "UNAVAILABLE" and "(failed to connect" in str(error):
+                if node not in faults:
+                    faults[node] = diagnose(node.address, self._tls)
+                if fault := faults[node]:
+                    # One node's bad certificate must not stop a client.
+                    may_pass = self._reached_a_node or len(faults) < len(self._all)
+                    error = JangadaError(fault, "PERMISSION_DENIED", retriable=may_pass)
             error.maybe_done = maybe_done = maybe_done or error.maybe_done
             if not error.retriable or time.monotonic() + 2 * PAUSE_SECONDS >= deadline:
                 raise error

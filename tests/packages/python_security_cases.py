@@ -1,0 +1,78 @@
+"""The installed Python client at a closed node. python_package_test.py runs this file."""
+
+import os
+import time
+import unittest
+import unittest.mock
+from typing import Any
+
+from jangada import Client, JangadaError
+
+from support import ADMIN, ClosedCluster, Cluster
+
+SMALL = ["groups.partitions=1", "shards=1"]
+
+
+class SecurityTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(
+            ClosedCluster(nodes=1, settings=[*SMALL, "security.token_lifetime_ms=1000"]))
+        cls.alice = cls.cluster.user("alice")
+        cls.cluster.allow(cls.alice, "--topic", "hers", "--operation", "all")
+        cls.login = {"tls_ca": cls.cluster.ca_file, "user": "alice", "password_file": cls.alice.password_file}
+
+    def client(self, bootstrap: str = "", **options: Any) -> Client:
+        """A refusal that is retried outlasts the test."""
+        return self.enterContext(Client(bootstrap or self.cluster.addresses(), timeout=3600, **options))
+
+    def refused(self, sentence: str, **options: Any) -> None:
+        with self.assertRaisesRegex(JangadaError, sentence) as caught:
+            self.client(**options).create_topic("his")
+        error = caught.exception
+        self.assertEqual((error.code, error.retriable, error.maybe_done), ("PERMISSION_DENIED", False, False))
+
+    def test_tokens_are_renewed_when_they_expire_or_become_void(self) -> None:
+        client = self.client(**self.login)
+        client.create_topic("hers")
+        client.produce("hers", "first")
+        records = client.consume("hers", follow=True)
+        self.assertEqual(next(records).value, b"first")
+        time.sleep(1.1)  # a token's lifetime
+        client.produce("hers", "second")
+        self.cluster.run("user", "set-password", "alice", "--new-password-file", str(self.alice.password_file))
+        client.produce("hers", "third")
+        self.assertEqual([next(records).value, next(records).value], [b"second", b"third"])
+
+    def test_arguments_come_before_variables(self) -> None:
+        with unittest.mock.patch.dict(os.environ, JANGADA_TLS_DIR=str(self.cluster.admin.tls_dir)):
+            self.assertEqual(self.client().whoami(), ADMIN)
+            self.assertEqual(self.client(user="alice", password=self.alice.password_file.read_text()).whoami(),
+                             "User:alice")
+
+    def test_each_refusal_says_what_to_do(self) -> None:
+        ca = self.cluster.ca_file
+        other = ClosedCluster(self.cluster.folder / "other", nodes=1)  # only its certificates are used
+        self.refused("requires TLS")
+        self.refused("unknown authority", **{**self.login, "tls_ca": other.ca_file})
+        self.refused("not valid for 'elsewhere'", tls_ca=ca, tls_server_name="elsewhere")
+        self.refused("an authority that it trusts", tls_ca=ca, tls_dir=other.admin.tls_dir)
+        self.refused("requires authentication", tls_ca=ca)
+        self.refused("password", tls_ca=ca, user="alice", password="wrong")
+        self.refused("'create' on topic 'his'", **self.login)
+        other.expire(other.admin.tls_dir)
+        self.refused("tls.crt has expired", tls_dir=other.admin.tls_dir)
+        with Cluster(nodes=1, settings=SMALL) as plain:
+            self.refused("does not speak TLS", bootstrap=plain.addresses(), **self.login)
+            both = f"{plain.addresses()},{self.cluster.addresses()}"
+            self.assertEqual(self.client(both, **self.login).whoami(), "User:alice")
+
+    def test_unusable_arguments_are_refused_at_once(self) -> None:
+        key = self.cluster.admin.tls_dir / "tls.key"
+        for options in ({"user": "alice"}, {"password": "x"}, {"tls_ca": key}, {"tls_key": key}, {"tls_dir": "missing"},
+                        {"tls_cert": self.cluster.ca_file, "tls_key": key}, {"user": "a", "password_file": "missing"}):
+            self.assertRaises(ValueError, self.client, **options)
+
+
+if __name__ == "__main__":
+    unittest.main()
