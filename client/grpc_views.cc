@@ -69,7 +69,8 @@ TopicView ToView(const v1::Topic& topic) {
                  .id = topic.topic_id(),
                  .replication_factor = topic.replication_factor(),
                  .partitions = {},
-                 .configs = {topic.configs().begin(), topic.configs().end()}};
+                 .configs = {topic.configs().begin(), topic.configs().end()},
+                 .configs_hidden = topic.configs_hidden()};
   for (const v1::TopicPartitionInfo& partition : topic.partitions()) {
     view.partitions.push_back(
         {.replicas = {partition.replicas().begin(), partition.replicas().end()},

@@ -125,6 +125,7 @@ std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& pa
                    {"id", topic.id},
                    {"replicas", topic.replication_factor},
                    {"configs", ConfigsOf(topic.configs)},
+                   {"configs_hidden", topic.configs_hidden},
                    {"partitions", PartitionsOf(partitions)}});
 }
 

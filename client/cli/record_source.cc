@@ -64,7 +64,7 @@ Result<PlacedRecord> RecordSource::FromJson(const std::string& line) {
 }
 
 std::string RecordSource::TimestampWarning() const {
-  if (!oldest_ms_) return "";
+  if (!oldest_ms_ || topic_.configs_hidden) return "";
   if (SettingOf(topic_, "message.timestamp.type") == "LogAppendTime") {
     return "topic '" + options_.topic +
            "' has replaced the records' timestamps; only a topic with "

@@ -178,6 +178,7 @@ Status DescribeTopic(const Context& context, const std::string& name) {
   std::string out = "topic       " + topic.name + "\nid          " + topic.id + "\npartitions  " +
                     std::to_string(topic.partitions.size()) + "\nreplicas    " +
                     std::to_string(topic.replication_factor) + "\n";
+  if (topic.configs_hidden) out += "config      hidden: needs the right describe-configs\n";
   for (const auto& [key, value] : topic.configs) out += "config      " + key + "=" + value + "\n";
   return context.output.Print(out + "\n" + PartitionTable(reports, false, context.output.color));
 }
@@ -194,7 +195,7 @@ Command DescribeRow() {
           .examples = {{"Show each partition's leader and in-sync replicas",
                         "jangada topic describe events"}},
           .json = R"({"topic": "string", "id": "string", "replicas": "integer",
- "configs": {"*": "string"},
+ "configs": {"*": "string"}, "configs_hidden": "boolean",
  "partitions": [)" +
                   std::string(kPartitionShape) + "]}",
           .also = {"info", "get", "desc"},

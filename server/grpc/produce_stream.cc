@@ -109,6 +109,7 @@ void ProduceStreamCall::OnReadDone(bool ok) {
     }
     return FinishIfOver();
   }
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Refuse(known);
   Ticket ticket;
   ticket.number = read_.number();
   ticket.bytes = read_.ByteSizeLong();
@@ -120,10 +121,6 @@ void ProduceStreamCall::OnReadDone(bool ok) {
     bytes_ += ticket.bytes;
   }
   ticket.where = {read_.produce().topic(), read_.produce().partition()};
-  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) {
-    Refuse(known);
-    return Answer(std::move(ticket), ErrorFrom(known, /*reached_wire=*/true));
-  }
   Status checked = admission_.Authorize(read_);
   if (checked.ok()) checked = CheckProduce(read_.produce());
   if (checked.ok()) {
@@ -279,7 +276,7 @@ void ProduceStreamCall::Stop() {
   FinishIfOver();
 }
 
-/// The requests that were read are still answered; the status says that all others were not done.
+/// Earlier requests are still answered; the status says that all others were not done.
 void ProduceStreamCall::Refuse(const grpc::Status& status) {
   {
     const std::lock_guard lock(mutex_);

@@ -1,5 +1,6 @@
 # tests of client
 jangada_test(partition_queue_test SOURCES partition_queue_test.cc LIBS jangada_client)
+jangada_test(token_cache_test SOURCES token_cache_test.cc LIBS jangada_client)
 
 # Against real gRPC services at the nodes of a cluster in memory.
 jangada_test(client_test

@@ -23,7 +23,8 @@ const COMMON = [
   },
 ];
 
-function valueCell({ key, value, byDefault }) {
+function valueCell({ key, value, byDefault, hidden }) {
+  if (hidden) return muted("hidden: needs the right describe-configs");
   const inForce = value ?? byDefault;
   const format = key.endsWith(".ms") ? duration : key.endsWith(".bytes") && size;
   const notes = [format && inForce > 0 && format(inForce), value === undefined && "default"].filter(Boolean);
@@ -80,8 +81,9 @@ export function settingsTab(name) {
     content: [table.element, actions],
     update(topic) {
       const keys = new Set([...COMMON.map(({ key }) => key), ...Object.keys(topic.configs).sort()]);
+      const hidden = topic.configs_hidden;
       table.update(
-        [...keys].map((key) => ({ key, value: topic.configs[key], ...COMMON.find((one) => one.key === key) })),
+        [...keys].map((key) => ({ key, value: topic.configs[key], hidden, ...COMMON.find((one) => one.key === key) })),
       );
       show(
         actions,

@@ -208,6 +208,7 @@ void Admission::Hide(const google::protobuf::Descriptor* request, Message* respo
         element->GetReflection()->SetString(element, type.FindFieldByName("topic"), "TOPIC");
       } else if (filter.how == kClearConfigs) {
         element->GetReflection()->ClearField(element, type.FindFieldByName("configs"));
+        element->GetReflection()->SetBool(element, type.FindFieldByName("configs_hidden"), true);
       }
       return filter.how == kMaskTopic || filter.how == kClearConfigs;
     });

@@ -10,3 +10,6 @@ add_test(NAME cli_manual_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual
 set_tests_properties(cli_manual_test PROPERTIES TIMEOUT 60)
 jangada_test(balance_plan_test SOURCES balance_plan_test.cc LIBS jangada_cli)
 jangada_test(recover_plan_test SOURCES recover_plan_test.cc LIBS jangada_cli jangada_proto)
+add_test(NAME cli_credentials_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/credentials_test.py)
+set_tests_properties(cli_credentials_test PROPERTIES TIMEOUT 400 LABELS integration
+  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

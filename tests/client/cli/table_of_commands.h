@@ -14,7 +14,7 @@ inline Command WholeTable() {
           .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
                        ClusterCommands(), PartitionCommands(), GroupCommands(), NodeCommands(),
                        ConfigCommands(), LogLevelRow(), WaitRow(), RecoverRow(), BenchCommands(),
-                       ProfileCommands()}};
+                       ProfileCommands(), WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.

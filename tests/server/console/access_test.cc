@@ -23,6 +23,20 @@ int StatusOf(Access& access, const HttpRequest& request, int64_t now_us = 0) {
   return access.Refusal(request, now_us).value_or(HttpAnswer()).status;
 }
 
+TEST(AccessTest, PasswordsOfUsersAreAskedForOnlyOverTlsOrLoopback) {
+  Access plain(Access::ClusterUsers{.tls_required = false});
+  Access secured(Access::ClusterUsers{.tls_required = true});
+  HttpRequest request = Post({});
+  EXPECT_EQ(StatusOf(plain, request), 401);
+  request.loopback_listener = false;
+  EXPECT_EQ(StatusOf(plain, request), 404);
+  EXPECT_EQ(StatusOf(secured, request), 401);
+  request = Post(kRight);
+  EXPECT_EQ(StatusOf(secured, request), 200);
+  request.headers["origin"] = "https://site.test";
+  EXPECT_EQ(StatusOf(secured, request), 403);
+}
+
 TEST(AccessTest, WithoutAPasswordOnlyLoopbackNamesAreServed) {
   Access access("");
   for (const char* host :

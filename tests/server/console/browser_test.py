@@ -15,6 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
 from browser import Browser, Keys
 from console_client import Client, encoded
 
+from closed_cluster import ClosedCluster
 from local_cluster import Cluster, wait_until
 
 MARKUP = "<img src=x onerror=alert(1)><b>?#/%"
@@ -262,6 +263,20 @@ class ConsoleTest(unittest.TestCase):
         self.cluster.kill(3)
         page.expect("#failure", f"The node at {third} does not answer")
         page.expect_all("#health", ["No answer"])
+
+    def test_a_user_of_a_closed_cluster_works_without_rights_on_the_cluster(self) -> None:
+        page = self.page
+        with ClosedCluster(nodes=1, settings=["shards=1", "tls.http_mode=off"]) as closed:
+            alice = closed.user("alice")
+            closed.allow(alice, "--topic", "hers", "--operation", "read")
+            closed.run("topic", "create", "hers")
+            page.driver.get(f"http://alice:{alice.password_file.read_text()}@{closed.address(1, 'http')}/")
+            page.expect_all("#user", ["alice"])
+            page.expect(".causes", "'describe' on the cluster")
+            for link in ("Topics", "hers", "Settings"):
+                page.press(link)
+            page.expect("tr", "needs the right describe-configs")
+            page.expect_all("#failure", [""])
 
     def test_rates_leave_out_counters_that_are_new_or_reset(self) -> None:
         self.open("", "Overview")

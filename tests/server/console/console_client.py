@@ -3,6 +3,7 @@
 import base64
 import http.client
 import json
+import ssl
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -18,15 +19,17 @@ def encoded(data: str | bytes) -> str:
 
 
 class Client:
-    def __init__(self, port: int, password: str = "") -> None:
+    def __init__(self, port: int, password: str = "", user: str = "admin", tls: ssl.SSLContext | None = None) -> None:
+        self.tls = tls
         self.port = port
         self.headers = {"Content-Type": "application/json"}
         if password:
-            self.headers["Authorization"] = "Basic " + encoded(f"admin:{password}")
+            self.headers["Authorization"] = "Basic " + encoded(f"{user}:{password}")
 
     def send(self, path: str, body: str | bytes | None = None, headers: Mapping[str, str] | None = None) -> Answer:
         """POST with a body, GET without."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+        connection = (http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=self.tls) if self.tls
+                      else http.client.HTTPConnection("127.0.0.1", self.port, timeout=60))
         try:
             connection.request("GET" if body is None else "POST", path, body, {**self.headers, **(headers or {})})
             response = connection.getresponse()

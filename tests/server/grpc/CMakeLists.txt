@@ -6,3 +6,8 @@ jangada_test(grpc_api_test
     recovery_service_test.cc forwarding_broker_test.cc standard_services_test.cc status_map_test.cc
   LIBS jangada_consumer_protocol jangada_grpc jangada_memory_cluster jangada_log_level jangada_proto jangada_log
   TIMEOUT 240 PRECOMPILED jangada_grpc_test_headers)
+
+# Debian's own Python, which sees Debian's gRPC.
+add_test(NAME grpc_access_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/access_test.py)
+set_tests_properties(grpc_access_test PROPERTIES TIMEOUT 400 LABELS integration
+  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

@@ -1,0 +1,293 @@
+"""Who may do what through the gRPC API and the console of real nodes. Every RPC in the .proto files is called."""
+
+import contextlib
+import dataclasses
+import json
+import pathlib
+import sys
+import unittest
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "console"))
+
+from console_client import Client as Console
+from raw_client import METHODS, RawClient
+
+from closed_cluster import ADMIN, ClosedCluster, Identity
+from local_cluster import wait_until
+
+SMALL = ["groups.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0"]
+RECORDS = [{"value": "aGk="}]
+DENIED = "PERMISSION_DENIED"
+# The rights that each RPC needs, all of them, and a request that changes nothing. Topics t and u do not exist.
+T, NAME, G = {"topic": "t"}, {"name": "t"}, {"group": "g"}
+NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
+    "Auth/WhoAmI": ("", {}),
+    "Log/InitProducer": ("write:t", {}),
+    "Log/Produce": ("write:t", T),
+    "Log/Consume": ("read:t read:u", {"partitions": [T, {"topic": "u"}]}),
+    "Log/Fetch": ("read:t", T),
+    "Log/ListOffsets": ("describe:t", {"queries": [T]}),
+    "Admin/CreateTopic": ("create:t", {**NAME, "validate_only": True}),
+    "Admin/DeleteTopic": ("delete:t", NAME),
+    "Admin/ListTopics": ("", {}),
+    "Admin/DescribeTopics": ("describe:t describe:u", {"names": ["t", "u"]}),
+    "Admin/AlterTopicConfigs": ("alter_configs:t", T),
+    "Admin/CreatePartitions": ("alter:t", T),
+    "Admin/DescribeCluster": ("", {}),
+    "Admin/DescribePartitions": ("describe:t describe:u", {"partitions": [T], "topics": ["u"]}),
+    "Admin/TransferLeadership": ("alter describe:t", T),
+    "Admin/MovePartition": ("alter describe:t", T),
+    "Admin/DeleteRecords": ("delete:t", T),
+    "Admin/AddNode": ("alter", {}),
+    "Admin/RemoveNode": ("alter describe:*", {}),
+    "Admin/FinalizeUpgrade": ("alter", {}),
+    "Admin/GetLogLevel": ("describe_configs", {}),
+    "Admin/SetLogLevel": ("alter_configs", {}),
+    "Admin/DescribeConfig": ("describe_configs", {}),
+    "ConsumerGroup/Join": ("read:@g describe:t", {"subscribe": {**G, "topics": ["t"], "session_timeout_ms": -1}}),
+    "ConsumerGroup/FindCoordinator": ("describe:@g", G),
+    "ConsumerGroup/ListGroups": ("", {}),
+    "ConsumerGroup/DescribeGroup": ("describe:@g", G),
+    "ConsumerGroup/DeleteGroup": ("delete:@g", G),
+    "ConsumerGroup/CommitOffsets": ("read:@g read:t", {**G, "offsets": [T]}),
+    "ConsumerGroup/FetchOffsets": ("describe:@g describe:t", {**G, "partitions": [T]}),
+    "ClusterConfig/ListClusterConfig": ("describe_configs", {}),
+    "ClusterConfig/AlterClusterConfig": ("alter_configs", {}),
+    "Trash/ListTrash": ("", {}),
+    "Trash/UndeleteTopic": ("delete:t create:t read:t create:u", {**NAME, "new_name": "u"}),
+    "Trash/PurgeTopic": ("delete:t", NAME),
+    "Trash/EraseTopic": ("delete:t", NAME),
+    "ClusterStatus/GetStatus": ("describe", {}),
+    "ClusterStatus/GetNodeReport": ("describe", {}),
+    "Maintenance/SetDrained": ("alter describe:*", {}),
+    "Maintenance/CheckStop": ("describe describe:*", {}),
+    "Maintenance/DescribeReplicas": ("describe", {}),
+    "Maintenance/LimitCopyRate": ("alter describe:t", T),
+    "Recovery/Survey": ("cluster_action describe:*", {}),
+    "Recovery/ContinueAlone": ("cluster_action describe:*", {"begin_at": -1}),
+    "Recovery/PlaceReplicas": ("cluster_action describe:*", {}),
+    "Security/ListUsers": ("describe", {}),
+    "Security/CreateUser": ("alter", {}),
+    "Security/SetPassword": ("alter", {}),
+    "Security/DeleteUser": ("alter", {}),
+    "Security/ListAcls": ("describe", {}),
+    "Security/CreateAcls": ("alter", {}),
+    "Security/DeleteAcls": ("alter", {}),
+}
+
+
+def acl(who: Identity, right: str, permission: str, host: str) -> dict[str, str]:
+    """`right` is OPERATION on the cluster, OPERATION:TOPIC or OPERATION:@GROUP."""
+    operation, _, name = right.partition(":")
+    return {"resource_type": "GROUP" if name.startswith("@") else "TOPIC" if name else "CLUSTER",
+            "resource_name": name.lstrip("@") or "kafka-cluster", "pattern_type": "LITERAL", "host": host,
+            "principal": who.principal, "operation": operation.upper(), "permission": permission}
+
+
+class AccessCase(unittest.TestCase):
+    cluster: ClosedCluster
+    admin: RawClient
+
+    @classmethod
+    def connect(cls, who: Identity, node: int = 1) -> RawClient:
+        return cls.enterClassContext(contextlib.closing(RawClient(cls.cluster.address(node), who)))
+
+    def grant(self, who: Identity, rights: str, denied: str = "", host: str = "*") -> None:
+        """In place of the rights that it had."""
+        self.admin.call("Security/DeleteAcls", filters=[{"principal": who.principal}])
+        acls = [acl(who, right, "ALLOW", host) for right in rights.split()]
+        acls += [acl(who, right, "DENY", host) for right in denied.split()]
+        if acls:
+            self.admin.call("Security/CreateAcls", acls=acls)
+
+    def user(self, name: str, rights: str) -> tuple[Identity, RawClient]:
+        who = self.cluster.user(name)
+        self.grant(who, rights)
+        return who, self.connect(who)
+
+    def audited(self, file: str, *values: str) -> None:
+        def found() -> bool:
+            path = self.cluster.members[1].data / file
+            lines = path.read_text().split("\n")[:-1] if path.exists() else []
+            return any(set(values) <= set(json.loads(line).values()) for line in lines)
+        wait_until(found, 30, f"{values} in {file}")
+
+
+class OneNodeTest(AccessCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(ClosedCluster(nodes=1, settings=SMALL))
+        cls.admin = cls.connect(cls.cluster.admin)
+        for name in ("a-secret", "open", "z-secret", "old-secret", "old"):
+            cls.admin.call("Admin/CreateTopic", name=name, configs={"retention.ms": "-1"})
+        for name in ("old-secret", "old"):
+            cls.admin.call("Admin/DeleteTopic", name=name)
+        for group in ("ours", "hidden"):
+            cls.admin.call("ConsumerGroup/CommitOffsets", group=group,
+                           offsets=[{"topic": "open"}, {"topic": "a-secret"}])
+
+    def test_every_rpc_refuses_a_caller_without_a_name(self) -> None:
+        nobody = self.connect(Identity(ca_file=self.cluster.ca_file))
+        for metadata in ({}, {"authorization": "Bearer 1.2.3"}, {"jangada-forwarded": "1"}):
+            nobody.metadata = metadata
+            for method in METHODS.keys() - {"Auth/Login"}:
+                self.assertEqual(nobody.status(method), "UNAUTHENTICATED", (method, metadata))
+
+    def test_every_rpc_needs_exactly_its_rights(self) -> None:
+        self.assertEqual(METHODS.keys() - NEEDS.keys(), {"Auth/Login", "Log/ProduceStream"})  # tested below
+        who, client = self.user("walker", "")
+        client.metadata["jangada-forwarded"] = "1"  # grants nothing, and spares the wait for an unknown topic
+        for method, (rights, request) in NEEDS.items():
+            with self.subTest(method):
+                self.grant(who, rights)
+                self.assertNotIn(client.status(method, **request), (DENIED, "UNAUTHENTICATED", "UNIMPLEMENTED"))
+                for right in rights.split():
+                    self.grant(who, rights, denied=right)
+                    self.assertEqual(client.status(method, **request), DENIED, right)
+
+    def test_a_token_names_the_caller_before_a_certificate_does(self) -> None:
+        who = dataclasses.replace(self.cluster.user("both"), tls_dir=self.cluster.admin.tls_dir)
+        client = self.connect(who)
+        client.metadata["jangada-client"] = "192.0.2.1"  # only nodes are believed
+        seen = client.call("Auth/WhoAmI")
+        self.assertEqual((seen.principal, seen.authenticated_by, seen.host), ("User:both", "password", "127.0.0.1"))
+        for host, status in (("192.0.2.1", DENIED), ("127.0.0.1", "OK")):
+            self.grant(who, "read:open", host=host)
+            self.assertEqual(client.status("Log/Fetch", topic="open"), status)
+        self.assertEqual(client.status("Auth/Login", user="both", password="wrong"), "UNAUTHENTICATED")
+        for header in ("Bearer", "Basic YTpi", "Bearer " + "x" * 4000):
+            client.metadata = {"authorization": header}
+            self.assertEqual(client.status("Auth/WhoAmI"), "UNAUTHENTICATED")
+        client.metadata = {}
+        self.assertEqual(client.call("Auth/WhoAmI").principal, ADMIN)
+
+    def test_answers_name_only_what_the_caller_may_see(self) -> None:
+        who, client = self.user("curious", "describe describe:open describe:old describe:@ours")
+        ours = {"group": "ours"}
+        for method, request in (("Admin/ListTopics", {}), ("Admin/DescribeTopics", {}), ("Trash/ListTrash", {}),
+                                ("Admin/DescribePartitions", {}), ("Maintenance/DescribeReplicas", {}),
+                                ("ConsumerGroup/DescribeGroup", ours), ("ConsumerGroup/FetchOffsets", ours)):
+            self.assertIn("secret", str(self.admin.call(method, **request)), method)
+            answer = str(client.call(method, **request))
+            self.assertNotIn("secret", answer, method)
+            self.assertRegex(answer, '"(open|old)"', method)
+        topic = client.call("Admin/DescribeTopics").topics[0]
+        self.assertEqual((dict(topic.configs), topic.configs_hidden), ({}, True))
+        self.assertEqual({one.topic for one in client.call("ClusterStatus/GetNodeReport").partitions}, {"TOPIC"})
+        self.assertNotIn("secret", client.open("Maintenance/CheckStop").send().half_close().responses.details())
+        self.assertIn("hidden", str(client.call("ConsumerGroup/ListGroups")), "as in Kafka")
+        self.grant(who, "describe:@ours")
+        self.assertEqual([one.group for one in client.call("ConsumerGroup/ListGroups").groups], ["ours"])
+
+    def test_a_produce_stream_notices_a_revoked_right_and_a_deleted_user(self) -> None:
+        who, client = self.user("writer", "write:open")
+        stream = client.open("Log/ProduceStream")
+
+        def produce(topic: str) -> str:
+            return str(stream.send(produce={"topic": topic, "records": RECORDS}).receive().error.code)
+        self.assertEqual([produce("a-secret"), produce("missing"), produce("open")], [DENIED, DENIED, ""])
+        self.grant(who, "write:z-secret")
+        self.assertEqual([produce("open"), produce("z-secret")], [DENIED, ""])
+        self.admin.call("Security/DeleteUser", name="writer")
+        self.assertEqual(stream.send(produce={"topic": "z-secret", "records": RECORDS}).end(), "UNAUTHENTICATED")
+        self.assertEqual(self.admin.call("Log/Fetch", topic="z-secret").high_watermark, 1)
+
+    def test_readers_and_members_notice_a_revoked_right_and_a_new_password(self) -> None:
+        for status in (DENIED, "UNAUTHENTICATED"):
+            who, client = self.user(status, "read:open read:@*")
+            offset = self.admin.call("Log/Produce", topic="open", records=RECORDS).base_offset
+            reader = client.open("Log/Consume").send(partitions=[{"topic": "open", "offset": offset}]).half_close()
+            member = client.open("ConsumerGroup/Join").send(subscribe={"group": status, "topics": ["open"]})
+            self.assertEqual(len(reader.receive().records), 1)
+            self.assertTrue(any(message.assignment.partitions for message in member))
+            if status == DENIED:
+                self.grant(who, "describe:open describe:@*")
+            else:
+                self.admin.call("Security/SetPassword", name=status, password={"password": "bmV3LXBhc3N3b3Jk"})
+            self.admin.call("Log/Produce", topic="open", records=RECORDS)
+            self.assertRaisesRegex(Exception, status, reader.receive)
+            self.assertEqual(member.send(heartbeat={}).end(), status)
+
+    def test_a_member_commits_only_in_topics_that_it_may_read(self) -> None:
+        member = self.user("member", "read:open read:@team")[1].open("ConsumerGroup/Join")
+        member.send(subscribe={"group": "team", "topics": ["open"]}).receive()
+        self.assertEqual(member.send(commit={"offsets": [{"topic": "a-secret"}]}).end(), DENIED)
+
+    def test_changes_and_refusals_are_audited(self) -> None:
+        _, client = self.user("maker", "create")
+        client.call("Admin/CreateTopic", name="made")
+        self.assertEqual(client.status("Admin/DeleteTopic", name="made"), DENIED)
+        self.audited("audit.log", "User:maker", "127.0.0.1", "grpc", "CreateTopic", "made")
+        self.audited("audit.refused.log", "User:maker", "DeleteTopic", "made")
+
+    def test_the_console_acts_as_the_user_who_signed_in(self) -> None:
+        who, _ = self.user("viewer", "describe:open create:noted")
+        assert who.password_file
+        password = who.password_file.read_text()
+        nobody, wrong, console = (Console(self.cluster.port("http"), one, "viewer", who.ssl_context())
+                                  for one in ("", "wrong", password))
+        self.assertEqual((console.send("/").status, console.topics()), (200, ["open"]))
+        for answer in (nobody.send("/"), nobody.send("/api/v1/Admin/ListTopics", "{}"), wrong.send("/")):
+            self.assertEqual((answer.status, answer.headers["WWW-Authenticate"][:5]), (401, "Basic"))
+        self.assertEqual(console.send("/api/v1/Admin/DeleteTopic", '{"name": "open"}').status, 403)
+        console.call("Admin/CreateTopic", name="noted")
+        self.audited("audit.log", "User:viewer", "console", "CreateTopic", "noted")
+        self.cluster.run("user", "set-password", "viewer", "--new-password-file", str(who.password_file))
+        self.assertEqual(console.topics(), ["open"], "its token is void, but its password is right")
+        self.admin.call("Security/DeleteUser", name="viewer")
+        self.assertEqual(console.send("/api/v1/Admin/ListTopics", "{}").status, 401)
+        node = self.cluster.members[1]
+        for file in (node.log, *node.data.glob("audit*")):
+            self.assertNotIn(password, file.read_text())
+
+    def test_the_status_has_the_lag_of_visible_groups_only(self) -> None:
+        _, client = self.user("operator", "describe describe:@ours")
+        wait_until(lambda: 'group="hidden"' in self.cluster.page(1, "/metrics"), 60, "the node to measure lags")
+        for method in ("ClusterStatus/GetStatus", "ClusterStatus/GetNodeReport"):
+            self.assertEqual([one.group for one in client.call(method, with_groups=True).groups], ["ours"])
+
+
+class HalfClosed(ClosedCluster):
+    """Node 1 still allows everything to anonymous clients."""
+
+    def settings_of(self, number: int) -> list[str]:
+        lenient = ["allow_anonymous=true", f"security.super_users={ADMIN};User:ANONYMOUS"]
+        return [*super().settings_of(number), *(lenient if number == 1 else [])]
+
+
+class ForwardingTest(AccessCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(HalfClosed(settings=SMALL))
+        cls.admin = cls.connect(cls.cluster.admin)
+        cls.admin.call("Admin/CreateTopic", name="spread", assignment=[{"node_ids": [1]}, {"node_ids": [2]}])
+
+    def test_a_user_reaches_other_nodes_with_its_own_rights(self) -> None:
+        _, client = self.user("far", "write:spread")
+        self.assertEqual(client.status("Log/Produce", topic="spread", partition=1, records=RECORDS), "OK")
+        self.assertEqual(client.status("Log/Fetch", topic="spread", partition=1), DENIED)
+
+    def test_an_anonymous_call_does_not_gain_the_rights_of_the_node_that_forwards_it(self) -> None:
+        who = Identity(ca_file=self.cluster.ca_file)
+        nobody = self.connect(who)
+        for partition, status in ((0, "OK"), (1, DENIED)):
+            where = {"topic": "spread", "partition": partition}
+            self.assertEqual(nobody.status("Log/Produce", **where, records=RECORDS), status)
+            self.assertEqual(nobody.status("Log/Consume", partitions=[where], stop_at_current_end=True), status)
+            ack = nobody.call("Log/ProduceStream", produce={**where, "records": RECORDS})
+            self.assertEqual(ack.error.code or "OK", status)
+        console = Console(self.cluster.port("http"), tls=who.ssl_context())
+        self.assertEqual(console.call("Auth/WhoAmI")["principal"], "User:ANONYMOUS")
+        self.assertEqual(self.cluster.metric("jangada_grpc_anonymous_calls_total"), 7)
+
+    def test_the_status_asks_all_nodes_and_names_no_hidden_topic(self) -> None:
+        _, client = self.user("watcher", "describe")
+        wait_until(lambda: all(node.reported for node in client.call("ClusterStatus/GetStatus").nodes), 60, "reports")
+        self.assertIn("topic alter spread", str(self.admin.call("ClusterStatus/GetStatus")))
+        self.assertIn("topic alter TOPIC", str(client.call("ClusterStatus/GetStatus")))
+
+
+if __name__ == "__main__":
+    unittest.main()

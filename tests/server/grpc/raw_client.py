@@ -1,0 +1,84 @@
+"""Calls of any RPC by its name, with messages as dictionaries. It needs protoc and Debian's python3-grpcio."""
+
+import queue
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
+
+import grpc
+from closed_cluster import Identity
+from local_cluster import ROOT
+
+SECONDS = 60
+
+
+def _read_methods() -> dict[str, Any]:
+    files = [path for path in (ROOT / "proto").glob("jangada/v1/*.proto") if path.name != "peer.proto"]
+    compiled = subprocess.check_output(["protoc", f"-I{ROOT / 'proto'}", "--include_imports", "-o/dev/stdout", *files])
+    methods = {}
+    for file in descriptor_pb2.FileDescriptorSet.FromString(compiled).file:
+        _POOL.Add(file)
+        for service in _POOL.FindFileByName(file.name).services_by_name.values():
+            methods |= {f"{service.name}/{method.name}": method for method in service.methods}
+    return methods
+
+
+_POOL = descriptor_pool.DescriptorPool()
+_FACTORY = message_factory.MessageFactory(_POOL)
+METHODS = _read_methods()  # of the client port: {"Log/Fetch": descriptor}
+
+
+class Stream:
+    def __init__(self, channel: Any, name: str, metadata: dict[str, str]) -> None:
+        self.method = METHODS[name]
+        self.requests: queue.Queue[bytes | None] = queue.Queue()
+        self.responses = channel.stream_stream(f"/jangada.v1.{name}")(
+            iter(self.requests.get, None), timeout=SECONDS, metadata=list(metadata.items()))
+
+    def send(self, **request: Any) -> "Stream":
+        message = json_format.ParseDict(request, _FACTORY.GetPrototype(self.method.input_type)())
+        self.requests.put(message.SerializeToString())
+        return self
+
+    def half_close(self) -> "Stream":
+        self.requests.put(None)
+        return self
+
+    def __iter__(self) -> Iterator[Any]:
+        return map(_FACTORY.GetPrototype(self.method.output_type).FromString, self.responses)
+
+    def receive(self) -> Any:
+        return next(iter(self))
+
+    def end(self) -> str:
+        """Reads to the end; the name of the status."""
+        try:
+            list(self)
+        except grpc.RpcError as error:
+            return str(error.code().name)
+        return "OK"
+
+
+class RawClient:
+    def __init__(self, address: str, who: Identity) -> None:
+        files = [who.ca_file, *([who.tls_dir / "tls.key", who.tls_dir / "tls.crt"] if who.tls_dir else [])]
+        credentials = grpc.ssl_channel_credentials(*(file.read_bytes() for file in files if file))
+        self.channel = grpc.secure_channel(address, credentials, [("grpc.enable_http_proxy", 0)])
+        self.metadata: dict[str, str] = {}
+        if who.password_file:
+            token = self.call("Auth/Login", user=who.name, password=who.password_file.read_text()).token
+            self.metadata["authorization"] = f"Bearer {token}"
+
+    def close(self) -> None:
+        self.channel.close()
+
+    def open(self, method: str) -> Stream:
+        return Stream(self.channel, method, self.metadata)
+
+    def call(self, method: str, **request: Any) -> Any:
+        return list(self.open(method).send(**request).half_close())[0]
+
+    def status(self, method: str, **request: Any) -> str:
+        return self.open(method).send(**request).half_close().end()
