@@ -116,6 +116,8 @@ class Verifier final : public experimental::ExternalCertificateVerifier {
 
 /// By itself gRPC prints a line on stderr for every handshake that fails.
 void LogForGrpc(gpr_log_func_args* line) {
+  // Harmless: there is one certificate, whatever name a client asks for.
+  if (std::string_view(line->message).starts_with("No match found for server name")) return;
   static auto* const notices = new LogRateLimiter();
   const int64_t now_us = gpr_now(GPR_CLOCK_MONOTONIC).tv_sec * 1'000'000;
   if (line->severity != GPR_LOG_SEVERITY_ERROR) {  // asked for by GRPC_VERBOSITY
@@ -214,10 +216,9 @@ std::shared_ptr<grpc::ServerCredentials> GrpcTls::ServerCredentials(GrpcPortKind
 }
 
 bool GrpcTls::MayFallBack(const grpc::Status& failure) const {
-  // A port without TLS answers with a sentence, which breaks the handshake. A refused certificate
-  // or connection has other words.
+  // A port without TLS answers with a sentence, which OpenSSL takes for a record's header.
   return impl_->options.peer_mode == TlsMode::kTransition &&
-         failure.error_message().find("Ssl handshake failed") != std::string::npos;
+         failure.error_message().find("wrong version number") != std::string::npos;
 }
 
 void GrpcTls::SetPlaintext(NodeId node, bool plaintext) {
