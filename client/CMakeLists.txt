@@ -1,5 +1,5 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
-add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_trash.cc
+add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_security.cc grpc_trash.cc
   grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
@@ -31,6 +31,7 @@ jangada_library(jangada_cli
     cli/producing.cc cli/profile.cc cli/profile_commands.cc cli/recover_act.cc cli/recover_command.cc cli/recover_file.cc cli/recover_plan.cc
     cli/config_commands.cc cli/json_records.cc cli/record_source.cc cli/trash_commands.cc
     cli/password.cc cli/security_settings.cc cli/whoami_command.cc
+    cli/acl_arguments.cc cli/acl_commands.cc cli/security_json.cc cli/user_commands.cc
     cli/record_format.cc cli/sentences.cc cli/start_position.cc
     cli/stop_signal.cc cli/suggest.cc cli/table.cc cli/topic_commands.cc cli/values.cc cli/wait_command.cc
   PUBLIC jangada_client
@@ -52,4 +53,4 @@ add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
-set_source_files_properties(cli/arguments.cc cli/maintenance_json.cc cli/recover_file.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/arguments.cc cli/maintenance_json.cc cli/recover_file.cc cli/security_json.cc PROPERTIES COMPILE_OPTIONS -Og)

@@ -14,6 +14,8 @@ Command OffsetsRow();
 Command CausesRow();
 Command ClusterCommands();
 Command ConfigCommands();
+Command UserCommands();
+Command AclCommands();
 Command PartitionCommands();
 Command GroupCommands();
 Command NodeCommands();

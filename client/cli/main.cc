@@ -19,7 +19,8 @@ int main(int argc, char** argv) {
                                jangada::client::OffsetsRow(), jangada::client::ClusterCommands(),
                                jangada::client::PartitionCommands(),
                                jangada::client::GroupCommands(), jangada::client::NodeCommands(),
-                               jangada::client::ConfigCommands(), jangada::client::LogLevelRow(),
+                               jangada::client::ConfigCommands(), jangada::client::UserCommands(),
+                               jangada::client::AclCommands(), jangada::client::LogLevelRow(),
                                jangada::client::WaitRow(), jangada::client::RecoverRow(),
                                jangada::client::BenchCommands(), jangada::client::CertCommands(),
                                jangada::client::ProfileCommands(), jangada::client::WhoAmIRow()}};

@@ -9,7 +9,7 @@ jangada_library(jangada_grpc
     access/field_path.cc access/gate.cc access/rpc_rules.cc auth_service.cc
     forwarding/forwarded_member.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
     forwarding/remote_leader.cc forwarding/retry.cc
-    cluster_config_service.cc trash_service.cc
+    cluster_config_service.cc security_service.cc trash_service.cc
   PUBLIC jangada_base
   PRIVATE jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster jangada_diagnosis jangada_proto jangada_record_batch grpc++_reflection jangada_log
   PRECOMPILED jangada_grpc_headers)

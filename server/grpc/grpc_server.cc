@@ -22,6 +22,7 @@
 #include "server/grpc/log_service.h"
 #include "server/grpc/maintenance_service.h"
 #include "server/grpc/recovery_service.h"
+#include "server/grpc/security_service.h"
 #include "server/grpc/service_context.h"
 #include "server/grpc/status_service.h"
 #include "server/grpc/timer.h"
@@ -68,7 +69,10 @@ struct GrpcServer::Impl {
         admin_service(shared),
         group_service(shared),
         front({.name = "grpc", .answer = options.answer_to_others}) {
-    if (options.security != nullptr) auth_service = grpc_api::MakeAuthService(shared.gate);
+    if (options.security != nullptr) {
+      auth_service = grpc_api::MakeAuthService(shared.gate);
+      security_service = grpc_api::MakeSecurityService(shared.gate);
+    }
     if (options.config_admin != nullptr) config_service.emplace(shared.gate, *options.config_admin);
     if (options.trash_admin != nullptr) trash_service.emplace(shared.gate, *options.trash_admin);
     if (options.maintenance != nullptr) {
@@ -83,6 +87,7 @@ struct GrpcServer::Impl {
   grpc_api::AdminService admin_service;
   grpc_api::GroupService group_service;
   std::unique_ptr<grpc::Service> auth_service;
+  std::unique_ptr<grpc::Service> security_service;
   std::optional<grpc_api::ClusterConfigService> config_service;
   std::optional<grpc_api::TrashService> trash_service;
   std::unique_ptr<grpc::Service> maintenance_service;
@@ -131,6 +136,7 @@ Status GrpcServer::Start(const std::string& address) {
   builder.RegisterService(&impl_->admin_service);
   builder.RegisterService(&impl_->group_service);
   if (impl_->auth_service) builder.RegisterService(impl_->auth_service.get());
+  if (impl_->security_service) builder.RegisterService(impl_->security_service.get());
   if (impl_->config_service) builder.RegisterService(&*impl_->config_service);
   if (impl_->trash_service) builder.RegisterService(&*impl_->trash_service);
   if (impl_->maintenance_service) builder.RegisterService(impl_->maintenance_service.get());

@@ -14,7 +14,7 @@ OTHERS = {
     "share/jangada/proto/jangada/v1/common.proto", "share/jangada/proto/jangada/v1/log.proto",
     "share/jangada/proto/jangada/v1/admin.proto", "share/jangada/proto/jangada/v1/group.proto",
     *(f"share/jangada/proto/jangada/v1/{name}.proto"
-      for name in ("cluster_config", "maintenance", "recovery", "status", "trash")),
+      for name in ("cluster_config", "maintenance", "recovery", "security", "status", "trash")),
     "share/jangada/prometheus-alerts.yml", "share/jangada/grafana-dashboard.json",
     "share/bash-completion/completions/jangada"}
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",

@@ -13,8 +13,8 @@ inline Command WholeTable() {
           .about = "",
           .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
                        ClusterCommands(), PartitionCommands(), GroupCommands(), NodeCommands(),
-                       ConfigCommands(), LogLevelRow(), WaitRow(), RecoverRow(), BenchCommands(),
-                       ProfileCommands(), WhoAmIRow()}};
+                       ConfigCommands(), UserCommands(), AclCommands(), LogLevelRow(), WaitRow(),
+                       RecoverRow(), BenchCommands(), ProfileCommands(), WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.

@@ -1,0 +1,16 @@
+// What -o json prints for `user` and `acl`; see json.h. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/grpc_security.h"
+
+namespace jangada::client::json {
+
+std::string Users(const std::vector<UserView>& users);
+std::string ChangedUser(const std::string& name);
+std::string Acls(const std::vector<AclView>& acls, std::optional<bool> enforced);
+
+}  // namespace jangada::client::json
