@@ -37,8 +37,8 @@ add_test(NAME status_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/status_tes
 set_tests_properties(status_test PROPERTIES TIMEOUT 300 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
-# Deleted topics, options of the whole cluster, and copies through JSON: these run beside other tests.
-foreach(test trash_test cluster_config_test produce_json_test)
+# Deleted topics, options of the whole cluster, users and ACLs, and copies through JSON: these run beside other tests.
+foreach(test trash_test cluster_config_test access_control_test produce_json_test)
   add_test(NAME ${test} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
   set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS integration
     ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

@@ -77,6 +77,17 @@ class OneNodeTest(CliTest):
         self.assertRegex(self.both("config list")[0], r"groups.max_members +7 +cluster")
         self.assertEqual(self.both("config unset", "groups.max_members")[1]["unset"], ["groups.max_members"])
 
+    def test_users_and_their_acls(self):
+        for run in (self.table, self.json):
+            run("user create", "alice", data="first\n")
+            run("user set-password", "alice", "--mechanism", "scram-sha-512", data="second\n")
+            self.assertRegex(str(run("user list")), r"alice[^2]*scram-sha-512")
+            run("acl allow", "alice", "--producer", "--topic", "t")
+            run("acl deny", "alice", "--cluster", "--operation", "all")
+            self.assertRegex(str(run("acl list")), "not enforced|'enforced': False")
+            self.assertIn("kafka-cluster", str(run("acl delete", "alice")))
+            run("user delete", "alice")
+
     def test_topic_create_may_be_tried_out(self):
         self.assertFalse(self.json("topic create", "dry", "--dry-run")[0]["created"])
         self.assertIn("nothing was done", self.table("topic create", "dry", "--dry-run"))

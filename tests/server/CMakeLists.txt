@@ -1,6 +1,7 @@
 add_subdirectory(net)
 add_subdirectory(cluster)
 add_subdirectory(config)
+add_subdirectory(security)
 add_subdirectory(replication)
 add_subdirectory(peer)
 add_subdirectory(partition)

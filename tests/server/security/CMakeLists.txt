@@ -1,0 +1,1 @@
+jangada_test(security_unit_test SOURCES acl_test.cc authentication_test.cc security_test.cc LIBS jangada_security)

@@ -1,0 +1,188 @@
+// Security, and its parts that keep state: the throttle, the worker pool and the audit log.
+#include "server/security/security.h"
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <future>
+
+#include "server/security/audit_log.h"
+#include "server/security/credentials.h"
+#include "server/security/login_throttle.h"
+#include "server/security/security_state.h"
+#include "server/security/worker_pool.h"
+#include "tests/storage/manual_executor.h"
+
+namespace jangada::server::security {
+namespace {
+
+namespace fs = std::filesystem;
+
+const Caller kAlice{"User:alice", "10.0.0.1", "kafka"};
+const Resource kOrders = Resource::Topic("orders");
+
+std::shared_ptr<SecurityState> AliceMayRead() {
+  const Acl acl{
+      .resource_name = "orders", .principal = "User:alice", .operation = Operation::kRead};
+  const UserChange user{.name = "alice",
+                        .set = {CredentialFromPassword(ScramMechanism::kSha256, "right")}};
+  return std::make_shared<SecurityState>(
+      *SecurityState().WithAcls({&acl, 1}, {})->WithUser(user, std::string(kTokenKeyBytes, 'k')));
+}
+
+Result<Token> Login(Security& security, const std::string& password) {
+  std::promise<Result<Token>> promise;
+  auto answer = promise.get_future();
+  security.Login(kAlice, "alice", password,
+                 [promise = std::move(promise)](Result<Token> token) mutable {
+                   promise.set_value(std::move(token));
+                 });
+  return answer.get();
+}
+
+TEST(Security, OnlySuperUsersPassUntilTheStateIsLoaded) {
+  const auto security = *Security::Open(
+      {.enforce_acls = true, .super_users = {"User:root"}, .allow_everyone_if_no_acl = true});
+  EXPECT_EQ(security->Authorize(kAlice, Operation::kRead, kOrders, "Fetch").error().code,
+            ErrorCode::kUnavailable);
+  EXPECT_EQ(security->AllowedOperations(kAlice, kOrders), 0);
+  EXPECT_FALSE(security->AllowsAny(kAlice, Operation::kWrite, ResourceType::kTopic));
+  EXPECT_EQ(Login(*security, "right").error().code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(security->Allows({"User:root"}, Operation::kAlter, Resource::Cluster()));
+  EXPECT_TRUE(security->Allows({.super_user = true}, Operation::kAlter, Resource::Cluster()));
+
+  security->Load(AliceMayRead());
+  EXPECT_EQ(security->AllowedOperations(kAlice, kOrders), 1 << 3 | 1 << 8);
+  EXPECT_TRUE(security->AllowsAny(kAlice, Operation::kWrite, ResourceType::kTopic));
+  EXPECT_TRUE(security->Allows({}, Operation::kRead, Resource::Topic("without-acl")));
+  EXPECT_EQ(security->Authorize({}, Operation::kRead, kOrders, "Fetch").error().code,
+            ErrorCode::kPermissionDenied);
+  EXPECT_EQ(security->stats().denied_requests, 1U);
+}
+
+TEST(Security, AWrongPasswordIsAnsweredLateAndCounted) {
+  const auto security = *Security::Open({});
+  security->Load(AliceMayRead());
+  const auto began = std::chrono::steady_clock::now();
+  EXPECT_EQ(Login(*security, "wrong").error().code, ErrorCode::kPermissionDenied);
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(99));
+  EXPECT_EQ(*security->PrincipalOfToken(kAlice, Login(*security, "right")->text), "User:alice");
+  EXPECT_EQ(security->stats().failed_logins, 1U);
+  security->workers().Stop();
+  EXPECT_EQ(Login(*security, "right").error().code, ErrorCode::kThrottled);
+}
+
+TEST(Security, MappingRulesDoNotLockTheAdministratorOut) {
+  const auto security = *Security::Open(
+      {.super_users = {"User:CN=admin,OU=a"}, .principal_mapping = "RULE:CN=([a-z]*)/$1/"});
+  EXPECT_EQ(*security->PrincipalOfSubject({}, "CN=admin,OU=a"), "User:CN=admin,OU=a");
+  EXPECT_EQ(*security->PrincipalOfSubject({}, "CN=bob"), "User:bob");
+  EXPECT_FALSE(security->PrincipalOfSubject({}, "CN=bob,OU=a").ok());
+}
+
+TEST(LoginThrottle, ParallelFailuresGetAboutOneVerdictASecondAndHinderNobodyElse) {
+  LoginThrottle throttle;
+  int verdicts = 0;
+  int64_t now_us = 0;
+  for (; now_us < 60'000'000; now_us += 10'000)
+    verdicts += throttle.Settle("a", "alice", false, now_us).has_value();
+  EXPECT_NEAR(verdicts, 65, 5);
+  EXPECT_EQ(throttle.Settle("a", "alice", true, now_us), std::nullopt) << "no verdict either way";
+  EXPECT_EQ(throttle.Settle("b", "alice", true, now_us), now_us);
+  EXPECT_EQ(throttle.Settle("a", "bob", true, now_us), now_us);
+  now_us += 2 * LoginThrottle::kForgiveUs;
+  EXPECT_EQ(throttle.Settle("a", "alice", false, now_us), now_us + LoginThrottle::kFirstPenaltyUs);
+}
+
+TEST(LoginThrottle, FailuresOfManyUsersStopTheirAddressExceptForItsKnownUsers) {
+  LoginThrottle throttle;
+  throttle.Settle("a", "known", true, 0);
+  int verdicts = 0;
+  for (int i = 0; i < 1'000; ++i)
+    verdicts += throttle.Settle("a", std::to_string(i), false, 0).has_value();
+  EXPECT_EQ(verdicts, 250);
+  EXPECT_EQ(throttle.Settle("a", "known", true, 0), 0);
+  for (size_t i = 0; i < LoginThrottle::kMaxAccounts; ++i)
+    throttle.Settle(std::to_string(i), "u", false, 0);
+  EXPECT_LE(throttle.size(), LoginThrottle::kMaxAccounts);
+}
+
+TEST(WorkerPool, IsBoundedAndRunsAllThatItAccepted) {
+  constexpr int64_t kHourUs = 3'600'000'000;
+  std::promise<void> started;
+  std::promise<void> release;
+  int ran = 0;
+  const auto count = [&ran] { ++ran; };
+  WorkerPool pool(1, 1);
+  EXPECT_TRUE(pool.TrySubmit(count, kHourUs));
+  EXPECT_FALSE(pool.TrySubmit(count, kHourUs));
+  ASSERT_TRUE(pool.TrySubmit([&started, released = release.get_future()] {
+    started.set_value();
+    released.wait();
+  }));
+  started.get_future().wait();  // the delayed task does not hold the thread
+  EXPECT_TRUE(pool.TrySubmit(count));
+  EXPECT_FALSE(pool.TrySubmit(count));
+  release.set_value();
+  pool.Stop();
+  EXPECT_EQ(ran, 2);
+}
+
+class AuditLogTest : public ::testing::Test {
+ protected:
+  static constexpr int64_t kMaxBytes = 8'000;
+
+  static fs::path NewFolder() {
+    std::string name = fs::temp_directory_path() / "jangada-audit-XXXXXX";
+    return mkdtemp(name.data());
+  }
+  ~AuditLogTest() override { fs::remove_all(folder_); }
+
+  std::string Read(const char* name) {
+    for (int turn = 0; turn < 3; ++turn) writer_.RunOnce();
+    std::stringstream text;
+    text << std::ifstream(folder_ / name).rdbuf();
+    return text.str();
+  }
+
+  const fs::path folder_ = NewFolder();
+  storage::ManualExecutor writer_;
+  AuditLog log_{folder_ / "audit.log", kMaxBytes, 7, writer_};
+};
+
+TEST_F(AuditLogTest, AnyNameMakesOneLineOfJsonAlsoAfterATornOne) {
+  std::ofstream(folder_ / "audit.log") << "{torn";
+  log_.Record(kAlice, {"DeleteTopics", "topic", "a\"\\\n\xff"}, {});
+  EXPECT_EQ(Read("audit.log"),
+            "{torn\n"
+            R"({"time":"1970-01-01T00:00:00.000Z","node":7,"principal":"User:alice",)"
+            R"("host":"10.0.0.1","api":"kafka","action":"DeleteTopics","resource_type":"topic",)"
+            R"("resource":"a\"\\\u000a)"
+            "\uFFFD\",\"outcome\":\"ok\"}\n");
+}
+
+TEST_F(AuditLogTest, RefusalsAreBoundedAndPushNoChangeOut) {
+  const Error denied{ErrorCode::kPermissionDenied, "no"};
+  log_.Record(kAlice, {"CreateTopics", "topic"}, Error{ErrorCode::kTimeout, "late"});
+  for (int i = 0; i < 1'050; ++i) log_.Record(kAlice, {"Produce", "topic"}, denied);
+  log_.Record({"User:bob", "10.0.0.2"}, {"Fetch", "topic"}, denied);
+  EXPECT_NE(Read("audit.log").find(R"("outcome":"unknown")"), std::string::npos);
+  const std::string refused = Read("audit.refused.log.1") + Read("audit.refused.log");
+  EXPECT_LE(std::ssize(refused), kMaxBytes / 2);
+  EXPECT_NE(refused.find("User:bob"), std::string::npos);
+  EXPECT_NE(refused.find(R"("action":"LinesDropped","count":1000})"), std::string::npos);
+}
+
+TEST_F(AuditLogTest, LinesThatCouldNotBeWrittenAreReportedLater) {
+  fs::remove_all(folder_);
+  EXPECT_FALSE(log_.Open().ok());
+  log_.Record(kAlice, {"CreateTopics", "topic"}, {});
+  EXPECT_EQ(Read("audit.log"), "");
+  fs::create_directory(folder_);
+  EXPECT_TRUE(Read("audit.log").ends_with("\"LinesDropped\",\"count\":1}\n"));
+  EXPECT_EQ(log_.dropped(), 1U);
+}
+
+}  // namespace
+}  // namespace jangada::server::security
