@@ -1,10 +1,11 @@
-# The Kafka protocol: see net/listener.h. Asio is the only third party, and stays in its second half.
+# The Kafka protocol: see net/listener.h. Asio and OpenSSL stay in its second half.
 find_package(Boost 1.81 REQUIRED)
 
 # What is said: frames in, frames out.
 jangada_library(jangada_kafka_protocol
   SOURCES
     apis.cc dispatcher.cc net/frame_cutter.cc produce_order.cc request_meter.cc sequence_gaps.cc
+    access/audit.cc access/cluster_guards.cc access/connection.cc access/gate.cc access/group_guards.cc access/topic_guards.cc
     protocol/codec.cc protocol/errors.cc
     handlers/00_produce.cc handlers/01_fetch.cc handlers/02_list_offsets.cc handlers/03_metadata.cc
     handlers/08_offset_commit.cc handlers/09_offset_fetch.cc handlers/10_find_coordinator.cc
@@ -17,13 +18,16 @@ jangada_library(jangada_kafka_protocol
     handlers/42_delete_groups.cc handlers/43_elect_leaders.cc handlers/44_incremental_alter_configs.cc
     handlers/45_alter_partition_reassignments.cc handlers/46_list_partition_reassignments.cc
     handlers/47_offset_delete.cc handlers/60_describe_cluster.cc handlers/75_describe_topic_partitions.cc
+    handlers/17_sasl_handshake.cc handlers/29_describe_acls.cc handlers/30_create_acls.cc handlers/31_delete_acls.cc
+    handlers/36_sasl_authenticate.cc handlers/48_describe_client_quotas.cc
+    handlers/50_describe_user_scram_credentials.cc handlers/51_alter_user_scram_credentials.cc
     handlers/cluster_view.cc handlers/config_resources.cc handlers/fetch_work.cc
     handlers/group_codes.cc
-  PUBLIC jangada_base
+  PUBLIC jangada_base jangada_security
   PRIVATE jangada_record_batch jangada_cluster)
 
 # The sockets that carry it.
 jangada_library(jangada_kafka
-  SOURCES net/listener.cc net/session.cc net/session_group.cc
+  SOURCES net/listener.cc net/session.cc net/session_group.cc net/session_tls.cc net/tls_stream.cc
   PUBLIC jangada_kafka_protocol jangada_net
-  PRIVATE Boost::headers jangada_log)
+  PRIVATE Boost::headers jangada_log jangada_tls)

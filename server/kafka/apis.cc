@@ -3,10 +3,35 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/kafka/access/audit.h"
+#include "server/kafka/access/guards.h"
+#include "server/kafka/api_access.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/security/security.h"
 
 namespace jangada::server::kafka {
 namespace {
+
+/// Applies the request's row of api_access.h. False: the call has ended.
+template <class Request>
+bool ControlAccess(Call<Request>& call, const security::Security& security) {
+  if (kNeeds<Request>.checked != Checked::kNever && security.enforces_acls()) {
+    // Clients give up after an authorization error, but reconnect after this.
+    if (const Status loaded = security.CheckLoaded(); !loaded.ok()) {
+      call.Close(loaded.error().message);
+      return false;
+    }
+    if constexpr (kNeeds<Request>.checked == Checked::kByGuard) {
+      if (Gate gate(call); !Guard(call, gate)) return false;
+    }
+  }
+  if constexpr (kNeeds<Request>.audited) {
+    call.BeforeAnswer([gate = Gate(call)](const Request& request, const auto& response) {
+      AuditChanges(gate, request, response);
+    });
+  }
+  return true;
+}
 
 template <class Request, void (*kHandle)(Call<Request>)>
 void Serve(Incoming incoming) {
@@ -18,7 +43,9 @@ void Serve(Incoming incoming) {
     incoming.done(Reply{.close = "a request could not be read: " + incoming.body.Why()});
     return;
   }
-  kHandle(Call<Request>(std::move(incoming), std::move(request)));
+  Call<Request> call(std::move(incoming), std::move(request));
+  const security::Security* security = call.shared().options.security;
+  if (security == nullptr || ControlAccess(call, *security)) kHandle(std::move(call));
 }
 
 struct Versions {
@@ -58,6 +85,7 @@ const std::vector<Api>& Apis() {
       Row<SyncGroupRequest, HandleSyncGroup>("SyncGroup", {.min = 0, .max = 5, .parks = true}),
       Row<DescribeGroupsRequest, HandleDescribeGroups>("DescribeGroups", {.min = 0, .max = 5}),
       Row<ListGroupsRequest, HandleListGroups>("ListGroups", {.min = 0, .max = 5}),
+      Row<SaslHandshakeRequest, HandleSaslHandshake>("SaslHandshake", {.min = 0, .max = 1}),
       Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 4}),
       Row<CreateTopicsRequest, HandleCreateTopics>("CreateTopics", {.min = 0, .max = 7}),
       Row<DeleteTopicsRequest, HandleDeleteTopics>("DeleteTopics", {.min = 0, .max = 6}),
@@ -65,9 +93,14 @@ const std::vector<Api>& Apis() {
       Row<InitProducerIdRequest, HandleInitProducerId>("InitProducerId", {.min = 0, .max = 4}),
       Row<OffsetForLeaderEpochRequest, HandleOffsetForLeaderEpoch>("OffsetForLeaderEpoch",
                                                                    {.min = 2, .max = 4}),
+      Row<DescribeAclsRequest, HandleDescribeAcls>("DescribeAcls", {.min = 0, .max = 3}),
+      Row<CreateAclsRequest, HandleCreateAcls>("CreateAcls", {.min = 0, .max = 3}),
+      Row<DeleteAclsRequest, HandleDeleteAcls>("DeleteAcls", {.min = 0, .max = 3}),
       Row<DescribeConfigsRequest, HandleDescribeConfigs>("DescribeConfigs", {.min = 0, .max = 4}),
       Row<AlterConfigsRequest, HandleAlterConfigs>("AlterConfigs", {.min = 0, .max = 2}),
       Row<DescribeLogDirsRequest, HandleDescribeLogDirs>("DescribeLogDirs", {.min = 0, .max = 4}),
+      Row<SaslAuthenticateRequest, HandleSaslAuthenticate>("SaslAuthenticate",
+                                                           {.min = 0, .max = 2}),
       Row<CreatePartitionsRequest, HandleCreatePartitions>("CreatePartitions",
                                                            {.min = 0, .max = 3}),
       Row<DeleteGroupsRequest, HandleDeleteGroups>("DeleteGroups", {.min = 0, .max = 2}),
@@ -79,6 +112,12 @@ const std::vector<Api>& Apis() {
       Row<ListPartitionReassignmentsRequest, HandleListPartitionReassignments>(
           "ListPartitionReassignments", {.min = 0, .max = 0}),
       Row<OffsetDeleteRequest, HandleOffsetDelete>("OffsetDelete", {.min = 0, .max = 0}),
+      Row<DescribeClientQuotasRequest, HandleDescribeClientQuotas>("DescribeClientQuotas",
+                                                                   {.min = 0, .max = 1}),
+      Row<DescribeUserScramCredentialsRequest, HandleDescribeUserScramCredentials>(
+          "DescribeUserScramCredentials", {.min = 0, .max = 0}),
+      Row<AlterUserScramCredentialsRequest, HandleAlterUserScramCredentials>(
+          "AlterUserScramCredentials", {.min = 0, .max = 0}),
       Row<DescribeClusterRequest, HandleDescribeCluster>("DescribeCluster", {.min = 0, .max = 1}),
       Row<DescribeTopicPartitionsRequest, HandleDescribeTopicPartitions>("DescribeTopicPartitions",
                                                                          {.min = 0, .max = 0}),

@@ -25,12 +25,30 @@ Reply Unserved(HandlerContext& shared, const RequestHeader& header, const char* 
                    " client=" + header.client_id.value_or("").substr(0, 64)};
 }
 
+/// After SaslHandshake v0 the messages have no header, and so no place for an error code.
+void StepRawSasl(Connection& connection, const Bytes& message, Callback<Reply> done) {
+  connection.StepSasl(message.ToString(), [done = std::move(done)](SaslOutcome outcome) mutable {
+    if (outcome.code != Code::kNone) return done(Reply{.close = std::move(outcome.text)});
+    std::string frame;
+    AppendBig(&frame, static_cast<int32_t>(outcome.text.size()));
+    done(Reply{.frame = {Bytes(frame + outcome.text)}});
+  });
+}
+
 }  // namespace
 
 bool Dispatcher::Dispatch(Bytes frame, std::shared_ptr<const CancellationToken> gone,
                           Callback<Reply> done, std::shared_ptr<Connection> connection,
                           std::shared_ptr<ProduceOrder> order) {
-  if (connection == nullptr) connection = std::make_shared<Connection>();
+  if (connection == nullptr) {
+    connection =
+        std::make_shared<Connection>(shared_, std::make_shared<ListenerPolicy>(), "", nullptr);
+  }
+  CHECK(!connection->verifying());
+  if (connection->expects_raw_message()) {
+    StepRawSasl(*connection, frame, std::move(done));
+    return false;
+  }
   const size_t frame_bytes = frame.size();
   Reader reader(std::move(frame));
   RequestHeader header;
@@ -52,6 +70,10 @@ bool Dispatcher::Dispatch(Bytes frame, std::shared_ptr<const CancellationToken> 
     } else {
       done(Unserved(shared_, header, "a request is of a version not served here"));
     }
+    return false;
+  }
+  if (std::optional<std::string> refusal = connection->Admit(api->key)) {
+    done(Reply{.close = std::move(refusal)});
     return false;
   }
   const bool flexible = header.version >= api->flexible_since;

@@ -385,6 +385,12 @@ void AddKafka(const KafkaStats& api, Families& out) {
           "Requests of Kafka's clients of a key or version that is not served here, and input that "
           "was not a request.")
       .Add(Number(api.unserved));
+  Counter(out, "jangada_kafka_anonymous_requests_total",
+          "Requests of Kafka's clients that only allow_anonymous admitted.")
+      .Add(Number(api.anonymous));
+  Counter(out, "jangada_kafka_plaintext_requests_total",
+          "Requests of Kafka's clients without TLS on a listener in transition mode.")
+      .Add(Number(api.plaintext));
 }
 
 void AddSecurity(const security::SecurityStats& stats, Families& out) {

@@ -7,7 +7,7 @@ jangada_library(jangada_node_services
 
 # The composition root: threads, files, ports.
 jangada_library(jangada_node
-  SOURCES local_sampler.cc local_security.cc memory_trimmer.cc node.cc node_monitor.cc
+  SOURCES kafka_listeners.cc local_sampler.cc local_security.cc memory_trimmer.cc node.cc node_monitor.cc
   PUBLIC jangada_node_services
   PRIVATE jangada_console jangada_grpc jangada_grpc_tls jangada_http jangada_kafka jangada_log_level jangada_monitoring jangada_security jangada_threads jangada_peer jangada_log)
 

@@ -17,6 +17,7 @@
 #include "server/grpc/grpc_server.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
+#include "server/node/kafka_listeners.h"
 #include "server/node/local_admin.h"
 #include "server/node/local_maintenance.h"
 #include "server/node/local_recovery.h"
@@ -246,19 +247,21 @@ Status Node::Impl::OpenListeners() {
   grpc = std::make_unique<GrpcServer>(services->broker(), grpc_options);
   TRY(grpc->Start(config.grpc.listen.ToString()));
 
-  kafka_dispatcher = std::make_unique<kafka::Dispatcher>(services->broker());
+  kafka_dispatcher = std::make_unique<kafka::Dispatcher>(
+      services->broker(), kafka::KafkaOptions{.security = security.get()});
   SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;
   listener.max_request_bytes = static_cast<size_t>(config.kafka.max_request_bytes);
   listener.starts_closed = true;
+  listener.tls = tls.get();
   listener.max_connections = config.kafka.max_connections;
   listener.max_connections_per_address = config.kafka.max_connections_per_address;
   listener.idle_timeout_us = config.kafka.idle_timeout_ms * 1000;
   std::vector<boost::asio::io_context*> ios;
   for (const auto& shard : shards) ios.push_back(&shard->io());
   kafka_listener = std::make_unique<kafka::Listener>(*kafka_dispatcher, listener, std::move(ios));
-  TRY(kafka_listener->Listen(config.kafka.listen));
+  TRY(ListenForKafka(config, *kafka_listener));
 
   TRY_ASSIGN(console, console::MakeConsole(config, grpc_tls.get()));
   watch = std::make_unique<NodeMonitor>(NodeMonitor::Context{.config = config,

@@ -254,8 +254,10 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.process = ReadProcessStats();
   stats.http = http_.stats();
   if (context_.tls != nullptr) stats.tls = context_.tls->stats();
+  size_t kafka = CountConnections(config.kafka.listen.port);
+  for (const auto& named : config.kafka.listeners) kafka += CountConnections(named.listen.port);
   stats.connections = {{"grpc", CountConnections(config.grpc.listen.port)},
-                       {"kafka", CountConnections(config.kafka.listen.port)},
+                       {"kafka", kafka},
                        {"peer", CountConnections(config.peer.listen.port)},
                        {"http", stats.http.connections}};
   const storage::LogStore::Usage usage = context_.store.usage();

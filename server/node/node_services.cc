@@ -187,6 +187,9 @@ NodeInfo NodeServices::Self() const {
   self.peer = Advertised(config_.peer);
   self.grpc = Advertised(config_.grpc);
   self.kafka = Advertised(config_.kafka);
+  for (const Config::NamedListener& listener : config_.kafka.listeners) {
+    self.kafka_listeners[listener.name] = Advertised(listener);
+  }
   self.http = Advertised(config_.http);
   return self;
 }

@@ -1,5 +1,6 @@
 // Every request of the Kafka door: the input chooses one of the table's keys, a version, and how
-// the broker behaves; the rest is the request's body. Decoded, handled and answered as a client's.
+// the broker behaves; the rest is the request's body. Decoded, handled and answered as a client's:
+// on an open node, and under ACLs for a user with no rights, one with some and one with all.
 #include <cctype>
 #include <filesystem>
 #include <fstream>
@@ -7,8 +8,9 @@
 
 #include "base/coding.h"
 #include "server/kafka/apis.h"
+#include "server/kafka/handlers/handlers.h"
 #include "server/kafka/protocol/frames.h"
-#include "server/kafka/protocol/messages/00_produce.h"
+#include "tests/fuzz/instant_security.h"
 #include "tests/fuzz/kafka_desk.h"
 #include "tests/fuzz/target.h"
 
@@ -88,6 +90,26 @@ void AddProduce(std::vector<std::string>* seeds) {
   }
 }
 
+template <class Request>
+std::string SeedOf(const Request& request) {
+  Writer writer;
+  writer.SetVersion(0, Request::kFlexibleSince == 0);
+  writer.WriteMessage(request);
+  return *Choices(Request::kKey, 0) + Join(writer.Finish()).substr(sizeof(int32_t));
+}
+
+/// Valid ACLs and credentials, which the golden requests are not.
+void AddSecurity(std::vector<std::string>* seeds) {
+  namespace kafka = server::kafka;
+  const kafka::WireAclFilter any{.resource_type = 1, .operation = 1, .permission = 1};
+  seeds->push_back(SeedOf(kafka::DescribeAclsRequest{any}));
+  seeds->push_back(SeedOf(kafka::DeleteAclsRequest{{any}}));
+  seeds->push_back(SeedOf(kafka::CreateAclsRequest{{{2, "t", 3, "User:bob", "::1", 3, 3}}}));
+  const Bytes digest(std::string(32, 'x'));
+  seeds->push_back(SeedOf(
+      kafka::AlterUserScramCredentialsRequest{{{"alice", 1}}, {{"bob", 1, 4096, digest, digest}}}));
+}
+
 /// Text that is longer than the protocol allows, in the form that has the words for it: a topic's
 /// name.
 void AddLongText(std::vector<std::string>* seeds) {
@@ -97,15 +119,15 @@ void AddLongText(std::vector<std::string>* seeds) {
   seeds->push_back(*Choices(/*key=*/3, /*version=*/9) + body);
 }
 
-}  // namespace
-
-void Run(std::string_view bytes) {
+/// `user`: null on an open node.
+void RunAs(const char* user, std::string_view bytes) {
   Input input(bytes);
   const Api& api = Apis()[input.Byte() % Apis().size()];
   const int versions = api.max_version - api.min_version + 1;
   const auto version = static_cast<int16_t>(api.min_version + input.Byte() % versions);
   const uint8_t mood = input.Byte();
-  KafkaDesk desk;
+  KafkaDesk desk(user == nullptr ? nullptr : SharedSecurity());
+  if (user != nullptr) desk.Connect().OnCertificate(user, /*is_node=*/false);
   if (mood > 0) {
     const int codes = static_cast<int>(ErrorCode::kInternal) + 1;
     desk.broker().FailWith(static_cast<ErrorCode>(mood % codes));
@@ -121,10 +143,18 @@ void Run(std::string_view bytes) {
   desk.CheckNothingHeld();
 }
 
+}  // namespace
+
+void Run(std::string_view bytes) {
+  RunAs(nullptr, bytes);
+  for (const char* user : {"nobody", "alice", "root"}) RunAs(user, bytes);
+}
+
 std::vector<std::string> Seeds() {
   std::vector<std::string> seeds;
   AddGolden(&seeds);
   AddProduce(&seeds);
+  AddSecurity(&seeds);
   AddLongText(&seeds);
   CHECK(!seeds.empty());
   return seeds;

@@ -26,6 +26,11 @@ if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
     ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endif()
 
+# Several Kafka listeners, with TLS and SASL.
+add_test(NAME kafka_listeners_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/kafka_listeners_test.py)
+set_tests_properties(kafka_listeners_test PROPERTIES TIMEOUT 300 LABELS integration
+  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+
 # A follower behind a slow line, and nodes that were all stopped for a while.
 add_test(NAME slow_line_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/slow_line_test.py)
 add_test(NAME stopped_nodes_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stopped_nodes_test.py)

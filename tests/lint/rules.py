@@ -55,7 +55,7 @@ WALLS = {
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/security/principal_mapper.cc"],
-    "openssl/": ["base/x509", "server/net/tls_", "server/monitoring/http_server_stream", "client/cli/cert/",
+    "openssl/": ["base/x509", "server/net/tls_", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/password.cc"],
     "absl/": ["server/node/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/profile", "client/cli/machine/config_file.cc"],

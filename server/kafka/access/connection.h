@@ -1,23 +1,84 @@
-// Connection: what the handlers know of a client's connection.
+// Connection: who the client of one connection is, and how far its SASL exchange has come. It knows
+// no socket. A name comes from a certificate or from SASL, which wins. A SASL client renews its
+// session by another exchange for the same user and mechanism (KIP-368). Any failure is final.
+//
+// On the connection's thread; listener() on any.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
-#include <utility>
 
+#include "base/callback.h"
 #include "server/kafka/access/listener_policy.h"
+#include "server/kafka/handler_context.h"
+#include "server/kafka/protocol/errors.h"
+#include "server/security/security.h"
 
 namespace jangada::server::kafka {
 
-class Connection {
- public:
-  explicit Connection(std::string address = {}) : address_(std::move(address)) {}
+/// Of a request from a client that must log in and has not: a SASL message and its header.
+inline constexpr size_t kMaxLoginFrameBytes = 4 * security::kMaxSaslMessageBytes;
 
-  const ListenerPolicy& listener() const { return listener_; }
-  const std::string& address() const { return address_; }
+struct SaslOutcome {
+  Code code = Code::kNone;
+  std::string text = {};  // the server's SASL message, or why the step failed
+  int64_t session_lifetime_ms = 0;
+  /// Clients give up at any error code, so a failure that may pass is told only by closing.
+  bool retriable = false;
+};
+
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  /// Takes a task from any thread to the connection's.
+  using Post = std::function<void(Callback<>)>;
+
+  /// `address`: the client's, without its port. `post` may be null if the listener has no SASL.
+  Connection(HandlerContext& shared, std::shared_ptr<const ListenerPolicy> listener,
+             const std::string& address, Post post);
+
+  const ListenerPolicy& listener() const { return *listener_; }
+  const std::string& address() const { return caller_->host; }
+  /// A call that ends on another thread keeps a copy.
+  const std::shared_ptr<const security::Caller>& caller() const { return caller_; }
+
+  /// Names the client by its verified certificate. REQUIRES: no request has come yet.
+  void OnCertificate(const std::string& subject, bool is_node);
+  /// Why a request of that key is not served, which closes the connection; nullopt: it is served.
+  std::optional<std::string> Admit(int16_t key);
+  /// `raw`: the exchange's messages follow as bare frames, as after SaslHandshake v0.
+  SaslOutcome BeginSasl(const std::string& mechanism, bool raw);
+  void StepSasl(std::string message, Callback<SaslOutcome> done);
+
+  /// Only ApiVersions and SASL are served until it has.
+  bool must_log_in() const;
+  bool expects_raw_message() const { return state_ == State::kExchanging && raw_; }
+  /// A SASL message is being checked, and the next frame must wait for the outcome.
+  bool verifying() const { return state_ == State::kVerifying; }
 
  private:
-  const ListenerPolicy listener_;
-  const std::string address_;
+  enum class State : uint8_t { kIdle, kExchanging, kVerifying, kFailed };
+  enum class Proof : uint8_t { kNone, kCertificate, kSasl };
+
+  void SetName(Proof proof, std::string principal, bool super_user);
+  SaslOutcome OnStep(Result<security::SaslStep> step);
+  /// Ends the connection's logins, and audits why.
+  SaslOutcome Fail(Code code, std::string why);
+
+  HandlerContext& shared_;
+  const std::shared_ptr<const ListenerPolicy> listener_;
+  const Post post_;
+
+  std::shared_ptr<const security::Caller> caller_;
+  Proof proof_ = Proof::kNone;
+  bool served_ = false;  // a request was admitted under the present name
+  State state_ = State::kIdle;
+  bool raw_ = false;
+  std::string mechanism_;
+  std::shared_ptr<security::SaslExchange> exchange_;
+  std::optional<int64_t> expires_us_;
 };
 
 }  // namespace jangada::server::kafka

@@ -2,18 +2,23 @@
 // asks for all. A topic that is not there is created, if the client and the operator allow it, once
 // as many nodes live as it is to have replicas; until it is served its client is told
 // LEADER_NOT_AVAILABLE and asks again. A partition's leader epoch is the Raft term of its leader.
+// Topics that the caller may not describe are left out of the full list; asked for by name, they
+// get the same error whether or not they exist.
 #include <map>
 #include <memory>
 #include <utility>
 
 #include "base/latch.h"
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/gate.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/once_each.h"
 
 namespace jangada::server::kafka {
 namespace {
+
+using security::Resource;
 
 constexpr int16_t kFirstWithIds = 10;     // in the response, and as a field of the request
 constexpr int16_t kFirstLookupById = 12;  // ... that is looked at
@@ -22,6 +27,7 @@ constexpr int64_t kCreateUs = 5'000'000;  // then the client asks again
 struct MetadataWork {
   explicit MetadataWork(Call<MetadataRequest> its_call) : call(std::move(its_call)) {}
   Call<MetadataRequest> call;
+  Gate gate{call};
   /// What became of the topics that are created on the way.
   std::map<std::string, Code> created;
 };
@@ -31,10 +37,12 @@ MetadataResponse::Topic Missing(Code code, const MetadataRequest::Topic& asked) 
 }
 
 MetadataResponse::Topic Describe(const ClusterView& view, const TopicInfo& topic,
-                                 bool with_operations) {
+                                 const MetadataWork& work) {
   MetadataResponse::Topic answer{
       .name = topic.name, .id = topic.id, .is_internal = topic.kind != TopicKind::kRecords};
-  if (with_operations) answer.authorized_operations = kTopicOperations;
+  if (work.call.request.include_topic_authorized_operations) {
+    answer.authorized_operations = work.gate.OperationsOn(Resource::Topic(topic.name));
+  }
   answer.partitions.reserve(topic.partitions.size());
   for (const PartitionInfo& partition : topic.partitions) {
     PartitionLine line = view.Describe(topic, partition);
@@ -49,21 +57,22 @@ MetadataResponse::Topic Describe(const ClusterView& view, const TopicInfo& topic
   return answer;
 }
 
-MetadataResponse::Topic Find(const MetadataWork& work, const ClusterView& view,
+MetadataResponse::Topic Find(MetadataWork& work, const ClusterView& view,
                              const MetadataRequest::Topic& asked) {
   const int16_t version = work.call.version();
-  const bool with_operations = work.call.request.include_topic_authorized_operations;
   if (version >= kFirstWithIds && version < kFirstLookupById &&
       (!asked.name || !asked.id.IsZero())) {
     return Missing(Code::kInvalidRequest, {.id = asked.id, .name = asked.name.value_or("")});
   }
   if (!asked.name) {
     const TopicInfo* topic = view.FindTopic(asked.id);
-    return topic != nullptr ? Describe(view, *topic, with_operations)
-                            : Missing(Code::kUnknownTopicId, asked);
+    if (topic == nullptr) return Missing(Code::kUnknownTopicId, asked);
+    if (!work.gate.AllowsTopic(topic->name)) return Missing(Code::kTopicAuthorizationFailed, asked);
+    return Describe(view, *topic, work);
   }
+  if (!work.gate.AllowsTopic(*asked.name)) return Missing(Code::kTopicAuthorizationFailed, asked);
   if (const TopicInfo* topic = view.FindTopic(*asked.name)) {
-    return Describe(view, *topic, with_operations);
+    return Describe(view, *topic, work);
   }
   if (!CheckTopicName(*asked.name).ok()) return Missing(Code::kInvalidTopic, asked);
   const auto created = work.created.find(*asked.name);
@@ -85,13 +94,13 @@ void Answer(MetadataWork& work) {
   response.cluster_id = view.metadata().cluster_id.ToString();
   response.controller_id = view.ControllerId();
   if (request.include_cluster_authorized_operations) {
-    response.cluster_authorized_operations = kClusterOperations;
+    response.cluster_authorized_operations = work.gate.OperationsOn(Resource::Cluster());
   }
   const bool all = !request.topics || (work.call.version() == 0 && request.topics->empty());
   if (all) {
     for (const auto& [name, topic] : view.metadata().topics) {
-      response.topics.push_back(
-          Describe(view, *topic, request.include_topic_authorized_operations));
+      if (!work.gate.Shows(Resource::Topic(name))) continue;
+      response.topics.push_back(Describe(view, *topic, work));
     }
   } else {
     for (const MetadataRequest::Topic& asked : *request.topics) {
@@ -108,10 +117,14 @@ std::map<std::string, Code> ToCreate(const Call<MetadataRequest>& call) {
   const bool allowed = call.shared().auto_create_topics.load() && request.allow_auto_topic_creation;
   if (!allowed || !request.topics) return names;
   const ClusterView view(call);
+  const Gate describing(call);
+  Gate creating(call, kNeeds<CreateTopicsRequest>);
   for (const MetadataRequest::Topic& asked : *request.topics) {
     if (!asked.name || *asked.name == kGroupsTopic) continue;
     if (view.FindTopic(*asked.name) == nullptr && CheckTopicName(*asked.name).ok()) {
-      names[*asked.name] = Code::kLeaderNotAvailable;
+      if (!describing.Shows(Resource::Topic(*asked.name))) continue;
+      names[*asked.name] = creating.AllowsTopic(*asked.name) ? Code::kLeaderNotAvailable
+                                                             : Code::kTopicAuthorizationFailed;
     }
   }
   return names;
@@ -134,13 +147,20 @@ void HandleMetadata(Call<MetadataRequest> call) {
   auto left =
       std::make_shared<Latch>(static_cast<int>(work->created.size()), [work] { Answer(*work); });
   for (const auto& [name, code] : work->created) {
+    if (code == Code::kTopicAuthorizationFailed) {
+      left->Done();
+      continue;
+    }
+    // Whatever it says: either the topic is there now, or its client asks again.
+    auto on_created = [left, gate = work->gate, topic = name](const Result<Uuid>& id) {
+      gate.Audit(Resource::Topic(topic), "created on demand", id.ok() ? Status() : id.error());
+      left->Done();
+    };
     shared.broker.CreateTopic({.name = name,
                                .partitions = shared.default_partitions.load(),
                                .replication_factor = replicas,
                                .timeout_us = kCreateUs},
-                              // Whatever it says: either the topic is there now, or its client asks
-                              // again.
-                              [left](const Result<Uuid>&) { left->Done(); });
+                              std::move(on_created));
   }
 }
 

@@ -1,8 +1,9 @@
 // DescribeGroups, key 15, v0 to v5, at the coordinator of each group. A group that is not there is
-// described as "Dead", without an error. There is no authorization, so no operations are told.
+// described as "Dead", without an error.
 #include <memory>
 
 #include "base/latch.h"
+#include "server/kafka/access/gate.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/once_each.h"
@@ -36,6 +37,7 @@ struct Work {
 
 void HandleDescribeGroups(Call<DescribeGroupsRequest> call) {
   OnceEach(call.request.groups);
+  const Gate gate(call);
   const auto work = std::make_shared<Work>(std::move(call));
   const std::vector<std::string>& names = work->call.request.groups;
   work->response.groups.resize(names.size());
@@ -44,6 +46,9 @@ void HandleDescribeGroups(Call<DescribeGroupsRequest> call) {
   for (size_t i = 0; i < names.size(); ++i) {
     DescribeGroupsResponse::Group* group = &work->response.groups[i];
     group->group_id = names[i];
+    if (work->call.request.include_authorized_operations) {
+      group->authorized_operations = gate.OperationsOn(security::Resource::Group(names[i]));
+    }
     work->call.broker().groups().Describe(names[i],
                                           [work, left, group](GroupDescription description) {
                                             Take(std::move(description), group);

@@ -1,5 +1,6 @@
 // DescribeCluster, key 60, v0 and v1: the live nodes, and one that takes changes of the cluster
 // (each of them does).
+#include "server/kafka/access/gate.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
 
@@ -18,7 +19,7 @@ void HandleDescribeCluster(Call<DescribeClusterRequest> call) {
   response.controller_id = view.ControllerId();
   response.brokers = view.Nodes();
   if (call.request.include_cluster_authorized_operations) {
-    response.cluster_authorized_operations = kClusterOperations;
+    response.cluster_authorized_operations = Gate(call).OperationsOn(security::Resource::Cluster());
   }
   call.Answer(response);
 }

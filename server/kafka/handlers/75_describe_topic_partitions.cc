@@ -1,10 +1,11 @@
 // DescribeTopicPartitions, key 75, v0: topics in the order of their names, page by page. A page
 // ends after as many partitions as the client wants, 2,000 at most, and names where the next
-// begins.
+// begins. Neither the list of all topics nor its cursor names one that the caller may not describe.
 #include <algorithm>
 #include <set>
 
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/gate.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
 
@@ -13,12 +14,14 @@ namespace {
 
 constexpr int32_t kMaxPartitionsOnPage = 2000;
 
-std::set<std::string> NamesFrom(const ClusterView& view,
+std::set<std::string> NamesFrom(const ClusterView& view, const Gate& gate,
                                 const DescribeTopicPartitionsRequest& request) {
   std::set<std::string> names;
   for (const auto& topic : request.topics) names.insert(topic.name);
   if (request.topics.empty()) {
-    for (const auto& [name, topic] : view.metadata().topics) names.insert(name);
+    for (const auto& [name, topic] : view.metadata().topics) {
+      if (gate.Shows(security::Resource::Topic(name))) names.insert(name);
+    }
   }
   if (request.cursor) names.erase(names.begin(), names.lower_bound(request.cursor->topic));
   return names;
@@ -43,10 +46,11 @@ DescribeTopicPartitionsResponse::Partition Describe(const ClusterView& view, con
 
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call) {
   const ClusterView view(call);
+  Gate gate(call);
   const DescribeTopicPartitionsRequest& request = call.request;
   int32_t left = std::clamp(request.response_partition_limit, 1, kMaxPartitionsOnPage);
   DescribeTopicPartitionsResponse response;
-  for (const std::string& name : NamesFrom(view, request)) {
+  for (const std::string& name : NamesFrom(view, gate, request)) {
     const bool is_first = request.cursor && request.cursor->topic == name;
     const int32_t from = is_first ? std::max(request.cursor->partition, 0) : 0;
     if (left == 0) {
@@ -55,6 +59,10 @@ void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call) {
     }
     auto& answer = response.topics.emplace_back();
     answer.name = name;
+    if (!gate.AllowsTopic(name)) {
+      answer.error_code = Code::kTopicAuthorizationFailed;
+      continue;
+    }
     const TopicInfo* topic = view.FindTopic(name);
     if (topic == nullptr) {
       answer.error_code =
@@ -63,7 +71,7 @@ void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call) {
     }
     answer.id = topic->id;
     answer.is_internal = topic->kind != TopicKind::kRecords;
-    answer.authorized_operations = kTopicOperations;
+    answer.authorized_operations = gate.OperationsOn(security::Resource::Topic(name));
     auto place = static_cast<size_t>(from);
     for (; place < topic->partitions.size() && left > 0; ++place, --left) {
       answer.partitions.push_back(Describe(view, *topic, topic->partitions[place]));

@@ -27,21 +27,31 @@ constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 /// Before the next try when there are no file descriptors left.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
+/// One address that is listened on.
+struct Port {
+  std::shared_ptr<const ListenerPolicy> policy;
+  tcp::acceptor acceptor;
+  asio::steady_timer pause{acceptor.get_executor()};
+};
+
 }  // namespace
 
 struct Listener::Impl {
   Impl(Dispatcher& dispatcher, const ListenerOptions& options_in,
        const std::vector<asio::io_context*>& ios)
-      : options(options_in), acceptor(*ios.front()), pause(*ios.front()) {
+      : options(options_in) {
     for (asio::io_context* io : ios) {
       groups.push_back(std::make_unique<SessionGroup>(
-          SessionGroup::Context{.io = *io, .dispatcher = dispatcher, .options = options},
+          SessionGroup::Context{.io = *io,
+                                .dispatcher = dispatcher,
+                                .options = options,
+                                .max_handshakes = options.max_handshakes / ios.size()},
           [this](const std::string& address) { Leave(address); }));
     }
   }
 
-  asio::awaitable<void> AcceptLoop();
-  void OnAccepted(tcp::socket socket, SessionGroup& group);
+  asio::awaitable<void> AcceptLoop(Port& port);
+  void OnAccepted(tcp::socket socket, const Port& port, SessionGroup& group);
   /// Counts a connection; nullptr, and nothing is counted, beyond the limits. Else what the clients
   /// of that address may hold together.
   std::shared_ptr<MemoryBudget> Enter(const std::string& address);
@@ -58,8 +68,7 @@ struct Listener::Impl {
   bool stopped = false;
 
   // The first io_context's thread.
-  tcp::acceptor acceptor;
-  asio::steady_timer pause;
+  std::vector<Port> ports;  // the list is constant after Start
   bool closed = options.starts_closed;
   size_t turn = 0;
 
@@ -74,10 +83,12 @@ struct Listener::Impl {
     std::shared_ptr<MemoryBudget> request_bytes;
   };
   std::map<std::string, Address> by_address;
-  bool accepting = false;
+  size_t accepting = 0;  // ports
 };
 
-asio::awaitable<void> Listener::Impl::AcceptLoop() {
+asio::awaitable<void> Listener::Impl::AcceptLoop(Port& port) {
+  tcp::acceptor& acceptor = port.acceptor;
+  asio::steady_timer& pause = port.pause;
   while (closed && acceptor.is_open()) {
     pause.expires_at(asio::steady_timer::time_point::max());
     co_await pause.async_wait(kAwait);
@@ -87,7 +98,7 @@ asio::awaitable<void> Listener::Impl::AcceptLoop() {
     auto [error, socket] = co_await acceptor.async_accept(group.io(), kAwait);
     if (!acceptor.is_open()) break;
     if (!error) {
-      OnAccepted(std::move(socket), group);
+      OnAccepted(std::move(socket), port, group);
       continue;
     }
     if (error == asio::error::connection_aborted) continue;
@@ -97,16 +108,16 @@ asio::awaitable<void> Listener::Impl::AcceptLoop() {
   }
 }
 
-void Listener::Impl::OnAccepted(tcp::socket socket, SessionGroup& group) {
+void Listener::Impl::OnAccepted(tcp::socket socket, const Port& port, SessionGroup& group) {
   error_code error;
   const std::string address = socket.remote_endpoint(error).address().to_string();
   std::shared_ptr<MemoryBudget> budget = error ? nullptr : Enter(address);
   if (budget == nullptr) return;  // the socket closes
   // Shared only because a task must be there until it runs; it is moved out once.
   auto handed_over = std::make_unique<tcp::socket>(std::move(socket));
-  group.Post([&group, address, budget = std::move(budget),
+  group.Post([&group, address, policy = port.policy, budget = std::move(budget),
               handed_over = std::move(handed_over)]() mutable {
-    group.Add(std::move(*handed_over), address, std::move(budget));
+    group.Add(std::move(*handed_over), address, std::move(budget), std::move(policy));
   });
 }
 
@@ -147,7 +158,7 @@ void Listener::Impl::Leave(const std::string& address) {
 bool Listener::Impl::AwaitNobody(int64_t grace_us) {
   std::unique_lock lock(mutex);
   return changed.wait_for(lock, std::chrono::microseconds(grace_us),
-                          [this] { return connections == 0 && !accepting; });
+                          [this] { return connections == 0 && accepting == 0; });
 }
 
 Listener::Listener(Dispatcher& dispatcher, const ListenerOptions& options,
@@ -159,56 +170,59 @@ Listener::~Listener() {
   AwaitShutdown(0);
 }
 
-Status Listener::Listen(const Endpoint& at) {
+Status Listener::Listen(const Endpoint& at, ListenerPolicy policy) {
+  CHECK(!impl_->started);
+  CHECK(policy.tls == TlsMode::kOff || impl_->options.tls != nullptr);
+  const char* option = policy.name.empty() ? "kafka.listen." : "address in kafka.listeners.";
   error_code error;
   const auto cannot = [&] {
     return Error{ErrorCode::kUnavailable,
                  "Cannot listen for Kafka clients at " + at.ToString() + ": " + error.message() +
-                     "; stop the other process or configure another kafka.listen."};
+                     "; stop the other process or configure another " + option};
   };
-  tcp::resolver resolver(impl_->acceptor.get_executor());
+  tcp::acceptor acceptor(impl_->groups.front()->io());
+  tcp::resolver resolver(acceptor.get_executor());
   const auto found =
       resolver.resolve(at.host, std::to_string(at.port), tcp::resolver::passive, error);
   if (error) return cannot();
   const tcp::endpoint endpoint = found.begin()->endpoint();
-  tcp::acceptor& acceptor = impl_->acceptor;
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
-  if (error) {
-    const Error sentence = cannot();
-    acceptor.close(error);
-    return sentence;
-  }
+  if (error) return cannot();
+  impl_->ports.push_back(
+      {std::make_shared<ListenerPolicy>(std::move(policy)), std::move(acceptor)});
   return {};
 }
 
 uint16_t Listener::port() const {
   error_code error;
-  const tcp::endpoint endpoint = impl_->acceptor.local_endpoint(error);
+  const tcp::endpoint endpoint = impl_->ports.at(0).acceptor.local_endpoint(error);
   CHECK(!error);
   return endpoint.port();
 }
 
 void Listener::Start() {
-  CHECK(impl_->acceptor.is_open());
+  CHECK(!impl_->ports.empty());
   CHECK(!impl_->started);
   impl_->started = true;
-  impl_->accepting = true;
-  asio::co_spawn(impl_->acceptor.get_executor(), impl_->AcceptLoop(),
-                 [impl = impl_.get()](const std::exception_ptr& thrown) {
-                   CHECK(thrown == nullptr);
-                   const std::lock_guard lock(impl->mutex);
-                   impl->accepting = false;
-                   impl->changed.notify_all();
-                 });
+  impl_->accepting = impl_->ports.size();
+  const auto on_end = [impl = impl_.get()](const std::exception_ptr& thrown) {
+    CHECK(thrown == nullptr);
+    const std::lock_guard lock(impl->mutex);
+    --impl->accepting;
+    impl->changed.notify_all();
+  };
+  for (Port& port : impl_->ports) {
+    asio::co_spawn(port.acceptor.get_executor(), impl_->AcceptLoop(port), on_end);
+  }
 }
 
 void Listener::Open() {
   impl_->groups.front()->Post([impl = impl_.get()] {
     impl->closed = false;
-    impl->pause.cancel();
+    for (Port& port : impl->ports) port.pause.cancel();
   });
 }
 
@@ -216,8 +230,10 @@ void Listener::BeginShutdown() {
   if (impl_->stopped || !impl_->started) return;
   impl_->groups.front()->Post([impl = impl_.get()] {
     error_code ignored;
-    impl->acceptor.close(ignored);
-    impl->pause.cancel();
+    for (Port& port : impl->ports) {
+      port.acceptor.close(ignored);
+      port.pause.cancel();
+    }
     // Only now, so that a connection that was just taken is among them.
     for (const auto& group : impl->groups) {
       group->Post([group = group.get()] { group->Drain(); });

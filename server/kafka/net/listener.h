@@ -1,6 +1,7 @@
-// Listener: the API for Kafka's clients: takes connections at one address and spreads them over
+// Listener: the API for Kafka's clients: takes connections at its addresses and spreads them over
 // the io_contexts that it is given, where their sessions live. Limits of connections, of bytes and
-// of time are kept here and in session.cc. The methods belong to one thread.
+// of time are kept here and in session.cc, for all addresses together. The methods belong to one
+// thread.
 #pragma once
 
 #include <cstddef>
@@ -13,11 +14,16 @@
 #include "base/result.h"
 #include "server/broker/limits.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/kafka/access/listener_policy.h"
 #include "server/kafka/net/produce_waits.h"
 #include "server/net/sockets.h"
 
 namespace boost::asio {
 class io_context;
+}
+
+namespace jangada::server {
+class TlsContext;
 }
 
 namespace jangada::server::kafka {
@@ -39,6 +45,11 @@ struct ListenerOptions {
   /// Clients wait, their connections not taken yet, until Open: they believe one answer of Metadata
   /// for minutes, and a node that has just started does not know its cluster.
   bool starts_closed = false;
+  /// Outlives the listener; may be null if no address has TLS.
+  const TlsContext* tls = nullptr;
+  size_t max_handshakes = 512;
+  int64_t handshake_timeout_us = 10'000'000;  // for its first byte, and again for the rest
+  int64_t login_timeout_us = 30'000'000;      // from the connection's beginning
 };
 
 class Listener {
@@ -50,10 +61,10 @@ class Listener {
   /// Shuts down without grace if that was not done before.
   ~Listener();
 
-  /// Takes the address; port 0 takes a free one. kUnavailable: the port is busy, or the address is
-  /// not this machine's.
-  Status Listen(const Endpoint& at);
-  /// The port listened on. REQUIRES: Listen succeeded.
+  /// Takes one more address; port 0 takes a free one. kUnavailable: the port is busy, or the
+  /// address is not this machine's. REQUIRES: before Start.
+  Status Listen(const Endpoint& at, ListenerPolicy policy = {});
+  /// The first port listened on. REQUIRES: Listen succeeded.
   uint16_t port() const;
 
   /// From then on clients are served, unless it starts closed. REQUIRES: Listen succeeded.

@@ -69,10 +69,15 @@ int UnsentBytes(asio::ip::tcp::socket& socket) {
 size_t Session::Slot::bytes() const { return request.bytes() + (reply ? FrameBytes(*reply) : 0); }
 
 Session::Session(asio::ip::tcp::socket socket, std::string address,
-                 std::shared_ptr<MemoryBudget> request_bytes, SessionGroup& group)
+                 std::shared_ptr<MemoryBudget> request_bytes,
+                 std::shared_ptr<const ListenerPolicy> listener, SessionGroup& group)
     : address_(std::move(address)),
       request_bytes_(std::move(request_bytes)),
       group_(group),
+      connection_(std::make_shared<Connection>(
+          group.dispatcher().shared(), std::move(listener), address_,
+          [mailbox = group.mailbox()](Callback<> task) { mailbox->Post(std::move(task)); })),
+      accepted_us_(group.NowUs()),
       socket_(std::move(socket)),
       reader_wake_(socket_.get_executor(), asio::steady_timer::time_point::max()),
       writer_wake_(socket_.get_executor(), asio::steady_timer::time_point::max()),
@@ -107,6 +112,7 @@ void Session::Close(const std::string& why) {
   if (std::exchange(closed_, true)) return;
   log::Debug("closed kafka connection address={} reason=\"{}\"", address_, why);
   gone_->Cancel();
+  SendCloseNotify();
   error_code ignored;
   socket_.close(ignored);
   reader_wake_.cancel();
@@ -129,6 +135,7 @@ void Session::Sweep(int64_t now_us) {
     return Close("the peer has vanished");
   }
   if (const auto why = TakesSlowly(now_us)) return Close(*why);
+  if (const auto why = LogsInSlowly(now_us)) return Refuse(*why);
   if (HoldsBack() && request_bytes_->full()) {
     return Refuse(
         "replies waited behind a member that joins, and there was no buffer space for others");
@@ -176,6 +183,18 @@ std::optional<std::string> Session::SendsSlowly(int64_t now_us) const {
   return std::nullopt;
 }
 
+std::optional<std::string> Session::LogsInSlowly(int64_t now_us) const {
+  const ListenerOptions& options = group_.options();
+  if (handshake_since_us_ && now_us - *handshake_since_us_ > options.handshake_timeout_us) {
+    return "its TLS handshake took too long";
+  }
+  if (connection_->must_log_in() && !connection_->verifying() &&
+      now_us - accepted_us_ > options.login_timeout_us) {
+    return "it did not authenticate in time";
+  }
+  return std::nullopt;
+}
+
 /// Whether its half request may not stay where others wait for room.
 bool Session::Hinders(int64_t now_us) const {
   const int64_t stalled_us = group_.options().stalled_us;
@@ -199,6 +218,7 @@ bool Session::HoldsBack() const {
 // ---- reading ----
 
 asio::awaitable<void> Session::ReadLoop() {
+  if (connection_->listener().tls != TlsMode::kOff) co_await Negotiate();
   while (!closed_ && !(draining_ && !cutter_.has_whole())) {
     if (MustPause()) {
       co_await reader_wake_.async_wait(kAwait);
@@ -209,6 +229,7 @@ asio::awaitable<void> Session::ReadLoop() {
       co_await asio::post(socket_.get_executor(), asio::use_awaitable);  // behind the replies
       continue;
     }
+    if (tls_end_) co_return Close(*tls_end_);
     // No memory is held for a connection that says nothing: first it becomes readable.
     const auto [error] = co_await socket_.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
     if (error) Close("the connection failed: " + error.message());
@@ -221,32 +242,55 @@ void Session::ReadAvailable() {
     // Without room the frame under way is finished and no other begun: a read that went on into the
     // next one would leave its connection in the middle of a frame for ever, never to pause.
     const bool full = cutter_.in_frame() && request_bytes_->full();
-    const size_t most = full ? cutter_.missing() : std::numeric_limits<size_t>::max();
-    const std::span<char> space = cutter_.Space();
-    const size_t straight = std::min(space.size(), most);
-    const std::array<asio::mutable_buffer, 2> buffers = {
-        asio::buffer(space.data(), straight), asio::buffer(group_.scratch(), most - straight)};
-    error_code error;
-    const size_t bytes = socket_.read_some(buffers, error);
-    if (error == asio::error::would_block) return;
-    if (error == asio::error::eof) return Close("the peer ended it");
-    if (error) return Close("the connection failed: " + error.message());
-    OnBytes(bytes, std::min(bytes, straight));
-    if (closed_ || cutter_.has_whole()) return;
-    if (bytes < asio::buffer_size(buffers) || MustPause()) return;
+    const bool more = tls_ != nullptr ? ReadRecords(full) : ReadPlaintext(full);
+    if (!more || closed_ || tls_end_ || cutter_.has_whole() || MustPause()) return;
   }
 }
 
-/// The first `straight` bytes lie in the frame under way already, the rest in the scratch buffer.
-void Session::OnBytes(size_t bytes, size_t straight) {
+bool Session::ReadPlaintext(bool full) {
+  const size_t most = full ? cutter_.missing() : std::numeric_limits<size_t>::max();
+  const std::span<char> space = cutter_.Space();
+  const size_t room = std::min(space.size(), most);
+  const std::array<asio::mutable_buffer, 2> buffers = {asio::buffer(space.data(), room),
+                                                       asio::buffer(group_.scratch(), most - room)};
+  error_code error;
+  const size_t bytes = socket_.read_some(buffers, error);
+  if (error) return OnReadError(error);
+  BeforeBytes(bytes);
+  const size_t straight = std::min(bytes, room);  // these lie in the frame under way already
+  if (straight > 0) cutter_.OnFilled(straight);
+  cutter_.Append({group_.scratch().data(), bytes - straight});
+  AfterBytes();
+  return bytes == asio::buffer_size(buffers);
+}
+
+bool Session::OnReadError(const error_code& error) {
+  if (error == asio::error::eof) {
+    Close("the peer ended it");
+  } else if (error != asio::error::would_block) {
+    Close("the connection failed: " + error.message());
+  }
+  return false;
+}
+
+bool Session::RefusesBeforeLogin(size_t frame_bytes) {
+  if (frame_bytes <= kMaxLoginFrameBytes || !connection_->must_log_in()) return false;
+  Refuse("a client that has not authenticated sent a request of " + std::to_string(frame_bytes) +
+         " bytes");
+  return true;
+}
+
+void Session::BeforeBytes(size_t bytes) {
   active_us_ = still_since_us_ = group_.NowUs();
   arrived_ += bytes;
   if (!cutter_.in_frame()) frame_since_us_ = active_us_;
-  if (straight > 0) cutter_.OnFilled(straight);
-  cutter_.Append({group_.scratch().data(), bytes - straight});
+}
+
+void Session::AfterBytes() {
   if (cutter_.has_whole()) frame_since_us_ = active_us_;
   HandOn();
   if (cutter_.failure()) return Refuse(*cutter_.failure());
+  if (closed_ || RefusesBeforeLogin(cutter_.frame_bytes())) return;
   if (cutter_.held_bytes() != frame_share_.bytes()) {
     frame_share_ = {};
     request_bytes_->Take(cutter_.held_bytes());
@@ -259,7 +303,7 @@ void Session::HandOn() {
   for (int i = 0; i < kFramesInARow; ++i) {
     if (i > 0 && (HasEnough() || request_bytes_->full())) return;
     std::optional<Bytes> frame = cutter_.Next();
-    if (!frame) return;
+    if (!frame || RefusesBeforeLogin(frame->size())) return;
     OnFrame(*std::move(frame));
   }
 }
@@ -267,6 +311,9 @@ void Session::HandOn() {
 void Session::OnFrame(Bytes frame) {
   told_refusals_.Forget(handed_on_, group_.NowUs());
   handed_on_ += frame.size() + sizeof(int32_t);  // its length stands before it
+  if (tls_ == nullptr && connection_->listener().tls == TlsMode::kTransition) {
+    group_.dispatcher().shared().meter.Plaintext();
+  }
   const uint64_t slot = first_slot_ + slots_.size();
   request_bytes_->Take(frame.size());
   slots_.push_back({.request = BudgetShare(*request_bytes_, frame.size())});
@@ -291,6 +338,8 @@ void Session::OnFrame(Bytes frame) {
 }
 
 bool Session::HasEnough() const {
+  if (connection_->verifying()) return true;
+  if (connection_->must_log_in()) return bytes_ >= kMaxLoginFrameBytes;
   return slots_.size() >= kMaxKafkaRequestsInFlight || bytes_ >= kMaxKafkaConnectionBytes;
 }
 
@@ -403,9 +452,14 @@ asio::awaitable<bool> Session::Write(const std::vector<Slot>& slots) {
     active_us_ = taken_us_ = group_.NowUs();
     return error ? 0 : kWriteBytes;
   };
-  const auto [error, bytes] = co_await asio::async_write(socket_, buffers, on_progress, kAwait);
-  writing_bytes_ = 0;
+  error_code error;
+  if (tls_ != nullptr) {
+    error = co_await WriteRecords(buffers);
+  } else {
+    error = std::get<0>(co_await asio::async_write(socket_, buffers, on_progress, kAwait));
+  }
   if (error) Close("the connection failed: " + error.message());
+  writing_bytes_ = 0;
   co_return !closed_;
 }
 

@@ -1,7 +1,8 @@
 // Session: one connection of a Kafka client. One coroutine reads: it cuts frames and hands them to
 // the dispatcher; the other writes the replies, in the order of their requests, as many at once as
 // are ready. When too much of a connection, or of the node, is under way, the socket is not read.
-// What cannot be served, garbage, silence and slowness close it. On its group's thread.
+// What cannot be served, garbage, silence and slowness close it. TLS is in session_tls.cc. On its
+// group's thread.
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
@@ -10,6 +11,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -23,13 +25,15 @@
 namespace jangada::server::kafka {
 
 class SessionGroup;
+class TlsStream;
 
 class Session : public std::enable_shared_from_this<Session> {
  public:
   /// `group` outlives the coroutines. `address`: the peer's, without its port. `request_bytes`: of
   /// all clients of that address.
   Session(boost::asio::ip::tcp::socket socket, std::string address,
-          std::shared_ptr<MemoryBudget> request_bytes, SessionGroup& group);
+          std::shared_ptr<MemoryBudget> request_bytes,
+          std::shared_ptr<const ListenerPolicy> listener, SessionGroup& group);
 
   void Start();
   /// Reads no more, and closes once everything that was read is answered.
@@ -61,12 +65,21 @@ class Session : public std::enable_shared_from_this<Session> {
   /// Why the peer is too slow, with replies or with a request; nullopt: it is not.
   std::optional<std::string> TakesSlowly(int64_t now_us);
   std::optional<std::string> SendsSlowly(int64_t now_us) const;
+  std::optional<std::string> LogsInSlowly(int64_t now_us) const;
   bool Hinders(int64_t now_us) const;
   /// Whether replies wait behind a request that may take minutes.
   bool HoldsBack() const;
 
   void ReadAvailable();
-  void OnBytes(size_t bytes, size_t straight);
+  /// One read. `full`: there is no room to begin another frame. True: the socket may have more.
+  bool ReadPlaintext(bool full);
+  /// Always false, for the reads to return.
+  bool OnReadError(const boost::system::error_code& error);
+  /// Around the cutter's getting what `bytes` of the socket hold.
+  void BeforeBytes(size_t bytes);
+  void AfterBytes();
+  /// Closes the connection if its client must log in before it sends a request of that size.
+  bool RefusesBeforeLogin(size_t frame_bytes);
   /// Hands the next whole frames to the dispatcher, a few at a time.
   void HandOn();
   void OnFrame(Bytes frame);
@@ -82,11 +95,27 @@ class Session : public std::enable_shared_from_this<Session> {
   /// not send anything again before it knows of all that was refused.
   bool HoldsRefusal();
 
+  // session_tls.cc
+  struct Handshake;
+  /// Ends with TLS established, with plaintext where the listener takes both, or closed.
+  boost::asio::awaitable<void> Negotiate();
+  boost::asio::awaitable<void> RunHandshake();
+  void SubmitStep(const std::shared_ptr<Handshake>& handshake);
+  void OnHandshake(const Handshake& handshake);
+  void RefuseHandshake(const std::string& why);
+  /// As ReadPlaintext.
+  bool ReadRecords(bool full);
+  void Decrypt();
+  boost::asio::awaitable<boost::system::error_code> WriteRecords(
+      std::span<boost::asio::const_buffer> pieces);
+  void SendCloseNotify();
+
   // Constant after construction.
   const std::string address_;
   const std::shared_ptr<MemoryBudget> request_bytes_;
   SessionGroup& group_;
-  const std::shared_ptr<Connection> connection_ = std::make_shared<Connection>(address_);
+  const std::shared_ptr<Connection> connection_;
+  const int64_t accepted_us_;
   const std::shared_ptr<CancellationToken> gone_ = std::make_shared<CancellationToken>();
   const std::shared_ptr<ProduceOrder> order_ = std::make_shared<ProduceOrder>(gone_);
 
@@ -94,6 +123,9 @@ class Session : public std::enable_shared_from_this<Session> {
   boost::asio::ip::tcp::socket socket_;
   boost::asio::steady_timer reader_wake_;  // never expires: cancelled to wake
   boost::asio::steady_timer writer_wake_;
+  std::optional<int64_t> handshake_since_us_;
+  std::shared_ptr<TlsStream> tls_;      // null: plaintext, or the handshake is not complete
+  std::optional<std::string> tls_end_;  // why the stream ends behind the frames that are cut
   FrameCutter cutter_;
   BudgetShare frame_share_;  // of the frame under way
   // 1. slots_[i] is request first_slot_ + i.

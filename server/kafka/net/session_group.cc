@@ -25,9 +25,10 @@ SessionGroup::SessionGroup(const Context& context, std::function<void(const std:
       refusals_(1'000'000, kLogLinesPerSecond) {}
 
 void SessionGroup::Add(boost::asio::ip::tcp::socket socket, std::string address,
-                       std::shared_ptr<MemoryBudget> request_bytes) {
+                       std::shared_ptr<MemoryBudget> request_bytes,
+                       std::shared_ptr<const ListenerPolicy> listener) {
   auto session = std::make_shared<Session>(std::move(socket), std::move(address),
-                                           std::move(request_bytes), *this);
+                                           std::move(request_bytes), std::move(listener), *this);
   sessions_[session.get()] = session;
   session->Start();
   ArmSweep();

@@ -14,6 +14,7 @@
 #include "base/log_rate_limiter.h"
 #include "base/memory_budget.h"
 #include "server/kafka/dispatcher.h"
+#include "server/kafka/net/handshake_slots.h"
 #include "server/kafka/net/listener.h"
 #include "server/kafka/net/mailbox.h"
 #include "server/kafka/net/session.h"
@@ -26,6 +27,7 @@ class SessionGroup {
     boost::asio::io_context& io;
     Dispatcher& dispatcher;
     const ListenerOptions& options;
+    size_t max_handshakes = 1;  // its share of the node's
   };
 
   /// `on_ended(address)`: a connection is gone; on the io_context's thread.
@@ -39,7 +41,8 @@ class SessionGroup {
 
   /// `request_bytes`: of all clients of that address.
   void Add(boost::asio::ip::tcp::socket socket, std::string address,
-           std::shared_ptr<MemoryBudget> request_bytes);
+           std::shared_ptr<MemoryBudget> request_bytes,
+           std::shared_ptr<const ListenerPolicy> listener);
   /// Connections end once what they asked is answered.
   void Drain();
   void CloseAll(const std::string& why);
@@ -49,6 +52,12 @@ class SessionGroup {
   Dispatcher& dispatcher() const { return context_.dispatcher; }
   const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
   std::vector<char>& scratch() { return scratch_; }
+  /// For ciphertext; like scratch(), a session's only until it suspends.
+  std::vector<char>& tls_input() { return tls_input_; }
+  std::string& tls_output() { return tls_output_; }
+  HandshakeSlots& handshakes() { return handshakes_; }
+  /// REQUIRES: a listener has TLS.
+  security::Security& security() const { return *dispatcher().shared().options.security; }
   int64_t NowUs() const { return context_.dispatcher.shared().NowUs(); }
   void OnEnded(Session& session);
   void LogRefused(const std::string& address, const std::string& why);
@@ -63,6 +72,9 @@ class SessionGroup {
   const std::shared_ptr<Mailbox> mailbox_;
 
   std::vector<char> scratch_;
+  std::vector<char> tls_input_;
+  std::string tls_output_;
+  HandshakeSlots handshakes_{context_.max_handshakes};
   boost::asio::steady_timer sweep_;
   bool sweep_armed_ = false;
   std::map<Session*, std::shared_ptr<Session>> sessions_;

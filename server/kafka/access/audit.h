@@ -1,0 +1,21 @@
+// The audit lines of requests that change something: one for each resource that reached the
+// handler, with the outcome that its response gives. Any thread.
+#pragma once
+
+#include "server/kafka/access/gate.h"
+
+namespace jangada::server::kafka {
+
+void AuditChanges(const Gate&, const CreateTopicsRequest&, const CreateTopicsResponse&);
+void AuditChanges(const Gate&, const DeleteTopicsRequest&, const DeleteTopicsResponse&);
+void AuditChanges(const Gate&, const DeleteRecordsRequest&, const DeleteRecordsResponse&);
+void AuditChanges(const Gate&, const AlterConfigsRequest&, const AlterConfigsResponse&);
+void AuditChanges(const Gate&, const IncrementalAlterConfigsRequest&, const AlterConfigsResponse&);
+void AuditChanges(const Gate&, const CreatePartitionsRequest&, const CreatePartitionsResponse&);
+void AuditChanges(const Gate&, const DeleteGroupsRequest&, const DeleteGroupsResponse&);
+void AuditChanges(const Gate&, const ElectLeadersRequest&, const ElectLeadersResponse&);
+void AuditChanges(const Gate&, const AlterPartitionReassignmentsRequest&,
+                  const AlterPartitionReassignmentsResponse&);
+void AuditChanges(const Gate&, const OffsetDeleteRequest&, const OffsetDeleteResponse&);
+
+}  // namespace jangada::server::kafka

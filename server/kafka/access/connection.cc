@@ -1,0 +1,135 @@
+#include "server/kafka/access/connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/kafka/protocol/messages/17_sasl_handshake.h"
+#include "server/kafka/protocol/messages/18_api_versions.h"
+#include "server/kafka/protocol/messages/36_sasl_authenticate.h"
+
+namespace jangada::server::kafka {
+
+Connection::Connection(HandlerContext& shared, std::shared_ptr<const ListenerPolicy> listener,
+                       const std::string& address, Post post)
+    : shared_(shared),
+      listener_(std::move(listener)),
+      post_(std::move(post)),
+      caller_(std::make_shared<security::Caller>(
+          security::Caller{.host = security::CanonicalHost(address), .api = "kafka"})) {}
+
+void Connection::SetName(Proof proof, std::string principal, bool super_user) {
+  auto caller = std::make_shared<security::Caller>(*caller_);
+  caller->principal = std::move(principal);
+  caller->super_user = super_user;
+  caller_ = std::move(caller);
+  proof_ = proof;
+}
+
+void Connection::OnCertificate(const std::string& subject, bool is_node) {
+  if (listener_->login == Login::kSasl) return;
+  if (is_node) return SetName(Proof::kCertificate, security::UserPrincipal(subject), true);
+  // A subject that no rule maps is audited there, and counts as no certificate.
+  Result<std::string> principal = shared_.options.security->PrincipalOfSubject(*caller_, subject);
+  if (principal.ok()) SetName(Proof::kCertificate, *std::move(principal), false);
+}
+
+bool Connection::must_log_in() const {
+  if (proof_ == Proof::kSasl) return false;
+  if (state_ != State::kIdle) return true;  // a login that was begun must be finished
+  const Login login = listener_->login;
+  return proof_ == Proof::kNone && login != Login::kNone && login != Login::kTransition;
+}
+
+std::optional<std::string> Connection::Admit(int16_t key) {
+  if (state_ == State::kFailed) return "its authentication has failed";
+  if (key == ApiVersionsRequest::kKey || key == SaslHandshakeRequest::kKey ||
+      key == SaslAuthenticateRequest::kKey) {
+    return std::nullopt;
+  }
+  if (must_log_in()) {
+    const char* remedy =
+        listener_->sasl_mechanisms.empty() ? "a client certificate" : "a SASL user and password";
+    return Fail(Code::kIllegalSaslState,
+                std::string("the client has not authenticated; give it ") + remedy)
+        .text;
+  }
+  if (expires_us_ && shared_.NowUs() >= *expires_us_) {
+    state_ = State::kFailed;
+    return "its SASL session has expired, and it has not reauthenticated";
+  }
+  if (proof_ == Proof::kNone && listener_->login == Login::kTransition) shared_.meter.Anonymous();
+  served_ = true;
+  return std::nullopt;
+}
+
+SaslOutcome Connection::BeginSasl(const std::string& mechanism, bool raw) {
+  const std::vector<std::string>& offered = listener_->sasl_mechanisms;
+  if (offered.empty()) {
+    return Fail(Code::kIllegalSaslState,
+                "the client asks for SASL, which this listener does not have; change the client's "
+                "security.protocol");
+  }
+  const bool again = proof_ == Proof::kSasl;
+  if (state_ != State::kIdle || (again ? raw : served_)) {
+    return Fail(Code::kIllegalSaslState, "SaslHandshake came out of order");
+  }
+  if (std::ranges::find(offered, mechanism) != offered.end()) {
+    exchange_ = shared_.options.security->BeginSasl(mechanism);
+  }
+  if (exchange_ == nullptr) {
+    return Fail(Code::kUnsupportedSaslMechanism,
+                "the client's SASL mechanism is not in security.sasl_mechanisms");
+  }
+  if (again && mechanism != mechanism_) {
+    return Fail(Code::kIllegalSaslState, "reauthentication cannot change the SASL mechanism");
+  }
+  mechanism_ = mechanism;
+  raw_ = raw;
+  state_ = State::kExchanging;
+  return {};
+}
+
+void Connection::StepSasl(std::string message, Callback<SaslOutcome> done) {
+  if (state_ != State::kExchanging) {
+    return done(
+        Fail(Code::kIllegalSaslState, "SaslAuthenticate needs a successful SaslHandshake first"));
+  }
+  state_ = State::kVerifying;
+  auto on_step = [self = shared_from_this(),
+                  done = std::move(done)](Result<security::SaslStep> step) mutable {
+    self->post_([self, step = std::move(step), done = std::move(done)]() mutable {
+      done(self->OnStep(std::move(step)));
+    });
+  };
+  shared_.options.security->StepSasl(*caller_, exchange_, std::move(message), std::move(on_step));
+}
+
+SaslOutcome Connection::OnStep(Result<security::SaslStep> step) {
+  if (!step.ok()) {  // audited by Security
+    state_ = State::kFailed;
+    return {.code = Code::kSaslAuthenticationFailed,
+            .text = step.error().message,
+            .retriable = step.error().code != ErrorCode::kPermissionDenied};
+  }
+  if (step->principal.empty()) {
+    state_ = State::kExchanging;
+    return {.text = std::move(step->reply)};
+  }
+  if (proof_ == Proof::kSasl && step->principal != caller_->principal) {
+    return Fail(Code::kSaslAuthenticationFailed, "reauthentication cannot change the user");
+  }
+  SetName(Proof::kSasl, std::move(step->principal), false);
+  state_ = State::kIdle;
+  exchange_ = nullptr;
+  const int64_t lifetime_ms = listener_->session_lifetime_ms;
+  if (lifetime_ms > 0) expires_us_ = shared_.NowUs() + lifetime_ms * 1000;
+  return {.text = std::move(step->reply), .session_lifetime_ms = lifetime_ms};
+}
+
+SaslOutcome Connection::Fail(Code code, std::string why) {
+  state_ = State::kFailed;
+  if (shared_.options.security != nullptr) shared_.options.security->NoteFailedLogin(*caller_, why);
+  return {.code = code, .text = std::move(why)};
+}
+
+}  // namespace jangada::server::kafka
