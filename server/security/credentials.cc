@@ -21,6 +21,10 @@ std::string SaltFrom(std::string_view random) {
   return salt;
 }
 
+std::string StoredKey(ScramMechanism mechanism, std::string_view salted_password) {
+  return Digest(mechanism, Hmac(mechanism, salted_password, "Client Key"));
+}
+
 }  // namespace
 
 Result<ScramCredential> CredentialFromSaltedPassword(ScramMechanism mechanism, int32_t iterations,
@@ -32,12 +36,11 @@ Result<ScramCredential> CredentialFromSaltedPassword(ScramMechanism mechanism, i
                  "a salted password for " + std::string(NameOf(mechanism)) + " must have " +
                      std::to_string(DigestBytes(mechanism)) + " bytes"};
   }
-  return ScramCredential{
-      .mechanism = mechanism,
-      .iterations = iterations,
-      .salt = std::move(salt),
-      .stored_key = Digest(mechanism, Hmac(mechanism, salted_password, "Client Key")),
-      .server_key = Hmac(mechanism, salted_password, "Server Key")};
+  return ScramCredential{.mechanism = mechanism,
+                         .iterations = iterations,
+                         .salt = std::move(salt),
+                         .stored_key = StoredKey(mechanism, salted_password),
+                         .server_key = Hmac(mechanism, salted_password, "Server Key")};
 }
 
 std::string NewSalt() { return SaltFrom(RandomBytes(kSaltDigits + 1)); }
@@ -59,9 +62,9 @@ ScramCredential DecoyCredential(ScramMechanism mechanism, std::string_view user,
 }
 
 bool MatchesPassword(const ScramCredential& credential, std::string_view password) {
-  const ScramCredential given = CredentialFromPassword(credential.mechanism, password,
-                                                       credential.iterations, credential.salt);
-  return SecretsEqual(given.stored_key, credential.stored_key);
+  const std::string salted =
+      Pbkdf2(credential.mechanism, password, credential.salt, credential.iterations);
+  return SecretsEqual(StoredKey(credential.mechanism, salted), credential.stored_key);
 }
 
 }  // namespace jangada::server::security

@@ -79,7 +79,8 @@ class ClosedClusterTest(ClusterCase):
         cluster.run("acl", "delete", "alice", "--yes")
         cluster.run("user", "delete", "alice", "--yes")
         self.assertIn("password is wrong", cluster.run_as(new, "whoami").stderr)
-        self.assertEqual([cluster.metric(f"jangada_{name}_total") for name in ("failed_logins", "denied_operations")], [2, 1])
+        self.assertEqual(cluster.metric("jangada_failed_logins_total"), 2)
+        self.assertEqual(cluster.metric("jangada_denied_operations_total"), 1)
         cluster.stop()
         self.assertEqual(self.audited("audit.log", "principal", "host", "action", "outcome"),
                          [(ADMIN, "127.0.0.1", action, "ok")
