@@ -21,7 +21,17 @@ inline constexpr std::string_view kCrashBeforeCut =
     "before_cut";  // damage confirmed, not yet marked
 inline constexpr std::string_view kCrashAfterOpen =
     "after_open";  // recovered, damage not yet marked
-inline constexpr std::string_view kCrashPoints[] = {
-    kCrashBeforeSync, kCrashAfterSync, kCrashAfterMark, kCrashBeforeCut, kCrashAfterOpen};
+
+// Format 2: the upgrade, writing, opening, reclaiming.
+inline constexpr std::string_view kCrashBeforeUpgrade = "before_upgrade";
+inline constexpr std::string_view kCrashAfterNewSegment = "after_new_segment";
+inline constexpr std::string_view kCrashAfterFrameWrite = "after_frame_write";  // not yet synced
+inline constexpr std::string_view kCrashAfterFrameSync = "after_frame_sync";    // not yet applied
+inline constexpr std::string_view kCrashInReplay = "in_replay";
+inline constexpr std::string_view kCrashAfterResume = "after_resume";  // mark not yet noted
+inline constexpr std::string_view kCrashBeforeFlush = "before_flush";
+inline constexpr std::string_view kCrashBeforeSweep = "before_sweep";
+inline constexpr std::string_view kCrashAfterPunch = "after_punch";
+inline constexpr std::string_view kCrashAfterRetire = "after_retire";
 
 }  // namespace jangada::storage

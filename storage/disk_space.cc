@@ -18,8 +18,7 @@ constexpr int64_t kRefreshMs = 1000;
 /// What is left for votes, trims and RocksDB's own files when no more entries are taken: this part
 /// of the limit.
 constexpr int64_t kReserveDivisor = 4;
-/// An entry is written twice, to the write-ahead log and to a blob file, before the first copy
-/// goes.
+/// An entry in a row is written twice, to a log and by a flush, before the first copy goes.
 constexpr int64_t kCopies = 2;
 /// Records that were refused are taken again only where this part of the limit is free beyond it,
 /// or this much: leaderships and clients move with each change of mind.
@@ -148,6 +147,15 @@ bool DiskSpace::MakeRoom(int64_t bytes, bool must) {
     free = Refresh();
   }
   return free >= bytes;
+}
+
+Status DiskSpace::MakeRoomToStart(const std::string& path, int64_t bytes) {
+  constexpr int64_t kMiB = 1 << 20;
+  if (MakeRoom(bytes)) return {};
+  return Error{ErrorCode::kDiskFull,
+               "the disk of " + path + " has " + std::to_string(usage().disk_free_bytes / kMiB) +
+                   " MiB free, and the store needs " + std::to_string(bytes / kMiB + 1) +
+                   " MiB to start; remove what else lies on that disk, or make it larger"};
 }
 
 void DiskSpace::Tend() {

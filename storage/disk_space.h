@@ -49,6 +49,9 @@ class DiskSpace {
   /// Whether the store can write `bytes` now; gives up the ballast where only that makes it so.
   /// `must`: it is given up even if that is too little.
   bool MakeRoom(int64_t bytes, bool must = false);
+  /// MakeRoom for the store in `path` to open, or kDiskFull with a sentence for the operator. A
+  /// start writes out what it replays, and a RocksDB that meets a full disk then ends the process.
+  Status MakeRoomToStart(const std::string& path, int64_t bytes);
   /// Before each write of the store: `bytes` are written now, and a buffer may be at any time.
   void BeforeWrite(size_t bytes);
   /// Once a second or so: takes the ballast again where there is space. It is given up only for a

@@ -52,6 +52,7 @@ struct GroupLog {
   bool damaged = false;
   bool forgot_votes = false;  // with `damaged`
   bool needs_reload = false;  // found damaged while it ran: no write until the replica starts again
+  int64_t bulk_until_us = 0;  // so long after a large write its small ones are part of a bulk load
 
   bool empty() const { return last.index < first; }
   std::shared_ptr<const GroupView> View() const;

@@ -42,7 +42,7 @@ void GroupWriter::Erase() {
 
 void GroupWriter::NoteErased() { Require(batch_->Put(db_.meta, ErasedKey(id_), "")); }
 
-Status GroupWriter::Apply(const GroupWrite& write) {
+Status GroupWriter::Apply(const GroupWrite& write, const Placement& placement) {
   // First what may fail, then the rows.
   if (Truncates(write, *log_)) {
     const raft::Index first = write.entries.front().index;
@@ -61,7 +61,9 @@ Status GroupWriter::Apply(const GroupWrite& write) {
       Install(*write.install);
     }
   }
-  for (const raft::Entry& entry : write.entries) Append(entry);
+  for (size_t i = 0; i < write.entries.size(); ++i) {
+    Append(write.entries[i], placement.ExtentsOf(i));
+  }
   if (write.checkpoint) {
     CHECK_LE(write.checkpoint->meta.last.index, log_->last.index);
     PutCheckpoint(*write.checkpoint);
@@ -74,16 +76,23 @@ Status GroupWriter::Apply(const GroupWrite& write) {
   return {};
 }
 
-void GroupWriter::Append(const raft::Entry& entry) {
-  CHECK_EQ(entry.index, log_->last.index + 1);
-  CHECK_GE(entry.base_offset, 0);
+void GroupWriter::PutEntry(const raft::Entry& entry, std::span<const Extent> extents) {
   const std::string key = EntryKey(id_, entry.index);
+  if (!extents.empty()) {
+    return Require(batch_->Put(db_.entries, key, EncodeEntryReference(id_, entry, extents)));
+  }
   const std::array<char, kEntryHeaderSize> header = EntryHeader(id_, entry);
   const rocksdb::Slice key_part(key);
   const rocksdb::Slice value_parts[] = {{header.data(), header.size()},
                                         {entry.payload.data(), entry.payload.size()}};
   Require(batch_->Put(db_.entries, rocksdb::SliceParts(&key_part, 1),
                       rocksdb::SliceParts(value_parts, 2)));
+}
+
+void GroupWriter::Append(const raft::Entry& entry, std::span<const Extent> extents) {
+  CHECK_EQ(entry.index, log_->last.index + 1);
+  CHECK_GE(entry.base_offset, 0);
+  PutEntry(entry, extents);
   if (log_->terms.empty() || log_->terms.back().term != entry.term) {
     log_->terms.push_back({entry.index, entry.term});
     Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kTermRun, entry.index),

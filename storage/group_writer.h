@@ -1,6 +1,6 @@
 // GroupWriter: turns one GroupWrite into rows of a batch and keeps the group's GroupLog in step.
 // The writer's executor only. What it must know of the past it reads from the database, so a write
-// for which NeedsCommittedRows is true starts a new batch.
+// for which NeedsCommittedRows is true must be the first of its group in a batch.
 #pragma once
 
 #include <rocksdb/write_batch.h>
@@ -8,6 +8,7 @@
 #include "storage/group_log.h"
 #include "storage/log_store.h"
 #include "storage/rocks_db.h"
+#include "storage/segments/frame_writer.h"
 
 namespace jangada::storage {
 
@@ -27,7 +28,7 @@ class GroupWriter {
   void NoteErased();
   /// Everything in `write` but erase. kDataCorrupt, with nothing put in the batch: a row that had
   /// to be read is damaged; kIoError: final.
-  Status Apply(const GroupWrite& write);
+  Status Apply(const GroupWrite& write, const Placement& placement);
 
   /// Entry `first_bad` is damaged: marks the group and cuts the log there. Empties it where what is
   /// left could not be applied, or where entries just before are damaged too. kIoError, with
@@ -43,7 +44,8 @@ class GroupWriter {
   Result<Stretch> OpenStretchBefore(raft::Index index) const;
   void TruncateFrom(raft::Index index, const Stretch& open);
   void Install(const GroupWrite::Install& install);
-  void Append(const raft::Entry& entry);
+  void Append(const raft::Entry& entry, std::span<const Extent> extents);
+  void PutEntry(const raft::Entry& entry, std::span<const Extent> extents);
   Status TrimBelow(raft::Index index);
   void PutCheckpoint(const Checkpoint& checkpoint);
   void CloseStretch();

@@ -14,8 +14,8 @@ namespace {
 /// One sync carries at most this much, or one larger write: a longer one would make everyone wait
 /// for the slowest.
 constexpr size_t kMaxBatchBytes = 2 << 20;
-/// A sync of writes as small as this is over in a moment.
-constexpr size_t kSmallBytes = 64 << 10;
+/// See GroupLog::bulk_until_us.
+constexpr int64_t kBulkUs = 1'000'000;
 
 int64_t HeldBytes(const GroupLog& log) {
   return log.open.bytes_before + log.open.bytes - log.bytes_gone;
@@ -32,10 +32,16 @@ size_t RecordBytes(const GroupWrite& write) {
 }  // namespace
 
 LogWriter::LogWriter(const Context& context, Groups groups, const std::vector<GroupId>& erased,
-                     bool lost_groups)
-    : context_(context), groups_(std::move(groups)), lost_groups_(lost_groups) {
+                     bool lost_groups, const std::optional<LogPosition>& position)
+    : context_(context),
+      small_bytes_(context.db.segment_options.min_sync_bytes / 4),
+      groups_(std::move(groups)),
+      budget_(context.db.segment_options.min_sync_bytes),
+      lost_groups_(lost_groups) {
   for (const GroupId id : erased) context_.views.SetErased(id);
   for (const auto& [id, log] : groups_) context_.views.Set(id, log.View());
+  if (position) segments_.emplace(context_.db, *position);
+  SealSegments();
 }
 
 void LogWriter::Submit(GroupWrite write, Executor& reply_to, Callback<Status> done) {
@@ -66,6 +72,7 @@ void LogWriter::Drain() {
   NoteWriting(true);  // to ask how much space there is takes the disk, too
   TakeRound();
   Commit();
+  SealSegments();
   bool post = false;
   {
     const std::lock_guard lock(mutex_);
@@ -86,8 +93,9 @@ void LogWriter::RunTasks() {
 }
 
 void LogWriter::TakeRound() {
+  admitted_bytes_ = 0;
   size_t bytes = 0;
-  const bool only_small = TakeUpTo(kSmallBytes, &bytes) && !gave_way_;
+  const bool only_small = TakeUpTo(small_bytes_, &bytes) && !gave_way_;
   if (!only_small) TakeUpTo(SIZE_MAX, &bytes);
   std::erase_if(pending_, [](const Item& item) {
     const auto* write = std::get_if<Write>(&item);
@@ -98,6 +106,8 @@ void LogWriter::TakeRound() {
 
 bool LogWriter::TakeUpTo(size_t largest, size_t* bytes) {
   bool took = false;
+  const bool may_split = segments_ && largest > small_bytes_;
+  size_t room = may_split ? budget_.bytes(context_.executor.NowUs()) : SIZE_MAX;
   std::unordered_set<GroupId> held_up;  // by a larger write of their own
   for (Item& item : pending_) {
     auto* const write = std::get_if<Write>(&item);
@@ -105,18 +115,61 @@ bool LogWriter::TakeUpTo(size_t largest, size_t* bytes) {
     if (write->taken) continue;
     if (write->bytes > largest) held_up.insert(write->write.group);
     if (held_up.contains(write->write.group)) continue;
+    const size_t left = write->bytes - write->placement.bytes();
     // None behind it either: they may be of its group.
-    if (took && *bytes + write->bytes > kMaxBatchBytes) break;
-    *bytes += write->bytes;
+    if (took && *bytes + std::min(left, room) > kMaxBatchBytes) break;
+    if (took && left > room && room < small_bytes_) break;  // not worth an extent
     took = true;
+    if (left > room && TakePart(write, room)) break;
+    *bytes += left;
+    room -= std::min(left, room);
     Take(write);
   }
   return took;
 }
 
+bool LogWriter::TakePart(Write* write, size_t bytes) {
+  if (failed_ || !AdmitsRecords(write->bytes - write->placement.bytes())) return false;
+  return !write->placement.Place(write->write.entries, bytes, &segments_->frames());
+}
+
+bool LogWriter::AdmitsRecords(size_t bytes) {
+  if (bytes > admitted_bytes_) {
+    // The file system is asked once a round, unless space is short.
+    if (!context_.space.AdmitsRecords(bytes + kMaxBatchBytes)) {
+      return context_.space.AdmitsRecords(bytes);
+    }
+    admitted_bytes_ = bytes + kMaxBatchBytes;
+  }
+  admitted_bytes_ -= bytes;
+  return true;
+}
+
+void LogWriter::NoteAppend(size_t bytes, GroupLog* log) {
+  const int64_t now_us = context_.executor.NowUs();
+  if (bytes > SyncBudget::kSmallAppendBytes) {
+    log->bulk_until_us = now_us + kBulkUs;
+  } else if (now_us >= log->bulk_until_us) {
+    budget_.OnSmallAppend(now_us);
+  }
+}
+
+void LogWriter::SealSegments() {
+  if (!segments_ || failed_) return;
+  uint64_t below = segments_->frames().position().segment;
+  if (below == sealed_below_) return;
+  for (const Item& item : pending_) {
+    const auto* write = std::get_if<Write>(&item);
+    if (write == nullptr || write->placement.extents().empty()) continue;
+    below = std::min(below, write->placement.extents().front().segment);  // its rows are to come
+  }
+  segments_->SealBelow(below);
+  sealed_below_ = below;
+}
+
 void LogWriter::Take(Write* write) {
   write->taken = true;
-  Status answer = failed_ ? Status(*failed_) : AddToBatch(write->write);
+  Status answer = failed_ ? Status(*failed_) : AddToBatch(write);
   if (!answer.ok() && answer.error().code == ErrorCode::kIoError && !failed_) {
     failed_ = answer.error();
     batch_.Clear();
@@ -124,9 +177,9 @@ void LogWriter::Take(Write* write) {
   waiting_.push_back({write->reply_to, std::move(write->done), std::move(answer)});
 }
 
-Status LogWriter::AddToBatch(const GroupWrite& write) {
-  const size_t record_bytes = RecordBytes(write);
-  if (record_bytes > 0 && !context_.space.AdmitsRecords(record_bytes)) {
+Status LogWriter::AddToBatch(Write* pending) {
+  const GroupWrite& write = pending->write;
+  if (!AdmitsRecords(pending->bytes - pending->placement.bytes())) {
     ++refused_writes_;
     return Error{ErrorCode::kDiskFull,
                  "the disk has no space for more records; free some space or shorten retention"};
@@ -136,8 +189,14 @@ Status LogWriter::AddToBatch(const GroupWrite& write) {
     return Error{ErrorCode::kDataCorrupt, "group " + std::to_string(write.group.value()) +
                                               " was found damaged; restart its replica"};
   }
-  if (known == groups_.end() || GroupWriter::NeedsCommittedRows(write, known->second)) Commit();
+  const bool removes =
+      known != groups_.end() && GroupWriter::NeedsCommittedRows(write, known->second);
+  if ((removes || known == groups_.end()) &&
+      std::find(touched_.begin(), touched_.end(), write.group) != touched_.end()) {
+    Commit();
+  }
   if (failed_) return *failed_;
+  batch_removes_ |= removes;
 
   const bool is_new = known == groups_.end() || write.erase;
   const bool stays = !write.erase || write.hard_state || write.install || !write.entries.empty();
@@ -157,7 +216,12 @@ Status LogWriter::AddToBatch(const GroupWrite& write) {
     }
   }
   if (is_new) writer.Make(lost_groups_ || was_damaged || write.joins);
-  const Status applied = writer.Apply(write);
+  if (segments_) pending->placement.Place(write.entries, SIZE_MAX, &segments_->frames());
+  const Status applied = writer.Apply(write, pending->placement);
+  if (segments_ && applied.ok() && !write.entries.empty()) {
+    segments_->AddToDirectories(write, pending->placement, &batch_);
+    NoteAppend(pending->bytes, &log);
+  }
   if (!applied.ok() && applied.error().code == ErrorCode::kDataCorrupt) {
     log::Error("a damaged entry was found group={} why=\"{}\"", write.group.value(),
                applied.error().message);
@@ -183,17 +247,20 @@ void LogWriter::Commit() {
 
 Status LogWriter::CommitBatch() {
   if (failed_) return *failed_;
-  if (batch_.Count() == 0) return {};
+  const size_t payload_bytes = segments_ ? segments_->frames().payload_bytes() : 0;
+  if (batch_.Count() == 0 && payload_bytes == 0) return {};
   ReachCrashPoint(kCrashBeforeSync);
   NoteWriting(true);
-  context_.space.BeforeWrite(batch_.GetDataSize());
-  rocksdb::WriteOptions synced;
-  synced.sync = true;
-  written_bytes_ += batch_.GetDataSize();
+  const size_t bytes = batch_.GetDataSize() + payload_bytes;
+  context_.space.BeforeWrite(bytes);
+  written_bytes_ += bytes;
   group_writes_ += touched_.size();
   const int64_t began_us = context_.executor.NowUs();
-  const rocksdb::Status status = context_.db.db->Write(synced, &batch_);
-  sync_latency_.Record(context_.executor.NowUs() - began_us);
+  const rocksdb::Status status =
+      segments_ ? segments_->Commit(&batch_) : context_.db.WriteSynced(&batch_);
+  const int64_t took_us = context_.executor.NowUs() - began_us;
+  sync_latency_.Record(took_us);
+  budget_.OnSync(bytes, took_us);
   batch_.Clear();
   if (!status.ok()) {
     met_io_error_ = status.IsIOError();
@@ -208,8 +275,9 @@ Status LogWriter::CommitBatch() {
   const ManifestLength manifest = context_.db.manifest_grew->exchange(false)
                                       ? context_.db.Manifest()
                                       : context_.mark.manifest();
-  if (const Status noted = context_.mark.Note(context_.db.db->GetLatestSequenceNumber(), manifest);
-      !noted.ok()) {
+  const uint64_t synced =
+      segments_ ? segments_->frames().position().frame : context_.db.db->GetLatestSequenceNumber();
+  if (const Status noted = context_.mark.Note(synced, manifest); !noted.ok()) {
     failed_ = noted.error();
     return *failed_;
   }
@@ -223,6 +291,7 @@ Status LogWriter::CommitBatch() {
     }
   }
   touched_.clear();
+  if (std::exchange(batch_removes_, false)) ++removals_;
   NoteWriting(true);  // what comes next in this round
   return {};
 }
@@ -283,6 +352,7 @@ Result<bool> LogWriter::ConfirmDamage(GroupId group, raft::Index index) {
   bytes_dropped_ += std::max<int64_t>(0, held_before - HeldBytes(log));
   log.needs_reload = true;
   touched_.push_back(group);
+  batch_removes_ = true;
   TRY(CommitBatch());
   return true;
 }
@@ -304,6 +374,31 @@ WriterStats LogWriter::stats() const {
   const std::lock_guard lock(mutex_);
   stats.queue = queue_.size() + left_over_;
   return stats;
+}
+
+Status LogWriter::UpgradeToSegments() {
+  if (failed_) return *failed_;
+  if (segments_) return {};
+  ReachCrashPoint(kCrashBeforeUpgrade);
+  const RocksDb& db = context_.db;
+  // Frame numbers go on from the sequence number after this write, so the mark keeps its meaning.
+  constexpr uint32_t kRows = 4;
+  const uint64_t frame = db.db->GetLatestSequenceNumber() + kRows;
+  context_.space.BeforeWrite(0);
+  const Result<LogPosition> start = StartNewSegment(*db.segments, {.frame = frame});
+  if (!start.ok()) {
+    log::Warn("the store keeps format 1 until its next start reason=\"{}\"", start.error().message);
+    return {};
+  }
+  db.PutFormat(kSegmentStoreFormat, &batch_);
+  PutPosition(db, *start, &batch_);
+  CHECK_EQ(batch_.Count(), kRows);
+  TRY(CommitBatch());
+  segments_.emplace(db, *start);
+  SealSegments();
+  NoteWriting(false);
+  log::Info("upgraded the store format={}", kSegmentStoreFormat);
+  return {};
 }
 
 Status LogWriter::ForgetLostGroups(GroupId next) {

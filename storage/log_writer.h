@@ -1,6 +1,6 @@
 // LogWriter: the one place where the store is written. It takes what all groups and shards have
-// queued, merges it into one synced WriteBatch, notes how far it got, shows the result to the
-// readers and only then answers.
+// queued, merges it into one synced write (in format 2, a frame), notes how far it got, shows the
+// result to the readers and only then answers.
 //
 // Threads: Submit and Run from any; all else on the writer's executor. The queue is one of the two
 // places of the store where threads meet under a mutex. After a failed write or sync nothing more
@@ -25,6 +25,8 @@
 #include "storage/group_writer.h"
 #include "storage/log_store.h"
 #include "storage/rocks_db.h"
+#include "storage/rocks_segment_log.h"
+#include "storage/segments/sync_budget.h"
 #include "storage/store_stats.h"
 #include "storage/synced_mark.h"
 
@@ -44,8 +46,9 @@ class LogWriter {
   };
 
   /// `erased`: groups that the store held once; some of them may be among `groups` again.
+  /// `position`: where the segment log goes on; nullopt: the store has format 1.
   LogWriter(const Context& context, Groups groups, const std::vector<GroupId>& erased,
-            bool lost_groups);
+            bool lost_groups, const std::optional<LogPosition>& position);
 
   void Submit(GroupWrite write, Executor& reply_to, Callback<Status> done);
   /// Runs `task` on the writer's executor after everything submitted before it is durable.
@@ -60,6 +63,9 @@ class LogWriter {
   /// cut.
   Result<bool> ConfirmDamage(GroupId group, raft::Index index);
   Status ForgetLostGroups(GroupId next);
+  /// Changes format 1 to 2 by one synced write; entries stay where they are. An error is final.
+  /// Also before the first write, from any thread.
+  Status UpgradeToSegments();
 
   /// REQUIRES: on the writer's executor, or after it stopped.
   bool met_io_error() const { return met_io_error_; }
@@ -68,6 +74,11 @@ class LogWriter {
   /// Bytes of entries that were trimmed or erased so far: their space returns when tables are
   /// compacted.
   int64_t bytes_dropped() const { return bytes_dropped_; }
+  /// How many syncs have removed entries. The views show them by then. Any thread.
+  uint64_t removals() const { return removals_; }
+  /// Segments below this one are complete, the views show their entries, and no new row will refer
+  /// to them. 0 in format 1. Any thread.
+  uint64_t sealed_below() const { return sealed_below_; }
   /// Any thread.
   WriterStats stats() const;
   /// How long the disk has been waited for in the write and sync under way; 0: it is not. Any
@@ -81,6 +92,7 @@ class LogWriter {
     Callback<Status> done;
     size_t bytes;        // of its records
     bool taken = false;  // by this round
+    Placement placement{};
   };
   using Item = std::variant<Write, Callback<>>;
   struct Waiting {
@@ -100,8 +112,14 @@ class LogWriter {
   /// Writes of at most `largest` bytes that no larger one of their group holds up, as many as fit a
   /// sync with the `bytes` that it has, but at least one. False: there are none.
   bool TakeUpTo(size_t largest, size_t* bytes);
+  /// Adds `bytes` of a write's payloads to the frame. False: the write can be taken now.
+  bool TakePart(Write* write, size_t bytes);
   void Take(Write* write);
-  Status AddToBatch(const GroupWrite& write);
+  bool AdmitsRecords(size_t bytes);
+  Status AddToBatch(Write* pending);
+  /// Tells the budget whether somebody would suffer from large syncs.
+  void NoteAppend(size_t bytes, GroupLog* log);
+  void SealSegments();
   /// Writes and syncs the batch, then answers everything that waits.
   void Commit();
   Status CommitBatch();
@@ -111,6 +129,7 @@ class LogWriter {
 
   // Constant after construction.
   const Context context_;
+  const size_t small_bytes_;  // a sync of writes as small as this is over in a moment
 
   // Shared, under mutex_.
   mutable std::mutex mutex_;
@@ -123,7 +142,11 @@ class LogWriter {
   bool gave_way_ = false;     // larger writes, to the small ones of the last sync
   Groups groups_;
   rocksdb::WriteBatch batch_;
-  std::vector<GroupId> touched_;  // by the batch
+  std::vector<GroupId> touched_;        // by the batch
+  bool batch_removes_ = false;          // entries
+  size_t admitted_bytes_ = 0;           // of records that this round still has space for
+  std::optional<SegmentLog> segments_;  // in format 2
+  SyncBudget budget_;
   std::vector<Waiting> waiting_;
   std::optional<Error> failed_;
   bool met_io_error_ = false;
@@ -131,6 +154,8 @@ class LogWriter {
   // Written by the writer's executor, read by any.
   std::atomic<bool> lost_groups_;
   std::atomic<int64_t> bytes_dropped_ = 0;
+  std::atomic<uint64_t> removals_ = 0;
+  std::atomic<uint64_t> sealed_below_ = 0;
   std::atomic<int64_t> writing_since_us_ = 0;  // 0: nothing is being written
   LatencyHistogram sync_latency_;
   std::atomic<uint64_t> group_writes_ = 0;

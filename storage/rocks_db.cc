@@ -82,6 +82,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
   db.atomic_flush = true;
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   db.paranoid_checks = true;
+  db.avoid_flush_during_shutdown = true;  // the disk may be full; every start replays the log
   db.max_bgerror_resume_count =
       0;  // after an error nothing is known; never go on as if it had not been
   db.allow_concurrent_memtable_write = false;  // there is one writer
@@ -150,6 +151,7 @@ void Fill(RocksDb* out, const RocksOptions& options, rocksdb::DB* db,
   out->entries = handles[1];
   out->sparse = handles[2];
   out->meta = handles[3];
+  out->segment_options = options.segments;
 }
 
 std::string DatabaseIn(const RocksOptions& options) {
@@ -157,6 +159,9 @@ std::string DatabaseIn(const RocksOptions& options) {
 }
 
 rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) {
+  auto segments = SegmentFiles::Open(DatabaseIn(options) + "/segments");
+  if (!segments.ok()) return rocksdb::Status::IOError(segments.error().message);
+  out->segments = *std::move(segments);
   rocksdb::DB* raw = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   const rocksdb::Status status =
@@ -168,16 +173,13 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
 
 Status WriteStoreRows(RocksDb* db, const RocksOptions& options, bool lost_groups) {
   rocksdb::WriteBatch batch;
-  std::string version;
-  AppendBig<uint32_t>(&version, kStoreFormatVersion);
-  batch.Put(db->meta, MetaKey(kStoreRows, MetaTag::kFormat), version);
+  TRY_ASSIGN(const uint32_t format, db->Format());
+  db->PutFormat(std::max(format, kFirstStoreFormat), &batch);
   if (!options.disk_id.IsZero()) {
     batch.Put(db->meta, MetaKey(kStoreRows, MetaTag::kDisk), options.disk_id.Raw());
   }
   if (lost_groups) batch.Put(db->meta, MetaKey(kStoreRows, MetaTag::kLostGroups), "");
-  rocksdb::WriteOptions synced;
-  synced.sync = true;
-  const rocksdb::Status status = db->db->Write(synced, &batch);
+  const rocksdb::Status status = db->WriteSynced(&batch);
   if (!status.ok()) return ToError(status, "write the store's own rows");
   return {};
 }
@@ -234,6 +236,37 @@ ManifestLength RocksDb::Manifest() const {
   return length;
 }
 
+int64_t RocksDb::BufferedBytes() const {
+  uint64_t bytes = 0;
+  db->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+  return static_cast<int64_t>(bytes);
+}
+
+Result<uint32_t> RocksDb::Format() const {
+  std::string value;
+  const rocksdb::Status status = db->Get({}, meta, MetaKey(kStoreRows, MetaTag::kFormat), &value);
+  if (status.IsNotFound()) return uint32_t{0};
+  if (!status.ok()) return ToError(status, "read the format of the store");
+  ByteReader in(value);
+  const auto format = in.Big<uint32_t>();
+  if (in.AtEnd() && format >= kFirstStoreFormat && format <= kSegmentStoreFormat) return format;
+  return Error{
+      ErrorCode::kUnsupportedVersion,
+      "the store has a format that this program does not know; run the version that wrote it"};
+}
+
+void RocksDb::PutFormat(uint32_t format, rocksdb::WriteBatch* batch) const {
+  std::string value;
+  AppendBig(&value, format);
+  batch->Put(meta, MetaKey(kStoreRows, MetaTag::kFormat), value);
+}
+
+rocksdb::Status RocksDb::WriteSynced(rocksdb::WriteBatch* batch) const {
+  rocksdb::WriteOptions synced;
+  synced.sync = true;
+  return db->Write(synced, batch);
+}
+
 std::unique_ptr<rocksdb::Iterator> RocksDb::Walk(rocksdb::ColumnFamilyHandle* family,
                                                  const rocksdb::Slice* upper,
                                                  const rocksdb::Slice* lower) const {
@@ -264,17 +297,12 @@ rocksdb::Status LookInto(const RocksOptions& options, RocksDb* out) {
 
 Status CheckStoreRows(const RocksDb& db, const RocksOptions& options) {
   const Error none{ErrorCode::kNotFound, "the store has no rows of its own yet"};
-  std::string value;
-  rocksdb::Status status = db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kFormat), &value);
-  if (status.IsNotFound()) return none;
-  if (!status.ok()) return ToError(status, "read the format of the store");
-  if (value.size() != 4 || LoadBig<uint32_t>(value.data()) != kStoreFormatVersion) {
-    return Error{
-        ErrorCode::kUnsupportedVersion,
-        "the store has a format that this program does not know; run the version that wrote it"};
-  }
+  TRY_ASSIGN(const uint32_t format, db.Format());
+  if (format == 0) return none;
   if (options.disk_id.IsZero()) return {};
-  status = db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kDisk), &value);
+  std::string value;
+  const rocksdb::Status status =
+      db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kDisk), &value);
   if (status.IsNotFound()) return none;
   if (!status.ok()) return ToError(status, "read whose store it is");
   if (value == options.disk_id.Raw()) return {};

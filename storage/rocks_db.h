@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "storage/manifest_check.h"
 #include "storage/rocks_log_store.h"
+#include "storage/segments/segment_files.h"
 
 namespace jangada::storage {
 
@@ -23,6 +24,9 @@ struct RocksDb {
   rocksdb::ColumnFamilyHandle* entries = nullptr;
   rocksdb::ColumnFamilyHandle* sparse = nullptr;
   rocksdb::ColumnFamilyHandle* meta = nullptr;
+  /// In the database's folder, so that both are moved aside in one step. Format 1 has no files.
+  std::shared_ptr<SegmentFiles> segments;
+  SegmentOptions segment_options;
   /// A write met an I/O error. Debian's librocksdb is built with assertions, and one of them ends
   /// the process when a log file that met an error is closed: so the database is then left open
   /// until the process ends, as it is to.
@@ -37,6 +41,13 @@ struct RocksDb {
 
   /// How far the MANIFEST is synced now.
   ManifestLength Manifest() const;
+  /// What a flush would write, at most.
+  int64_t BufferedBytes() const;
+  /// What the row kFormat says; 0: there is none yet. kUnsupportedVersion: an unknown one.
+  Result<uint32_t> Format() const;
+  void PutFormat(uint32_t format, rocksdb::WriteBatch* batch) const;
+  /// Through RocksDB's write-ahead log.
+  rocksdb::Status WriteSynced(rocksdb::WriteBatch* batch) const;
 
   /// Shorthand for a bounded walk over one column family; the bounds must outlive the iterator.
   std::unique_ptr<rocksdb::Iterator> Walk(rocksdb::ColumnFamilyHandle* family,

@@ -186,21 +186,6 @@ bool HasStoreRows(const RocksDb& db) {
   return db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kFormat), &value).ok();
 }
 
-}  // namespace
-
-Status CheckRows(const RocksDb& db) {
-  const auto row = db.Walk(db.meta, nullptr);
-  for (row->SeekToFirst(); row->Valid();) {
-    const GroupId group = GroupOfKey(View(row->key()));
-    if (group == kStoreRows) break;
-    GroupLog log;
-    GroupState ignored;
-    TRY(LoadMeta(row.get(), group, &log, &ignored));
-  }
-  if (!row->status().ok()) return RowsUnread(row->status());
-  return {};
-}
-
 Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
   LoadedLogs loaded;
   const auto row = db.Walk(db.meta, nullptr);
@@ -218,7 +203,7 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
   }
   if (!row->status().ok()) return RowsUnread(row->status());
   // The store has rows of its own behind those of all groups. A walk that ends before them may have
-  // met an error that RocksDB forgot: see RocksReader::Visit.
+  // met an error that RocksDB forgot: see RocksReader::VisitRows.
   if (!to_the_end && HasStoreRows(db)) {
     return RowsUnread(rocksdb::Status::IOError("the rows end too early"));
   }
@@ -242,7 +227,9 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
   return loaded;
 }
 
-Status RecordDamage(const RocksDb& db, LoadedLogs* loaded, bool lost_writes) {
+/// The rows that mark and cut what is damaged. `lost_writes`: the newest synced writes are gone, of
+/// which groups nobody knows, so every group is marked, and some may be missing.
+Result<rocksdb::WriteBatch> RecordDamage(const RocksDb& db, LoadedLogs* loaded, bool lost_writes) {
   rocksdb::WriteBatch batch;
   for (const auto& [group, index] : loaded->damage) {
     log::Error("a damaged entry was found; the replica is cut there and repaired group={} index={}",
@@ -259,12 +246,66 @@ Status RecordDamage(const RocksDb& db, LoadedLogs* loaded, bool lost_writes) {
       GroupWriter(db, &batch, group, &log).MarkDamaged(/*forgot_votes=*/true);
     }
   }
-  if (batch.Count() == 0) return {};
-  rocksdb::WriteOptions synced;
-  synced.sync = true;
-  const rocksdb::Status status = db.db->Write(synced, &batch);
+  return batch;
+}
+
+Result<LoadedLogs> LoadFirstFormat(const RocksOpened& opened, const SyncedMark* mark) {
+  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(opened.db, opened.suspect));
+  const bool lost_writes = opened.db.db->GetLatestSequenceNumber() < mark->noted();
+  TRY_ASSIGN(rocksdb::WriteBatch batch, RecordDamage(opened.db, &loaded, lost_writes));
+  if (batch.Count() == 0) return loaded;
+  const rocksdb::Status status = opened.db.WriteSynced(&batch);
   if (!status.ok()) return ToError(status, "note which groups are damaged");
+  return loaded;
+}
+
+Result<LoadedLogs> LoadSegmentFormat(const RocksOpened& opened, uint64_t synced, DiskSpace& space) {
+  const RocksDb& db = opened.db;
+  TRY_ASSIGN(const Replayed replayed, ReplaySegments(db, synced, space));
+  if (replayed.lost_frames) {
+    log::Error("a synced frame is damaged or missing segment={} offset={}", replayed.end.segment,
+               replayed.end.offset);
+  }
+  TRY_ASSIGN(const bool misses_segments, MissesSegments(db));
+  if (misses_segments) log::Warn("checking all of the store, since segment files are missing");
+  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, opened.suspect || misses_segments));
+  TRY_ASSIGN(rocksdb::WriteBatch batch, RecordDamage(db, &loaded, replayed.lost_frames));
+  TRY_ASSIGN(loaded.position, ResumeSegments(db, replayed.end, synced, &batch));
+  return loaded;
+}
+
+}  // namespace
+
+Status CheckRows(const RocksDb& db) {
+  const auto row = db.Walk(db.meta, nullptr);
+  for (row->SeekToFirst(); row->Valid();) {
+    const GroupId group = GroupOfKey(View(row->key()));
+    if (group == kStoreRows) break;
+    GroupLog log;
+    GroupState ignored;
+    TRY(LoadMeta(row.get(), group, &log, &ignored));
+  }
+  if (!row->status().ok()) return RowsUnread(row->status());
   return {};
+}
+
+Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, DiskSpace& space) {
+  const RocksDb& db = opened.db;
+  if (opened.found == Found::kNothing) {
+    // Noted at once: its first write says that groups were lost, and may be lost itself.
+    TRY(mark->Reset());
+    TRY(mark->Note(db.db->GetLatestSequenceNumber(), db.Manifest()));
+  }
+  TRY_ASSIGN(const uint32_t format, db.Format());
+  Result<LoadedLogs> loaded = format == kSegmentStoreFormat
+                                  ? LoadSegmentFormat(opened, mark->noted(), space)
+                                  : LoadFirstFormat(opened, mark);
+  if (!loaded.ok()) return loaded;
+  const uint64_t synced =
+      loaded->position ? loaded->position->frame : db.db->GetLatestSequenceNumber();
+  TRY(mark->Note(synced, db.Manifest()));
+  if (opened.suspect) ClearSuspect(db.path);
+  return loaded;
 }
 
 Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log) {

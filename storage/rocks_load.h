@@ -14,20 +14,17 @@ struct LoadedLogs {
   std::vector<GroupId> erased;                          // on this disk, once
   GroupId erased_below;  // so are those below it that are not among `groups`
   bool lost_groups = false;
+  std::optional<LogPosition> position;  // where the segment log goes on; nullopt: format 1
 };
 
 /// Whether the `meta` rows of all groups can be understood. kUnsupportedVersion: something newer
 /// wrote one; else as LoadLogs.
 Status CheckRows(const RocksDb& db);
 
-/// The logs of all groups. The entries after the last sparse row are read and checked (64 KiB a
-/// group), or with `check_all` every entry. kDataCorrupt: rows are damaged by which the others
-/// would be understood.
-Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all);
-
-/// Marks and cuts what is damaged, in one synced write. `lost_writes`: the newest synced writes are
-/// gone, of which groups nobody knows, so every group is marked, and some may be missing.
-Status RecordDamage(const RocksDb& db, LoadedLogs* loaded, bool lost_writes);
+/// Replays the log, reads the logs of all groups, and makes durable what of them is damaged or
+/// gone. The entries after the last sparse row are checked (64 KiB a group); all are if the store
+/// is suspect. kDataCorrupt: rows are damaged by which the others would be understood.
+Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, DiskSpace& space);
 
 /// The state that a replica starts from: the rows of the group, and its log as the writer knows it.
 Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log);

@@ -1,8 +1,5 @@
 #include "storage/rocks_log_store.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <atomic>
 #include <filesystem>
 #include <utility>
@@ -18,6 +15,7 @@
 #include "storage/rocks_reader.h"
 #include "storage/rocks_sizes.h"
 #include "storage/space_reclaimer.h"
+#include "storage/sync_folder.h"
 #include "storage/synced_mark.h"
 #include "storage/timestamps.h"
 
@@ -50,45 +48,6 @@ Error WasTrimmed(int64_t offset) {
           "offset " + std::to_string(offset) + " was trimmed; read from the log's start"};
 }
 
-/// A name in a folder is durable only once the folder is.
-Status SyncFolder(const std::string& path) {
-  const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool synced = folder >= 0 && ::fsync(folder) == 0;
-  if (folder >= 0) ::close(folder);
-  if (!synced) return Error{ErrorCode::kIoError, "cannot sync the folder " + path};
-  return {};
-}
-
-/// Reads what the database holds and makes durable what of it is damaged or gone, before anything
-/// else is written. kDataCorrupt: the rows by which the others are understood cannot be read.
-Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark) {
-  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(opened.db, opened.suspect));
-  if (opened.found == Found::kNothing) {
-    // Noted at once: its first write says that groups were lost, and may be lost itself.
-    TRY(mark->Reset());
-    TRY(mark->Note(opened.db.db->GetLatestSequenceNumber(), opened.db.Manifest()));
-    return loaded;
-  }
-  const bool lost_writes = opened.db.db->GetLatestSequenceNumber() < mark->noted();
-  TRY(RecordDamage(opened.db, &loaded, lost_writes));
-  TRY(mark->Note(opened.db.db->GetLatestSequenceNumber(), opened.db.Manifest()));
-  if (opened.suspect) ClearSuspect(opened.db.path);
-  return loaded;
-}
-
-/// To open a store writes out its write-ahead logs, and a RocksDB that meets a full disk then ends
-/// the process.
-Status CheckRoomToStart(const RocksOptions& options, DiskSpace* space) {
-  constexpr int64_t kMiB = 1 << 20;
-  const int64_t needed = RoomToStart(options);
-  if (space->MakeRoom(needed)) return {};
-  const int64_t free = space->usage().disk_free_bytes;
-  return Error{ErrorCode::kDiskFull,
-               "the disk of " + options.path + " has " + std::to_string(free / kMiB) +
-                   " MiB free, and the store needs " + std::to_string(needed / kMiB + 1) +
-                   " MiB to start; remove what else lies on that disk, or make it larger"};
-}
-
 }  // namespace
 
 struct RocksLogStore::Impl {
@@ -96,14 +55,16 @@ struct RocksLogStore::Impl {
       : db(std::move(parts.opened.db)),
         space(std::move(parts.space)),
         mark(std::move(parts.mark)),
-        reader(db),
+        reader(db, &read_ahead),
         writer({db, *space, views, mark, writer_executor}, std::move(loaded.groups), loaded.erased,
-               loaded.lost_groups),
+               loaded.lost_groups, loaded.position),
         readers(std::move(parts.readers)) {
     views.SetErasedBelow(loaded.erased_below);
   }
 
   ~Impl() {
+    if (segment_reclaimer) segment_reclaimer->Cancel();
+    segment_thread.reset();
     if (reclaimer) FlushPace::MakeRoomBy(*db.db->GetDBOptions().rate_limiter, nullptr);
     db.abandoned = writer.met_io_error();
   }
@@ -125,13 +86,16 @@ struct RocksLogStore::Impl {
   std::unique_ptr<DiskSpace> space;
   ViewTable views;
   SyncedMark mark;
+  ReadAhead read_ahead;
   RocksReader reader;
   LogWriter writer;
   const std::vector<Executor*> readers;
   std::atomic<size_t> next_reader = 0;
   LatencyHistogram cold_read_latency;
+  std::optional<SegmentReclaimer> segment_reclaimer;
   // Of a store that opened them itself. First to go: they use all of the above.
   std::vector<std::unique_ptr<ThreadExecutor>> reader_threads;
+  std::optional<ThreadExecutor> segment_thread;
   std::unique_ptr<SpaceReclaimer> reclaimer;
 };
 
@@ -173,7 +137,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   TRY(CheckKnown(options, {is_new ? 0 : mark->noted(), whole}));
   auto space =
       std::make_unique<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
-  TRY(CheckRoomToStart(options, space.get()));
+  TRY(space->MakeRoomToStart(options.path, RoomToStart(options)));
   TRY_ASSIGN(RocksOpened opened, whole ? OpenRocksDb(options, is_new)
                                        : OpenNewInstead(options, "its MANIFEST is damaged"));
   ReachCrashPoint(kCrashAfterOpen);
@@ -200,11 +164,14 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   Impl& impl = *store->impl_;
   impl.reader_threads = std::move(threads);
   TRY(CompleteStoreRows(&impl.db, options));
+  if (options.format >= kSegmentStoreFormat) TRY(impl.writer.UpgradeToSegments());
   impl.space->Tend();
   // A buffer that could not be written out would end the node.
   FlushPace::MakeRoomBy(*impl.db.db->GetDBOptions().rate_limiter,
                         [space = impl.space.get()](size_t bytes) { space->BeforeWrite(bytes); });
-  impl.reclaimer = std::make_unique<SpaceReclaimer>(impl.db, *impl.space, impl.writer);
+  store->ReclaimSegmentsOn(impl.segment_thread.emplace("store-segments"));
+  impl.reclaimer =
+      std::make_unique<SpaceReclaimer>(impl.db, *impl.space, impl.writer, *impl.segment_reclaimer);
   return store;
 }
 
@@ -213,7 +180,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::OpenOn(StoreParts parts, E
     auto impl = std::make_unique<Impl>(std::move(from), std::move(logs), writer);
     return std::unique_ptr<RocksLogStore>(new RocksLogStore(std::move(impl)));
   };
-  Result<LoadedLogs> loaded = LoadAndSettle(parts.opened, &parts.mark);
+  Result<LoadedLogs> loaded = LoadAndSettle(parts.opened, &parts.mark, *parts.space);
   if (loaded.ok()) return make(std::move(parts), *std::move(loaded));
   if (loaded.error().code != ErrorCode::kDataCorrupt) return loaded.error();
   { const RocksDb closed = std::move(parts.opened.db); }
@@ -224,12 +191,25 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::OpenOn(StoreParts parts, E
                   .space = std::move(parts.space),
                   .readers = std::move(parts.readers),
                   .open_new_instead = nullptr};
-  TRY_ASSIGN(LoadedLogs nothing, LoadAndSettle(anew.opened, &anew.mark));
+  TRY_ASSIGN(LoadedLogs nothing, LoadAndSettle(anew.opened, &anew.mark, *anew.space));
   return make(std::move(anew), std::move(nothing));
 }
 
 RocksLogStore::RocksLogStore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 RocksLogStore::~RocksLogStore() = default;
+
+void RocksLogStore::ReclaimSegmentsOn(Executor& executor) {
+  CHECK(!impl_->segment_reclaimer);
+  impl_->segment_reclaimer.emplace(
+      SegmentReclaimer::Context{impl_->db, *impl_->space, impl_->views, impl_->writer, executor});
+}
+
+void RocksLogStore::UpgradeFormat(uint32_t format) {
+  CHECK_LE(format, kSegmentStoreFormat);
+  if (format < kSegmentStoreFormat) return;
+  // An error is final, so the next write reports it.
+  impl_->writer.Run([impl = impl_.get()] { (void)impl->writer.UpgradeToSegments(); });
+}
 
 Result<std::vector<GroupState>> RocksLogStore::Load() {
   std::vector<GroupState> states;
@@ -314,12 +294,12 @@ Entries RocksLogStore::Impl::ReadOffsetNow(GroupId group, int64_t offset, ReadLi
   if (!view || offset >= view->end_offset) return std::vector<raft::Entry>();
   TRY_ASSIGN(const raft::Index start, reader.StartForOffset(group, *view, offset));
   std::optional<raft::Entry> holder;
-  const auto is_before = [&](raft::Entry entry) {
-    if (entry.base_offset + entry.record_count <= offset) return true;
-    holder = std::move(entry);
+  const auto is_before = [&](EntryRow row) {
+    if (row.entry.base_offset + row.entry.record_count <= offset) return true;
+    holder = std::move(row.entry);
     return false;
   };
-  TRY_ASSIGN(*suspect, reader.Visit(group, *view, {start, limits.range.last}, is_before));
+  TRY_ASSIGN(*suspect, reader.VisitRows(group, *view, {start, limits.range.last}, is_before));
   if (!holder) {
     // An empty log whose checkpoint lies beyond the offset has trimmed it, too.
     if (view->last < view->first) return WasTrimmed(offset);

@@ -1,6 +1,7 @@
-// RocksLogStore: the real LogStore, one RocksDB per node. All writes of all groups go through one
-// writer, which merges what is queued into one synced write; cold reads are served by a small pool
-// of its own. What it promises about damage is in docs/storage-format.md.
+// RocksLogStore: the real LogStore, one RocksDB and (in format 2) one segment log per node. All
+// writes of all groups go through one writer, which merges what is queued into one synced write;
+// cold reads are served by a small pool of its own. What it promises about damage is in
+// docs/storage-format.md.
 //
 // Threads: as LogStore says. Open blocks. The destructor waits for the calls that are being carried
 // out; the writer's executor must have stopped, or must never run a task again, before.
@@ -12,6 +13,7 @@
 
 #include "base/uuid.h"
 #include "storage/log_store.h"
+#include "storage/segments/segment_options.h"
 #include "storage/store_stats.h"
 
 namespace rocksdb {
@@ -22,6 +24,9 @@ namespace jangada::storage {
 
 struct RocksOptions {
   std::string path;  // a folder of the store's own; made if absent
+  /// A store of an older format is upgraded to this one; one of a newer format keeps its own.
+  uint32_t format = 2;
+  SegmentOptions segments;
   /// Below this much free space no produce is accepted. 0: the smaller of 1 GiB and 5 % of the
   /// disk.
   int64_t min_free_bytes = 0;
@@ -52,9 +57,15 @@ class RocksLogStore final : public LogStore {
   /// Refused, with nothing changed on the disk: kUnsupportedVersion, something newer wrote it;
   /// kFailedPrecondition, it belongs to another disk; kDiskFull, there is no space to open it.
   static Result<std::unique_ptr<RocksLogStore>> Open(const RocksOptions& options, Executor& writer);
-  /// On a database, a mark and readers of the caller's; space that is trimmed is not reclaimed.
+  /// On a database, a mark and readers of the caller's. It starts no thread.
   static Result<std::unique_ptr<RocksLogStore>> OpenOn(StoreParts parts, Executor& writer);
   ~RocksLogStore() override;
+
+  /// For a store from OpenOn, once. `executor` stops before the store is destroyed.
+  void ReclaimSegmentsOn(Executor& executor);
+  /// Raises RocksOptions::format while the store runs: for all writes that are submitted after this
+  /// call. There is no way back. Any thread.
+  void UpgradeFormat(uint32_t format);
 
   Result<std::vector<GroupState>> Load() override;
   bool may_have_lost_groups() const override;

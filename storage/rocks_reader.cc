@@ -4,8 +4,14 @@
 #include <limits>
 #include <utility>
 
+#include "storage/segments/payload_reader.h"
+
 namespace jangada::storage {
 namespace {
+
+/// A reader that catches up is this many of its reads behind the disk.
+constexpr uint64_t kReadsAhead = 8;
+constexpr size_t kMaxPrefetchBytes = 16 << 20;  // by one read
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
@@ -28,9 +34,9 @@ GroupId NextGroup(GroupId group) { return GroupId(group.value() + 1); }
 
 }  // namespace
 
-Result<std::optional<raft::Index>> RocksReader::Visit(
+Result<std::optional<raft::Index>> RocksReader::VisitRows(
     GroupId group, const GroupView& view, raft::IndexRange range,
-    const std::function<bool(raft::Entry)>& visit) const {
+    const std::function<bool(EntryRow)>& visit) const {
   const std::optional<raft::Index> none;
   const raft::IndexRange held{std::max(range.first, view.first), std::min(range.last, view.last)};
   if (held.empty()) return none;
@@ -51,33 +57,80 @@ Result<std::optional<raft::Index>> RocksReader::Visit(
                                         std::to_string(group.value()));
     }
     if (!row->Valid() || IndexOfKey(View(row->key())) != index) return suspect;
-    Result<raft::Entry> entry = DecodeEntry(group, index, View(row->value()));
-    if (!entry.ok() && entry.error().code == ErrorCode::kUnsupportedVersion) return entry.error();
-    if (!entry.ok() || entry->term != view.TermOf(index)) return suspect;
-    if (before && !Joins(*before, *entry)) return suspect;
-    before = *entry;
-    if (!visit(*std::move(entry))) break;
+    Result<EntryRow> decoded = DecodeEntry(group, index, View(row->value()));
+    if (!decoded.ok() && decoded.error().code == ErrorCode::kUnsupportedVersion) {
+      return decoded.error();
+    }
+    if (!decoded.ok() || decoded->entry.term != view.TermOf(index)) return suspect;
+    if (before && !Joins(*before, decoded->entry)) return suspect;
+    before = decoded->entry;
+    if (!visit(*std::move(decoded))) break;
   }
   return none;
 }
 
+Result<std::optional<raft::Index>> RocksReader::Visit(
+    GroupId group, const GroupView& view, raft::IndexRange range,
+    const std::function<bool(raft::Entry)>& visit) const {
+  Result<size_t> sound = size_t{1};
+  raft::Index index = 0;
+  auto suspect = VisitRows(group, view, range, [&](EntryRow row) {
+    index = row.entry.index;
+    sound = ReadPayloads(*db_.segments, {&row, 1});
+    return sound.ok() && *sound == 1 && visit(std::move(row.entry));
+  });
+  if (!sound.ok()) return sound.error();
+  if (*sound == 0) return std::optional(index);
+  return suspect;
+}
+
 Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
                                       const ReadLimits& limits) const {
-  ReadEntries found;
+  std::vector<EntryRow> rows;
   size_t bytes = 0;
-  auto suspect = Visit(group, view, limits.range, [&](raft::Entry entry) {
-    if (limits.records_only && entry.type != raft::EntryType::kRecords) return true;
-    bytes += entry.size();
-    if (!found.entries.empty() && bytes > limits.max_bytes) return false;
-    found.entries.push_back(std::move(entry));
+  bool in_segments = false;
+  const auto suspect = VisitRows(group, view, limits.range, [&](EntryRow row) {
+    if (limits.records_only && row.entry.type != raft::EntryType::kRecords) return true;
+    bytes += row.size();
+    if (!rows.empty() && bytes > limits.max_bytes) return false;
+    in_segments |= !row.extents.empty();
+    rows.push_back(std::move(row));
     return bytes < limits.max_bytes;
   });
-  if (suspect.ok()) {
+  if (!suspect.ok() && rows.empty()) return suspect.error();
+  if (in_segments && read_ahead_ != nullptr) Prefetch(group, view, rows);
+  TRY_ASSIGN(const size_t sound, ReadPayloads(*db_.segments, rows));
+  ReadEntries found;
+  if (sound < rows.size()) {
+    found.suspect = rows[sound].entry.index;
+  } else if (suspect.ok()) {
     found.suspect = *suspect;
-  } else if (found.entries.empty()) {
-    return suspect.error();
   }
+  found.entries.reserve(sound);
+  for (size_t i = 0; i < sound; ++i) found.entries.push_back(std::move(rows[i].entry));
   return found;
+}
+
+void RocksReader::Prefetch(GroupId group, const GroupView& view,
+                           std::span<const EntryRow> rows) const {
+  const raft::Index last = rows.back().entry.index;
+  const std::optional<raft::Index> before = read_ahead_->Find(group, rows.front().entry.index);
+  if (before.value_or(0) < last) PrefetchPayloads(*db_.segments, rows);
+  raft::Index prefetched = std::max(before.value_or(0), last);
+  if (before) {
+    std::vector<EntryRow> ahead;
+    size_t bytes = 0;
+    // What goes wrong here is met again by the read that needs the row.
+    (void)VisitRows(group, view, {prefetched + 1, last + kReadsAhead * rows.size()},
+                    [&](EntryRow row) {
+                      prefetched = row.entry.index;
+                      bytes += row.size();
+                      if (!row.extents.empty()) ahead.push_back(std::move(row));
+                      return bytes < kMaxPrefetchBytes;
+                    });
+    PrefetchPayloads(*db_.segments, ahead);
+  }
+  read_ahead_->Expect(group, last + 1, prefetched);
 }
 
 Result<RocksReader::Border> RocksReader::Find(

@@ -10,6 +10,7 @@
 #include "storage/group_log.h"
 #include "storage/log_store.h"
 #include "storage/rocks_db.h"
+#include "storage/segments/read_ahead.h"
 
 namespace jangada::storage {
 
@@ -28,7 +29,9 @@ struct ReadEntries {
 
 class RocksReader {
  public:
-  explicit RocksReader(const RocksDb& db) : db_(db) {}
+  /// `read_ahead` null: Read prefetches nothing.
+  explicit RocksReader(const RocksDb& db, ReadAhead* read_ahead = nullptr)
+      : db_(db), read_ahead_(read_ahead) {}
 
   /// Entries of the range that the view holds, up to the limits but at least one. kIoError: the
   /// disk did not give the first one, which says nothing about it.
@@ -38,6 +41,10 @@ class RocksReader {
   Result<std::optional<raft::Index>> Visit(GroupId group, const GroupView& view,
                                            raft::IndexRange range,
                                            const std::function<bool(raft::Entry)>& visit) const;
+  /// The same without reading a segment.
+  Result<std::optional<raft::Index>> VisitRows(GroupId group, const GroupView& view,
+                                               raft::IndexRange range,
+                                               const std::function<bool(EntryRow)>& visit) const;
 
   /// The index where a search for `offset` starts: at or before the entry that holds it.
   Result<raft::Index> StartForOffset(GroupId group, const GroupView& view, int64_t offset) const;
@@ -61,7 +68,11 @@ class RocksReader {
   /// `wanted`, once true for a stretch, is true for all later ones.
   Result<Border> Find(GroupId group, const std::function<bool(const Stretch&)>& wanted) const;
 
+  /// Asks the disk for the payloads of `rows` and of the reads that are likely to follow.
+  void Prefetch(GroupId group, const GroupView& view, std::span<const EntryRow> rows) const;
+
   const RocksDb& db_;
+  ReadAhead* const read_ahead_;
 };
 
 }  // namespace jangada::storage

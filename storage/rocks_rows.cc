@@ -1,5 +1,6 @@
 #include "storage/rocks_rows.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
@@ -61,6 +62,11 @@ raft::Index IndexOfKey(std::string_view key) {
 
 namespace {
 
+/// In the type byte. Bit 6 is reserved for entries that were cleaned in place, bit 5 for control
+/// batches; this program refuses both as unknown types.
+constexpr uint8_t kInSegmentsBit = 0x80;
+constexpr size_t kExtentSize = 20;
+
 uint32_t EntryCrc(GroupId group, raft::Index index, std::string_view header_rest,
                   std::string_view payload) {
   char key[16];
@@ -70,20 +76,48 @@ uint32_t EntryCrc(GroupId group, raft::Index index, std::string_view header_rest
   return ExtendCrc32c(crc, payload);
 }
 
-}  // namespace
-
-std::array<char, kEntryHeaderSize> EntryHeader(GroupId group, const raft::Entry& entry) {
+/// `body`: what follows the header in the row.
+std::array<char, kEntryHeaderSize> HeaderOf(GroupId group, const raft::Entry& entry, uint8_t flags,
+                                            std::string_view body) {
   std::array<char, kEntryHeaderSize> header;
-  StoreBig<uint8_t>(&header[4], static_cast<uint8_t>(entry.type));
+  StoreBig<uint8_t>(&header[4], static_cast<uint8_t>(entry.type) | flags);
   StoreBig<uint64_t>(&header[5], entry.term);
   StoreBig<int64_t>(&header[13], entry.base_offset);
   StoreBig<int32_t>(&header[21], entry.record_count);
-  StoreBig<uint32_t>(&header[0], EntryCrc(group, entry.index, {&header[4], kEntryHeaderSize - 4},
-                                          entry.payload.view()));
+  StoreBig<uint32_t>(&header[0],
+                     EntryCrc(group, entry.index, {&header[4], kEntryHeaderSize - 4}, body));
   return header;
 }
 
-Result<raft::Entry> DecodeEntry(GroupId group, raft::Index index, std::string_view value) {
+}  // namespace
+
+std::array<char, kEntryHeaderSize> EntryHeader(GroupId group, const raft::Entry& entry) {
+  return HeaderOf(group, entry, 0, entry.payload.view());
+}
+
+std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
+                                 std::span<const Extent> extents) {
+  std::string row;
+  row.reserve(kEntryHeaderSize + extents.size() * kExtentSize);
+  row.resize(kEntryHeaderSize);
+  for (const Extent& extent : extents) {
+    AppendBig(&row, extent.segment);
+    for (const uint32_t field : {extent.offset, extent.length, extent.crc}) AppendBig(&row, field);
+  }
+  const auto header =
+      HeaderOf(group, entry, kInSegmentsBit, std::string_view(row).substr(kEntryHeaderSize));
+  std::copy(header.begin(), header.end(), row.begin());
+  return row;
+}
+
+size_t EntryRow::size() const {
+  if (extents.empty()) return entry.size();
+  size_t bytes = raft::Entry::kOverhead;
+  for (const Extent& extent : extents) bytes += extent.length;
+  return bytes;
+}
+
+Result<EntryRow> DecodeEntry(GroupId group, raft::Index index, std::string_view value) {
   const auto damaged = [&] {
     return Error{ErrorCode::kDataCorrupt,
                  "entry " + std::to_string(index) + " of group " + std::to_string(group.value()) +
@@ -96,9 +130,11 @@ Result<raft::Entry> DecodeEntry(GroupId group, raft::Index index, std::string_vi
     return damaged();
   }
   ByteReader in(header_rest);
-  raft::Entry entry;
+  EntryRow row;
+  raft::Entry& entry = row.entry;
   entry.index = index;
-  entry.type = static_cast<raft::EntryType>(in.Big<uint8_t>());
+  const auto type = in.Big<uint8_t>();
+  entry.type = static_cast<raft::EntryType>(type & ~kInSegmentsBit);
   if (entry.type > raft::EntryType::kCommand) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "entry " + std::to_string(index) + " of group " + std::to_string(group.value()) +
@@ -107,8 +143,16 @@ Result<raft::Entry> DecodeEntry(GroupId group, raft::Index index, std::string_vi
   entry.term = in.Big<uint64_t>();
   entry.base_offset = in.Big<int64_t>();
   entry.record_count = in.Big<int32_t>();
-  entry.payload = Bytes::Copy(payload);
-  return entry;
+  if ((type & kInSegmentsBit) == 0) {
+    entry.payload = Bytes::Copy(payload);
+    return row;
+  }
+  if (payload.empty() || payload.size() % kExtentSize != 0) return damaged();
+  for (ByteReader list(payload); list.remaining() > 0;) {
+    row.extents.push_back(
+        {list.Big<uint64_t>(), list.Big<uint32_t>(), list.Big<uint32_t>(), list.Big<uint32_t>()});
+  }
+  return row;
 }
 
 std::string EncodeStretch(const Stretch& stretch) {

@@ -1,7 +1,7 @@
 // The rows of the store: how keys and values look in RocksDB. Bytes and values only, no I/O; any
 // thread. Never changes silently: docs/storage-format.md.
 //
-//   entries   group ‖ index                  → header ‖ payload
+//   entries   group ‖ index                  → header ‖ the payload, or its extents in segments
 //   sparse    group ‖ base offset ‖ index    → the closed stretch that begins there
 //   meta      group ‖ tag [‖ index]          → by tag
 #pragma once
@@ -9,17 +9,23 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/result.h"
 #include "raft/types.h"
+#include "storage/segments/frame.h"
 #include "storage/sparse_index.h"
 
 namespace jangada::storage {
 
-inline constexpr uint32_t kStoreFormatVersion = 1;
+/// Everything is in RocksDB. Every store begins so.
+inline constexpr uint32_t kFirstStoreFormat = 1;
+/// The segment log holds the payloads and takes the place of RocksDB's write-ahead log.
+inline constexpr uint32_t kSegmentStoreFormat = 2;
 
 /// Rows of the store itself stand behind every group's.
 inline constexpr GroupId kStoreRows{~uint64_t{0}};
@@ -36,7 +42,10 @@ enum class MetaTag : char {
   kDisk = 'I',        // kStoreRows only: id of the disk; may be missing
   kLostGroups = 'L',  // kStoreRows only
   kMembership = 'M',  // ‖ index
+  kPosition = 'P',    // kStoreRows only, in every family
+  kSegment = 'S',     // ‖ segment; kStoreRows only
   kTermRun = 'T',     // ‖ first index
+  kSegmentUse = 'U',  // ‖ segment ‖ group; kStoreRows only
 };
 
 // ---- keys ----
@@ -59,9 +68,20 @@ inline constexpr size_t kEntryHeaderSize = 25;
 /// u32 CRC32C (of the key, the rest of the header and the payload) ‖ u8 type ‖ u64 term ‖ i64 base
 /// offset ‖ i32 record count.
 std::array<char, kEntryHeaderSize> EntryHeader(GroupId group, const raft::Entry& entry);
+/// The row of an entry whose payload lies in `extents`: their list takes the payload's place.
+std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
+                                 std::span<const Extent> extents);
+
+struct EntryRow {
+  raft::Entry entry;
+  std::vector<Extent> extents;  // if there are any, the payload is still to be read from them
+
+  /// Entry::size() with the payload.
+  size_t size() const;
+};
 /// kDataCorrupt if a check fails; kUnsupportedVersion: it is sound, and of a type that is not known
 /// here. Copies the payload.
-Result<raft::Entry> DecodeEntry(GroupId group, raft::Index index, std::string_view value);
+Result<EntryRow> DecodeEntry(GroupId group, raft::Index index, std::string_view value);
 
 // ---- the others; nullopt for bytes that their encoders did not make ----
 std::string EncodeStretch(const Stretch& stretch);

@@ -10,6 +10,8 @@ namespace {
 /// A buffer takes at most this part of the disk, and a step of a compaction eight times as much.
 constexpr int64_t kBuffersOnDisk = 256;
 constexpr int64_t kStepsOnDisk = 32;
+/// The newest segment is not reclaimed, so it must be a small part of the disk, too.
+constexpr size_t kBuffersInSegment = 2;
 constexpr size_t kLeastBuffer = 1 << 20;
 constexpr size_t kMostSmallBuffer = 4 << 20;
 constexpr size_t kLeastSmallBuffer = 256 << 10;
@@ -30,6 +32,8 @@ RocksOptions FitToDisk(RocksOptions options, int64_t disk_bytes) {
   const auto step = static_cast<uint64_t>(disk_bytes / kStepsOnDisk);
   options.write_buffer_bytes = std::min(options.write_buffer_bytes, buffer);
   options.compaction_step_bytes = std::min(options.compaction_step_bytes, step);
+  options.segments.segment_bytes =
+      std::min(options.segments.segment_bytes, kBuffersInSegment * buffer);
   return options;
 }
 

@@ -32,8 +32,9 @@ int64_t BlobBytes(const rocksdb::ColumnFamilyMetaData& family) {
 
 }  // namespace
 
-SpaceReclaimer::SpaceReclaimer(const RocksDb& db, DiskSpace& space, const LogWriter& writer)
-    : db_(db), space_(space), writer_(writer) {
+SpaceReclaimer::SpaceReclaimer(const RocksDb& db, DiskSpace& space, const LogWriter& writer,
+                               const SegmentReclaimer& segments)
+    : db_(db), space_(space), writer_(writer), segments_(segments) {
   thread_.Post([this] { Look(); });
 }
 
@@ -57,14 +58,14 @@ void SpaceReclaimer::Look() {
   const int64_t needed = std::min(keys, 2 * db_.compaction_step_bytes + waiting);
   space_.SetToCompact(needed);
   AllowCompactions(needed);
-  const int64_t worth =
-      full ? 1 : std::max(kWorthCompacting, (BlobBytes(family) + keys) / kWorthCompactingPart);
+  const int64_t stored = BlobBytes(family) + keys + segments_.live_bytes();
+  const int64_t worth = full ? 1 : std::max(kWorthCompacting, stored / kWorthCompactingPart);
   // Where the disk stays full nothing may be dropped any more: then what there is must do, once.
   full_looks_ = full ? full_looks_ + 1 : 0;
   const bool stays_full = full_looks_ >= kLooksUntilSure && !searched_;
   if (!full) searched_ = false;
   if ((dropped - dropped_seen_ >= worth || stays_full) &&
-      space_.MakeRoom(needed + BufferedBytes())) {
+      space_.MakeRoom(needed + db_.BufferedBytes())) {
     dropped_seen_ = dropped;
     if (full) FlushPace::Lift(*db_.db->GetDBOptions().rate_limiter);
     DropKeys(needed);
@@ -81,12 +82,6 @@ void SpaceReclaimer::AllowCompactions(int64_t needed) {
   const rocksdb::Status status =
       db_.db->SetOptions(db_.entries, {{"disable_auto_compactions", may ? "false" : "true"}});
   if (status.ok()) may_compact_ = may;
-}
-
-int64_t SpaceReclaimer::BufferedBytes() const {
-  uint64_t bytes = 0;
-  db_.db->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
-  return static_cast<int64_t>(bytes);
 }
 
 std::vector<std::string> SpaceReclaimer::StepBorders() const {
@@ -121,7 +116,7 @@ void SpaceReclaimer::DropKeys(int64_t room_for_a_step) {
   // RocksDB rewrites the last level as a whole, so it is given one range of keys after the other.
   const std::vector<std::string> borders = StepBorders();
   for (size_t step = 0; step <= borders.size() && !canceled_; ++step) {
-    if (!space_.MakeRoom(room_for_a_step + BufferedBytes())) return;
+    if (!space_.MakeRoom(room_for_a_step + db_.BufferedBytes())) return;
     const rocksdb::Slice begin = step == 0 ? rocksdb::Slice() : rocksdb::Slice(borders[step - 1]);
     const rocksdb::Slice end = step == borders.size() ? rocksdb::Slice() : borders[step];
     const rocksdb::Status status =
@@ -143,7 +138,7 @@ SpaceReclaimer::Copies SpaceReclaimer::WorthCopying() const {
   const double wanted = usage.accepts_produce ? kGarbagePart : kGarbagePartWhenFull;
   // The copies are there before the old files go, and buffers are written out meanwhile.
   const auto room = static_cast<uint64_t>(std::max<int64_t>(
-      std::min(usage.disk_free_bytes / 2, usage.disk_free_bytes - BufferedBytes()), 0));
+      std::min(usage.disk_free_bytes / 2, usage.disk_free_bytes - db_.BufferedBytes()), 0));
   const int64_t worth_it = std::min(kWorthCopying, db_.compaction_step_bytes);
   uint64_t total = 0;
   uint64_t garbage = 0;

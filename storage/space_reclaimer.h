@@ -1,9 +1,9 @@
-// SpaceReclaimer: gives the space of trimmed entries back to the disk. Trimming writes a range
-// tombstone; the space returns when a compaction drops the keys and every value of a blob file is
-// garbage. Files where trimmed values lie among kept ones (topics keep their data for different
-// times) are emptied by copying the kept values, but only while that copies no more than it frees.
-// It also sees to it that RocksDB compacts nothing by itself where there is no space for the
-// results, and tends the ballast. On a thread of its own; it touches no state of the store.
+// SpaceReclaimer: gives the space of trimmed rows in RocksDB back to the disk. Trimming writes a
+// range tombstone; the space returns when a compaction drops the keys and every value of a blob
+// file is garbage. Files where trimmed values lie among kept ones (topics keep their data for
+// different times) are emptied by copying the kept values, but only while that copies no more than
+// it frees. It also sees to it that RocksDB compacts nothing by itself where there is no space for
+// the results, and tends the ballast. On a thread of its own; it touches no state of the store.
 #pragma once
 
 #include <atomic>
@@ -15,12 +15,14 @@
 #include "storage/disk_space.h"
 #include "storage/log_writer.h"
 #include "storage/rocks_db.h"
+#include "storage/rocks_segment_reclaimer.h"
 
 namespace jangada::storage {
 
 class SpaceReclaimer {
  public:
-  SpaceReclaimer(const RocksDb& db, DiskSpace& space, const LogWriter& writer);
+  SpaceReclaimer(const RocksDb& db, DiskSpace& space, const LogWriter& writer,
+                 const SegmentReclaimer& segments);
   /// Cancels what runs and waits for its end.
   ~SpaceReclaimer();
 
@@ -28,8 +30,6 @@ class SpaceReclaimer {
   void Look();
   /// Allows RocksDB's own compactions, or stops them. `needed`: what one takes for a while.
   void AllowCompactions(int64_t needed);
-  /// What a compaction writes out first.
-  int64_t BufferedBytes() const;
   /// Keys that cut all others into ranges of a step each.
   std::vector<std::string> StepBorders() const;
   /// Drops the keys of what was trimmed, and with them the blob files that hold nothing else; a
@@ -47,6 +47,7 @@ class SpaceReclaimer {
   const RocksDb& db_;
   DiskSpace& space_;
   const LogWriter& writer_;
+  const SegmentReclaimer& segments_;
   std::atomic<bool> canceled_ = false;
 
   // Owned by thread_.

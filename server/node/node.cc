@@ -142,10 +142,16 @@ Status Node::Impl::OpenDisk() {
   TRY(CheckFeatureLevel(folder->meta()));
   // Before anything is made there: the disk that holds the log may not be mounted yet.
   TRY(storage::CheckLogIsThere(folder->meta(), !storage::RocksLogStore::IsIn(folder->log_path())));
-  identity = std::make_unique<SavedIdentity>(*folder);
+  identity = std::make_unique<SavedIdentity>(
+      folder->meta(), [this](const storage::DataFolderMeta& meta) -> Status {
+        TRY(folder->Save(meta));  // first: older programs refuse the folder before its log changes
+        store->UpgradeFormat(StoreFormatOf(meta));
+        return {};
+      });
   writer = std::make_unique<ThreadExecutor>("log-writer");
   storage::RocksOptions options;
   options.path = folder->log_path();
+  options.format = StoreFormatOf(folder->meta());
   options.disk_id = folder->meta().disk_id;
   options.min_free_bytes = MinFreeBytes(config);
   TRY_ASSIGN(store, storage::RocksLogStore::Open(options, *writer));

@@ -99,7 +99,7 @@ def slow_syncs(lab: Lab) -> None:
 
 def corrupt(lab: Lab) -> None:
     kill(lab, 3)
-    path = max(lab.nodes[3].data.rglob("*.log"), key=lambda one: one.stat().st_size)
+    path = max(lab.nodes[3].data.rglob("*.seg"))
     content = path.read_bytes()
     if b"a record" not in content:
         raise LabError(f"{path} holds no record")

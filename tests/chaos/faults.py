@@ -235,8 +235,9 @@ def corrupt(lab, chance):
         lab.kill(numbers[0])
         files = [path for path in sorted(lab.nodes[numbers[0]].disk.data.rglob("*"))
                  if path.is_file() and path.stat().st_size > 0
-                 and (path.suffix in (".log", ".sst", ".blob") or path.name.startswith("MANIFEST"))]
-        path = chance.choice(files)
+                 and (path.suffix in (".seg", ".log", ".sst", ".blob") or path.name.startswith("MANIFEST"))]
+        newest_segment = [path for path in files if path.suffix == ".seg"][-1:]  # the next start replays it
+        path = chance.choice(files + newest_segment * (len(files) // 2))
         with open(path, "r+b") as file:
             size = os.fstat(file.fileno()).st_size
             for _ in range(chance.choice([1, 1, 16])):

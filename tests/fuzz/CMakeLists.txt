@@ -6,6 +6,8 @@ set(sources ${CMAKE_SOURCE_DIR}/server)
 if(JANGADA_FUZZ)
   jangada_library(fuzzed_states
     SOURCES ${CMAKE_SOURCE_DIR}/storage/checkpoint.cc ${CMAKE_SOURCE_DIR}/storage/rocks_rows.cc
+      ${CMAKE_SOURCE_DIR}/storage/segments/frame.cc ${CMAKE_SOURCE_DIR}/storage/segments/frame_replay.cc
+      ${CMAKE_SOURCE_DIR}/storage/segments/frame_writer.cc
       ${sources}/replication/checkpoint_state.cc ${sources}/replication/message_check.cc ${sources}/partition/partition_state.cc
       ${sources}/partition/producers.cc ${sources}/replication/batched_heartbeats.cc
     PUBLIC jangada_raft jangada_record_batch PRIVATE jangada_log)
@@ -57,6 +59,7 @@ endfunction()
 fuzz_target(record_batch LIBS jangada_record_batch)
 fuzz_target(codecs LIBS jangada_record_batch snappy)
 fuzz_target(stored_rows LIBS fuzzed_states)
+fuzz_target(stored_frames LIBS fuzzed_states)
 fuzz_target(checkpoint LIBS fuzzed_states)
 fuzz_target(peer_frame LIBS fuzzed_states jangada_wire jangada_messages)
 fuzz_target(controller_records LIBS fuzzed_controller)

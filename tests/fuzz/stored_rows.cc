@@ -25,12 +25,18 @@ void CheckSealed(std::string_view bytes) {
   const auto header = storage::EntryHeader(kGroup, entry);
   const std::string value = std::string(header.data(), header.size()) + entry.payload.ToString();
   const auto back = storage::DecodeEntry(kGroup, kIndex, value);
-  if (entry.type > raft::EntryType::kCommand) {
+  const auto type = static_cast<raft::EntryType>(static_cast<uint8_t>(entry.type) & 0x7f);
+  if (type > raft::EntryType::kCommand) {
     CHECK(back.error().code == ErrorCode::kUnsupportedVersion);
     return;
   }
+  if (type != entry.type) {  // the rest is a list of extents
+    if (back.ok())
+      CHECK(storage::EncodeEntryReference(kGroup, back->entry, back->extents) == value);
+    return;
+  }
   CHECK(back.ok());
-  CHECK(*back == entry);
+  CHECK(back->entry == entry);
   CHECK(!storage::DecodeEntry(kGroup, kIndex + 1, value).ok());  // a row in a wrong place
 }
 
@@ -74,7 +80,9 @@ std::vector<std::string> Seeds() {
   const auto header = storage::EntryHeader(kGroup, entry);
   const std::string head(header.data(), header.size());
   const storage::Stretch stretch{.first = 2, .next = 9, .base_offset = 5, .end_offset = 12};
+  const storage::Extent extents[] = {{1, 56, 3, 9}, {2, 56, 4, 8}};
   return {Seed(kRaw, head + "payload"),
+          Seed(kSealed, storage::EncodeEntryReference(kGroup, entry, extents).substr(4)),
           Seed(kSealed, head.substr(4) + "payload"),
           Seed(kStretch, storage::SparseKey(kGroup, 5, 2) + storage::EncodeStretch(stretch)),
           Seed(kLogStart, storage::EncodeLogStart({.first_index = 4, .base_offset = 7})),

@@ -83,7 +83,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/",
 # The places where threads meet.
 CROSS_THREAD = ["base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/log_writer", "storage/rocks_", "storage/group_log",
-                "storage/mem_log_store", "storage/disk_space"]
+                "storage/mem_log_store", "storage/disk_space", "storage/segments/segment_files.cc"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]
 
@@ -113,7 +113,8 @@ BANS = [
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
-    (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc"]),
+    (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
+                                                      "storage/segments/segment_files.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

@@ -4,7 +4,7 @@ find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
 
 jangada_library(jangada_sim
-  SOURCES cluster.cc consumer.cc disk.cc disk_replacement.cc driver.cc executor.cc group_member.cc group_member_commits.cc
+  SOURCES cluster.cc consumer.cc disk.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc group_member.cc group_member_commits.cc
     group_member_reads.cc group_watch.cc growth.cc leader_prober.cc machines.cc metadata_client.cc nemesis.cc network.cc node.cc
     node_dialing.cc node_network.cc operators.cc partition_producer.cc partition_producer_kafka.cc raft_checker.cc raft_observer.cc
     raft_promises.cc rule_checker.cc run.cc swarm.cc world.cc

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "storage/rocks_rows.h"
+#include "tests/sim/batch_reader.h"
 
 namespace jangada::sim {
 namespace {
@@ -45,7 +46,7 @@ class SimRows final : public rocksdb::Iterator {
  public:
   SimRows(SimDisk& disk, Family family, const Slice* upper)
       : disk_(disk),
-        table_(disk.table(family)),
+        table_(disk.shown(family)),
         checks_rot_(family == Family::kEntries && !disk.store_.rotten.empty()),
         unreadable_(family == Family::kMeta && disk.store_.meta_rotten),
         upper_(upper == nullptr ? std::nullopt : std::optional<std::string>(View(*upper))),
@@ -105,16 +106,25 @@ class SimDb final : public rocksdb::StackableDB {
   }
   using StackableDB::Write;
   Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch* batch) override {
-    CHECK_MSG(options.sync, "every write of the store is synced");
-    return disk_.Write(batch);
+    CHECK_MSG(options.sync != options.disableWAL, "a write is synced here, or it was in a frame");
+    if (options.sync) return disk_.Write(batch);
+    disk_.WriteUnlogged(batch);
+    return Status::OK();
   }
+  using StackableDB::Flush;
+  Status Flush(const rocksdb::FlushOptions&,
+               const std::vector<rocksdb::ColumnFamilyHandle*>&) override {
+    disk_.Flush();
+    return Status::OK();
+  }
+  bool GetAggregatedIntProperty(const Slice&, uint64_t*) override { return false; }
   using StackableDB::Get;
-  Status Get(const rocksdb::ReadOptions&, rocksdb::ColumnFamilyHandle* handle, const Slice& key,
-             rocksdb::PinnableSlice* value) override {
+  Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
+             const Slice& key, rocksdb::PinnableSlice* value) override {
     if (disk_.TakeReadError()) return Status::IOError("injected");
     const Family family = FamilyOf(handle);
     if (family == Family::kMeta && disk_.store_.meta_rotten) return Status::Corruption("injected");
-    const SimDisk::Table& table = disk_.table(family);
+    const SimDisk::Table& table = disk_.shown(family, options.read_tier == rocksdb::kPersistedTier);
     const auto row = table.find(View(key));
     if (row == table.end()) return Status::NotFound();
     value->PinSelf(row->second);
@@ -200,17 +210,12 @@ Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool is_new, bool los
   opened.db.meta = std::make_unique<FamilyHandle>(Family::kMeta).release();
   if (!is_new) return opened;
   rocksdb::WriteBatch batch;
-  std::string version;
-  AppendBig<uint32_t>(&version, storage::kStoreFormatVersion);
-  batch.Put(opened.db.meta, storage::MetaKey(storage::kStoreRows, storage::MetaTag::kFormat),
-            version);
+  opened.db.PutFormat(storage::kFirstStoreFormat, &batch);
   if (lost_groups) {
     batch.Put(opened.db.meta, storage::MetaKey(storage::kStoreRows, storage::MetaTag::kLostGroups),
               "");
   }
-  rocksdb::WriteOptions synced;
-  synced.sync = true;
-  const Status status = opened.db.db->Write(synced, &batch);
+  const Status status = opened.db.WriteSynced(&batch);
   if (!status.ok()) return storage::ToError(status, "start a new store");
   return opened;
 }
@@ -223,6 +228,7 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
   if (is_log_away() && !store_.holds_store && observer_ != nullptr) observer_->OnLoss();
   TRY_ASSIGN(RocksOpened opened, NewDb(std::make_unique<SimDb>(*this), !store_.holds_store, false));
   store_.holds_store = true;
+  AttachSegments(&opened.db);
   storage::StoreParts parts{
       .opened = std::move(opened),
       .mark = storage::SyncedMark::Open(std::make_unique<MemoryMark>(*this)).value(),
@@ -235,12 +241,15 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
       .open_new_instead = [this](const std::string&) -> Result<RocksOpened> {
         reached_.Count(Rare::kStoreMovedAside);
         for (Table& table : store_.tables) table.clear();
+        store_.database.reset();
+        store_.segments.reset();
         store_.undo.clear();
         store_.rotten.clear();
         store_.meta_rotten = false;
         if (observer_ != nullptr) observer_->OnLoss();
         TRY_ASSIGN(RocksOpened anew, NewDb(std::make_unique<SimDb>(*this), true, true));
         anew.found = storage::Found::kNothing;
+        AttachSegments(&anew.db);
         return anew;
       }};
   return parts;
@@ -281,32 +290,6 @@ Status SimDisk::Write(rocksdb::WriteBatch* batch) {
   return Status::OK();
 }
 
-class BatchReader final : public rocksdb::WriteBatch::Handler {
- public:
-  using Put = std::function<void(Family, std::string_view, std::string_view)>;
-  using Delete = std::function<void(Family, std::string_view)>;
-  BatchReader(Put put, Delete erase, Put erase_range)
-      : put_(std::move(put)), erase_(std::move(erase)), erase_range_(std::move(erase_range)) {}
-
-  Status PutCF(uint32_t family, const Slice& key, const Slice& value) override {
-    put_(static_cast<Family>(family), View(key), View(value));
-    return Status::OK();
-  }
-  Status DeleteCF(uint32_t family, const Slice& key) override {
-    erase_(static_cast<Family>(family), View(key));
-    return Status::OK();
-  }
-  Status DeleteRangeCF(uint32_t family, const Slice& begin, const Slice& end) override {
-    erase_range_(static_cast<Family>(family), View(begin), View(end));
-    return Status::OK();
-  }
-
- private:
-  const Put put_;
-  const Delete erase_;
-  const Put erase_range_;
-};
-
 void SimDisk::Apply(rocksdb::WriteBatch* batch) {
   if (store_.undo.size() == kUndoKept) store_.undo.pop_front();
   store_.undo.emplace_back();
@@ -322,9 +305,13 @@ void SimDisk::Apply(rocksdb::WriteBatch* batch) {
   CHECK_MSG(status.ok(), status.ToString());
   undoing_ = nullptr;
   store_.sequence += batch->Count();
+  NoticeUpgrade(*batch);
 }
 
 void SimDisk::Put(Family family, std::string_view key, std::string_view value) {
+  if (family != Family::kMeta && storage::GroupOfKey(key) == storage::kStoreRows) return;
+  std::string whole;
+  if (family == Family::kEntries && store_.database) value = whole = WithPayload(key, value);
   Table& rows = table(family);
   auto row = rows.lower_bound(key);
   if (row != rows.end() && row->first == key) {
@@ -372,6 +359,8 @@ void SimDisk::EndOfProcess(bool power) {
   writes_before_death_ = 0;
   next_failure_.reset();
   failing_reads_ = 0;
+  if (power) store_.segments->LosePower();
+  CheckDatabase();
   if (!power || store_.older_marks.empty()) return;
   // The mark is never synced: any of its last states may be what the disk has.
   const size_t kept = random_.Below(store_.older_marks.size() + 1);
@@ -393,8 +382,9 @@ size_t SimDisk::LoseNewestWrites(size_t batches) {
       if (row->family == Family::kEntries) store_.rotten.erase(row->key);
     }
     store_.sequence = undo.sequence_before;
+    if (store_.database) DamageFrameAfter(undo.position_before);
   }
-  if (lost > 0) store_.unnoticed_loss = true;
+  if (lost > 0) store_.unnoticed_loss = store_.ever_lost_writes = true;
   if (lost > 0 && observer_ != nullptr) observer_->OnLoss();
   return lost;
 }

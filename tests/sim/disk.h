@@ -1,7 +1,7 @@
 // SimDisk: what one node keeps, as its disk holds it: the rows of its database, the mark of synced
 // writes, its identity. It outlives every process of the node, loses what was not synced when a
 // crash says so, fills up, fails, hangs and rots. SimDb is RocksDB's interface to it: all that the
-// store uses, on memory.
+// store uses, on memory. disk_segments.cc adds what store format 2 needs.
 #pragma once
 
 #include <array>
@@ -18,7 +18,9 @@
 #include "base/random.h"
 #include "storage/data_folder.h"
 #include "storage/rocks_parts.h"
+#include "storage/segments/frame.h"
 #include "tests/sim/reached.h"
+#include "tests/storage/mem_segment_files.h"
 
 namespace jangada::sim {
 
@@ -39,6 +41,7 @@ class RowObserver {
 class SimDisk {
  public:
   using Table = std::map<std::string, std::string, std::less<>>;
+  using Tables = std::array<Table, kFamilies>;
 
   SimDisk(Random random, Reached& reached) : random_(random), reached_(reached) {}
 
@@ -99,7 +102,10 @@ class SimDisk {
   /// Returns how many rows went.
   size_t LoseNewestWrites(size_t batches);
   /// A store has opened on it, and has made durable what it missed.
-  void NoteStarted() { store_.unnoticed_loss = false; }
+  void NoteStarted() {
+    CheckDatabase();
+    store_.unnoticed_loss = false;
+  }
   /// Something was lost that no start of the store has had a chance to notice.
   bool has_unnoticed_loss() const { return store_.unnoticed_loss; }
   /// The store knows that whole groups may be missing.
@@ -115,6 +121,7 @@ class SimDisk {
   /// What a batch changed, so that it can be taken back.
   struct Undo {
     uint64_t sequence_before = 0;
+    storage::LogPosition position_before;  // in format 2
     struct Row {
       Family family;
       std::string key;
@@ -131,6 +138,31 @@ class SimDisk {
   /// True: this read fails.
   bool TakeReadError();
 
+  // ---- format 2 ----
+  struct Database {
+    Tables rows;
+    Tables flushed;
+    std::vector<rocksdb::WriteBatch> unflushed;
+    storage::LogPosition newest;  // that the disk's tables have taken
+  };
+  /// What the store reads.
+  const Table& shown(Family family, bool only_flushed = false) const {
+    if (!store_.database) return table(family);
+    return (only_flushed ? store_.database->flushed
+                         : store_.database->rows)[static_cast<size_t>(family)];
+  }
+  /// At each start, with sizes drawn anew.
+  void AttachSegments(storage::RocksDb* db);
+  storage::MemSegmentFiles::Fate FateOfFrame();
+  void NoticeUpgrade(const rocksdb::WriteBatch& batch);
+  void WriteUnlogged(rocksdb::WriteBatch* batch);
+  void Flush();
+  /// The newest frame, which follows `before`.
+  void DamageFrameAfter(const storage::LogPosition& before);
+  /// An entry's row as format 1 has it.
+  std::string WithPayload(std::string_view key, std::string_view value) const;
+  void CheckDatabase() const;
+
   Random random_;
   Reached& reached_;
   RowObserver* observer_ = nullptr;
@@ -139,7 +171,9 @@ class SimDisk {
   /// All that the store has written.
   struct Store {
     bool holds_store = false;
-    std::array<Table, kFamilies> tables;
+    Tables tables;
+    std::shared_ptr<storage::MemSegmentFiles> segments;
+    std::optional<Database> database;  // in format 1 it is `tables`
     uint64_t sequence = 0;
     std::deque<Undo> undo;
     std::string mark;                                 // the bytes of the file
@@ -147,6 +181,7 @@ class SimDisk {
     std::map<std::string, bool, std::less<>> rotten;  // keys of entries -> torn
     bool meta_rotten = false;
     bool unnoticed_loss = false;
+    bool ever_lost_writes = false;
   };
 
   storage::DataFolderMeta identity_;

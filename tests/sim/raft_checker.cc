@@ -170,7 +170,7 @@ void RaftChecker::ApplyToGhost(GroupId group, SimNode& holder) {
     const raft::Index index = ghost.applied + 1;
     const auto row = rows.find(storage::EntryKey(group, index));
     CHECK(row != rows.end());
-    const raft::Entry entry = storage::DecodeEntry(group, index, row->second).value();
+    const raft::Entry entry = storage::DecodeEntry(group, index, row->second).value().entry;
     if (entry.base_offset != ghost.end) {
       Fail("offsets", holder.id(), group,
            "entry " + std::to_string(index) + " begins at offset " +

@@ -15,3 +15,12 @@ jangada_test(rocks_crash_test SOURCES rocks_crash_test.cc LIBS jangada_storage j
 jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(rocks_log_store_test SOURCES rocks_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(read_errors_test SOURCES read_errors_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
+jangada_test(segments_test SOURCES frames_test.cc segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
+jangada_test(store_crash_loop_test SOURCES store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
+
+# Once more in format 1, which a cluster writes until its upgrade is finalized.
+foreach(test log_store_contract rocks_crash rocks_damage rocks_known read_errors)
+  add_test(NAME ${test}_format1_test COMMAND ${test}_test --gtest_filter=-*/Mem.*:*OnceItRefuses*)
+  math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
+  set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout})
+endforeach()

@@ -67,6 +67,13 @@ class RocksSubject final : public Subject {
     writer_ = std::make_unique<ThreadExecutor>("writer");
     RocksOptions options;
     options.path = folder_ / "store";
+    options.format = TestedFormat();
+    // So that short logs lie in segments too, and their space is reclaimed while a test runs.
+    options.segments = {.segment_bytes = 64 << 10,
+                        .min_run_bytes = 400,
+                        .min_payload_bytes = 100,
+                        .punch_after_us = 0,
+                        .reclaim_every_us = 5000};
     store_ = RocksLogStore::Open(options, *writer_).value();
   }
   void Stop() {

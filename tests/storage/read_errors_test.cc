@@ -207,7 +207,7 @@ TEST_F(ReadErrors, NothingIsLostByADiskThatNoLongerAnswers) {
 }
 
 TEST_F(ReadErrors, WhereAnEntryIsDamagedNoMoreIsCutBecauseOfThem) {
-  constexpr raft::Index kBad = 12;
+  constexpr raft::Index kBad = 13;  // one that Use reads
   FlipInEntry(master_.path(), entries_[kBad - 1]);
   for (int64_t first = 0; met_; first += 2) {
     SCOPED_TRACE("from read " + std::to_string(first));

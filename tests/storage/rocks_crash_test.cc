@@ -226,7 +226,7 @@ TEST(RocksCrash, DamageFoundJustBeforeACrashIsFoundAgain) {
   ExpectAllAcked(folder.path(), acked);  // whose start writes the log out
   const raft::Entry victim = EntryAt(30);
   for (const fs::path& file : FilesUnder(folder.path())) {
-    if (file.extension() != ".blob") continue;
+    if (file.extension() != PayloadExtension()) continue;
     std::ifstream in(file, std::ios::binary);
     const std::string all((std::istreambuf_iterator<char>(in)), {});
     for (size_t at = all.find(victim.payload.view()); at != std::string::npos;
@@ -249,11 +249,7 @@ TEST(RocksCrash, ALossFoundJustBeforeACrashIsFoundAgain) {
     child.ReadAcks(~size_t{0}, &acked);
     ASSERT_TRUE(child.Wait());
   }
-  for (const fs::path& file : FilesUnder(folder.path())) {
-    if (file.extension() == ".log" && fs::file_size(file) > 0) {
-      fs::resize_file(file, fs::file_size(file) / 2);
-    }
-  }
+  CutNewestLog(folder.path(), 50);
   Child child(folder.path(), kCrashAfterOpen, 1);
   ASSERT_TRUE(child.Wait());
   RunningStore running(SmallOptions(folder.path()));

@@ -133,20 +133,20 @@ TEST_P(BitFlips, LeadToASoundOrAnHonestStore) {
   RecordProperty("damage_told", told);
 }
 
-INSTANTIATE_TEST_SUITE_P(OfEachFile, BitFlips,
-                         ::testing::Values(".log", ".sst", ".blob", "MANIFEST", "CURRENT",
-                                           "IDENTITY", "OPTIONS", "synced"));
+std::vector<const char*> KindsOfFiles() {
+  if (TestedFormat() == 1) {
+    return {".log", ".sst", ".blob", "MANIFEST", "CURRENT", "IDENTITY", "OPTIONS", "synced"};
+  }
+  return {".seg", ".sst", "MANIFEST", "synced"};
+}
+
+INSTANTIATE_TEST_SUITE_P(OfEachFile, BitFlips, ::testing::ValuesIn(KindsOfFiles()));
 
 TEST(RocksDamage, ALostTailOfTheWriteAheadLogMarksEveryGroup) {
   TempFolder folder;
   Fill(SmallOptions(folder.path()));
   // The newest log, cut in the middle: recovery takes it for a torn write.
-  fs::path newest;
-  for (const fs::path& file : FilesUnder(folder.path())) {
-    if (file.extension() == ".log" && fs::file_size(file) > 0) newest = file;
-  }
-  ASSERT_FALSE(newest.empty());
-  fs::resize_file(newest, fs::file_size(newest) / 2);
+  CutNewestLog(folder.path(), 50);
   for (int life = 0; life < 2; ++life) {
     RunningStore running(SmallOptions(folder.path()));
     EXPECT_TRUE(running.store().may_have_lost_groups());
@@ -308,9 +308,7 @@ TEST_F(DamagedEntry, LeavesVotesInDoubtThatWereSoBefore) {
     RunningStore running(SmallOptions(folder_.path()));
     ASSERT_TRUE(running.call().Append(GroupId(8), MakeEntries(1, 3, kTerm, 0)).ok());
   }
-  for (const fs::path& file : FilesUnder(folder_.path())) {
-    if (file.extension() == ".log") fs::resize_file(file, 0);
-  }
+  CutNewestLog(folder_.path(), 0);
   for (int life = 0; life < 2; ++life) {
     RunningStore running(SmallOptions(folder_.path()));
     EXPECT_EQ(running.call().Read(kGroup, {kBad, kBad}).ok(), false);
@@ -383,7 +381,7 @@ TEST(EntryRow, FailsItsCheckWhateverByteChangesAndUnderAnotherKey) {
   const std::array<char, kEntryHeaderSize> header = EntryHeader(GroupId(7), entry);
   const std::string row =
       std::string(header.data(), header.size()) + std::string(entry.payload.view());
-  ASSERT_EQ(DecodeEntry(GroupId(7), 9, row).value(), entry);
+  ASSERT_EQ(DecodeEntry(GroupId(7), 9, row).value().entry, entry);
   for (size_t i = 0; i < row.size(); ++i) {
     std::string changed = row;
     changed[i] = static_cast<char>(changed[i] ^ 4);
@@ -404,6 +402,7 @@ class WrongRow : public ::testing::Test {
       RunningStore running(SmallOptions(folder_.path()));
       ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(1, 5, kTerm, 0)).ok());
     }
+    { const RunningStore flushes(SmallOptions(folder_.path())); }
     const auto opened = OpenRocksDb(SmallOptions(folder_.path()), /*is_new=*/false);
     ASSERT_TRUE(opened.ok());
     const std::array<char, kEntryHeaderSize> header = EntryHeader(kGroup, wrong);

@@ -122,7 +122,7 @@ TEST_F(RocksKnown, AnotherColumnFamilyIsRefused) {
 
 TEST_F(RocksKnown, AnotherFormatOfTheStoreIsRefused) {
   std::string version;
-  AppendBig<uint32_t>(&version, kStoreFormatVersion + 1);
+  AppendBig<uint32_t>(&version, kSegmentStoreFormat + 1);
   Put("meta", MetaKey(kStoreRows, MetaTag::kFormat), version);
   ExpectRefusedAndUnchanged();
 }
@@ -157,6 +157,7 @@ TEST_F(RocksKnown, AnotherVersionOfAMembershipIsRefused) {
 /// It is met when the entries are read: RocksDB has written out its log by then, but no row
 /// changes.
 TEST_F(RocksKnown, AnotherTypeOfEntryIsRefusedAndKept) {
+  ExpectOpensWhole();  // no replay writes the row again
   raft::Entry entry = MakeEntries(kLast, kLast, 1, kLast - 1, 1, 4000).front();
   const auto row = [](const raft::Entry& of) {
     const auto header = EntryHeader(kGroup, of);

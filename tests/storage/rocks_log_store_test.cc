@@ -103,6 +103,7 @@ class RocksLogStoreOrder : public testing::Test {
   RocksLogStoreOrder() {
     RocksOptions options;
     options.path = folder_.path() / "store";
+    options.format = 1;  // format 2 also splits large writes: segment_store_test.cc
     store_ = RocksLogStore::Open(options, writer_).value();
     for (uint64_t group = 1; group <= 9; ++group) Append(group, 1, 10);
     RunAll();
@@ -187,6 +188,7 @@ TEST(RocksLogStore, TheRoomOfATrimmedLogReturnsThoughNothingIsWrittenAnyMore) {
   RocksOptions options;
   options.path = folder.path() / "store";
   options.write_buffer_bytes = 4 << 20;
+  options.format = 1;  // of blob files
   RunningStore running(options);
   constexpr raft::Index kLast = 288;  // of a MiB each
   for (raft::Index i = 1; i <= kLast; ++i) {
@@ -246,6 +248,7 @@ TEST(RocksLogStore, ReadsThatRaceWithTrimsAndTruncationsNeverCryDamage) {
 TEST(RocksLogStore, ALostVoteIsNoticedByTheFirstProgramThatNamesTheDisk) {
   const TempFolder folder;
   RocksOptions options = SmallOptions(folder.path());
+  options.format = 1;
   {
     RunningStore running(options);  // as a program that wrote no name
     GroupWrite write;

@@ -56,6 +56,10 @@ inline RocksOptions SmallOptions(const std::filesystem::path& folder) {
   options.path = folder / "store";
   options.write_buffer_bytes = 256 << 10;  // so that a short test fills every kind of file
   options.reader_threads = 1;
+  options.format = TestedFormat();
+  options.segments.min_run_bytes = 1024;
+  options.segments.reclaim_every_us =
+      3'600'000'000;  // no flush at a moment that a test cannot know
   return options;
 }
 
@@ -67,6 +71,22 @@ inline std::vector<std::filesystem::path> FilesUnder(const std::filesystem::path
   }
   std::sort(files.begin(), files.end());
   return files;
+}
+
+/// The kind of file that large payloads lie in after a restart.
+inline const char* PayloadExtension() { return TestedFormat() == 1 ? ".blob" : ".seg"; }
+
+/// Cuts the file that holds the newest writes to a part of its contents.
+inline void CutNewestLog(const std::filesystem::path& folder, size_t percent) {
+  std::filesystem::path newest;
+  for (const std::filesystem::path& file : FilesUnder(folder)) {
+    const bool is_log = file.extension() == (TestedFormat() == 1 ? ".log" : ".seg");
+    if (is_log && std::filesystem::file_size(file) > 0) newest = file;
+  }
+  ASSERT_FALSE(newest.empty());
+  std::ifstream in(newest, std::ios::binary);
+  const std::string all((std::istreambuf_iterator<char>(in)), {});
+  std::filesystem::resize_file(newest, all.find_last_not_of('\0') * percent / 100);
 }
 
 inline void FlipBit(const std::filesystem::path& path, uint64_t bit) {
@@ -82,7 +102,7 @@ inline void FlipBit(const std::filesystem::path& path, uint64_t bit) {
 inline void FlipInEntry(const std::filesystem::path& folder, const raft::Entry& entry) {
   const std::string needle(entry.payload.view().substr(61));
   for (const std::filesystem::path& file : FilesUnder(folder)) {
-    if (file.extension() != ".blob" && file.extension() != ".sst") continue;
+    if (file.extension() != PayloadExtension() && file.extension() != ".sst") continue;
     std::ifstream in(file, std::ios::binary);
     const std::string all((std::istreambuf_iterator<char>(in)), {});
     if (const size_t at = all.find(needle); at != std::string::npos) {

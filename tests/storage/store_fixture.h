@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <future>
 #include <string>
 #include <utility>
@@ -14,6 +15,12 @@
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::storage {
+
+/// The format of the real store in this run of a test: the newest, or JANGADA_STORE_FORMAT.
+inline uint32_t TestedFormat() {
+  const char* const format = std::getenv("JANGADA_STORE_FORMAT");
+  return format == nullptr ? 2 : static_cast<uint32_t>(std::atoi(format));
+}
 
 /// A batch of `count` records of `value_bytes` each, at timestamps first_ms, first_ms + 1, ...
 inline Bytes MakeBatch(int count, size_t value_bytes, int64_t first_ms) {

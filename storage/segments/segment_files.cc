@@ -1,0 +1,289 @@
+#include "storage/segments/segment_files.h"
+
+#include <fcntl.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <climits>
+#include <cstring>
+#include <deque>
+#include <filesystem>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "storage/crash_points.h"
+#include "storage/sync_folder.h"
+
+namespace jangada::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr char kSegmentSuffix[] = ".seg";
+constexpr char kSpareSuffix[] = ".spare";
+constexpr size_t kNameDigits = 12;
+constexpr size_t kMaxOpenFiles = 128;
+constexpr uint64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
+/// Linux cuts a request to read ahead to the device's window, which is this large by default.
+constexpr uint64_t kPrefetchStep = 128 << 10;
+
+class File {
+ public:
+  explicit File(int descriptor) : descriptor_(descriptor) {
+    // What follows a group's payloads belongs to other groups.
+    ::posix_fadvise(descriptor_, 0, 0, POSIX_FADV_RANDOM);
+  }
+  ~File() { ::close(descriptor_); }
+  File(const File&) = delete;
+  File& operator=(const File&) = delete;
+
+  int descriptor() const { return descriptor_; }
+
+ private:
+  const int descriptor_;
+};
+using FilePtr = std::shared_ptr<const File>;
+
+/// False: see errno.
+bool WriteAll(int file, uint64_t offset, std::span<const std::string_view> parts) {
+  std::vector<iovec> vectors;
+  vectors.reserve(parts.size());
+  for (const std::string_view part : parts) {
+    if (!part.empty()) vectors.push_back({const_cast<char*>(part.data()), part.size()});
+  }
+  for (size_t next = 0; next < vectors.size();) {
+    const auto count = static_cast<int>(std::min<size_t>(vectors.size() - next, IOV_MAX));
+    const ssize_t written = ::pwritev(file, &vectors[next], count, static_cast<off_t>(offset));
+    if (written < 0 && errno == EINTR) continue;
+    if (written <= 0) return false;
+    auto left = static_cast<size_t>(written);
+    offset += left;
+    while (left > 0 && left >= vectors[next].iov_len) left -= vectors[next++].iov_len;
+    if (left == 0) continue;
+    vectors[next] = {static_cast<char*>(vectors[next].iov_base) + left,
+                     vectors[next].iov_len - left};
+  }
+  return true;
+}
+
+class PosixSegmentFiles final : public SegmentFiles {
+ public:
+  explicit PosixSegmentFiles(std::string folder) : folder_(std::move(folder)) {}
+
+  Status Scan() {
+    std::error_code error;
+    for (fs::directory_iterator file(folder_, error), end; !error && file != end;
+         file.increment(error)) {
+      const std::string name = file->path().filename();
+      uint64_t number = 0;
+      std::from_chars(name.data(), name.data() + name.size(), number);
+      if (file->path() == PathOf(number)) segments_.emplace(number, nullptr);
+      if (file->path() == PathOf(number, kSpareSuffix)) spares_.push_back(number);
+    }
+    if (!error || error == std::errc::no_such_file_or_directory) return {};
+    return Error{ErrorCode::kIoError, "cannot list " + folder_ + ": " + error.message()};
+  }
+
+  std::vector<uint64_t> List() const override {
+    const std::lock_guard lock(mutex_);
+    std::vector<uint64_t> numbers;
+    for (const auto& [number, file] : segments_) numbers.push_back(number);
+    return numbers;
+  }
+
+  Result<Size> SizeOf(uint64_t segment) override {
+    struct stat file;
+    if (::stat(PathOf(segment).c_str(), &file) != 0) {
+      if (errno == ENOENT) return Size();
+      return Failed("examine", segment);
+    }
+    return Size{static_cast<uint64_t>(file.st_size),
+                static_cast<uint64_t>(file.st_blocks) * kStatBlock};
+  }
+
+  uint64_t NewSalt() override {
+    uint64_t salt = 0;
+    CHECK_EQ(::getentropy(&salt, sizeof salt), 0);
+    return salt;
+  }
+
+  Status Create(uint64_t segment) override {
+    if (!folder_is_durable_) {
+      if (::mkdir(folder_.c_str(), 0755) != 0 && errno != EEXIST) return Failed("create", segment);
+      TRY(SyncFolder(fs::path(folder_).parent_path()));
+      folder_is_durable_ = true;
+    }
+    const std::string path = PathOf(segment);
+    if (const std::optional<uint64_t> spare = TakeSpare()) {
+      const bool renamed = ::rename(PathOf(*spare, kSpareSuffix).c_str(), path.c_str()) == 0;
+      if (!renamed && errno != ENOENT) return Failed("recycle a file as", segment);
+    }
+    const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    if (descriptor < 0) return Failed("create", segment);
+    auto file = std::make_shared<const File>(descriptor);
+    if (::fsync(descriptor) != 0) return Failed("sync", segment);
+    TRY(SyncFolder(folder_));
+    ReachCrashPoint(kCrashAfterNewSegment);
+    const std::lock_guard lock(mutex_);
+    // The newest file stays open, so that a process without free descriptors can still write.
+    if (segments_.contains(newest_)) NoteOpen(newest_);
+    newest_ = segment;
+    segments_[segment] = std::move(file);
+    return {};
+  }
+
+  Status WriteAndSync(uint64_t segment, uint64_t offset,
+                      std::span<const std::string_view> parts) override {
+    TRY_ASSIGN(const FilePtr file, Find(segment));
+    if (!file) return Error{ErrorCode::kIoError, PathOf(segment) + " is missing"};
+    if (!WriteAll(file->descriptor(), offset, parts)) return Failed("write", segment);
+    ReachCrashPoint(kCrashAfterFrameWrite);
+    if (::fdatasync(file->descriptor()) != 0) return Failed("sync", segment);
+    return {};
+  }
+
+  Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) override {
+    TRY_ASSIGN(const FilePtr file, Find(segment));
+    size_t done = 0;
+    while (file && done < into.size()) {
+      const ssize_t read = ::pread(file->descriptor(), into.data() + done, into.size() - done,
+                                   static_cast<off_t>(offset + done));
+      if (read < 0 && errno == EINTR) continue;
+      if (read < 0) return Failed("read", segment);
+      if (read == 0) break;
+      done += static_cast<size_t>(read);
+    }
+    // A file that was recycled during the read may have given another group's records.
+    const std::lock_guard lock(mutex_);
+    return segments_.contains(segment) ? done : 0;
+  }
+
+  void Prefetch(uint64_t segment, uint64_t offset, uint64_t length) override {
+    const Result<FilePtr> file = Find(segment);
+    if (!file.ok() || !*file) return;
+    for (uint64_t done = 0; done < length; done += kPrefetchStep) {
+      ::posix_fadvise((*file)->descriptor(), static_cast<off_t>(offset + done),
+                      static_cast<off_t>(std::min(kPrefetchStep, length - done)),
+                      POSIX_FADV_WILLNEED);
+    }
+  }
+
+  Status Punch(uint64_t segment, uint64_t offset, uint64_t length) override {
+    TRY_ASSIGN(const FilePtr file, Find(segment));
+    if (!file) return {};
+    const off_t data = ::lseek(file->descriptor(), static_cast<off_t>(offset), SEEK_DATA);
+    const bool is_hole = data < 0 ? errno == ENXIO : static_cast<uint64_t>(data) >= offset + length;
+    if (is_hole) return {};
+    const int result = ::fallocate(file->descriptor(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                                   static_cast<off_t>(offset), static_cast<off_t>(length));
+    if (result != 0 && errno != EOPNOTSUPP) return Failed("punch a hole in", segment);
+    return {};
+  }
+
+  Status Retire(uint64_t segment, bool keep_as_spare) override {
+    {
+      const std::lock_guard lock(mutex_);
+      segments_.erase(segment);
+      std::erase(open_, segment);
+    }
+    const std::string path = PathOf(segment);
+    if (keep_as_spare && ::rename(path.c_str(), PathOf(segment, kSpareSuffix).c_str()) == 0) {
+      const std::lock_guard lock(mutex_);
+      spares_.push_back(segment);
+      return {};
+    }
+    if (::unlink(path.c_str()) != 0 && errno != ENOENT) return Failed("remove", segment);
+    return {};
+  }
+
+  size_t spares() const override {
+    const std::lock_guard lock(mutex_);
+    return spares_.size();
+  }
+
+  Status RemoveSpares() override {
+    while (const std::optional<uint64_t> spare = TakeSpare()) {
+      const bool removed = ::unlink(PathOf(*spare, kSpareSuffix).c_str()) == 0;
+      if (!removed && errno != ENOENT) return Failed("remove the spare file of", *spare);
+    }
+    return {};
+  }
+
+ private:
+  std::string PathOf(uint64_t number, const char* suffix = kSegmentSuffix) const {
+    const std::string digits = std::to_string(number);
+    const std::string zeros(kNameDigits - std::min(kNameDigits, digits.size()), '0');
+    return folder_ + "/" + zeros + digits + suffix;
+  }
+
+  Error Failed(const char* doing, uint64_t segment) const {
+    const std::string reason = std::strerror(errno);
+    return {ErrorCode::kIoError,
+            std::string("cannot ") + doing + " " + PathOf(segment) + ": " + reason};
+  }
+
+  std::optional<uint64_t> TakeSpare() {
+    const std::lock_guard lock(mutex_);
+    if (spares_.empty()) return std::nullopt;
+    const uint64_t spare = spares_.back();
+    spares_.pop_back();
+    return spare;
+  }
+
+  /// Null: there is no such segment.
+  Result<FilePtr> Find(uint64_t segment) {
+    std::unique_lock lock(mutex_);
+    auto known = segments_.find(segment);
+    if (known == segments_.end()) return FilePtr();
+    if (known->second) return known->second;
+    lock.unlock();
+    const int descriptor = ::open(PathOf(segment).c_str(), O_RDWR | O_CLOEXEC);
+    if (descriptor < 0 && errno == ENOENT) return FilePtr();
+    if (descriptor < 0) return Failed("open", segment);
+    FilePtr file = std::make_shared<const File>(descriptor);
+    lock.lock();
+    known = segments_.find(segment);
+    if (known != segments_.end() && !known->second) {
+      known->second = file;
+      NoteOpen(segment);
+    }
+    return file;
+  }
+
+  /// Closes the file that has been open longest, if there are too many. REQUIRES: mutex_ is held.
+  void NoteOpen(uint64_t segment) {
+    open_.push_back(segment);
+    if (open_.size() <= kMaxOpenFiles) return;
+    segments_.at(open_.front()).reset();
+    open_.pop_front();
+  }
+
+  const std::string folder_;
+
+  // Owned by the thread that creates.
+  bool folder_is_durable_ = false;
+  uint64_t newest_ = 0;
+
+  // Shared, under mutex_.
+  mutable std::mutex mutex_;
+  std::map<uint64_t, FilePtr> segments_;  // null: not open
+  std::deque<uint64_t> open_;             // all that are open but newest_
+  std::vector<uint64_t> spares_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<SegmentFiles>> SegmentFiles::Open(const std::string& folder) {
+  auto files = std::make_unique<PosixSegmentFiles>(folder);
+  TRY(files->Scan());
+  return std::unique_ptr<SegmentFiles>(std::move(files));
+}
+
+}  // namespace jangada::storage

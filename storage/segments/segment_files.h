@@ -1,0 +1,56 @@
+// SegmentFiles: the numbered files of the segment log, and the spare files that wait to be written
+// again. The real ones lie in a folder; tests and the simulator have them in memory.
+//
+// Threads: any, and all calls may block on the disk, but none waits for another thread's I/O. One
+// thread creates and writes; one punches and retires.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace jangada::storage {
+
+class SegmentFiles {
+ public:
+  struct Size {
+    uint64_t length = 0;
+    uint64_t allocated = 0;  // without holes
+  };
+
+  /// Changes nothing on the disk: `folder` is made with the first segment.
+  static Result<std::unique_ptr<SegmentFiles>> Open(const std::string& folder);
+  virtual ~SegmentFiles() = default;
+
+  /// Ascending.
+  virtual std::vector<uint64_t> List() const = 0;
+  /// Zero for a segment that does not exist.
+  virtual Result<Size> SizeOf(uint64_t segment) = 0;
+  /// A number that nobody can guess.
+  virtual uint64_t NewSalt() = 0;
+
+  /// Durable on return. Takes a spare file if there is one, so the segment may hold any bytes.
+  virtual Status Create(uint64_t segment) = 0;
+  virtual Status WriteAndSync(uint64_t segment, uint64_t offset,
+                              std::span<const std::string_view> parts) = 0;
+
+  /// How many bytes were read: fewer at the end of the file, none if the segment does not exist or
+  /// was retired meanwhile. kIoError says nothing about what the file holds.
+  virtual Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) = 0;
+  /// Starts to read these bytes into the page cache. Nothing else is read ahead.
+  virtual void Prefetch(uint64_t segment, uint64_t offset, uint64_t length) = 0;
+
+  /// Frees the blocks of the range. Does nothing on a file system without holes.
+  virtual Status Punch(uint64_t segment, uint64_t offset, uint64_t length) = 0;
+  /// Removes the segment; with `keep_as_spare` its file stays for Create. A crash may undo it.
+  virtual Status Retire(uint64_t segment, bool keep_as_spare) = 0;
+  virtual size_t spares() const = 0;
+  virtual Status RemoveSpares() = 0;
+};
+
+}  // namespace jangada::storage

@@ -1,0 +1,50 @@
+// SyncBudget: how many bytes of large writes one sync may carry. A small append waits for the sync
+// that is under way, so while there are such appends a sync is kept to a few times the duration of
+// an almost empty one. That is measured: a fixed size would starve large writes on a disk whose
+// syncs are slow whatever they carry. Pure; owned by the log writer.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+namespace jangada::storage {
+
+class SyncBudget {
+ public:
+  static constexpr size_t kMaxBytes = 4 << 20;
+  static constexpr size_t kSmallAppendBytes = 16 << 10;
+  /// So long after a small append the next one is expected.
+  static constexpr int64_t kExpectUs = 250'000;
+
+  explicit SyncBudget(size_t min_bytes) : min_bytes_(min_bytes), bytes_(min_bytes) {}
+
+  size_t bytes(int64_t now_us) const { return now_us < limited_until_us_ ? bytes_ : kMaxBytes; }
+
+  void OnSmallAppend(int64_t now_us) { limited_until_us_ = now_us + kExpectUs; }
+
+  void OnSync(size_t bytes, int64_t took_us) {
+    if (took_us <= 0) return;
+    if (bytes <= min_bytes_ / 4) {
+      // Steps of a fixed ratio find the median, which a stall of the disk hardly moves.
+      const int64_t step = small_sync_us_ / kStepDivisor + 1;
+      small_sync_us_ += small_sync_us_ == 0 ? took_us : took_us > small_sync_us_ ? step : -step;
+    } else if (bytes >= bytes_ / 2 && bytes <= 2 * bytes_) {
+      const size_t step = bytes_ / kStepDivisor;
+      const bool was_quick = took_us < std::max(kQuickUs, kSlowdown * small_sync_us_);
+      bytes_ = std::clamp(was_quick ? bytes_ + step : bytes_ - step, min_bytes_, kMaxBytes);
+    }
+  }
+
+ private:
+  static constexpr int64_t kSlowdown = 4;
+  static constexpr int64_t kQuickUs = 500;  // on any disk
+  static constexpr int kStepDivisor = 8;
+
+  const size_t min_bytes_;
+  size_t bytes_;
+  int64_t small_sync_us_ = 0;
+  int64_t limited_until_us_ = 0;
+};
+
+}  // namespace jangada::storage
