@@ -1,259 +1,388 @@
-// What the store costs: CPU seconds (user and system, all threads) per GB of 64 KiB values, beside
-// a plain file that gets the same bytes with an fdatasync as often, in one run. A hundred groups
-// with three kinds of retention are trimmed as they grow, and the background work that this causes
-// is waited for and counted.
-//
-//   store_bench [--gb N] [--groups N] [--value-kib N] [--values-per-sync N] [--dir D]
+// What the store costs beside a plain file that gets the same bytes with an fdatasync as often. The
+// two take turns in slices, so that other users of the disk hit both alike. The store's processor
+// time is that of all its threads, reclaiming included; removing the plain file is not counted.
 #include <fcntl.h>
+#include <spdlog/spdlog.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
-#include <deque>
 #include <filesystem>
-#include <string>
-#include <string_view>
+#include <future>
+#include <map>
 #include <thread>
-#include <utility>
-#include <vector>
 
-#include "base/check.h"
 #include "base/random.h"
-#include "storage/record_batch/record_batch.h"
+#include "base/thread_executor.h"
 #include "storage/rocks_log_store.h"
+#include "tests/storage/manual_executor.h"
 
 namespace jangada::storage {
 namespace {
 
 namespace fs = std::filesystem;
-using Clock = std::chrono::steady_clock;
+
+constexpr char kUsage[] = R"(usage: store_bench [--json] [--dir D] [--only PART] [--format 1|2]
+         [--seconds S] [--gb N] [--groups N] [--value-kib N] [--values-per-sync N]
+Each part ends after S seconds (5) or N GB (2), and removes what it wrote:
+  steady  all groups keep the same amount, so segments are recycled
+  mixed   every sixth group keeps everything, so holes are punched
+  reads   one group is read back: from the page cache, then cold
+  small   appends of 1 KiB, alone and beside two writers of 1 MiB entries
+)";
+constexpr int64_t kMiB = 1 << 20;
+constexpr int64_t kSliceBytes = 32 * kMiB;
+constexpr int64_t kRetainedBytes = 192 * kMiB;  // by all groups together
 
 struct Settings {
-  double gb = 4;
-  int groups = 100;
-  int value_kib = 64;
-  int values_per_sync = 8;
+  double seconds = 5;
+  double gb = 2;
+  int64_t groups = 12;
+  int64_t value_bytes = 64 << 10;
+  int64_t values_per_sync = 8;
+  uint32_t format = 2;
   std::string dir = "/tmp";
-
-  int64_t values() const { return static_cast<int64_t>(gb * (1 << 30)) / (value_kib << 10); }
+  std::string only;
+  bool json = false;
 };
 
-/// The bench's own thread is the writer and the shard: it decides how many writes share a sync.
-class Here final : public Executor {
- public:
-  void Post(Callback<> task) override { tasks_.push_back(std::move(task)); }
-  void Defer(Callback<> task) override { Post(std::move(task)); }
-  TimerId After(int64_t, Callback<>) override { return 0; }
-  void Cancel(TimerId) override {}
-  int64_t NowUs() const override { return 0; }
-  int64_t WallNowMs() const override { return 0; }
-  bool IsCurrent() const override { return true; }
-  void Run() {
-    while (!tasks_.empty()) {
-      Callback<> task = std::move(tasks_.front());
-      tasks_.pop_front();
-      task();
-    }
-  }
+using Figures = std::map<std::string, double>;
+using Report = std::vector<std::pair<std::string, Figures>>;
 
- private:
-  std::deque<Callback<>> tasks_;
-};
-
-double CpuSeconds() {
-  rusage usage;
-  CHECK_EQ(::getrusage(RUSAGE_SELF, &usage), 0);
-  const auto seconds = [](const timeval& t) {
-    return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6;
-  };
-  return seconds(usage.ru_utime) + seconds(usage.ru_stime);
+double Seconds(clockid_t clock = CLOCK_MONOTONIC) {
+  timespec now;
+  CHECK_EQ(::clock_gettime(clock, &now), 0);
+  return static_cast<double>(now.tv_sec) + static_cast<double>(now.tv_nsec) / 1e9;
 }
 
-struct Cost {
-  double cpu_s = 0;
-  double wall_s = 0;
-};
+double Megabytes(int64_t bytes) { return static_cast<double>(bytes) / 1e6; }
 
-class Stopwatch {
- public:
-  Cost Read() const {
-    return {CpuSeconds() - cpu_, std::chrono::duration<double>(Clock::now() - wall_).count()};
-  }
+int64_t BytesReadFromDisk() {
+  rusage usage;
+  CHECK_EQ(::getrusage(RUSAGE_SELF, &usage), 0);
+  return usage.ru_inblock * 512;
+}
 
- private:
-  double cpu_ = CpuSeconds();
-  Clock::time_point wall_ = Clock::now();
-};
-
-int64_t BytesUnder(const fs::path& path) {
+int64_t AllocatedUnder(const fs::path& folder) {
   int64_t bytes = 0;
-  for (const auto& file : fs::recursive_directory_iterator(path)) {
-    std::error_code gone;
-    const auto size = file.is_regular_file(gone) ? file.file_size(gone) : 0;
-    if (!gone) bytes += static_cast<int64_t>(size);
+  for (const auto& file : fs::recursive_directory_iterator(folder)) {
+    struct stat about;
+    if (::stat(file.path().c_str(), &about) == 0) bytes += about.st_blocks * 512;
   }
   return bytes;
 }
 
-Bytes MakeValue(size_t bytes) {
+void EvictFromPageCache(const fs::path& folder) {
+  for (const auto& entry : fs::recursive_directory_iterator(folder)) {
+    const int file = ::open(entry.path().c_str(), O_RDONLY);
+    ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    ::close(file);
+  }
+}
+
+Bytes MakeValue(int64_t bytes) {
   Random random(1);
-  std::string noise;
-  while (noise.size() < bytes) noise.push_back(static_cast<char>(random.Next()));
-  Record record;
-  record.value = std::move(noise);
-  BatchBuilder builder;
-  builder.Add(record);
-  return *builder.Build();
+  std::string noise(bytes, '\0');
+  for (char& byte : noise) byte = static_cast<char>(random.Next());
+  return Bytes(std::move(noise));
 }
 
-Cost RunPlain(const Settings& settings, const Bytes& value) {
-  const std::string path = settings.dir + "/jangada-bench-plain";
-  const Stopwatch watch;
-  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0644);
-  CHECK_GE(file, 0);
-  for (int64_t i = 1; i <= settings.values(); ++i) {
-    CHECK_EQ(::write(file, value.data(), value.size()), static_cast<ssize_t>(value.size()));
-    if (i % settings.values_per_sync == 0) CHECK_EQ(::fdatasync(file), 0);
+/// The writes of one group, which trims in steps of a quarter of what it keeps.
+struct Producer {
+  GroupId group;
+  Bytes value;
+  uint64_t kept = UINT32_MAX;  // entries
+  raft::Index last = 0;
+  raft::Index trimmed = 0;
+
+  GroupWrite Next() {
+    GroupWrite write;
+    write.group = group;
+    const auto offset = static_cast<int64_t>(last++);
+    write.entries.push_back({last, 1, raft::EntryType::kRecords, offset, 1, value});
+    if (last - trimmed <= kept + kept / 4) return write;
+    write.checkpoint.emplace();
+    write.checkpoint->meta.last = {last, 1};
+    write.checkpoint->meta.membership.membership.voters = {NodeId(1)};
+    write.checkpoint->next_offset = offset + 1;
+    trimmed = last - kept;
+    write.trim_below = trimmed + 1;
+    return write;
   }
-  ::close(file);
-  const Cost cost = watch.Read();
-  ::unlink(path.c_str());
-  return cost;
+};
+
+std::unique_ptr<RocksLogStore> OpenStore(const Settings& settings, Executor& writer) {
+  RocksOptions options;
+  options.path = settings.dir + "/store";
+  options.format = settings.format;
+  options.segments.punch_after_us = 2'000'000;  // retention is a matter of seconds here, too
+  return RocksLogStore::Open(options, writer).value();
 }
 
-/// How much of a group's log is kept: half of the groups little, some more, a tenth everything.
-int64_t RetentionOf(int group, int groups) {
-  if (group < groups / 2) return 4 << 20;
-  if (group < groups - groups / 10) return 12 << 20;
-  return int64_t{1} << 40;
-}
-
-class StoreRun {
+/// A store and a plain file. The bench's own thread is the writer: it decides what shares a sync.
+class Rivals {
  public:
-  StoreRun(const Settings& settings, const Bytes& value)
-      : settings_(settings), value_(value), last_(settings.groups), trimmed_(settings.groups) {
-    options_.path = settings.dir + "/jangada-bench-store";
-    fs::remove_all(options_.path);
-    store_ = RocksLogStore::Open(options_, here_).value();
-  }
-  ~StoreRun() {
-    store_.reset();
-    fs::remove_all(options_.path);
-  }
-
-  Cost Run() {
-    const Stopwatch watch;
-    for (int64_t i = 0; i < settings_.values(); ++i) {
-      Append(static_cast<int>(i % settings_.groups));
-      if ((i + 1) % settings_.values_per_sync == 0) here_.Run();
-      if (i % 4096 == 0) peak_bytes_ = std::max(peak_bytes_, BytesUnder(options_.path));
+  /// Every `keeper`th group keeps everything; 0: none does.
+  Rivals(const Settings& settings, int64_t keeper) : settings_(settings) {
+    CHECK_GE(plain_, 0);
+    for (int64_t i = 0; i < settings.groups; ++i) {
+      producers_.push_back({GroupId(i + 1), value_});
+      if (keeper != 0 && i % keeper == 0) continue;
+      producers_.back().kept = kRetainedBytes / settings.groups / settings.value_bytes + 1;
     }
-    here_.Run();
-    end_bytes_ = SettledBytes();
-    store_.reset();
-    return watch.Read();
   }
+  ~Rivals() { ::close(plain_); }
 
-  int64_t peak_bytes() const { return peak_bytes_; }
-  int64_t end_bytes() const { return end_bytes_; }
-  int64_t live_bytes() const {
+  void Write(const std::string& prefix, Report* report) {
+    for (int64_t bytes = 0; bytes < 3 * kRetainedBytes;) bytes += WriteStore();  // until steady
+    const double cpu_began = Seconds(CLOCK_PROCESS_CPUTIME_ID);
+    double store_s = 0, plain_s = 0, plain_cpu_s = 0, mb = 0;
+    int64_t peak = 0;
+    while (store_s + plain_s < settings_.seconds && mb < 1000 * settings_.gb) {
+      const double began = Seconds();
+      mb += Megabytes(WriteStore());
+      const double between = Seconds();
+      plain_cpu_s -= Seconds(CLOCK_THREAD_CPUTIME_ID);
+      WritePlain();
+      plain_cpu_s += Seconds(CLOCK_THREAD_CPUTIME_ID);
+      store_s += between - began;
+      plain_s += Seconds() - between;
+      peak = std::max(peak, Allocated());
+    }
+    const int64_t settled = SettledBytes();
+    const double store_cpu_s = Seconds(CLOCK_PROCESS_CPUTIME_ID) - cpu_began - plain_cpu_s;
     int64_t live = 0;
-    for (int g = 0; g < settings_.groups; ++g) {
-      live += static_cast<int64_t>(last_[g] - trimmed_[g]) * static_cast<int64_t>(value_.size());
+    for (const Producer& producer : producers_) live += *store_->LogBytes(producer.group);
+    report->push_back({prefix + "plain",
+                       {{"mb_per_s", mb / plain_s}, {"cpu_s_per_gb", 1000 * plain_cpu_s / mb}}});
+    report->push_back({prefix + "store",
+                       {{"mb_per_s", mb / store_s},
+                        {"cpu_s_per_gb", 1000 * store_cpu_s / mb},
+                        {"throughput_ratio", plain_s / store_s},
+                        {"cpu_ratio", store_cpu_s / plain_cpu_s}}});
+    report->push_back({prefix + "space",
+                       {{"live_mb", Megabytes(live)},
+                        {"peak_mb", Megabytes(peak)},
+                        {"settled_mb", Megabytes(settled)}}});
+  }
+
+  void Read(Report* report) {
+    const double deadline = Seconds() + settings_.seconds;
+    for (int64_t bytes = 0; Seconds() < deadline && Megabytes(bytes) < 1000 * settings_.gb;) {
+      bytes += WriteStore();
     }
-    return live;
+    for (int64_t bytes = 0; bytes < kRetainedBytes; bytes += kSliceBytes) WritePlain();
+    const int64_t read_before = BytesReadFromDisk();
+    const double warm = ReadStore(producers_.front());
+    report->push_back(
+        {"warm_read",
+         {{"mb_per_s", warm}, {"from_disk_mb", Megabytes(BytesReadFromDisk() - read_before)}}});
+    constexpr size_t kRounds = 4;
+    double cold = 0, plain = 0;
+    for (size_t round = 0; round < kRounds; ++round) {
+      EvictFromPageCache(settings_.dir);
+      cold += ReadStore(producers_[round % producers_.size()]) / kRounds;
+      plain += ReadPlain() / kRounds;
+    }
+    report->push_back(
+        {"cold_read", {{"mb_per_s", cold}, {"plain_mb_per_s", plain}, {"ratio", cold / plain}}});
   }
 
  private:
-  void Append(int g) {
-    GroupWrite write{GroupId(static_cast<uint64_t>(g) + 1)};
-    raft::Entry entry;
-    entry.index = ++last_[g];
-    entry.term = 1;
-    entry.type = raft::EntryType::kRecords;
-    entry.base_offset = static_cast<int64_t>(entry.index) - 1;
-    entry.record_count = 1;
-    entry.payload = value_;
-    write.entries.push_back(std::move(entry));
-    AddTrim(g, &write);
-    store_->Persist(std::move(write), here_, [](Status status) { status.value(); });
+  int64_t SyncsInSlice() const {
+    return std::max<int64_t>(1, kSliceBytes / settings_.value_bytes / settings_.values_per_sync);
   }
 
-  /// Trims in steps of a quarter of what is kept.
-  void AddTrim(int g, GroupWrite* write) {
-    const int64_t keep = RetentionOf(g, settings_.groups) / static_cast<int64_t>(value_.size());
-    const auto held = static_cast<int64_t>(last_[g] - trimmed_[g]);
-    if (held <= keep + keep / 4) return;
-    Checkpoint checkpoint;
-    checkpoint.meta.last = {last_[g], 1};
-    checkpoint.meta.membership.membership.voters = {NodeId(1)};
-    checkpoint.next_offset = static_cast<int64_t>(last_[g]);
-    write->checkpoint = std::move(checkpoint);
-    trimmed_[g] = last_[g] - static_cast<uint64_t>(keep);
-    write->trim_below = trimmed_[g] + 1;
+  int64_t WriteStore() {
+    for (int64_t sync = 0; sync < SyncsInSlice(); ++sync) {
+      for (int64_t i = 0; i < settings_.values_per_sync; ++i) {
+        store_->Persist(producers_[turn_++ % producers_.size()].Next(), here_,
+                        [](const Status& status) { status.value(); });
+      }
+      while (here_.RunOnce() > 0) continue;
+    }
+    return SyncsInSlice() * settings_.values_per_sync * settings_.value_bytes;
   }
 
-  /// Waits until the folder has not shrunk for a while: reclaiming is part of the price.
-  int64_t SettledBytes() {
-    int64_t bytes = BytesUnder(options_.path);
-    for (int quiet = 0; quiet < 15;) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(200));
-      const int64_t now = BytesUnder(options_.path);
-      quiet = now == bytes ? quiet + 1 : 0;
-      bytes = now;
+  void WritePlain() {
+    for (int64_t sync = 0; sync < SyncsInSlice(); ++sync) {
+      for (int64_t i = 0; i < settings_.values_per_sync; ++i) {
+        CHECK_EQ(::write(plain_, value_.data(), value_.size()), settings_.value_bytes);
+      }
+      CHECK_EQ(::fdatasync(plain_), 0);
+    }
+  }
+
+  /// MB/s of a consumer that fetches 1 MiB at a time.
+  double ReadStore(const Producer& producer) {
+    ThreadExecutor shard("shard");
+    const double began = Seconds();
+    int64_t offset = 0;
+    while (offset < static_cast<int64_t>(producer.last)) {
+      std::promise<int64_t> count;
+      store_->ReadOffset(producer.group, offset, producer.last, kMiB, shard,
+                         [&](Result<std::vector<raft::Entry>> read) {
+                           count.set_value(std::ssize(read.value()));
+                         });
+      offset += count.get_future().get();
+    }
+    return Megabytes(offset * settings_.value_bytes) / (Seconds() - began);
+  }
+
+  double ReadPlain() const {
+    std::string buffer(kMiB, '\0');
+    const double began = Seconds();
+    int64_t bytes = 0;
+    for (ssize_t read; (read = ::pread(plain_, buffer.data(), kMiB, bytes)) > 0;) bytes += read;
+    return Megabytes(bytes) / (Seconds() - began);
+  }
+
+  int64_t Allocated() const { return AllocatedUnder(settings_.dir + "/store/db"); }
+
+  /// Waits until the folder has not changed for a while: reclaiming is part of the price.
+  int64_t SettledBytes() const {
+    int64_t bytes = Allocated();
+    for (int quiet = 0; quiet < 6;) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(500));
+      const int64_t before = std::exchange(bytes, Allocated());
+      quiet = before == bytes ? quiet + 1 : 0;
     }
     return bytes;
   }
 
   const Settings settings_;
-  const Bytes value_;
-  RocksOptions options_;
-  Here here_;
-  std::unique_ptr<RocksLogStore> store_;
-  std::vector<raft::Index> last_;
-  std::vector<raft::Index> trimmed_;
-  int64_t peak_bytes_ = 0;
-  int64_t end_bytes_ = 0;
+  const Bytes value_ = MakeValue(settings_.value_bytes);
+  ManualExecutor here_;
+  const std::unique_ptr<RocksLogStore> store_ = OpenStore(settings_, here_);
+  const int plain_ = ::open((settings_.dir + "/plain").c_str(), O_RDWR | O_CREAT, 0644);
+  std::vector<Producer> producers_;
+  size_t turn_ = 0;
 };
 
-Settings Parse(int argc, char** argv) {
-  Settings settings;
-  for (int i = 1; i + 1 < argc; i += 2) {
-    const std::string_view name = argv[i];
-    if (name == "--gb") settings.gb = std::atof(argv[i + 1]);
-    if (name == "--groups") settings.groups = std::atoi(argv[i + 1]);
-    if (name == "--value-kib") settings.value_kib = std::atoi(argv[i + 1]);
-    if (name == "--values-per-sync") settings.values_per_sync = std::atoi(argv[i + 1]);
-    if (name == "--dir") settings.dir = argv[i + 1];
+void MeasureSmallAppends(const Settings& settings, Report* report) {
+  ThreadExecutor writer("writer");
+  ThreadExecutor shard("shard");
+  const auto store = OpenStore(settings, writer);
+  const auto append = [&](Producer& producer) {
+    std::promise<Status> done;
+    store->Persist(producer.Next(), shard, [&](Status status) { done.set_value(status); });
+    done.get_future().get().value();
+  };
+  std::atomic<int64_t> bulk_bytes = 0;
+  Producer small{GroupId(1), MakeValue(1024)};
+  const auto measure = [&](double seconds, bool appends) {
+    const int64_t bulk_before = bulk_bytes;
+    std::vector<double> ms;
+    for (const double end = Seconds() + seconds; Seconds() < end;) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+      const double began = Seconds();
+      if (appends) append(small);
+      ms.push_back(1000 * (Seconds() - began));
+    }
+    std::sort(ms.begin(), ms.end());
+    Figures figures{{"bulk_mb_per_s", Megabytes(bulk_bytes - bulk_before) / seconds}};
+    if (appends)
+      figures.insert({{"p50_ms", ms[ms.size() / 2]}, {"p99_ms", ms[ms.size() * 99 / 100]}});
+    return figures;
+  };
+  report->push_back({"small_alone", measure(settings.seconds / 4, true)});
+  std::vector<std::jthread> bulk;
+  for (const uint64_t group : {2, 3}) {
+    bulk.emplace_back([&, group](const std::stop_token& stop) {
+      Producer producer{GroupId(group), MakeValue(kMiB), kRetainedBytes / kMiB / 2};
+      for (; !stop.stop_requested(); bulk_bytes += kMiB) append(producer);
+    });
   }
-  return settings;
+  report->push_back({"small_beside_bulk", measure(settings.seconds / 2, true)});
+  report->push_back({"bulk_alone", measure(settings.seconds / 4, false)});
+  bulk.clear();
+  writer.Stop();
 }
 
-void Main(const Settings& settings) {
-  const Bytes value = MakeValue(static_cast<size_t>(settings.value_kib) << 10);
-  std::printf("%.1f GB, %d groups, %d KiB values, a sync every %d\n", settings.gb, settings.groups,
-              settings.value_kib, settings.values_per_sync);
-  const Cost plain = RunPlain(settings, value);
-  std::printf("plain file  %.2f CPU s/GB  %.1f s wall\n", plain.cpu_s / settings.gb, plain.wall_s);
-  StoreRun run(settings, value);
-  const Cost store = run.Run();
-  rusage usage;
-  ::getrusage(RUSAGE_SELF, &usage);
-  std::printf("store       %.2f CPU s/GB  %.1f s wall  %.0f MiB memory at most\n",
-              store.cpu_s / settings.gb, store.wall_s, static_cast<double>(usage.ru_maxrss) / 1024);
-  constexpr double kMiB = 1 << 20;
-  std::printf("disk        %.0f MiB at most, %.0f MiB at the end, %.0f MiB of it live\n",
-              static_cast<double>(run.peak_bytes()) / kMiB,
-              static_cast<double>(run.end_bytes()) / kMiB,
-              static_cast<double>(run.live_bytes()) / kMiB);
-  std::printf("ratio       %.2f\n", store.cpu_s / plain.cpu_s);
+std::optional<Settings> Parse(int argc, char** argv) {
+  Settings settings;
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view name = argv[i];
+    if (name == "--json") {
+      settings.json = true;
+      continue;
+    }
+    if (++i == argc) return std::nullopt;
+    const double number = std::atof(argv[i]);
+    const auto count = static_cast<int64_t>(number);
+    if (name == "--dir") {
+      settings.dir = argv[i];
+    } else if (name == "--only") {
+      settings.only = argv[i];
+    } else if (name == "--seconds" && number >= 0.1) {
+      settings.seconds = number;
+    } else if (name == "--gb" && number > 0) {
+      settings.gb = number;
+    } else if (name == "--groups" && count > 0) {
+      settings.groups = count;
+    } else if (name == "--value-kib" && count > 0) {
+      settings.value_bytes = count << 10;
+    } else if (name == "--values-per-sync" && count > 0) {
+      settings.values_per_sync = count;
+    } else if (name == "--format" && (count == 1 || count == 2)) {
+      settings.format = static_cast<uint32_t>(count);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return fs::is_directory(settings.dir) ? std::optional(settings) : std::nullopt;
+}
+
+Report Measure(Settings settings) {
+  settings.dir += "/jangada-store-bench-" + std::to_string(::getpid());
+  Report report;
+  for (const std::string_view part : {"steady", "mixed", "reads", "small"}) {
+    if (!settings.only.empty() && settings.only != part) continue;
+    if (part == "steady") Rivals(settings, 0).Write("", &report);
+    if (part == "mixed") Rivals(settings, 6).Write("mixed_", &report);
+    if (part == "reads") Rivals(settings, 1).Read(&report);
+    if (part == "small") MeasureSmallAppends(settings, &report);
+    fs::remove_all(settings.dir);
+  }
+  return report;
+}
+
+void PrintJson(const Report& report) {
+  const char* before_name = "{";
+  for (const auto& [name, figures] : report) {
+    std::printf("%s\"%s\": ", std::exchange(before_name, ", "), name.c_str());
+    const char* before_key = "{";
+    for (const auto& [key, value] : figures) {
+      std::printf("%s\"%s\": %.3f", std::exchange(before_key, ", "), key.c_str(), value);
+    }
+    std::printf("}");
+  }
+  std::printf("}\n");
+}
+
+void PrintText(const Report& report) {
+  for (const auto& [name, figures] : report) {
+    std::printf("%-18s", name.c_str());
+    for (const auto& [key, value] : figures) std::printf("  %s %.2f", key.c_str(), value);
+    std::printf("\n");
+  }
+}
+
+int Main(int argc, char** argv) {
+  spdlog::set_level(spdlog::level::off);  // it would go to stdout
+  const std::optional<Settings> settings = Parse(argc, argv);
+  const Report report = settings ? Measure(*settings) : Report();
+  if (report.empty()) {
+    std::fputs(kUsage, stderr);
+    return 2;
+  }
+  (settings->json ? PrintJson : PrintText)(report);
+  return 0;
 }
 
 }  // namespace
 }  // namespace jangada::storage
 
-int main(int argc, char** argv) { jangada::storage::Main(jangada::storage::Parse(argc, argv)); }
+int main(int argc, char** argv) { return jangada::storage::Main(argc, argv); }
