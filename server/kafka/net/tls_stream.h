@@ -3,7 +3,7 @@
 // system call. The buffers are the caller's: an idle connection holds none. One thread at a time.
 #pragma once
 
-#include <openssl/types.h>
+#include <openssl/bio.h>
 
 #include <cstddef>
 #include <cstdint>
