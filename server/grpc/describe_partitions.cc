@@ -100,11 +100,16 @@ grpc::ServerUnaryReactor* AdminService::DescribePartitions(
     call->Fail(wait_us.error());
     return call;
   }
-  shared_.forwarding.Resolve<std::vector<TopicPartition>>(
+  // Not passed through Resolve, where GCC 12 takes the moved vector for uninitialized.
+  const auto wanted = std::make_shared<std::vector<TopicPartition>>();
+  shared_.forwarding.Resolve<size_t>(
       call->scope(),
-      [request](const ClusterMetadata& metadata) { return PartitionsAskedFor(*request, metadata); },
-      [call, wait_us = *wait_us, response](Result<std::vector<TopicPartition>> wanted) {
-        wanted.ok() ? Describe(call, *wanted, wait_us, response) : call->Fail(wanted.error());
+      [request, wanted](const ClusterMetadata& metadata) -> Result<size_t> {
+        TRY_ASSIGN(*wanted, PartitionsAskedFor(*request, metadata));
+        return wanted->size();
+      },
+      [call, wanted, wait_us = *wait_us, response](const Result<size_t>& found) {
+        found.ok() ? Describe(call, *wanted, wait_us, response) : call->Fail(found.error());
       });
   return call;
 }
