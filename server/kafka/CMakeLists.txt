@@ -24,7 +24,7 @@ jangada_library(jangada_kafka_protocol
     handlers/cluster_view.cc handlers/config_resources.cc handlers/fetch_work.cc
     handlers/group_codes.cc
   PUBLIC jangada_base jangada_security
-  PRIVATE jangada_record_batch jangada_cluster)
+  PRIVATE jangada_record_batch jangada_cluster jangada_consumer_protocol)
 
 # The sockets that carry it.
 jangada_library(jangada_kafka

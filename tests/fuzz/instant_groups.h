@@ -49,11 +49,12 @@ class InstantGroups final : public server::GroupBroker {
     done({.error = error_, .each = Each(request.where.size())});
   }
   void Describe(std::string, Callback<server::GroupDescription> done) override {
+    const std::string of_t("\0\0\0\0\0\1\0\1t\0\0\0\0", 13);  // a subscription
     done({.error = error_,
           .state = server::GroupState::kStable,
           .protocol_type = "consumer",
           .protocol = "range",
-          .members = {{.member_id = "m", .client_id = "c", .metadata = "x", .assignment = "y"}}});
+          .members = {{.member_id = "m", .client_id = "c", .metadata = of_t, .assignment = "y"}}});
   }
   void List(Callback<server::GroupList> done) override {
     done({.error = error_, .groups = {{.id = "g", .state = server::GroupState::kEmpty}}});

@@ -1,8 +1,10 @@
 // The guards of requests about consumer groups and their offsets.
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
 
+#include "server/groups/consumer_protocol.h"
 #include "server/kafka/access/denied.h"
 #include "server/kafka/access/guards.h"
 #include "server/kafka/handlers/once_each.h"
@@ -46,6 +48,20 @@ bool GuardOffsetsOfOne(Call<OffsetFetchRequest>& call, Gate& gate) {
         HideOffsets(response.topics, named, gate);
       });
   return true;
+}
+
+/// Stricter than Kafka. A member that subscribes to an unseen topic looks as during a rebalance.
+void HideSubscriptions(DescribeGroupsResponse::Group& group, const Gate& gate) {
+  const std::string& type = group.protocol_type;
+  if (type != groups::kConsumerProtocolType && type != groups::kGrpcProtocolType) return;
+  const auto shown = [&gate](const std::string& topic) {
+    return gate.May(security::Operation::kDescribe, Resource::Topic(topic));
+  };
+  for (DescribeGroupsResponse::Member& member : group.members) {
+    const auto topics = groups::SubscribedTopics(member.member_metadata.view());
+    if (!topics || std::ranges::all_of(*topics, shown)) continue;
+    member.member_metadata = member.member_assignment = Bytes();
+  }
 }
 
 /// For a list of groups' names.
@@ -124,6 +140,9 @@ bool Guard(Call<SyncGroupRequest>& call, Gate& gate) {
 }
 
 bool Guard(Call<DescribeGroupsRequest>& call, Gate& gate) {
+  call.BeforeAnswer([gate](const DescribeGroupsRequest&, DescribeGroupsResponse& response) {
+    for (auto& group : response.groups) HideSubscriptions(group, gate);
+  });
   return GuardGroups(call, gate, call.request.groups, &DescribeGroupsResponse::groups);
 }
 

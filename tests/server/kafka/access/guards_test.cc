@@ -208,6 +208,8 @@ TEST_F(KafkaGuards, ListsHoldOnlyWhatMayBeDescribed) {
     EXPECT_EQ(Ask(offsets, 9).groups.at(0).topics.size(), seen);
     EXPECT_EQ(Ask(DescribeLogDirsRequest(), 4).results.at(0).topics.size(), seen);
     EXPECT_EQ(Ask(ListGroupsRequest(), 5).groups.size(), 1U);
+    const auto member = Ask(DescribeGroupsRequest{{"g"}}, 5).groups.at(0).members.at(0);
+    EXPECT_EQ(member.member_metadata.size() + member.member_assignment.size() > 0, seen == 1);
   }
   EXPECT_EQ(security_.get()->stats().denied_requests, 0U) << "filtering is no refusal";
 }
