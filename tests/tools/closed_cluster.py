@@ -106,8 +106,10 @@ class ClosedCluster(Cluster):
 
     def expire(self, tls_dir: pathlib.Path) -> None:
         """Replaces the certificate in a folder by one that ended yesterday."""
-        subprocess.run(["openssl", "x509", "-in", tls_dir / "tls.crt", "-out", tls_dir / "expired.crt", "-days", "-1",
-                        "-CA", self.ca_file, "-CAkey", self.certificates / "ca.key"], timeout=60, check=True)
+        openssl = ["openssl", "x509", "-copy_extensions", "copy"]
+        request = subprocess.check_output([*openssl, "-x509toreq", "-in", "tls.crt", "-key", "tls.key"], cwd=tls_dir)
+        subprocess.run([*openssl, "-req", "-days", "-1", "-out", tls_dir / "expired.crt", "-CA", self.ca_file,
+                        "-CAkey", self.certificates / "ca.key"], input=request, capture_output=True, check=True)
         (tls_dir / "expired.crt").replace(tls_dir / "tls.crt")
 
     def certified(self, name: str) -> Identity:

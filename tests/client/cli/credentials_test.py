@@ -52,7 +52,7 @@ class CredentialsTest(unittest.TestCase):
         return done.stderr
 
     def test_every_way_to_a_node_logs_in(self) -> None:
-        for command in (*DIALERS, "bench produce --topic events --records 5", "bench consume --topic events"):
+        for command in (*DIALERS, "bench produce events --records 5", "bench consume events"):
             done = self.jangada(*self.root.options(), *command.split())
             self.assertEqual(done.returncode, 0, f"{command}: {done.stderr}")
 
