@@ -193,6 +193,7 @@ Status Set(const Option& option, std::vector<std::string>& field, const std::str
   std::vector<std::string> items;
   // Subjects have commas in them, fixed words have none.
   for (const std::string& item : Split(text, option.allowed.empty() ? ";\n" : ";,\n")) {
+    if (item.ends_with('\\')) return Wrong("'" + item + "' must not end in a backslash.");
     TRY(Set(option, items.emplace_back(), item));
   }
   if (items.empty() && !option.allowed.empty()) return Wrong("must not be empty.");

@@ -94,14 +94,19 @@ std::vector<pollfd> ConnectionAcceptor::WhatToAwait(int* timeout_ms) {
   const std::lock_guard lock(mutex_);
   const int64_t now_us = NowUs();
   CutLate(now_us);
+  int64_t wake_us = pending_.empty() ? 0 : pending_.front().since_us + options_.patience_us;
   for (PendingConnection& pending : pending_) {
     pending.polled = awaited.size();
     // Of one that is gRPC's only the end matters, which poll reports unasked.
-    const short events = pending.state == State::kHandedOver ? 0 : POLLIN;
+    short events = pending.state == State::kHandedOver ? 0 : POLLIN;
+    if (pending.state == State::kQueued) {
+      events = POLLRDHUP;
+      wake_us = std::min(wake_us, next_handshake_us_);
+    }
     awaited.push_back({pending.fd, events, 0});
   }
   if (!pending_.empty()) {
-    const int64_t left_us = pending_.front().since_us + options_.patience_us - now_us;
+    const int64_t left_us = std::max<int64_t>(0, wake_us - now_us);
     *timeout_ms = static_cast<int>((left_us + 999) / 1000);
   }
   return awaited;
@@ -174,17 +179,19 @@ std::vector<ConnectionAcceptor::Handover> ConnectionAcceptor::LookAtSpeakers(
     if (pending->polled == 0 || awaited[pending->polled].revents == 0) continue;
     if (pending->state == State::kAnswered) {
       Drain(pending);
-    } else if (pending->state == State::kHandedOver) {
+    } else if (pending->state == State::kHello) {
+      ReadHello(pending);
+    } else if (pending->state != State::kSilent) {
       Forget(pending);
     } else if (Handover ready = LookAt(pending); ready.fd >= 0) {
       handed_over.push_back(std::move(ready));
     }
   }
+  BeginHandshakes(handed_over);
   return handed_over;
 }
 
 ConnectionAcceptor::Handover ConnectionAcceptor::LookAt(PendingConnections::iterator pending) {
-  if (pending->state == State::kHello) return ReadHello(pending);
   char first[kTellingBytes];
   const ssize_t got = recv(pending->fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT);
   if (got < 0 && (errno == EAGAIN || errno == EINTR)) return {};
@@ -197,23 +204,45 @@ ConnectionAcceptor::Handover ConnectionAcceptor::LookAt(PendingConnections::iter
   if (spoken == Spoken::kTls && on_tls_) {
     SetOption(pending->fd, SOL_SOCKET, SO_RCVLOWAT, 1);
     pending->state = State::kHello;
-    return ReadHello(pending);
+    ReadHello(pending);
+    return {};
   }
   Answer(pending, spoken);
   return {};
 }
 
-ConnectionAcceptor::Handover ConnectionAcceptor::ReadHello(PendingConnections::iterator pending) {
+void ConnectionAcceptor::ReadHello(PendingConnections::iterator pending) {
   char bytes[4 << 10];
   while (const size_t missing = MissingOfTlsRecord(pending->hello)) {
     const ssize_t got = recv(pending->fd, bytes, std::min(missing, sizeof bytes), MSG_DONTWAIT);
     if (got <= 0) {
       if (got == 0 || (errno != EAGAIN && errno != EINTR)) Forget(pending);
-      return {};
+      return;
     }
     pending->hello.append(bytes, static_cast<size_t>(got));
   }
-  return HandOver(pending);
+  pending->state = State::kQueued;
+}
+
+/// The address with the fewest pending connections goes first, so that one address cannot starve
+/// the others; then the newest connection, whose client is the least likely to have given up.
+void ConnectionAcceptor::BeginHandshakes(std::vector<Handover>& handed_over) {
+  const int64_t now_us = NowUs();
+  const int64_t interval_us = options_.handshake_interval_us;
+  next_handshake_us_ =
+      std::max(next_handshake_us_, now_us - (options_.handshake_burst - 1) * interval_us);
+  for (; next_handshake_us_ <= now_us; next_handshake_us_ += interval_us) {
+    auto next = pending_.end();
+    for (auto one = pending_.begin(); one != pending_.end(); ++one) {
+      if (one->state != State::kQueued) continue;
+      if (next == pending_.end() ||
+          by_address_.at(one->far_end.first) <= by_address_.at(next->far_end.first)) {
+        next = one;
+      }
+    }
+    if (next == pending_.end()) return;
+    handed_over.push_back(HandOver(next));
+  }
 }
 
 ConnectionAcceptor::Handover ConnectionAcceptor::HandOver(PendingConnections::iterator pending) {
@@ -294,6 +323,7 @@ void ConnectionAcceptor::OnAdmitted(const std::string& peer) {
   const std::lock_guard lock(mutex_);
   const auto known = by_far_end_.find(*end);
   if (known == by_far_end_.end() || known->second->state != State::kHandedOver) return;
+  next_handshake_us_ -= options_.handshake_interval_us;
   Forget(known->second);
 }
 

@@ -40,6 +40,11 @@ class ConnectionAcceptor {
     size_t pending = 1024;
     size_t pending_of_address = 1024;
     int64_t patience_us = 10'000'000;
+    /// The end of a TLS handshake takes milliseconds on gRPC's threads, where Raft's messages would
+    /// wait behind a storm of them. So after a burst one begins for each connection that is
+    /// admitted, and one each interval.
+    int64_t handshake_burst = 16;
+    int64_t handshake_interval_us = 10'000;
   };
 
   explicit ConnectionAcceptor(Options options) : options_(std::move(options)) {}
@@ -74,6 +79,7 @@ class ConnectionAcceptor {
   enum class State : uint8_t {
     kSilent,      // we wait for its first bytes
     kHello,       // we wait for the rest of its first TLS record
+    kQueued,      // its handshake waits for its turn
     kHandedOver,  // it is gRPC's, and not admitted yet
     kAnswered,    // it has its sentence; we wait until it leaves
   };
@@ -104,8 +110,9 @@ class ConnectionAcceptor {
   // REQUIRES: mutex_ held.
   // After these three the connection may be gone.
   Handover LookAt(PendingConnections::iterator pending);
-  Handover ReadHello(PendingConnections::iterator pending);
+  void ReadHello(PendingConnections::iterator pending);
   Handover HandOver(PendingConnections::iterator pending);
+  void BeginHandshakes(std::vector<Handover>& handed_over);
   void Answer(PendingConnections::iterator pending, Spoken spoken);
   void Drain(PendingConnections::iterator pending);
   void Cut(PendingConnections::iterator pending, const char* why);
@@ -127,6 +134,7 @@ class ConnectionAcceptor {
   PendingConnections pending_;
   std::map<FarEnd, PendingConnections::iterator> by_far_end_;
   std::map<std::string, size_t> by_address_;
+  int64_t next_handshake_us_ = 0;  // in the past by as many intervals as may begin at once
   bool stopping_ = false;
 };
 

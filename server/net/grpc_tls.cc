@@ -116,8 +116,10 @@ class Verifier final : public experimental::ExternalCertificateVerifier {
 
 /// By itself gRPC prints a line on stderr for every handshake that fails.
 void LogForGrpc(gpr_log_func_args* line) {
-  // Harmless: there is one certificate, whatever name a client asks for.
-  if (std::string_view(line->message).starts_with("No match found for server name")) return;
+  // Harmless: there is one certificate for all names, and handshakes are cut short at a stop.
+  for (const char* harmless : {"No match found for server name", "cancel_check_peer"}) {
+    if (std::string_view(line->message).find(harmless) != std::string_view::npos) return;
+  }
   static auto* const notices = new LogRateLimiter();
   const int64_t now_us = gpr_now(GPR_CLOCK_MONOTONIC).tv_sec * 1'000'000;
   if (line->severity != GPR_LOG_SEVERITY_ERROR) {  // asked for by GRPC_VERBOSITY

@@ -82,6 +82,25 @@ TEST_F(ConnectionAcceptorTest, CutsTheOldestTlsHandshakeForANewConnection) {
   EXPECT_TRUE(Eventually([&] { return first.IsCut(); }));
 }
 
+TEST_F(ConnectionAcceptorTest, PacesTlsHandshakesBeyondABurst) {
+  Open({.handshake_burst = 1, .handshake_interval_us = 100'000}, /*with_tls=*/true);
+  const auto began = std::chrono::steady_clock::now();
+  std::list<Connection> clients;
+  for (int i = 0; i < 4; ++i) clients.emplace_back(door_->port()).Say(kTlsRecord);
+  ASSERT_TRUE(WaitForHandedOver(4));
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(299));
+}
+
+TEST_F(ConnectionAcceptorTest, AnAdmissionLetsTheNextHandshakeBegin) {
+  Open({.handshake_burst = 1, .handshake_interval_us = 3'600'000'000}, /*with_tls=*/true);
+  for (size_t count = 1; count <= 3; ++count) {
+    const Connection client(door_->port());
+    client.Say(kTlsRecord);
+    ASSERT_TRUE(WaitForHandedOver(count));
+    door_->OnAdmitted("ipv4:127.0.0.1:" + std::to_string(FarEndOf(handed_over_.back())->second));
+  }
+}
+
 // ---- first bytes ----
 
 TEST_F(ConnectionAcceptorTest, HandsOverWhoSpeaksHttp2WithAllThatHeSaid) {
