@@ -29,9 +29,18 @@ Result<std::string> UserName(const std::string& given) {
   return given.substr(given.starts_with(kType) ? kType.size() : 0);
 }
 
+/// A space that nobody sees in the file would make a password that nobody knows.
+Result<std::string> ReadNewPasswordFile(const std::string& path) {
+  TRY_ASSIGN(std::string password, ReadPasswordFile(path));
+  if (Trimmed(password) == password) return password;
+  return Error{ErrorCode::kInvalidArgument,
+               "the new password begins or ends with a space; remove it, or type the password at "
+               "the prompt"};
+}
+
 Result<std::string> ReadNewPassword(const UserArguments& given) {
-  if (!given.password_file.empty()) return ReadPasswordFile(given.password_file);
-  if (!StdinIsTerminal()) return ReadPasswordFile("-");
+  if (!given.password_file.empty()) return ReadNewPasswordFile(given.password_file);
+  if (!StdinIsTerminal()) return ReadNewPasswordFile("-");
   TRY_ASSIGN(std::string password, PromptPassword("New password for " + given.name + ": "));
   TRY_ASSIGN(const std::string again, PromptPassword("The same again: "));
   if (password == again) return password;

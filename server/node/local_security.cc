@@ -1,10 +1,12 @@
 #include "server/node/local_security.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 #include <thread>
 #include <utility>
 
+#include "base/log.h"
 #include "server/broker/local_broker.h"
 #include "server/security/crypto.h"
 #include "server/security/security_state.h"
@@ -19,6 +21,18 @@ using security::Caller;
 using security::Security;
 using security::UserChange;
 using DeletedAcls = security::SecurityAdmin::DeletedAcls;
+
+/// Whoever reads the token key there can act as any user. The folder's group keeps its rights.
+void CloseToOtherAccounts(const std::string& data_dir) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if ((fs::status(data_dir, error).permissions() & fs::perms::others_all) == fs::perms::none)
+    return;
+  fs::permissions(data_dir, fs::perms::others_all, fs::perm_options::remove, error);
+  if (!error) return log::Info("closed the data folder to other accounts path={}", data_dir);
+  log::Warn("other accounts may read the credentials in the data folder; run `chmod o-rwx {}`",
+            data_dir);
+}
 
 std::string_view ActionOf(const UserChange& change) {
   if (change.mode == UserChange::Mode::kCreate) return "CreateUser";
@@ -76,6 +90,7 @@ void DeleteMatches(Security& security, LocalBroker& broker, const Caller& caller
 
 Result<std::unique_ptr<Security>> OpenSecurity(const Config& config) {
   const Config::Security& options = config.security;
+  if (options.authentication) CloseToOtherAccounts(config.data_dir);
   std::string audit_file = options.audit_file;
   if (audit_file.empty() && (options.authentication || options.acls)) {
     audit_file = config.data_dir + "/audit.log";

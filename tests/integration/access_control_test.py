@@ -37,6 +37,7 @@ class OpenNodeTest(ClusterCase):
         self.refused(3, "no ACL matches", "acl", "delete", "alice")
         self.assertEqual(self.acls("list"), kept)
         self.refused(2, "one line", "user", "create", "a")
+        self.refused(2, "ends with a space", "user", "create", "a", data=b"secret \r\n")
         self.refused(2, "choose another", "user", "create", "ANONYMOUS", data=b"x")
         self.refused(2, "between 4096 and 16384", "user", "create", "a", "--iterations", "20000", data=b"x")
         self.refused(3, "there is no user 'a'", "user", "set-password", "a", data=b"x")
@@ -63,7 +64,7 @@ class ClosedClusterTest(ClusterCase):
     def topics_of(self, who: Identity, node: int = 1) -> list[str]:
         ran = self.cluster.run_as(who, "topic", "list", "-o", "json", "--timeout", str(PATIENCE), node=node)
         self.assertEqual(ran.returncode, 0, ran)
-        return [topic["name"] for topic in json.loads(ran.stdout)["topics"]]
+        return [topic["topic"] for topic in json.loads(ran.stdout)["topics"]]
 
     def audited(self, name: str, *keys: str) -> list[tuple[Any, ...]]:
         lines = (self.cluster.members[1].data / name).read_text().splitlines()
@@ -82,6 +83,7 @@ class ClosedClusterTest(ClusterCase):
         self.assertEqual(cluster.metric("jangada_failed_logins_total"), 2)
         self.assertEqual(cluster.metric("jangada_denied_operations_total"), 1)
         cluster.stop()
+        self.assertEqual(cluster.members[1].data.stat().st_mode & 0o007, 0)
         self.assertEqual(self.audited("audit.log", "principal", "host", "action", "outcome"),
                          [(ADMIN, "127.0.0.1", action, "ok")
                           for action in ("CreateUser", "CreateAcls", "SetPassword", "DeleteAcls", "DeleteUser")])
