@@ -123,15 +123,27 @@ class ListenersTest(unittest.TestCase):
                    PATIENCE, "the reason in the log")
 
     def test_a_listener_in_transition_takes_both_and_counts_the_old_clients(self) -> None:
-        def counted(tls: ssl.SSLContext | None) -> list[float]:
-            names = [f"jangada_kafka_{kind}_requests_total" for kind in ("plaintext", "anonymous")]
-            before = [self.cluster.metric(name) for name in names]
-            self.assertTrue(ask(self.connect(tls=tls), METADATA, 1, NO_TOPICS))
-            return [self.cluster.metric(name) - old for name, old in zip(names, before, strict=True)]
+        def counted() -> list[int]:
+            page = self.cluster.page(1, "/metrics")
+            return [int(page.split(f"\njangada_kafka_{kind}_requests_total ")[1].split()[0])
+                    for kind in ("plaintext", "anonymous")]
 
+        plaintext, anonymous = counted()
         old_tls = self.cluster.admin.ssl_context()
         old_tls.maximum_version = ssl.TLSVersion.TLSv1_2
-        self.assertEqual([counted(tls) for tls in (None, self.alice.ssl_context(), old_tls)], [[1, 1], [0, 1], [0, 0]])
+        for tls in (None, self.alice.ssl_context(), old_tls):
+            self.assertTrue(ask(self.connect(tls=tls), METADATA, 1, NO_TOPICS))
+        self.assertEqual(counted(), [plaintext + 1, anonymous + 2])
+
+    def test_tls_clients_go_on_when_their_requests_exceed_the_buffer_of_their_address(self) -> None:
+        padded = request(API_VERSIONS, 0, bytes(17 << 20))  # two are more than its 32 MiB
+        connections = [self.connect(tls=self.cluster.admin.ssl_context()) for _ in range(2)]
+        for connection in connections:
+            connection.sendall(padded[:-100_000])
+        for connection in connections:
+            answer = exchange(connection, padded[-100_000:] + request(API_VERSIONS, 0))
+            self.assertTrue(answer)
+            self.assertEqual(exchange(connection, b""), answer)
 
     def test_scram_in_bare_frames_after_handshake_v0(self) -> None:
         connection = self.connect("OUTSIDE", self.alice.ssl_context())

@@ -106,6 +106,7 @@ class Session : public std::enable_shared_from_this<Session> {
   /// As ReadPlaintext.
   bool ReadRecords(bool full);
   void Decrypt();
+  void SetLowWatermark();
   boost::asio::awaitable<boost::system::error_code> WriteRecords(
       std::span<boost::asio::const_buffer> pieces);
   void SendCloseNotify();
@@ -126,6 +127,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::optional<int64_t> handshake_since_us_;
   std::shared_ptr<TlsStream> tls_;      // null: plaintext, or the handshake is not complete
   std::optional<std::string> tls_end_;  // why the stream ends behind the frames that are cut
+  size_t low_watermark_ = 1;            // SO_RCVLOWAT
   FrameCutter cutter_;
   BudgetShare frame_share_;  // of the frame under way
   // 1. slots_[i] is request first_slot_ + i.

@@ -169,6 +169,18 @@ void Session::Decrypt() {
     space.empty() ? cutter_.Append({group_.scratch().data(), *bytes}) : cutter_.OnFilled(*bytes);
   }
   AfterBytes();
+  SetLowWatermark();
+}
+
+/// Clients send a large request record by record, and waking for each costs as much as decrypting
+/// it. So the socket counts as readable only once it has much of what must still come.
+void Session::SetLowWatermark() {
+  const size_t missing = cutter_.missing();  // OpenSSL may hold up to a record of these
+  const bool large = missing >= 3 * TlsStream::kRecordBytes;
+  const size_t bytes = large ? std::min(missing - TlsStream::kRecordBytes, kChunkBytes) : 1;
+  if (closed_ || std::exchange(low_watermark_, bytes) == bytes) return;
+  error_code ignored;
+  socket_.set_option(tcp::socket::receive_low_watermark(static_cast<int>(bytes)), ignored);
 }
 
 asio::awaitable<error_code> Session::WriteRecords(std::span<asio::const_buffer> pieces) {
