@@ -98,44 +98,48 @@ void FetchWork::Take(Part* part, Result<FetchResult> result) {
 
 // ---- reading what is there ----
 
-/// Begins as many reads as the bytes allow. An answer may come before Broker::Fetch returns; the
-/// one that is in here goes on for it.
+/// Answers may come before Broker::FetchAll returns; whoever ends a round begins the next.
 void FetchWork::ReadMore() {
-  std::unique_lock lock(mutex_);
-  if (std::exchange(reading_, true)) return;
-  while (next_ < parts_.size()) {
-    const size_t taken = bytes_ + reserved_;
-    const size_t room = taken < max_bytes_ ? max_bytes_ - taken : 0;
-    if (room == 0 && reserved_ > 0) break;  // it may come to less
-    const size_t index = next_++;
-    Part& part = parts_[index];
-    part.reserved = std::min(part.max_bytes, room);
-    reserved_ += part.reserved;
-    server::FetchRequest ask{.where = part.where,
-                             .offset = part.offset,
-                             .max_bytes = part.reserved,
-                             .at_least_one_batch = room > 0};
-    lock.unlock();
-    call_.broker().Fetch(std::move(ask),
-                         [work = shared_from_this(), index](Result<FetchResult> result) {
-                           work->OnRead(index, std::move(result));
-                         });
-    lock.lock();
+  for (std::vector<PartitionFetch> reads = PlanRound(); !reads.empty(); reads = PlanRound()) {
+    call_.broker().FetchAll(std::move(reads));
+    const std::lock_guard lock(mutex_);
+    if (--unanswered_ > 0) return;
   }
-  reading_ = false;
-  const bool ended = read_ == parts_.size() && !std::exchange(all_read_, true);
-  lock.unlock();
-  if (ended) AfterReading();
+  AfterReading();
+}
+
+/// As many reads as the bytes allow. The first round asks all other partitions where they end, so
+/// later rounds, which spend what is left of the bytes, skip those that have nothing new.
+std::vector<PartitionFetch> FetchWork::PlanRound() {
+  const std::lock_guard lock(mutex_);
+  std::vector<PartitionFetch> reads;
+  size_t room = max_bytes_ - std::min(bytes_, max_bytes_);
+  for (size_t index = next_; index < parts_.size() && (room > 0 || first_round_); ++index) {
+    const Part& part = parts_[index];
+    if (room > 0) next_ = index + 1;
+    const FetchResponse::Partition& known = AnswerOf(part);
+    const bool has_records = known.error_code == Code::kNone && known.high_watermark > part.offset;
+    if (!first_round_ && !has_records) continue;
+    const size_t bytes = std::min(part.max_bytes, room);
+    reads.push_back({{.where = part.where,
+                      .offset = part.offset,
+                      .max_bytes = bytes,
+                      .at_least_one_batch = room > 0},
+                     [work = shared_from_this(), index](Result<FetchResult> result) {
+                       work->OnRead(index, std::move(result));
+                     }});
+    room -= bytes;
+  }
+  first_round_ = false;
+  unanswered_ = reads.size() + 1;
+  return reads;
 }
 
 void FetchWork::OnRead(size_t index, Result<FetchResult> result) {
   {
     const std::lock_guard lock(mutex_);
-    Part& part = parts_[index];
-    reserved_ -= std::exchange(part.reserved, 0);
-    Take(&part, std::move(result));
-    ++read_;
-    if (reading_) return;  // who is reading sees it
+    Take(&parts_[index], std::move(result));
+    if (--unanswered_ > 0) return;
   }
   ReadMore();
 }
@@ -154,31 +158,29 @@ void FetchWork::AfterReading() {
 // ---- waiting for more ----
 
 void FetchWork::Wait(int64_t left_us) {
-  std::vector<server::FetchRequest> asks;
-  uint64_t wait = 0;
+  std::vector<PartitionFetch> asks;
   {
     const std::lock_guard lock(mutex_);
-    wait = ++wait_;
+    const uint64_t wait = ++wait_;
     waiters_ = std::make_shared<CancellationToken>(call_.gone());
     // Of what is missing one partition at least will get this share or more.
     const size_t share = (min_bytes_ - bytes_ + parts_.size() - 1) / parts_.size();
     for (Part& part : parts_) {
       part.awaited = part.bytes + share;
-      asks.push_back({.where = part.where,
-                      .offset = part.offset,
-                      .max_bytes = std::clamp(part.max_bytes, part.awaited,
-                                              std::max(part.awaited, kWaitReadBytes)),
-                      .min_bytes = part.awaited,
-                      .max_wait_us = left_us,
-                      .abandoned = waiters_});
+      asks.push_back(
+          {{.where = part.where,
+            .offset = part.offset,
+            .max_bytes =
+                std::clamp(part.max_bytes, part.awaited, std::max(part.awaited, kWaitReadBytes)),
+            .min_bytes = part.awaited,
+            .max_wait_us = left_us,
+            .abandoned = waiters_},
+           [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
+             work->OnWaited(wait, index, std::move(result));
+           }});
     }
   }
-  for (size_t index = 0; index < asks.size(); ++index) {
-    call_.broker().Fetch(std::move(asks[index]),
-                         [work = shared_from_this(), wait, index](Result<FetchResult> result) {
-                           work->OnWaited(wait, index, std::move(result));
-                         });
-  }
+  call_.broker().FetchAll(std::move(asks));
 }
 
 void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result) {

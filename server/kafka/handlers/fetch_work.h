@@ -1,6 +1,6 @@
-// FetchWork: one Fetch request under way. First it reads what is there: partition after partition
-// in the order asked for, several at a time, as far as the bytes allow. If that is too little it
-// waits at all partitions at once; the first that has more ends the wait at the others.
+// FetchWork: one Fetch request under way. First it reads what is there, in the order asked for and
+// as far as the bytes allow. If that is too little it waits at all partitions at once; the first
+// that has more ends the wait at the others. Each round is one hand-over to each shard.
 //
 // The broker's answers come on any thread; a lock orders them.
 #pragma once
@@ -28,7 +28,6 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     TopicPartition where;
     int64_t offset = 0;
     size_t max_bytes = 0;
-    size_t reserved = 0;  // while it is being read
     std::vector<FetchedBatch> batches;
     size_t bytes = 0;    // of its batches
     size_t awaited = 0;  // bytes that the wait under way asked it for
@@ -44,6 +43,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void Take(Part* part, Result<FetchResult> result);
 
   void ReadMore();
+  std::vector<PartitionFetch> PlanRound();
   void OnRead(size_t index, Result<FetchResult> result);
   void AfterReading();
 
@@ -63,12 +63,10 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   std::vector<Part> parts_;
   BudgetShare share_;
   bool failed_ = false;
-  size_t bytes_ = 0;      // of all batches taken
-  size_t reserved_ = 0;   // by reads under way
-  size_t next_ = 0;       // the first part that is not being read yet
-  size_t read_ = 0;       // parts whose read was answered
-  bool reading_ = false;  // somebody is in ReadMore
-  bool all_read_ = false;
+  size_t bytes_ = 0;       // of all batches taken
+  size_t next_ = 0;        // the first part that was not given any bytes yet
+  size_t unanswered_ = 0;  // reads of this round, and one while ReadMore hands them over
+  bool first_round_ = true;
   uint64_t wait_ = 0;  // the number of the wait under way
   std::shared_ptr<CancellationToken> waiters_;
 };

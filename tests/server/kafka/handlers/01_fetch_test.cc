@@ -99,6 +99,17 @@ TEST_F(KafkaFetch, MaxBytesBoundsAllPartitionsTogether) {
   EXPECT_EQ(Values(response.topics[0].partitions[0]).size(), 10u) << "in the order asked for";
 }
 
+TEST_F(KafkaFetch, BytesThatEarlierPartitionsLeaveGoToLaterOnes) {
+  Append(0, {"a"});
+  Append(2, {"c"});
+  FetchRequest request = FetchOf({0, 1, 2});
+  request.max_bytes = kPlenty;
+  const auto response = Ask(request, 11);
+  EXPECT_THAT(Values(response.topics[0].partitions[0]), ElementsAre("0=a"));
+  EXPECT_EQ(response.topics[0].partitions[1].high_watermark, 0);
+  EXPECT_THAT(Values(response.topics[0].partitions[2]), ElementsAre("0=c"));
+}
+
 TEST_F(KafkaFetch, APollWaitsForRecordsOfAnyPartition) {
   auto reply = Send(EncodeRequest(FetchOf({0, 1, 2}, 20'000), 11));
   EXPECT_EQ(reply.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);

@@ -59,6 +59,12 @@ TEST(FrameCutter, TakesMemoryAsBytesComeAndNotAsTheyAreDeclared) {
   EXPECT_LE(cutter.held_bytes(), 2u << 20);
 }
 
+TEST(FrameCutter, ALargeFrameEarnsTheNextOneTwiceItsSize) {
+  FrameCutter cutter(100 << 20);
+  cutter.Append(Head(200'000) + std::string(200'000, 'x') + Head(100 << 20));
+  EXPECT_EQ(cutter.held_bytes(), 400'000u);
+}
+
 TEST(FrameCutter, RefusesLengthsThatCannotBe) {
   for (const int32_t length : {0, -1, 1001, 0x47455420 /* "GET " */}) {
     FrameCutter cutter(1000);
