@@ -24,6 +24,7 @@ packages=(
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc  # the APIs
   librocksdb-dev libsnappy-dev libzstd-dev liblz4-dev zlib1g-dev          # storage, compression
   libboost1.81-dev libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev libre2-dev nlohmann-json3-dev libcli11-dev
+  libgoogle-perftools-dev                                                 # tcmalloc
   libsystemd-dev                                                          # the watchdog
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests
   kcat                                                                    # tests with a stock Kafka client

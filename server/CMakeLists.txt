@@ -21,3 +21,4 @@ add_executable(jangada-server main.cc)
 target_link_libraries(jangada-server PRIVATE
   jangada_options jangada_node jangada_log_level jangada_service_manager jangada_side_log
   jangada_monotonic_waits jangada_log CLI11::CLI11 spdlog::spdlog)
+target_link_libraries(jangada-server PRIVATE ${JANGADA_ALLOCATOR})

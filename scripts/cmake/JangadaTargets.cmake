@@ -63,6 +63,12 @@ if(JANGADA_COVERAGE)
   add_link_options(--coverage)
 endif()
 
+# Batches and callbacks are allocated on one thread and freed on another, which glibc's allocator pays for with locks and page
+# faults. Sanitizers bring an allocator of their own.
+if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN AND NOT JANGADA_FUZZ)
+  set(JANGADA_ALLOCATOR tcmalloc_minimal)
+endif()
+
 find_package(Threads REQUIRED)
 find_package(GTest REQUIRED)
 

@@ -4,6 +4,9 @@
 
 #include <ctime>
 
+// Of tcmalloc; null in programs that do not link it.
+extern "C" __attribute__((weak)) void MallocExtension_ReleaseFreeMemory();
+
 namespace jangada::server {
 namespace {
 
@@ -17,6 +20,7 @@ int64_t ClockUs(clockid_t clock) {
 
 void MemoryTrimmer::Look() {
   if (!HasComeToRest(ClockUs(CLOCK_MONOTONIC), ClockUs(CLOCK_PROCESS_CPUTIME_ID))) return;
+  if (MallocExtension_ReleaseFreeMemory != nullptr) return MallocExtension_ReleaseFreeMemory();
   malloc_trim(0);
 }
 
