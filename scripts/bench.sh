@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Compares Jangada with a rival on this machine, both driven by the same clients in one run.
 #
-#   scripts/bench.sh --against kafka [--rounds N] [--seconds S] [...]
+#   scripts/bench.sh --against kafka [--released FOLDER] [--rounds N] [--seconds S] [...]
 #
-#   --against kafka   Apache Kafka 4.3.0 from Maven Central, three nodes each, one after the other on the same ports;
-#                     prints one table of ratios and draws latency against rate (--against kafka --help)
+#   --against kafka   Apache Kafka 4.4.0 from Maven Central, three nodes each, on the disk and on a memory disk;
+#                     prints one table of ratios, aims and verdicts (--against kafka --help)
 #
-# Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes a quarter of an
-# hour a round, of which there are three, and an otherwise idle machine.
+# Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes about a quarter of an
+# hour, 13 GB on each disk, which it frees again, and an otherwise idle machine.
 # Exit: 0 measured, 1 not (or void: the machine was busy), 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
@@ -25,5 +25,5 @@ for word in "$@"; do
 done
 
 "$ROOT/scripts/setup.sh" --kafka
-"$ROOT/scripts/build.sh" release jangada jangada-server kafka_load
+[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada-server kafka_load store_bench
 exec python3 "$ROOT/tests/tools/against_kafka.py" "$@"

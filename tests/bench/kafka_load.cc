@@ -76,7 +76,8 @@ double PercentileMs(const std::vector<uint32_t>& sorted_us, double fraction) {
 struct ProduceOptions {
   std::string bootstrap, topic;
   size_t record_bytes = 1024;
-  double seconds = 10;
+  double seconds = 0;  // 0: ten, or as long as the records take
+  double warmup_seconds = 0;
   int64_t records = 0;  // 0: as many as fit the seconds
   double rate = 0;      // records a second; 0: closed loop
   double linger_ms = 5;
@@ -103,7 +104,9 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
     }
     ++acknowledged_;
     const auto began_us = reinterpret_cast<intptr_t>(message.msg_opaque());
-    latencies_us_.push_back(static_cast<uint32_t>(std::max<int64_t>(now_us - began_us, 0)));
+    if (began_us >= timed_from_us_) {
+      latencies_us_.push_back(static_cast<uint32_t>(std::max<int64_t>(now_us - began_us, 0)));
+    }
     // From one acknowledgement to the next, over the partition that waited longest.
     int64_t& last_us = last_us_[message.partition()];
     if (last_us != 0 && now_us - last_us > longest_gap_us_) longest_gap_us_ = now_us - last_us;
@@ -113,6 +116,9 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
     last_us = now_us;
     if (first_us_ == 0) first_us_ = now_us;
   }
+
+  /// The latencies of earlier records do not count.
+  void TimeFrom(int64_t us) { timed_from_us_ = us; }
 
   Json Report(double seconds, size_t record_bytes) {
     std::sort(latencies_us_.begin(), latencies_us_.end());
@@ -134,6 +140,7 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
   bool all_well() const { return failed_ == 0 && acknowledged_ > 0; }
 
  private:
+  int64_t timed_from_us_ = 0;
   int64_t acknowledged_ = 0;
   int64_t failed_ = 0;
   std::string last_error_;
@@ -190,6 +197,7 @@ class Load {
 
   int Run() {
     LearnTopic();
+    deliveries_.TimeFrom(NowUs() + static_cast<int64_t>(options_.warmup_seconds * 1e6));
     std::atomic<bool> over = false;
     std::thread poller([&] {
       while (!over) producer_->poll(10);
@@ -223,8 +231,9 @@ class Load {
 
   bool IsOver(int64_t began_us, int64_t sent) const {
     if (stop_asked) return true;
-    if (options_.records > 0) return sent >= options_.records;
-    return static_cast<double>(NowUs() - began_us) / 1e6 >= options_.seconds;
+    if (options_.records > 0 && sent >= options_.records) return true;
+    return options_.seconds > 0 &&
+           static_cast<double>(NowUs() - began_us) / 1e6 >= options_.seconds;
   }
 
   void SendAsAcknowledged(int64_t began_us) {
@@ -244,9 +253,9 @@ class Load {
 
   void Send(int64_t due_us) {
     if (options_.round_robin > 0) partition_ = (partition_ + 1) % options_.round_robin;
+    // Not copied, for the generator shares the processor with what it measures.
     const RdKafka::ErrorCode error = producer_->produce(
-        options_.topic, partition_,
-        RdKafka::Producer::RK_MSG_COPY | RdKafka::Producer::RK_MSG_BLOCK, payloads_.Next(),
+        options_.topic, partition_, RdKafka::Producer::RK_MSG_BLOCK, payloads_.Next(),
         options_.record_bytes, nullptr, 0, 0, reinterpret_cast<void*>(due_us));
     if (error != RdKafka::ERR_NO_ERROR) GiveUp("produce: " + RdKafka::err2str(error));
   }
@@ -266,6 +275,11 @@ int Consume(const std::string& bootstrap, const std::string& topic) {
                             {"group.id", "kafka_load"},
                             {"enable.auto.commit", "false"},
                             {"enable.partition.eof", "true"},
+                            // By default librdkafka waits half a second at a partition's end, and
+                            // up to a second whenever its queue is full.
+                            {"fetch.wait.max.ms", "10"},
+                            {"queued.min.messages", "10000000"},
+                            {"queued.max.messages.kbytes", "2000000"},
                             {"fetch.message.max.bytes", "1048576"}});
   std::string error;
   std::unique_ptr<RdKafka::KafkaConsumer> consumer(
@@ -279,7 +293,7 @@ int Consume(const std::string& bootstrap, const std::string& topic) {
         RdKafka::TopicPartition::create(topic, partition, RdKafka::Topic::OFFSET_BEGINNING));
   }
   const double cpu_before = OwnCpuSeconds();
-  const int64_t began_us = NowUs();
+  int64_t began_us = 0;  // with the first record: connecting is not consuming
   consumer->assign(all);
   RdKafka::TopicPartition::destroy(all);
   int64_t records = 0, bytes = 0;
@@ -288,7 +302,7 @@ int Consume(const std::string& bootstrap, const std::string& topic) {
     if (message->err() == RdKafka::ERR__PARTITION_EOF) {
       ++ended;
     } else if (message->err() == RdKafka::ERR_NO_ERROR) {
-      ++records;
+      if (records++ == 0) began_us = NowUs();
       bytes += static_cast<int64_t>(message->len());
     } else {
       GiveUp("consume: " + message->errstr());
@@ -326,7 +340,8 @@ int main(int argc, char** argv) {
   CLI::App* produce = add("produce", "Sends records of random bytes");
   produce->add_option("--record-bytes", options.record_bytes);
   produce->add_option("--seconds", options.seconds);
-  produce->add_option("--records", options.records, "in place of --seconds");
+  produce->add_option("--records", options.records, "with --seconds, whichever ends first");
+  produce->add_option("--warmup-seconds", options.warmup_seconds, "latencies count after this");
   produce->add_option("--rate", options.rate, "records a second; without it, closed loop");
   produce->add_option("--linger-ms", options.linger_ms);
   produce->add_option("--batch-bytes", options.batch_bytes);
@@ -352,6 +367,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (consume->parsed()) return Consume(options.bootstrap, options.topic);
+  if (options.seconds == 0 && options.records == 0) options.seconds = 10;
   std::signal(SIGUSR1, [](int) { stop_asked = true; });
   return Load(options).Run();
 }

@@ -1,249 +1,200 @@
-"""Jangada against Apache Kafka on this machine: one after the other on the same three ports, driven by one load generator
-over librdkafka (tests/bench/kafka_load.cc). Kafka is asked both ways: for a topic that it acknowledges from memory, as it does
-by default, and for one that it syncs before it acknowledges; Jangada always syncs. Prints one table of medians with their
-spread and the ratios, and draws latency against rate.
+"""Jangada against Apache Kafka on this machine: three nodes each, one system after the other, under the same loads from
+librdkafka with the same retention. Jangada always syncs before it acknowledges; Kafka does so only where the table
+says it. A memory disk shows what the processor allows, the disk what the machine does.
 
-Kafka is warmed up first until that makes it no cheaper, as its compiler needs it. A run in which a warm Kafka is slower than
-two thirds of what it showed on a quiet machine of two cores is void: the machine was busy."""
+Kafka is warmed up until that makes it no cheaper. One table is printed at the end, also after a step has failed or the
+run was interrupted, and all records are deleted."""
 
 import argparse
+import collections
+import contextlib
 import json
-import os
 import pathlib
+import shutil
+import signal
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
+from collections.abc import Callable
 
+import comparison_table
 import harness
 import rate_chart
 import rival_kafka
-from harness import say
+from comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
+from comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
+from local_cluster import BIN, ROOT, free_offset
 
-GIGA = 10 ** 9
-RECORD_BYTES = 1024
-QUIET_KAFKA_MB_PER_S = 75  # warm, acknowledging from memory
-RATES = [(1000, 0), (5000, 5), (20000, 5), (35000, 5)]  # records a second, linger in ms
-FAILOVER_RATE = 1000
-
-# What is measured: name, unit, whether more is better, and what ours shall be as a multiple of Kafka's from memory.
-ROWS = [
-    ("produce", "MB/s", True, 2),
-    ("broker CPU, produce", "s/GB", False, 0.5),
-    ("small requests", "records/s", True, 4),
-    *((f"{rate} records/s, linger {linger} ms, {name}", "ms", False, 0.5 if (rate, name) == (20000, "p99") else None)
-      for rate, linger in RATES for name in ("p50", "p99", "p99.9")),
-    ("consume", "MB/s", True, None),
-    ("broker CPU, consume", "s/GB", False, None),
-    ("kill -9 of a leader to the next acknowledgement", "ms", False, 0.2),
-    ("start to the first acknowledgement", "ms", False, 0.1),
-    ("memory a node, 10 partitions", "MiB", False, 0.2),
-    ("memory a node, 1,000 partitions", "MiB", False, 0.2),
-    ("idle CPU of all nodes, 10 partitions", "% of a core", False, None),
-    ("idle CPU of all nodes, 1,000 partitions", "% of a core", False, None),
-]
+EXTRA_RATES = (5000, 35000)  # records a second, for the chart
+SPARE_GB = 3  # a load notices late that its space is used up
 
 
-class Visit:
-    """One system from its start to its end; what was measured, by the names of ROWS."""
-
-    def __init__(self, system, options):
-        self.system = system
+class Comparison:
+    def __init__(self, options: argparse.Namespace, disk: pathlib.Path, memory: pathlib.Path) -> None:
         self.options = options
-        self.found = {}
-        self.partitions = 0
-        self.synced = None  # the same of a topic that is synced before each acknowledgement, where others are not
-        self.syncs = None
+        self.disk = disk
+        self.memory = memory
+        self.figures: Figures = collections.defaultdict(dict)
+        self.problems: list[str] = []
+        self.began = time.monotonic()
 
-    def load(self, command, topic, *words, timeout=900):
-        done = subprocess.run([harness.BIN / "kafka_load", command, "--bootstrap", self.system.bootstrap(), "--topic", topic,
-                               *map(str, words)], capture_output=True, text=True, timeout=timeout)
-        if done.returncode != 0:
-            raise RuntimeError(f"kafka_load {command}: {done.stderr.strip()} {done.stdout.strip()}")
-        return json.loads(done.stdout) if done.stdout.strip() else None
+    def step(self, name: str, action: Callable[..., None], *arguments: object) -> None:
+        """A step that fails costs its own lines of the table only."""
+        print(f"{time.monotonic() - self.began:4.0f} s  {name}", file=sys.stderr, flush=True)
+        try:
+            action(*arguments)
+        except Exception as error:
+            self.problems.append(f"FAILED: {name}: {error!r}")
 
-    def create(self, topic, partitions, *words):
-        self.load("create", topic, "--partitions", partitions, *words)
-        self.partitions += partitions
+    def on_memory_disk(self, name: str, loads: Loads) -> None:
+        self.step(f"{name}: produce to the memory disk", loads.produce, "memory")
+        self.step(f"{name}: consume", loads.consume)
 
-    def cpu(self):
-        return sum(harness.process_cost(pid)[0] for pid in self.system.pids())
+    def latencies(self, name: str, loads: Loads, topic: str) -> None:
+        for rate in (20000, *(EXTRA_RATES if self.options.extras else ())):
+            self.step(f"{name}: {rate} records/s", loads.latency, topic, rate, 5)
 
-    def memory(self):
-        return statistics.mean(harness.process_cost(pid)[1] for pid in self.system.pids())
+    def on_disk(self, name: str, loads: Loads) -> None:
+        self.latencies(name, loads, "disk")
+        if name == KAFKA:
+            self.latencies(SYNCING, Loads(loads.system, self.figures[SYNCING], self.options), "synced")
+        else:
+            self.step(f"{name}: 2000 records/s", loads.latency, "disk", 2000, 0)
+            self.step(f"{name}: one record a request", loads.small_requests)
+        self.step(f"{name}: produce to the disk", loads.produce, "disk")
+        self.step(f"{name}: 1,000 partitions", loads.many_partitions)
+        if self.options.extras:
+            self.step(f"{name}: idle", loads.idle)
+            self.step(f"{name}: failover", loads.failover)
 
-    def start(self):
-        began = time.monotonic()
-        self.system.start()
-        harness.wait_until(lambda: all(map(harness.listens, self.system.ports)), 300, "the ports")
-        self.create("first", 4)
-        self.load("produce", "first", "--records", 1, "--linger-ms", 0)
-        self.found["start to the first acknowledgement"] = (time.monotonic() - began) * 1000
-        self.create("load", 6)
+    def jangada(self, name: str, programs: pathlib.Path) -> None:
+        for folder, topics, measure in ((self.disk, ["disk"], self.on_disk),
+                                        (self.memory, ["memory", "read"], self.on_memory_disk)):
+            with rival_kafka.Jangada(folder / name, self.options.offset, programs, self.options.dir) as system:
+                loads = Loads(system, self.figures[name], self.options)
+                loads.start(dict.fromkeys(topics, folder / name))
+                measure(name, loads)
 
-    def idle(self, partitions):
-        time.sleep(self.options.settle)
-        before, began = self.cpu(), time.monotonic()
-        time.sleep(self.options.seconds)
-        share = (self.cpu() - before) / (time.monotonic() - began) * 100
-        self.found[f"idle CPU of all nodes, {partitions} partitions"] = share
-        self.found[f"memory a node, {partitions} partitions"] = self.memory()
+    def kafka(self, jars: pathlib.Path) -> None:
+        """One cluster has both disks, so that it is warmed up once."""
+        disk, memory = self.disk / KAFKA, self.memory / KAFKA
+        with rival_kafka.Kafka([disk, memory], self.options.offset, jars, self.options.dir) as system:
+            loads = Loads(system, self.figures[KAFKA], self.options)
+            loads.start({"memory": memory, "read": memory, "disk": disk, "synced": disk})
+            self.step("Kafka: warm up", loads.warm_up)
+            self.on_memory_disk(KAFKA, loads)
+            self.on_disk(KAFKA, loads)
 
-    def warm_up(self):
-        costs = []
-        while not (self.system.is_warm(costs) or len(costs) >= self.options.warmup_gb):
-            before = self.cpu()
-            self.load("produce", "load", "--records", GIGA // RECORD_BYTES)
-            costs.append(self.cpu() - before)
+    def plain_file(self) -> None:
+        piece = 8 << 20
+        seconds = statistics.mean(sync_times(self.disk, piece, self.options.seconds))
+        self.figures[PLAIN]["disk speed"] = [piece / seconds / 1e6]
+        self.figures[PLAIN]["sync"] = [1000 * statistics.median(sync_times(self.disk, RECORD_BYTES, 1))]
 
-    def produce(self, topic="load"):
-        before, syncs = self.cpu(), self.system.syncs()
-        report = self.load("produce", topic, "--seconds", self.options.seconds)
-        self.found["produce"] = report["mb_per_s"]
-        self.found["broker CPU, produce"] = (self.cpu() - before) / (report["acknowledged"] * RECORD_BYTES / GIGA)
-        if syncs is not None:
-            self.syncs = (self.system.syncs() - syncs) / report["seconds"]
-        report = self.load("produce", topic, "--seconds", self.options.seconds, "--linger-ms", 0, "--batch-records", 1,
-                           "--in-flight-bytes", 1000 * RECORD_BYTES)
-        self.found["small requests"] = report["records_per_s"]
+    def store(self) -> None:
+        with tempfile.TemporaryDirectory(dir=self.disk) as folder:
+            report = json.loads(subprocess.check_output(
+                [BIN / "store_bench", "--json", "--only", "steady", "--dir", folder,
+                 "--seconds", f"{self.options.seconds:g}"], timeout=120 + 4 * self.options.seconds))
+        for system, key in ((OURS, "store"), (PLAIN, "plain")):
+            self.figures[system]["store"] = [report[key]["mb_per_s"]]
+            self.figures[system]["store cpu"] = [report[key]["cpu_s_per_gb"]]
 
-    def latencies(self, topic="load"):
-        for rate, linger in RATES:
-            report = self.load("produce", topic, "--seconds", self.options.seconds, "--rate", rate, "--linger-ms", linger)
-            for name, key in (("p50", "p50_ms"), ("p99", "p99_ms"), ("p99.9", "p999_ms")):
-                self.found[f"{rate} records/s, linger {linger} ms, {name}"] = report[key]
+    def measure(self, jars: pathlib.Path | None) -> None:
+        self.step("a plain file", self.plain_file)
+        self.step(OURS, self.jangada, OURS, BIN)
+        self.step("the store alone", self.store)
+        if jars:
+            self.step(KAFKA, self.kafka, jars)
+        if self.options.released:
+            self.step(RELEASED, self.jangada, RELEASED, self.options.released.resolve())
 
-    def consume(self):
-        before = self.cpu()
-        report = self.load("consume", "load")
-        self.found["consume"] = report["mb_per_s"]
-        self.found["broker CPU, consume"] = (self.cpu() - before) / (report["bytes"] / GIGA)
+    def draw(self, path: pathlib.Path) -> None:
+        curves = {f"{system}, {quantile}": [
+            (rate, value) for rate in sorted((20000, *EXTRA_RATES))
+            if (value := comparison_table.median(self.figures, system, f"{rate} {quantile}"))]
+            for system in (KAFKA, SYNCING, OURS) for quantile in ("p50", "p99")}
+        if any(curves.values()):
+            path.write_text(rate_chart.picture(curves, "Latency of an acknowledgement, 1 KiB records, 3 replicas"))
 
-    def failover(self):
-        """The longest wait between two acknowledgements of a partition whose leader is killed meanwhile."""
-        self.create("failover", 1)
-        leader = self.load("leaders", "failover")[0]
-        producer = subprocess.Popen([harness.BIN / "kafka_load", "produce", "--bootstrap", self.system.bootstrap(), "--topic",
-                                     "failover", "--rate", str(FAILOVER_RATE), "--linger-ms", "0", "--seconds", "30"],
-                                    stdout=subprocess.PIPE, text=True)
-        time.sleep(5)
-        self.system.kill(leader)
-        report = json.loads(producer.communicate(timeout=200)[0])
-        self.found["kill -9 of a leader to the next acknowledgement"] = report["longest_gap_ms"]
-        self.system.start(leader)
-        time.sleep(self.options.settle)
-
-    def many_partitions(self):
-        self.create("many", 1000 - self.partitions)
-        self.idle("1,000")
-
-    def sync(self):
-        """The same nodes, warm as they are, with a topic that they sync before they acknowledge."""
-        if self.system.always_syncs:
-            return
-        self.create("synced", 6, "--config", "flush.messages", 1)
-        os.sync()  # or what came before would have to be written first
-        self.synced = Visit(self.system, self.options)
-        self.synced.produce("synced")
-        self.synced.latencies("synced")
-
-    def run(self):
-        steps = [self.start, lambda: self.idle("10"), self.warm_up, self.produce, self.latencies, self.sync, self.consume,
-                 self.failover, self.many_partitions]
-        with self.system:
-            for step in steps:
-                step()
-        return self
-
-
-def shown(values):
-    if not values:
-        return "-"
-    middle = statistics.median(values)
-    digits = 0 if middle >= 100 else 1 if middle >= 10 else 2
-    text = f"{middle:.{digits}f}"
-    return text if len(values) == 1 else f"{text} ({min(values):.{digits}f} - {max(values):.{digits}f})"
+    def report(self) -> int:
+        options, figures = self.options, self.figures
+        (options.dir / "figures.json").write_text(json.dumps(figures, indent=1) + "\n")
+        print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
+              f"1 KiB; medians of {options.rounds} times {options.seconds:g} s. The disk alone writes "
+              f"{comparison_table.shown(figures, PLAIN, 'disk speed')} MB/s.\n")
+        rows = comparison_table.ROWS + (comparison_table.EXTRA_ROWS if options.extras else [])
+        print(comparison_table.table(figures, rows), "", *comparison_table.requirements(figures), sep="\n")
+        costs = figures[KAFKA].get("warm-up cpu")
+        if costs is not None and not rival_kafka.Kafka.is_warm(costs):
+            print(f"Kafka may NOT have been warm: its gigabytes cost {[round(cost, 1) for cost in costs]} s; "
+                  "raise --warmup-seconds or --warmup-gb.")
+        if options.extras:
+            self.draw(options.dir / "latency.svg")
+        if void := comparison_table.why_void(figures):
+            self.problems.append(void)
+        print(*self.problems, f"All figures and the nodes' logs are in {options.dir}.", sep="\n")
+        return 1 if self.problems else 0
 
 
-def verdict(ratio, more_is_better, aim):
-    if aim is None:
-        return ""
-    good = ratio >= aim if more_is_better else ratio <= aim
-    return f"{'at least' if more_is_better else 'at most'} {aim}: {'yes' if good else 'NO'}"
-
-
-def table(visits):
-    """`visits`: {system: [Visit, ...]}"""
-    lines = ["| what | unit | Kafka, from memory | Kafka, syncing | Jangada, syncing | ratio to Kafka from memory | aim |",
-             "| --- | --- | --- | --- | --- | --- | --- |"]
-    for name, unit, more, aim in ROWS:
-        of = {system: [visit.found[name] for visit in runs if name in visit.found] for system, runs in visits.items()}
-        ratio = None
-        if of["memory"] and of["jangada"] and statistics.median(of["memory"]) > 0:
-            ratio = statistics.median(of["jangada"]) / statistics.median(of["memory"])
-        lines.append(f"| {name} | {unit} | {shown(of['memory'])} | {shown(of['synced'])} | {shown(of['jangada'])} | "
-                     + (f"{ratio:.2f} | {verdict(ratio, more, aim)} |" if ratio is not None else "- | |"))
-    return "\n".join(lines)
-
-
-def why_void(kafka_mb_per_s):
-    """`kafka_mb_per_s`: what a warm Kafka made from memory, each round. A sentence; None: the run counts."""
-    middle = statistics.median(kafka_mb_per_s)
-    if middle >= QUIET_KAFKA_MB_PER_S * 2 / 3:
-        return None
-    return (f"VOID: a warm Kafka made {middle:.0f} MB/s, on a quiet machine at least {QUIET_KAFKA_MB_PER_S}; run it again when "
-            "nobody else uses the machine.")
-
-
-def draw(visits, path):
-    names = {"memory": "Kafka, from memory", "synced": "Kafka, syncing", "jangada": "Jangada, syncing"}
-    curves = {}
-    for system, runs in visits.items():
-        for quantile in ("p50", "p99"):
-            points = [(rate, statistics.median(visit.found[f"{rate} records/s, linger {linger} ms, {quantile}"]
-                                               for visit in runs)) for rate, linger in RATES]
-            curves[f"{names[system]}, {quantile}"] = points
-    path.write_text(rate_chart.picture(curves, "Latency of an acknowledgement against the rate, 1 KiB records, 3 replicas"))
-
-
-def main():
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.sh --against kafka", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3, help="each system so many times, in turn; one shows no spread")
-    parser.add_argument("--seconds", type=float, default=20, help="of each measurement")
-    parser.add_argument("--settle", type=float, default=10, help="seconds of rest before what is measured at rest")
-    parser.add_argument("--warmup-gb", type=int, default=15, help="that Kafka is given at most before it is measured")
-    parser.add_argument("--dir", type=pathlib.Path, default=harness.ROOT / "build" / "against-kafka")
-    parser.add_argument("--offset", type=int, default=1000, help="of the ports, as for cluster.sh")
+    add = parser.add_argument
+    add("--released", type=pathlib.Path, metavar="FOLDER", help="also measure the programs of an earlier release")
+    add("--rounds", type=int, default=3, help="of each measurement (%(default)s)")
+    add("--seconds", type=float, default=10, help="of each round (%(default)s)")
+    add("--settle", type=float, default=10, help="seconds of rest before memory is measured (%(default)s)")
+    add("--warmup-gb", type=int, default=30, help="the most that Kafka is warmed up with (%(default)s)")
+    add("--warmup-seconds", type=float, default=300, help="the longest that Kafka is warmed up (%(default)s)")
+    add("--without-kafka", action="store_true", help="measure Jangada only")
+    add("--extras", action="store_true", help="also failover, start and idle processor; draws latency.svg")
+    add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
+    add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
+    add("--space-gb", type=float, default=10, help="on each disk; a round ends early beyond it (%(default)s)")
+    add("--offset", type=int, help="of the ports, as for cluster.sh (any that are free)")
     options = parser.parse_args()
-
+    if options.rounds < 1 or options.seconds <= 0 or options.space_gb <= 0:
+        parser.error("--rounds, --seconds and --space-gb must be above 0")
+    if options.released and not (options.released / "jangada-server").is_file():
+        parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
+    options.dir = options.dir.resolve()
     options.dir.mkdir(parents=True, exist_ok=True)
-    jars = rival_kafka.fetch(options.dir)
-    ours = rival_kafka.Jangada(options.dir / "cluster", options.offset)
-    systems = {"memory": lambda: rival_kafka.Kafka(options.dir / "kafka", jars, ours.ports), "jangada": lambda: ours}
-    visits = {"memory": [], "synced": [], "jangada": []}
-    for turn in range(options.rounds):
-        for name, make in systems.items():
-            say(f"round {turn + 1} of {options.rounds}: {'Kafka' if name == 'memory' else 'Jangada'}")
-            visit = Visit(make(), options).run()
-            visits[name].append(visit)
-            if visit.synced:
-                visits["synced"].append(visit.synced)
-        if turn + 1 < options.rounds:
-            say(f"\nSo far:\n{table(visits)}\n")
+    for folder in (options.dir, options.memory_dir):
+        if not folder.is_dir() or shutil.disk_usage(folder).free < (options.space_gb + SPARE_GB) * GIGA:
+            parser.error(f"{folder} is no folder with {options.space_gb + SPARE_GB:g} GB free; choose another with "
+                         "--dir or --memory-dir, or lower --space-gb")
+    if options.offset is None:
+        options.offset = free_offset(3)
+    return options
 
-    say(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}; three nodes, 3 replicas, {RECORD_BYTES} byte records, "
-        f"{options.seconds:.0f} s each, medians of {options.rounds}\n")
-    say(table(visits))
-    syncs = [visit.syncs for visit in visits["jangada"]]
-    say(f"\nJangada synced {statistics.median(syncs):.0f} times a second over all nodes while it produced.")
-    draw(visits, options.dir / "latency.svg")
-    say(f"Latency against rate: {options.dir / 'latency.svg'}")
-    void = why_void([visit.found["produce"] for visit in visits["memory"]])
-    if void:
-        say(void)
-        return 1
-    return 0
+
+def interrupt(*_: object) -> None:
+    """Only once, so that cleaning up is not interrupted."""
+    handle_ends(signal.SIG_IGN)
+    raise KeyboardInterrupt
+
+
+def handle_ends(handler: Callable[..., None] | signal.Handlers) -> None:
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, handler)
+
+
+def main() -> int:
+    options = parse_options()
+    jars = None if options.without_kafka else rival_kafka.fetch(options.dir)
+    handle_ends(interrupt)
+    with contextlib.ExitStack() as stack:
+        disk, memory = (pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="jangada-", dir=folder)))
+                        for folder in (options.dir, options.memory_dir.resolve()))
+        comparison = Comparison(options, disk, memory)
+        try:
+            comparison.measure(jars)
+        except KeyboardInterrupt:
+            comparison.problems.append("INTERRUPTED: the remaining steps were not run.")
+    return comparison.report()
 
 
 if __name__ == "__main__":

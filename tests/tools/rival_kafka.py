@@ -1,27 +1,33 @@
-"""Three nodes of Apache Kafka on this machine, in the way of harness.Cluster: each broker and controller, stock settings
-but for the lines of tests/bench/kafka/server.properties. Every process is ended by its pid."""
+"""Three nodes of Apache Kafka on this machine, and three of Jangada with the same methods. Kafka's are each broker and
+controller, with stock settings but for tests/bench/kafka/server.properties. Both are context managers, which kill the
+processes that they started, keep their logs and delete their data."""
 
 import base64
+import json
 import pathlib
 import shutil
-import signal
 import subprocess
+import sys
 import uuid
+from collections.abc import Mapping, Sequence
+from typing import Self
 
-import harness
+from local_cluster import ENDS_WITH_US, PORTS, ROOT, Cluster, wait_until
 
-TEMPLATES = harness.ROOT / "tests" / "bench" / "kafka"
-VERSION = "4.3.0"
+TEMPLATES = ROOT / "tests" / "bench" / "kafka"
+VERSION = "4.4.0"
+NODES = (1, 2, 3)
 # What Kafka's own start script gives its brokers.
-JVM = ["-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-       "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true"]
+BROKER_JVM = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:MaxInlineLevel=15",
+              "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true")
+TOOL_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")  # starts sooner
 
 
-def fetch(folder):
+def fetch(folder: pathlib.Path) -> pathlib.Path:
     """The jars, from Maven Central; kept for the next run."""
     jars = folder / f"kafka-{VERSION}"
     if not jars.exists():
-        harness.say(f"fetching Kafka {VERSION} from Maven Central")
+        print(f"fetching Kafka {VERSION} from Maven Central", file=sys.stderr, flush=True)
         fresh = folder / "fetching"
         shutil.rmtree(fresh, ignore_errors=True)
         subprocess.run(["mvn", "-q", "-B", "-f", TEMPLATES / "pom.xml", "dependency:copy-dependencies",
@@ -31,106 +37,114 @@ def fetch(folder):
 
 
 class Kafka:
-    """Use as a context manager: it begins anew, and stops what it started."""
-
-    nodes = 3
-    always_syncs = False  # before it acknowledges
-
-    def __init__(self, folder, jars, ports):
-        """`ports`: of nodes 1 to 3; their controllers are at 100 more."""
-        self.folder = pathlib.Path(folder)
+    def __init__(self, disks: Sequence[pathlib.Path], offset: int, jars: pathlib.Path, logs: pathlib.Path) -> None:
+        """Each node has a log directory in each of `disks`, and its metadata in the first."""
+        self.disks = disks
         self.jars = jars
-        self.ports = ports
-        self.processes = {}
+        self.logs = logs
+        self.ports = [PORTS["kafka"] + node + offset for node in NODES]
+        self.controller_ports = {node: PORTS["peer"] + node + offset for node in NODES}
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
 
-    def bootstrap(self):
-        return ",".join(f"127.0.0.1:{port}" for port in self.ports)
-
-    def __enter__(self):
-        shutil.rmtree(self.folder, ignore_errors=True)
-        self.folder.mkdir(parents=True)
-        cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
-        for node in range(1, self.nodes + 1):
+    def __enter__(self) -> Self:
+        for disk in self.disks:
+            disk.mkdir()
+        cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")  # may begin with a dash
+        for node in NODES:
             self._properties(node).write_text(self._settings(node))
-            words = ["format", f"--cluster-id={cluster_id}", "-c", self._properties(node)]  # an id may begin with a dash
-            if self._java(node, "kafka.tools.StorageTool", *words).wait(60) != 0:
-                raise RuntimeError(f"Kafka's folder was not made: see {self.folder}/log-{node}")
+            self._tool("kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}", "-c", self._properties(node))
         return self
 
-    def __exit__(self, failure, *_):
-        for process in self.processes.values():
-            process.terminate()
-        for node, process in self.processes.items():
-            try:
-                process.wait(60)
-            except subprocess.TimeoutExpired:
-                harness.say(f"Kafka's node {node} did not stop in time and is killed")
-                process.kill()
-                process.wait()
-        if failure is None:
-            shutil.rmtree(self.folder, ignore_errors=True)
+    def __exit__(self, *_: object) -> None:
+        for node in list(self.processes):
+            self.kill(node)
+        for disk in self.disks:
+            shutil.rmtree(disk, ignore_errors=True)
 
-    def start(self, *nodes):
-        for node in nodes or range(1, self.nodes + 1):
-            self.processes[node] = self._java(node, "kafka.Kafka", self._properties(node), words=JVM)
+    def bootstrap(self) -> str:
+        return ",".join(f"127.0.0.1:{port}" for port in self.ports)
 
-    def kill(self, node):
-        self.processes[node].send_signal(signal.SIGKILL)
+    def start(self) -> None:
+        for node in NODES:
+            with open(self.logs / f"Kafka-{node}.log", "wb") as log:
+                command = [*self._java(BROKER_JVM), "kafka.Kafka", str(self._properties(node))]
+                self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def kill(self, node: int) -> None:
+        self.processes[node].kill()
         self.processes.pop(node).wait()
 
-    def pids(self):
+    def pids(self) -> list[int]:
         return [process.pid for process in self.processes.values()]
 
-    def syncs(self):
-        return None  # not counted
+    def place(self, disks: Mapping[str, pathlib.Path], leaders: Mapping[str, Sequence[int]]) -> None:
+        """Moves all replicas of each topic to its disk. Leaders stay where they are."""
+        moves, expected = [], []
+        for topic, disk in disks.items():
+            for partition, leader in enumerate(leaders[topic]):
+                replicas = [leader, *(node for node in NODES if node != leader)]
+                folders = [disk / f"data-{node}" for node in replicas]
+                moves.append({"topic": topic, "partition": partition, "replicas": replicas,
+                              "log_dirs": list(map(str, folders))})
+                expected += [folder / f"{topic}-{partition}" for folder in folders]
+        plan = self.disks[0] / "moves.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": moves}))
+        self._tool("org.apache.kafka.tools.reassign.ReassignPartitionsCommand", "--bootstrap-server", self.bootstrap(),
+                   "--reassignment-json-file", plan, "--timeout", "60000", "--execute")
+        wait_until(lambda: all(folder.exists() for folder in expected), 60, "Kafka to move its replicas")
 
     @staticmethod
-    def is_warm(costs):
-        """`costs`: processor seconds of each gigabyte so far. Its compiler works for many: three in a row brought nothing."""
+    def is_warm(costs: Sequence[float]) -> bool:
+        """`costs`: processor seconds of each gigabyte so far. Warm: three in a row have made it no cheaper."""
         return len(costs) > 3 and min(costs[-3:]) > 0.95 * min(costs[:-3])
 
-    def _properties(self, node):
-        return self.folder / f"server-{node}.properties"
+    def _properties(self, node: int) -> pathlib.Path:
+        return self.disks[0] / f"server-{node}.properties"
 
-    def _settings(self, node):
-        voters = ",".join(f"{one}@127.0.0.1:{port + 100}" for one, port in enumerate(self.ports, 1))
-        words = {"NODE": node, "VOTERS": voters, "PORT": self.ports[node - 1], "CONTROLLER_PORT": self.ports[node - 1] + 100,
-                 "DATA": self.folder / f"data-{node}"}
+    def _settings(self, node: int) -> str:
+        words = {"NODE": node, "PORT": self.ports[node - 1], "CONTROLLER_PORT": self.controller_ports[node],
+                 "VOTERS": ",".join(f"{one}@127.0.0.1:{port}" for one, port in self.controller_ports.items()),
+                 "DATA": ",".join(str(disk / f"data-{node}") for disk in self.disks)}
         text = (TEMPLATES / "server.properties").read_text()
         for word, value in words.items():
             text = text.replace("{" + word + "}", str(value))
         return text
 
-    def _java(self, node, main, *arguments, words=()):
-        with open(self.folder / f"log-{node}", "ab") as log:
-            return subprocess.Popen(["java", *words, "-cp", f"{self.jars}/*", main, *arguments], stdout=log, stderr=log)
+    def _java(self, flags: Sequence[str]) -> list[str]:
+        return [*ENDS_WITH_US, "java", *flags, "-cp", f"{self.jars}/*"]
+
+    def _tool(self, main: str, *arguments: str | pathlib.Path) -> None:
+        done = subprocess.run([*self._java(TOOL_JVM), main, *arguments], capture_output=True, text=True, timeout=120,
+                              check=False)
+        if done.returncode != 0:
+            raise RuntimeError(f"{main}: {(done.stdout + done.stderr).strip()[-800:]}")
 
 
-class Jangada(harness.Cluster):
-    """Ours, with the same verbs."""
+class Jangada:
+    def __init__(self, folder: pathlib.Path, offset: int, programs: pathlib.Path, logs: pathlib.Path) -> None:
+        self.cluster = Cluster(folder, offset=offset, programs=programs)
+        self.logs = logs
+        self.ports = [self.cluster.port("kafka", node) for node in NODES]
 
-    always_syncs = True
-
-    def __init__(self, folder, offset):
-        super().__init__(folder, offset=offset)
-        self.ports = [self.port("kafka", node) for node in self.members]
-
-    def __enter__(self):
-        self.forget()
+    def __enter__(self) -> Self:
         return self
 
-    def bootstrap(self):
-        return self.addresses("kafka")
+    def __exit__(self, *_: object) -> None:
+        self.cluster.kill(*NODES)
+        for number, node in self.cluster.members.items():
+            if node.log.exists():
+                with open(self.logs / f"{self.cluster.folder.name}-{number}.log", "ab") as kept:
+                    kept.write(node.log.read_bytes())
+        self.cluster.forget()
 
-    def start(self, *nodes):
-        super().start(*nodes, wait=False)
+    def bootstrap(self) -> str:
+        return self.cluster.addresses("kafka")
 
-    def pids(self):
-        return [self.pid(node) for node in range(1, self.nodes + 1)]
+    def start(self) -> None:
+        self.cluster.start(wait=False)
 
-    def syncs(self):
-        return self.metric("jangada_sync_duration_seconds_count")
+    def kill(self, node: int) -> None:
+        self.cluster.kill(node)
 
-    @staticmethod
-    def is_warm(costs):
-        return len(costs) == 1
+    def pids(self) -> list[int]:
+        return [self.cluster.pid(node) for node in NODES]

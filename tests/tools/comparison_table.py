@@ -1,0 +1,131 @@
+"""The table of `scripts/bench.sh --against kafka`: figures, ratios, aims and verdicts. It measures nothing."""
+
+import dataclasses
+import statistics
+from collections.abc import Sequence
+
+# {system: {figure: [one value a round]}}
+Figures = dict[str, dict[str, list[float]]]
+OURS, RELEASED, KAFKA, SYNCING, PLAIN = "Jangada", "released", "Kafka", "Kafka, syncing", "plain file"
+
+NOISE = 0.05  # a smaller difference from the released programs is none
+DISK_SHARE = 0.85  # of the disk's speed, divided among three nodes: no design gets much more
+QUIET_KAFKA_MB_PER_S = 75  # warm, on two cores
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    title: str
+    figure: str
+    against: str
+    aim: float | None = None  # our figure as a multiple of that of `against`
+    required: float | None = None
+    more_is_better: bool = False
+    their_figure: str | None = None  # if it is not the same as ours
+
+    def reaches(self, ratio: float, bound: float) -> bool:
+        return ratio >= bound if self.more_is_better else ratio <= bound
+
+    def bound(self, value: float) -> str:
+        return f"{'at least' if self.more_is_better else 'at most'} {value:g}"
+
+
+ROWS = [
+    Row("produce in batches of 128 KiB, memory disk, MB/s", "memory produce", KAFKA, 2, 1.5, more_is_better=True),
+    Row("the same, one disk for all nodes, MB/s", "disk produce", KAFKA, 1.5, more_is_better=True),
+    Row("processor of all nodes to produce, memory disk, s/GB", "memory produce cpu", KAFKA, 0.4, 0.5),
+    Row("the same, disk, s/GB", "disk produce cpu", KAFKA, 0.4),
+    Row("p99 at 20,000 records/s, linger 5 ms, disk, ms", "20000 p99", KAFKA, 0.8, 1),
+    Row("the same, against Kafka that syncs", "20000 p99", SYNCING, 0.4),
+    Row("p50 at 2,000 records/s, linger 0, against a median `fdatasync`, ms", "2000 p50", PLAIN, 3,
+        their_figure="sync"),
+    Row("the same, p99", "2000 p99", PLAIN, 10, their_figure="sync"),
+    Row("one record a request, disk, records/s", "small", RELEASED, 1.5, more_is_better=True),
+    Row("consume, memory disk, MB/s", "consume", KAFKA, 1.3, more_is_better=True),
+    Row("processor of all nodes to consume, s/GB", "consume cpu", KAFKA, 0.65),
+    Row("the store alone, MB/s", "store", PLAIN, 1, more_is_better=True),
+    Row("processor of the store alone, s/GB", "store cpu", PLAIN, 2),
+    Row("memory of a node with 1,000 partitions, after the load, MiB", "memory", KAFKA, 0.15),
+]
+EXTRA_ROWS = [
+    Row("kill -9 of a leader to the next acknowledgement, ms", "failover", KAFKA, 0.2),
+    Row("start to the first acknowledgement, ms", "start", KAFKA, 0.1),
+    Row("idle processor of all nodes with 1,000 partitions, % of a core", "idle cpu", KAFKA),
+]
+
+
+def median(figures: Figures, system: str, figure: str) -> float | None:
+    values = figures.get(system, {}).get(figure)
+    return statistics.median(values) if values else None
+
+
+def divide(a: float | None, b: float | None) -> float | None:
+    return a / b if a is not None and b else None
+
+
+def ratio_of(figures: Figures, row: Row, system: str = OURS) -> float | None:
+    return divide(median(figures, system, row.figure), median(figures, row.against, row.their_figure or row.figure))
+
+
+def shown(figures: Figures, system: str, figure: str) -> str:
+    """The median, and the range of the rounds."""
+    middle = median(figures, system, figure)
+    if middle is None:
+        return "-"
+    values = figures[system][figure]
+    form = ",.0f" if middle >= 100 else ".1f" if middle >= 10 else ".2f"
+    return f"{middle:{form}}" + (f" ({min(values):{form}} - {max(values):{form}})" if len(values) > 1 else "")
+
+
+def verdict(figures: Figures, row: Row) -> str:
+    ratio = ratio_of(figures, row)
+    if ratio is None:
+        return "not measured"
+    if row.aim is None:
+        return ""
+    if row.reaches(ratio, row.aim):
+        return "met"
+    share = divide(median(figures, OURS, row.figure), median(figures, PLAIN, "disk speed"))
+    if row.figure == "disk produce" and share is not None:
+        return f"{'met' if 3 * share >= DISK_SHARE else 'MISSED'}: {300 * share:.0f} % of the disk's speed"
+    return "MISSED"
+
+
+def table(figures: Figures, rows: Sequence[Row]) -> str:
+    lines = [["what", OURS, "against", "ratio", "released", "aim", "verdict"], ["---"] * 7]
+    for row in rows:
+        ratios = [ratio_of(figures, row, system) for system in (OURS, RELEASED)]
+        aim = "" if row.aim is None else row.bound(row.aim)
+        if row.figure == "disk produce":
+            aim += f", or {100 * DISK_SHARE:.0f} % of the disk's speed"
+        lines.append([row.title, shown(figures, OURS, row.figure),
+                      f"{row.against}: {shown(figures, row.against, row.their_figure or row.figure)}",
+                      *("-" if ratio is None else f"{ratio:.2f}" for ratio in ratios), aim, verdict(figures, row)])
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
+
+
+def requirements(figures: Figures) -> list[str]:
+    """One line for each thing that must hold."""
+    lines, compared, worse = [], 0, []
+    for row in ROWS:
+        if row.required is not None:
+            ratio = ratio_of(figures, row)
+            word = "not measured" if ratio is None else "holds" if row.reaches(ratio, row.required) else "FAILS"
+            lines.append(f"{word}: {row.title}: {row.bound(row.required)} times {row.against}'s")
+        change = divide(median(figures, OURS, row.figure), median(figures, RELEASED, row.figure))
+        if change is not None:
+            compared += 1
+            if not row.reaches(change, 1 - NOISE if row.more_is_better else 1 + NOISE):
+                worse.append(f"; {row.figure} is {change:.2f} times theirs")
+    word = "FAILS" if worse else "holds" if compared else "not measured"
+    return [*lines, f"{word}: none of {compared} lines is over {100 * NOISE:.0f} % worse than the released programs'"
+            + "".join(worse)]
+
+
+def why_void(figures: Figures) -> str | None:
+    """None: the run counts."""
+    speed = median(figures, KAFKA, "memory produce")
+    if speed is None or speed >= QUIET_KAFKA_MB_PER_S * 2 / 3:
+        return None
+    return (f"VOID: Kafka made {speed:.0f} MB/s, and makes at least {QUIET_KAFKA_MB_PER_S} when it is warm and the "
+            "machine quiet; run it again when nobody else uses the machine.")
