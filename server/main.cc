@@ -207,6 +207,9 @@ int Run(const Config& config) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  // Otherwise gRPC reads in pieces of 64 KiB whatever it is told, and followers must copy every
+  // large batch together (server/peer/frame_buffer.h).
+  setenv("GRPC_EXPERIMENTS", "-tcp_read_chunks", /*replace=*/0);
   CLI::App app("A node of a Jangada cluster: a Raft-replicated, partitioned log.",
                "jangada-server");
   app.set_version_flag("--version", std::string(jangada::Version()));

@@ -7,6 +7,7 @@
 
 #include "server/cluster/feature_level.h"
 #include "server/peer/outbox.h"
+#include "server/peer/unsent_limit.h"
 
 namespace jangada::server {
 namespace {
@@ -15,9 +16,8 @@ constexpr int kConnectTimeoutMs = 2'000;
 constexpr int kFirstReconnectBackoffMs = 20;
 constexpr int kLongestReconnectBackoffMs = 500;
 constexpr int kLeastPingIntervalMs = 500;  // a peer may ping us this often
-/// Appends come by the megabyte: fewer, larger reads and frames cost less than gRPC's 8 and 16 KiB.
-constexpr int kReadChunkBytes = 256 << 10;
-constexpr int kHttp2FrameBytes = 1 << 20;
+/// A payload that spans two HTTP/2 frames must be copied; gRPC's own have 16 KiB.
+constexpr int kHttp2FrameBytes = 4 << 20;
 
 }  // namespace
 
@@ -59,7 +59,6 @@ std::vector<std::pair<const char*, int>> CommonChannelArguments() {
       {GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
       {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},  // no limit
       {GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kLeastPingIntervalMs},
-      {GRPC_ARG_TCP_READ_CHUNK_SIZE, kReadChunkBytes},
       {GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes},
   };
 }
@@ -70,6 +69,7 @@ grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
   if (kind == ConnectionClass::kControl) {
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   }
+  if (kind == ConnectionClass::kBulk) LimitUnsentBytes(&arguments);
   // Channels with equal arguments would share one connection, and a vote would queue behind
   // megabytes.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);

@@ -1,13 +1,20 @@
 #include "server/peer/peer_stream.h"
 
+#include <grpcpp/generic/generic_stub.h>
+
 #include <utility>
 #include <vector>
+
+#include "server/peer/frame_buffer.h"
 
 namespace jangada::server {
 namespace {
 
-/// A frame of up to this much is written by whoever kicks: it costs less than waking a thread.
-constexpr size_t kSmallFrameBytes = 32 << 10;
+/// gRPC refers to the name for as long as a call lives.
+const std::string& ConnectMethod() {
+  static const auto* const name = new std::string("/jangada.v1.Peer/Connect");
+  return *name;
+}
 
 }  // namespace
 
@@ -18,8 +25,11 @@ std::shared_ptr<PeerStream> PeerStream::Dial(std::shared_ptr<grpc::Channel> chan
   std::shared_ptr<PeerStream> stream(
       new PeerStream(std::move(channel), outbox, context, counters, std::move(events)));
   stream->self_ = stream;
-  *stream->frame_.mutable_hello() = hello;
-  stream->stub_->async()->Connect(&stream->client_context_, stream.get());
+  v1::PeerFrame first;
+  *first.mutable_hello() = hello;
+  stream->frame_ = ToBuffer(first);
+  grpc::TemplatedGenericStub<grpc::ByteBuffer, v1::PeerHelloReply>(stream->channel_)
+      .PrepareBidiStreamingCall(&stream->client_context_, ConnectMethod(), {}, stream.get());
   stream->AddHold();
   stream->StartWrite(&stream->frame_);
   stream->StartRead(&stream->reply_);
@@ -29,7 +39,7 @@ std::shared_ptr<PeerStream> PeerStream::Dial(std::shared_ptr<grpc::Channel> chan
 
 PeerStream::PeerStream(std::shared_ptr<grpc::Channel> channel, Outbox& outbox, PeerContext& context,
                        PeerContext::PeerCounters& counters, Events events)
-    : stub_(v1::Peer::NewStub(channel)),
+    : channel_(std::move(channel)),
       outbox_(outbox),
       context_(context),
       counters_(counters),
@@ -54,20 +64,9 @@ void PeerStream::Refuse(const std::string& sentence) {
 }
 
 void PeerStream::Kick() {
-  if (outbox_.bytes() <= kSmallFrameBytes) return WriteWaiting();
-  {
-    const std::lock_guard lock(mutex_);
-    if (!admitted_ || writing_ || ended_ || posted_) return;
-    posted_ = true;
-  }
-  context_.executor.Post([self = shared_from_this()] { self->WriteWaiting(); });
-}
-
-void PeerStream::WriteWaiting() {
   std::vector<Outgoing> batch;
   {
     const std::lock_guard lock(mutex_);
-    posted_ = false;
     if (!admitted_ || writing_ || ended_) return;
     batch = outbox_.Take(kFrameBytes);
     if (batch.empty()) return;
@@ -77,17 +76,18 @@ void PeerStream::WriteWaiting() {
 }
 
 void PeerStream::WriteBatch(const std::vector<Outgoing>& batch) {
-  frame_.Clear();
-  wire::EncodeFrame(batch, &frame_);
+  ToBuffer(batch).Swap(&frame_);
   ++context_.frames_sent;
   context_.messages_sent += batch.size();
-  counters_.sent_bytes += frame_.ByteSizeLong();
+  counters_.sent_bytes += frame_.Length();
   StartWrite(&frame_);
 }
 
 void PeerStream::WriteRefusal() {
-  frame_.Clear();
-  frame_.set_refusal(refusal_);
+  v1::PeerFrame last;
+  last.set_refusal(refusal_);
+  frame_ = ToBuffer(last);
+  wrote_refusal_ = true;
   StartWriteLast(&frame_, grpc::WriteOptions());
 }
 
@@ -111,13 +111,14 @@ void PeerStream::OnReadDone(bool ok) {
 }
 
 void PeerStream::OnWriteDone(bool ok) {
+  frame_.Clear();  // it holds payloads
   std::vector<Outgoing> batch;
   bool refuse = false;
   bool release = false;
   {
     const std::lock_guard lock(mutex_);
     if (ok && !ended_) {
-      refuse = !refusal_.empty() && frame_.refusal().empty();
+      refuse = !refusal_.empty() && !wrote_refusal_;
       if (!refuse && admitted_) batch = outbox_.Take(kFrameBytes);
     }
     writing_ = refuse || !batch.empty();

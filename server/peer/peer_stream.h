@@ -1,8 +1,7 @@
 // PeerStream: one stream that we dialed, from the hello to its end. Takes what waits in its
 // connection's outbox and writes it, one frame at a time: what queues while a frame is on its way
-// leaves as the next frame. gRPC encodes and sends on the thread that gives it a frame, which for a
-// megabyte takes longer than a shard may be away: whoever kicks writes a small frame itself, and
-// leaves a large one to the transport's executor.
+// leaves as the next frame. Whoever kicks writes the frame: it refers to its payloads, and the
+// socket never blocks, so that costs less than waking another thread.
 //
 // Kick, Admit, Refuse and Cancel may come from any thread; the events come on gRPC's threads,
 // `on_reply` at most once, `on_end` exactly once and last.
@@ -21,8 +20,7 @@
 
 namespace jangada::server {
 
-class PeerStream final : public grpc::ClientBidiReactor<v1::PeerFrame, v1::PeerHelloReply>,
-                         public std::enable_shared_from_this<PeerStream> {
+class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::PeerHelloReply> {
  public:
   struct Events {
     Callback<const v1::PeerHelloReply&> on_reply;
@@ -40,8 +38,7 @@ class PeerStream final : public grpc::ClientBidiReactor<v1::PeerFrame, v1::PeerH
   void Admit();
   /// The reply was not: the peer is told why, and the stream ends.
   void Refuse(const std::string& sentence);
-  /// Writes what waits, now or on the executor, if no frame is on its way and the peer was
-  /// admitted.
+  /// Writes what waits, if no frame is on its way and the peer was admitted.
   void Kick();
   void Cancel() { client_context_.TryCancel(); }
 
@@ -53,13 +50,12 @@ class PeerStream final : public grpc::ClientBidiReactor<v1::PeerFrame, v1::PeerH
   void OnWriteDone(bool ok) override;
   void OnDone(const grpc::Status& status) override;
 
-  void WriteWaiting();
   /// REQUIRES: writing_ was set by the caller.
   void WriteBatch(const std::vector<Outgoing>& batch);
   void WriteRefusal();
 
   // Constant after construction.
-  const std::unique_ptr<v1::Peer::Stub> stub_;
+  const std::shared_ptr<grpc::Channel> channel_;
   Outbox& outbox_;
   PeerContext& context_;
   PeerContext::PeerCounters& counters_;
@@ -74,14 +70,14 @@ class PeerStream final : public grpc::ClientBidiReactor<v1::PeerFrame, v1::PeerH
   Events events_;
 
   // Whoever set writing_.
-  v1::PeerFrame frame_;
+  grpc::ByteBuffer frame_;
+  bool wrote_refusal_ = false;
 
   // One hold keeps gRPC from ending the stream under a thread that is about to write. It is given
   // back when the reads have ended and no write is under way: at that moment, by whoever sees both.
   std::mutex mutex_;
   bool admitted_ = false;
   bool writing_ = true;  // the hello
-  bool posted_ = false;  // WriteWaiting will run
   bool ended_ = false;   // no reads come any more
   std::string refusal_;  // waits to be written
 };

@@ -21,8 +21,9 @@
 namespace jangada::server {
 namespace {
 
-/// A message that no Flush() took leaves after this.
-constexpr int64_t kFlushAnywayUs = 2'000;
+/// A message that no Flush() took leaves after this. Shards flush after each turn, so this is
+/// a fallback, and each time it wakes the transport's thread twice.
+constexpr int64_t kFlushAnywayUs = 25'000;
 /// Each peer has one stream a connection, and asks a question now and then.
 constexpr int kMaxStreamsOfConnection = 1024;
 
@@ -143,6 +144,10 @@ Status PeerTransport::Start(const Endpoint& listen) {
   for (const auto& [name, value] : CommonChannelArguments())
     builder.AddChannelArgument(name, value);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsOfConnection);
+  for (const char* size : {GRPC_ARG_TCP_READ_CHUNK_SIZE, GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE,
+                           GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE}) {
+    builder.AddChannelArgument(size, static_cast<int>(kReadBufferBytes));
+  }
   impl_->port.AddTo(builder, impl_->context.tls, GrpcPortKind::kPeer);
   builder.RegisterService(&impl_->service);
   impl_->server = builder.BuildAndStart();

@@ -41,16 +41,24 @@ uint64_t NoteRefusal(PeerContext& context, int32_t peer, const std::string& what
 /// One stream that a peer dialed. Reads follow each other, so everything here is one at a time but
 /// the two ways to an end: the last read and the last write.
 class RaftService::Stream final
-    : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerHelloReply> {
+    : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
   Stream(RaftService& service, grpc::CallbackServerContext* context)
       : service_(service), context_(service.context_), server_context_(context) {
-    StartRead(&frame_);
+    StartRead(&received_);
   }
 
  private:
   void OnReadDone(bool ok) override {
     if (!ok) return Finish(grpc::Status::OK);  // the peer left, or the server is stopping
+    const size_t bytes = received_.Length();
+    std::optional<wire::Incoming> appends;
+    if (admitted_) appends = service_.appends_.Decode(peer_.node, context_.self, received_);
+    if (!appends && !FromBuffer(&received_, &frame_)) {
+      ++context_.messages_malformed;
+      return Finish({grpc::StatusCode::INVALID_ARGUMENT, "the message is not a PeerFrame"});
+    }
+    received_.Clear();
     if (!admitted_) return OnHello();
     if (!frame_.refusal().empty()) {
       NoteOften("peer refuses this node", frame_.refusal());
@@ -60,10 +68,11 @@ class RaftService::Stream final
       NoteOften("peer stream ended", judged.error().message);
       return Finish(Refused(judged.error().message));
     }
-    counters_->received_bytes += frame_.ByteSizeLong();
-    context_.Deliver(peer_.node, wire::DecodeFrame(peer_.node, context_.self, &frame_));
+    counters_->received_bytes += bytes;
+    context_.Deliver(peer_.node, appends ? *std::move(appends)
+                                         : wire::DecodeFrame(peer_.node, context_.self, &frame_));
     frame_.Clear();
-    StartRead(&frame_);
+    StartRead(&received_);
   }
 
   /// Every connection of the peer comes here once a second.
@@ -94,8 +103,8 @@ class RaftService::Stream final
     counters_ = &context_.CountersOf(peer_.node);
     admitted_ = true;
     frame_.Clear();
-    StartWrite(&reply_);
-    StartRead(&frame_);
+    StartWrite(EncodedReply());
+    StartRead(&received_);
     service_.events_.on_known(server_context_->peer());
     service_.events_.on_admitted(peer_.node);
     context_.sink.OnPeerAdmitted(peer_);
@@ -108,7 +117,12 @@ class RaftService::Stream final
                 server_context_->peer(), times, error.message);
     }
     reply_.set_refusal(error.message);
-    StartWriteAndFinish(&reply_, grpc::WriteOptions(), Refused(error.message));
+    StartWriteAndFinish(EncodedReply(), grpc::WriteOptions(), Refused(error.message));
+  }
+
+  const grpc::ByteBuffer* EncodedReply() {
+    encoded_reply_ = ToBuffer(reply_);
+    return &encoded_reply_;
   }
 
   void OnDone() override { delete this; }
@@ -116,8 +130,10 @@ class RaftService::Stream final
   RaftService& service_;
   PeerContext& context_;
   grpc::CallbackServerContext* const server_context_;
-  v1::PeerFrame frame_;
+  grpc::ByteBuffer received_;
+  v1::PeerFrame frame_;  // what was received, unless it is all append requests
   v1::PeerHelloReply reply_;
+  grpc::ByteBuffer encoded_reply_;
   bool admitted_ = false;
   PeerIdentity peer_;                              // constant once admitted
   PeerContext::PeerCounters* counters_ = nullptr;  // likewise
@@ -198,7 +214,7 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
   std::shared_ptr<Question> self_;  // until OnDone
 };
 
-grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerHelloReply>* RaftService::Connect(
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* RaftService::Connect(
     grpc::CallbackServerContext* context) {
   return new Stream(*this, context);
 }

@@ -12,11 +12,13 @@
 #include <utility>
 
 #include "jangada/v1/peer.grpc.pb.h"
+#include "server/peer/frame_buffer.h"
 #include "server/peer/peer_context.h"
 
 namespace jangada::server {
 
-class RaftService final : public v1::Peer::CallbackService {
+class RaftService final : public v1::Peer::WithRawCallbackMethod_Connect<
+                              v1::Peer::WithCallbackMethod_Ask<v1::Peer::Service>> {
  public:
   /// Any thread, several at once.
   struct Events {
@@ -28,7 +30,7 @@ class RaftService final : public v1::Peer::CallbackService {
   RaftService(PeerContext& context, Events events)
       : context_(context), events_(std::move(events)) {}
 
-  grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerHelloReply>* Connect(
+  grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* Connect(
       grpc::CallbackServerContext* context) override;
   grpc::ServerUnaryReactor* Ask(grpc::CallbackServerContext* context,
                                 const v1::PeerQuestion* question, v1::PeerAnswer* answer) override;
@@ -43,6 +45,7 @@ class RaftService final : public v1::Peer::CallbackService {
 
   PeerContext& context_;
   const Events events_;
+  AppendReceiver appends_;
   std::atomic<uint64_t> judgement_ = 0;
 };
 

@@ -6,6 +6,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "server/peer/append_frame.h"
 
 namespace jangada::server::wire {
 namespace {
@@ -159,35 +160,19 @@ raft::Position DecodePosition(const v1::PeerPosition& position) {
 /// Takes over the string's memory.
 Bytes TakeBytes(std::string* from) { return Bytes(std::move(*from)); }
 
-std::optional<raft::Entry> DecodeEntry(v1::PeerEntry* entry) {
-  if (entry->type() > static_cast<uint32_t>(raft::EntryType::kCommand)) return std::nullopt;
-  const auto type = static_cast<raft::EntryType>(entry->type());
-  const int32_t count = entry->record_count();
-  if (count < 0 || (count > 0 && type != raft::EntryType::kRecords)) return std::nullopt;
-  if (entry->base_offset() < raft::kUnassignedOffset) return std::nullopt;
-  if (entry->base_offset() > std::numeric_limits<int64_t>::max() - count) return std::nullopt;
-  return raft::Entry{.term = entry->term(),
-                     .type = type,
-                     .base_offset = entry->base_offset(),
-                     .record_count = count,
-                     .payload = TakeBytes(entry->mutable_payload())};
-}
-
 std::optional<raft::AppendRequest> DecodeAppend(raft::Term term, v1::PeerAppendRequest* request) {
   raft::AppendRequest body{
       .prev = DecodePosition(request->prev()), .entries = {}, .commit = request->commit()};
-  const auto count = static_cast<uint64_t>(request->entries_size());
-  if (body.prev.index > std::numeric_limits<uint64_t>::max() - count) return std::nullopt;
-  body.entries.reserve(count);
-  raft::Position last = body.prev;
-  for (v1::PeerEntry& encoded : *request->mutable_entries()) {
-    std::optional<raft::Entry> entry = DecodeEntry(&encoded);
-    // A leader's log holds no term above its own, and terms never go back along it.
-    if (!entry || entry->term < last.term || entry->term > term) return std::nullopt;
-    entry->index = last.index + 1;
-    last = entry->position();
-    body.entries.push_back(*std::move(entry));
+  body.entries.reserve(static_cast<size_t>(request->entries_size()));
+  for (v1::PeerEntry& entry : *request->mutable_entries()) {
+    if (entry.type() > UINT8_MAX) return std::nullopt;
+    body.entries.push_back({.term = entry.term(),
+                            .type = static_cast<raft::EntryType>(entry.type()),
+                            .base_offset = entry.base_offset(),
+                            .record_count = entry.record_count(),
+                            .payload = TakeBytes(entry.mutable_payload())});
   }
+  if (!CheckAndNumberEntries(term, &body)) return std::nullopt;
   return body;
 }
 

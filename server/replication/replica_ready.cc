@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "server/replication/message_check.h"
 #include "server/replication/replica.h"
+#include "storage/entry_cache.h"
 
 namespace jangada::server {
 namespace {
@@ -187,6 +188,8 @@ void Replica::Apply() {
     left -= entries.size();
   }
   if (applied_state_.applied == before) return;
+  // Only a leader is asked for applied entries, and a follower's keep read buffers in memory.
+  if (!raft_->IsLeader()) context_.cache.Release(options_.group, applied_state_.applied);
   raft_->OnApplied(applied_state_.applied);
   reads_.OnApplied(applied_state_.applied);
 }

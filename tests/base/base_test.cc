@@ -59,6 +59,13 @@ TEST(Crc32c, OfLongInputsEqualsThatOfTheirPieces) {  // long ones are read in se
   }
 }
 
+TEST(Crc32c, OfTwoRunsIsCombinedFromThatOfEach) {
+  for (const size_t size : {0U, 1U, 2U, 255U, 4096U, (1U << 20) - 1}) {
+    const std::string second(size, 'b');
+    EXPECT_EQ(CombineCrc32c(Crc32c("first"), Crc32c(second), size), Crc32c("first" + second));
+  }
+}
+
 TEST(Coding, VarintsComeBack) {
   for (const int64_t value : {int64_t{0}, int64_t{-1}, int64_t{1}, int64_t{63}, int64_t{64},
                               int64_t{-65}, int64_t{1} << 40, INT64_MAX, INT64_MIN}) {

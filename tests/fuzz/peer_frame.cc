@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/executor.h"
+#include "server/peer/append_frame.h"
 #include "server/peer/wire.h"
 #include "server/replication/batched_heartbeats.h"
 #include "server/replication/message_check.h"
@@ -75,7 +76,38 @@ void Add(std::vector<Outgoing>* batch, GroupId group, Content content) {
   next.content.emplace<Content>(std::move(content));
 }
 
+std::string FrameOf(const std::vector<Outgoing>& batch) {
+  v1::PeerFrame frame;
+  wire::EncodeFrame(batch, &frame);
+  return frame.SerializeAsString();
+}
+
+std::vector<Outgoing> BatchOf(const std::vector<std::pair<GroupId, raft::Message>>& messages) {
+  std::vector<Outgoing> batch;
+  for (const auto& [group, message] : messages) Add(&batch, group, message);
+  return batch;
+}
+
+/// What is read and written without Protobuf is what Protobuf reads and writes.
+void CheckAppendFrame(std::string_view bytes) {
+  const size_t cut = bytes.empty() ? 0 : static_cast<uint8_t>(bytes.back()) % bytes.size();
+  const std::string head(bytes.substr(0, cut));
+  const auto tail = std::make_shared<std::string>(bytes.substr(cut));
+  const wire::FramePiece pieces[] = {{head, nullptr}, {*tail, tail}};
+  const auto messages = wire::DecodeAppendFrame(kPeer, kSelf, pieces);
+  if (!messages) return;
+  v1::PeerFrame frame;
+  CHECK(frame.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
+  const wire::Incoming expected = wire::DecodeFrame(kPeer, kSelf, &frame);
+  CHECK_EQ(expected.malformed, 0U);
+  const std::vector<Bytes> encoded = wire::EncodeAppendFrame(BatchOf(*messages)).value();
+  std::string again;
+  for (const Bytes& piece : encoded) again += piece.view();
+  CHECK(again == FrameOf(BatchOf(expected.messages)));
+}
+
 void CheckFrame(std::string_view bytes) {
+  CheckAppendFrame(bytes);
   v1::PeerFrame frame;
   if (!frame.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
   if (frame.has_hello()) {
@@ -101,12 +133,6 @@ void CheckFrame(std::string_view bytes) {
   CHECK_EQ(back.messages.size(), in.messages.size());
   CHECK_EQ(back.batched_heartbeats.size(), in.batched_heartbeats.size());
   CHECK_EQ(back.statuses.size(), in.statuses.size());
-}
-
-std::string FrameOf(const std::vector<Outgoing>& batch) {
-  v1::PeerFrame frame;
-  wire::EncodeFrame(batch, &frame);
-  return frame.SerializeAsString();
 }
 
 template <class Body>
@@ -141,6 +167,18 @@ std::string Messages() {
   Say(&said, 2, raft::AppendReply{.rejected = 5, .hint = {4, 1}, .loss = {1, false}});
   Say(&said, 2, install);
   Say(&said, 1, raft::TimeoutNow{});
+  return FrameOf(said);
+}
+
+std::string Appends(size_t payload_bytes) {
+  const Bytes payload(std::string(payload_bytes, 'b'));
+  std::vector<Outgoing> said;
+  Say(&said, 1, raft::AppendRequest{});
+  Say(&said, 300,
+      raft::AppendRequest{.prev = {900, 2},
+                          .entries = {EntryOf(raft::EntryType::kRecords, 4, 2, payload),
+                                      EntryOf(raft::EntryType::kNoop, 6, 0, {})},
+                          .commit = 8});
   return FrameOf(said);
 }
 
@@ -191,8 +229,12 @@ std::vector<std::string> Seeds() {
   v1::PeerAnswer answer;
   wire::EncodeIdentity(identity, answer.mutable_identity());
   wire::EncodeError(Error{ErrorCode::kTimeout, "too late"}, &answer);
-  return {Seed(kFrame, Messages()), Seed(kFrame, StatusAndBatchedHeartbeats()),
-          Seed(kFrame, hello.SerializeAsString()), Seed(kQuestion, question.SerializeAsString()),
+  return {Seed(kFrame, Messages()),
+          Seed(kFrame, Appends(5)),
+          Seed(kFrame, Appends(wire::kMinSentByReference)),
+          Seed(kFrame, StatusAndBatchedHeartbeats()),
+          Seed(kFrame, hello.SerializeAsString()),
+          Seed(kQuestion, question.SerializeAsString()),
           Seed(kAnswer, answer.SerializeAsString())};
 }
 

@@ -114,7 +114,7 @@ BANS = [
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
-                                                      "storage/segments/segment_files.cc"]),
+                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

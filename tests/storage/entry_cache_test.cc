@@ -32,6 +32,19 @@ TEST(EntryCache, GivesConsecutiveEntriesUpToTheByteLimitButAtLeastOne) {
   EXPECT_TRUE(cache.Get(kOther, {6, 9}, 1 << 20).empty());
 }
 
+TEST(EntryCache, ReleaseDropsAPrefixOfOneGroup) {
+  EntryCache cache(10 * kSize);
+  cache.Put(kGroup, Entries(1, 5));
+  cache.Put(kOther, Entries(1, 5));
+  cache.Release(kGroup, 3);
+  EXPECT_TRUE(cache.Get(kGroup, {3, 5}, 1 << 20).empty());
+  EXPECT_EQ(cache.Get(kGroup, {4, 5}, 1 << 20), Entries(4, 5));
+  cache.Release(kGroup, 9);
+  EXPECT_EQ(cache.bytes(), 5 * kSize);
+  cache.Put(kOther, Entries(6, 11));  // evicts, and must not look for what was released
+  EXPECT_EQ(cache.Get(kOther, {2, 11}, 1 << 20), Entries(2, 11));
+}
+
 TEST(EntryCache, PutTruncatesTheSuffixAtItsFirstIndex) {
   EntryCache cache(100 * kSize);
   cache.Put(kGroup, Entries(1, 9, 1));

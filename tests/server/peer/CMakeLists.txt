@@ -1,6 +1,6 @@
 # tests of server/peer: the wire and the outbox alone, then transports of one process over loopback
 jangada_test(address_round_test SOURCES address_round_test.cc LIBS jangada_peer)
-jangada_test(wire_test SOURCES wire_test.cc LIBS jangada_peer jangada_proto)
+jangada_test(wire_test SOURCES append_frame_test.cc wire_test.cc LIBS jangada_peer jangada_proto)
 jangada_test(outbox_test SOURCES outbox_test.cc LIBS jangada_peer jangada_proto)
 jangada_test(peer_transport_test SOURCES peer_transport_test.cc LIBS jangada_peer jangada_proto)
 jangada_test(peer_handshake_test SOURCES peer_handshake_test.cc LIBS jangada_peer jangada_proto)

@@ -1,12 +1,15 @@
-// The peer port against whoever connects and says no hello.
+// The sockets between nodes, and the peer port against whoever connects and says no hello.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 
 #include <chrono>
 #include <thread>
 
 #include "jangada/v1/peer.grpc.pb.h"
+#include "server/peer/unsent_limit.h"
 #include "tests/server/net/connection.h"
 #include "tests/server/peer/test_messages.h"
 #include "tests/server/peer/test_node.h"
@@ -16,6 +19,21 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
+
+TEST(PeerPort, BulkConnectionsLeaveLittleUnsentInTheKernel) {
+  TestNode a(1), b(2);
+  ConnectAll({&a, &b});
+  EXPECT_TRUE(Eventually([] {
+    int limited = 0;
+    for (int fd = 0; fd < 1024; ++fd) {
+      int bytes = 0;
+      socklen_t size = sizeof bytes;
+      getsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, &size);
+      if (bytes == kMaxUnsentBytes) ++limited;
+    }
+    return limited == 2;
+  }));
+}
 
 TEST(PeerPort, PeersTalkOnWhileHundredsOfConnectionsSayNothing) {
   TestNode a(1), b(2);

@@ -98,6 +98,12 @@ TEST(RecordBatch, GoldenBytesOfTheProtocolGuideAreRead) {
   EXPECT_EQ(*records, GoldenRecords());
 }
 
+TEST(RecordBatch, TheCrcOfAllItsBytesFollowsFromItsOwn) {
+  EXPECT_EQ(CrcOfValidBatch(GoldenBatch()), Crc32c(GoldenBatch()));
+  const std::string stamped = WithAppendTime(GoldenBatch(), 5).value();
+  EXPECT_EQ(CrcOfValidBatch(stamped), Crc32c(stamped));
+}
+
 TEST(RecordBatch, BuilderWritesTheGoldenBytes) {
   BatchBuilder builder;
   builder.SetProducer(4242, 7, 100);
