@@ -47,7 +47,8 @@ Error UnknownTopic(const Error& error, const Command& command, const Context& co
 
 /// Perhaps something answers there that is no gRPC server.
 bool IsOtherProtocol(const std::string& message) {
-  return message.find("http1.x") != std::string::npos ||
+  return message.find("ALPN") != std::string::npos ||
+         message.find("http1.x") != std::string::npos ||
          message.find("Socket closed") != std::string::npos;
 }
 

@@ -57,12 +57,11 @@ HttpAnswer AskForPassword() {
       "The console needs the password in console.password_file, with any user name.");
 }
 
-std::optional<HttpAnswer> RequireUser(const HttpRequest& request, bool tls_required) {
-  if (!tls_required && !request.loopback_listener) {
-    return PlainAnswer(
-        404,
-        "This port serves /healthz, /metrics and /readyz only, because passwords could cross the "
-        "network in plaintext; set tls.http_mode to required to serve the console here.\n");
+std::optional<HttpAnswer> RequireUser(const HttpRequest& request) {
+  if (!request.tls && !request.loopback_listener) {
+    return PlainAnswer(404,
+                       "Without TLS this port serves /healthz, /metrics and /readyz only; open the "
+                       "console with https://, which tls.http_mode must allow.\n");
   }
   const Credentials given = CredentialsOf(request);
   if (!given.password.empty() && IsUtf8(given.user) && IsUtf8(given.password)) return std::nullopt;
@@ -111,7 +110,7 @@ std::optional<HttpAnswer> Access::Refusal(const HttpRequest& request, int64_t no
   if (request.method != "GET" && request.method != "HEAD" && IsCrossOrigin(request)) {
     return PlainAnswer(403, "Pages of other sites may not call the console's API.\n");
   }
-  if (users_) return RequireUser(request, users_->tls_required);
+  if (uses_cluster_users_) return RequireUser(request);
   return password_.empty() ? RequireLoopback(request) : RequirePassword(request, now_us);
 }
 

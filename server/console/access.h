@@ -46,12 +46,10 @@ class Access {
 
   /// Empty: no password.
   explicit Access(std::string password) : password_(std::move(password)) {}
-  struct ClusterUsers {
-    bool tls_required = false;  // on the HTTP port
-  };
-  explicit Access(ClusterUsers users) : users_(users) {}
+  struct ClusterUsers {};
+  explicit Access(ClusterUsers) : uses_cluster_users_(true) {}
 
-  bool uses_cluster_users() const { return users_.has_value(); }
+  bool uses_cluster_users() const { return uses_cluster_users_; }
 
   /// nullopt: the request may be served.
   std::optional<HttpAnswer> Refusal(const HttpRequest& request, int64_t now_us);
@@ -60,7 +58,7 @@ class Access {
   std::optional<HttpAnswer> RequirePassword(const HttpRequest& request, int64_t now_us);
 
   const std::string password_;
-  const std::optional<ClusterUsers> users_;
+  const bool uses_cluster_users_ = false;
   int64_t window_end_us_ = 0;
   std::map<std::string, int> wrong_passwords_;  // in this window, by address
   LogRateLimiter log_limiter_;

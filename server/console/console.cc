@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "server/config/console_password.h"
-#include "server/config/security_config.h"
 #include "server/console/access.h"
 #include "server/console/json_api.h"
 #include "server/console/page_files.h"
@@ -102,8 +101,8 @@ class Console final : public HttpHandler {
 Result<std::unique_ptr<HttpHandler>> MakeConsole(const Config& config, const GrpcTls* tls) {
   if (!config.console.enabled) return std::unique_ptr<HttpHandler>();
   if (config.security.authentication && !config.allow_anonymous) {
-    const Access::ClusterUsers users{.tls_required = HttpTls(config).mode == TlsMode::kRequired};
-    return std::unique_ptr<HttpHandler>(std::make_unique<Console>(users, config, tls));
+    return std::unique_ptr<HttpHandler>(
+        std::make_unique<Console>(Access::ClusterUsers(), config, tls));
   }
   TRY_ASSIGN(std::string password, ReadConsolePassword(config.console));
   return std::unique_ptr<HttpHandler>(std::make_unique<Console>(std::move(password), config, tls));

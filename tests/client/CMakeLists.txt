@@ -9,4 +9,7 @@ jangada_test(client_test
     ${CMAKE_SOURCE_DIR}/tests/server/grpc/cutting_proxy.cc
   LIBS jangada_cli jangada_client jangada_grpc jangada_memory_cluster jangada_proto jangada_log
   TIMEOUT 240 PRECOMPILED jangada_grpc_test_headers)
+jangada_test(client_refusal_test SOURCES refusal_test.cc
+  LIBS jangada_client jangada_grpc jangada_memory_cluster jangada_proto jangada_security jangada_log
+  PRECOMPILED jangada_grpc_test_headers)
 add_subdirectory(cli)

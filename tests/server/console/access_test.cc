@@ -24,17 +24,17 @@ int StatusOf(Access& access, const HttpRequest& request, int64_t now_us = 0) {
 }
 
 TEST(AccessTest, PasswordsOfUsersAreAskedForOnlyOverTlsOrLoopback) {
-  Access plain(Access::ClusterUsers{.tls_required = false});
-  Access secured(Access::ClusterUsers{.tls_required = true});
+  Access access(Access::ClusterUsers{});
   HttpRequest request = Post({});
-  EXPECT_EQ(StatusOf(plain, request), 401);
+  EXPECT_EQ(StatusOf(access, request), 401);
   request.loopback_listener = false;
-  EXPECT_EQ(StatusOf(plain, request), 404);
-  EXPECT_EQ(StatusOf(secured, request), 401);
+  EXPECT_EQ(StatusOf(access, request), 404);
+  request.tls = true;
+  EXPECT_EQ(StatusOf(access, request), 401);
   request = Post(kRight);
-  EXPECT_EQ(StatusOf(secured, request), 200);
+  EXPECT_EQ(StatusOf(access, request), 200);
   request.headers["origin"] = "https://site.test";
-  EXPECT_EQ(StatusOf(secured, request), 403);
+  EXPECT_EQ(StatusOf(access, request), 403);
 }
 
 TEST(AccessTest, WithoutAPasswordOnlyLoopbackNamesAreServed) {
