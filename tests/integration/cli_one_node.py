@@ -320,11 +320,6 @@ class OneNodeTest(CliTest):
         self.assertEqual(table, "the upgrade is finalized: the cluster uses feature level 3\n")
         self.assertEqual(finalized, {"feature_level": 3})
 
-    def test_whoami(self):
-        table, identity = self.both("whoami")
-        self.assertEqual(table, "User:ANONYMOUS from 127.0.0.1; ACLs are not enforced\n")
-        self.assertEqual(identity["authenticated_by"], "none")
-
     def test_cluster_nodes_and_leaders(self):
         name = self.topic()
         table, nodes = self.both("cluster nodes")

@@ -12,6 +12,11 @@ class ThreeNodesTest(CliTest):
         cls.cluster = cls.enterClassContext(Cluster())
         cls.cli = Cli(cls.cluster.addresses())
 
+    def test_whoami(self):
+        table, identity = self.both("whoami")
+        self.assertEqual(table, "User:ANONYMOUS from 127.0.0.1; ACLs are not enforced\n")
+        self.assertEqual(identity["authenticated_by"], "none")
+
     def test_a_node_is_drained_and_a_topic_balanced(self):
         """Runs first: later tests leave topics of one replica, whose nodes may never stop."""
         self.table("topic create", "skewed", *["--assignment", "1,2,3"] * 3)
