@@ -107,12 +107,12 @@ class ReleasedDataTest(UpgradeTest):
         self.wait_for_upgrade()
         self.assertEqual(self.json("topic", "trash"), {"topics": [], "retention_ms": 0})
         self.assertEqual(self.meta_versions(), {1})
-        self.assertIn("feature level 3\n", self.do("cluster", "finalize-upgrade"))
+        self.assertIn("feature level 5\n", self.do("cluster", "finalize-upgrade"))
         harness.wait_until(lambda: self.meta_versions() == {2}, 30, "folders that older programs refuse")
         self.cluster.stop()
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
-        self.assertEqual(self.json("cluster", "status")["feature_level"], 3)
+        self.assertEqual(self.json("cluster", "status")["feature_level"], 5)
         self.assertEqual(self.digests(), expected)
         self.check_topics()
         self.check_groups()
@@ -169,7 +169,7 @@ class RollingUpgradeTest(UpgradeTest):
         for node in (2, 3, 1):
             self.change(node, self.new)
         self.wait_for_upgrade()
-        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": 3})
+        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": 5})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
 
         # By what its own folder says, before it opens the log: after a clean stop, and after a kill.
