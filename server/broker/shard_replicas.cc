@@ -10,7 +10,7 @@ namespace jangada::server {
 namespace {
 
 /// Enough to share frames and syncs, and few enough to end well within an election timeout.
-constexpr size_t kMaxElections = 128;
+constexpr size_t kMaxElections = 64;
 
 /// `replica` is null if it does not run.
 ReplicaTally TallyOf(const ReplicatedLog* replica) {

@@ -131,7 +131,6 @@ void BatchedHeartbeats::OnHeartbeatBatch(NodeId from, const HeartbeatBatch& hear
     return;
   }
   Peer& peer = peers_[from];
-  NoteAnswer(&peer, heartbeats.heard_round);
   const bool adds_up = heartbeats.whole || heartbeats.round == peer.its_round + 1;
   // Whom it concerns takes in what held until now, before something else does.
   const std::vector<GroupId> concerned =
@@ -139,6 +138,8 @@ void BatchedHeartbeats::OnHeartbeatBatch(NodeId from, const HeartbeatBatch& hear
   for (const GroupId group : concerned) {
     if (HeartbeatMember* member = Find(group)) member->HearHeartbeats();
   }
+  // Not before: the answer of a peer that returns would vouch for all that it said before it left.
+  NoteAnswer(&peer, heartbeats.heard_round);
   ++heard_;
   if (!adds_up || heartbeats.whole) {
     peer.its_led.clear();

@@ -1,8 +1,17 @@
 #include "server/replication/election_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace jangada::server {
+namespace {
+
+/// While elections make progress, a pre-vote without an answer is more likely queued than hopeless,
+/// and to give its place away would lengthen that queue. So no place expires this soon after one
+/// did.
+constexpr int64_t kAfterProgressUs = 300'000;
+
+}  // namespace
 
 ElectionQueue::ElectionQueue(size_t limit, Executor& executor, std::function<void(GroupId)> wake)
     : limit_(limit), executor_(executor), wake_(std::move(wake)) {}
@@ -22,6 +31,10 @@ bool ElectionQueue::Admit(GroupId group) {
 
 void ElectionQueue::OnRoleChange(GroupId group, raft::Role role, bool ready) {
   if (role == raft::Role::kPreCandidate) return;
+  if (!line_.empty() && (role != raft::Role::kFollower || running_.contains(group))) {
+    const int64_t keep_us = executor_.NowUs() + kAfterProgressUs;
+    for (auto& [other, until_us] : running_) until_us = std::max(until_us, keep_us);
+  }
   if (role == raft::Role::kCandidate || (role == raft::Role::kLeader && !ready)) {
     running_[group] = executor_.NowUs() + kStepUs;
   } else if (running_.erase(group) > 0) {

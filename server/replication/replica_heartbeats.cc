@@ -11,8 +11,9 @@
 namespace jangada::server {
 namespace {
 
-/// An absent peer gets at least every so many of a leader's heartbeats.
-constexpr raft::Ticks kMaxHeartbeatStride = 30;
+/// Per heartbeat interval, a shard calls an absent peer for half as many groups as may hold an
+/// election, since nothing tells how many the peer can take; but for each within so many intervals.
+constexpr raft::Ticks kMaxHeartbeatStride = 100;
 
 }  // namespace
 
@@ -93,9 +94,9 @@ std::optional<raft::Ticks> Replica::NextSlowHeartbeat() const {
   if (batched == nullptr || context_.elections == nullptr || options_.group == kControllerGroup) {
     return std::nullopt;
   }
-  const raft::Ticks stride = std::min<raft::Ticks>(
-      batched->member_count() / context_.elections->limit(), kMaxHeartbeatStride);
-  if (stride < 2 || !raft_->WaitsForSignsAndAbsentPeers()) return std::nullopt;
+  const size_t windows = batched->member_count() / context_.elections->limit();
+  const raft::Ticks stride = std::min<raft::Ticks>(2 * windows, kMaxHeartbeatStride);
+  if (windows < 2 || !raft_->WaitsForSignsAndAbsentPeers()) return std::nullopt;
   bool fresh = true;  // then it is woken when an active peer falls silent
   raft_->VisitPeers([&](const raft::PeerStatus& peer) {
     if (!peer.recently_active) return;
@@ -126,6 +127,8 @@ void Replica::WatchLag() {
 
 void Replica::OnHeartbeatChange() {
   if ((!resting_ && !slow_heartbeat_) || phase_ != Phase::kRunning) return;
+  // The first batch of a peer that returns concerns all groups: they must not all call it at once.
+  if (slow_heartbeat_ && NextSlowHeartbeat()) return;
   resting_ = false;
   LookAround();
 }

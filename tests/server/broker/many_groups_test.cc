@@ -1,5 +1,5 @@
 // The work that many groups cause, counted on three shards in virtual time. Each node takes a fixed
-// time for a message, so that messages queue up as they do with ten times as many real groups.
+// time for a message, so that messages queue up as they do with far more real groups.
 #include <gtest/gtest.h>
 
 #include "base/timers.h"
@@ -28,16 +28,13 @@ class VirtualTime final : public Executor {
   int64_t WallNowMs() const override { return now_us_ / 1000; }
   bool IsCurrent() const override { return true; }
 
-  /// Returns how many tasks ran.
-  size_t RunFor(int64_t us) {
+  void RunFor(int64_t us) {
     const int64_t end_us = now_us_ + us;
-    size_t tasks = 0;
-    for (; timers_.NextDeadline().value_or(INT64_MAX) <= end_us; ++tasks) {
+    while (timers_.NextDeadline().value_or(INT64_MAX) <= end_us) {
       now_us_ = *timers_.NextDeadline();
       timers_.TakeDue(now_us_)();
     }
     now_us_ = end_us;
-    return tasks;
   }
 
  private:
@@ -175,10 +172,10 @@ TEST_F(ManyGroupsTest, ANodeThatIsDownGetsFewHeartbeatsAndRejoinsWithoutElection
   time_.RunFor(5 * kSecond);
   const size_t sent = node(1).sent + node(2).sent;
   time_.RunFor(3 * kSecond);
-  EXPECT_EQ(node(1).sent + node(2).sent - sent, kGroups);
+  EXPECT_LE(node(1).sent + node(2).sent - sent, kGroups / 2) << "of 30 a group at the usual pace";
   network_[NodeId(3)] = &node(3);
   const uint64_t before = Elections();
-  time_.RunFor(8 * kSecond);
+  time_.RunFor(10 * kSecond);
   EXPECT_TRUE(node(3).shard.Tally(metadata_).in_sync());
   EXPECT_EQ(Totals().peers[NodeId(3)].lag_entries, 0u);
   EXPECT_EQ(Elections(), before);
