@@ -188,6 +188,8 @@ Result<std::unique_ptr<GrpcTls>> GrpcTls::Make(std::shared_ptr<TlsContext> conte
   experimental::TlsChannelCredentialsOptions dialer;
   dialer.set_certificate_provider(impl->provider);
   dialer.watch_root_certs();  // never consulted, but without any gRPC loads the system's
+  // Under the same name as the identity, gRPC would stop passing new identities to all watchers.
+  dialer.set_root_cert_name("roots");
   dialer.set_verify_server_certs(false);  // the Verifier does
   dialer.set_check_call_host(false);
   impl->Configure(dialer, {.port = "outgoing",
