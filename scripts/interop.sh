@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs stock Kafka clients against three local nodes, feature by feature, and writes down what works.
 #
-#   scripts/interop.sh [CLIENT...] [--allow-skip] [--feature NAME]... [--no-matrix]
+#   scripts/interop.sh [CLIENT...] [--allow-skip] [--feature NAME]... [--security] [--no-matrix]
 #
 # Without a CLIENT all of them run: scripts/interop.sh --list names them, and the features. Each client is
 # installed into build/interop by the package manager of its language (python3-venv and pip, npm, go, mvn,
@@ -9,6 +9,7 @@
 #
 #   --allow-skip     a skip does not fail the run; it is printed as a skip all the same
 #   --feature NAME   only this feature (may be given several times)
+#   --security       only the features of a closed cluster: TLS, SASL, client certificates, ACLs
 #   --no-matrix      leave the matrix in docs/kafka.md as it is
 #
 # The matrix is written when whole clients ran: a run of one client replaces that client's column only, and a skip

@@ -131,7 +131,7 @@ class RustClient(Client):
 class JavaClient(Client):
     """clients/java with one version of kafka-clients, which is the end of the client's name in PINNED."""
 
-    PINNED = {"java-3.9": "3.9.1", "java-4": "4.1.0"}
+    PINNED = {"java-3.9": "3.9.1", "java-4": "4.4.0"}
 
     def source(self):
         return CLIENTS_FOLDER / "java"
@@ -142,6 +142,7 @@ class JavaClient(Client):
         shutil.copy(self.source() / "pom.xml", self.folder)
         mark = self.folder / "installed.txt"
         if not mark.exists() or mark.read_text() != self.version:
+            shutil.rmtree(self.folder / "lib", ignore_errors=True)  # the jars of another version
             self.run("mvn", "-q", "-B", "dependency:copy-dependencies", f"-Dkafka.version={self.version}",
                      "-DoutputDirectory=lib")
             mark.write_text(self.version)
@@ -159,7 +160,7 @@ class JavaClient(Client):
 class KafkaTools(Client):
     """Kafka's own command-line tools, which are no clients to write programs with."""
 
-    PINNED = "4.3.0"
+    PINNED = "4.4.0"
 
     def features(self, features):
         return [name for name in features if name.startswith("tools-")]
@@ -170,6 +171,7 @@ class KafkaTools(Client):
         shutil.copy(self.source() / "pom.xml", self.folder)
         mark = self.folder / "installed.txt"
         if not mark.exists() or mark.read_text() != self.version:
+            shutil.rmtree(self.folder / "lib", ignore_errors=True)  # the jars of another version
             self.run("mvn", "-q", "-B", "dependency:copy-dependencies", f"-Dkafka.version={self.version}",
                      "-DoutputDirectory=lib")
             mark.write_text(self.version)

@@ -6,7 +6,7 @@ and TOPIC in its environment, TOPIC naming a topic of its own that does not exis
 works and with one sentence on stderr if not. On stdout it may ask for help, a word a line, and waits for "done" on
 stdin: `@kill-leader` kills the node that leads partition 0 of TOPIC (it is started again after the program).
 The feature `group` is played by several processes (see play_group), `example` is a pair of docs/examples (see
-examples.py). Python 3, standard library only.
+examples.py), and secured.py plays those of a closed cluster. Python 3, standard library only.
 """
 
 import argparse
@@ -28,6 +28,7 @@ import examples  # noqa: E402
 import harness  # noqa: E402
 import installers  # noqa: E402
 import matrix  # noqa: E402
+import secured  # noqa: E402
 import transcripts  # noqa: E402
 
 FEATURES = {
@@ -55,6 +56,7 @@ FEATURES = {
     "tools-moves": "`kafka-reassign-partitions`, `kafka-leader-election`",
     "tools-perf": "`kafka-producer-perf-test`, `kafka-consumer-perf-test`",
     "tools-verifiable": "`kafka-verifiable-producer`, `kafka-verifiable-consumer`",
+    **secured.FEATURES,
 }
 SECONDS = 240  # for one feature: Kafka's tools start Java twenty times in some
 
@@ -215,19 +217,24 @@ class Stage:
                 member.kill()
 
 
-def play_client(stage, client, features):
+def play_client(stage, client, features, closed_stage=None):
     """{feature: "yes" or a sentence}; prints as it goes."""
     results = {}
     for feature in features:
         if feature not in client.features(FEATURES):
             results[feature] = matrix.NOT_A_FEATURE
             continue
+        if not secured.is_written_for(client, feature):
+            continue
         started = time.monotonic()
+        topic = f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}"
         try:
             if feature == "example":
                 examples.play(client.example())
+            elif feature in secured.FEATURES:
+                closed_stage.play(client, feature, topic, stage.transcript)
             else:
-                stage.play(client.words, feature, f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}")
+                stage.play(client.words, feature, topic)
             results[feature] = matrix.WORKS
         except (Failed, examples.Wrong, subprocess.SubprocessError, RuntimeError, TimeoutError) as error:
             results[feature] = str(error)
@@ -242,12 +249,16 @@ def parse(words):
     parser.add_argument("clients", nargs="*", metavar="CLIENT")
     parser.add_argument("--allow-skip", action="store_true")
     parser.add_argument("--feature", action="append", choices=FEATURES)
+    parser.add_argument("--security", action="store_true")
     parser.add_argument("--no-matrix", action="store_true")
     parser.add_argument("--list", action="store_true")
     arguments = parser.parse_args(words)
     unknown = [name for name in arguments.clients if name not in installers.CLIENTS]
     if unknown:
         parser.error(f"there is no client {unknown[0]}; there are: {', '.join(installers.CLIENTS)}")
+    if arguments.security:
+        arguments.feature = [*(arguments.feature or []), *secured.FEATURES]
+        arguments.clients = arguments.clients or [*secured.ERRORS, "kafka-tools"]
     return arguments
 
 
@@ -267,7 +278,7 @@ def main(words):
     features = [name for name in FEATURES if not arguments.feature or name in arguments.feature]
     skipped, columns = {}, {}
     with tempfile.TemporaryDirectory(prefix="jangada-interop-") as scratch, \
-            harness.Cluster() as cluster:
+            harness.Cluster() as cluster, secured.Stage() as closed_stage:
         transcript = pathlib.Path(scratch) / "transcript.txt"
         stage = Stage(cluster, transcript)
         for name in arguments.clients or installers.CLIENTS:
@@ -279,7 +290,7 @@ def main(words):
                 columns[name] = {"version": matrix.SKIPPED, "results": {}}
                 harness.say(f"{name}: SKIPPED: {error}")
                 continue
-            columns[name] = {"version": client.version, "results": play_client(stage, client, features)}
+            columns[name] = {"version": client.version, "results": play_client(stage, client, features, closed_stage)}
         written = transcript.read_text() if transcript.exists() else ""
     if not arguments.no_matrix and not arguments.feature:
         matrix.write(ROOT / "docs" / "kafka.md", columns, FEATURES)

@@ -5,11 +5,14 @@ import os
 import sys
 import time
 
-from confluent_kafka import (OFFSET_BEGINNING, OFFSET_END, Consumer, KafkaException, Producer, TopicPartition)
+from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions,
                                    NewTopic, ResourceType)
 
-BOOTSTRAP = os.environ["BOOTSTRAP"]
+CONNECTION = {"bootstrap.servers": os.environ["BOOTSTRAP"]}
+if "RDKAFKA_PROPERTIES" in os.environ:  # a closed cluster: see tests/interop/secured.py
+    with open(os.environ["RDKAFKA_PROPERTIES"]) as properties:
+        CONNECTION.update(line.strip().split("=", 1) for line in properties)
 TOPIC = os.environ["TOPIC"]
 SECONDS = 60
 
@@ -21,7 +24,7 @@ def check(condition, sentence):
 
 @functools.cache  # an answer that is waited for keeps no client alive
 def admin():
-    return AdminClient({"bootstrap.servers": BOOTSTRAP})
+    return AdminClient(CONNECTION)
 
 
 def eventually(condition, sentence):
@@ -43,7 +46,7 @@ def make_topic(partitions=1):
 
 def produce(messages, **settings):
     """(key, value, headers, timestamp) each; the records as delivered."""
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "acks": "all", "linger.ms": 5, **settings})
+    producer = Producer({**CONNECTION, "acks": "all", "linger.ms": 5, **settings})
     delivered = []
 
     def on_delivery(error, message):
@@ -64,7 +67,7 @@ def produce(messages, **settings):
 
 
 def consumer(group=None, **settings):
-    return Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": group or "by-assignment",
+    return Consumer({**CONNECTION, "group.id": group or "by-assignment",
                      "enable.auto.commit": False, "auto.offset.reset": "earliest", **settings})
 
 
@@ -205,7 +208,7 @@ def failover():
     make_topic()
     half = plain(2000)
     produce(half, **{"enable.idempotence": True})
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True})
+    producer = Producer({**CONNECTION, "enable.idempotence": True})
     delivered = []
 
     def on_delivery(error, message):
@@ -256,9 +259,36 @@ def member():
             reader.commit(message, asynchronous=True)
 
 
+def send():
+    outcomes = []  # None for a record that was delivered
+
+    def on_error(error):
+        if error.code() == KafkaError._AUTHENTICATION:
+            outcomes.append(error)
+
+    def has_ended():
+        producer.poll(0)
+        return any(outcomes) or len(outcomes) == 100
+
+    producer = Producer({**CONNECTION, "enable.idempotence": True, "error_cb": on_error})
+    for key, value, _, _ in plain(100):
+        producer.produce(TOPIC, value, key, on_delivery=lambda error, _: outcomes.append(error))
+    eventually(has_ended, "not all records were acknowledged in time")
+    for error in outcomes:
+        check(error is None, str(error))
+
+
+def receive():
+    reader = consumer(os.environ["GROUP"])
+    reader.subscribe([TOPIC])
+    check([one.value().decode() for one in take(reader, 100)] == [one[1] for one in plain(100)], "other records came")
+    reader.commit(asynchronous=False)
+    reader.close()
+
+
 FEATURES = {"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-            "commit": commit, "member": member,
+            "commit": commit, "member": member, "send": send, "receive": receive,
             **{f"produce-{codec}": lambda codec=codec: produce_with(codec)
                for codec in ("none", "gzip", "snappy", "lz4", "zstd")}}
 

@@ -38,7 +38,7 @@ func must[T any](value T, err error) T {
 
 func client(options ...kgo.Opt) *kgo.Client {
 	seeds := kgo.SeedBrokers(strings.Split(os.Getenv("BOOTSTRAP"), ",")...)
-	return must(kgo.NewClient(append(options, seeds)...))
+	return must(kgo.NewClient(append(append(options, seeds), security()...)...))
 }
 
 func admin() *kadm.Client { return kadm.NewClient(client()) }
@@ -289,7 +289,7 @@ func main() {
 	features := map[string]func(){
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-		"commit": commit, "member": member,
+		"commit": commit, "member": member, "send": send, "receive": receive,
 		"produce-none":   produceWith(kgo.NoCompression()),
 		"produce-gzip":   produceWith(kgo.GzipCompression()),
 		"produce-snappy": produceWith(kgo.SnappyCompression()),

@@ -2,6 +2,8 @@
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.ExecutionException;
@@ -21,6 +23,7 @@ public class Client {
   static final String TOPIC = System.getenv("TOPIC");
   static final TopicPartition FIRST = new TopicPartition(TOPIC, 0);
   static final long BASE = System.currentTimeMillis() - 3_600_000;  // what is older than retention.ms goes at once
+  static final Properties SECURITY = new Properties();  // for a closed cluster: see tests/interop/secured.py
 
   interface Feature {
     void play() throws Exception;
@@ -46,6 +49,7 @@ public class Client {
   static Map<String, Object> settings(Object... pairs) {
     Map<String, Object> all = new HashMap<>();
     all.put("bootstrap.servers", System.getenv("BOOTSTRAP"));
+    SECURITY.forEach((key, value) -> all.put((String) key, value));
     for (int i = 0; i < pairs.length; i += 2) all.put((String) pairs[i], pairs[i + 1]);
     return all;
   }
@@ -308,13 +312,56 @@ public class Client {
     }
   }
 
+  static void send() throws Exception {
+    try (KafkaProducer<String, String> producer = producer()) {
+      // One by one: each record for a refused topic would wait for metadata of its own.
+      for (ProducerRecord<String, String> record : plain(0, 100)) producer.send(record).get();
+    }
+  }
+
+  static void receive() {
+    try (KafkaConsumer<String, String> consumer = consumer("group.id", System.getenv("GROUP"))) {
+      consumer.subscribe(List.of(TOPIC));
+      checkSame(take(consumer, 100), plain(0, 100));
+      consumer.commitSync();
+    }
+  }
+
+  static double metric(KafkaProducer<String, String> producer, String name) {
+    return producer.metrics().values().stream()
+        .filter(one -> one.metricName().group().equals("producer-metrics") && one.metricName().name().equals(name))
+        .mapToDouble(one -> (double) one.metricValue()).findAny().orElseThrow();
+  }
+
+  /** A producer outlives several sessions on one connection, with requests in flight. */
+  static void reauthenticate() throws Exception {
+    try (KafkaProducer<String, String> producer = producer("batch.size", 500)) {
+      producer.send(one("key", "first")).get();
+      double retried = metric(producer, "record-retry-total"), connected = metric(producer, "connection-creation-total");
+      List<Future<RecordMetadata>> sent = new ArrayList<>();
+      eventually(() -> {
+        for (ProducerRecord<String, String> record : plain(0, 20)) sent.add(producer.send(record));
+        return metric(producer, "successful-reauthentication-total") >= 3;
+      }, "it did not reauthenticate three times");
+      for (int i = 0; i < sent.size(); i++) check(sent.get(i).get().offset() == i + 1, "record " + i + " is out of order");
+      check(metric(producer, "failed-reauthentication-total") == 0, "a reauthentication failed");
+      check(metric(producer, "record-retry-total") == retried, "records were sent again");
+      check(metric(producer, "connection-creation-total") == connected, "it had to connect again");
+    }
+  }
+
   public static void main(String[] arguments) {
     Map<String, Feature> features = new HashMap<>(Map.of("create", Client::create, "idempotent", Client::idempotent,
         "assignment", Client::assignment, "timestamps", Client::timestamps, "headers", Client::headers, "nulls", Client::nulls,
         "large", Client::large, "admin", Client::administer, "failover", Client::failover, "commit", Client::commit));
     features.put("member", Client::member);
+    features.put("send", Client::send);
+    features.put("receive", Client::receive);
+    features.put("reauthenticate", Client::reauthenticate);
     for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) features.put("produce-" + codec, produceWith(codec));
     try {
+      String properties = System.getenv("JAVA_PROPERTIES");
+      if (properties != null) SECURITY.load(Files.newBufferedReader(Path.of(properties)));
       features.get(arguments[0]).play();
       System.exit(0);
     } catch (Throwable e) {

@@ -1,5 +1,6 @@
 """kafka-python against a broker: see tests/interop/interop.py for how this is run."""
 
+import logging
 import os
 import sys
 import time
@@ -10,7 +11,12 @@ from kafka.consumer.subscription_state import ConsumerRebalanceListener
 from kafka.errors import TopicAlreadyExistsError
 from kafka.structs import OffsetAndMetadata
 
-BOOTSTRAP = os.environ["BOOTSTRAP"].split(",")
+# For a closed cluster: see tests/interop/secured.py.
+SECURITY = {"security_protocol": "SECURITY_PROTOCOL", "ssl_cafile": "CA_FILE", "ssl_certfile": "CERT_FILE",
+            "ssl_keyfile": "KEY_FILE", "sasl_mechanism": "SASL_MECHANISM", "sasl_plain_username": "SASL_USER",
+            "sasl_plain_password": "SASL_PASSWORD"}
+CONNECTION = {"bootstrap_servers": os.environ["BOOTSTRAP"].split(","),
+              **{setting: os.environ[name] for setting, name in SECURITY.items() if name in os.environ}}
 TOPIC = os.environ["TOPIC"]
 SECONDS = 60
 
@@ -29,7 +35,7 @@ def eventually(condition, sentence):
 
 
 def admin():
-    return KafkaAdminClient(bootstrap_servers=BOOTSTRAP)
+    return KafkaAdminClient(**CONNECTION)
 
 
 def make_topic(partitions=1):
@@ -39,7 +45,7 @@ def make_topic(partitions=1):
 
 def produce(messages, **settings):
     """(key, value, headers, timestamp) each; the offsets."""
-    with KafkaProducer(bootstrap_servers=BOOTSTRAP, acks="all", linger_ms=5, **settings) as producer:
+    with KafkaProducer(**CONNECTION, acks="all", linger_ms=5, **settings) as producer:
         sent = [producer.send(TOPIC, key=key.encode() if key is not None else None,
                               value=value.encode() if value is not None else None,
                               headers=headers or [], timestamp_ms=timestamp)
@@ -48,7 +54,7 @@ def produce(messages, **settings):
 
 
 def consumer(group=None, **settings):
-    return KafkaConsumer(bootstrap_servers=BOOTSTRAP, group_id=group, enable_auto_commit=False,
+    return KafkaConsumer(**CONNECTION, group_id=group, enable_auto_commit=False,
                          auto_offset_reset="earliest", **settings)
 
 
@@ -185,7 +191,7 @@ def failover():
     make_topic()
     half, rest = plain(2000), plain(3000, 2000)
     produce(half)
-    with KafkaProducer(bootstrap_servers=BOOTSTRAP, enable_idempotence=True) as producer:
+    with KafkaProducer(**CONNECTION, enable_idempotence=True) as producer:
         sent = []
         for i, (key, value, _, _) in enumerate(rest):
             sent.append(producer.send(TOPIC, key=key.encode(), value=value.encode()))
@@ -234,9 +240,31 @@ def member():
             reader.commit()
 
 
+class EndAtWrongPassword(logging.Handler):
+    """While it bootstraps, the library only logs that error, and tries again for 30 s."""
+
+    def emit(self, record):
+        if "SaslAuthenticationFailedError" in record.getMessage():
+            print(record.getMessage(), file=sys.stderr, flush=True)
+            os._exit(1)
+
+
+def send():
+    logging.getLogger("kafka").addHandler(EndAtWrongPassword())
+    produce(plain(100))
+
+
+def receive():
+    reader = consumer(os.environ["GROUP"])
+    reader.subscribe([TOPIC])
+    check([one.value.decode() for one in take(reader, 100)] == [one[1] for one in plain(100)], "other records came")
+    reader.commit()
+    reader.close()
+
+
 FEATURES = {"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-            "commit": commit, "member": member,
+            "commit": commit, "member": member, "send": send, "receive": receive,
             **{f"produce-{codec}": lambda codec=codec: produce_with(None if codec == "none" else codec)
                for codec in ("none", "gzip", "snappy", "lz4", "zstd")}}
 

@@ -28,9 +28,11 @@ tool() {
   ((status == 0)) || fail "$1: $(tail -n 1 "$scratch/err") $(tail -n 1 "$scratch/out")"
   cat "$scratch/out"
 }
-at_cluster() { tool "$1" "$2" --bootstrap-server "$BOOTSTRAP" "${@:3}"; }
+# JAVA_PROPERTIES is set for a closed cluster: see tests/interop/secured.py.
+at_cluster() { tool "$1" "$2" --bootstrap-server "$BOOTSTRAP" ${JAVA_PROPERTIES:+--command-config "$JAVA_PROPERTIES"} "${@:3}"; }
+acls() { at_cluster kafka-acls org.apache.kafka.tools.AclCommand "$@"; }
 topics() { at_cluster kafka-topics org.apache.kafka.tools.TopicCommand "$@"; }
-configs() { at_cluster kafka-configs kafka.admin.ConfigCommand "$@"; }
+configs() { at_cluster kafka-configs org.apache.kafka.tools.ConfigCommand "$@"; }
 groups() { at_cluster kafka-consumer-groups org.apache.kafka.tools.consumer.group.ConsumerGroupCommand "$@"; }
 offsets() { at_cluster kafka-get-offsets org.apache.kafka.tools.GetOffsetShell "$@"; }
 reassign() { at_cluster kafka-reassign-partitions org.apache.kafka.tools.reassign.ReassignPartitionsCommand "$@"; }
@@ -48,6 +50,14 @@ says_not() {
   out="$(cat)"
   ! grep -Eq -- "$1" <<<"$out" || fail "something like '$1' in: $(tr '\n\t' '| ' <<<"$out" | head -c 400)"
 }
+
+# $1: the exception that a tool must end with; the rest: the tool and its words
+refused() {
+  ! ("${@:2}") >/dev/null 2>&1 || fail "not refused: ${*:2}"
+  cat "$scratch/out" "$scratch/err" | says "$1"
+}
+# The user that is named like the topic, in place of the administrator.
+as_user() { JAVA_PROPERTIES="$USER_PROPERTIES" "$@"; }
 
 create() { topics --create --topic "$TOPIC" --partitions "$1" --replication-factor 3 | says "Created topic"; }
 produce() {
@@ -166,6 +176,30 @@ case "$1" in
     groups --describe --group "$TOPIC" | says "$TOPIC +$TOPIC +1 .*127.0.0.1"
     kill "$member" && wait "$member" || true
     groups --describe --group "$TOPIC" --state | says "Empty +0"
+    ;;
+  tools-users)
+    user=(--entity-type users --entity-name "$TOPIC")
+    configs --alter "${user[@]}" --add-config "SCRAM-SHA-512=[iterations=8192,password=$USER_PASSWORD]" | says "Completed"
+    configs --describe "${user[@]}" | says "$TOPIC.*SCRAM-SHA-512=iterations=8192"
+    configs --describe --entity-type users | says "$TOPIC.*SCRAM-SHA-512"
+    refused ClusterAuthorizationException as_user configs --alter "${user[@]}" --delete-config SCRAM-SHA-512
+    configs --alter "${user[@]}" --delete-config SCRAM-SHA-512 | says "Completed"
+    refused SaslAuthenticationException as_user topics --list
+    ;;
+  tools-acls)
+    create 1
+    as_user topics --list | says_not "$TOPIC"
+    acls --add --allow-principal "User:$TOPIC" --producer --consumer --topic "$TOPIC" --group "$TOPIC" \
+      --resource-pattern-type prefixed | says "Adding ACLs"
+    acls --add --deny-principal "User:$TOPIC" --deny-host 127.0.0.1 --operation All --topic "$TOPIC-denied" | says "Adding ACLs"
+    acls --list --topic "$TOPIC-denied" --resource-pattern-type match >"$scratch/listed"
+    says "User:$TOPIC, host=\*, operation=WRITE, permissionType=ALLOW" <"$scratch/listed"
+    says "User:$TOPIC, host=127.0.0.1, operation=ALL, permissionType=DENY" <"$scratch/listed"
+    as_user topics --create --topic "$TOPIC-own" | says "Created topic"
+    refused TopicAuthorizationException as_user topics --create --topic "$TOPIC-denied"
+    refused ClusterAuthorizationException as_user acls --list
+    acls --remove --force --topic "$TOPIC" --resource-pattern-type prefixed >/dev/null
+    as_user topics --list | says_not "$TOPIC"
     ;;
   *) fail "no such feature: $1" ;;
 esac

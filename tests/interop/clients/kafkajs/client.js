@@ -1,12 +1,19 @@
 // kafkajs against a broker: see tests/interop/interop.py for how this is run.
 'use strict'
 
+const fs = require('fs')
 const readline = require('readline')
 const { CompressionCodecs, CompressionTypes, ConfigResourceTypes, Kafka, logLevel } = require('kafkajs')
 
 const TOPIC = process.env.TOPIC
+// For a closed cluster: see tests/interop/secured.py.
+const { CA_FILE, CERT_FILE, KEY_FILE, SASL_MECHANISM, SASL_USER, SASL_PASSWORD } = process.env
+const contents = path => path && fs.readFileSync(path)
 const kafka = new Kafka({
-  clientId: 'interop', brokers: process.env.BOOTSTRAP.split(','), logLevel: logLevel.NOTHING,
+  clientId: 'interop', brokers: process.env.BOOTSTRAP.split(','),
+  logLevel: process.env.GROUP ? logLevel.ERROR : logLevel.NOTHING,  // only its log says why it finds no coordinator
+  ssl: CA_FILE && { ca: contents(CA_FILE), cert: contents(CERT_FILE), key: contents(KEY_FILE) },
+  sasl: SASL_MECHANISM && { mechanism: SASL_MECHANISM.toLowerCase(), username: SASL_USER, password: SASL_PASSWORD },
 })
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
@@ -205,12 +212,27 @@ async function member() {
   await new Promise(() => {})
 }
 
+async function receive() {
+  const consumer = kafka.consumer({ groupId: process.env.GROUP, maxWaitTimeInMs: 200 })
+  await consumer.connect()
+  await consumer.subscribe({ topics: [TOPIC], fromBeginning: true })
+  const records = []
+  await new Promise((resolve, reject) => {
+    consumer.on(consumer.events.CRASH, ({ payload }) => reject(payload.error))
+    consumer.on(consumer.events.COMMIT_OFFSETS, () => records.length === 100 && resolve())
+    consumer.run({ eachMessage: async ({ message }) => { records.push(message) } }).catch(reject)
+  })
+  await consumer.disconnect()
+  check(same(texts(records), texts(plain(100))), 'other records came')
+}
+
 const withCodec = (type, load) => () => {
   if (load) CompressionCodecs[type] = load()
   return produceWith(type)
 }
 const FEATURES = {
   create, idempotent, timestamps, headers, nulls, large, admin: administer, failover, commit, member,
+  send: () => produce(plain(100)), receive,
   'produce-none': withCodec(CompressionTypes.None),
   'produce-gzip': withCodec(CompressionTypes.GZIP),
   'produce-snappy': withCodec(CompressionTypes.Snappy, () => require('kafkajs-snappy')),

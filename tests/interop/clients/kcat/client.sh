@@ -89,6 +89,14 @@ member() {
     2> >(exec sed -un 's/.*rebalanced.*assigned: //p' | while read -r list; do echo "assigned $(grep -o '\[' <<<"$list" | wc -l)"; done)
 }
 
+# A closed cluster: see tests/interop/secured.py.
+send() { plain 1 100 | produce -F "$RDKAFKA_PROPERTIES"; }
+receive() {
+  local got
+  got="$(timeout 60 kcat -F "$RDKAFKA_PROPERTIES" -b "$BOOTSTRAP" -G "$GROUP" -q -X auto.offset.reset=earliest -c 100 "$TOPIC")"
+  same "$got" "$(plain 1 100)"
+}
+
 case "$1" in
   produce-*) produce_with "${1#produce-}" ;;
   *) "${1//-/_}" ;;

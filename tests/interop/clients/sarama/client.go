@@ -43,6 +43,7 @@ func settings() *sarama.Config {
 	config.Producer.Return.Successes = true
 	config.Producer.Flush.Frequency = 5 * time.Millisecond
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	secure(config)
 	return config
 }
 
@@ -295,17 +296,20 @@ func (one *reader) ConsumeClaim(session sarama.ConsumerGroupSession, claim saram
 	}
 }
 
-func inGroup(takes int) []*sarama.ConsumerMessage {
+func inGroup(name string, takes int) []*sarama.ConsumerMessage {
 	config := settings()
 	config.Consumer.Group.Session.Timeout = 6 * time.Second
 	config.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
 	config.Consumer.Offsets.AutoCommit.Interval = 200 * time.Millisecond
-	group := must(sarama.NewConsumerGroup(brokers, topic+"-group", config))
+	config.Consumer.Return.Errors = true
+	group := must(sarama.NewConsumerGroup(brokers, name, config))
+	go endAtRefusal(group)
 	defer group.Close()
 	until, done := context.WithCancel(context.Background())
 	one := &reader{takes: takes, done: done}
 	for until.Err() == nil {
-		check(group.Consume(until, []string{topic}, one) == nil, "the group could not be joined")
+		err := group.Consume(until, []string{topic}, one)
+		check(err == nil, "the group could not be joined: %v", err)
 	}
 	return one.taken
 }
@@ -313,19 +317,19 @@ func inGroup(takes int) []*sarama.ConsumerMessage {
 func commit() {
 	check(makeTopic(1) == nil, "the topic was not made")
 	produce(plain(0, 100), settings())
-	check(inGroup(40)[39].Offset == 39, "the first 40 records")
-	check(inGroup(1)[0].Offset == 40, "does not resume at the committed offset")
+	check(inGroup(topic+"-group", 40)[39].Offset == 39, "the first 40 records")
+	check(inGroup(topic+"-group", 1)[0].Offset == 40, "does not resume at the committed offset")
 	committed := must(admin().ListConsumerGroupOffsets(topic+"-group", map[string][]int32{topic: {0}}))
 	check(committed.GetBlock(topic, 0).Offset == 41, "the committed offset is %d", committed.GetBlock(topic, 0).Offset)
 }
 
-func member() { inGroup(0) }
+func member() { inGroup(topic+"-group", 0) }
 
 func main() {
 	features := map[string]func(){
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-		"commit": commit, "member": member,
+		"commit": commit, "member": member, "send": send, "receive": receive,
 		"produce-none":   produceWith(sarama.CompressionNone),
 		"produce-gzip":   produceWith(sarama.CompressionGZIP),
 		"produce-snappy": produceWith(sarama.CompressionSnappy),

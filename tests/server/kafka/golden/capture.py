@@ -24,7 +24,8 @@ import interop  # noqa: E402
 
 NODES = 3
 LONGEST = 1024
-LEFT_OUT = ("large", "example")  # they say nothing that the others do not
+# The first two say nothing that the others do not; the rest are encrypted.
+LEFT_OUT = ("large", "example", *interop.secured.FEATURES)
 
 
 class Passage(socketserver.StreamRequestHandler):
