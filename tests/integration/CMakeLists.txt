@@ -63,6 +63,14 @@ foreach(case Drain Growth Replacement)
   set_tests_properties(${name} PROPERTIES TIMEOUT 240 LABELS integration ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
 
+# A cluster is closed node by node (with JANGADA_RELEASED=FOLDER after an upgrade from that release), its certificates
+# are replaced, and strangers come to its ports.
+foreach(test closing_test renewal_test strangers_test)
+  add_test(NAME ${test} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
+  set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS integration
+    ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
+endforeach()
+
 # Disks that are lost for good.
 add_test(NAME recover_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/recover_test.py)
 set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration
