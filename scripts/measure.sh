@@ -13,6 +13,7 @@
 #                                                  partitions against 1,000; exits with 1 if one grows too fast
 #   scripts/measure.sh bench                       MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
+#   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #   scripts/measure.sh cold-start                  start of one node to its first acknowledgement
@@ -26,12 +27,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  soak | failover | steadiness | rolling | idle | partitions | bench | burden | cold-start | build) ;;
+  soak | failover | steadiness | rolling | idle | partitions | bench | tls | burden | cold-start | build) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
 [[ "$what" != build ]] || exec python3 "$ROOT/tests/tools/build_cost.py" "$@"
+[[ "$what" != tls ]] || what=tls-cost
 programs=(jangada jangada-server)
 [[ "$what" != steadiness && "$what" != rolling ]] || programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
