@@ -74,6 +74,58 @@ class DebianTest(unittest.TestCase):
         self.assertEqual(third.sh("sudo -u nobody jangada consume events"), "ours\nmine\n")
 
 
+class SecurityTest(unittest.TestCase):
+    """The commands of docs/security.md. The first machine is also the operator's."""
+
+    def block(self, text: str) -> str:
+        return shown("docs/security.md", text)
+
+    def install_certificates(self, machines: list[Machine]) -> None:
+        machines[0].sh("apt install --no-install-recommends curl kcat", online=True)
+        machines[0].sh(self.block("--node 10.0.0.1"))
+        for number, machine in enumerate(machines, 1):
+            folder = f"node-10.0.0.{number}"
+            shutil.copytree(machines[0].path(f"/srv/certs/{folder}"), machine.path(f"/srv/{folder}"))
+            machine.sh(self.block("sudo tee"))
+
+    def test_three_machines_become_a_closed_cluster_and_renew_their_certificates(self) -> None:
+        first, *others = machines = [installed(self) for _ in range(3)]
+        debian_machine.connect(machines)
+        self.install_certificates(machines)
+        listen, join = self.block("node listen").splitlines()
+        first.sh(listen)
+        for machine in others:
+            machine.sh(join)
+        printed = first.sh(self.block("user create") + self.block("kcat") + self.block("--client reports"))
+        self.assertEqual(printed.splitlines().count("first payment"), 2, printed)
+        self.assertRaisesRegex(AssertionError, "exit 5", first.sh, "sudo -u nobody jangada consume payments")
+        wait_until(lambda: '"outcome":"denied"' in first.sh(self.block("audit.refused.log")), 60, "the audit log")
+
+        renew, install = self.block("cert renew").splitlines()
+        first.sh(renew)
+        for number, machine in enumerate(machines, 1):
+            shutil.copy(first.path(f"/srv/certs/node-10.0.0.{number}/tls.crt"), machine.path("/srv"))
+            machine.sh(install)
+        metrics = self.block("curl").partition("|")[0]
+        wait_until(lambda: "jangada_tls_reloads_total 1" in first.sh(metrics), 60, "the new certificate")
+        first.sh("systemctl restart jangada; jangada --tls-dir certs/admin wait --caught-up")
+
+    def test_an_open_node_is_closed(self) -> None:
+        machine = installed(self)
+        debian_machine.connect([machine])
+        machine.sh("jangada node listen 10.0.0.1 --allow-anonymous; jangada produce events --create --value kept")
+        self.install_certificates([machine])
+        closed = machine.sh(f"grep -v ^allow_anonymous {CONFIG}")
+        (transition,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "security.md").read_text())
+        machine.path(CONFIG).write_text(closed + transition)
+        self.assertEqual(machine.sh("systemctl restart jangada; jangada consume events"), "kept\n")
+        self.assertRegex(machine.sh(self.block("curl")), "jangada_grpc_anonymous_calls_total [1-9]")
+        machine.path(CONFIG).write_text(closed)
+        machine.sh("systemctl restart jangada")
+        self.assertEqual(machine.sh("jangada --tls-dir certs/admin consume events"), "kept\n")
+        self.assertRaisesRegex(AssertionError, "exit 5", machine.sh, "jangada consume events")
+
+
 class UnitTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
