@@ -144,6 +144,7 @@ struct Security::Impl {
   std::atomic<uint64_t> throttled_logins = 0;
   std::atomic<uint64_t> denied_requests = 0;
   LoginThrottle throttle;
+  TokenCache tokens;
   ThreadExecutor writer{"audit-writer"};  // also the clock, which any thread may read
   std::optional<AuditLog> audit;
   WorkerPool workers;
@@ -221,7 +222,8 @@ Result<std::string> Security::PrincipalOfToken(const Caller& from, std::string_v
                                                int64_t age_ms) {
   const StatePtr state = impl_->state.load();
   if (!state) return NotLoaded();
-  const Result<std::string> user = VerifyToken(*state, token, impl_->writer.WallNowMs() - age_ms);
+  const Result<std::string> user =
+      impl_->tokens.Verify(state, token, impl_->writer.WallNowMs() - age_ms);
   if (user.ok()) return UserPrincipal(*user);
   if (user.error().code == ErrorCode::kUnavailable) return user.error();
   return impl_->Failed(from, "", user.error());

@@ -21,6 +21,10 @@ std::string Sign(const SecurityState& state, std::string_view claims, const User
   return Hmac(kHash, state.token_key, text);
 }
 
+std::string BytesOf(std::string_view token) {
+  return FromBase64(token.substr(kPrefix.size())).value_or("");
+}
+
 Error NotValid() {
   return {ErrorCode::kPermissionDenied,
           "the token is not valid, or its user has changed; log in again"};
@@ -39,7 +43,7 @@ std::string IssueToken(const SecurityState& state, const User& user, int64_t exp
 Result<std::string> VerifyToken(const SecurityState& state, std::string_view token,
                                 int64_t now_ms) {
   if (!token.starts_with(kPrefix) || token.size() > kMaxTokenBytes) return NotValid();
-  const std::string bytes = FromBase64(token.substr(kPrefix.size())).value_or("");
+  const std::string bytes = BytesOf(token);
   ByteReader reader(bytes);
   const auto expires_at_ms = reader.Big<int64_t>();
   const auto revision = reader.Big<uint64_t>();
@@ -55,6 +59,20 @@ Result<std::string> VerifyToken(const SecurityState& state, std::string_view tok
   if (revision <= state.users_revision) return NotValid();
   return Error{ErrorCode::kUnavailable,
                "the token is newer than the users that this node knows; retry"};
+}
+
+Result<std::string> TokenCache::Verify(const std::shared_ptr<const SecurityState>& state,
+                                       std::string_view token, int64_t now_ms) {
+  Slot& slot = slots_[std::hash<std::string_view>()(token) % slots_.size()];
+  const std::lock_guard lock(slot.mutex);
+  if (slot.state.lock() != state || now_ms >= slot.expires_at_ms ||
+      !SecretsEqual(slot.token, token)) {
+    TRY_ASSIGN(slot.user, VerifyToken(*state, token, now_ms));
+    slot.state = state;
+    slot.token = token;
+    slot.expires_at_ms = LoadBig<int64_t>(BytesOf(token).data());
+  }
+  return slot.user;
 }
 
 }  // namespace jangada::server::security

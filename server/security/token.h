@@ -4,7 +4,10 @@
 // Pure; any thread.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -18,5 +21,23 @@ std::string IssueToken(const SecurityState& state, const User& user, int64_t exp
 
 /// The user's name. kPermissionDenied; kUnavailable for a token from a newer state than `state`.
 Result<std::string> VerifyToken(const SecurityState& state, std::string_view token, int64_t now_ms);
+
+/// VerifyToken for every request: it remembers the good tokens of a state, because computing the
+/// signature is a noticeable part of a small request. Any thread.
+class TokenCache {
+ public:
+  Result<std::string> Verify(const std::shared_ptr<const SecurityState>& state,
+                             std::string_view token, int64_t now_ms);
+
+ private:
+  struct Slot {
+    std::mutex mutex;
+    std::weak_ptr<const SecurityState> state;
+    std::string token;
+    std::string user;
+    int64_t expires_at_ms = 0;
+  };
+  std::array<Slot, 1'024> slots_;  // by the token's hash
+};
 
 }  // namespace jangada::server::security

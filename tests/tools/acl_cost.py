@@ -15,7 +15,7 @@ from closed_cluster import ClosedCluster
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
-    parser.add_argument("--requests", type=int, default=5_000, help="of each client in each round")
+    parser.add_argument("--requests", type=int, default=3_000, help="of each client in each round")
     options = parser.parse_args()
     with ClosedCluster(nodes=1) as cluster:
         clients = {"super user": cluster.admin, "certificate": cluster.certified("a"), "token": cluster.user("b")}

@@ -54,8 +54,8 @@ TEST(Scram, AnswersTheExampleOfTheRfc) {
 TEST(Scram, AnswersTheSameExampleWithSha512) {
   EXPECT_EQ(
       *Scram(
-          {kFirst,
-           kUnproved + ",p=gMGXRcevScNtxZ6/"
+          {kFirst, kUnproved +
+                       ",p=gMGXRcevScNtxZ6/"
                        "8lQYpGtnsNAc3mGcmNomv+xnoOMw+3R2xNJdMNnzMlTN8PPC6wdp6dybEmDYXYTxwnYPJQ=="},
           kSha512),
       "v=ZQnYEgWQMFmmsM8aQMF0nDDCy/AgCzkwk8CmMZYcMg0vSVlKDanekLtifDSeVGT4+5ZxXnJq199RVG2rR7N7Zw==");
@@ -148,6 +148,19 @@ TEST(Token, EndsWithItsTimeItsUserOrItsPassword) {
     changed[i] = changed[i] == 'A' ? 'B' : 'A';
     EXPECT_FALSE(VerifyToken(State(), changed, 0).ok()) << i;
   }
+}
+
+TEST(Token, TheCacheAcceptsNothingThatVerifyingRefuses) {
+  const auto state = std::make_shared<const SecurityState>(State());
+  const auto without =
+      std::make_shared<const SecurityState>(With(State(), {"user", Mode::kReplace}));
+  const std::string token = IssueToken(State(), *State().users[0], 1'000);
+  TokenCache cache;
+  EXPECT_EQ(*cache.Verify(state, token, 0), "user");
+  EXPECT_FALSE(cache.Verify(state, token, 1'000).ok());
+  EXPECT_FALSE(cache.Verify(without, token, 0).ok());
+  for (int i = 0; i < 10'000; ++i) EXPECT_FALSE(cache.Verify(state, std::to_string(i), 0).ok());
+  EXPECT_EQ(*cache.Verify(state, token, 999), "user");
 }
 
 TEST(PrincipalMapper, TheFirstRuleThatMatchesTheWholeSubjectCounts) {
