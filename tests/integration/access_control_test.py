@@ -1,4 +1,4 @@
-"""`jangada user` and `jangada acl` on real nodes: mistakes, the audit log, and what outlasts restarts and lost disks."""
+"""`jangada user` and `jangada acl` on real nodes: mistakes, the audit log, restarts and lost disks."""
 
 import json
 import unittest
