@@ -4,6 +4,7 @@
 // comes in with entries only. Owned by a shard.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -54,6 +55,10 @@ struct TimePeak {
   int64_t timestamp_ms = -1;
   friend bool operator==(const TimePeak&, const TimePeak&) = default;
 };
+
+inline bool operator==(const CompactQueue<TimePeak>& a, const CompactQueue<TimePeak>& b) {
+  return std::ranges::equal(a, b);
+}
 
 class PartitionState {
  public:
