@@ -50,6 +50,7 @@ class Comparison:
 
     def on_memory_disk(self, name: str, loads: Loads) -> None:
         self.step(f"{name}: produce to the memory disk", loads.produce, "memory")
+        self.step(f"{name}: 20000 records/s to the memory disk", loads.latency, "memory", 20000, 5)
         self.step(f"{name}: consume", loads.consume)
 
     def latencies(self, name: str, loads: Loads, topic: str) -> None:

@@ -149,7 +149,7 @@ class Loads:
             report = self.run("produce", topic, "--seconds", warmup + self.options.seconds, "--warmup-seconds", warmup,
                               "--rate", rate, "--linger-ms", linger_ms)
             for quantile in ("p50", "p99"):
-                self.note(f"{rate} {quantile}", report[f"{quantile}_ms"])
+                self.note(f"{'memory ' if topic == 'memory' else ''}{rate} {quantile}", report[f"{quantile}_ms"])
 
     def consume(self) -> None:
         """Up to a gigabyte, which is more than Jangada caches. Two passes warm up."""

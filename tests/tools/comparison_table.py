@@ -37,6 +37,7 @@ ROWS = [
     Row("the same, disk, s/GB", "disk produce cpu", KAFKA, 0.4),
     Row("p99 at 20,000 records/s, linger 5 ms, disk, ms", "20000 p99", KAFKA, 0.8, 1),
     Row("the same, against Kafka that syncs", "20000 p99", SYNCING, 0.4),
+    Row("p99 at 20,000 records/s, linger 5 ms, memory disk, ms", "memory 20000 p99", KAFKA, 0.8),
     Row("p50 at 2,000 records/s, linger 0, against a median `fdatasync`, ms", "2000 p50", PLAIN, 3,
         their_figure="sync"),
     Row("the same, p99", "2000 p99", PLAIN, 10, their_figure="sync"),
