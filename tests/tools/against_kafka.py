@@ -88,10 +88,12 @@ class Comparison:
             self.on_memory_disk(KAFKA, loads)
             self.on_disk(KAFKA, loads)
 
-    def plain_file(self) -> None:
+    def disk_speed(self) -> None:
         piece = 8 << 20
         seconds = statistics.mean(sync_times(self.disk, piece, self.options.seconds))
         self.figures[PLAIN]["disk speed"] = [piece / seconds / 1e6]
+
+    def sync_time(self) -> None:
         self.figures[PLAIN]["sync"] = [1000 * statistics.median(sync_times(self.disk, RECORD_BYTES, 1))]
 
     def store(self) -> None:
@@ -104,8 +106,9 @@ class Comparison:
             self.figures[system]["store cpu"] = [report[key]["cpu_s_per_gb"]]
 
     def measure(self, jars: pathlib.Path | None) -> None:
-        self.step("a plain file", self.plain_file)
+        self.step("a plain fdatasync", self.sync_time)
         self.step(OURS, self.jangada, OURS, BIN)
+        self.step("the disk alone", self.disk_speed)
         self.step("the store alone", self.store)
         if jars:
             self.step(KAFKA, self.kafka, jars)
