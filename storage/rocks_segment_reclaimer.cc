@@ -17,8 +17,10 @@ constexpr int64_t kRetryRounds = 10;
 /// The pause after a survey, for each row that it read: it takes a few percent of a core at most.
 constexpr int64_t kPausePerRowUs = 30;
 constexpr uint64_t kMaxUnflushedSegments = 4;
-constexpr size_t kMaxRetiredPerRound = 64;
-constexpr size_t kMaxPunchedPerRound = 8;
+/// Each flush adds tables that RocksDB must compact, so garbage is gathered for this many rounds.
+constexpr int64_t kRoundsBetweenSweeps = 25;
+constexpr size_t kMaxRetiredPerRound = 1024;
+constexpr size_t kMaxPunchedPerRound = 16;
 /// Holes are punched when this part of a segment is garbage.
 constexpr uint64_t kGarbageDivisor = 8;
 constexpr uint64_t kGarbageDivisorWhenShort = 64;
@@ -59,14 +61,17 @@ Result<bool> SegmentReclaimer::RunRound() {
 
   const bool short_of_space = IsShortOfSpace();
   if (short_of_space || NowUs() >= spares_until_us_) TRY(files_.RemoveSpares());
+  const bool must_flush = sealed_below >= flushed_below_ + kMaxUnflushedSegments;
+  if (!must_flush && !short_of_space && NowUs() < next_sweep_us_) return false;
   const std::vector<Marked> marked = Mark(short_of_space);
-  if (marked.empty() && sealed_below < flushed_below_ + kMaxUnflushedSegments) return false;
+  if (marked.empty() && !must_flush) return false;
   if (canceled_ || !context_.space.MakeRoom(context_.db.BufferedBytes())) return false;
   for (const Marked& one : marked) {
     if (one.live.empty()) TRY(DeleteDirectory(context_.db, one.segment));
   }
   ReachCrashPoint(kCrashBeforeFlush);
   TRY(FlushRows(context_.db));
+  next_sweep_us_ = NowUs() + kRoundsBetweenSweeps * options_.reclaim_every_us;
   flushed_below_ = sealed_below;
   for (const Marked& one : marked) {
     if (canceled_) break;

@@ -86,6 +86,7 @@ class SegmentReclaimer {
   std::optional<uint64_t> surveyed_removals_;  // of the writer; nullopt: all need a survey
   int64_t next_survey_us_ = 0;
   uint64_t flushed_below_ = 0;
+  int64_t next_sweep_us_ = 0;
   int64_t spares_until_us_ = 0;
   int64_t next_report_us_ = 0;
 };

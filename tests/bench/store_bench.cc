@@ -136,7 +136,7 @@ class Rivals {
   ~Rivals() { ::close(plain_); }
 
   void Write(const std::string& prefix, Report* report) {
-    for (int64_t bytes = 0; bytes < 3 * kRetainedBytes;) bytes += WriteStore();  // until steady
+    for (int64_t bytes = 0; bytes < 4 * kRetainedBytes;) bytes += WriteStore();  // until steady
     const double cpu_began = Seconds(CLOCK_PROCESS_CPUTIME_ID);
     double store_s = 0, plain_s = 0, plain_cpu_s = 0, mb = 0;
     int64_t peak = 0;
@@ -244,7 +244,7 @@ class Rivals {
   /// Waits until the folder has not changed for a while: reclaiming is part of the price.
   int64_t SettledBytes() const {
     int64_t bytes = Allocated();
-    for (int quiet = 0; quiet < 6;) {
+    for (int quiet = 0; quiet < 16;) {
       std::this_thread::sleep_for(std::chrono::milliseconds(500));
       const int64_t before = std::exchange(bytes, Allocated());
       quiet = before == bytes ? quiet + 1 : 0;
