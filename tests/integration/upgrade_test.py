@@ -25,6 +25,7 @@ RELEASED = os.environ.get("JANGADA_RELEASED")
 PATIENCE = "60s"
 RATE = 300  # records a second, of each producer
 PARTITIONS = 3
+NEWEST_LEVEL = 5
 
 
 class UpgradeTest(unittest.TestCase):
@@ -43,6 +44,11 @@ class UpgradeTest(unittest.TestCase):
 
     def json(self, *words: str) -> Any:
         return json.loads(self.do(*words, "-o", "json"))
+
+    def nodes_with_segments(self, holding: bytes = b"") -> int:
+        """How many nodes write store format 2."""
+        return sum(any(holding in path.read_bytes() for path in node.data.glob("log/db/segments/*.seg"))
+                   for node in self.cluster.members.values())
 
     def refused_upgrade(self, sentence: str) -> None:
         ran = self.cli.run("cluster", "finalize-upgrade")
@@ -107,15 +113,34 @@ class ReleasedDataTest(UpgradeTest):
         self.wait_for_upgrade()
         self.assertEqual(self.json("topic", "trash"), {"topics": [], "retention_ms": 0})
         self.assertEqual(self.meta_versions(), {1})
-        self.assertIn("feature level 5\n", self.do("cluster", "finalize-upgrade"))
+        self.assertEqual(self.nodes_with_segments(), 0)
+        self.assertIn(f"feature level {NEWEST_LEVEL}\n", self.do("cluster", "finalize-upgrade"))
         harness.wait_until(lambda: self.meta_versions() == {2}, 30, "folders that older programs refuse")
-        self.cluster.stop()
+        value = "written once " * 1000
+        self.do("topic", "create", "new", "--partitions", "1", "--replicas", "3")
+        self.do("produce", "new", "--value", value)
+        harness.wait_until(lambda: self.nodes_with_segments(value.encode()) == 3, 30, "the record in a segment of each node")
+        self.assertEqual(self.digests(), expected)
+        self.cluster.kill(1, 2, 3)
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
-        self.assertEqual(self.json("cluster", "status")["feature_level"], 5)
+        self.assertEqual(self.json("cluster", "status")["feature_level"], NEWEST_LEVEL)
+        self.assertEqual(self.do("consume", "new", "--format", "%v"), value)
+        self.do("topic", "delete", "new", "--yes", "--purge")
         self.assertEqual(self.digests(), expected)
         self.check_topics()
         self.check_groups()
+
+
+class NewClusterTest(UpgradeTest):
+    def test_its_first_record_is_written_in_the_newest_store_format(self) -> None:
+        self.cluster = harness.Cluster(self.folder, nodes=1)
+        self.addCleanup(self.cluster.stop)
+        self.cluster.start()
+        self.cli = Cli(self.cluster.addresses())
+        self.do("topic", "create", "first")
+        self.do("produce", "first", "--value", "the first record")
+        self.assertEqual(self.nodes_with_segments(b"the first record"), 1)
 
 
 def numbered(name: str) -> Iterator[tuple[bytes, bytes]]:
@@ -169,8 +194,9 @@ class RollingUpgradeTest(UpgradeTest):
         for node in (2, 3, 1):
             self.change(node, self.new)
         self.wait_for_upgrade()
-        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": 5})
+        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": NEWEST_LEVEL})
         self.assertNotIn("upgrade", self.json("cluster", "status"))
+        harness.wait_until(lambda: self.nodes_with_segments() == 3, 30, "store format 2 on each node")
 
         # By what its own folder says, before it opens the log: after a clean stop, and after a kill.
         with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
