@@ -257,7 +257,7 @@ Status LogWriter::CommitBatch() {
   group_writes_ += touched_.size();
   const int64_t began_us = context_.executor.NowUs();
   const rocksdb::Status status =
-      segments_ ? segments_->Commit(&batch_) : context_.db.WriteSynced(&batch_);
+      segments_ ? segments_->Commit(&batch_, context_.space) : context_.db.WriteSynced(&batch_);
   const int64_t took_us = context_.executor.NowUs() - began_us;
   sync_latency_.Record(took_us);
   budget_.OnSync(bytes, took_us);

@@ -30,9 +30,16 @@ void SegmentLog::SealBelow(uint64_t segment) {
   directories_.erase(directories_.begin(), directories_.lower_bound(segment));
 }
 
-rocksdb::Status SegmentLog::Commit(rocksdb::WriteBatch* batch) {
-  if (const Status synced = frames_.Commit(batch->Data()); !synced.ok()) {
-    return rocksdb::Status::IOError(synced.error().message);
+rocksdb::Status SegmentLog::Commit(rocksdb::WriteBatch* batch, DiskSpace& space) {
+  constexpr int kMaxAttempts = 10;  // the ballast goes in eighths
+  for (int attempt = 1;; ++attempt) {
+    const Status synced = frames_.Commit(batch->Data());
+    if (synced.ok()) break;
+    if (synced.error().code != ErrorCode::kDiskFull || attempt == kMaxAttempts) {
+      return rocksdb::Status::IOError(synced.error().message);
+    }
+    // Another program took the space just now. The same bytes go to the same place again.
+    space.BeforeWrite(frames_.payload_bytes() + batch->GetDataSize());
   }
   ReachCrashPoint(kCrashAfterFrameSync);
   return ApplyRows(db_, frames_.position(), batch);

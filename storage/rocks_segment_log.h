@@ -25,7 +25,7 @@ class SegmentLog {
                         rocksdb::WriteBatch* batch);
   /// No row that is written from now on refers to a segment below this one.
   void SealBelow(uint64_t segment);
-  rocksdb::Status Commit(rocksdb::WriteBatch* batch);
+  rocksdb::Status Commit(rocksdb::WriteBatch* batch, DiskSpace& space);
 
  private:
   const RocksDb& db_;

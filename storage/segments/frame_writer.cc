@@ -81,7 +81,8 @@ Status FrameWriter::Commit(std::string_view rows) {
   header.trailer_crc = ExtendCrc32c(Crc32c(table_), rows);
   if (header.segment != position_.segment) {
     TRY(files_.Create(header.segment));
-    padded_to_ = 0;
+    position_.segment = header.segment;
+    position_.offset = padded_to_ = 0;
   }
   const std::string encoded = EncodeFrameHeader(header);
   std::vector<std::string_view> parts;

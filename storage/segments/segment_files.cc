@@ -123,7 +123,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     const std::string path = PathOf(segment);
     if (const std::optional<uint64_t> spare = TakeSpare()) {
       const bool renamed = ::rename(PathOf(*spare, kSpareSuffix).c_str(), path.c_str()) == 0;
-      if (!renamed && errno != ENOENT) return Failed("recycle a file as", segment);
+      if (!renamed && errno != ENOENT) return Failed("create", segment);
     }
     const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (descriptor < 0) return Failed("create", segment);
@@ -223,10 +223,12 @@ class PosixSegmentFiles final : public SegmentFiles {
     return folder_ + "/" + zeros + digits + suffix;
   }
 
-  Error Failed(const char* doing, uint64_t segment) const {
-    const std::string reason = std::strerror(errno);
-    return {ErrorCode::kIoError,
-            std::string("cannot ") + doing + " " + PathOf(segment) + ": " + reason};
+  /// kDiskFull only for a call that may be repeated: after a failed sync nothing is known.
+  Error Failed(std::string_view doing, uint64_t segment) const {
+    const int error = errno;
+    const bool may_repeat = error == ENOSPC && (doing == "create" || doing == "write");
+    return {may_repeat ? ErrorCode::kDiskFull : ErrorCode::kIoError,
+            "cannot " + std::string(doing) + " " + PathOf(segment) + ": " + std::strerror(error)};
   }
 
   std::optional<uint64_t> TakeSpare() {

@@ -4,9 +4,11 @@
 
 #include <thread>
 
+#include "storage/crash_points.h"
 #include "storage/record_batch/layout.h"
 #include "storage/rocks_db.h"
 #include "storage/rocks_rows.h"
+#include "tests/own_file_system.h"
 #include "tests/storage/manual_executor.h"
 #include "tests/storage/rocks_store_fixture.h"
 
@@ -190,6 +192,24 @@ TEST_F(SegmentStore, ASegmentThatCannotBeReadIsNotTakenForDamaged) {
   fs::rename(folder_.path() / "away", first);
   Start();
   ExpectHolds(kLong, Entries(1, 12));
+}
+
+TEST_F(SegmentStore, ADiskThatOthersFillJustBeforeAFrameIsWrittenCostsOnlyBallast) {
+  OwnFileSystem disk(64);
+  SKIP_WITHOUT_OWN_FILE_SYSTEM(disk);
+  static std::atomic<OwnFileSystem*> to_fill;
+  crash_hook = [](std::string_view point) {
+    if (point == kCrashAfterNewSegment && to_fill != nullptr) to_fill.exchange(nullptr)->FillTo(0);
+  };
+  options_.path = disk.path() / "store";
+  Start();
+  to_fill = &disk;
+  Fill({kLong}, 1, 6);  // the last one begins a segment
+  EXPECT_EQ(to_fill, nullptr);
+  Start();
+  ExpectHolds(kLong, Entries(1, 6));
+  Stop();
+  crash_hook = nullptr;
 }
 
 TEST_F(SegmentStore, HasRoomForControlBatchesAndEntriesThatAreCleanedInPlace) {
