@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/utf8.h"
+#include "server/cluster/topic_config.h"
 
 namespace jangada::server::groups {
 namespace {
@@ -70,7 +71,8 @@ std::optional<std::vector<TopicPartition>> TakePartitions(ByteReader* in) {
   std::vector<TopicPartition> partitions;
   for (int32_t i = 0; i < topics; ++i) {
     const auto topic = TakeString(in);
-    if (!topic) return std::nullopt;
+    // The name is copied for each partition, so its length must be bounded.
+    if (!topic || topic->size() > kMaxTopicNameBytes) return std::nullopt;
     const auto count = in->Big<int32_t>();
     if (!in->ok() || count < 0) return std::nullopt;
     for (int32_t k = 0; k < count; ++k) {

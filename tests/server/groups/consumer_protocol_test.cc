@@ -80,6 +80,11 @@ TEST(ConsumerProtocol, WhatIsCutOffIsNeither) {
   }
 }
 
+TEST(ConsumerProtocol, PartitionsOfANameTooLongForATopicAreRefused) {
+  EXPECT_TRUE(DecodeAssignment(EncodeAssignment({{std::string(249, 't'), 0}})));
+  EXPECT_FALSE(DecodeAssignment(EncodeAssignment({{std::string(250, 't'), 0}})));
+}
+
 TEST(ConsumerProtocol, CountsAndLengthsThatLieAreRefused) {
   EXPECT_FALSE(
       DecodeSubscription("\0\1"
