@@ -48,6 +48,12 @@ Error WasTrimmed(int64_t offset) {
           "offset " + std::to_string(offset) + " was trimmed; read from the log's start"};
 }
 
+/// The start may need their space, and the reclaimer runs only after it.
+Status RemoveSpareFiles(const RocksOptions& options) {
+  TRY_ASSIGN(const auto segments, SegmentFiles::Open(options.path + "/db/segments"));
+  return segments->RemoveSpares();
+}
+
 }  // namespace
 
 struct RocksLogStore::Impl {
@@ -137,6 +143,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   TRY(CheckKnown(options, {is_new ? 0 : mark->noted(), whole}));
   auto space =
       std::make_unique<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
+  TRY(RemoveSpareFiles(options));
   TRY(space->MakeRoomToStart(options.path, RoomToStart(options)));
   TRY_ASSIGN(RocksOpened opened, whole ? OpenRocksDb(options, is_new)
                                        : OpenNewInstead(options, "its MANIFEST is damaged"));

@@ -14,8 +14,9 @@ namespace {
 
 constexpr int64_t kIdleRounds = 5;
 constexpr int64_t kRetryRounds = 10;
-/// The pause after a survey, for each row that it read: it takes a few percent of a core at most.
+/// The pause after a survey, for each row that it read: it takes a few percent of a core.
 constexpr int64_t kPausePerRowUs = 30;
+constexpr int64_t kMaxPauseUs = 60'000'000;
 constexpr uint64_t kMaxUnflushedSegments = 4;
 /// Each flush adds tables that RocksDB must compact, so garbage is gathered for this many rounds.
 constexpr int64_t kRoundsBetweenSweeps = 25;
@@ -24,7 +25,9 @@ constexpr size_t kMaxPunchedPerRound = 16;
 /// Holes are punched when this part of a segment is garbage.
 constexpr uint64_t kGarbageDivisor = 8;
 constexpr uint64_t kGarbageDivisorWhenShort = 64;
-constexpr size_t kMaxSpares = 8;
+/// Retention frees at once what several seconds have written.
+constexpr size_t kMaxSpares = 32;
+constexpr size_t kMarginSegments = 8;
 /// Spare files go when no segment was filled for this long.
 constexpr int64_t kSpareUs = 10'000'000;
 constexpr int64_t kReportEveryUs = 60'000'000;
@@ -56,7 +59,7 @@ Result<bool> SegmentReclaimer::RunRound() {
   const bool has_grown = sealed_below > surveyed_below_;
   if (has_grown) spares_until_us_ = NowUs() + kSpareUs;
   const bool all = surveyed_removals_ != context_.writer.removals() &&
-                   (NowUs() >= next_survey_us_ || !context_.space.usage().accepts_produce);
+                   (NowUs() >= next_survey_us_ || IsShortOfSpace());
   if (all || has_grown) TRY(Survey(sealed_below, all));
 
   const bool short_of_space = IsShortOfSpace();
@@ -115,7 +118,7 @@ Status SegmentReclaimer::Survey(uint64_t sealed_below, bool all) {
   }
   surveyed_below_ = sealed_below;
   surveyed_removals_ = removals;
-  if (all) next_survey_us_ = NowUs() + rows * kPausePerRowUs;
+  if (all) next_survey_us_ = NowUs() + std::min(rows * kPausePerRowUs, kMaxPauseUs);
   uint64_t live = 0;
   for (const auto& [number, segment] : segments_) live += segment.live_bytes;
   live_bytes_ = static_cast<int64_t>(live);
@@ -140,7 +143,7 @@ void SegmentReclaimer::Estimate(const SegmentDirectory& directory, Rewritten* re
 
 // Garbage and spare files must be gone well before they could make the node refuse records.
 bool SegmentReclaimer::IsShortOfSpace() const {
-  uint64_t withheld = kMaxSpares * options_.segment_bytes;
+  uint64_t withheld = (kMarginSegments + files_.spares()) * options_.segment_bytes;
   for (const auto& [number, segment] : segments_) withheld += segment.garbage_bytes();
   const int64_t room = context_.space.usage().disk_free_bytes - context_.space.min_free_bytes();
   return room < 2 * static_cast<int64_t>(withheld);

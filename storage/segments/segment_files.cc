@@ -132,7 +132,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     TRY(SyncFolder(folder_));
     ReachCrashPoint(kCrashAfterNewSegment);
     const std::lock_guard lock(mutex_);
-    // The newest file stays open, so that a process without free descriptors can still write.
+    // The newest file stays open, however many others are read.
     if (segments_.contains(newest_)) NoteOpen(newest_);
     newest_ = segment;
     segments_[segment] = std::move(file);
