@@ -95,6 +95,8 @@ void SimDisk::WriteUnlogged(rocksdb::WriteBatch* batch) {
             "the store took a torn frame for damage");
   store_.undo.back().position_before = database.newest;
   const bool is_start = position.salt != std::exchange(database.newest, position).salt;
+  CHECK_MSG(!is_start || !store_.unnoticed_loss || may_miss_groups(),
+            "the store took a damaged frame for a torn one");
   if (is_start || random_.Chance(1, 256)) return Flush();
   if (random_.Chance(1, 1024)) {  // a flush that is not atomic
     const size_t family = random_.Between(1, kFamilies - 1);
