@@ -26,7 +26,7 @@ class FrameWriter {
 
   /// Where `payload` will lie after the next Commit. `crc`: its CRC32C; 0: it is computed here.
   Extent Add(Bytes payload, uint32_t crc = 0);
-  /// Nothing may be written after an error.
+  /// kDiskFull: the call may be repeated. After any other error nothing may be written.
   Status Commit(std::string_view rows);
 
   /// Added since the last Commit.
