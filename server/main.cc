@@ -7,6 +7,7 @@
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <sys/resource.h>
 #include <sysexits.h>
 #include <syslog.h>
 #include <unistd.h>
@@ -204,6 +205,15 @@ int Run(const Config& config) {
   return 0;
 }
 
+/// The usual soft limit of 1,024 is less than a node's connections and segments need, and a node
+/// that cannot create its next segment must stop.
+void RaiseOpenFileLimit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -239,5 +249,6 @@ int main(int argc, char** argv) {
     std::cout << jangada::server::ConfigToText(loaded.config);
     return 0;
   }
+  RaiseOpenFileLimit();
   return Run(loaded.config);
 }

@@ -63,6 +63,12 @@ class StrangersTest(unittest.TestCase):
         cluster.page(1, "/healthz")
         return process_cost(cluster.pid(1))[1], len(os.listdir(f"/proc/{cluster.pid(1)}/task"))
 
+    def test_a_node_takes_all_the_descriptors_that_it_may_have(self) -> None:
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (256, most))
+        self.cluster.restart(1)
+        self.assertEqual(resource.prlimit(self.cluster.pid(1), resource.RLIMIT_NOFILE), (most, most))
+
     def test_half_handshakes_hold_bounded_memory_and_no_thread_and_are_closed(self) -> None:
         hello = client_hello(self.cluster.admin)
         # Nothing, half a hello, a whole one, and a whole one with most of the largest record behind it.
