@@ -213,6 +213,8 @@ void Replica::ReadForApply() {
                    }
                    if (applied_state_.applied > before) {
                      Touch();
+                     if (!raft_->IsLeader())
+                       context_.cache.Release(options_.group, applied_state_.applied);
                      raft_->OnApplied(applied_state_.applied);
                      reads_.OnApplied(applied_state_.applied);
                    }
