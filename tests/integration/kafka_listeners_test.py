@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import hashlib
 import hmac
+import itertools
 import json
 import pathlib
 import random
@@ -21,6 +22,7 @@ from local_cluster import Cluster, wait_until  # noqa: E402
 
 PATIENCE = 60
 METADATA, FIND_COORDINATOR, SASL_HANDSHAKE, API_VERSIONS, CREATE_TOPICS, DESCRIBE_ACLS = 3, 10, 17, 18, 19, 29
+ELECT_LEADERS = 43
 NO_TOPICS = struct.pack(">i", 0)
 
 
@@ -182,6 +184,25 @@ class ListenersTest(unittest.TestCase):
             self.assertEqual(answers, expected)
             connection.sendall(b"\x17\x03\x03\x00\x20" + bytes(32))  # a damaged record ends the connection
             self.assertLess(len(receive(connection, 100)), 100)
+
+    def test_an_election_of_all_partitions_names_only_visible_topics(self) -> None:
+        operator = self.cluster.certified("operator")
+        self.cluster.allow(operator, "--cluster", "--operation", "alter")
+        self.cluster.allow(operator, "--topic", "visible", "--operation", "describe")
+        topics = ("visible", "hidden")
+        for topic in topics:
+            self.cluster.run("topic", "create", topic, "--partitions", "2", "--replicas", "2")
+
+        def elects() -> bool:
+            """False if the nodes have returned the leaderships by themselves."""
+            for topic, partition in itertools.product(topics, "01"):
+                self.cluster.run("partition", "transfer-leader", topic, partition, "1", check=False)
+            everything = struct.pack(">ii", -1, PATIENCE * 1000)
+            answer = ask(self.connect(tls=operator.ssl_context()), ELECT_LEADERS, 0, everything)
+            self.assertNotIn(b"hidden", answer)
+            return b"visible" in answer
+
+        wait_until(elects, PATIENCE, "an election")
 
     def test_changes_and_refusals_are_audited(self) -> None:
         def expect(file: str, **wanted: str) -> None:

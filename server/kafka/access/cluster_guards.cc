@@ -29,7 +29,7 @@ bool GuardResults(Call<Request>& call, Gate& gate, size_t count) {
 /// Stricter than Kafka, which lists every topic to a caller that may describe the cluster.
 void HideTopics(auto& topics, const Gate& gate) {
   std::erase_if(topics, [&gate](const auto& topic) {
-    return !gate.Shows(security::Resource::Topic(topic.name));
+    return !gate.May(security::Operation::kDescribe, security::Resource::Topic(topic.name));
   });
 }
 
@@ -52,6 +52,9 @@ bool Guard(Call<DescribeLogDirsRequest>& call, Gate& gate) {
 }
 
 bool Guard(Call<ElectLeadersRequest>& call, Gate& gate) {
+  if (!call.request.topics) {
+    call.BeforeAnswer([gate](const auto&, auto& response) { HideTopics(response.topics, gate); });
+  }
   if (gate.AllowsCluster()) return true;
   const ElectLeadersResponse response{.error_code = kDenied};
   const auto& topics = call.request.topics;
