@@ -44,6 +44,11 @@ Status CheckUserName(std::string_view name) {
     return Invalid("the name '" + std::string(name) +
                    "' has a meaning of its own in ACLs; choose another");
   }
+  // Users and certificates share one namespace, and the administrator is a super user by its name.
+  if (name.ends_with(",OU=jangada-admins") || name.ends_with(",OU=jangada-nodes")) {
+    return Invalid("the name '" + std::string(name) +
+                   "' is reserved for the cluster's certificates; choose another");
+  }
   return {};
 }
 

@@ -38,7 +38,8 @@ class OpenNodeTest(ClusterCase):
         self.assertEqual(self.acls("list"), kept)
         self.refused(2, "one line", "user", "create", "a")
         self.refused(2, "ends with a space", "user", "create", "a", data=b"secret \r\n")
-        self.refused(2, "choose another", "user", "create", "ANONYMOUS", data=b"x")
+        for name in ("ANONYMOUS", ADMIN.removeprefix("User:"), "CN=node-1,OU=jangada-nodes"):
+            self.refused(2, "choose another", "user", "create", name, data=b"x")
         self.refused(2, "between 4096 and 16384", "user", "create", "a", "--iterations", "20000", data=b"x")
         self.refused(3, "there is no user 'a'", "user", "set-password", "a", data=b"x")
         self.assertEqual(self.json("user", "list"), {"users": []})
