@@ -3,6 +3,7 @@
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/health_check_service_interface.h>
+#include <grpcpp/resource_quota.h>
 
 #include <algorithm>
 #include <charconv>
@@ -58,6 +59,20 @@ Status OpenAt(const std::string& address, ConnectionAcceptor* shared) {
   return Error{ErrorCode::kUnavailable,
                "Cannot listen for gRPC clients at " + address + ": " + opened.error().message +
                    "; stop the other process or configure another address."};
+}
+
+/// gRPC receives and decompresses a whole message before it checks its size, and before the gate
+/// sees the caller. Beyond the quota it closes idle connections and then resets streams.
+void BoundUnauthenticatedInput(size_t max_message_bytes, grpc::ServerBuilder& builder) {
+  constexpr size_t kMessagesInQuota = 64;
+  constexpr size_t kMinQuotaBytes = size_t{256} << 20;
+  constexpr size_t kMaxQuotaBytes = size_t{4} << 30;
+  grpc::ResourceQuota quota("clients");
+  quota.Resize(std::clamp(kMessagesInQuota * max_message_bytes, kMinQuotaBytes, kMaxQuotaBytes));
+  builder.SetResourceQuota(quota);
+  // The quota does not count decompressed bytes, which can be a thousand times as many.
+  builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
+  builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
 }
 
 }  // namespace
@@ -131,7 +146,11 @@ Status GrpcServer::Start(const std::string& address) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kMinClientPingMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
-  impl_->port.AddTo(builder, impl_->shared.options.tls, GrpcPortKind::kClient);
+  const GrpcServerOptions& options = impl_->shared.options;
+  if (options.authentication && !options.allow_anonymous) {
+    BoundUnauthenticatedInput(options.max_message_bytes, builder);
+  }
+  impl_->port.AddTo(builder, options.tls, GrpcPortKind::kClient);
   builder.RegisterService(&impl_->log_service);
   builder.RegisterService(&impl_->admin_service);
   builder.RegisterService(&impl_->group_service);

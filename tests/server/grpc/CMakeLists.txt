@@ -11,3 +11,7 @@ jangada_test(grpc_api_test
 add_test(NAME grpc_access_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/access_test.py)
 set_tests_properties(grpc_access_test PROPERTIES TIMEOUT 400 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+
+add_test(NAME grpc_large_input_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_input_test.py)
+set_tests_properties(grpc_large_input_test PROPERTIES TIMEOUT 200 LABELS integration
+  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
