@@ -4,6 +4,20 @@
 #include <utility>
 
 namespace jangada::server {
+namespace {
+
+/// One turn of a shard with thousands of groups can outlast a few intervals. Taken for silence,
+/// that wakes all groups of its peers, whose turns then take as long. So there a batch counts for
+/// longer.
+int64_t GraceUs(size_t groups) {
+  constexpr int64_t kGroupsWithoutGrace = 1'000;
+  constexpr int64_t kPerGroupUs = 300;
+  constexpr int64_t kLongestUs = 1'200'000;
+  return std::clamp<int64_t>((static_cast<int64_t>(groups) - kGroupsWithoutGrace) * kPerGroupUs, 0,
+                             kLongestUs);
+}
+
+}  // namespace
 
 BatchedHeartbeats::BatchedHeartbeats(const Options& options, Executor& executor,
                                      Transport& transport)
@@ -219,7 +233,9 @@ void BatchedHeartbeats::Wake(const std::vector<GroupId>& groups) {
 // ---- what it comes to ----
 
 HeartbeatSign BatchedHeartbeats::Sign(int64_t at_us) const {
-  return {at_us, clock_.NowUs() - at_us < kSilentIntervals * options_.interval_us};
+  const int64_t now_us = clock_.NowUs();
+  at_us = std::min(now_us, at_us + GraceUs(members_.size()));
+  return {at_us, now_us - at_us < kSilentIntervals * options_.interval_us};
 }
 
 std::optional<HeartbeatSign> BatchedHeartbeats::FromLeader(GroupId group, NodeId leader,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "server/replication/election_queue.h"
 #include "server/replication/message_check.h"
 
 namespace jangada::server {
@@ -332,6 +333,11 @@ void Replica::OnPeerUnreachable(NodeId peer) {
   if (phase_ != Phase::kRunning) return;
   // Each failed dial says so again, to thousands of groups that have nothing to do about it.
   if (const auto leader = raft_->leader(); leader && leader != peer && !raft_->IsLeader()) return;
+  // A leader that rests has sent nothing that could be lost, and the peer's silence will wake it.
+  if (resting_ && !turn_scheduled_ && raft_->IsLeader() && context_.elections != nullptr &&
+      context_.batched_heartbeats->member_count() > 2 * context_.elections->limit()) {
+    return;
+  }
   if (slow_heartbeat_ && raft_->IsLeader()) {
     raft_->OnUnreachable(peer);
     if (!raft_->WaitsForSignsAndAbsentPeers()) ScheduleTurn();

@@ -200,6 +200,26 @@ TEST_F(ManyGroupsTest, GroupsWithoutAMajorityDoNotBlockTheLine) {
   EXPECT_EQ(Totals().leaders, 1u);
 }
 
+TEST_F(ManyGroupsTest, AShardWithThousandsOfGroupsWaitsLongerForALateBatch) {
+  struct Idle final : HeartbeatMember {
+    HeartbeatState CurrentHeartbeatState() const override { return {}; }
+    void HearHeartbeats() const override {}
+    void OnHeartbeatChange() override {}
+  } member;
+  NoTransport transport;
+  for (const uint64_t groups : {1'000U, 5'000U}) {
+    BatchedHeartbeats batched({.self = NodeId(1)}, time_, transport);
+    for (uint64_t i = 1; i <= groups; ++i) batched.Join(GroupId(i), member);
+    batched.OnHeartbeatBatch(NodeId(2), {.round = 1, .whole = true, .led = {{GroupId(1), 1}}});
+    const auto sign = [&] { return batched.FromLeader(GroupId(1), NodeId(2), 1).value(); };
+    EXPECT_EQ(sign().at_us, time_.NowUs());
+    time_.RunFor(kSecond);
+    EXPECT_EQ(sign().fresh, groups > 1'000);
+    time_.RunFor(kSecond / 2);
+    EXPECT_FALSE(sign().fresh);
+  }
+}
+
 TEST_F(ManyGroupsTest, TheReplayBoundHoldsWhenEachGroupHasLittle) {
   Create({.max_replay_bytes = 1'000, .max_elections = kAtOnce});
   const ReplicaTotals totals = node(1).shard.stats(false);
