@@ -11,6 +11,8 @@ namespace {
 
 /// Enough to share frames and syncs, and few enough to end well within an election timeout.
 constexpr size_t kMaxElections = 64;
+/// A line of handovers that stands still is dropped, lest it resume long after the drain has ended.
+constexpr int64_t kStalledHandoversUs = 1'000'000;
 
 /// `replica` is null if it does not run.
 ReplicaTally TallyOf(const ReplicatedLog* replica) {
@@ -245,7 +247,7 @@ bool ShardReplicas::IsRepairing() const {
 }
 
 size_t ShardReplicas::HandOver(bool try_now, const std::vector<NodeId>& unfit) {
-  if (try_now) handovers_ = {.unfit = unfit};
+  if (try_now) handovers_ = {.unfit = unfit, .begun = handovers_.begun};
   size_t led = 0;
   for (const auto& [group, slot] : logs_) {
     const Replica& replica = slot.replicated->replica();
@@ -253,6 +255,11 @@ size_t ShardReplicas::HandOver(bool try_now, const std::vector<NodeId>& unfit) {
     if (!replica.IsReadyLeader() || !Successor(replica.status(), unfit)) continue;
     ++led;
     if (try_now) handovers_.waiting.push_back(group);
+  }
+  if (try_now && led > elections_.limit()) {
+    // Transfers that do not finish must not take all places in every round.
+    const auto first = static_cast<std::ptrdiff_t>(handovers_.begun % led);
+    std::ranges::rotate(handovers_.waiting, handovers_.waiting.begin() + first);
   }
   HandOverNext();
   return led;
@@ -271,6 +278,10 @@ void ShardReplicas::HandOverNext() {
     // Refused (another transfer is under way): the next round tries again.
     if (to && replicated->TransferLeadership(*to).ok()) handovers_.under_way.insert(group);
   }
+  if (handovers_.waiting.empty()) return;
+  shard_.After(kStalledHandoversUs, [this, begun = handovers_.begun] {
+    if (handovers_.begun == begun) handovers_.waiting.clear();
+  });
 }
 
 void ShardReplicas::OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) {
