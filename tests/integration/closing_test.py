@@ -34,6 +34,13 @@ class ClosingTest(unittest.TestCase):
             for asked in self.cluster.members:  # whatever their settings, each node can call the others
                 self.cluster.run("group", "describe", traffic[0].topic, "--timeout", str(PATIENCE), node=asked)
 
+    def counts_old_clients(self, traffic: list[Traffic]) -> bool:
+        """Whether the metrics by which an operator decides to leave the transition rise meanwhile."""
+        names = r"jangada_\w*(anonymous|plaintext)\w*"
+        before = self.cluster.metric(names)
+        await_progress(traffic)
+        return self.cluster.metric(names) > before
+
     def assert_closed_to(self, who: Identity, topic: str) -> None:
         for node in self.cluster.members:
             ran = self.cluster.run_as(who, "produce", topic, "--value", "stranger", "--timeout", "30", node=node)
@@ -55,9 +62,10 @@ class ClosingTest(unittest.TestCase):
 
         cluster.client_options = cluster.admin.options()
         new = [self.enterContext(one) for one in named_traffic(cluster)]
-        await_progress(old + new)
+        self.assertTrue(self.counts_old_clients(old + new))
         for one in old:
             one.finish()
+        wait_until(lambda: not self.counts_old_clients(new), PATIENCE, "the metrics to show that no old client is left")
 
         cluster.security = CLOSED
         self.restart_each_node(new)
