@@ -44,10 +44,10 @@ def output_of(*words: object) -> str:
 
 @functools.cache
 def cipher_seconds(cipher: str, *options: str) -> float:
-    """Of processor time for a GB, in pieces of TLS's largest record."""
-    done = subprocess.run(["openssl", "speed", "-mr", "-seconds", "1", "-bytes", "16384", *options, "-evp", cipher],
-                          capture_output=True, text=True, timeout=60, check=True)
-    return 1e9 / float(done.stdout.rpartition(":")[2])
+    """Of processor time for a GB, in pieces of TLS's largest record. The median of three runs."""
+    words = ["openssl", "speed", "-mr", "-seconds", "1", "-bytes", "16384", *options, "-evp", cipher]
+    runs = [subprocess.run(words, capture_output=True, text=True, timeout=60, check=True) for _ in range(3)]
+    return 1e9 / statistics.median(float(run.stdout.rpartition(":")[2]) for run in runs)
 
 
 @dataclasses.dataclass
