@@ -19,8 +19,9 @@ const std::set<std::string> kAllowedHeaders = {
     "algorithm",   "cstddef",     "cstdint",  "deque",   "functional",
     "limits",      "map",         "optional", "ostream", "string",
     "string_view", "type_traits", "utility",  "variant", "vector"};
-const std::set<std::string> kAllowedBase = {"base/bytes.h", "base/check.h",  "base/coding.h",
-                                            "base/ids.h",   "base/random.h", "base/result.h"};
+const std::set<std::string> kAllowedBase = {"base/bytes.h",         "base/check.h", "base/coding.h",
+                                            "base/compact_queue.h", "base/ids.h",   "base/random.h",
+                                            "base/result.h"};
 
 std::vector<std::filesystem::path> Sources() {
   std::vector<std::filesystem::path> sources;
