@@ -6,6 +6,7 @@
 
 // Of tcmalloc; null in programs that do not link it.
 extern "C" __attribute__((weak)) void MallocExtension_ReleaseFreeMemory();
+extern "C" __attribute__((weak)) void MallocExtension_MarkThreadIdle();
 
 namespace jangada::server {
 namespace {
@@ -16,12 +17,21 @@ int64_t ClockUs(clockid_t clock) {
   return static_cast<int64_t>(time.tv_sec) * 1'000'000 + time.tv_nsec / 1'000;
 }
 
-}  // namespace
-
-void MemoryTrimmer::Look() {
-  if (!HasComeToRest(ClockUs(CLOCK_MONOTONIC), ClockUs(CLOCK_PROCESS_CPUTIME_ID))) return;
+void ReleaseFreeMemory() {
   if (MallocExtension_ReleaseFreeMemory != nullptr) return MallocExtension_ReleaseFreeMemory();
   malloc_trim(0);
+}
+
+}  // namespace
+
+bool MemoryTrimmer::Look() {
+  if (release_due_) ReleaseFreeMemory();
+  release_due_ = HasComeToRest(ClockUs(CLOCK_MONOTONIC), ClockUs(CLOCK_PROCESS_CPUTIME_ID));
+  return release_due_;
+}
+
+void MemoryTrimmer::EmptyThreadCache() {
+  if (MallocExtension_MarkThreadIdle != nullptr) MallocExtension_MarkThreadIdle();
 }
 
 bool MemoryTrimmer::HasComeToRest(int64_t now_us, int64_t cpu_us) {

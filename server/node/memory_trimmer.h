@@ -8,8 +8,11 @@ namespace jangada::server {
 
 class MemoryTrimmer {
  public:
-  /// To be called about once a second.
-  void Look();
+  /// To be called about once a second. True: threads that allocate much should now call
+  /// EmptyThreadCache; the next look gives the memory back.
+  bool Look();
+  /// Of the calling thread.
+  static void EmptyThreadCache();
 
   /// Whether the node has just come to rest: it worked, and in the last kRestUs it hardly did.
   /// `cpu_us`: the processor time that the process has used since it began.
@@ -22,6 +25,7 @@ class MemoryTrimmer {
   int64_t since_us_ = 0;
   int64_t cpu_us_ = 0;  // at that time
   bool worked_ = false;
+  bool release_due_ = false;
 };
 
 }  // namespace jangada::server

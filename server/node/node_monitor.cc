@@ -91,7 +91,12 @@ void NodeMonitor::Drain() {
 }
 
 void NodeMonitor::Look() {
-  thread_.Post([this] { spare_memory_.Look(); });
+  thread_.Post([this] {
+    if (!spare_memory_.Look()) return;
+    for (const auto& shard : context_.shards)
+      shard->Post([] { MemoryTrimmer::EmptyThreadCache(); });
+    context_.writer.Post([] { MemoryTrimmer::EmptyThreadCache(); });
+  });
   ControllerServices* const controller_services = context_.services.controller_services();
   NodeLook look{.draining = draining_,
                 .disk_stalled_ms = context_.services.publisher().Condition().disk_stalled_ms,
