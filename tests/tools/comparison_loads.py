@@ -22,14 +22,16 @@ GIGA = 10 ** 9
 RECORD_BYTES = 1024
 PARTITIONS = 6
 RETENTION = ("--config", "retention.bytes", 64 << 20)  # of a partition
+FILL_SECONDS = 14  # until retention frees as much as is written
 ROOM_SECONDS = 20  # for retention to make room
 LOAD_SECONDS = 150  # that a load may take beyond its own duration
 
 
 def used_bytes(folder: pathlib.Path) -> int:
+    """Without spare segments, which the next records overwrite."""
     total = 0
     for parent, _, names in os.walk(folder):
-        for name in names:
+        for name in (name for name in names if not name.endswith(".spare")):
             with contextlib.suppress(FileNotFoundError):  # retention has just deleted it
                 total += os.stat(os.path.join(parent, name)).st_blocks * 512
     return total
@@ -130,8 +132,9 @@ class Loads:
 
     def produce(self, topic: str) -> None:
         """The first run fills the caches and starts retention."""
-        runs = [self.flood(topic, "--seconds", self.options.seconds) for _ in range(1 + self.options.rounds)]
-        for speed, cost in runs[1:]:
+        self.flood(topic, "--seconds", FILL_SECONDS)
+        for _ in range(self.options.rounds):
+            speed, cost = self.flood(topic, "--seconds", self.options.seconds)
             self.note(f"{topic} produce", speed)
             self.note(f"{topic} produce cpu", cost)
 
