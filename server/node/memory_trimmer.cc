@@ -1,8 +1,10 @@
 #include "server/node/memory_trimmer.h"
 
 #include <malloc.h>
+#include <unistd.h>
 
 #include <ctime>
+#include <fstream>
 
 // Of tcmalloc; null in programs that do not link it.
 extern "C" __attribute__((weak)) void MallocExtension_ReleaseFreeMemory();
@@ -10,6 +12,16 @@ extern "C" __attribute__((weak)) void MallocExtension_MarkThreadIdle();
 
 namespace jangada::server {
 namespace {
+
+/// Growth by this much counts as work, however little processor time it took.
+constexpr int64_t kGrowthBytes = 2 << 20;
+
+int64_t ResidentBytes() {
+  int64_t mapped_pages = 0;
+  int64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  return resident_pages * sysconf(_SC_PAGESIZE);
+}
 
 int64_t ClockUs(clockid_t clock) {
   timespec time{};
@@ -25,7 +37,11 @@ void ReleaseFreeMemory() {
 }  // namespace
 
 bool MemoryTrimmer::Look() {
-  if (release_due_) ReleaseFreeMemory();
+  if (release_due_) {
+    ReleaseFreeMemory();
+    trimmed_bytes_ = ResidentBytes();
+  }
+  worked_ = worked_ || ResidentBytes() > trimmed_bytes_ + kGrowthBytes;
   release_due_ = HasComeToRest(ClockUs(CLOCK_MONOTONIC), ClockUs(CLOCK_PROCESS_CPUTIME_ID));
   return release_due_;
 }

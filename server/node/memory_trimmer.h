@@ -26,6 +26,7 @@ class MemoryTrimmer {
   int64_t cpu_us_ = 0;  // at that time
   bool worked_ = false;
   bool release_due_ = false;
+  int64_t trimmed_bytes_ = 0;  // resident after the last release
 };
 
 }  // namespace jangada::server

@@ -13,7 +13,7 @@ ROUNDS = 3
 STRANGERS = 1000        # of each kind, in each round
 HALF_BYTES = 100_000    # that come of a request of a megabyte
 TAKEN_MIB = 24          # at least, while the halves are there
-ALLOWED_MIB = 8         # more than before, when they are gone
+ALLOWED_MIB = 12        # more than before, when they are gone; tcmalloc's shared caches keep about 7
 REST_SECONDS = 30       # at most, until the node has given back what it no longer needs
 
 PRODUCE, API_VERSIONS = 0, 18
