@@ -48,8 +48,12 @@ Error WasTrimmed(int64_t offset) {
           "offset " + std::to_string(offset) + " was trimmed; read from the log's start"};
 }
 
-/// The start may need their space, and the reclaimer runs only after it.
-Status RemoveSpareFiles(const RocksOptions& options) {
+/// Only if the start may need their space: the reclaimer runs after it. Otherwise they stay,
+/// because a node that catches up writes fastest into them, and freeing gigabytes can stall the
+/// disk.
+Status RemoveSpareFilesIfShort(const RocksOptions& options, int64_t free_bytes_beyond_start) {
+  constexpr int64_t kRoomForReplay = int64_t{2} << 30;
+  if (free_bytes_beyond_start > kRoomForReplay) return {};
   TRY_ASSIGN(const auto segments, SegmentFiles::Open(options.path + "/db/segments"));
   return segments->RemoveSpares();
 }
@@ -143,7 +147,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   TRY(CheckKnown(options, {is_new ? 0 : mark->noted(), whole}));
   auto space =
       std::make_unique<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
-  TRY(RemoveSpareFiles(options));
+  TRY(RemoveSpareFilesIfShort(options, space->usage().disk_free_bytes - RoomToStart(options)));
   TRY(space->MakeRoomToStart(options.path, RoomToStart(options)));
   TRY_ASSIGN(RocksOpened opened, whole ? OpenRocksDb(options, is_new)
                                        : OpenNewInstead(options, "its MANIFEST is damaged"));
