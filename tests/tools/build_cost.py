@@ -1,18 +1,16 @@
 #!/usr/bin/env python3
 """Processor time of a clean build, beside that of another commit, without the compiler's cache.
 
-    scripts/measure.sh build [--against COMMIT] [--everything] [--sample N] [--jobs N] [--keep]
+    scripts/measure.sh build [--against COMMIT] [--everything] [--jobs N] [--keep]
 
 The product is what people run: jangada and jangada-server. --everything adds all other programs and tests. Both trees
 are checked out and built below build/cost, one after the other; the folder goes afterwards unless --keep is given.
-Everything of two commits takes two processor hours; --sample estimates it from every Nth file, without linking.
 Exit: 0 measured, 1 a build failed, 2 wrong arguments.
 """
 
 import argparse
 import os
 import pathlib
-import re
 import resource
 import shutil
 import subprocess
@@ -37,29 +35,6 @@ def build(tree: pathlib.Path, targets: list[str], jobs: int) -> float:
         print(done.stdout[-3000:], file=sys.stderr)
         sys.exit(f"the build in {tree} failed, see above")
     return processor_seconds() - before
-
-
-def estimate(tree: pathlib.Path, targets: list[str], every: int, done: set[str]) -> float:
-    """The same from every so many files. Generators, precompiled headers and joined files all run, and count once."""
-    folder = tree / "build/cost"
-    listed = subprocess.check_output(["ninja", "-t", "commands", *targets], cwd=folder, text=True).splitlines()
-    # No links, and nothing that runs a linked program.
-    commands = [command for command in listed
-                if command not in done and not command.startswith(": &&") and f"{folder}/bin/" not in command]
-    done.update(commands)
-    files = [command for command in commands if re.search(r" -c \S+\.cc$", command) ]
-    sample = sorted(files, key=lambda command: command.split()[-1])[every // 2::every] or files
-
-    def run(chosen: list[str]) -> float:
-        before = processor_seconds()
-        for command in chosen:
-            for output in re.findall(r" -o (\S+)", command):
-                (folder / output).parent.mkdir(parents=True, exist_ok=True)
-            if subprocess.run(command, shell=True, cwd=folder, env={**os.environ, "CCACHE_DISABLE": "1"}).returncode:
-                sys.exit(f"the build in {tree} failed, see above")
-        return processor_seconds() - before
-
-    return run([command for command in commands if command not in files]) + run(sample) * len(files) / len(sample)
 
 
 def check_out(commit: str, folder: pathlib.Path) -> pathlib.Path:
@@ -87,7 +62,6 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--against", metavar="COMMIT", help="build this one, too, and tell the ratio")
     parser.add_argument("--everything", action="store_true", help="also all other programs and tests")
-    parser.add_argument("--sample", type=int, default=1, metavar="N", help="estimate from every Nth file")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
     parser.add_argument("--keep", action="store_true", help="leave both builds in build/cost")
     arguments = parser.parse_args()
@@ -98,10 +72,8 @@ def main() -> None:
     for commit in commits:
         tree = check_out(commit, folder)
         total = 0.0
-        done: set[str] = set()
         for name, targets in parts:
-            total += (estimate(tree, targets, arguments.sample, done) if arguments.sample > 1
-                      else build(tree, targets, arguments.jobs))
+            total += build(tree, targets, arguments.jobs)
             seconds[commit, name] = total
             print(f"{commit} {name}: {total:.0f} s of processor time", flush=True)
     if len(commits) == 2:
