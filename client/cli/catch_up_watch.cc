@@ -1,7 +1,5 @@
 #include "client/cli/catch_up_watch.h"
 
-#include "client/cli/context.h"
-
 namespace jangada::client {
 namespace {
 
@@ -10,16 +8,14 @@ constexpr int kMissesPerExtraLook = 10;
 
 }  // namespace
 
-std::vector<std::string> CatchUpWatch::Look(const std::vector<PartitionStateView>& partitions) {
-  std::vector<std::string> behind;
+bool CatchUpWatch::Look(const std::vector<PartitionStateView>& partitions) {
+  bool all = true;
   for (const PartitionStateView& partition : partitions) {
     for (const ReplicaStateView& replica : partition.replicas) {
-      if (KeepsPace(replica, replicas_[{partition.group, replica.node}])) continue;
-      behind.push_back("node " + std::to_string(replica.node) + " is still catching up with " +
-                       Shown(partition.where));
+      if (!KeepsPace(replica, replicas_[{partition.group, replica.node}])) all = false;
     }
   }
-  return behind;
+  return all;
 }
 
 bool CatchUpWatch::KeepsPace(const ReplicaStateView& replica, Progress& progress) {

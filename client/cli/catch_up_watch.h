@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,8 +15,8 @@ namespace jangada::client {
 
 class CatchUpWatch {
  public:
-  /// One sentence for each replica that has not kept pace yet.
-  std::vector<std::string> Look(const std::vector<PartitionStateView>& partitions);
+  /// Whether every replica has kept pace by now.
+  bool Look(const std::vector<PartitionStateView>& partitions);
 
  private:
   struct Progress {

@@ -21,6 +21,7 @@ constexpr int64_t kLookEveryUs = 100'000;
 constexpr int64_t kLookTimeoutMs = 5'000;
 /// A cluster counts a node as live for up to 3 s after its last sign of life.
 constexpr int64_t kLivenessUs = 4'000'000;
+constexpr int64_t kPaceUs = 5'000'000;
 constexpr int64_t kProbeTimeoutMs = 1'000;
 /// What is missing is told up to so many things; the rest is counted.
 constexpr size_t kToldAtMost = 5;
@@ -34,8 +35,7 @@ struct WaitOptions {
 /// One look. An error that may pass is something that is missing, too; `before` is what was missing
 /// at the last look, which counts on where this one had no time to look.
 Result<std::vector<std::string>> Look(const Context& context, const WaitOptions& options,
-                                      int64_t timeout_ms, const std::vector<std::string>& before,
-                                      CatchUpWatch& watch) {
+                                      int64_t timeout_ms, const std::vector<std::string>& before) {
   const auto judge = [&](const Error& error) -> Result<std::vector<std::string>> {
     const bool stays = error.code == ErrorCode::kInvalidArgument ||
                        error.code == ErrorCode::kUnsupportedVersion ||
@@ -48,10 +48,20 @@ Result<std::vector<std::string>> Look(const Context& context, const WaitOptions&
   if (!cluster.ok()) return judge(cluster.error());
   const auto states = context.client.DescribePartitions(options.topics, timeout_ms);
   if (!states.ok()) return judge(states.error());
-  std::vector<std::string> missing = WhatIsMissing(*cluster, *states, options.caught_up);
-  if (missing.empty() && options.caught_up) return watch.Look(*states);
-  watch = {};
-  return missing;
+  return WhatIsMissing(*cluster, *states, options.caught_up);
+}
+
+/// Gives replicas that count as caught up a little longer to keep pace. That only shortens the
+/// pause at the next stop, so a busy cluster where they never do is ready all the same.
+void AwaitPace(const Context& context, const WaitOptions& options, int64_t give_up_us,
+               const StopSignal& stop) {
+  const int64_t until_us = std::min(give_up_us, NowUs() + kPaceUs);
+  CatchUpWatch watch;
+  while (NowUs() + kLookEveryUs < until_us) {
+    const auto states = context.client.DescribePartitions(
+        options.topics, std::max<int64_t>(1, (until_us - NowUs()) / 1000));
+    if (!states.ok() || watch.Look(*states) || !stop.WaitFor(kLookEveryUs)) return;
+  }
 }
 
 /// The first node that does not answer when it is asked directly, as something that is missing.
@@ -103,12 +113,11 @@ Status Wait(const Context& context, const WaitOptions& options) {
   const int64_t give_up_us = started_us + PatienceMs(context) * 1000;
   const StopSignal stop;
   Progress progress(context.output);
-  CatchUpWatch watch;
   std::vector<std::string> missing;
   int64_t ready_since_us = started_us;  // as the cluster reports it
   for (;;) {
     const int64_t left_ms = std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kLookTimeoutMs);
-    TRY_ASSIGN(missing, Look(context, options, left_ms, missing, watch));
+    TRY_ASSIGN(missing, Look(context, options, left_ms, missing));
     if (!missing.empty()) {
       ready_since_us = NowUs();
     } else if (options.caught_up && NowUs() - ready_since_us < kLivenessUs) {
@@ -122,6 +131,7 @@ Status Wait(const Context& context, const WaitOptions& options) {
       return Error{ErrorCode::kInternal, "stopped waiting: " + Told(missing)};
     }
   }
+  if (missing.empty() && options.caught_up) AwaitPace(context, options, give_up_us, stop);
   progress.Wipe();
   return Conclude(context, options, missing, NowUs() - started_us);
 }

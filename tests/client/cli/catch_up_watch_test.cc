@@ -5,8 +5,6 @@
 namespace jangada::client {
 namespace {
 
-using Texts = std::vector<std::string>;
-
 std::vector<PartitionStateView> Holding(uint64_t leader, uint64_t follower) {
   return {{.where = {"t", 0},
            .group = 7,
@@ -15,17 +13,16 @@ std::vector<PartitionStateView> Holding(uint64_t leader, uint64_t follower) {
 }
 
 TEST(CatchUpWatch, AnIdlePartitionNeedsOneLook) {
-  EXPECT_EQ(CatchUpWatch().Look(Holding(50, 50)), Texts{});
+  EXPECT_TRUE(CatchUpWatch().Look(Holding(50, 50)));
 }
 
 TEST(CatchUpWatch, ABusyReplicaPassesOnceItHoldsWhatTheLeaderHeldALookAgo) {
-  const Texts behind = {"node 2 is still catching up with partition 0 of t"};
   CatchUpWatch watch;
-  EXPECT_EQ(watch.Look(Holding(100, 10)), behind);
-  EXPECT_EQ(watch.Look(Holding(110, 60)), behind);
-  EXPECT_EQ(watch.Look(Holding(120, 109)), behind);
-  EXPECT_EQ(watch.Look(Holding(130, 120)), Texts{});
-  EXPECT_EQ(watch.Look(Holding(140, 121)), Texts{}) << "many partitions never pass at one look";
+  EXPECT_FALSE(watch.Look(Holding(100, 10)));
+  EXPECT_FALSE(watch.Look(Holding(110, 60)));
+  EXPECT_FALSE(watch.Look(Holding(120, 109)));
+  EXPECT_TRUE(watch.Look(Holding(130, 120)));
+  EXPECT_TRUE(watch.Look(Holding(140, 121))) << "many partitions never pass at one look";
 }
 
 TEST(CatchUpWatch, ADistantReplicaPassesInTheEndAndAStalledOneNever) {
@@ -33,9 +30,9 @@ TEST(CatchUpWatch, ADistantReplicaPassesInTheEndAndAStalledOneNever) {
   CatchUpWatch stalled;
   for (uint64_t end = 100; end < 500; end += 10) {
     distant.Look(Holding(end, end - 30));
-    EXPECT_NE(stalled.Look(Holding(end, 99)), Texts{});
+    EXPECT_FALSE(stalled.Look(Holding(end, 99)));
   }
-  EXPECT_EQ(distant.Look(Holding(500, 470)), Texts{});
+  EXPECT_TRUE(distant.Look(Holding(500, 470)));
 }
 
 }  // namespace
