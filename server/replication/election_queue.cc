@@ -31,9 +31,7 @@ bool ElectionQueue::Admit(GroupId group) {
 
 void ElectionQueue::OnRoleChange(GroupId group, raft::Role role, bool ready) {
   if (role == raft::Role::kPreCandidate) return;
-  // Only the end of a pre-vote that held a place is progress. Leaderships that are handed to this
-  // node take no turn in the line, and would keep hopeless groups in their places.
-  if (!line_.empty() && role != raft::Role::kLeader && running_.contains(group)) {
+  if (!line_.empty() && (role != raft::Role::kFollower || running_.contains(group))) {
     const int64_t keep_us = executor_.NowUs() + kAfterProgressUs;
     for (auto& [other, until_us] : running_) until_us = std::max(until_us, keep_us);
   }

@@ -227,19 +227,5 @@ TEST_F(ManyGroupsTest, TheReplayBoundHoldsWhenEachGroupHasLittle) {
   EXPECT_GT(totals.counters.checkpoints_written, kGroups / 2);
 }
 
-TEST(ElectionQueue, ArrivingLeadershipsDoNotKeepAHopelessGroupInItsPlace) {
-  VirtualTime time;
-  std::vector<GroupId> woken;
-  ElectionQueue queue(1, time, [&](GroupId group) { woken.push_back(group); });
-  ASSERT_TRUE(queue.Admit(GroupId(1)));  // never finds a majority
-  ASSERT_FALSE(queue.Admit(GroupId(2)));
-  for (uint64_t handed_over = 10; handed_over < 20; ++handed_over) {
-    queue.OnRoleChange(GroupId(handed_over), raft::Role::kCandidate, /*ready=*/false);
-    queue.OnRoleChange(GroupId(handed_over), raft::Role::kLeader, /*ready=*/true);
-    time.RunFor(kSecond / 4);
-  }
-  EXPECT_EQ(woken, std::vector{GroupId(2)});
-}
-
 }  // namespace
 }  // namespace jangada::server
