@@ -1,5 +1,6 @@
 #include "base/crc32c.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 
@@ -33,6 +34,7 @@ uint32_t ExtendByTable(uint32_t crc, std::string_view data) {
 // The instruction takes three cycles but a new one can start in each: three lanes of the input run
 // side by side, and their CRCs are joined by the linear map "as many zero bytes follow".
 constexpr size_t kLane = 1024;
+constexpr size_t kCacheLine = 64;
 
 /// The map for kLane zero bytes, as a table for each byte of the register.
 using ZeroMap = std::array<std::array<uint32_t, 256>, 4>;
@@ -75,10 +77,17 @@ __attribute__((target("sse4.2"))) uint32_t ExtendByInstruction(uint32_t crc,
   for (; left >= 3 * kLane; at += 3 * kLane, left -= 3 * kLane) {
     uint64_t second = 0;
     uint64_t third = 0;
-    for (size_t i = 0; i < kLane; i += 8) {
-      wide = _mm_crc32_u64(wide, LoadWord(at + i));
-      second = _mm_crc32_u64(second, LoadWord(at + kLane + i));
-      third = _mm_crc32_u64(third, LoadWord(at + 2 * kLane + i));
+    // The processor does not see three short lanes as one stream, so the next three are asked for.
+    const char* const next = at + std::min(3 * kLane, left - 3 * kLane);
+    for (size_t line = 0; line < kLane; line += kCacheLine) {
+#pragma GCC unroll 3
+      for (size_t i = 0; i < 3; ++i) __builtin_prefetch(next + 3 * line + i * kCacheLine);
+#pragma GCC unroll 8
+      for (size_t word = 0; word < kCacheLine; word += 8) {
+        wide = _mm_crc32_u64(wide, LoadWord(at + line + word));
+        second = _mm_crc32_u64(second, LoadWord(at + kLane + line + word));
+        third = _mm_crc32_u64(third, LoadWord(at + 2 * kLane + line + word));
+      }
     }
     wide = AfterLaneOfZeros(zeros, wide) ^ second;
     wide = AfterLaneOfZeros(zeros, wide) ^ third;
