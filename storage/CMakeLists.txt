@@ -17,7 +17,7 @@ jangada_library(jangada_storage
           rocks_crc32c.cc rocks_db.cc rocks_flush_pace.cc rocks_known.cc rocks_load.cc rocks_log_store.cc rocks_pace_limiter.cc
           rocks_reader.cc rocks_rows.cc rocks_sizes.cc space_reclaimer.cc
           rocks_segment_log.cc rocks_segment_reclaimer.cc rocks_segment_rows.cc
-          segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc segments/payload_reader.cc segments/segment_files.cc
+          segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc segments/payload_reader.cc segments/segment_files.cc
           synced_mark.cc timestamps.cc
   PUBLIC jangada_raft jangada_thread_executor
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)

@@ -65,6 +65,7 @@ struct RocksLogStore::Impl {
       : db(std::move(parts.opened.db)),
         space(std::move(parts.space)),
         mark(std::move(parts.mark)),
+        read_ahead(parts.prefetcher),
         reader(db, &read_ahead),
         writer({db, *space, views, mark, writer_executor}, std::move(loaded.groups), loaded.erased,
                loaded.lost_groups, loaded.position),
@@ -104,6 +105,7 @@ struct RocksLogStore::Impl {
   LatencyHistogram cold_read_latency;
   std::optional<SegmentReclaimer> segment_reclaimer;
   // Of a store that opened them itself. First to go: they use all of the above.
+  std::unique_ptr<ThreadExecutor> prefetch_thread;
   std::vector<std::unique_ptr<ThreadExecutor>> reader_threads;
   std::optional<ThreadExecutor> segment_thread;
   std::unique_ptr<SpaceReclaimer> reclaimer;
@@ -171,8 +173,11 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
     threads.push_back(std::make_unique<ThreadExecutor>("store-read-" + std::to_string(i)));
     parts.readers.push_back(threads.back().get());
   }
+  auto prefetch_thread = std::make_unique<ThreadExecutor>("store-prefetch");
+  parts.prefetcher = prefetch_thread.get();
   TRY_ASSIGN(std::unique_ptr<RocksLogStore> store, OpenOn(std::move(parts), writer));
   Impl& impl = *store->impl_;
+  impl.prefetch_thread = std::move(prefetch_thread);
   impl.reader_threads = std::move(threads);
   TRY(CompleteStoreRows(&impl.db, options));
   if (options.format >= kSegmentStoreFormat) TRY(impl.writer.UpgradeToSegments());
@@ -201,7 +206,8 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::OpenOn(StoreParts parts, E
                   .mark = std::move(parts.mark),
                   .space = std::move(parts.space),
                   .readers = std::move(parts.readers),
-                  .open_new_instead = nullptr};
+                  .open_new_instead = nullptr,
+                  .prefetcher = parts.prefetcher};
   TRY_ASSIGN(LoadedLogs nothing, LoadAndSettle(anew.opened, &anew.mark, *anew.space));
   return make(std::move(anew), std::move(nothing));
 }

@@ -23,6 +23,7 @@ struct StoreParts {
   /// Moves the database aside, which cannot be understood, and opens a new one in its place
   /// (OpenNewInstead). The argument says why.
   std::function<Result<RocksOpened>(const std::string&)> open_new_instead;
+  Executor* prefetcher = nullptr;  // see ReadAhead
 };
 
 }  // namespace jangada::storage

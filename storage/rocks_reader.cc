@@ -9,8 +9,8 @@
 namespace jangada::storage {
 namespace {
 
-/// A reader that catches up is this many of its reads behind the disk.
-constexpr uint64_t kReadsAhead = 8;
+/// A reader that catches up is at most this many of its reads behind the disk.
+constexpr uint64_t kReadsAhead = 16;
 constexpr size_t kMaxPrefetchBytes = 16 << 20;  // by one read
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -113,24 +113,54 @@ Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
 
 void RocksReader::Prefetch(GroupId group, const GroupView& view,
                            std::span<const EntryRow> rows) const {
-  const raft::Index last = rows.back().entry.index;
-  const std::optional<raft::Index> before = read_ahead_->Find(group, rows.front().entry.index);
-  if (before.value_or(0) < last) PrefetchPayloads(*db_.segments, rows);
-  raft::Index prefetched = std::max(before.value_or(0), last);
-  if (before) {
-    std::vector<EntryRow> ahead;
-    size_t bytes = 0;
-    // What goes wrong here is met again by the read that needs the row.
-    (void)VisitRows(group, view, {prefetched + 1, last + kReadsAhead * rows.size()},
-                    [&](EntryRow row) {
-                      prefetched = row.entry.index;
-                      bytes += row.size();
-                      if (!row.extents.empty()) ahead.push_back(std::move(row));
-                      return bytes < kMaxPrefetchBytes;
-                    });
-    PrefetchPayloads(*db_.segments, ahead);
+  const raft::Entry& last = rows.back().entry;
+  const auto before = read_ahead_->prefetched.Find(group, rows.front().entry.index);
+  if (before.value_or(0) < last.index) PrefetchPayloads(*db_.segments, rows);
+  raft::Index prefetched = std::max(before.value_or(0), last.index);
+  size_t bytes = 0;
+  for (const EntryRow& row : rows) bytes += row.size();
+  const uint64_t reads = std::clamp<uint64_t>(kMaxPrefetchBytes / bytes, 1, kReadsAhead);
+  const raft::IndexRange ahead{prefetched + 1,
+                               std::min(last.index + reads * rows.size(), view.last)};
+  // Half a window at a time: for less, to wake another thread costs what it saves.
+  const bool is_due = 2 * (prefetched - last.index) <= reads * rows.size();
+  if (before && is_due && !ahead.empty()) {
+    const bool is_fast = read_ahead_->AdvanceWindow(
+        group, prefetched, ahead.last, (ahead.last - prefetched) * bytes / rows.size());
+    read_ahead_->Run([this, group, view, ahead, is_fast] {
+      (is_fast ? PreloadPayloads : PrefetchPayloads)(*db_.segments, RowsAhead(group, view, ahead));
+    });
+    prefetched = ahead.last;
   }
-  read_ahead_->Expect(group, last + 1, prefetched);
+  read_ahead_->prefetched.Set(group, last.index + 1, prefetched);
+  read_ahead_->by_offset.Set(group, static_cast<uint64_t>(last.base_offset + last.record_count),
+                             last.index + 1);
+}
+
+std::vector<EntryRow> RocksReader::RowsAhead(GroupId group, const GroupView& view,
+                                             raft::IndexRange range) const {
+  std::vector<EntryRow> rows;
+  size_t bytes = 0;
+  // What goes wrong here is met again by the read that needs the row.
+  (void)VisitRows(group, view, range, [&](EntryRow row) {
+    bytes += row.size();
+    if (!row.extents.empty()) rows.push_back(std::move(row));
+    return bytes < kMaxPrefetchBytes;
+  });
+  return rows;
+}
+
+std::optional<raft::Index> RocksReader::ExpectedStart(GroupId group, const GroupView& view,
+                                                      int64_t offset) const {
+  if (read_ahead_ == nullptr) return std::nullopt;
+  const auto hint = read_ahead_->by_offset.Find(group, static_cast<uint64_t>(offset));
+  if (!hint) return std::nullopt;
+  bool holds = false;  // the log may have been cut since
+  (void)VisitRows(group, view, {*hint, *hint}, [&](const EntryRow& row) {
+    holds = row.entry.base_offset == offset;
+    return false;
+  });
+  return holds ? hint : std::nullopt;
 }
 
 Result<RocksReader::Border> RocksReader::Find(
@@ -181,6 +211,7 @@ Result<RocksReader::Border> RocksReader::FindByIndex(GroupId group, raft::Index 
 
 Result<raft::Index> RocksReader::StartForOffset(GroupId group, const GroupView& view,
                                                 int64_t offset) const {
+  if (const auto expected = ExpectedStart(group, view, offset)) return *expected;
   TRY_ASSIGN(const Border border,
              Find(group, [offset](const Stretch& stretch) { return stretch.end_offset > offset; }));
   return std::max(view.first, border.after ? border.after->first : view.open.first);

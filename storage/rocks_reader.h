@@ -70,6 +70,12 @@ class RocksReader {
 
   /// Asks the disk for the payloads of `rows` and of the reads that are likely to follow.
   void Prefetch(GroupId group, const GroupView& view, std::span<const EntryRow> rows) const;
+  /// Those with payloads in segments, up to the bytes of one prefetch.
+  std::vector<EntryRow> RowsAhead(GroupId group, const GroupView& view,
+                                  raft::IndexRange range) const;
+  /// The entry that begins at `offset`, if an earlier read ended there.
+  std::optional<raft::Index> ExpectedStart(GroupId group, const GroupView& view,
+                                           int64_t offset) const;
 
   const RocksDb& db_;
   ReadAhead* const read_ahead_;

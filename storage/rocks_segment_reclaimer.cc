@@ -45,6 +45,7 @@ SegmentReclaimer::SegmentReclaimer(const Context& context)
 }
 
 void SegmentReclaimer::Run() {
+  files_.ReleaseIdleMemory();
   const Result<bool> worked = RunRound();
   if (!worked.ok()) Report(worked.error());
   const bool is_busy = worked.ok() && (*worked || NowUs() < spares_until_us_);

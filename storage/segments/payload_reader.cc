@@ -1,5 +1,6 @@
 #include "storage/segments/payload_reader.h"
 
+#include <algorithm>
 #include <memory>
 #include <vector>
 
@@ -11,15 +12,9 @@ namespace {
 /// To read a gap of this size costs a disk less than one more request.
 constexpr uint64_t kPrefetchGapBytes = 16 << 10;
 
-struct Run {
-  uint64_t segment;
-  uint64_t offset;
-  uint64_t end;
-};
-
 /// The extents in their order, joined where at most `gap_bytes` lie between two.
-std::vector<Run> RunsOf(std::span<const EntryRow> rows, uint64_t gap_bytes) {
-  std::vector<Run> runs;
+std::vector<SegmentRange> RunsOf(std::span<const EntryRow> rows, uint64_t gap_bytes) {
+  std::vector<SegmentRange> runs;
   for (const EntryRow& row : rows) {
     for (const Extent& extent : row.extents) {
       const bool joins = !runs.empty() && runs.back().segment == extent.segment &&
@@ -35,16 +30,21 @@ std::vector<Run> RunsOf(std::span<const EntryRow> rows, uint64_t gap_bytes) {
   return runs;
 }
 
+void Prefetch(SegmentFiles& files, std::span<const SegmentRange> runs) {
+  for (const SegmentRange& run : runs)
+    files.Prefetch(run.segment, run.offset, run.end - run.offset);
+}
+
 }  // namespace
 
 Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows) {
-  const std::vector<Run> runs = RunsOf(rows, 0);
+  const std::vector<SegmentRange> runs = RunsOf(rows, 0);
   if (runs.empty()) return rows.size();
   size_t total = 0;
-  for (const Run& run : runs) total += run.end - run.offset;
+  for (const SegmentRange& run : runs) total += run.end - run.offset;
   const std::shared_ptr<char[]> buffer = std::make_unique_for_overwrite<char[]>(total);
   size_t filled = 0;
-  for (const Run& run : runs) {
+  for (const SegmentRange& run : runs) {
     const std::span into(buffer.get() + filled, run.end - run.offset);
     TRY_ASSIGN(const size_t read, files.Read(run.segment, run.offset, into));
     filled += read;
@@ -65,8 +65,17 @@ Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows) {
 }
 
 void PrefetchPayloads(SegmentFiles& files, std::span<const EntryRow> rows) {
-  for (const Run& run : RunsOf(rows, kPrefetchGapBytes)) {
-    files.Prefetch(run.segment, run.offset, run.end - run.offset);
+  Prefetch(files, RunsOf(rows, kPrefetchGapBytes));
+}
+
+void PreloadPayloads(SegmentFiles& files, std::span<const EntryRow> rows) {
+  const std::vector<SegmentRange> runs = RunsOf(rows, kPrefetchGapBytes);
+  for (auto first = runs.begin(); first != runs.end();) {
+    const auto end = std::find_if(first, runs.end(), [first](const SegmentRange& run) {
+      return run.segment != first->segment;
+    });
+    if (!files.Preload({first, end})) Prefetch(files, {first, end});
+    first = end;
   }
 }
 

@@ -1,30 +1,31 @@
-// ReadAhead: recognises a read that goes on where another ended, and remembers how far the disk was
-// asked ahead for it. A fixed table of hints: a collision or a race costs a prefetch too many or
-// too few, nothing else. Any thread.
+// ReadAhead: recognises a read that goes on where another ended, and asks the disk ahead for it on
+// an executor of its own, while the reader copies and checks what has come. Any thread.
 #pragma once
 
 #include <array>
 #include <atomic>
 #include <optional>
+#include <utility>
 
+#include "base/executor.h"
 #include "base/ids.h"
-#include "raft/types.h"
 
 namespace jangada::storage {
 
-class ReadAhead {
+/// A number for a position in a group's log. The table is fixed, so a hint may be lost, and in a
+/// race it may be another's.
+class PositionHints {
  public:
-  /// The last entry that was prefetched for a read from `first` on; nullopt: none was expected.
-  std::optional<raft::Index> Find(GroupId group, raft::Index first) const {
-    const uint64_t key = Key(group, first);
+  std::optional<uint64_t> Find(GroupId group, uint64_t position) const {
+    const uint64_t key = Key(group, position);
     const Slot& slot = slots_[key >> (64 - kSlotBits)];
-    return slot.key == key ? std::optional(slot.prefetched.load()) : std::nullopt;
+    return slot.key == key ? std::optional(slot.value.load()) : std::nullopt;
   }
 
-  void Expect(GroupId group, raft::Index first, raft::Index prefetched) {
-    const uint64_t key = Key(group, first);
+  void Set(GroupId group, uint64_t position, uint64_t value) {
+    const uint64_t key = Key(group, position);
     Slot& slot = slots_[key >> (64 - kSlotBits)];
-    slot.prefetched = prefetched;
+    slot.value = value;
     slot.key = key;
   }
 
@@ -32,15 +33,53 @@ class ReadAhead {
   static constexpr int kSlotBits = 12;
   struct Slot {
     std::atomic<uint64_t> key = 0;
-    std::atomic<raft::Index> prefetched = 0;
+    std::atomic<uint64_t> value = 0;
   };
 
-  static uint64_t Key(GroupId group, raft::Index first) {
+  static uint64_t Key(GroupId group, uint64_t position) {
     constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;  // Fibonacci hashing
-    return (group.value() * kGoldenRatio + first) * kGoldenRatio;
+    return (group.value() * kGoldenRatio + position) * kGoldenRatio;
   }
 
   std::array<Slot, size_t{1} << kSlotBits> slots_;
+};
+
+class ReadAhead {
+ public:
+  /// `executor` stops before this is destroyed. Null: readers ask the disk themselves.
+  explicit ReadAhead(Executor* executor) : executor_(executor) {}
+
+  /// Notes that a reader moves its window's end from entry `from` to `to`, by about `bytes`. True:
+  /// it is so fast that the page cache would hold it back. Slower readers fill the cache for
+  /// others.
+  bool AdvanceWindow(GroupId group, uint64_t from, uint64_t to, size_t bytes) {
+    if (executor_ == nullptr) return false;
+    const auto now_us = static_cast<uint64_t>(executor_->NowUs());
+    const std::optional<uint64_t> before_us = advanced_us_.Find(group, from);
+    advanced_us_.Set(group, to, now_us);
+    return before_us && now_us < *before_us + bytes / kFastBytesPerUs;
+  }
+
+  /// On the caller's thread if the executor is behind: a late prefetch is worth nothing.
+  void Run(Callback<> prefetch) {
+    if (executor_ == nullptr || waiting_ >= kMaxWaiting) return prefetch();
+    ++waiting_;
+    executor_->Post([this, prefetch = std::move(prefetch)]() mutable {
+      prefetch();
+      --waiting_;
+    });
+  }
+
+  PositionHints prefetched;  // by the first entry of an expected read: the last that was asked for
+  PositionHints by_offset;   // by the first offset of an expected read: its first entry
+
+ private:
+  static constexpr int kMaxWaiting = 3;
+  static constexpr uint64_t kFastBytesPerUs = 300;
+
+  Executor* const executor_;
+  std::atomic<int> waiting_ = 0;
+  PositionHints advanced_us_;  // by the end of a window
 };
 
 }  // namespace jangada::storage

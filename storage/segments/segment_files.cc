@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "storage/crash_points.h"
+#include "storage/segments/direct_read_buffer.h"
 #include "storage/sync_folder.h"
 
 namespace jangada::storage {
@@ -151,7 +152,7 @@ class PosixSegmentFiles final : public SegmentFiles {
 
   Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) override {
     TRY_ASSIGN(const FilePtr file, Find(segment));
-    size_t done = 0;
+    size_t done = preloaded_.Copy(segment, offset, into);
     while (file && done < into.size()) {
       const ssize_t read = ::pread(file->descriptor(), into.data() + done, into.size() - done,
                                    static_cast<off_t>(offset + done));
@@ -174,6 +175,12 @@ class PosixSegmentFiles final : public SegmentFiles {
                       POSIX_FADV_WILLNEED);
     }
   }
+
+  bool Preload(std::span<const SegmentRange> ranges) override {
+    return preloaded_.Load(PathOf(ranges.front().segment), ranges);
+  }
+
+  void ReleaseIdleMemory() override { preloaded_.ReleaseIfIdle(); }
 
   Status Punch(uint64_t segment, uint64_t offset, uint64_t length) override {
     TRY_ASSIGN(const FilePtr file, Find(segment));
@@ -268,6 +275,7 @@ class PosixSegmentFiles final : public SegmentFiles {
   }
 
   const std::string folder_;
+  DirectReadBuffer preloaded_;
 
   // Owned by the thread that creates.
   bool folder_is_durable_ = false;

@@ -1,7 +1,7 @@
 // SegmentFiles: the numbered files of the segment log, and the spare files that wait to be written
 // again. The real ones lie in a folder; tests and the simulator have them in memory.
 //
-// Threads: any, and all calls may block on the disk, but none waits for another thread's I/O. One
+// Threads: any, and all calls may block on the disk, but none waits for I/O of other bytes. One
 // thread creates and writes; one punches and retires.
 #pragma once
 
@@ -15,6 +15,12 @@
 #include "base/result.h"
 
 namespace jangada::storage {
+
+struct SegmentRange {
+  uint64_t segment = 0;
+  uint64_t offset = 0;
+  uint64_t end = 0;
+};
 
 class SegmentFiles {
  public:
@@ -44,6 +50,11 @@ class SegmentFiles {
   virtual Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) = 0;
   /// Starts to read these bytes into the page cache. Nothing else is read ahead.
   virtual void Prefetch(uint64_t segment, uint64_t offset, uint64_t length) = 0;
+  /// Reads synced bytes of one segment past the page cache, for Reads that follow within moments.
+  /// False: it cannot now; use Prefetch. REQUIRES: `ranges` is not empty.
+  virtual bool Preload(std::span<const SegmentRange> /*ranges*/) { return false; }
+  /// Frees the memory of Preload, if that was not used since the call before.
+  virtual void ReleaseIdleMemory() {}
 
   /// Frees the blocks of the range. Does nothing on a file system without holes.
   virtual Status Punch(uint64_t segment, uint64_t offset, uint64_t length) = 0;

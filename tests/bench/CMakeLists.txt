@@ -4,7 +4,7 @@ target_link_libraries(transport_bench PRIVATE jangada_options jangada_peer)
 # Benchmarks: built with the rest, run by hand.
 add_executable(store_bench store_bench.cc)
 find_package(spdlog REQUIRED)
-target_link_libraries(store_bench PRIVATE jangada_options jangada_storage spdlog::spdlog)
+target_link_libraries(store_bench PRIVATE jangada_options jangada_storage spdlog::spdlog ${JANGADA_ALLOCATOR})
 # Over librdkafka; only scripts/bench.sh needs it.
 find_package(PkgConfig REQUIRED)
 find_package(CLI11 REQUIRED)

@@ -1,5 +1,6 @@
 // The store in format 2 on real files: what it writes, how space returns, the upgrade, and damage
 // that only segments can have.
+#include <fcntl.h>
 #include <sys/stat.h>
 
 #include <thread>
@@ -99,6 +100,32 @@ TEST_F(SegmentStore, ARecordIsWrittenOnceAndCountsInItsLogsSize) {
     if (!file.filename().string().starts_with("LOG")) bytes += fs::file_size(file);
   }
   EXPECT_LT(bytes, uintmax_t{43 * kEntryBytes});
+}
+
+TEST_F(SegmentStore, AColdReaderThatGoesOnGetsEveryEntry) {
+  Start();
+  Fill({kShort, kLong}, 1, 100);
+  for (const fs::path& path : FilesUnder(segments())) {
+    const int file = ::open(path.c_str(), O_RDONLY);
+    ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    ::close(file);
+  }
+  std::vector<raft::Entry> all;
+  while (all.size() < 100) {
+    const auto read = call().ReadOffset(kLong, std::ssize(all), 100, 3 * kEntryBytes).value();
+    ASSERT_FALSE(read.empty());
+    all.insert(all.end(), read.begin(), read.end());
+  }
+  EXPECT_TRUE(all == Entries(1, 100));
+}
+
+TEST_F(SegmentStore, WhereAReadEndedIsNotTrustedAfterTheLogWasCut) {
+  Start();
+  Fill({kLong}, 1, 6);
+  ASSERT_EQ(call().ReadOffset(kLong, 0, 3, 1 << 20)->size(), 3U);  // offset 3 is entry 4
+  const std::vector<raft::Entry> wider = MakeEntries(2, 6, 2, 1, 5, kEntryBytes);
+  ASSERT_TRUE(call().Append(kLong, wider).ok());
+  EXPECT_TRUE(call().ReadOffset(kLong, 3, 6, 4 << 20).value() == wider);
 }
 
 TEST_F(SegmentStore, ADeadSegmentIsRecycled) {
