@@ -59,6 +59,7 @@ void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
     if (group == kControllerGroup) {
       OnPeerMessage(group, std::move(message));
     } else {
+      publisher_->catch_up().OnMessage(message);
       for_partitions.emplace_back(group, std::move(message));
     }
   }
@@ -68,6 +69,7 @@ void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
 void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
   leaders_.Learn(status);
   WithControllerServices([this, status](ControllerServices& controller_services) {
+    publisher_->catch_up().OnStatus(status);
     controller_services.liveness().OnStatus(status, replicas_->controller_host().shard().NowUs());
   });
 }

@@ -49,7 +49,7 @@ void StatusPublisher::OnRepair(GroupId group, RepairEvent event) {
 }
 
 void StatusPublisher::TellAll(NodeId to) {
-  if (!stopped_) context_.transport.SendStatus(to, Full());
+  if (!stopped_) Tell(to, Full());
 }
 
 void StatusPublisher::Round() {
@@ -147,10 +147,19 @@ NodeStatus StatusPublisher::Full() const {
           .condition = Condition()};
 }
 
+void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {
+  if (!catch_up_.IsDueTo(to, context_.executor.NowUs())) {
+    return context_.transport.SendStatus(to, status);
+  }
+  NodeStatus wants_no_leadership = status;
+  wants_no_leadership.condition.draining = true;
+  context_.transport.SendStatus(to, wants_no_leadership);
+}
+
 void StatusPublisher::TellEveryone(const NodeStatus& status) {
   const ClusterMetadataPtr metadata = context_.metadata.Get();
   for (const auto& [id, node] : metadata->nodes) {
-    if (id != context_.self) context_.transport.SendStatus(id, status);
+    if (id != context_.self) Tell(id, status);
   }
   context_.transport.Flush();
 }

@@ -16,6 +16,7 @@
 #include "base/executor.h"
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
+#include "server/node/catch_up_notice.h"
 #include "server/replication/replica.h"
 #include "server/replication/transport.h"
 #include "storage/log_store.h"
@@ -51,6 +52,7 @@ class StatusPublisher {
   void OnRepair(GroupId group, RepairEvent event);
   /// A node was reached (again): it hears everything now.
   void TellAll(NodeId to);
+  CatchUpNotice& catch_up() { return catch_up_; }
 
   /// This node's own, as of now.
   NodeCondition Condition() const;
@@ -80,6 +82,7 @@ class StatusPublisher {
   void TellNews();
   NodeStatus News();
   NodeStatus Full() const;
+  void Tell(NodeId to, const NodeStatus& status);
   void TellEveryone(const NodeStatus& status);
 
   const Context context_;
@@ -91,6 +94,7 @@ class StatusPublisher {
   int first_rounds_left_ = 0;
   Executor::TimerId round_timer_ = 0;
   bool draining_ = false;
+  CatchUpNotice catch_up_;
   std::set<GroupId> repairing_;
   uint64_t repairs_begun_ = 0;
   uint64_t repairs_ended_ = 0;

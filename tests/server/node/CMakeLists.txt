@@ -5,7 +5,7 @@ jangada_library(jangada_memory_cluster
   PRIVATE jangada_log)
 jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_memory_cluster)
 
-jangada_test(node_parts_test SOURCES memory_trimmer_test.cc saved_identity_test.cc LIBS jangada_node)
+jangada_test(node_parts_test SOURCES catch_up_notice_test.cc memory_trimmer_test.cc saved_identity_test.cc LIBS jangada_node)
 jangada_test(clock_watch_test SOURCES clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(stop_obstacle_test SOURCES stop_obstacle_test.cc LIBS jangada_node_services)
 jangada_test(side_log_test SOURCES side_log_test.cc LIBS jangada_side_log)
