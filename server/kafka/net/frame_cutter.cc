@@ -16,8 +16,9 @@ constexpr size_t kFirstPiece = 64 << 10;
 /// A connection that has sent a large frame is trusted with up to this much for its next one, so
 /// that a producer's batches are not copied as their buffer grows.
 constexpr size_t kLargestFirstPiece = 1 << 20;
-/// Less space than this is not worth a read of its own.
-constexpr size_t kLeastSpace = 16 << 10;
+/// To copy a smaller frame costs less than one more read.
+constexpr size_t kLargeFrame = 32 << 10;
+constexpr size_t kReadAheadOfLargeFrames = 512;
 
 /// Who probably speaks, for the person who reads the log: the first bytes of others' protocols make
 /// lengths that can't be.
@@ -37,7 +38,6 @@ std::string WhoSpeaks(std::string_view head) {
 std::span<char> FrameCutter::Space() {
   if (buffer_ == nullptr || failure_) return {};
   if (filled_ == capacity_) Grow();
-  if (capacity_ - filled_ < kLeastSpace) return {};
   return {buffer_.get() + filled_, capacity_ - filled_};
 }
 
@@ -76,6 +76,11 @@ std::optional<Bytes> FrameCutter::Next() {
 size_t FrameCutter::missing() const {
   if (!in_frame()) return 0;
   return head_bytes_ < sizeof head_ ? sizeof head_ - head_bytes_ : length_ - filled_;
+}
+
+size_t FrameCutter::read_ahead() const {
+  const size_t latest = length_ > 0 ? length_ : previous_length_;
+  return latest >= kLargeFrame ? kReadAheadOfLargeFrames : SIZE_MAX;
 }
 
 void FrameCutter::OnHead() {

@@ -21,7 +21,7 @@ class FrameCutter {
  public:
   explicit FrameCutter(size_t max_frame_bytes) : max_frame_bytes_(max_frame_bytes) {}
 
-  /// Where the next bytes should be read to, if a large frame is under way; else empty.
+  /// Where the next bytes should be read to, if a frame is under way; else empty.
   std::span<char> Space();
   /// `bytes` were read into Space(). REQUIRES: bytes <= Space().size().
   void OnFilled(size_t bytes);
@@ -40,6 +40,9 @@ class FrameCutter {
   size_t frame_bytes() const { return length_; }
   /// Bytes that the frame under way, or as yet its length, still lacks; 0 where none is under way.
   size_t missing() const;
+  /// How much to read beyond Space(), to be copied by Append. Where large frames follow each other
+  /// it is little more than a length, so that the next one is read into its own memory too.
+  size_t read_ahead() const;
   /// Memory taken for the frame under way.
   size_t held_bytes() const { return capacity_; }
 

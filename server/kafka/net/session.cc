@@ -251,8 +251,9 @@ bool Session::ReadPlaintext(bool full) {
   const size_t most = full ? cutter_.missing() : std::numeric_limits<size_t>::max();
   const std::span<char> space = cutter_.Space();
   const size_t room = std::min(space.size(), most);
+  const size_t ahead = std::min(most - room, cutter_.read_ahead());
   const std::array<asio::mutable_buffer, 2> buffers = {asio::buffer(space.data(), room),
-                                                       asio::buffer(group_.scratch(), most - room)};
+                                                       asio::buffer(group_.scratch(), ahead)};
   error_code error;
   const size_t bytes = socket_.read_some(buffers, error);
   if (error) return OnReadError(error);

@@ -22,6 +22,19 @@ std::string Head(int32_t length) {
   return head;
 }
 
+TEST(FrameCutter, LargeFramesInARowAreReadIntoTheirOwnMemory) {
+  FrameCutter cutter(1 << 20);
+  const std::string large = Framed(std::string(128 << 10, 'x'));
+  cutter.Append(large);
+  const size_t copied = cutter.read_ahead();
+  ASSERT_LT(copied, 1024u);
+  cutter.Append(large.substr(0, copied));
+  ASSERT_EQ(cutter.Space().size(), large.size() - copied);
+  cutter.OnFilled(large.size() - copied);
+  cutter.Append(Framed("small ones share a read"));
+  EXPECT_GT(cutter.read_ahead(), large.size());
+}
+
 TEST(FrameCutter, CutsFramesHoweverTheirBytesCome) {
   Random random(4);
   for (int round = 0; round < 200; ++round) {
