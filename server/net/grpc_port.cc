@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/net/grpc_window_updates.h"
+
 namespace jangada::server {
 namespace {
 
@@ -30,6 +32,7 @@ class FirstCalls final : public experimental::ServerInterceptorFactoryInterface 
 }  // namespace
 
 void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortKind kind) {
+  DeferWindowUpdates();
   constexpr auto kFromFd = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
   if (tls == nullptr || tls->mode(kind) == TlsMode::kTransition) {
     plaintext_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -55,7 +58,6 @@ void GrpcPort::Start() {
     plaintext_->HandleNewConnection(&connection);
   };
   ConnectionAcceptor::TlsHandler on_tls = [this](int fd, const std::string& hello) {
-    // gRPC answers the bytes that come with a connection before it returns.
     const grpc::Slice read(hello);
     NewConnection connection;
     connection.fd = fd;

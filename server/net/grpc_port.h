@@ -1,7 +1,5 @@
 // GrpcPort: passes the connections of a ConnectionAcceptor to a gRPC server, with TLS or without.
-// The key exchange and the signature of a handshake run on the acceptor's thread, one at a time,
-// because gRPC's own threads carry Raft's messages; the acceptor paces the rest. One thread:
-// whoever starts the server.
+// One thread: whoever starts the server.
 #pragma once
 
 #include <grpcpp/server_builder.h>

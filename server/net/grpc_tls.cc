@@ -17,6 +17,7 @@
 
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
+#include "server/net/grpc_handshaker.h"
 
 namespace jangada::server {
 namespace {
@@ -163,6 +164,7 @@ struct GrpcTls::Impl {
   std::shared_ptr<grpc::ChannelCredentials> plaintext = grpc::InsecureChannelCredentials();
   std::shared_ptr<experimental::CertificateProviderInterface> provider;
   std::shared_ptr<grpc::ChannelCredentials> dialer;
+  GrpcHandshakes handshakes;
 
   std::mutex mutex;
   std::set<NodeId> plaintext_nodes;

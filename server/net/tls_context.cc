@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
 #include "base/thread_executor.h"
+#include "server/net/tls_ciphers.h"
 
 namespace jangada::server {
 namespace {
@@ -26,11 +27,6 @@ constexpr int kMaxClientChainBytes = 32 << 10;
 constexpr size_t kMaxKnownIntermediates = 32;
 constexpr size_t kMaxReasonBytes = 600;
 constexpr uint64_t kMaxRefusalLinesPerMinute = 30;
-
-// The cheapest first. All have forward secrecy and authenticated encryption.
-constexpr char kTls13Ciphers[] =
-    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
-constexpr char kTls12Ciphers[] = "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20";
 
 Error Invalid(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
 

@@ -163,10 +163,11 @@ void Session::Decrypt() {
   BeforeBytes(tls_->unread());
   while (true) {
     const std::span<char> space = cutter_.Space();
-    const Result<size_t> bytes = tls_->Read(space.empty() ? std::span(group_.scratch()) : space);
+    const bool fits = space.size() > TlsStream::kRecordBytes;
+    const Result<size_t> bytes = tls_->Read(fits ? space : std::span(group_.scratch()));
     if (!bytes.ok()) tls_end_ = bytes.error().message;
     if (!bytes.ok() || *bytes == 0) break;
-    space.empty() ? cutter_.Append({group_.scratch().data(), *bytes}) : cutter_.OnFilled(*bytes);
+    fits ? cutter_.OnFilled(*bytes) : cutter_.Append({group_.scratch().data(), *bytes});
   }
   AfterBytes();
   SetLowWatermark();
@@ -175,7 +176,7 @@ void Session::Decrypt() {
 /// Clients send a large request record by record, and waking for each costs as much as decrypting
 /// it. So the socket counts as readable only once it has much of what must still come.
 void Session::SetLowWatermark() {
-  const size_t missing = cutter_.missing();  // OpenSSL may hold up to a record of these
+  const size_t missing = cutter_.missing();  // tls_ may hold up to a record of these
   const bool large = missing >= 3 * TlsStream::kRecordBytes;
   const size_t bytes = large ? std::min(missing - TlsStream::kRecordBytes, kChunkBytes) : 1;
   if (closed_ || std::exchange(low_watermark_, bytes) == bytes) return;

@@ -55,6 +55,7 @@ TlsStream::TlsStream(SSL_CTX* context) : ssl_(SSL_new(context)) {
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
   SSL_set_accept_state(ssl_);
+  CaptureTrafficSecrets(ssl_);
 }
 
 TlsStream::~TlsStream() { SSL_free(ssl_); }
@@ -64,25 +65,51 @@ Result<bool> TlsStream::Handshake() {
   starved_ = false;
   const bool complete = SSL_do_handshake(ssl_) == 1;
   consumed_ = 0;
+  if (const auto secrets = complete ? TakeTrafficSecrets(ssl_) : std::nullopt) {
+    records_.emplace(*secrets);
+  }
   if (complete || starved_) return complete;
   return Error{ErrorCode::kPermissionDenied, TlsContext::HandshakeFailure(ssl_)};
 }
 
 Result<size_t> TlsStream::Read(std::span<char> plaintext) {
+  CHECK_GT(plaintext.size(), kRecordBytes);
+  if (records_) return ReadRecord(plaintext.data());
   size_t bytes = 0;
   // A call without input would leave OpenSSL's read buffer allocated.
   if (input_.empty() && SSL_pending(ssl_) == 0) return bytes;
   starved_ = false;
   const bool read = SSL_read_ex(ssl_, plaintext.data(), plaintext.size(), &bytes) == 1;
-  // May wrap around for a record that is read in parts; its last part makes up for that.
   if (read) overhead_ += std::exchange(consumed_, 0) - bytes;
   if ((read || starved_) && pending_.size() <= kMaxPendingBytes) return read ? bytes : 0;
   failed_ = ERR_peek_error() != 0;
   ERR_clear_error();
-  return Error{ErrorCode::kUnavailable, failed_ ? "a TLS record was invalid" : "the peer ended it"};
+  return Ended();
+}
+
+Result<size_t> TlsStream::ReadRecord(char* plaintext) {
+  const size_t unread = input_.size();
+  size_t bytes = 0;
+  while (bytes == 0 && records_->NextRecord(input_) > 0) bytes = records_->Open(plaintext);
+  consumed_ += unread - input_.size();
+  if (bytes > 0) overhead_ += std::exchange(consumed_, 0) - bytes;
+  failed_ = records_->failed();
+  if (records_->ended()) return Ended();
+  return bytes;
+}
+
+Error TlsStream::Ended() const {
+  return {ErrorCode::kUnavailable, failed_ ? "a TLS record was invalid" : "the peer ended it"};
 }
 
 bool TlsStream::Write(std::string_view plaintext, std::string* ciphertext) {
+  if (failed_) return false;
+  if (records_) {
+    const size_t begin = ciphertext->size();
+    ciphertext->resize(begin + TlsRecordLayer::MaxSealedBytes(plaintext.size()));
+    ciphertext->resize(begin + records_->Seal({&plaintext, 1}, ciphertext->data() + begin));
+    return true;
+  }
   if (!pending_.empty()) ciphertext->append(TakeOutput());
   output_ = ciphertext;
   size_t bytes = 0;
@@ -93,6 +120,7 @@ bool TlsStream::Write(std::string_view plaintext, std::string* ciphertext) {
 }
 
 std::string TlsStream::CloseNotify() {
+  if (records_) return records_->SealAlert();
   if (!failed_ && SSL_shutdown(ssl_) < 0) ERR_clear_error();
   return TakeOutput();
 }

@@ -27,8 +27,8 @@ inline PeerIdentity IdentityOf(int node) {
 
 struct TestNode {
   explicit TestNode(int id) : TestNode(IdentityOf(id)) {}
-  explicit TestNode(const PeerIdentity& identity)
-      : id(identity.node), transport(std::make_unique<PeerTransport>(identity, sink)) {
+  explicit TestNode(const PeerIdentity& identity, GrpcTls* tls = nullptr)
+      : id(identity.node), transport(std::make_unique<PeerTransport>(identity, sink, tls)) {
     Listen(0);
   }
 
