@@ -40,8 +40,8 @@ class ConnectionAcceptor {
     size_t pending = 1024;
     size_t pending_of_address = 1024;
     int64_t patience_us = 10'000'000;
-    /// A TLS handshake takes milliseconds, on one thread for all ports, where a node that returns
-    /// would wait behind a storm of them. So after a burst one begins for each connection that is
+    /// A TLS handshake takes milliseconds, on one thread, whose line would be filled by one address
+    /// or by clients that have given up. So after a burst one begins for each connection that is
     /// admitted, and one each interval.
     int64_t handshake_burst = 16;
     int64_t handshake_interval_us = 10'000;

@@ -20,8 +20,9 @@
 namespace jangada::server {
 namespace {
 
-std::mutex threads_mutex;
-std::vector<Executor*> threads;  // of all GrpcHandshakes; the first does the work
+std::mutex instances_mutex;
+std::vector<GrpcHandshakes*> instances;  // the first does the work
+thread_local bool accepts_clients = false;
 std::atomic<uint64_t> protectors = 0;
 
 /// gRPC's callbacks need its execution context on their thread. It opens one to destroy a buffer.
@@ -89,9 +90,10 @@ class WrappedHandshaker : public tsi::Handshaker {
 
   static tsi::Code Next(Handshaker* self, const char* input, size_t size, const char**, size_t*,
                         tsi::HandshakeResult**, Done done, void* caller, std::string* error) {
-    const std::lock_guard lock(threads_mutex);
-    if (threads.empty()) return tsi::Code::kHandshakeShutdown;
-    threads.front()->Post([=] {
+    const std::lock_guard lock(instances_mutex);
+    if (instances.empty()) return tsi::Code::kHandshakeShutdown;
+    Executor& thread = instances.front()->thread(Of(self).of_client_);
+    thread.Post([=] {
       RunInGrpcContext([=] { Of(self).Step({input, size}, done, caller, error); });
     });
     return tsi::Code::kAsync;
@@ -119,6 +121,7 @@ class WrappedHandshaker : public tsi::Handshaker {
 
   Handshaker* const inner_;
   SSL* const ssl_;  // inner_ owns it, then its result
+  const bool of_client_ = accepts_clients;
   WrappedResult result_;
   std::atomic<bool> abandoned_ = false;
 };
@@ -135,8 +138,8 @@ tsi::Code MakeHandshaker(const char* symbol, tsi::Handshaker** made, Arguments..
   static const auto factory = reinterpret_cast<Factory>(dlsym(RTLD_NEXT, symbol));
   CHECK(factory != nullptr);
   const tsi::Code code = factory(arguments..., made);
-  const std::lock_guard lock(threads_mutex);
-  if (code == tsi::Code::kOk && !threads.empty() && IsKnownGrpc()) {
+  const std::lock_guard lock(instances_mutex);
+  if (code == tsi::Code::kOk && !instances.empty() && IsKnownGrpc()) {
     auto& inner = *reinterpret_cast<tsi::SslHandshaker*>(*made);
     *made = std::make_unique<WrappedHandshaker>(inner).release();
   }
@@ -170,17 +173,20 @@ GrpcHandshakes::GrpcHandshakes() {
   if (!IsKnownGrpc()) {
     log::Warn("tls costs more with this version of grpc; use 1.51 core={}", grpc_version_string());
   }
-  const std::lock_guard lock(threads_mutex);
-  threads.push_back(&thread_);
+  const std::lock_guard lock(instances_mutex);
+  instances.push_back(this);
 }
 
 GrpcHandshakes::~GrpcHandshakes() {
   {
-    const std::lock_guard lock(threads_mutex);
-    std::erase(threads, &thread_);
+    const std::lock_guard lock(instances_mutex);
+    std::erase(instances, this);
   }
-  thread_.RunAndWait([] {});
+  clients_.RunAndWait([] {});
+  nodes_.RunAndWait([] {});
 }
+
+void GrpcHandshakes::AcceptClientsHere() { accepts_clients = true; }
 
 uint64_t GrpcHandshakes::protected_connections() { return protectors; }
 

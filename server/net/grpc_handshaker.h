@@ -1,4 +1,4 @@
-// GrpcHandshakes: while one exists, the TLS handshakes of gRPC in this process run on its thread,
+// GrpcHandshakes: while one exists, the TLS handshakes of gRPC in this process run on its threads,
 // not on those that carry Raft's messages, and a TLS 1.3 connection then gets the protector of
 // grpc_protector.h. What a handshake checks is still up to gRPC and its credentials.
 //
@@ -20,11 +20,17 @@ class GrpcHandshakes {
   /// Finishes the steps that wait.
   ~GrpcHandshakes();
 
+  /// The handshakes that the calling thread begins from now on are clients'. They have one thread,
+  /// and those between nodes the other, so that no client delays a node that returns.
+  static void AcceptClientsHere();
+  Executor& thread(bool for_clients) { return for_clients ? clients_ : nodes_; }
+
   /// Connections of this process that got the protector so far.
   static uint64_t protected_connections();
 
  private:
-  ThreadExecutor thread_{"grpc-handshake"};
+  ThreadExecutor clients_{"grpc-handshake"};
+  ThreadExecutor nodes_{"peer-handshake"};
 };
 
 }  // namespace jangada::server

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/net/grpc_handshaker.h"
 #include "server/net/grpc_window_updates.h"
 
 namespace jangada::server {
@@ -58,6 +59,7 @@ void GrpcPort::Start() {
     plaintext_->HandleNewConnection(&connection);
   };
   ConnectionAcceptor::TlsHandler on_tls = [this](int fd, const std::string& hello) {
+    if (!acceptor_.options().waits_for_admission) GrpcHandshakes::AcceptClientsHere();
     const grpc::Slice read(hello);
     NewConnection connection;
     connection.fd = fd;

@@ -11,7 +11,8 @@
 namespace jangada::server {
 
 /// The caller destroys it through its functions. Plaintext fills one buffer of `buffer_bytes` after
-/// the other, so a message stays in one piece however it arrives. 0: no buffer outlives a read.
+/// the other, so a message stays in one piece however it arrives. 0: it replaces the ciphertext in
+/// gRPC's read buffers, which the resource quota of a port for strangers counts.
 tsi::Protector* NewGrpcProtector(const TrafficSecrets& secrets, size_t buffer_bytes);
 
 }  // namespace jangada::server

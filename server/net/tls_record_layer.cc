@@ -1,5 +1,7 @@
 #include "server/net/tls_record_layer.h"
 
+#include <openssl/ssl.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -86,6 +88,7 @@ size_t TlsRecordLayer::SealRecord(std::span<const std::string_view> pieces, char
 }
 
 std::string TlsRecordLayer::SealAlert() {
+  if (failed() && alert_received_) return {};
   constexpr char kWarning = 1;
   constexpr char kFatal = 2;
   const char alert[] = {failed() ? kFatal : kWarning, static_cast<char>(alert_), kAlert};
@@ -155,7 +158,9 @@ size_t TlsRecordLayer::Open(char* out) {
 void TlsRecordLayer::OnAlert(std::string_view content) {
   constexpr char kUserCanceled = 90;  // Java sends it before close_notify
   if (content.size() != 2) return End(Alert::kDecodeError);
-  if (content[1] != kUserCanceled) End(Alert::kCloseNotify);
+  if (content[1] == kUserCanceled) return;
+  alert_received_ = true;
+  End(static_cast<Alert>(content[1]));
 }
 
 /// Messages may share a record, or span several. Tickets are skipped: no session is resumed.
@@ -180,6 +185,12 @@ void TlsRecordLayer::OnHandshake(std::string_view content) {
     message_head_.clear();
     return receiving_.Update();
   }
+}
+
+std::string TlsRecordLayer::DescribeEnd() const {
+  if (!failed()) return "the peer ended it";
+  return (alert_received_ ? "the peer sent a TLS alert: " : "a TLS record was invalid: ") +
+         std::string(SSL_alert_desc_string_long(static_cast<unsigned char>(alert_)));
 }
 
 void TlsRecordLayer::End(Alert alert) {

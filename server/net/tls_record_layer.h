@@ -30,7 +30,8 @@ class TlsRecordLayer {
   static size_t MaxSealedBytes(size_t plaintext_bytes);
   /// Writes the pieces as records to `out`, which has room for MaxSealedBytes; returns their size.
   size_t Seal(std::span<const std::string_view> pieces, char* out);
-  /// The last record: close_notify, or why receiving failed. Not while another thread receives.
+  /// The last record: close_notify, or why receiving failed; none after a fatal alert. Not while
+  /// another thread receives.
   std::string SealAlert();
 
   // ---- receiving ----
@@ -39,6 +40,7 @@ class TlsRecordLayer {
   size_t NextRecord(std::string_view& input);
   /// Decrypts that record and returns its bytes of application data; 0 if it has none or is
   /// invalid.
+  /// `out` may be exactly where the record's body lies.
   size_t Open(char* out);
   /// What the record under way, or as yet its header, lacks.
   size_t missing() const;
@@ -46,6 +48,8 @@ class TlsRecordLayer {
   /// Nothing more is received: the other side has closed, or failed().
   bool ended() const { return ended_; }
   bool failed() const { return alert_ != Alert::kCloseNotify; }
+  /// For the log. REQUIRES: ended().
+  std::string DescribeEnd() const;
 
  private:
   enum class Alert : char {
@@ -80,6 +84,7 @@ class TlsRecordLayer {
   int records_without_data_ = 0;
   bool ended_ = false;
   Alert alert_ = Alert::kCloseNotify;
+  bool alert_received_ = false;
 };
 
 }  // namespace jangada::server

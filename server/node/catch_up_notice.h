@@ -1,7 +1,8 @@
 // CatchUpNotice: keeps programs of feature level 1 from returning leaderships to a node that is
 // still catching up after its start. They return one at a lag of up to 256 entries, and the
-// partition takes no records until those are copied. Their only sign to wait is `draining`, so they
-// alone are told that. Owned by group 0's shard, but for OnMessage.
+// partition takes no records until those are copied. They wait for a node that is `draining`, so
+// they alone are told that; meanwhile they place no new replicas on it either. Owned by group 0's
+// shard, but for OnMessage.
 #pragma once
 
 #include <algorithm>

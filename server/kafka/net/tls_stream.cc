@@ -84,7 +84,7 @@ Result<size_t> TlsStream::Read(std::span<char> plaintext) {
   if ((read || starved_) && pending_.size() <= kMaxPendingBytes) return read ? bytes : 0;
   failed_ = ERR_peek_error() != 0;
   ERR_clear_error();
-  return Ended();
+  return Error{ErrorCode::kUnavailable, failed_ ? "a TLS record was invalid" : "the peer ended it"};
 }
 
 Result<size_t> TlsStream::ReadRecord(char* plaintext) {
@@ -94,12 +94,8 @@ Result<size_t> TlsStream::ReadRecord(char* plaintext) {
   consumed_ += unread - input_.size();
   if (bytes > 0) overhead_ += std::exchange(consumed_, 0) - bytes;
   failed_ = records_->failed();
-  if (records_->ended()) return Ended();
+  if (records_->ended()) return Error{ErrorCode::kUnavailable, records_->DescribeEnd()};
   return bytes;
-}
-
-Error TlsStream::Ended() const {
-  return {ErrorCode::kUnavailable, failed_ ? "a TLS record was invalid" : "the peer ended it"};
 }
 
 bool TlsStream::Write(std::string_view plaintext, std::string* ciphertext) {

@@ -61,7 +61,6 @@ class TlsStream {
   static int OnWrite(BIO* bio, const char* from, int size);
 
   Result<size_t> ReadRecord(char* plaintext);
-  Error Ended() const;
 
   SSL* const ssl_;
   std::optional<TlsRecordLayer> records_;

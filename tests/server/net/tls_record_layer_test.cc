@@ -198,6 +198,14 @@ TEST(TlsRecordLayerTest, AuthenticRecordsThatBreakTheProtocolEndTheStream) {
   }
 }
 
+TEST(TlsRecordLayerTest, AFatalAlertIsNamedAndNotAnswered) {
+  TrafficKey sender(TestSecrets().receiving);
+  TlsRecordLayer records(TestSecrets());
+  OpenInPieces(records, RawRecord(sender, "\2\x14\x15"));
+  EXPECT_EQ(records.DescribeEnd(), "the peer sent a TLS alert: bad record mac");
+  EXPECT_EQ(records.SealAlert(), "");
+}
+
 TEST(TlsRecordLayerTest, HandshakeMessagesMaySpanRecords) {
   TrafficKey sender(TestSecrets().receiving);
   std::string sent;

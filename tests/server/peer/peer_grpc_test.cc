@@ -11,7 +11,9 @@
 
 #include "client/cli/cert/folder.h"
 #include "server/net/grpc_handshaker.h"
+#include "server/net/grpc_protector.h"
 #include "server/net/grpc_tls.h"
+#include "tests/server/net/tls_records.h"
 #include "tests/server/peer/test_messages.h"
 #include "tests/server/peer/test_node.h"
 
@@ -81,6 +83,40 @@ TEST(PeerGrpcTest, AMessageIsNotAnsweredByAWindowUpdate) {
   EXPECT_LT(PacketsSentFrom(b.endpoint.port), kCount / 2);
 }
 
+TEST(GrpcProtectorTest, PlaintextStaysInTheReadBufferOrIsInOnePiece) {
+  std::string text;
+  for (int i = 0; text.size() < 100'000; ++i) text += std::to_string(i);
+  TlsRecordLayer sender({TestSecrets().receiving, TestSecrets().sending});
+  const std::string sealed = SealInPieces(sender, text);
+  for (const size_t buffer_bytes : {0, 1 << 20}) {
+    for (const size_t cut : {1, 3, 8192, 40'000, 1 << 20}) {
+      tsi::Protector* const protector = NewGrpcProtector(TestSecrets(), buffer_bytes);
+      grpc_slice_buffer in, out;
+      grpc_slice_buffer_init(&in);
+      grpc_slice_buffer_init(&out);
+      std::string wire = sealed;
+      for (size_t at = 0; at < wire.size(); at += cut) {
+        grpc_slice_buffer_add(
+            &in, grpc_slice_new(&wire[at], std::min(cut, wire.size() - at), [](void*) {}));
+        ASSERT_EQ(protector->functions->unprotect(protector, &in, &out, nullptr), tsi::Code::kOk);
+      }
+      std::string opened;
+      for (const grpc_slice& slice : std::span(out.slices, out.count)) {
+        const auto* const at = reinterpret_cast<const char*>(GRPC_SLICE_START_PTR(slice));
+        ASSERT_TRUE(buffer_bytes > 0 ? out.count == 1 : at >= &wire.front() && at <= &wire.back());
+        opened.append(at, GRPC_SLICE_LENGTH(slice));
+      }
+      EXPECT_TRUE(opened == text) << cut;
+      grpc_slice_buffer_add(&in, grpc_slice_from_copied_buffer(sealed.data(), sealed.size()));
+      EXPECT_EQ(protector->functions->unprotect(protector, &in, &out, nullptr),
+                tsi::Code::kDataCorrupted);
+      protector->functions->destroy(protector);
+      grpc_slice_buffer_destroy(&in);
+      grpc_slice_buffer_destroy(&out);
+    }
+  }
+}
+
 class PeerTlsTest : public ::testing::Test {
  protected:
   ~PeerTlsTest() override { std::filesystem::remove_all(folder_); }
@@ -96,7 +132,7 @@ TEST_F(PeerTlsTest, HandshakesHaveAThreadOfTheirOwnAndEndInOurProtector) {
   TestNode a(IdentityOf(1), tls_.get()), b(IdentityOf(2), tls_.get());
   ConnectAll({&a, &b});
   EXPECT_GE(GrpcHandshakes::protected_connections(), before + 4);
-  EXPECT_EQ(TakeHandshakeThreads(), std::set<std::string>{"grpc-handshake"});
+  EXPECT_EQ(TakeHandshakeThreads(), std::set<std::string>{"peer-handshake"});
 }
 
 TEST_F(PeerTlsTest, PayloadsOfEverySizeArriveWhole) {
