@@ -11,7 +11,7 @@ namespace {
 
 /// A reader that catches up is at most this many of its reads behind the disk.
 constexpr uint64_t kReadsAhead = 16;
-constexpr size_t kMaxPrefetchBytes = 16 << 20;  // by one read
+constexpr size_t kMaxPrefetchBytes = 32 << 20;  // by one read
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
@@ -114,19 +114,22 @@ Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
 void RocksReader::Prefetch(GroupId group, const GroupView& view,
                            std::span<const EntryRow> rows) const {
   const raft::Entry& last = rows.back().entry;
-  const auto before = read_ahead_->prefetched.Find(group, rows.front().entry.index);
-  if (before.value_or(0) < last.index) PrefetchPayloads(*db_.segments, rows);
-  raft::Index prefetched = std::max(before.value_or(0), last.index);
   size_t bytes = 0;
   for (const EntryRow& row : rows) bytes += row.size();
-  const uint64_t reads = std::clamp<uint64_t>(kMaxPrefetchBytes / bytes, 1, kReadsAhead);
+  const uint64_t reads = std::clamp<uint64_t>(kMaxPrefetchBytes / 2 / bytes, 1, kReadsAhead);
+  auto before = read_ahead_->prefetched.Find(group, rows.front().entry.index);
+  // A window that was sized by far smaller entries was cut short by its bytes.
+  if (before > last.index + 2 * reads * rows.size()) before = 0;
+  const bool is_fast =
+      read_ahead_->NoteRead(group, rows.front().entry.index, last.index + 1, bytes);
+  // What was asked for on behalf of a slow reader may be gone again.
+  if (!is_fast || before.value_or(0) < last.index) PrefetchPayloads(*db_.segments, rows);
+  raft::Index prefetched = std::max(before.value_or(0), last.index);
   const raft::IndexRange ahead{prefetched + 1,
                                std::min(last.index + reads * rows.size(), view.last)};
   // Half a window at a time: for less, to wake another thread costs what it saves.
   const bool is_due = 2 * (prefetched - last.index) <= reads * rows.size();
   if (before && is_due && !ahead.empty()) {
-    const bool is_fast = read_ahead_->AdvanceWindow(
-        group, prefetched, ahead.last, (ahead.last - prefetched) * bytes / rows.size());
     read_ahead_->Run([this, group, view, ahead, is_fast] {
       (is_fast ? PreloadPayloads : PrefetchPayloads)(*db_.segments, RowsAhead(group, view, ahead));
     });

@@ -17,7 +17,8 @@ namespace jangada::storage {
 namespace {
 
 constexpr uint64_t kBlockBytes = 4096;  // O_DIRECT reads whole blocks
-constexpr size_t kMaxInFlight = 128;
+constexpr size_t kMaxInFlight = 512;
+constexpr size_t kSubmittedAtOnce = 32;
 
 uint64_t FirstBlock(const SegmentRange& range) { return range.offset / kBlockBytes * kBlockBytes; }
 
@@ -54,42 +55,50 @@ bool DirectReadBuffer::Load(const std::string& path, std::span<const SegmentRang
   const int file = loading ? ::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC) : -1;
   if (file < 0) return false;
   const auto cold = ColdPieces(file, ranges);
+  ++loads_;
   bool ok = cold && (cold->empty() || Acquire());
-  // So few that the ring never comes round to a piece that is still loading.
-  const size_t at_once = std::min(kMaxInFlight, capacity_ / kMaxPieceBytes / 2);
+
   for (size_t next = 0; ok && next < cold->size();) {
     std::vector<Piece*> pieces;
-    while (next < cold->size() && pieces.size() < at_once)
-      pieces.push_back(&AddPiece((*cold)[next++]));
-    ok = ReadPieces(file, pieces);
+    while (ok && next < cold->size() && pieces.size() < kSubmittedAtOnce) {
+      Piece* const piece = AddPiece((*cold)[next++]);
+      ok = piece != nullptr;
+      if (ok) pieces.push_back(piece);
+    }
+    ok = Submit(file, pieces) && ok;
   }
   ::close(file);
   return ok;
 }
 
-DirectReadBuffer::Piece& DirectReadBuffer::AddPiece(const SegmentRange& range) {
+DirectReadBuffer::Piece* DirectReadBuffer::AddPiece(const SegmentRange& range) {
   const uint64_t room = capacity_ - position_ % capacity_;
   const uint64_t begin = position_ + (room < BlockBytes(range) ? room : 0);
-  position_ = begin + BlockBytes(range);
-  const std::lock_guard lock(mutex_);
-  for (; !pieces_.empty() && pieces_.front().position + capacity_ < position_;
-       pieces_.pop_front()) {
+  const uint64_t end = begin + BlockBytes(range);
+  std::unique_lock lock(mutex_);
+  while (std::cmp_greater(in_flight_, kMaxInFlight - kSubmittedAtOnce)) AwaitDisk(lock);
+  for (; !pieces_.empty() && pieces_.front().position + capacity_ < end; pieces_.pop_front()) {
     const Piece& oldest = pieces_.front();
-    CHECK(oldest.state != Piece::kLoading);
+    while (oldest.state == Piece::kLoading && in_flight_ > 0) AwaitDisk(lock);
+    if (oldest.state == Piece::kLoading || (oldest.state == Piece::kLoaded && oldest.awaited)) {
+      return nullptr;
+    }
     const auto listed = by_end_.find({oldest.range.segment, oldest.range.end});
     if (listed->second == &oldest) by_end_.erase(listed);  // or it was loaded again since
   }
-  pieces_.push_back({range, begin});
-  by_end_[{range.segment, range.end}] = &pieces_.back();
-  return pieces_.back();
+  position_ = end;
+  pieces_.push_back({range, begin, loads_});
+  Piece*& listed = by_end_[{range.segment, range.end}];
+  if (listed != nullptr) listed->awaited = false;
+  return listed = &pieces_.back();
 }
 
-bool DirectReadBuffer::ReadPieces(int file, std::span<Piece* const> pieces) {
+bool DirectReadBuffer::Submit(int file, std::span<Piece* const> pieces) {
   std::vector<iocb> requests(pieces.size());
   std::vector<iocb*> list;
   for (size_t i = 0; i < pieces.size(); ++i) {
     requests[i] = {
-        .aio_data = i,
+        .aio_data = pieces[i]->position,
         .aio_lio_opcode = IOCB_CMD_PREAD,
         .aio_fildes = static_cast<uint32_t>(file),
         .aio_buf = reinterpret_cast<uintptr_t>(memory_ + pieces[i]->position % capacity_),
@@ -97,30 +106,38 @@ bool DirectReadBuffer::ReadPieces(int file, std::span<Piece* const> pieces) {
         .aio_offset = static_cast<int64_t>(FirstBlock(pieces[i]->range))};
     list.push_back(&requests[i]);
   }
-  size_t whole = 0;
-  for (long left = ::syscall(SYS_io_submit, aio_, list.size(), list.data()); left > 0;) {
-    constexpr long kPerWakeUp = 16;
-    io_event events[kMaxInFlight];
-    const long count =
-        ::syscall(SYS_io_getevents, aio_, std::min(left, kPerWakeUp), left, events, nullptr);
-    if (count < 0 && errno == EINTR) continue;
-    CHECK_GE(count, 0);
-    left -= count;
-    const std::lock_guard lock(mutex_);
-    for (const io_event& event : std::span(events, static_cast<size_t>(count))) {
-      Piece& piece = *pieces[event.data];
-      if (std::cmp_less(event.res, piece.range.end - FirstBlock(piece.range))) continue;
-      piece.state = Piece::kLoaded;
-      ++whole;
-    }
-    loaded_.notify_all();
-  }
+  const long submitted = std::max(::syscall(SYS_io_submit, aio_, list.size(), list.data()), 0L);
   const std::lock_guard lock(mutex_);
-  for (Piece* piece : pieces) {
-    if (piece->state == Piece::kLoading) piece->state = Piece::kFailed;
+  in_flight_ += submitted;
+  for (Piece* piece : pieces.subspan(static_cast<size_t>(submitted))) piece->state = Piece::kFailed;
+  changed_.notify_all();
+  return submitted == std::ssize(pieces);
+}
+
+void DirectReadBuffer::AwaitDisk(std::unique_lock<std::mutex>& lock) {
+  if (collecting_ || in_flight_ <= 0) return changed_.wait(lock);
+  collecting_ = true;
+  lock.unlock();
+  io_event events[kMaxInFlight];
+  const long count = ::syscall(SYS_io_getevents, aio_, 1L, kMaxInFlight, events, nullptr);
+  CHECK(count >= 0 || errno == EINTR);
+  lock.lock();
+  collecting_ = false;
+  for (long i = 0; i < count; ++i, --in_flight_) {
+    Piece& piece =
+        *std::ranges::lower_bound(pieces_, uint64_t{events[i].data}, {}, &Piece::position);
+    const bool is_short = std::cmp_less(events[i].res, piece.range.end - FirstBlock(piece.range));
+    piece.state = is_short ? Piece::kFailed : Piece::kLoaded;
   }
-  loaded_.notify_all();
-  return whole == pieces.size();
+  changed_.notify_all();
+}
+
+/// A reader that came before the Load has read the first pieces by itself.
+void DirectReadBuffer::NoteRead(const Piece& piece) {
+  std::reverse_iterator one(
+      std::ranges::upper_bound(pieces_, piece.position, {}, &Piece::position));
+  for (; one != pieces_.rend() && one->load == piece.load && one->awaited; ++one)
+    one->awaited = false;
 }
 
 size_t DirectReadBuffer::Copy(uint64_t segment, uint64_t offset, std::span<char> into) {
@@ -130,16 +147,17 @@ size_t DirectReadBuffer::Copy(uint64_t segment, uint64_t offset, std::span<char>
     std::unique_lock lock(mutex_);
     const auto found = by_end_.upper_bound({segment, at});
     if (found == by_end_.end()) break;
-    const auto& [range, position, state] = *found->second;
+    const auto& [range, position, load, state, awaited] = *found->second;
     if (range.segment != segment || range.offset > at || state == Piece::kFailed) break;
     if (state == Piece::kLoading) {
-      loaded_.wait(lock);
+      AwaitDisk(lock);
       continue;
     }
     const size_t bytes = std::min<uint64_t>(into.size() - done, range.end - at);
     std::memcpy(into.data() + done, memory_ + position % capacity_ + (at - FirstBlock(range)),
                 bytes);
     done += bytes;
+    NoteRead(*found->second);
   }
   return done;
 }
@@ -158,12 +176,15 @@ bool DirectReadBuffer::Acquire() {
 
 void DirectReadBuffer::ReleaseIfIdle() {
   const std::unique_lock loading(load_mutex_, std::try_to_lock);
-  if (loading && !std::exchange(used_, false)) Release();
+  if (loading && !std::exchange(used_, false)) return Release();
+  const std::lock_guard lock(mutex_);
+  for (Piece& piece : pieces_) piece.awaited = false;
 }
 
 void DirectReadBuffer::Release() {
   {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    while (in_flight_ > 0) AwaitDisk(lock);
     by_end_.clear();
     pieces_.clear();
   }

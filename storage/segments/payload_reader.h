@@ -15,7 +15,7 @@ Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows);
 
 /// Asks the disk for the payloads, all at once, without waiting for them.
 void PrefetchPayloads(SegmentFiles& files, std::span<const EntryRow> rows);
-/// The same for a fast reader, and it may wait: see SegmentFiles::Preload.
+/// The same for a fast reader: see SegmentFiles::Preload.
 void PreloadPayloads(SegmentFiles& files, std::span<const EntryRow> rows);
 
 }  // namespace jangada::storage

@@ -2,6 +2,7 @@
 // an executor of its own, while the reader copies and checks what has come. Any thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <optional>
@@ -49,15 +50,15 @@ class ReadAhead {
   /// `executor` stops before this is destroyed. Null: readers ask the disk themselves.
   explicit ReadAhead(Executor* executor) : executor_(executor) {}
 
-  /// Notes that a reader moves its window's end from entry `from` to `to`, by about `bytes`. True:
-  /// it is so fast that the page cache would hold it back. Slower readers fill the cache for
-  /// others.
-  bool AdvanceWindow(GroupId group, uint64_t from, uint64_t to, size_t bytes) {
+  /// Notes a read of `bytes` from entry `first` to before `next`. True: its reader has lately been
+  /// so fast that the page cache would hold it back. Slower readers fill the cache for others.
+  bool NoteRead(GroupId group, uint64_t first, uint64_t next, size_t bytes) {
     if (executor_ == nullptr) return false;
     const auto now_us = static_cast<uint64_t>(executor_->NowUs());
-    const std::optional<uint64_t> before_us = advanced_us_.Find(group, from);
-    advanced_us_.Set(group, to, now_us);
-    return before_us && now_us < *before_us + bytes / kFastBytesPerUs;
+    const uint64_t due_us = std::clamp(due_us_.Find(group, first).value_or(now_us),
+                                       now_us - kMemoryUs, now_us + kMemoryUs);
+    due_us_.Set(group, next, due_us + bytes / kFastBytesPerUs);
+    return now_us < due_us;
   }
 
   /// On the caller's thread if the executor is behind: a late prefetch is worth nothing.
@@ -76,10 +77,11 @@ class ReadAhead {
  private:
   static constexpr int kMaxWaiting = 3;
   static constexpr uint64_t kFastBytesPerUs = 300;
+  static constexpr uint64_t kMemoryUs = 50'000;  // the most lead or delay that counts
 
   Executor* const executor_;
   std::atomic<int> waiting_ = 0;
-  PositionHints advanced_us_;  // by the end of a window
+  PositionHints due_us_;  // by the first entry of an expected read: when a fast reader comes
 };
 
 }  // namespace jangada::storage

@@ -50,8 +50,8 @@ class SegmentFiles {
   virtual Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) = 0;
   /// Starts to read these bytes into the page cache. Nothing else is read ahead.
   virtual void Prefetch(uint64_t segment, uint64_t offset, uint64_t length) = 0;
-  /// Reads synced bytes of one segment past the page cache, for Reads that follow within moments.
-  /// False: it cannot now; use Prefetch. REQUIRES: `ranges` is not empty.
+  /// Starts to read synced bytes of one segment past the page cache, for Reads that follow within
+  /// moments. False: it cannot now; use Prefetch. REQUIRES: `ranges` is not empty.
   virtual bool Preload(std::span<const SegmentRange> /*ranges*/) { return false; }
   /// Frees the memory of Preload, if that was not used since the call before.
   virtual void ReleaseIdleMemory() {}

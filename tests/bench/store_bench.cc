@@ -215,19 +215,23 @@ class Rivals {
     }
   }
 
-  /// MB/s of a consumer that fetches 1 MiB at a time.
+  /// MB/s of a shard that reads 1 MiB at a time, each after the one before has come.
   double ReadStore(const Producer& producer) {
-    ThreadExecutor shard("shard");
-    const double began = Seconds();
+    std::promise<void> caught_up;
+    std::function<void()> read_next;
     int64_t offset = 0;
-    while (offset < static_cast<int64_t>(producer.last)) {
-      std::promise<int64_t> count;
+    ThreadExecutor shard("shard");
+    read_next = [&] {
+      if (offset == static_cast<int64_t>(producer.last)) return caught_up.set_value();
       store_->ReadOffset(producer.group, offset, producer.last, kMiB, shard,
                          [&](Result<std::vector<raft::Entry>> read) {
-                           count.set_value(std::ssize(read.value()));
+                           offset += std::ssize(std::exchange(read.value(), {}));
+                           read_next();
                          });
-      offset += count.get_future().get();
-    }
+    };
+    const double began = Seconds();
+    read_next();
+    caught_up.get_future().wait();
     return Megabytes(offset * settings_.value_bytes) / (Seconds() - began);
   }
 

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <thread>
 
 #include "base/random.h"
@@ -65,14 +66,45 @@ TEST_F(DirectReadBufferTest, WhatThePageCacheHoldsIsNotReadAgain) {
   EXPECT_EQ(Has(0, 8192), 0U);
 }
 
-TEST_F(DirectReadBufferTest, TheOldestPiecesGiveWay) {
-  ASSERT_TRUE(Load(1, 1000) && Load(1, 1000) && Load(1000, kFileBytes));
-  EXPECT_EQ(Has(1, 99), 0U);
-  EXPECT_EQ(Has(kFileBytes - kCapacity / 2, kCapacity), kCapacity / 2);
+TEST_F(DirectReadBufferTest, TheOldestPiecesGiveWayOnceTheyAreReadOrAbandoned) {
+  ASSERT_TRUE(Load(0, 4096) && Load(0, 4096) && Load(4096, kCapacity - 4096));
+  EXPECT_FALSE(Load(kCapacity, kCapacity + 8192));
+  EXPECT_EQ(Has(0, 4096), 4096U);
+  EXPECT_TRUE(Load(kCapacity, kCapacity + 8192));
+  EXPECT_EQ(Has(0, 4096), 0U);
+  EXPECT_FALSE(Load(2 * kCapacity, 2 * kCapacity + 1));
+  buffer_.ReleaseIfIdle();
+  EXPECT_TRUE(Load(2 * kCapacity, 2 * kCapacity + 1));
+  EXPECT_EQ(Has(kCapacity, 8192), 8192U);
+}
+
+TEST_F(DirectReadBufferTest, SegmentFilesReadWhatWasPreloadedUntilTheSegmentIsRetired) {
+  const std::string folder = path_ + ".segments";
+  std::filesystem::create_directory(folder);
+  std::filesystem::rename(path_, folder + "/000000000007.seg");
+  const auto files = SegmentFiles::Open(folder).value();
+  const SegmentRange range{kSegment, 100, 50'000};
+  EXPECT_TRUE(files->Preload({&range, 1}));
+  EXPECT_TRUE(files->Punch(kSegment, 0, 40'960).ok());  // so these come from the ring
+  std::string read(90'000, '\0');
+  EXPECT_EQ(files->Read(kSegment, 100, read).value(), read.size());
+  EXPECT_TRUE(read == bytes_.substr(100, read.size()));
+  EXPECT_TRUE(files->Retire(kSegment, /*keep_as_spare=*/true).ok());
+  EXPECT_EQ(files->Read(kSegment, 100, read).value(), 0U);
+  std::filesystem::remove_all(folder);
+}
+
+TEST_F(DirectReadBufferTest, PiecesThatTheirReaderHasPassedGiveWay) {
+  ASSERT_TRUE(Load(0, kCapacity));
+  EXPECT_EQ(Has(kCapacity - 1, 1), 1U);
+  EXPECT_TRUE(Load(kCapacity, 2 * kCapacity));
+  buffer_.ReleaseIfIdle();
+  EXPECT_FALSE(Load(0, kFileBytes)) << "but not to their own Load";
+  EXPECT_EQ(Has(0, kFileBytes), kCapacity);
 }
 
 TEST_F(DirectReadBufferTest, AShortOrMissingFileIsLeftToTheUsualRead) {
-  EXPECT_FALSE(Load(kFileBytes - 10, kFileBytes + 1));
+  EXPECT_TRUE(Load(kFileBytes - 10, kFileBytes + 1));
   EXPECT_EQ(Has(kFileBytes - 10, 1), 0U);
   ::unlink(path_.c_str());
   EXPECT_FALSE(Load(0, 10));
@@ -95,7 +127,8 @@ TEST_F(DirectReadBufferTest, AReaderNeverSeesBytesThatAreBeingReplaced) {
   Random random(3);
   for (int i = 0; i < 100; ++i) {
     const uint64_t offset = random.Below(kFileBytes / 2);
-    EXPECT_TRUE(Load(offset, offset + 1 + random.Below(kFileBytes / 2)));
+    EXPECT_TRUE(Load(offset, offset + 1 + random.Below(kCapacity / 2)));
+    buffer_.ReleaseIfIdle();
   }
 }
 
