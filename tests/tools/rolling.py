@@ -7,6 +7,9 @@ steady    while nothing is done
 planned   around three moves of that partition's leader, one to each node
 rolling   from the first SIGTERM until every node was restarted, has caught up and leads its partitions again
 
+The column disk is for how much of that rolling pause a plain file beside the nodes' waited for a slow sync. It
+tells a stalled device from a slow hand-over, and does not change the verdict.
+
 Exit: 0 no record failed and no rolling pause is longer than twice the planned one, 1 otherwise.
 """
 
@@ -15,11 +18,13 @@ import contextlib
 import dataclasses
 import itertools
 import json
+import os
 import pathlib
 import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -34,6 +39,7 @@ GIVE_UP_S = 120
 PROBES_PER_S = 200  # of each producer, to each partition
 STEADY_S = 4
 RETAINED_BYTES = 1 << 30  # on each node, so that a run fits a memory disk
+SLOW_SYNC_S = 0.02
 MOVE_S = 0.9  # a move begins within a quarter of a second, and its pause with it
 
 
@@ -46,6 +52,9 @@ class Pause:
     @property
     def ms(self) -> float:
         return (self.ended - self.began) * 1000
+
+    def overlap_ms(self, other: "Pause") -> float:
+        return max(0.0, min(self.ended, other.ended) - max(self.began, other.began)) * 1000
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,6 +126,28 @@ def running(program: str, *words: object) -> Iterator[subprocess.Popen[str]]:
             child.kill()
 
 
+@contextlib.contextmanager
+def slow_syncs(file: pathlib.Path) -> Iterator[list[Pause]]:
+    slow: list[Pause] = []
+    stop = threading.Event()
+
+    def watch() -> None:
+        with file.open("wb") as plain:
+            while not stop.wait(SLOW_SYNC_S):
+                began = time.monotonic()
+                os.pwrite(plain.fileno(), b"x", 0)
+                os.fdatasync(plain)
+                if time.monotonic() - began > SLOW_SYNC_S:
+                    slow.append(Pause(-1, began, time.monotonic()))
+    thread = threading.Thread(target=watch)
+    thread.start()
+    try:
+        yield slow
+    finally:
+        stop.set()
+        thread.join()
+
+
 def pauses_of(acks: list[tuple[float, int, int, int]]) -> list[Pause]:
     times = sorted((partition, at) for at, partition, _, _ in acks)
     return [Pause(one, began, ended) for (one, began), (other, ended) in itertools.pairwise(times) if one == other]
@@ -161,15 +192,17 @@ def longest(pauses: list[Pause], steps: list[Step], phase: str) -> tuple[float, 
                                for pause in pauses if step.covers(pause))])
 
 
-def report(seen: dict[str, list[Pause]], steps: list[Step], partitions: int) -> bool:
-    say("client  partition  steady  planned  rolling  ratio  while")
+def report(seen: dict[str, list[Pause]], steps: list[Step], partitions: int, syncs: list[Pause]) -> bool:
+    say("client  partition  steady  planned  rolling  ratio  disk  while")
     worst = 0.0
     for (client, pauses), partition in itertools.product(seen.items(), range(partitions)):
         own = [pause for pause in pauses if pause.partition == partition]
         (steady, _), (planned, _), (rolling, what) = (longest(own, steps, phase)
                                                       for phase in ("steady", "planned", "rolling"))
         worst = max(worst, rolling / planned)
-        say(f"{client:6}{partition:11}{steady:8.0f}{planned:9.0f}{rolling:9.0f}{rolling / planned:7.1f}  {what}")
+        disk = sum(pause.overlap_ms(sync) for pause in own if pause.ms == rolling for sync in syncs)
+        say(f"{client:6}{partition:11}{steady:8.0f}{planned:9.0f}{rolling:9.0f}{rolling / planned:7.1f}{disk:6.0f}"
+            f"  {what}")
     say(f"the worst partition paused {worst:.1f} times as long as in a planned move: "
         f"{'within' if worst <= 2 else 'NOT within'} twice")
     return worst <= 2
@@ -192,13 +225,14 @@ def main() -> int:
 
     options.dir.mkdir(parents=True, exist_ok=True)
     with (tempfile.TemporaryDirectory(prefix="rolling-", dir=options.dir) as folder,
-          Cluster(folder, programs=(options.older or BIN).resolve()) as cluster):
+          Cluster(folder, programs=(options.older or BIN).resolve()) as cluster,
+          slow_syncs(pathlib.Path(folder) / "plain") as syncs):
         operator = Operator(cluster)
         seen = measure(operator, options)
     for step in operator.steps if options.timeline else []:
         say(f"{step.what:20}{step.ended - step.began:5.1f} s" +
             "".join(f"  {client}{longest(pauses, [step], step.phase)[0]:6.0f}" for client, pauses in seen.items()))
-    return 0 if report(seen, operator.steps, options.partitions) else 1
+    return 0 if report(seen, operator.steps, options.partitions, syncs) else 1
 
 
 if __name__ == "__main__":
