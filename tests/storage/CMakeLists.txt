@@ -20,7 +20,8 @@ jangada_test(store_crash_loop_test SOURCES store_crash_loop_test.cc LIBS jangada
 
 # Once more in format 1, which a cluster writes until its upgrade is finalized.
 foreach(test log_store_contract rocks_crash rocks_damage rocks_known read_errors)
-  add_test(NAME ${test}_format1_test COMMAND ${test}_test --gtest_filter=-*/Mem.*:*OnceItRefuses*:*NoLongerAnswers)
+  add_test(NAME ${test}_format1_test COMMAND ${test}_test --gtest_filter=-*/Mem.*:*OnceItRefuses*:*NoLongerAnswers
+           --gtest_output=xml:${CMAKE_BINARY_DIR}/test-results/${test}_format1_test.xml)
   math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
   set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout})
 endforeach()
