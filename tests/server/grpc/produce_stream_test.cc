@@ -145,7 +145,7 @@ TEST_F(ProduceStreamTest, PlainRequestOvertakenByALaterOneFailsRatherThanTurnThe
   node_.broker.HoldAnswers(true);  // so that all three are under way when the second is answered
   Stream stream(node_);
   for (int i = 0; i < 3; ++i) stream.Send(i, One("t", 0, std::to_string(i)));
-  ASSERT_TRUE(Eventually([&] { return calls.load() == 3; }));
+  ASSERT_TRUE(Eventually([&] { return Values({"t", 0}).size() == 2; }));
   node_.broker.ReleaseAnswers();
   stream.rpc->WritesDone();
   const auto acks = stream.Rest();
