@@ -81,10 +81,10 @@ RAFT_BANNED_HEADERS = {
 BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/",
                    "storage/"]
 # The places where threads meet.
-CROSS_THREAD = ["storage/segments/direct_read_buffer.h",
-                "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
+CROSS_THREAD = ["base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/log_writer", "storage/rocks_", "storage/group_log",
-                "storage/mem_log_store", "storage/disk_space", "storage/segments/segment_files.cc"]
+                "storage/mem_log_store", "storage/disk_space", "storage/segments/segment_files.cc",
+                "storage/segments/direct_read_buffer"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]
 
