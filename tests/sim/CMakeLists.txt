@@ -27,6 +27,9 @@ set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 1000)  #
 # A leader that learns of its election only when a later term has committed: the checker must bear it.
 add_test(NAME sim_late_leader_test COMMAND sim --seed 9072)
 set_tests_properties(sim_late_leader_test PROPERTIES TIMEOUT 120)
+# So it must a repair that ends in the write that begins the next term.
+add_test(NAME sim_repair_and_new_term_test COMMAND sim --seed 2700058)
+set_tests_properties(sim_repair_and_new_term_test PROPERTIES TIMEOUT 120)
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
 add_test(NAME sim_history_test COMMAND bash -c

@@ -46,6 +46,7 @@ class RaftChecker::Disk final : public RowObserver {
     if (family == Family::kEntries) {
       checker_.OnEntry(watched_, storage::GroupOfKey(key), storage::IndexOfKey(key), value);
     } else if (family == Family::kMeta) {
+      NoteTerm(key, value);
       checker_.OnMeta(watched_, key, value);
     }
   }
@@ -55,7 +56,7 @@ class RaftChecker::Disk final : public RowObserver {
     const auto tag = static_cast<MetaTag>(key[kGroupKeySize]);
     if (tag == MetaTag::kDamaged && std::exchange(replica.damaged, false)) {
       checker_.reached_.Count(Rare::kRepairDone);
-      if (!replica.hard_state.vote) {
+      if (!replica.hard_state.vote && !EntersUnvotedTerm(storage::GroupOfKey(key))) {
         checker_.Fail("vote-after-a-refill", watched_.node->id(), storage::GroupOfKey(key),
                       "is whole again, and free to vote in a term in which it may have voted");
       }
@@ -72,8 +73,28 @@ class RaftChecker::Disk final : public RowObserver {
   void OnLoss() override { checker_.Rescan(watched_); }
 
  private:
+  struct Terms {
+    raft::Term highest = 0;  // that was ever written here, also if it is lost
+    int64_t since_us = -1;
+  };
+
+  void NoteTerm(std::string_view key, std::string_view value) {
+    const GroupId group = storage::GroupOfKey(key);
+    if (group == storage::kStoreRows ||
+        static_cast<MetaTag>(key[kGroupKeySize]) != MetaTag::kHardState)
+      return;
+    const raft::Term term = storage::DecodeHardState(value)->term;
+    if (term > terms_[group].highest) terms_[group] = {term, watched_.node->clock().NowUs()};
+  }
+
+  /// A repair may end, and a term begin that the replica was never in, in one turn and one write.
+  bool EntersUnvotedTerm(GroupId group) {
+    return terms_[group].since_us == watched_.node->clock().NowUs();
+  }
+
   RaftChecker& checker_;
   Watched& watched_;
+  std::map<GroupId, Terms> terms_;
 };
 
 RaftChecker::RaftChecker(Judge& judge, Reached& reached, size_t max_producers)
