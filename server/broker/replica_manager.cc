@@ -26,6 +26,13 @@ uint64_t ElectionSeed(NodeId node, GroupId group) {
   return static_cast<uint64_t>(node.value()) * 0x9e3779b97f4a7c15 + group.value();
 }
 
+bool HasNamesakeInTrash(const ClusterMetadata& metadata, const TopicInfo& topic) {
+  for (const auto& [id, deleted] : metadata.trash) {
+    if (deleted->name == topic.name && id != topic.id) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 TopicConfig ConfigOf(const TopicInfo& topic) {
@@ -269,6 +276,7 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);
   options.in_trash = topic->deleted_at_ms.has_value();
+  options.recreated = HasNamesakeInTrash(*context_.metadata.Get(), *topic);
   host.shard().Post([&host, options = std::move(options), state = std::move(state),
                      voters = std::move(voters)] { host.StartPartition(options, state, voters); });
 }

@@ -41,6 +41,7 @@ struct PartitionOptions {
   ReplicaOptions replica;
   TopicConfig config;
   bool in_trash = false;                          // see Partition::UpdateTopic
+  bool recreated = false;                         // a topic of this name was deleted lately
   int64_t retention_check_us = 5'000'000;         // how often a leader looks what retention removes
   int64_t producer_expiry_check_us = 60'000'000;  // ... and which producers were idle too long
   size_t max_producers = 10'000;  // remembered for idempotence; the same on every replica, for ever

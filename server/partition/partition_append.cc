@@ -65,7 +65,9 @@ bool Partition::AppendValid(const ValidBatch& batch, bool confirmed) {
   if ((strange || !verdict.ok()) && !confirmed) return Confirm(batch);
   if (!verdict.ok()) return Refuse(batch, verdict.error());
   if (strange) {
-    const Status first = unknown_producers_.Admit(*batch.producer, context_.executor.NowUs());
+    const bool explained = options_.recreated || state_.producers().MayHaveForgotten();
+    const Status first =
+        unknown_producers_.Admit(*batch.producer, context_.executor.NowUs(), explained);
     if (!first.ok()) return Refuse(batch, first.error());
   }
   return ProposeBatch(batch);

@@ -80,6 +80,7 @@ class Producers {
   /// So many, those that appended last, are kept however long they are idle: of who is forgotten, a
   /// batch that comes again is no known duplicate.
   size_t kept_if_idle() const { return max_producers_ / 10; }
+  bool MayHaveForgotten() const { return producers_.size() >= kept_if_idle(); }
 
   void EncodeTo(std::string* out) const;
   /// kDataCorrupt.

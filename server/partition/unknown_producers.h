@@ -20,6 +20,9 @@ class UnknownProducers {
  public:
   /// A batch that comes so often, and nothing before it, is the first.
   static constexpr int kTries = 3;
+  /// Where nothing explains why a producer is unknown, it is most likely new, and its first batch
+  /// went to another node. Tries can be quick, so that batch gets this much time as well.
+  static constexpr int64_t kUnexplainedUs = 5'000'000;
   /// What a client sent to the leader before this one it sends again within so long: then it gives
   /// up waiting for the answer. (30 s in Java's client and in librdkafka.)
   static constexpr int64_t kElsewhereUs = 35'000'000;
@@ -31,13 +34,16 @@ class UnknownProducers {
   }
 
   /// Whether `batch` may be the first of its producer. kUnavailable: it must come again.
-  Status Admit(const ProducerBatch& batch, int64_t now_us);
+  /// `explained`: the topic was recreated, or the log may have forgotten producers. Then no time is
+  /// asked for, because some clients give up after three retries.
+  Status Admit(const ProducerBatch& batch, int64_t now_us, bool explained);
 
  private:
   struct Tried {
     int32_t sequence = 0;  // the lowest that came
     int times = 0;
-    int64_t last_us = 0;  // when it came last
+    int64_t first_us = 0;  // when it came first
+    int64_t last_us = 0;
   };
   /// Who does not send such a batch again for so long has given it up, or became known.
   static constexpr int64_t kLapsesUs = 60'000'000;

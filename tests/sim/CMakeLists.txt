@@ -30,6 +30,9 @@ set_tests_properties(sim_late_leader_test PROPERTIES TIMEOUT 120)
 # So it must a repair that ends in the write that begins the next term.
 add_test(NAME sim_repair_and_new_term_test COMMAND sim --seed 2700058)
 set_tests_properties(sim_repair_and_new_term_test PROPERTIES TIMEOUT 120)
+# A new producer's later batch reaches the leader three times before its first one does.
+add_test(NAME sim_overtaken_first_batch_test COMMAND sim --seed 2701031)
+set_tests_properties(sim_overtaken_first_batch_test PROPERTIES TIMEOUT 120)
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
 add_test(NAME sim_history_test COMMAND bash -c

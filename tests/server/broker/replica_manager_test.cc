@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/mem_log_store.h"
+#include "storage/record_batch/record_batch.h"
 #include "tests/server/broker/lonely_replicas.h"
 #include "tests/storage/manual_executor.h"
 
@@ -63,6 +64,30 @@ class ReplicaRouterTest : public testing::Test {
     return survey.value().replicas.at(0);
   }
 
+  void PutInTrash(const std::string& name) {
+    auto deleted = std::make_shared<TopicInfo>();
+    deleted->name = name;
+    deleted->id = Uuid::FromRaw("0123456789abcdef").value();
+    deleted->deleted_at_ms = 1;
+    auto metadata = std::make_shared<ClusterMetadata>();
+    metadata->PutTopic(deleted);
+    metadata_.Set(metadata);
+  }
+
+  /// No time passes between the tries.
+  bool TakesAnUnknownProducer() {
+    storage::BatchBuilder builder;
+    builder.SetProducer(100, 0, 20);
+    builder.Add({.value = "v"});
+    const ProduceRequest request{.where = {"topic", 0}, .batch = builder.Build().value()};
+    Partition& partition = *router_->HostOf(kGroup).FindPartition(kGroup);
+    for (int i = 0; i < UnknownProducers::kTries; ++i) {
+      partition.Append(request, [](const Result<ProduceResult>&) {});
+      RunAll();
+    }
+    return StatusOfReplica().commit > 1;
+  }
+
   Config config_;
   MetadataCache metadata_;
   ClusterClock date_;
@@ -86,6 +111,18 @@ TEST_F(ReplicaRouterTest, GroupThatWasErasedHereIsNeverBootstrappedAnew) {
   StartAndFound();
   EXPECT_TRUE(StatusOfReplica().membership.membership.IsEmpty()) << "it waits to be added";
   EXPECT_NE(StatusOfReplica().role, raft::Role::kLeader);
+}
+
+TEST_F(ReplicaRouterTest, RecreatedTopicTakesTheProducersOfItsNamesakeWithoutDelay) {
+  PutInTrash("topic");
+  StartAndFound();
+  EXPECT_TRUE(TakesAnUnknownProducer());
+}
+
+TEST_F(ReplicaRouterTest, NewTopicWaitsForTheFirstBatchOfAProducer) {
+  PutInTrash("other");
+  StartAndFound();
+  EXPECT_FALSE(TakesAnUnknownProducer());
 }
 
 /// After a power loss of all, without a majority, no metadata names the partitions of a node's

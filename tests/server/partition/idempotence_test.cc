@@ -219,7 +219,7 @@ TEST(IdempotenceTest, BatchThatWaitsDuringATransferIsNotTakenForOneUnderWay) {
 }
 
 TEST(IdempotenceTest, ProducerOfATopicThatWasMadeAnewGoesOnWhereItIs) {
-  TestCluster cluster;
+  TestCluster cluster({.recreated = true});
   for (int i = 1; i < server::UnknownProducers::kTries; ++i) {
     for (const int32_t sequence : {21, 20}) {  // in whichever order they come
       EXPECT_EQ(cluster.Produce(Nth(sequence)).error().code, ErrorCode::kUnavailable);
@@ -230,8 +230,29 @@ TEST(IdempotenceTest, ProducerOfATopicThatWasMadeAnewGoesOnWhereItIs) {
   EXPECT_TRUE(cluster.Produce(Nth(20))->duplicate);
 }
 
-TEST(IdempotenceTest, BatchFromBeforeItsProducerBecameKnownIsNoDuplicate) {
+TEST(IdempotenceTest, QuickRetriesDoNotOvertakeTheFirstBatchOfANewProducer) {
   TestCluster cluster;
+  for (int i = 0; i < 10; ++i) ASSERT_FALSE(cluster.Produce(Nth(1)).ok());
+  EXPECT_EQ(cluster.Produce(Nth(0))->base_offset, 0);
+  EXPECT_EQ(cluster.Produce(Nth(1))->base_offset, 1);
+}
+
+TEST(IdempotenceTest, ProducerWhoseFirstBatchNeverComesGoesOnAfterAWhile) {
+  TestCluster cluster;
+  for (int i = 0; i < 10; ++i) ASSERT_FALSE(cluster.Produce(Nth(20)).ok());
+  cluster.RunFor(server::UnknownProducers::kUnexplainedUs);
+  EXPECT_EQ(cluster.Produce(Nth(20))->base_offset, 0);
+}
+
+TEST(IdempotenceTest, ForgottenProducerGoesOnAtItsThirdTry) {
+  TestCluster cluster({.nodes = 1, .max_producers = 10});
+  for (int64_t id = 0; id < 30; ++id) cluster.Produce(BatchFrom(id, 0, 0, {"x"})).value();
+  for (int i = 0; i < 2; ++i) ASSERT_FALSE(cluster.Produce(BatchFrom(3, 0, 1, {"x"})).ok());
+  EXPECT_EQ(cluster.Produce(BatchFrom(3, 0, 1, {"x"}))->base_offset, 30);
+}
+
+TEST(IdempotenceTest, BatchFromBeforeItsProducerBecameKnownIsNoDuplicate) {
+  TestCluster cluster({.recreated = true});
   for (int i = 1; i < server::UnknownProducers::kTries; ++i) (void)cluster.Produce(Nth(20));
   cluster.Produce(Nth(20)).value();
   cluster.Produce(Nth(21)).value();

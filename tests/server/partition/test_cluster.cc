@@ -79,6 +79,7 @@ server::PartitionOptions TestCluster::OptionsOf(int node) const {
   options.where = {"topic", 0};
   options.config = options_.config;
   options.max_producers = options_.max_producers;
+  options.recreated = options_.recreated;
   options.producer_expiry_check_us = options_.producer_expiry_check_us;
   options.replica.group = kGroup;
   options.replica.raft.self = NodeId(node);

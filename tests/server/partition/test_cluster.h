@@ -42,6 +42,7 @@ struct ClusterOptions {
   size_t max_waiting_bytes = 64 << 20;
   bool batched_heartbeats = true;
   bool cluster_clock = false;  // nodes believe date(node) more than their clocks
+  bool recreated = false;
 };
 
 class TestCluster {

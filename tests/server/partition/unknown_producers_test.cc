@@ -14,7 +14,7 @@ class StrangersTest : public ::testing::Test {
  protected:
   StrangersTest() { strangers_.Begin(0, /*first=*/true); }
   bool Admits(const ProducerBatch& batch, int64_t now_us = 0) {
-    const Status status = strangers_.Admit(batch, now_us);
+    const Status status = strangers_.Admit(batch, now_us, /*explained=*/true);
     EXPECT_TRUE(status.ok() || status.error().code == ErrorCode::kUnavailable);
     return status.ok();
   }
