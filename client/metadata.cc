@@ -71,17 +71,16 @@ bool Metadata::IsStale(const Topic& topic) const {
 void Metadata::Want(const std::string& name) {
   Topic& topic = topics_[name];
   if (topic.asking || topic.timer != 0) return;
-  if (IsStale(topic)) topic.backoff_us = topic.unknown_since_us = 0;  // it may exist by now
-  if (topic.backoff_us == 0) {
-    topic.backoff_us = options_.retry_backoff_ms * 1000;
-    Ask(name);
-    return;
+  if (IsStale(topic)) {
+    topic.backoff.Reset();
+    topic.unknown_since_us = 0;  // it may exist by now
   }
-  topic.timer = loop_.After(topic.backoff_us, [this, name] {
+  const int64_t wait_us = topic.backoff.NextUs(options_);
+  if (wait_us == 0) return Ask(name);
+  topic.timer = loop_.After(wait_us, [this, name] {
     topics_[name].timer = 0;
     Ask(name);
   });
-  topic.backoff_us = std::min(topic.backoff_us * 2, options_.max_retry_backoff_ms * 1000);
 }
 
 void Metadata::Follow(const std::string& name) {
@@ -159,7 +158,7 @@ void Metadata::Adopt(Topic* topic, const TopicsView& view) {
     // pay with a long backoff for the questions about the first.
     int32_t& named = topic->last_named[topic->leaders.size()];
     if (partition.leader != 0 && std::exchange(named, partition.leader) != partition.leader) {
-      topic->backoff_us = 0;
+      topic->backoff.Reset();
     }
     const auto leader = addresses.find(partition.leader);
     topic->leaders.push_back(leader == addresses.end() ? std::string() : leader->second);

@@ -11,6 +11,7 @@
 
 #include "base/callback.h"
 #include "base/executor.h"
+#include "client/metadata_backoff.h"
 #include "client/node_ring.h"
 #include "client/wire.h"
 #include "jangada/options.h"
@@ -69,7 +70,7 @@ class Metadata {
     int64_t unknown_since_us = 0;
     bool asking = false;
     Executor::TimerId timer = 0;
-    int64_t backoff_us = 0;
+    MetadataBackoff backoff;
     int64_t asked_at_us = 0;
     int64_t as_of_us = 0;
     size_t old_answers = 0;  // in a row, of nodes that hear of no controller

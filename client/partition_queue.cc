@@ -178,6 +178,12 @@ void PartitionQueue::RetryLater(int64_t now_us) {
   retry_at_us_ = now_us + backoff_us_;
 }
 
+void PartitionQueue::OnNewLeader() {
+  // Not to nothing: two nodes may name each other.
+  retry_at_us_ -= std::max<int64_t>(backoff_us_ - options_.retry_backoff_ms * 1000, 0);
+  backoff_us_ = 0;
+}
+
 void PartitionQueue::Expire(int64_t now_us) {
   for (Batch& batch : batches_) {
     if (batch.state == State::kDone) continue;

@@ -47,6 +47,8 @@ class PartitionQueue {
   void SetIdentity(const ProducerIdentity& identity);
   void OnAck(int64_t number, const ProduceAck& ack);
   void OnFailure(int64_t number, const Failure& failure, int64_t now_us);
+  /// Another node leads: the backoff that the last one caused shrinks to the shortest.
+  void OnNewLeader();
   /// Why nothing can be sent at present; told to those whose time runs out.
   void NoteTrouble(const Error& error) { last_error_ = error; }
   /// Gives up what has waited longer than the delivery timeout.

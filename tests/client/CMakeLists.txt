@@ -1,4 +1,5 @@
 # tests of client
+jangada_test(metadata_backoff_test SOURCES metadata_backoff_test.cc LIBS jangada_client)
 jangada_test(partition_queue_test SOURCES partition_queue_test.cc LIBS jangada_client)
 jangada_test(token_cache_test SOURCES token_cache_test.cc LIBS jangada_client)
 

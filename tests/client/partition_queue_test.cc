@@ -211,6 +211,20 @@ TEST_F(PartitionQueueTest, BackoffGrowsOnlyWithFurtherFailures) {
   EXPECT_EQ(waits_ms, (std::vector<int64_t>{10, 20, 25, 25}));
 }
 
+TEST_F(PartitionQueueTest, ANewLeaderIsTriedAfterTheShortestBackoff) {
+  Start(OneRecordPerBatch());
+  Add(1);
+  for (int round = 0; round < 4; ++round) {
+    now_us_ += 100'000;
+    Fail(Tries().at(0).number, ErrorCode::kNotLeader, false);
+  }
+  ASSERT_EQ(queue_->NextDueUs(now_us_) - now_us_, 100'000);
+  for (int leader = 0; leader < 2; ++leader) {
+    queue_->OnNewLeader();
+    EXPECT_EQ(queue_->NextDueUs(now_us_) - now_us_, 20'000);
+  }
+}
+
 TEST_F(PartitionQueueTest, ARefusedBatchFailsAndTheRestGoOnUnderANewIdentity) {
   Start(OneRecordPerBatch());
   Add(3);
