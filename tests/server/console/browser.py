@@ -66,8 +66,12 @@ class Browser:
         found = self.script("return [...document.querySelectorAll(arguments[0])].map((e) => e.innerText)", selector)
         return [" ".join(text.split()) for text in found]
 
+    def refresh_now(self) -> None:
+        """As a return to the page's tab does."""
+        self.script("document.dispatchEvent(new Event('visibilitychange'))")
+
     def until(self, condition: Callable[[], Any], what: str, hurry: bool = True) -> Any:
-        """With `hurry` a longer wait makes the page refresh before its time, as a return to its tab does."""
+        """With `hurry` a longer wait makes the page refresh before its time."""
         deadline = time.monotonic() + PATIENCE_SECONDS
         pause = 0.02
         while time.monotonic() < deadline:
@@ -75,7 +79,7 @@ class Browser:
                 if answer := condition():
                     return answer
             if hurry and pause > 0.2:
-                self.script("document.dispatchEvent(new Event('visibilitychange'))")
+                self.refresh_now()
             time.sleep(pause)
             pause = min(1.5 * pause, 0.25)
         raise AssertionError(f"waited in vain for {what}; the page says: {self.texts('body')[0][:3000]}")

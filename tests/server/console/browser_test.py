@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
@@ -66,6 +67,25 @@ class ConsoleTest(unittest.TestCase):
         self.page.press(action)
         self.page.expect_all("dialog", [])
         self.page.expect("#toast", answer)
+
+    def calls_of_first_refresh(self, cluster: Cluster, section: str) -> list[list[Any]]:
+        """Goes to `section`; [method, request] of its calls until the first one recurs, without the header's poll."""
+        self.page.driver.get(f"http://{cluster.address(1, 'http')}/#/nothing")  # a view that makes no calls
+        self.page.expect_all("h1", ["No such page"])
+        self.page.script("""
+            const send = fetch, calls = window.calls = [];
+            window.fetch = (url, options) => {
+                const method = url.pathname.split("/").pop();
+                if (method !== "GetStatus") calls.push([method, JSON.parse(options.body)]);
+                return send(url, options);
+            };""")
+        self.page.press(section)
+        self.page.refresh_now()
+
+        def first_refresh() -> list[list[Any]]:
+            calls = self.page.script("return calls")
+            return calls[:calls.index(calls[0], 1)] if calls and calls[0] in calls[1:] else []
+        return self.page.until(first_refresh, "a second refresh")
 
     def test_a_topic_is_read_from_the_end_an_offset_or_a_time_and_searched(self) -> None:
         page = self.page
@@ -191,6 +211,29 @@ class ConsoleTest(unittest.TestCase):
         self.api.call("ConsumerGroup/DeleteGroup", group="g54")
         page.until(lambda: "g54" not in page.texts("td a"), "a refresh", hurry=False)
         self.assertEqual(page.texts(":focus"), ["Next"])
+
+    def test_of_a_thousand_topics_only_those_in_view_are_drawn_and_asked_about(self) -> None:
+        page = self.page
+        cluster = self.enterContext(Cluster(nodes=1, settings=["shards=1"]))
+        api = Client(cluster.port("http"))
+        names = [f"t{n:03}" for n in range(1000)]
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(lambda name: api.call("Admin/CreateTopic", name=name), names))
+        api.call("Log/Produce", topic="t999", records=[{}] * 7)
+
+        self.assertEqual(self.calls_of_first_refresh(cluster, "Overview"), [["DescribeCluster", {}]])
+        page.expect("main", "as node 1 sees")
+        page.expect("[aria-label=nodes] td", "1,000")
+        self.assertLess(page.script("return document.querySelectorAll('main *').length"), 200)
+
+        calls = self.calls_of_first_refresh(cluster, "Topics")
+        self.assertEqual([(method, request.get("topics")) for method, request in calls],
+                         [("ListTopics", None), ("DescribePartitions", names[:50]), ("ListTrash", None)])
+        self.assertEqual(page.texts("td a"), names[:50])
+        page.expect("main", "1 to 50 of 1,000")
+        page.type("/", "999")
+        page.expect_all("td a", ["t999"])
+        page.expect("tr", "t999 healthy 1 1 7")
 
     def test_offsets_are_reset_and_a_group_is_deleted(self) -> None:
         page = self.page
