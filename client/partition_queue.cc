@@ -178,7 +178,9 @@ void PartitionQueue::RetryLater(int64_t now_us) {
   retry_at_us_ = now_us + backoff_us_;
 }
 
-void PartitionQueue::OnNewLeader() {
+void PartitionQueue::SetLeader(const std::string& address) {
+  if (leader_ == address) return;
+  leader_ = address;
   // Not to nothing: two nodes may name each other.
   retry_at_us_ -= std::max<int64_t>(backoff_us_ - options_.retry_backoff_ms * 1000, 0);
   backoff_us_ = 0;

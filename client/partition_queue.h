@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -47,8 +48,8 @@ class PartitionQueue {
   void SetIdentity(const ProducerIdentity& identity);
   void OnAck(int64_t number, const ProduceAck& ack);
   void OnFailure(int64_t number, const Failure& failure, int64_t now_us);
-  /// Another node leads: the backoff that the last one caused shrinks to the shortest.
-  void OnNewLeader();
+  /// If it is another one, the backoff that the last one caused shrinks to the shortest.
+  void SetLeader(const std::string& address);
   /// Why nothing can be sent at present; told to those whose time runs out.
   void NoteTrouble(const Error& error) { last_error_ = error; }
   /// Gives up what has waited longer than the delivery timeout.
@@ -137,6 +138,7 @@ class PartitionQueue {
   bool draining_ = false;  // a try failed: nothing is sent until in_flight_ is 0
   bool renumber_ = false;  // a numbered batch was given up
   bool flushing_ = false;  // until the open batch is sent
+  std::string leader_;
   int64_t retry_at_us_ = 0;
   int64_t backoff_us_ = 0;  // 0: the last try went well
   Error last_error_;

@@ -68,7 +68,6 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
     const TopicPartition where;
     const std::string topic_id;  // when it was met first
     PartitionQueue queue;
-    std::string leader;  // the last that was known
     Executor::TimerId timer = 0;
     uint64_t identity_generation = 0;
   };
@@ -371,10 +370,7 @@ void Producer::Impl::Pump(Partition* partition) {
   if (queue.needs_identity()) GiveIdentity(partition);
   const std::string leader = core_.metadata.LeaderOf(partition->where);
   if (!leader.empty()) {
-    if (partition->leader != leader) {
-      partition->leader = leader;
-      queue.OnNewLeader();
-    }
+    queue.SetLeader(leader);
     while (const auto what = queue.Next(now_us)) streams_.Send(leader, partition->where, *what);
   } else if (const auto gone = Gone(*partition)) {
     queue.GiveUpWaiting(*gone);

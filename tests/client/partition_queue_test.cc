@@ -216,11 +216,12 @@ TEST_F(PartitionQueueTest, ANewLeaderIsTriedAfterTheShortestBackoff) {
   Add(1);
   for (int round = 0; round < 4; ++round) {
     now_us_ += 100'000;
+    queue_->SetLeader("a");
     Fail(Tries().at(0).number, ErrorCode::kNotLeader, false);
   }
   ASSERT_EQ(queue_->NextDueUs(now_us_) - now_us_, 100'000);
-  for (int leader = 0; leader < 2; ++leader) {
-    queue_->OnNewLeader();
+  for (const char* leader : {"b", "a"}) {
+    queue_->SetLeader(leader);
     EXPECT_EQ(queue_->NextDueUs(now_us_) - now_us_, 20'000);
   }
 }
