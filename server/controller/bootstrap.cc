@@ -99,7 +99,7 @@ BootstrapDecision Bootstrap::DecideRound(const std::map<NodeId, ProbeAnswer>& an
   const auto* refusal = std::get_if<BootstrapRefuse>(&decision);
   if (refusal == nullptr) {
     refusals_ = 0;
-  } else if (++refusals_ < kRefusalRounds) {
+  } else if (!MayEnd() || ++refusals_ < kRefusalRounds) {
     return BootstrapWait{refusal->error.message};
   }
   return decision;

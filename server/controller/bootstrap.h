@@ -122,6 +122,9 @@ class Bootstrap {
 
   /// The nodes to ask in each round: the seed nodes but oneself.
   std::vector<SeedNode> Peers() const;
+  /// False for a node that is its own only seed node: it waits where others are refused. Only this
+  /// process knows that there is a cluster, and the next one might bootstrap a second.
+  bool MayEnd() const { return !Peers().empty(); }
   ProbeQuestion Question() const;
   /// One round: whoever answered. Decides from this round's answers alone.
   BootstrapDecision DecideRound(const std::map<NodeId, ProbeAnswer>& answers);
@@ -150,6 +153,8 @@ class BootstrapDriver {
   /// cluster that it was a member of, and lost with its disk, dial it every half a second while its
   /// machine refuses them.
   static constexpr int64_t kListenUs = 520'000;
+  /// The same at an address that was chosen for peers: packets get lost, and TLS takes time.
+  static constexpr int64_t kListenOnNetworkUs = 3'000'000;
 
   /// `on_member`: a member of the cluster was named, and the transport must know where it is.
   BootstrapDriver(Executor& executor, Transport& transport, IdentityStore& store, NodeIdentity self,
@@ -161,7 +166,7 @@ class BootstrapDriver {
   /// empty: group 0 starts with those voters. Empty: this disk is registered with the cluster, and
   /// group 0 starts without members. An error (kPermissionDenied, or the store's) must end the
   /// process.
-  void Start(Callback<Result<NodeIdentity>> done);
+  void Start(int64_t listen_us, Callback<Result<NodeIdentity>> done);
   /// A node of some cluster has connected to this one, so it takes this one for a member: it is
   /// asked, too, whoever the seed nodes are.
   void OnCaller(NodeId node);

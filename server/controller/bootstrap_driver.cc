@@ -39,7 +39,7 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
   Bootstrap seed_disks;
   std::set<NodeId> peers;  // whom to ask
   const std::function<void(const SeedNode&)> on_member;
-  int64_t started_us = 0;
+  int64_t listens_until_us = 0;
   Callback<Result<NodeIdentity>> done;
   uint64_t round = 0;
   int64_t round_us = kFirstRoundUs;
@@ -123,7 +123,7 @@ void BootstrapDriver::Impl::DecideRound() {
   decided_round = true;
   if (joining) return;
   const bool alone = seed_disks.Peers().empty() && answers.empty();
-  if (alone && peers.empty() && executor.NowUs() - started_us < kListenUs) return;
+  if (alone && peers.empty() && executor.NowUs() < listens_until_us) return;
   BootstrapDecision decision =
       alone && !peers.empty()
           ? BootstrapWait{"node " + std::to_string(peers.begin()->value()) +
@@ -166,7 +166,7 @@ void BootstrapDriver::Impl::Register(const BootstrapJoin& join) {
                    auto self = weak.lock();
                    if (!self || self->finished) return;
                    if (!answer.error) return self->SaveCluster(join.cluster_id);
-                   if (*answer.error == ErrorCode::kPermissionDenied) {
+                   if (*answer.error == ErrorCode::kPermissionDenied && self->seed_disks.MayEnd()) {
                      return self->Finish(Error{*answer.error, answer.message});
                    }
                    log::Info("waiting to register node={} reason=\"{}\"",
@@ -203,9 +203,9 @@ BootstrapDriver::~BootstrapDriver() {
   impl_->executor.Cancel(impl_->timer);
 }
 
-void BootstrapDriver::Start(Callback<Result<NodeIdentity>> done) {
+void BootstrapDriver::Start(int64_t listen_us, Callback<Result<NodeIdentity>> done) {
   impl_->done = std::move(done);
-  impl_->started_us = impl_->executor.NowUs();
+  impl_->listens_until_us = impl_->executor.NowUs() + listen_us;
   impl_->StartRound();
 }
 

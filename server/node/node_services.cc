@@ -113,7 +113,11 @@ void NodeServices::FindCluster() {
                                           peers_.OnHeard(member.node, member.peer);
                                           network_->SetPeers(peers_.Addresses());
                                         });
-  bootstrap_->Start([this](const Result<NodeIdentity>& decided) {
+  const bool has_default_host =
+      config_.peer.advertised.value_or(config_.peer.listen).host == Config().peer.listen.host;
+  const int64_t listen_us =
+      has_default_host ? BootstrapDriver::kListenUs : BootstrapDriver::kListenOnNetworkUs;
+  bootstrap_->Start(listen_us, [this](const Result<NodeIdentity>& decided) {
     if (!decided.ok()) {
       Fatal(decided.error());
       return;

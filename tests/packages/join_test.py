@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -83,6 +84,27 @@ class JoinTest(unittest.TestCase):
         self.assertIn("allow_anonymous: false", second.config.read_text())
         self.assertRaisesRegex(AssertionError, "--user", run, "jangada", "topic", "list", env=second.environment)
         run("jangada", "topic", "list", "--tls-dir", certs / "admin", env=second.environment)
+
+    def test_the_first_node_with_an_empty_disk_makes_no_second_cluster(self) -> None:
+        first, second, third = self.machines(3, started=0)
+        first.address = f"127.0.0.2:{first.port}"
+        first.node("listen", "127.0.0.2")
+        for machine in (second, third):
+            machine.node("join", first.address)
+        second.jangada("produce", "events", "--create", "--value", "precious")
+        second.jangada("wait", "--caught-up")
+        first.systemctl("stop")
+        shutil.rmtree(first.data)
+
+        def is_told(advice: str) -> bool:
+            first.systemctl("enable")  # as the unit does whenever the node has ended
+            return advice in first.config.with_name("log").read_text()
+        wait_until(lambda: is_told("jangada node remove 1"), 60, "the refusal")
+        second.jangada("node", "remove", "1", "--yes")
+        wait_until(lambda: is_told("is not a member"), 60, "the node to learn of its removal")
+        second.jangada("node", "add", "1")
+        second.jangada("wait", "--caught-up")
+        self.assertEqual((first.members(), first.jangada("consume", "events")), ([1, 2, 3], "precious\n"))
 
     def test_records_are_never_lost(self) -> None:
         first, second, third = self.machines(3, started=2)

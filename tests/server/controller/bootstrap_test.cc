@@ -64,7 +64,8 @@ class Room {
     node.driver = std::make_unique<BootstrapDriver>(
         executor_, *node.transport, node.store, node.store.identity, seed_nodes_,
         [&node](const SeedNode& member) { node.named.push_back(member); });
-    node.driver->Start([&node](Result<NodeIdentity> result) { node.result = std::move(result); });
+    node.driver->Start(BootstrapDriver::kListenUs,
+                       [&node](Result<NodeIdentity> result) { node.result = std::move(result); });
   }
 
   void Stop(int id) {
@@ -378,13 +379,13 @@ TEST(Bootstrap, TheWipedFirstNodeOfAClusterThatGrewBootstrapsNoSecondOne) {
   room.Start(1, 21);
   room.Calls(2, 1);
   room.RunForSeconds(5);
-  EXPECT_NE(room.Refusal(1).find("`jangada node remove 1`"), std::string::npos);
+  EXPECT_TRUE(room.Waits(1)) << room.Refusal(1);
 
   MustApply(record::RemoveNode{NodeId(1)}, metadata.get());
   MustApply(record::ForgetNode{NodeId(1)}, metadata.get());
+  room.RunForSeconds(5);
+  EXPECT_TRUE(room.Waits(1)) << "nobody would call it after a restart";
   MustApply(record::AdmitNode{NodeId(1)}, metadata.get());
-  room.Start(1, 21);
-  room.Calls(2, 1);
   room.RunForSeconds(5);
   EXPECT_TRUE(room.Bootstrapped(1)) << room.Refusal(1);
   EXPECT_TRUE(room.identity(1).seed_disks.empty()) << "it joins";

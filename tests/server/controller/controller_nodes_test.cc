@@ -328,7 +328,7 @@ TEST_F(ControllerTest, ANewNodeJoinsOnlyWhenTheLogTookItsDisk) {
     }
     std::optional<Result<NodeIdentity>> result;
     BootstrapDriver driver(executor_, transport, store, {NodeId(4), disk, {}, Uuid()}, seed_nodes);
-    driver.Start([&](auto decided) { result = std::move(decided); });
+    driver.Start(BootstrapDriver::kListenUs, [&](auto decided) { result = std::move(decided); });
     RunForSeconds(3);
     return result.value_or(Error{ErrorCode::kInternal, "never decided"});
   };
