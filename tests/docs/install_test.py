@@ -11,10 +11,8 @@ import workshop
 HEADERS = sorted(path.name for path in (workshop.ROOT / "include" / "jangada").glob("*.h"))
 OTHERS = {
     "bin/jangada", "bin/jangada-server", "share/jangada/jangada.yaml", "share/jangada/jangada-server.service",
-    "share/jangada/proto/jangada/v1/common.proto", "share/jangada/proto/jangada/v1/log.proto",
-    "share/jangada/proto/jangada/v1/admin.proto", "share/jangada/proto/jangada/v1/group.proto",
-    *(f"share/jangada/proto/jangada/v1/{name}.proto"
-      for name in ("cluster_config", "maintenance", "recovery", "security", "status", "trash")),
+    *(f"share/jangada/proto/jangada/v1/{path.name}" for path in (workshop.ROOT / "proto").rglob("*.proto")
+      if path.stem not in ("peer", "controller_records")),
     "share/jangada/prometheus-alerts.yml", "share/jangada/grafana-dashboard.json",
     "share/bash-completion/completions/jangada"}
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",
