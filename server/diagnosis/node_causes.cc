@@ -11,6 +11,9 @@ namespace {
 
 /// For this long a repair that has ended is still worth a line.
 constexpr int64_t kRepairRememberedMs = 3'600'000;
+/// As in the alert rules.
+constexpr int64_t kCertificateNoticeMs = int64_t{30} * 86'400'000;
+constexpr int64_t kCertificateWarningMs = int64_t{7} * 86'400'000;
 
 /// Fills in what follows from the replicas on `finding.nodes` being out of use.
 void AddImpact(const Assessment& all, Finding& finding) {
@@ -61,6 +64,11 @@ std::string LastResort(const Finding& finding) {
              : ", or if {it is|one is} gone for good: jangada node remove {id}";
 }
 
+/// A node whose certificate is refused cannot be asked for its report.
+std::string AndCertificate(const Assessment& all) {
+  return all.view.has_certificate_left_ms() ? ", and {its certificate|their certificates}" : "";
+}
+
 /// Adds the finding if it is about any node.
 void Report(const Finding& finding, CauseList& causes) {
   if (!finding.nodes.empty()) causes.Add(finding);
@@ -93,7 +101,8 @@ void FindAbsent(const Assessment& all, CauseList& causes) {
 
   Finding silent =
       Absence(all, NodeState::kSilent, "node_silent", "{nodes} {has|have} not answered");
-  silent.next = "check {its machine, process|their machines, processes} and network";
+  silent.next =
+      "check {its machine, process|their machines, processes} and network" + AndCertificate(all);
   if (!all.HasMajority()) {
     silent.next += " (" + Named({all.view.node_id()}) + ", which says so, may be cut off itself)";
   }
@@ -124,7 +133,8 @@ std::string Include(const Links& links, Finding& finding) {
 void FindCuts(const Assessment& all, CauseList& causes) {
   Finding cut = Absence(all, NodeState::kCutOff, "node_cut_off",
                         "{nodes} {runs but has|run but have} been cut off from the others");
-  cut.next = "check the network and the firewall at {its peer port|their peer ports}";
+  cut.next = "check the network and the firewall at {its peer port|their peer ports}" +
+             AndCertificate(all);
   if (all.NodesIn(NodeState::kUp).empty()) {
     cut.kind = "network_split";
     cut.what = "{nodes} {runs but has|run but have} not reached each other";
@@ -155,9 +165,10 @@ void FindBadConnections(const Assessment& all, CauseList& causes) {
            found->second.report->uptime_ms() > kReconnectWindowMs;
   };
   Links unstable;
-  Finding closed{.kind = "client_port_unreachable",
-                 .impact = "clients may not reach the partitions that {it leads|they lead}",
-                 .next = "check grpc.advertised, the firewall and {its|their} load"};
+  Finding closed{
+      .kind = "client_port_unreachable",
+      .impact = "clients may not reach the partitions that {it leads|they lead}",
+      .next = "check grpc.advertised, the firewall and {its|their} load" + AndCertificate(all)};
   std::vector<std::string> addresses;
   for (const auto& [id, node] : all.nodes) {
     const bool failed =
@@ -293,6 +304,42 @@ void FindWrongClocks(const Assessment& all, CauseList& causes) {
   }
 }
 
+void FindBadCertificates(const Assessment& all, CauseList& causes) {
+  const std::string renew = "jangada cert renew DIR, then replace {its file|their files}";
+  Finding expired{.kind = "certificate_expired",
+                  .severity = v1::Cause::CRITICAL,
+                  .what = "the {certificate|certificates} of {nodes} {has|have} been expired",
+                  .impact = "no client or node can connect",
+                  .next = renew};
+  Finding expiring{.kind = "certificate_expiring",
+                   .impact = "then no client or node can connect",
+                   .next = renew};
+  Finding refused{.kind = "tls_files_refused",
+                  .what = "{nodes} {has|have} refused {its|their} changed TLS files",
+                  .impact = "{it|they} would not start again",
+                  .next = "correct the file that {its log names|their logs name}"};
+  int64_t least_ms = kCertificateNoticeMs;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.report == nullptr || !node.report->has_certificate_left_ms()) continue;
+    if (node.report->has_tls_files_refused_for_ms()) {
+      Include(id, node.report->tls_files_refused_for_ms(), refused);
+    }
+    const int64_t left_ms = node.report->certificate_left_ms();
+    if (left_ms < 0) {
+      Include(id, -left_ms, expired);
+    } else if (left_ms < kCertificateNoticeMs) {
+      expiring.nodes.insert(id);
+      least_ms = std::min(least_ms, left_ms);
+    }
+  }
+  if (least_ms >= kCertificateWarningMs) expiring.severity = v1::Cause::NOTICE;
+  expiring.what = "the {certificate|certificates} of {nodes} {expires|expire, the first} in " +
+                  Roughly(least_ms);
+  Report(expired, causes);
+  Report(refused, causes);
+  Report(expiring, causes);
+}
+
 void FindComingAndGoing(const Assessment& all, CauseList& causes) {
   Finding stopping{.kind = "node_stopping",
                    .what = "{nodes} {has|have} been drained or stopping",
@@ -331,6 +378,7 @@ void FindNodeCauses(const Assessment& all, CauseList& causes) {
   FindSlowDisks(all, causes);
   FindBadConnections(all, causes);
   FindWrongClocks(all, causes);
+  FindBadCertificates(all, causes);
   FindComingAndGoing(all, causes);
 }
 

@@ -208,6 +208,8 @@ void NodeReporter::Impl::AddOwnState(const NodeSampler::Sample& sample, v1::Node
   report.set_restarted(sample.restarted);
   if (now_ms - observed_at_ms > kHungMs) report.set_thread_hung_for_ms(now_ms - observed_at_ms);
   if (sample.disk_low) report.set_disk_low_for_ms(onsets.Age("disk low"));
+  if (sample.certificate_left_ms) report.set_certificate_left_ms(*sample.certificate_left_ms);
+  if (sample.tls_files_refused) report.set_tls_files_refused_for_ms(onsets.Age("TLS files"));
   if (repairs > 0) report.set_repaired_ago_ms(now_ms - repaired_at_ms);
   if (syncs.Increase() < kFewestSyncs) return;
   const uint64_t mean_us = sync_us.Increase() / syncs.Increase();

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
 #include "base/callback.h"
@@ -35,6 +36,8 @@ class NodeSampler {
     uint64_t syncs = 0;  // since the process began
     uint64_t sync_us = 0;
     std::map<NodeId, Peer> peers;
+    std::optional<int64_t> certificate_left_ms;  // nullopt: no TLS
+    bool tls_files_refused = false;
   };
   struct Traffic {
     uint64_t produced_records = 0;

@@ -21,6 +21,12 @@ NodeSampler::Sample LocalSampler::Take() const {
   for (const auto& [id, peer] : context_.transport.stats().peers) {
     sample.peers[id] = {.connected = peer.connected > 0, .connections = peer.connections};
   }
+  if (context_.tls != nullptr) {
+    constexpr double kDayMs = 86'400'000;
+    const TlsStats tls = context_.tls->stats();
+    sample.certificate_left_ms = static_cast<int64_t>(tls.days_left.value() * kDayMs);
+    sample.tls_files_refused = tls.files_refused;
+  }
   return sample;
 }
 

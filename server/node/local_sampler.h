@@ -5,6 +5,7 @@
 
 #include "server/broker/replica_manager.h"
 #include "server/grpc/node_reporter.h"
+#include "server/net/tls_context.h"
 #include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
 #include "storage/rocks_log_store.h"
@@ -18,6 +19,7 @@ class LocalSampler final : public NodeSampler {
     const storage::RocksLogStore& store;
     const PeerTransport& transport;
     ReplicaManager& replicas;
+    const TlsContext* tls;  // null without TLS
   };
 
   /// REQUIRES: the node has not begun to look for its cluster.

@@ -185,7 +185,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       std::make_unique<LocalSampler>(LocalSampler::Context{.identity = *identity,
                                                            .store = *store,
                                                            .transport = *transport,
-                                                           .replicas = services->replicas()}));
+                                                           .replicas = services->replicas(),
+                                                           .tls = tls.get()}));
 }
 
 void Node::Impl::Reconfigure(const Config& before, const Config& now) {

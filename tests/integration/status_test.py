@@ -13,6 +13,7 @@ from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
 from cli_harness import SHAPES, Cli, mismatch
+from closed_cluster import ClosedCluster
 from local_cluster import Cluster, wait_until
 
 RELEASED = os.environ.get("JANGADA_RELEASED")
@@ -80,6 +81,14 @@ class StatusTest(StatusCase):
         ran = self.cli.run("status")
         self.assertEqual(ran.code, 4, ran)
         self.assertRegex(ran.out, r"(?m)^critical: node 2 has been down since .*6 partitions stand still.*recover$")
+
+    def test_trouble_with_a_certificate_is_named_while_clients_are_still_served(self) -> None:
+        cluster = self.enterContext(ClosedCluster(nodes=1))
+        self.assertNotIn("certificate", cluster.run("status", check=False))
+        cluster.cert("renew", "--days", "3")
+        wait_until(lambda: "warning: the certificate of node 1 expires in 3 days" in cluster.run("status"), 60, "it")
+        (cluster.tls_dir(1) / "tls.key").write_text("no key")
+        wait_until(lambda: "node 1 has refused its changed TLS files" in cluster.run("status"), 60, "the refusal")
 
     def test_metrics_have_the_lag_of_each_group(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, settings=["groups.partitions=1"]))

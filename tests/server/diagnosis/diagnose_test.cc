@@ -161,6 +161,17 @@ TEST_F(DiagnoseTest, FullDisksAreCriticalWhereTheyStopAcknowledgements) {
   EXPECT_EQ(Causes(), "CRITICAL disk_full 2 3");
 }
 
+TEST_F(DiagnoseTest, ACertificateWeighsMoreTheNearerItsEndIs) {
+  const std::pair<int, std::string> causes_by_days[] = {{31, ""},
+                                                        {29, "NOTICE certificate_expiring 2"},
+                                                        {6, "WARNING certificate_expiring 2"},
+                                                        {-1, "CRITICAL certificate_expired 2"}};
+  for (const auto& [days, causes] : causes_by_days) {
+    Report(2).set_certificate_left_ms(kMinuteMs * 60 * 24 * days);
+    EXPECT_EQ(Causes(), causes);
+  }
+}
+
 TEST_F(DiagnoseTest, LagIsACauseOnlyWhileNoDiskExplainsIt) {
   Partitions().add_lagging(2);
   EXPECT_EQ(Causes(), "NOTICE replicas_behind 2");
