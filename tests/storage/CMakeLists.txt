@@ -15,7 +15,7 @@ jangada_test(rocks_crash_test SOURCES rocks_crash_test.cc LIBS jangada_storage j
 jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(rocks_log_store_test SOURCES rocks_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(read_errors_test SOURCES read_errors_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
-jangada_test(segments_test SOURCES direct_read_buffer_test.cc frames_test.cc segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
+jangada_test(segments_test SOURCES direct_read_buffer_test.cc frames_test.cc read_ahead_test.cc segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 jangada_test(store_crash_loop_test SOURCES store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 
 # Once more in format 1, which a cluster writes until its upgrade is finalized.

@@ -26,6 +26,7 @@ class MemSegmentFiles final : public SegmentFiles {
     std::function<bool()> read_fails = [] { return false; };
     std::function<void()> on_recycle = [] {};
     std::function<void()> on_punch = [] {};
+    std::function<void(uint64_t end)> on_prefetch = [](uint64_t) {};
   };
 
   explicit MemSegmentFiles(uint64_t seed) : random_(seed) {}
@@ -91,7 +92,9 @@ class MemSegmentFiles final : public SegmentFiles {
     if (!files_.contains(segment) || offset > bytes(segment).size()) return size_t{0};
     return bytes(segment).copy(into.data(), into.size(), offset);
   }
-  void Prefetch(uint64_t, uint64_t, uint64_t) override {}
+  void Prefetch(uint64_t, uint64_t offset, uint64_t length) override {
+    hooks_.on_prefetch(offset + length);
+  }
 
   Status Punch(uint64_t segment, uint64_t offset, uint64_t length) override {
     Overwrite(segment, offset, std::string(length, '\0'));

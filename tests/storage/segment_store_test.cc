@@ -285,5 +285,27 @@ TEST_F(SegmentStore, SmallAppendsShareNoSyncWithMegabytesAndTheLargeWriteStaysAt
   ExpectShrinksTo((3 << 20) / kEntryBytes);
 }
 
+TEST_F(SegmentStore, ASmallWriteWaitsForTheHalfWrittenOneOfItsOwnGroup) {
+  std::vector<raft::Index> answered;
+  ManualExecutor here;
+  const auto store = RocksLogStore::Open(options_, here).value();
+  const auto append = [&](GroupId group, raft::Index index, size_t bytes) {
+    store->Persist({.group = group, .entries = Entries(index, index, 1, bytes)}, here,
+                   [&answered, group, index](const Status& synced) {
+                     if (group == kLong && synced.ok()) answered.push_back(index);
+                   });
+  };
+  append(kLong, 1, 3 << 20);
+  for (raft::Index round = 1; round <= 40; ++round) {
+    if (round == 6) {
+      ASSERT_EQ(store->LogBytes(kLong), std::nullopt);
+      append(kLong, 2, 10);
+    }
+    append(kShort, round, 10);
+    here.RunOnce();
+  }
+  EXPECT_EQ(answered, (std::vector<raft::Index>{1, 2}));
+}
+
 }  // namespace
 }  // namespace jangada::storage

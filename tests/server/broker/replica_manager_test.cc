@@ -3,10 +3,12 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "server/broker/local_broker.h"
 #include "storage/mem_log_store.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/server/broker/lonely_replicas.h"
@@ -123,6 +125,33 @@ TEST_F(ReplicaRouterTest, NewTopicWaitsForTheFirstBatchOfAProducer) {
   PutInTrash("other");
   StartAndFound();
   EXPECT_FALSE(TakesAnUnknownProducer());
+}
+
+TEST_F(ReplicaRouterTest, AFetchOfManyPartitionsIsHandedToTheirShardOnce) {
+  StartAndFound();
+  auto topic = std::make_shared<TopicInfo>(TopicInfo{.name = "topic"});
+  for (int32_t i = 0; i < 3; ++i) {
+    topic->partitions.push_back({.partition = i, .group = GroupId(kGroup.value() + i)});
+  }
+  auto metadata = std::make_shared<ClusterMetadata>();
+  metadata->PutTopic(topic);
+  metadata_.Set(metadata);
+  const PartitionLeaders leaders;
+  LocalBroker broker({config_, *router_, leaders, metadata_, store_, transport_, date_});
+
+  std::map<int32_t, bool> served;
+  std::vector<PartitionFetch> fetches;
+  for (int32_t i = 0; i < 4; ++i) {
+    fetches.push_back({{.where = {"topic", i}}, [&served, i](const Result<FetchResult>& result) {
+                         served[i] = result.ok();
+                       }});
+  }
+  const size_t tasks = shard_.waiting();
+  broker.FetchAll(std::move(fetches));
+  EXPECT_EQ(shard_.waiting(), tasks + 1);
+  RunAll();
+  EXPECT_EQ(served, (std::map<int32_t, bool>{{0, true}, {1, false}, {2, false}, {3, false}}))
+      << "this node has the first alone, and the last does not exist";
 }
 
 /// After a power loss of all, without a majority, no metadata names the partitions of a node's
