@@ -102,18 +102,15 @@ Status Balance(const Context& context, const BalanceOptions& options) {
 }
 
 /// The cluster takes a new number of replicas from a move that changes their number. A partition
-/// that lost a replica with a removed node, and has the new number already, needs no such move.
-Status CheckNumberWasTaken(const Context& context, const std::string& topic, int32_t replicas) {
+/// that lost a replica with a removed node, and has the new number already, makes no such move.
+Status SetReplicationFactor(const Context& context, const std::string& topic, int32_t replicas) {
   TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({topic}, context.timeout_ms));
   const TopicView& now = view.topics.at(0);
   const bool is_current = std::ranges::all_of(
       now.partitions, [&](const auto& one) { return std::ssize(one.replicas) == replicas; });
   if (!is_current || now.replication_factor == replicas) return {};
-  return Error{ErrorCode::kFailedPrecondition,
-               topic + " is down to " + Counted(replicas, "replica") +
-                   " because nodes were removed, and still asks for " +
-                   std::to_string(now.replication_factor) +
-                   ": add a node, repeat this command, and remove the node again"};
+  return context.client.AlterTopicConfigs(
+      topic, {.set = {{"replication.factor", std::to_string(replicas)}}}, context.timeout_ms);
 }
 
 }  // namespace
@@ -132,7 +129,7 @@ Status AlterReplicas(const Context& context, const std::string& topic, int32_t r
   if (!context.output.json && !plan.moves.empty())
     TRY(context.output.Print(Summary(plan, limits) + "\n"));
   TRY(RunMoves(context, layout, plan.moves, limits));
-  return CheckNumberWasTaken(context, topic, replicas);
+  return SetReplicationFactor(context, topic, replicas);
 }
 
 Command BalanceRow() {

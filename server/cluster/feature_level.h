@@ -29,6 +29,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 1},  // 3: the trash, options of the whole cluster
     {.peer_protocol = 1, .store_format = 1},  // 4: users, ACLs, several Kafka listeners
     {.peer_protocol = 1, .store_format = 2},  // 5: each record is written once
+    {.peer_protocol = 1, .store_format = 2},  // 6: a replication factor is set without a move
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -61,6 +62,7 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Command.alter_user", .level = 4},
     {.field = "jangada.v1.controller.Command.alter_acls", .level = 4},
     {.field = "jangada.v1.controller.Image.security", .level = 4},
+    {.field = "jangada.v1.controller.ReplicaChange.sets_factor", .level = 6},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -340,7 +340,7 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
     const size_t before = partition.replicas.size();
     ChangePartition(change.replicas, &partition);
     const size_t now = change.replicas.size();
-    if (change.by_hand && now != before) {
+    if (change.sets_factor || (change.by_hand && now != before)) {
       KeepFactor(static_cast<int32_t>(now), &partition, topic.get());
     }
     ++changed;

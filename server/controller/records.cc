@@ -230,6 +230,7 @@ void Write(const ChangeReplicas& body, pb::Command* out) {
     ToProto(change.replicas, to->mutable_replicas());
     to->set_may_return(change.may_return);
     to->set_by_hand(change.by_hand);
+    to->set_sets_factor(change.sets_factor);
   }
 }
 
@@ -237,7 +238,8 @@ Body Read(const pb::ChangeReplicas& in) {
   ChangeReplicas body;
   for (const pb::ReplicaChange& change : in.changes()) {
     body.changes.push_back({GroupId(change.group()), change.revision(),
-                            FromProto(change.replicas()), change.may_return(), change.by_hand()});
+                            FromProto(change.replicas()), change.may_return(), change.by_hand(),
+                            change.sets_factor()});
   }
   return body;
 }

@@ -53,6 +53,8 @@ struct ReplicaChange {
   bool may_return = false;
   /// An operator's wish: if it is another number than before, the partition is to keep it.
   bool by_hand = false;
+  /// The partition is to keep this number even if it has it already.
+  bool sets_factor = false;
   friend bool operator==(const ReplicaChange&, const ReplicaChange&) = default;
 };
 

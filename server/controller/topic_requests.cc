@@ -15,6 +15,8 @@ namespace {
 using TopicPtr = std::shared_ptr<const TopicInfo>;
 
 constexpr int32_t kGroupsReplicas = 3;  // of the shards of consumer groups, where there are so many
+/// Altered like a config of a topic, but not stored as one.
+constexpr const char* kReplicationFactor = "replication.factor";
 
 std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
 
@@ -24,6 +26,25 @@ Error Invalid(std::string sentence) { return {ErrorCode::kInvalidArgument, std::
 Error OwnTopic(std::string sentence) { return {ErrorCode::kPermissionDenied, std::move(sentence)}; }
 
 Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
+
+/// For a topic that lost replicas with removed nodes, and is to ask for no more than `factor`.
+Result<record::ChangeReplicas> KeepPresentReplicas(const TopicInfo& topic,
+                                                   const std::optional<std::string>& factor) {
+  record::ChangeReplicas keep;
+  for (const PartitionInfo& partition : topic.partitions) {
+    if (factor != std::to_string(partition.replicas.size())) {
+      return Invalid(
+          "replication.factor takes only the number of replicas that every partition has; to add "
+          "or drop replicas, run `jangada topic alter " +
+          topic.name + " --replicas N`");
+    }
+    keep.changes.push_back({.group = partition.group,
+                            .revision = partition.revision,
+                            .replicas = partition.replicas,
+                            .sets_factor = true});
+  }
+  return keep;
+}
 
 Result<TopicPtr> FindTopic(const ClusterMetadata& metadata, const std::string& name) {
   TopicPtr topic = metadata.FindTopic(name);
@@ -233,6 +254,13 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterTopicConfigs& request) const {
   TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
+  if (request.changes.size() == 1 && request.changes.contains(kReplicationFactor)) {
+    TRY_ASSIGN(record::ChangeReplicas keep,
+               KeepPresentReplicas(*topic, request.changes.begin()->second));
+    TRY(context_.host.ValidateTopicConfigs(
+        topic->configs, static_cast<int32_t>(keep.changes.front().replicas.size())));
+    return record::Body(std::move(keep));
+  }
   std::map<std::string, std::string> changed;  // what is taken back needs no check of its value
   for (const auto& [key, value] : request.changes) {
     if (value) changed[key] = *value;

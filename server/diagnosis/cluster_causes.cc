@@ -114,7 +114,8 @@ void FindMissingNodes(const Assessment& all, CauseList& causes) {
        .for_ms = AgeOf(all.view.has_too_few_nodes_for_ms(), all.view.too_few_nodes_for_ms(), all),
        .impact = Counted(few.count, "{partition has|partitions have} fewer replicas than wanted"),
        .partitions = few.count,
-       .next = "start another node after: jangada node add ID"});
+       .next = "start another node after: jangada node add ID, or ask for fewer: jangada topic "
+               "alter TOPIC --replicas N"});
 }
 
 void FindChanges(const Assessment& all, CauseList& causes) {

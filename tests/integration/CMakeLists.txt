@@ -57,7 +57,7 @@ foreach(test tls_files_test tls_ports_test)
 endforeach()
 
 # Nodes that are drained, added and replaced.
-foreach(case Drain Growth Replacement)
+foreach(case Drain Growth Shrink Replacement)
   string(TOLOWER balance_${case}_test name)
   add_test(NAME ${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/balance_test.py ${case}Test)
   set_tests_properties(${name} PROPERTIES TIMEOUT 240 LABELS integration ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

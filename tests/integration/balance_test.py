@@ -116,6 +116,23 @@ class GrowthTest(ClusterTest):
         self.assertEqual(sorted(self.ask("consume t").splitlines()), sorted(records))
 
 
+class ShrinkTest(ClusterTest):
+    def test_a_topic_can_keep_the_replicas_that_are_left(self) -> None:
+        self.begin(3)
+        self.ask("topic create t --partitions 3 --config min.insync.replicas=2")
+        self.assertIn("--replicas N", self.ask("topic alter t --set replication.factor=2", 2))
+        for node in (3, 2):
+            self.ask("wait --ready")
+            self.cluster.run("node", "remove", str(node), "--timeout", "60", node=1)
+            self.cluster.kill(node)
+            del self.cluster.members[node]
+        self.eventually(lambda: "too few nodes" in self.cluster.run("status", check=False), True)
+        self.assertIn("min.insync.replicas", self.ask("topic alter t --replicas 1", 2))
+        self.ask("topic alter t --set min.insync.replicas=1")
+        self.assertEqual(self.json("topic alter t --replicas 1")["replicas"], 1)
+        self.eventually(lambda: self.json("status")["healthy"], True)
+
+
 class ReplacementTest(ClusterTest):
     def test_a_node_that_replaces_another_leads_its_share_of_each_topic(self) -> None:
         self.begin(3)

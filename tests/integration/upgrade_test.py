@@ -25,7 +25,7 @@ RELEASED = os.environ.get("JANGADA_RELEASED")
 PATIENCE = "60s"
 RATE = 300  # records a second, of each producer
 PARTITIONS = 3
-NEWEST_LEVEL = 5
+NEWEST_LEVEL = 6
 
 
 class UpgradeTest(unittest.TestCase):
