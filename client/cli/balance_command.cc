@@ -108,9 +108,17 @@ Status SetReplicationFactor(const Context& context, const std::string& topic, in
   const TopicView& now = view.topics.at(0);
   const bool is_current = std::ranges::all_of(
       now.partitions, [&](const auto& one) { return std::ssize(one.replicas) == replicas; });
-  if (!is_current || now.replication_factor == replicas) return {};
-  return context.client.AlterTopicConfigs(
+  if (!is_current) return {};
+  // Also if the topic has that number: a partition that was moved by hand may ask for another.
+  Status set = context.client.AlterTopicConfigs(
       topic, {.set = {{"replication.factor", std::to_string(replicas)}}}, context.timeout_ms);
+  if (set.ok() || now.replication_factor == replicas) return {};
+  TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
+  constexpr uint32_t kLevel = 6;  // older programs take the key for a misspelt config
+  if (cluster.feature_level >= kLevel) return set;
+  return Error{ErrorCode::kFailedPrecondition,
+               "this cluster cannot lower the number after nodes were removed; upgrade all nodes "
+               "and run `jangada cluster finalize-upgrade`"};
 }
 
 }  // namespace

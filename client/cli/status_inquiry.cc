@@ -15,6 +15,7 @@
 #include "client/waits.h"
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/status.grpc.pb.h"
+#include "server/diagnosis/cause_list.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/diagnosis/partition_classes.h"
 
@@ -103,7 +104,9 @@ class Inquiry {
       if (!ProbeOf(member).report) others.insert(member.grpc_address());
     }
     AskAll(others);
-    return Diagnose();
+    v1::GetStatusResponse status = Diagnose();
+    AddSecondCluster(status);
+    return status;
   }
 
  private:
@@ -177,6 +180,32 @@ class Inquiry {
       if (answer.ok()) return answer.value();
     }
     return diagnosis::Diagnose(evidence);
+  }
+
+  /// Only the caller knows which addresses it takes for one cluster. At a member's address the
+  /// cause is data_lost.
+  void AddSecondCluster(v1::GetStatusResponse& status) const {
+    std::vector<std::string> strangers;
+    for (const auto& [address, probe] : probes_) {
+      if (!probe.report || probe.report->cluster_id().empty() || cluster_id_.empty()) continue;
+      const bool is_member =
+          std::ranges::count(view().members(), address, &diagnosis::Member::grpc_address) > 0;
+      if (!is_member && probe.report->cluster_id() != cluster_id_) strangers.push_back(address);
+    }
+    if (strangers.empty()) return;
+    diagnosis::CauseList first(status.time_ms(), std::nullopt);
+    first.Add(
+        {.kind = "second_cluster",
+         .severity = v1::Cause::CRITICAL,
+         .what = "another cluster answers at " + diagnosis::Listed(strangers) + " than at " + best_,
+         .impact = "clients with both addresses read and write in either",
+         .next = "correct the addresses, or on a node that started empty: jangada node join MEMBER "
+                 "--set-aside"});
+    auto causes = first.ToResponse().causes();
+    causes.MergeFrom(status.causes());
+    status.mutable_causes()->Swap(&causes);
+    status.set_healthy(false);
+    status.mutable_summary()->replace(0, status.summary().find(':'), "failing");
   }
 
   /// A node of the first release asks each partition's leader.

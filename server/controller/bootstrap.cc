@@ -99,7 +99,13 @@ BootstrapDecision Bootstrap::DecideRound(const std::map<NodeId, ProbeAnswer>& an
   const auto* refusal = std::get_if<BootstrapRefuse>(&decision);
   if (refusal == nullptr) {
     refusals_ = 0;
-  } else if (!MayEnd() || ++refusals_ < kRefusalRounds) {
+  } else if (!MayEnd()) {
+    const std::string& why = refusal->error.message;
+    const size_t advice = why.rfind("start it again");
+    return BootstrapWait{advice == std::string::npos
+                             ? why
+                             : why.substr(0, advice) + "it joins by itself; leave it running"};
+  } else if (++refusals_ < kRefusalRounds) {
     return BootstrapWait{refusal->error.message};
   }
   return decision;

@@ -23,7 +23,8 @@ bool IsFresh(int64_t for_ms) { return for_ms >= 0 && for_ms < kPatienceMs; }
 
 struct Selection {
   int32_t count = 0;
-  std::string topic;  // of one of them
+  std::string topic;     // of one of them
+  int32_t replicas = 0;  // that it has
 };
 
 template <class Predicate>
@@ -33,6 +34,7 @@ Selection Select(const Assessment& all, Predicate holds) {
     if (!holds(facts)) continue;
     selection.count += facts.partitions->count();
     selection.topic = facts.partitions->topic();
+    selection.replicas = facts.partitions->replicas_size();
   }
   return selection;
 }
@@ -99,7 +101,8 @@ void FindLag(const Assessment& all, CauseList& causes) {
          .for_ms = for_ms,
          .impact = Counted(behind.count, "{partition is|partitions are} short of replicas"),
          .partitions = behind.count,
-         .next = "check its load and network if this does not return: jangada wait --caught-up"});
+         .next =
+             "if it lasts, check its load and network; to wait for it: jangada wait --caught-up"});
   }
 }
 
@@ -115,7 +118,8 @@ void FindMissingNodes(const Assessment& all, CauseList& causes) {
        .impact = Counted(few.count, "{partition has|partitions have} fewer replicas than wanted"),
        .partitions = few.count,
        .next = "start another node after: jangada node add ID, or ask for fewer: jangada topic "
-               "alter TOPIC --replicas N"});
+               "alter " +
+               few.topic + " --replicas " + std::to_string(few.replicas)});
 }
 
 void FindChanges(const Assessment& all, CauseList& causes) {

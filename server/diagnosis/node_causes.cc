@@ -11,7 +11,7 @@ namespace {
 
 /// For this long a repair that has ended is still worth a line.
 constexpr int64_t kRepairRememberedMs = 3'600'000;
-/// As in the alert rules.
+/// The days of the alert rules.
 constexpr int64_t kCertificateNoticeMs = int64_t{30} * 86'400'000;
 constexpr int64_t kCertificateWarningMs = int64_t{7} * 86'400'000;
 
@@ -87,6 +87,7 @@ bool Runs(const NodeFacts& node) {
 void FindAbsent(const Assessment& all, CauseList& causes) {
   Finding lost = Absence(all, NodeState::kDataLost, "data_lost",
                          "{nodes} came back without {its|their} data and {has|have} been out");
+  if (lost.for_ms == kUnknownAge) lost.what = "{nodes} came back without {its|their} data";
   lost.next = "mount {its|their} old {disk|disks}" +
               (lost.severity == v1::Cause::CRITICAL
                    ? LastResort(lost)
@@ -305,7 +306,9 @@ void FindWrongClocks(const Assessment& all, CauseList& causes) {
 }
 
 void FindBadCertificates(const Assessment& all, CauseList& causes) {
-  const std::string renew = "jangada cert renew DIR, then replace {its file|their files}";
+  const std::string renew =
+      "renew the file that {its log names|their logs name}, which may be the authority's: jangada "
+      "cert renew DIR";
   Finding expired{.kind = "certificate_expired",
                   .severity = v1::Cause::CRITICAL,
                   .what = "the {certificate|certificates} of {nodes} {has|have} been expired",

@@ -123,10 +123,10 @@ class ShrinkTest(ClusterTest):
         self.assertIn("--replicas N", self.ask("topic alter t --set replication.factor=2", 2))
         for node in (3, 2):
             self.ask("wait --ready")
-            self.cluster.run("node", "remove", str(node), "--timeout", "60", node=1)
+            self.cluster.run("node", "remove", str(node), "--timeout", "60", node=1, timeout=90)
             self.cluster.kill(node)
             del self.cluster.members[node]
-        self.eventually(lambda: "too few nodes" in self.cluster.run("status", check=False), True)
+        self.eventually(lambda: "alter t --replicas 1" in self.cluster.run("status", check=False), True)
         self.assertIn("min.insync.replicas", self.ask("topic alter t --replicas 1", 2))
         self.ask("topic alter t --set min.insync.replicas=1")
         self.assertEqual(self.json("topic alter t --replicas 1")["replicas"], 1)

@@ -90,6 +90,12 @@ class StatusTest(StatusCase):
         (cluster.tls_dir(1) / "tls.key").write_text("no key")
         wait_until(lambda: "node 1 has refused its changed TLS files" in cluster.run("status"), 60, "the refusal")
 
+    def test_addresses_of_two_clusters_are_a_cause(self) -> None:
+        one, other = (self.enterContext(Cluster(nodes=1)) for _ in range(2))
+        self.cli = Cli(f"{one.address(1)},{other.address(1)}")
+        cause = self.await_status("second_cluster", "failing: 1 of 1", code=4)
+        self.assertCountEqual(re.findall(r"\S+:\d+", cause["what"]), [one.address(1), other.address(1)])
+
     def test_metrics_have_the_lag_of_each_group(self) -> None:
         cluster = self.enterContext(Cluster(nodes=1, settings=["groups.partitions=1"]))
         cluster.run("topic", "create", "events")

@@ -99,7 +99,7 @@ class JoinTest(unittest.TestCase):
         def is_told(advice: str) -> bool:
             first.systemctl("enable")  # as the unit does whenever the node has ended
             return advice in first.config.with_name("log").read_text()
-        wait_until(lambda: is_told("jangada node remove 1"), 60, "the refusal")
+        wait_until(lambda: is_told("`jangada node add 1`, then it joins by itself"), 60, "the refusal")
         second.jangada("node", "remove", "1", "--yes")
         wait_until(lambda: is_told("is not a member"), 60, "the node to learn of its removal")
         second.jangada("node", "add", "1")

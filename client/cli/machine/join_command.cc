@@ -162,7 +162,8 @@ class Join {
   Result<ConfigFile> Plan(int32_t id, ConfigFile::Options changes) const {
     if (FindRegistered(cluster_, id) != nullptr) {
       return Refusal("that cluster has a " + Name(id) +
-                     "; leave --id out, or, to replace it, first run `jangada node remove " +
+                     "; if that is this machine, start it; else leave --id out, or, to replace it, "
+                     "first run `jangada node remove " +
                      std::to_string(id) + "`");
     }
     changes["node.id"] = std::to_string(id);

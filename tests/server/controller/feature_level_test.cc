@@ -82,6 +82,14 @@ TEST(FeatureLevel, EveryLaterKindOfTopicHasOne) {
   }
 }
 
+TEST(FeatureLevel, AReplicationFactorIsSetWithoutAMoveFromLevel6On) {
+  const record::Command set{
+      1, record::ChangeReplicas{
+             {{.group = GroupId(1), .revision = 1, .replicas = Nodes({1}), .sets_factor = true}}}};
+  EXPECT_FALSE(record::EncodeFor(5, set).ok());
+  EXPECT_TRUE(record::DecodeCommand(record::EncodeFor(6, set).value().view()).value() == set);
+}
+
 TEST(FeatureLevel, WhatIsAboveTheClustersLevelIsRefusedWithWhatToDo) {
   const record::Command admit{1, record::AdmitNode{NodeId(4)}};
   const Result<Bytes> refused = record::EncodeFor(kFirstFeatureLevel - 1, admit);
