@@ -311,6 +311,7 @@ void ChangePartition(const std::vector<NodeId>& replicas, PartitionInfo* partiti
 /// What all partitions of a topic are to have is the topic's, and that of new ones.
 void KeepFactor(int32_t wanted, PartitionInfo* partition, TopicInfo* topic) {
   partition->replication_factor = wanted == topic->replication_factor ? 0 : wanted;
+  if (wanted == topic->replication_factor) return;
   const bool all = std::all_of(
       topic->partitions.begin(), topic->partitions.end(),
       [&](const PartitionInfo& other) { return ReplicationFactorOf(*topic, other) == wanted; });
