@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <sstream>
 #include <utility>
 
@@ -19,6 +20,7 @@ namespace jangada::storage {
 namespace {
 
 constexpr std::string_view kMagic = "jangada\n";  // so that `file` and people can tell
+constexpr char kGenerationsFile[] = "generations";
 
 std::string Reason() { return std::strerror(errno); }
 
@@ -26,6 +28,32 @@ Error CannotUse(const std::string& path, const std::string& reason) {
   return {ErrorCode::kIoError,
           "data_dir " + path + " cannot be used (" + reason +
               "); check its owner and permissions, and that its disk is there"};
+}
+
+/// nullopt: see errno.
+std::optional<std::string> ReadFile(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::ostringstream bytes;
+  bytes << file.rdbuf();
+  if (!file) return std::nullopt;
+  return bytes.str();
+}
+
+std::string Seal(std::string_view body) {
+  std::string bytes(kMagic);
+  AppendBig(&bytes, Crc32c(body));
+  return bytes.append(body);
+}
+
+/// nullopt: the bytes are damaged.
+std::optional<std::string_view> Unseal(std::string_view bytes) {
+  ByteReader reader(bytes);
+  if (reader.Take(kMagic.size()) != kMagic) return std::nullopt;
+  const auto crc = reader.Big<uint32_t>();
+  if (!reader.ok()) return std::nullopt;
+  const std::string_view body = bytes.substr(bytes.size() - reader.remaining());
+  if (Crc32c(body) != crc) return std::nullopt;
+  return body;
 }
 
 std::string Encode(const DataFolderMeta& meta) {
@@ -38,9 +66,7 @@ std::string Encode(const DataFolderMeta& meta) {
   body += meta.cluster_id.Raw();
   AppendSized(&body, meta.seed_disks);
   if (has_level) AppendBig(&body, meta.feature_level);
-  std::string bytes(kMagic);
-  AppendBig(&bytes, Crc32c(body));
-  return bytes + body;
+  return Seal(body);
 }
 
 Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
@@ -49,11 +75,9 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
       path +
           " is damaged; restore it from a copy, or empty the folder and bring the node "
           "back with `jangada node remove` and `jangada node add`"};
-  ByteReader reader(bytes);
-  if (reader.Take(kMagic.size()) != kMagic) return damaged;
-  const auto crc = reader.Big<uint32_t>();
-  if (!reader.ok() || Crc32c(bytes.substr(bytes.size() - reader.remaining())) != crc)
-    return damaged;
+  const std::optional<std::string_view> body = Unseal(bytes);
+  if (!body) return damaged;
+  ByteReader reader(*body);
   const auto version = reader.Big<uint32_t>();
   if (reader.ok() && version > DataFolderMeta::kFormatVersion) {
     return Error{ErrorCode::kFailedPrecondition,
@@ -147,11 +171,9 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
     }
     return Save({.node = node, .disk_id = new_disk_id, .cluster_id = Uuid(), .seed_disks = ""});
   }
-  std::ifstream file(meta_path, std::ios::binary);
-  std::ostringstream bytes;
-  bytes << file.rdbuf();
-  if (!file) return CannotUse(path_, "read " + meta_path + ": " + Reason());
-  TRY_ASSIGN(meta_, Decode(meta_path, bytes.str()));
+  const std::optional<std::string> bytes = ReadFile(meta_path);
+  if (!bytes) return CannotUse(path_, "read " + meta_path + ": " + Reason());
+  TRY_ASSIGN(meta_, Decode(meta_path, *bytes));
   if (meta_.node != node) {
     return Error{ErrorCode::kFailedPrecondition,
                  "data_dir " + path_ + " belongs to node " + std::to_string(meta_.node.value()) +
@@ -165,6 +187,15 @@ Status DataFolder::Save(DataFolderMeta meta) {
   TRY(ReplaceFile(path_, "meta", Encode(meta)));
   meta_ = std::move(meta);
   return {};
+}
+
+std::string DataFolder::LoadGenerations() const {
+  const std::string bytes = ReadFile(path_ + "/" + kGenerationsFile).value_or("");
+  return std::string(Unseal(bytes).value_or(""));
+}
+
+Status DataFolder::SaveGenerations(std::string_view bytes) const {
+  return ReplaceFile(path_, kGenerationsFile, Seal(bytes));
 }
 
 }  // namespace jangada::storage

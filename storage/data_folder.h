@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/ids.h"
 #include "base/result.h"
@@ -55,6 +56,11 @@ class DataFolder {
 
   /// Replaces what `meta` says, in one step, synced before it returns.
   Status Save(DataFolderMeta meta);
+
+  /// What SaveGenerations was given last; empty if the file is missing or damaged.
+  std::string LoadGenerations() const;
+  /// Replaces the file `generations` in one step, synced before it returns. May run beside Save.
+  Status SaveGenerations(std::string_view bytes) const;
 
  private:
   DataFolder(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/uuid.h"
 #include "raft/types.h"
 
 namespace jangada::server {
@@ -40,6 +41,14 @@ struct LeaderHint {
   std::vector<NodeId> lagging = {};
 };
 
+/// The age of a node's data folder (server/node/rollback_guard.h).
+struct FolderGeneration {
+  Uuid lineage;  // numbers of different lineages do not compare; zero: not told
+  uint64_t number = 0;
+  friend bool operator==(const FolderGeneration&, const FolderGeneration&) = default;
+  static void Fields(auto& m, auto& v) { v(m.lineage), v(m.number); }
+};
+
 /// Soft state that every node tells every other: every second, with the leaderships whose lagging
 /// followers changed, and at once when a leadership did; with all its leaderships when that may be
 /// news (server/node/status_publisher.h). The controller's leader takes it as a sign of life.
@@ -48,6 +57,7 @@ struct NodeStatus {
   bool full = false;  // `leaders` lists every group that `from` leads (and is ready to serve)
   std::vector<LeaderHint> leaders;
   NodeCondition condition;
+  FolderGeneration generation = {};
 };
 
 /// A node as this one knows it.

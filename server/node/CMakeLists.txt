@@ -1,7 +1,7 @@
 # The services of a node, composed. The simulator lives on them: they link no gRPC.
 jangada_library(jangada_node_services
   SOURCES clock_watch.cc controller_recovery.cc controller_services.cc drain.cc local_admin.cc local_recovery.cc node_services.cc
-    peer_directory.cc peer_dispatcher.cc saved_identity.cc status_publisher.cc stop_check.cc stop_obstacle.cc
+    peer_directory.cc peer_dispatcher.cc rollback_guard.cc saved_identity.cc status_publisher.cc stop_check.cc stop_obstacle.cc
   PUBLIC jangada_broker jangada_data_folder jangada_dynamic_config jangada_storage
   PRIVATE jangada_log)
 

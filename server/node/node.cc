@@ -26,6 +26,7 @@
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
 #include "server/node/node_tls.h"
+#include "server/node/rollback_guard.h"
 #include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
 #include "server/security/worker_pool.h"
@@ -100,6 +101,8 @@ struct Node::Impl {
   std::unique_ptr<GrpcTls> grpc_tls;  // likewise
   std::unique_ptr<storage::DataFolder> folder;
   std::unique_ptr<SavedIdentity> identity;
+  std::unique_ptr<RollbackGuard> rollback_guard;
+  ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
   std::unique_ptr<storage::RocksLogStore> store;
   std::unique_ptr<ThreadExecutor> writer;  // stops before the store goes
   std::unique_ptr<security::Security> security;
@@ -148,6 +151,13 @@ Status Node::Impl::OpenDisk() {
         store->UpgradeFormat(StoreFormatOf(meta));
         return {};
       });
+  rollback_guard = std::make_unique<RollbackGuard>(
+      RollbackGuard::Context{
+          .self = config.self(),
+          .disk_id = folder->meta().disk_id,
+          .executor = generations_thread,
+          .save = [this](std::string_view bytes) { return folder->SaveGenerations(bytes); }},
+      folder->LoadGenerations(), Uuid::Make(random));
   writer = std::make_unique<ThreadExecutor>("log-writer");
   storage::RocksOptions options;
   options.path = folder->log_path();
@@ -159,7 +169,8 @@ Status Node::Impl::OpenDisk() {
 }
 
 void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
-  services = std::make_unique<NodeServices>(config, *identity, EntropySeed(), on_fatal);
+  services = std::make_unique<NodeServices>(config, *identity, EntropySeed(), on_fatal,
+                                            rollback_guard.get());
   transport = std::make_unique<PeerTransport>(services->IdentityForPeers(), services->sink(),
                                               grpc_tls.get());
   NodeServices::Surroundings surroundings{
@@ -316,6 +327,8 @@ void Node::Impl::Stop() {
   transport->Shutdown();
   StopShards();
   writer->Stop();
+  generations_thread.RunAndWait([] {});  // what peers told last is saved
+  generations_thread.Stop();
   log::Info("stopped node={}", config.node.id);
 }
 

@@ -20,11 +20,13 @@ Endpoint Advertised(const Config::Listener& listener) {
 }  // namespace
 
 NodeServices::NodeServices(const Config& config, SavedIdentity& identity, uint64_t seed,
-                           std::function<void(const Error&)> on_fatal)
+                           std::function<void(const Error&)> on_fatal,
+                           RollbackGuard* rollback_guard)
     : config_(config),
       identity_(identity),
       seed_(seed),
       on_fatal_(std::move(on_fatal)),
+      rollback_guard_(rollback_guard),
       dispatcher_(config, identity, metadata_, leaders_),
       peers_(config.cluster.seed_nodes) {}
 
@@ -63,7 +65,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                .leaders = leaders_,
                                .metadata = metadata_,
                                .store = *store_,
-                               .disk_stall_ms = config_.raft.disk_stall_ms},
+                               .disk_stall_ms = config_.raft.disk_stall_ms,
+                               .rollback_guard = rollback_guard_},
       [this] { OnStatusRound(); });
   drain_ = std::make_unique<server::Drain>(
       server::Drain::Context{.executor = controller_shard(),
@@ -73,7 +76,9 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                              .controller_services = [this] { return controller_services(); }});
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
   dispatcher_.Attach(*replicas_, *publisher_, *broker_,
-                     [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); });
+                     {.check = [this](const PeerIdentity& peer) { return CheckRollback(peer); },
+                      .on_admitted = [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); },
+                      .on_status = [this](const NodeStatus& status) { OnPeerStatus(status); }});
 }
 
 void NodeServices::OnStatusRound() {
@@ -200,12 +205,14 @@ NodeInfo NodeServices::Self() const {
 
 PeerIdentity NodeServices::IdentityForPeers() const {
   const NodeIdentity known = identity_.Get();
-  return {.protocol_version = FeaturesOf(metadata_.Get()->feature_level).peer_protocol,
-          .cluster_id = known.cluster_id,
-          .node = known.node,
-          .disk_id = known.disk_id,
-          .address = Advertised(config_.peer),
-          .feature_level = kNewestFeatureLevel};
+  PeerIdentity self{.protocol_version = FeaturesOf(metadata_.Get()->feature_level).peer_protocol,
+                    .cluster_id = known.cluster_id,
+                    .node = known.node,
+                    .disk_id = known.disk_id,
+                    .address = Advertised(config_.peer),
+                    .feature_level = kNewestFeatureLevel};
+  if (rollback_guard_ != nullptr) self.generations_seen = rollback_guard_->seen();
+  return self;
 }
 
 std::set<NodeId> NodeServices::NodesWithEmptyDisks() const {
@@ -231,6 +238,18 @@ void NodeServices::OnPeerAdmitted(const PeerIdentity& peer) {
   if (!cluster_id.IsZero() && peer.cluster_id != cluster_id) return;
   if (peers_.OnHeard(peer.node, peer.address)) network_->SetPeers(peers_.Addresses());
   if (bootstrap_) bootstrap_->OnCaller(peer.node);
+}
+
+Status NodeServices::CheckRollback(const PeerIdentity& peer) {
+  if (rollback_guard_ == nullptr) return {};
+  const Status checked = rollback_guard_->Check(peer);
+  if (!checked.ok()) Fatal(checked.error());
+  return checked;
+}
+
+void NodeServices::OnPeerStatus(const NodeStatus& status) {
+  if (rollback_guard_ == nullptr || !rollback_guard_->Learn(status.from, status.generation)) return;
+  network_->SetIdentity(IdentityForPeers());
 }
 
 void NodeServices::LearnPeersFromLog(raft::IndexRange range) {
@@ -349,6 +368,7 @@ void NodeServices::FollowClusterConfig() {
 }
 
 void NodeServices::OnCurrent() {
+  if (rollback_guard_ != nullptr) rollback_guard_->StartAdvancing();
   FollowClusterConfig();
   if (on_current_metadata_) on_current_metadata_(*metadata_.Get());
   if (on_current_) on_current_();

@@ -26,6 +26,7 @@
 #include "server/node/drain.h"
 #include "server/node/peer_directory.h"
 #include "server/node/peer_dispatcher.h"
+#include "server/node/rollback_guard.h"
 #include "server/node/saved_identity.h"
 #include "server/node/status_publisher.h"
 
@@ -54,9 +55,10 @@ class NodeServices final : public ReplicasObserver,
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
   /// now, with this sentence; called at most once, from any executor, and it must not call back.
-  /// After kIoError nothing is known of the disk.
+  /// After kIoError nothing is known of the disk. `rollback_guard` outlives the services, too; null
+  /// where folders cannot be copied.
   NodeServices(const Config& config, SavedIdentity& identity, uint64_t seed,
-               std::function<void(const Error&)> on_fatal);
+               std::function<void(const Error&)> on_fatal, RollbackGuard* rollback_guard = nullptr);
   ~NodeServices() override;
 
   /// For the network, which is made before the services are assembled and speaks after.
@@ -126,6 +128,9 @@ class NodeServices final : public ReplicasObserver,
   /// A node of this cluster connected, or of the one that this node may belong to: it knows where
   /// it listens. On the controller's executor.
   void OnPeerAdmitted(const PeerIdentity& peer);
+  /// Ends the node if `peer` knows a newer folder of it. Any thread.
+  Status CheckRollback(const PeerIdentity& peer);
+  void OnPeerStatus(const NodeStatus& status);
   /// Reads in group 0's log where its members listen: nobody may be there to say that it is
   /// committed before they are reached.
   void LearnPeersFromLog(raft::IndexRange range);
@@ -135,6 +140,7 @@ class NodeServices final : public ReplicasObserver,
   SavedIdentity& identity_;
   const uint64_t seed_;
   const std::function<void(const Error&)> on_fatal_;
+  RollbackGuard* const rollback_guard_;
   storage::LogStore* store_ = nullptr;
   PeerNetwork* network_ = nullptr;
   std::function<void()> on_status_round_;

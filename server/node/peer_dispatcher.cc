@@ -11,12 +11,11 @@ PeerDispatcher::PeerDispatcher(const Config& config, const SavedIdentity& identi
     : config_(config), identity_(identity), metadata_(metadata), leaders_(leaders) {}
 
 void PeerDispatcher::Attach(ReplicaManager& replicas, StatusPublisher& publisher,
-                            LocalBroker& broker,
-                            std::function<void(const PeerIdentity&)> on_admitted) {
+                            LocalBroker& broker, Hooks hooks) {
   replicas_ = &replicas;
   publisher_ = &publisher;
   broker_ = &broker;
-  on_admitted_ = std::move(on_admitted);
+  hooks_ = std::move(hooks);
 }
 
 void PeerDispatcher::SetControllerServices(ControllerServices* controller_services) {
@@ -38,7 +37,8 @@ ClusterMetadataPtr PeerDispatcher::KnownMetadata() const {
 
 Status PeerDispatcher::CheckPeer(const PeerIdentity& peer) {
   const ClusterMetadataPtr metadata = KnownMetadata();
-  return AdmitPeer(identity_.Get(), metadata.get(), peer);
+  TRY(AdmitPeer(identity_.Get(), metadata.get(), peer));
+  return hooks_.check ? hooks_.check(peer) : Status();
 }
 
 void PeerDispatcher::OnPeerMessage(GroupId group, raft::Message message) {
@@ -69,6 +69,7 @@ void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
 void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
   leaders_.Learn(status);
   WithControllerServices([this, status](ControllerServices& controller_services) {
+    hooks_.on_status(status);
     publisher_->catch_up().OnStatus(status);
     controller_services.liveness().OnStatus(status, replicas_->controller_host().shard().NowUs());
   });
@@ -114,7 +115,7 @@ void PeerDispatcher::OnPeerConnected(NodeId peer) {
 }
 
 void PeerDispatcher::OnPeerAdmitted(const PeerIdentity& peer) {
-  replicas_->controller_host().shard().Post([this, peer] { on_admitted_(peer); });
+  replicas_->controller_host().shard().Post([this, peer] { hooks_.on_admitted(peer); });
 }
 
 }  // namespace jangada::server

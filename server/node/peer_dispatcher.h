@@ -20,10 +20,18 @@ class PeerDispatcher final : public PeerSink {
   PeerDispatcher(const Config& config, const SavedIdentity& identity, const MetadataCache& metadata,
                  PartitionLeaders& leaders);
 
+  struct Hooks {
+    /// Any thread, for each member that connects or is connected to; an error refuses it.
+    std::function<Status(const PeerIdentity&)> check;
+    /// On group 0's shard, for each connection of a peer.
+    std::function<void(const PeerIdentity&)> on_admitted;
+    /// On group 0's shard, once the node has found its cluster.
+    std::function<void(const NodeStatus&)> on_status;
+  };
+
   /// REQUIRES: before the transport starts. All outlive the transport.
-  /// `on_admitted` runs on group 0's shard for each connection of a peer.
   void Attach(ReplicaManager& replicas, StatusPublisher& publisher, LocalBroker& broker,
-              std::function<void(const PeerIdentity&)> on_admitted);
+              Hooks hooks);
   /// Group 0 runs here (or, nullptr, no longer). On group 0's shard.
   void SetControllerServices(ControllerServices* controller_services);
 
@@ -54,7 +62,7 @@ class PeerDispatcher final : public PeerSink {
   ReplicaManager* replicas_ = nullptr;
   StatusPublisher* publisher_ = nullptr;
   LocalBroker* broker_ = nullptr;
-  std::function<void(const PeerIdentity&)> on_admitted_;
+  Hooks hooks_;
   ControllerServices* controller_services_ = nullptr;  // owned by group 0's shard
 };
 

@@ -118,7 +118,8 @@ NodeStatus StatusPublisher::News() {
   return {.from = context_.self,
           .full = false,
           .leaders = std::exchange(news_, {}),
-          .condition = Condition()};
+          .condition = Condition(),
+          .generation = Generation()};
 }
 
 NodeCondition StatusPublisher::Condition() const {
@@ -144,7 +145,12 @@ NodeStatus StatusPublisher::Full() const {
   return {.from = context_.self,
           .full = true,
           .leaders = context_.leaders.LedBy(context_.self),
-          .condition = Condition()};
+          .condition = Condition(),
+          .generation = Generation()};
+}
+
+FolderGeneration StatusPublisher::Generation() const {
+  return context_.rollback_guard != nullptr ? context_.rollback_guard->own() : FolderGeneration();
 }
 
 void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {

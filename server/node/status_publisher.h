@@ -17,6 +17,7 @@
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
 #include "server/node/catch_up_notice.h"
+#include "server/node/rollback_guard.h"
 #include "server/replication/replica.h"
 #include "server/replication/transport.h"
 #include "storage/log_store.h"
@@ -32,7 +33,8 @@ class StatusPublisher {
     const PartitionLeaders& leaders;
     const MetadataCache& metadata;
     const storage::LogStore& store;
-    int64_t disk_stall_ms;  // raft.disk_stall_ms
+    int64_t disk_stall_ms;                          // raft.disk_stall_ms
+    const RollbackGuard* rollback_guard = nullptr;  // null: no generation is told
   };
 
   /// `on_round` runs once a second and after each change of who can be heard.
@@ -82,6 +84,7 @@ class StatusPublisher {
   void TellNews();
   NodeStatus News();
   NodeStatus Full() const;
+  FolderGeneration Generation() const;
   void Tell(NodeId to, const NodeStatus& status);
   void TellEveryone(const NodeStatus& status);
 

@@ -110,6 +110,15 @@ void EncodeMessage(GroupId group, const raft::Message& message, v1::PeerFrame* f
   }
 }
 
+void EncodeGeneration(const FolderGeneration& generation, v1::PeerGeneration* out) {
+  out->set_lineage(generation.lineage.Raw());
+  out->set_number(generation.number);
+}
+
+FolderGeneration DecodeGeneration(const v1::PeerGeneration& generation) {
+  return {Uuid::FromRaw(generation.lineage()).value_or(Uuid()), generation.number()};
+}
+
 void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_full(status.full);
   for (const LeaderHint& hint : status.leaders) {
@@ -132,6 +141,8 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   out->set_feature_level(condition.feature_level);
   out->set_date_ms(condition.date_ms);
   out->set_disk_stalled_ms(condition.disk_stalled_ms);
+  if (status.generation.lineage.IsZero()) return;
+  EncodeGeneration(status.generation, out->mutable_generation());
 }
 
 void EncodeHeartbeatBatch(const HeartbeatBatch& heartbeats, v1::PeerHeartbeatBatch* out) {
@@ -319,6 +330,7 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
                    .feature_level = std::max(1U, status.feature_level()),
                    .date_ms = std::max<int64_t>(0, status.date_ms()),
                    .disk_stalled_ms = std::max<int64_t>(0, status.disk_stalled_ms())};
+  out.generation = DecodeGeneration(status.generation());
   for (const uint64_t group : status.refilling()) {
     out.condition.repairing.push_back(GroupId(group));
   }
@@ -372,6 +384,9 @@ void EncodeIdentity(const PeerIdentity& identity, v1::PeerIdentity* out) {
   out->set_host(identity.address.host);
   out->set_port(identity.address.port);
   out->set_feature_level(identity.feature_level);
+  for (const auto& [node, generation] : identity.generations_seen) {
+    EncodeGeneration(generation, &(*out->mutable_generations_seen())[node.value()]);
+  }
 }
 
 std::optional<PeerIdentity> DecodeIdentity(const v1::PeerIdentity& identity) {
@@ -386,6 +401,9 @@ std::optional<PeerIdentity> DecodeIdentity(const v1::PeerIdentity& identity) {
                    .feature_level = std::max(1U, identity.feature_level())};
   if (identity.port() <= std::numeric_limits<uint16_t>::max() && !identity.host().empty()) {
     out.address = {identity.host(), static_cast<uint16_t>(identity.port())};
+  }
+  for (const auto& [node, generation] : identity.generations_seen()) {
+    out.generations_seen[NodeId(node)] = DecodeGeneration(generation);
   }
   return out;
 }

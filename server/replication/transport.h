@@ -61,6 +61,7 @@ struct PeerIdentity {
   Uuid disk_id;
   Endpoint address;            // where the others reach it; port 0: it does not say
   uint32_t feature_level = 1;  // the newest that its program knows
+  std::map<NodeId, FolderGeneration> generations_seen = {};  // the newest that others told it
 };
 
 /// Where each node may listen, the likeliest address first.

@@ -71,9 +71,10 @@ foreach(test closing_test renewal_test strangers_test)
     ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
 endforeach()
 
-# Disks that are lost for good.
+# Disks that are lost for good, and folders that are put back from copies.
 add_test(NAME recover_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/recover_test.py)
-set_tests_properties(recover_test PROPERTIES TIMEOUT 300 LABELS integration
+add_test(NAME restore_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py)
+set_tests_properties(recover_test restore_test PROPERTIES TIMEOUT 300 LABELS integration
   ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
 # From the first release to this one, and back. With JANGADA_RELEASED=FOLDER in its environment also with that release's programs.

@@ -118,6 +118,16 @@ TEST_F(DataFolderTest, EveryFlippedBitOfTheMetaIsNoticed) {
   }
 }
 
+TEST_F(DataFolderTest, GenerationsComeBackUnlessTheyAreDamaged) {
+  auto folder = Open(1);
+  ASSERT_TRUE(folder.ok()) << folder.error();
+  EXPECT_EQ((*folder)->LoadGenerations(), "");
+  ASSERT_TRUE((*folder)->SaveGenerations("some bytes").ok());
+  EXPECT_EQ((*folder)->LoadGenerations(), "some bytes");
+  std::ofstream(path() + "/generations", std::ios::binary | std::ios::app) << 'x';
+  EXPECT_EQ((*folder)->LoadGenerations(), "");
+}
+
 TEST_F(DataFolderTest, AFolderThatCannotBeMadeIsAClearError) {
   std::ofstream(root_ + "/deep") << "a file in the way";
   auto folder = Open(1);

@@ -7,6 +7,7 @@ jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_mem
 
 jangada_test(node_parts_test SOURCES catch_up_notice_test.cc memory_trimmer_test.cc saved_identity_test.cc LIBS jangada_node)
 jangada_test(clock_watch_test SOURCES clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
+jangada_test(rollback_guard_test SOURCES rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(stop_obstacle_test SOURCES stop_obstacle_test.cc LIBS jangada_node_services)
 jangada_test(side_log_test SOURCES side_log_test.cc LIBS jangada_side_log)
 jangada_test(peer_dispatcher_test SOURCES peer_directory_test.cc peer_dispatcher_test.cc LIBS jangada_node_services)

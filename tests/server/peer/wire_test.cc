@@ -251,6 +251,24 @@ TEST(WireTest, LaggingFollowersComeThroughWithTheirGroupsAndNoOthersDo) {
   EXPECT_EQ(wire::DecodeFrame(kFrom, kTo, &frame).malformed, 1u);
 }
 
+TEST(WireTest, GenerationsComeThroughAndOlderProgramsTellNone) {
+  Random random(1);
+  const FolderGeneration generation{Uuid::Make(random), 7};
+  v1::PeerFrame frame;
+  const NodeStatus sent{.from = kFrom, .leaders = {}, .condition = {}, .generation = generation};
+  wire::EncodeFrame({{GroupId(), sent}}, &frame);
+  EXPECT_EQ(wire::DecodeFrame(kFrom, kTo, &frame).statuses.at(0).generation, generation);
+  frame.mutable_statuses(0)->clear_generation();
+  EXPECT_EQ(wire::DecodeFrame(kFrom, kTo, &frame).statuses.at(0).generation, FolderGeneration());
+
+  PeerIdentity identity;
+  identity.node = kFrom;
+  identity.generations_seen[kTo] = generation;
+  v1::PeerIdentity encoded;
+  wire::EncodeIdentity(identity, &encoded);
+  EXPECT_EQ(wire::DecodeIdentity(encoded).value().generations_seen, identity.generations_seen);
+}
+
 TEST(WireTest, IdentityComesThroughAndAWrongOneDoesNot) {
   Random random(1);
   const PeerIdentity identity{.cluster_id = Uuid::Make(random),

@@ -1,0 +1,94 @@
+"""Data folders are put back from copies: all nodes go back together, and one alone is refused, because it has forgotten
+records that it acknowledged.
+"""
+
+import shutil
+import unittest
+
+from cli_harness import Cli, harness
+
+PATIENCE_S = 60
+OWN_GENERATION = slice(29, 46)  # of the file "generations": the lineage and a small number (docs/storage-format.md)
+
+
+class RestoreTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(harness.Cluster())
+        self.cli = Cli(self.cluster.addresses())
+        self.do("topic", "create", "events", "--partitions", "1", "--replicas", "3")
+        self.produce("before the backup")
+        self.await_generations()
+        self.cluster.stop()
+        for node in self.cluster.members.values():
+            shutil.copytree(node.data, node.folder / "backup")
+        self.cluster.start()
+        self.produce("after the backup")
+        self.await_generations()
+
+    def do(self, *words: str) -> str:
+        ran = self.cli.run(*words)
+        self.assertEqual(ran.code, 0, f"{words}: {ran}")
+        return ran.out
+
+    def produce(self, value: str) -> None:
+        self.do("produce", "events", "--value", value)
+        self.do("wait", "--caught-up", "--timeout", str(PATIENCE_S))
+
+    def generations(self, number: int, folder: str = "data") -> bytes:
+        path = self.cluster.members[number].folder / folder / "generations"
+        return path.read_bytes() if path.exists() else b""
+
+    def await_generations(self) -> None:
+        """Until every node has one that is newer than its backup's, and all have recorded it."""
+        def known(number: int) -> bool:
+            own = self.generations(number)[OWN_GENERATION]
+            return (own not in (b"", self.generations(number, "backup")[OWN_GENERATION]) and own[-1] > 0
+                    and all(own in self.generations(other) for other in self.cluster.members))
+        harness.wait_until(lambda: all(map(known, self.cluster.members)), PATIENCE_S, "the nodes' generations")
+
+    def restore(self, *numbers: int) -> None:
+        self.cluster.wipe(*numbers)
+        for number in numbers:
+            node = self.cluster.members[number]
+            shutil.copytree(node.folder / "backup", node.data)
+
+    def expect_refusal(self, number: int) -> None:
+        self.cluster.start(number, wait=False)
+        node = self.cluster.members[number]
+        self.assertEqual(node.wait(PATIENCE_S), 1)
+        self.assertIn(f"the data_dir of node {number} is an older copy", node.last_lines(3))
+
+    def expect_records(self, *values: str) -> None:
+        self.do("wait", "--caught-up", "--timeout", str(PATIENCE_S))
+        self.assertEqual(self.do("consume", "events", "--timeout", "30s").splitlines(), list(values))
+
+    def test_one_node_is_refused_until_it_is_replaced(self) -> None:
+        self.cluster.stop(3)
+        self.restore(3)
+        for _ in range(2):
+            self.expect_refusal(3)
+        self.cluster.wipe(3)
+        self.do("node", "remove", "3", "--yes")
+        self.do("node", "add", "3")
+        self.cluster.start(3)
+        self.expect_records("before the backup", "after the backup")
+
+    def test_a_node_that_was_killed_remembers_and_all_can_go_back_together(self) -> None:
+        self.cluster.kill(1, 2, 3)
+        self.restore(2, 3)
+        self.cluster.start(1, wait=False)
+        self.expect_refusal(2)
+        self.cluster.kill(1)
+        self.restore(1)
+        self.cluster.start()
+        self.expect_records("before the backup")
+
+    def test_a_node_that_lost_only_its_generations_comes_back(self) -> None:
+        self.cluster.stop(3)
+        (self.cluster.members[3].data / "generations").write_bytes(b"damaged")
+        self.cluster.start(3)
+        self.expect_records("before the backup", "after the backup")
+
+
+if __name__ == "__main__":
+    unittest.main()
