@@ -7,8 +7,9 @@ steady    while nothing is done
 planned   around three moves of that partition's leader, one to each node
 rolling   from the first SIGTERM until every node was restarted, has caught up and leads its partitions again
 
-The column disk is for how much of that rolling pause a plain file beside the nodes' waited for a slow sync. It
-tells a stalled device from a slow hand-over, and does not change the verdict.
+A plain file beside the nodes' is synced all the time. The columns on the right leave out of every pause, planned or
+not, the time in which that file waited for a slow sync. They tell a stalled device from a slow hand-over, and do not
+change the exit code.
 
 Exit: 0 no record failed and no rolling pause is longer than twice the planned one, 1 otherwise.
 """
@@ -26,7 +27,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import harness
@@ -186,25 +187,35 @@ def measure(operator: Operator, options: argparse.Namespace) -> dict[str, list[P
             "Kafka": [Pause(partition, start / 1e6, end / 1e6) for partition, start, end in seen["pauses"]]}
 
 
-def longest(pauses: list[Pause], steps: list[Step], phase: str) -> tuple[float, str]:
-    """Its milliseconds, and what was being done. kafka_load lists no pause below 30 ms."""
-    return max([(30.0, "-"), *((pause.ms, step.what) for step in steps if step.phase == phase
-                               for pause in pauses if step.covers(pause))])
+def longest(pauses: list[Pause], steps: list[Step], phase: str, without: Sequence[Pause] = ()) -> tuple[float, str]:
+    """Its milliseconds outside of `without`, and what was being done. kafka_load lists no pause below 30 ms."""
+    return max([(30.0, "-"), *((pause.ms - sum(map(pause.overlap_ms, without)), step.what)
+                               for step in steps if step.phase == phase for pause in pauses if step.covers(pause))])
+
+
+def stalls_during(steps: list[Step], syncs: list[Pause]) -> str:
+    began, ended = steps[0].began, steps[-1].ended
+    stalls = [sync.ms for sync in syncs if began <= sync.began < ended]
+    return f"{sum(stalls):.0f} ms of {ended - began:.0f} s (longest {max(stalls, default=0):.0f})"
 
 
 def report(seen: dict[str, list[Pause]], steps: list[Step], partitions: int, syncs: list[Pause]) -> bool:
-    say("client  partition  steady  planned  rolling  ratio  disk  while")
-    worst = 0.0
+    say(f"{'':53}without the disk's stalls")
+    say("client  partition  steady  planned  rolling  ratio   planned  rolling  ratio  longest while")
+    worst = worst_net = 0.0
     for (client, pauses), partition in itertools.product(seen.items(), range(partitions)):
         own = [pause for pause in pauses if pause.partition == partition]
         (steady, _), (planned, _), (rolling, what) = (longest(own, steps, phase)
                                                       for phase in ("steady", "planned", "rolling"))
-        worst = max(worst, rolling / planned)
-        disk = sum(pause.overlap_ms(sync) for pause in own if pause.ms == rolling for sync in syncs)
-        say(f"{client:6}{partition:11}{steady:8.0f}{planned:9.0f}{rolling:9.0f}{rolling / planned:7.1f}{disk:6.0f}"
-            f"  {what}")
+        (net_planned, _), (net_rolling, _) = (longest(own, steps, phase, syncs) for phase in ("planned", "rolling"))
+        worst, worst_net = max(worst, rolling / planned), max(worst_net, net_rolling / net_planned)
+        say(f"{client:6}{partition:11}{steady:8.0f}{planned:9.0f}{rolling:9.0f}{rolling / planned:7.1f}"
+            f"{net_planned:10.0f}{net_rolling:9.0f}{net_rolling / net_planned:7.1f}  {what}")
+    before, during = ([step for step in steps if (step.phase == "rolling") == rolls] for rolls in (False, True))
+    say(f"the disk stalled for {stalls_during(before, syncs)} before the first stop, "
+        f"and for {stalls_during(during, syncs)} after it")
     say(f"the worst partition paused {worst:.1f} times as long as in a planned move: "
-        f"{'within' if worst <= 2 else 'NOT within'} twice")
+        f"{'within' if worst <= 2 else 'NOT within'} twice; {worst_net:.1f} times without the disk's stalls")
     return worst <= 2
 
 
