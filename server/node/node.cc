@@ -157,7 +157,7 @@ Status Node::Impl::OpenDisk() {
           .disk_id = folder->meta().disk_id,
           .executor = generations_thread,
           .save = [this](std::string_view bytes) { return folder->SaveGenerations(bytes); }},
-      folder->LoadGenerations(), Uuid::Make(random));
+      folder->LoadGenerations(), random);
   writer = std::make_unique<ThreadExecutor>("log-writer");
   storage::RocksOptions options;
   options.path = folder->log_path();

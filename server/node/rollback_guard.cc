@@ -1,5 +1,6 @@
 #include "server/node/rollback_guard.h"
 
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -7,12 +8,27 @@
 #include "server/cluster/fields.h"
 
 namespace jangada::server {
+namespace {
 
-RollbackGuard::RollbackGuard(Context context, std::string_view saved, const Uuid& new_lineage)
-    : context_(std::move(context)) {
+constexpr uint64_t kMaxGap = uint64_t{1} << 32;
+
+/// Also true of a number that is older than all of `runs`.
+bool MayHaveHad(const std::map<uint64_t, uint64_t>& runs, uint64_t number) {
+  const auto later = runs.upper_bound(number);
+  return later == runs.begin() || number <= std::prev(later)->second;
+}
+
+}  // namespace
+
+RollbackGuard::RollbackGuard(Context context, std::string_view saved, Random& random)
+    : context_(std::move(context)), gap_(random.Between(1, kMaxGap)) {
   Result<Generations> loaded = fields::Decode<Generations>(saved);
-  const bool is_ours = loaded.ok() && loaded->disk_id == context_.disk_id;
-  known_ = is_ours ? *std::move(loaded) : Generations{context_.disk_id, {new_lineage}, {}};
+  if (loaded.ok() && loaded->disk_id == context_.disk_id) {
+    known_ = *std::move(loaded);
+  } else {
+    known_ = {
+        .disk_id = context_.disk_id, .own = {Uuid::Make(random)}, .runs = {{0, 0}}, .seen = {}};
+  }
 }
 
 void RollbackGuard::StartAdvancing() {
@@ -20,37 +36,46 @@ void RollbackGuard::StartAdvancing() {
 }
 
 void RollbackGuard::Advance() {
-  Save(/*step=*/1);
   context_.executor.After(kAdvanceEveryUs, [this] { Advance(); });
+  Generations next = TakeSnapshot();
+  next.own.number += advanced_ ? 1 : gap_;
+  next.runs[advanced_ ? next.runs.rbegin()->first : next.own.number] = next.own.number;
+  if (next.runs.size() > kKeptRuns) next.runs.erase(next.runs.begin());
+  if (!Save(next)) return;
+  advanced_ = true;
+  const std::lock_guard lock(mutex_);
+  known_.own = next.own;
+  known_.runs = std::move(next.runs);
 }
 
-void RollbackGuard::Save(uint64_t step) {
-  std::unique_lock lock(mutex_);
-  Generations next = known_;
+RollbackGuard::Generations RollbackGuard::TakeSnapshot() {
+  const std::lock_guard lock(mutex_);
   save_posted_ = false;
-  lock.unlock();
-  next.own.number += step;
-  if (const Status saved = context_.save(fields::Encode(next).view()); !saved.ok()) {
-    // A full or failing disk is reported by the log store; the next minute tries again.
-    log::Debug("cannot record the folder's generation reason=\"{}\"", saved.error().message);
-    return;
-  }
-  lock.lock();
-  known_.own = next.own;
+  return known_;
+}
+
+bool RollbackGuard::Save(const Generations& generations) const {
+  const Status saved = context_.save(fields::Encode(generations).view());
+  // A full or failing disk is reported by the log store; the next minute tries again.
+  if (!saved.ok()) log::Debug("cannot record generations reason=\"{}\"", saved.error().message);
+  return saved.ok();
 }
 
 Status RollbackGuard::Check(const PeerIdentity& peer) const {
-  const auto seen = peer.generations_seen.find(context_.self);
-  if (seen == peer.generations_seen.end()) return {};
-  const FolderGeneration here = own();
-  if (seen->second.lineage != here.lineage || seen->second.number <= here.number) return {};
+  const auto shown = peer.generations_seen.find(context_.self);
+  if (shown == peer.generations_seen.end()) return {};
+  const std::lock_guard lock(mutex_);
+  const auto& [lineage, number] = shown->second;
+  if (lineage != known_.own.lineage || MayHaveHad(known_.runs, number)) return {};
   const std::string self = std::to_string(context_.self.value());
-  return Error{ErrorCode::kPermissionDenied,
-               "the data_dir of node " + self + " is an older copy than the one that node " +
-                   std::to_string(peer.node.value()) +
-                   " knows, and lacks what was acknowledged since: put the newer one back, or "
-                   "restore all nodes from one backup; or empty it and run `jangada node remove " +
-                   self + "`, then `jangada node add " + self + "`"};
+  return Error{
+      ErrorCode::kPermissionDenied,
+      "the data_dir of node " + self + " comes from an older copy than the one that node " +
+          std::to_string(peer.node.value()) +
+          " knew, and lacks what that one acknowledged: put the newer one back, or "
+          "restore all nodes from one backup; or empty it and run `jangada node remove " +
+          self + "` (`jangada recover` if most nodes are refused), then `jangada node add " + self +
+          "`"};
 }
 
 bool RollbackGuard::Learn(NodeId peer, const FolderGeneration& told) {
@@ -61,7 +86,7 @@ bool RollbackGuard::Learn(NodeId peer, const FolderGeneration& told) {
   seen = told;
   const bool post = !std::exchange(save_posted_, true);
   lock.unlock();
-  if (post) context_.executor.Post([this] { Save(/*step=*/0); });
+  if (post) context_.executor.Post([this] { Save(TakeSnapshot()); });
   return true;
 }
 

@@ -1,11 +1,12 @@
 // RollbackGuard: notices that this node runs on an older copy of its data folder. Such a node has
 // forgotten votes and acknowledgements, so a majority that counts it can lose records.
 //
-// The folder has a generation, which rises when the node has found its cluster and then once a
-// minute. It is synced before it is told. Every node records the newest that it hears of each other
-// one, and shows those when a connection opens. A node that is shown a newer generation of itself
-// than it has must end. Folders that were copied together agree, so a whole cluster can be
-// restored. Any thread.
+// The folder has a generation, which is synced before it is told. It rises by a random gap when the
+// node has found its cluster, and then by one a minute. So a copy never takes the numbers that its
+// original took after it was made, however long it runs. Every node records the newest generation
+// that it hears of each other one, and shows those when a connection opens. A node that is shown
+// one that it never had must end. Folders that were copied together agree, so a whole cluster can
+// be restored. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <string_view>
 
 #include "base/executor.h"
+#include "base/random.h"
 #include "server/cluster/node_status.h"
 #include "server/replication/transport.h"
 
@@ -23,6 +25,8 @@ namespace jangada::server {
 class RollbackGuard {
  public:
   static constexpr int64_t kAdvanceEveryUs = 60'000'000;
+  /// Of a peer that was away for more starts than these, nothing can be told.
+  static constexpr size_t kKeptRuns = 100;
 
   struct Context {
     NodeId self;
@@ -33,14 +37,14 @@ class RollbackGuard {
   };
 
   /// `saved`: what `save` was given last. If that is empty, cannot be read, or was left by an
-  /// earlier node in this folder, `new_lineage` begins, of which no peer knows anything.
-  RollbackGuard(Context context, std::string_view saved, const Uuid& new_lineage);
+  /// earlier node in this folder, a new lineage begins, of which no peer knows anything.
+  RollbackGuard(Context context, std::string_view saved, Random& random);
 
   /// Once, when the cluster has accepted this node. Not earlier: one that is refused and restarted
-  /// again and again would outgrow what its peers remember.
+  /// again and again would push the evidence out of its history.
   void StartAdvancing();
 
-  /// kPermissionDenied: `peer` has seen a newer folder of this node.
+  /// kPermissionDenied: `peer` has seen a generation that this folder never had.
   Status Check(const PeerIdentity& peer) const;
   /// Whether seen() changed.
   bool Learn(NodeId peer, const FolderGeneration& told);
@@ -52,17 +56,21 @@ class RollbackGuard {
   struct Generations {
     Uuid disk_id;
     FolderGeneration own;
+    std::map<uint64_t, uint64_t> runs;  // the first and last number of each of the newest starts
     std::map<NodeId, FolderGeneration> seen;
-    static void Fields(auto& m, auto& v) { v(m.disk_id), v(m.own), v(m.seen); }
+    static void Fields(auto& m, auto& v) { v(m.disk_id), v(m.own), v(m.runs), v(m.seen); }
   };
 
+  // On the executor.
   void Advance();
-  /// Saves, with this node's number raised by `step`. On the executor.
-  void Save(uint64_t step);
+  Generations TakeSnapshot();
+  bool Save(const Generations& generations) const;
 
   const Context context_;
+  const uint64_t gap_;     // between the last start's numbers and this one's
+  bool advanced_ = false;  // in this start; owned by the executor
   mutable std::mutex mutex_;
-  Generations known_;         // guarded by mutex_; `own` is never ahead of the disk
+  Generations known_;         // guarded by mutex_; `own` and `runs` are never ahead of the disk
   bool save_posted_ = false;  // likewise
 };
 

@@ -2,13 +2,15 @@
 records that it acknowledged.
 """
 
+import re
 import shutil
 import unittest
 
 from cli_harness import Cli, harness
 
 PATIENCE_S = 60
-OWN_GENERATION = slice(29, 46)  # of the file "generations": the lineage and a small number (docs/storage-format.md)
+# The file "generations" up to the node's own, once that is above 0 (docs/storage-format.md).
+OWN_GENERATION = re.compile(rb".{29}(.{16}[\x80-\xff]*[\x01-\x7f])", re.DOTALL)
 
 
 class RestoreTest(unittest.TestCase):
@@ -38,13 +40,19 @@ class RestoreTest(unittest.TestCase):
         path = self.cluster.members[number].folder / folder / "generations"
         return path.read_bytes() if path.exists() else b""
 
-    def await_generations(self) -> None:
-        """Until every node has one that is newer than its backup's, and all have recorded it."""
+    def own_generation(self, number: int, folder: str = "data") -> bytes | None:
+        found = OWN_GENERATION.match(self.generations(number, folder))
+        return found and found[1]
+
+    def await_generations(self, *numbers: int) -> None:
+        """Until each of these nodes, or all, has one that is newer than its backup's, and they have recorded it."""
+        nodes = numbers or tuple(self.cluster.members)
+
         def known(number: int) -> bool:
-            own = self.generations(number)[OWN_GENERATION]
-            return (own not in (b"", self.generations(number, "backup")[OWN_GENERATION]) and own[-1] > 0
-                    and all(own in self.generations(other) for other in self.cluster.members))
-        harness.wait_until(lambda: all(map(known, self.cluster.members)), PATIENCE_S, "the nodes' generations")
+            own = self.own_generation(number)
+            return (own not in (None, self.own_generation(number, "backup"))
+                    and all(own in self.generations(other) for other in nodes))
+        harness.wait_until(lambda: all(map(known, nodes)), PATIENCE_S, "the nodes' generations")
 
     def restore(self, *numbers: int) -> None:
         self.cluster.wipe(*numbers)
@@ -53,10 +61,9 @@ class RestoreTest(unittest.TestCase):
             shutil.copytree(node.folder / "backup", node.data)
 
     def expect_refusal(self, number: int) -> None:
-        self.cluster.start(number, wait=False)
         node = self.cluster.members[number]
         self.assertEqual(node.wait(PATIENCE_S), 1)
-        self.assertIn(f"the data_dir of node {number} is an older copy", node.last_lines(3))
+        self.assertIn(f"the data_dir of node {number} comes from an older copy", node.last_lines(3))
 
     def expect_records(self, *values: str) -> None:
         self.do("wait", "--caught-up", "--timeout", str(PATIENCE_S))
@@ -66,6 +73,7 @@ class RestoreTest(unittest.TestCase):
         self.cluster.stop(3)
         self.restore(3)
         for _ in range(2):
+            self.cluster.start(3, wait=False)
             self.expect_refusal(3)
         self.cluster.wipe(3)
         self.do("node", "remove", "3", "--yes")
@@ -76,12 +84,29 @@ class RestoreTest(unittest.TestCase):
     def test_a_node_that_was_killed_remembers_and_all_can_go_back_together(self) -> None:
         self.cluster.kill(1, 2, 3)
         self.restore(2, 3)
-        self.cluster.start(1, wait=False)
+        self.cluster.start(1, 2, wait=False)
         self.expect_refusal(2)
         self.cluster.kill(1)
         self.restore(1)
         self.cluster.start()
         self.expect_records("before the backup")
+
+    def test_a_restored_majority_ends_when_the_node_with_the_newer_records_comes(self) -> None:
+        self.cluster.kill(1, 2, 3)
+        self.restore(1, 2)
+        self.cluster.start(1, 2)
+        self.await_generations(1, 2)
+        self.cluster.start(3, wait=False)
+        self.expect_refusal(1)
+        self.expect_refusal(2)
+        self.cluster.wipe(1, 2)
+        plan = str(self.cluster.folder / "plan.json")
+        self.do("recover", "--save", plan)
+        self.do("recover", "--apply", plan, "--yes")
+        for number in (1, 2):
+            self.do("node", "add", str(number))
+            self.cluster.start(number, wait=False)
+        self.expect_records("before the backup", "after the backup")
 
     def test_a_node_that_lost_only_its_generations_comes_back(self) -> None:
         self.cluster.stop(3)

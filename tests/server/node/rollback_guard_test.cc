@@ -42,7 +42,7 @@ class RollbackGuardTest : public ::testing::Test {
       return {};
     };
     node->guard.emplace(RollbackGuard::Context{node->id, node->disk_id, *node->executor, save},
-                        node->file, Uuid::Make(random_));
+                        node->file, random_);
   }
 
   void Run(Node* node) {
@@ -97,6 +97,27 @@ TEST_F(RollbackGuardTest, ASnapshotOfARunningNodeIsRefusedAMinuteLater) {
   one_.file = snapshot;
   Open(&one_);
   EXPECT_FALSE(Meet().ok());
+}
+
+TEST_F(RollbackGuardTest, ACopyIsRefusedHoweverLongItRanWithoutThePeer) {
+  const std::string copy = one_.file;
+  Run(&one_);
+  Tell(one_, &two_);
+  one_.file = copy;
+  for (int start = 0; start < 20; ++start) {
+    Run(&one_);
+    world_.RunFor(10 * RollbackGuard::kAdvanceEveryUs);
+    EXPECT_FALSE(Meet().ok()) << start;
+  }
+}
+
+TEST_F(RollbackGuardTest, APeerMayHaveMissedAnyNumberOfStartsAndTheFileStaysSmall) {
+  for (size_t start = 0; start < 3 * RollbackGuard::kKeptRuns; ++start) {
+    Run(&one_);
+    world_.RunFor(RollbackGuard::kAdvanceEveryUs);
+    ASSERT_TRUE(Meet().ok()) << start;
+  }
+  EXPECT_LT(one_.file.size(), 2048U);
 }
 
 TEST_F(RollbackGuardTest, FoldersThatWereCopiedTogetherAgree) {
