@@ -67,7 +67,8 @@ Status RemoveNode(const Context& context, int32_t node) {
       return Error{ErrorCode::kTimeout,
                    name + " is not out of the cluster after " + DurationText(patience_ms) +
                        "; a removal that has begun continues in the background, and `jangada "
-                       "cluster nodes` lists the node until it holds nothing"};
+                       "cluster nodes` lists the node until it holds nothing; `jangada status` "
+                       "says whether a lost majority holds it up"};
     }
     progress.Show(name + " is being removed: its replicas move to other nodes");
   }
