@@ -79,7 +79,8 @@ Status RollbackGuard::Check(const PeerIdentity& peer) const {
 }
 
 bool RollbackGuard::Learn(NodeId peer, const FolderGeneration& told) {
-  if (told.lineage.IsZero()) return false;
+  // An older program, or a folder that no cluster has accepted, such as a lost disk's replacement.
+  if (told.number == 0) return false;
   std::unique_lock lock(mutex_);
   FolderGeneration& seen = known_.seen[peer];
   if (told.lineage == seen.lineage && told.number <= seen.number) return false;

@@ -167,6 +167,18 @@ TEST_F(RollbackGuardTest, ANewNodeInheritsNothingFromAFileThatWasLeftInItsFolder
   EXPECT_TRUE(one_.guard->seen().empty());
 }
 
+TEST_F(RollbackGuardTest, AStartOnAnEmptyDiskDoesNotMakeAnOldCopyWelcome) {
+  const std::string copy = one_.file;
+  Run(&one_);
+  Tell(one_, &two_);
+  one_.file.clear();
+  Open(&one_);
+  Tell(one_, &two_);
+  one_.file = copy;
+  Open(&one_);
+  EXPECT_FALSE(Meet().ok());
+}
+
 TEST_F(RollbackGuardTest, AProgramThatTellsNoGenerationErasesNone) {
   EXPECT_FALSE(two_.guard->Learn(one_.id, FolderGeneration()));
   EXPECT_EQ(two_.guard->seen().at(one_.id), one_.guard->own());
