@@ -19,15 +19,15 @@ import tempfile
 
 FINDING = re.compile(r"^\S.*:\d+:\d+: (?:warning|error): ")
 COUNTS = re.compile(r"^\d+ (?:warnings?|errors?)(?: and \d+ errors?)? generated\.$|^Suppressed |^Use -header-filter")
-PRECOMPILED = re.compile(r" -include \S*/cmake_pch\.hxx| -Winvalid-pch")
+GCC_ONLY = re.compile(r" -include \S*/cmake_pch\.hxx| -Winvalid-pch| --param=\S+| -Wno-(?:restrict|stringop-\w+)")
 PROGRESS_EVERY = 20  # files
 
 
 def write_commands(build, folder):
-    """The compile commands without GCC's precompiled headers, which clang cannot read."""
+    """The compile commands without GCC's precompiled headers and other options that clang refuses."""
     commands = json.loads((build / "compile_commands.json").read_text())
     for command in commands:
-        command["command"] = PRECOMPILED.sub("", command["command"])
+        command["command"] = GCC_ONLY.sub("", command["command"])
     (folder / "compile_commands.json").write_text(json.dumps(commands))
 
 

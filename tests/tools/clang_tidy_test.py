@@ -13,6 +13,7 @@ SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "scripts" / "lib" / "lint
 TIDY = """#!/usr/bin/env bash
 file="${@: -1}"
 grep -q cmake_pch "$3/compile_commands.json" && { echo "not a valid precompiled PCH file" >&2; exit 1; }
+grep -qE "stringop|param" "$3/compile_commands.json" && { echo "unknown warning option" >&2; exit 1; }
 case "$file" in
   good*) echo "29336 warnings generated." >&2 ;;
   header*) printf '/x/base/a.h:7:3: error: explicit it [google]\\n  A(B b)\\n  ^\\n'; exit 1 ;;
@@ -30,7 +31,7 @@ class LintTest(unittest.TestCase):
         self.folder = pathlib.Path(folder.name)
         (self.folder / "clang-tidy").write_text(TIDY)
         (self.folder / "clang-tidy").chmod(0o755)
-        command = "c++ -O2 -Winvalid-pch -include /b/server/cmake_pch.hxx -o a.o -c a.cc"
+        command = "c++ --param=a=1 -Wno-stringop-overflow -Winvalid-pch -include /b/server/cmake_pch.hxx -o a.o -c a.cc"
         (self.folder / "compile_commands.json").write_text(
             json.dumps([{"directory": "/b", "command": command, "file": "a.cc"}]))
 
