@@ -133,7 +133,8 @@ class UnitTest(unittest.TestCase):
         cls.machine.sh(f"{INSTALL} logrotate --no-install-recommends", online=True)
 
     def start_with(self, line: str) -> None:
-        self.machine.sh(f"systemctl stop jangada; (cat /usr/share/jangada/first-node.yaml; echo '{line}') >{CONFIG}\n"
+        opened = "sed 's/^allow_anonymous: false/allow_anonymous: true/' /usr/share/jangada/first-node.yaml"
+        self.machine.sh(f"systemctl stop jangada; ({opened}; echo '{line}') >{CONFIG}\n"
                         "systemctl start --no-block jangada")
 
     def await_unit(self, name: str, pattern: str) -> None:
