@@ -22,6 +22,9 @@ Nemesis::Nemesis(Cluster& cluster, const Swarm& swarm)
   cluster_.checker().SetMembershipHook(
       [this](NodeId leader, const raft::Membership& to) { OnMembership(leader, to); });
   cluster_.checker().SetInstallHook([this](GroupId group) { OnInstalled(group); });
+  cluster_.checker().SetTrimHook([this](NodeId leader, GroupId group, raft::Index base) {
+    OnLeaderTrimmed(leader, group, base);
+  });
 }
 
 // ---- the course of it ----
@@ -143,7 +146,7 @@ const Fault* Nemesis::TakeAmbush() {
 /// A replica's log begins and ends with a checkpoint: before anything follows it, those that are
 /// behind it may ask it for its vote.
 void Nemesis::OnInstalled(GroupId group) {
-  if (swarm_.theme != Theme::kFallingBehind) return;
+  if (swarm_.theme != Theme::kFallingBehind || swarm_.ambushes_await_trims) return;
   const std::optional<NodeId> leader = cluster_.LeaderOf(group);
   const Fault* const fault = leader ? TakeAmbush() : nullptr;
   if (fault == nullptr) return;
@@ -164,7 +167,7 @@ void Nemesis::OnInstalled(GroupId group) {
 
 /// The leader has appended a membership that may never be committed.
 void Nemesis::OnMembership(NodeId leader, const raft::Membership& to) {
-  const Fault* const taken = TakeAmbush();
+  const Fault* const taken = swarm_.ambushes_await_trims ? nullptr : TakeAmbush();
   if (taken == nullptr) return;
   const Fault& fault = *taken;
   Random random(fault.random);

@@ -78,6 +78,8 @@ class Nemesis {
   const Fault* TakeAmbush();
   void OnMembership(NodeId leader, const raft::Membership& to);
   void OnInstalled(GroupId group);
+  void OnLeaderTrimmed(NodeId leader, GroupId group, raft::Index base);
+  void SendCheckpointOnceOpen(GroupId group, NodeId to, int looks_left);
   void HealBetween(const std::vector<NodeId>& nodes);
   /// Undoes `fault` after its time, unless all was healed before.
   void Later(const Fault& fault, std::function<void()> undo);

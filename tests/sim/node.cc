@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "server/replication/checkpoint_state.h"
 
 namespace jangada::sim {
 namespace {
@@ -90,6 +91,22 @@ server::Replica* SimNode::FindReplica(GroupId group) {
   }
   server::ReplicatedLog* const hosted = services().replicas().HostOf(group).Find(group);
   return hosted == nullptr ? nullptr : &hosted->replica();
+}
+
+void SimNode::ReadCheckpointFor(GroupId group, NodeId to, Callback<raft::Message> done) {
+  process_->store->ReadCheckpoint(
+      group, *shards_.front(),
+      [this, group, to, done = std::move(done)](const Result<storage::Checkpoint>& read) mutable {
+        const server::Replica* const replica = FindReplica(group);
+        if (!read.ok() || replica == nullptr || !replica->IsReadyLeader()) return;
+        const storage::Checkpoint sent =
+            server::AtBase(*read, server::DecodeCheckpointState(read->state).value());
+        done(raft::Message{
+            .from = id(),
+            .to = to,
+            .term = replica->status().term,
+            .body = raft::InstallSnapshot{sent.meta, storage::EncodeCheckpoint(sent)}});
+      });
 }
 
 // ---- life ----

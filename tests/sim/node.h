@@ -88,6 +88,9 @@ class SimNode {
   /// The partition's replica here; nullptr: none. REQUIRES: IsUp().
   server::Partition* FindPartition(GroupId group);
   server::Replica* FindReplica(GroupId group);
+  /// The message in which this node would send its checkpoint. `done` is not called if it has none,
+  /// or does not lead the group any more. REQUIRES: IsUp().
+  void ReadCheckpointFor(GroupId group, NodeId to, Callback<raft::Message> done);
 
   // ---- faults ----
   void SetDiskPace(const DiskPace& pace) { pace_ = pace; }

@@ -78,6 +78,10 @@ class RaftChecker final : public SimNode::Observer {
   using OnInstalled = std::function<void(GroupId group)>;
   void SetInstallHook(OnInstalled hook) { on_installed_ = std::move(hook); }
 
+  /// Called when a leader has trimmed its log up to entry `base`. From within a turn.
+  using OnTrimmed = std::function<void(NodeId leader, GroupId group, raft::Index base)>;
+  void SetTrimHook(OnTrimmed hook) { on_trimmed_ = std::move(hook); }
+
   /// Called with each command that the shards of consumer groups hold for committed, in the order
   /// of each one's log. Before the first node starts.
   using OnGroupCommand = std::function<void(const server::groups::Command&)>;
@@ -148,6 +152,7 @@ class RaftChecker final : public SimNode::Observer {
     raft::RoleChange role;
     raft::Index commit = 0;
     raft::Index durable = 0;
+    raft::Index first = 0;
     raft::Index appended = 0;
     raft::Index applied = 0;
     raft::Index machine = 0;
@@ -221,6 +226,7 @@ class RaftChecker final : public SimNode::Observer {
   const size_t max_producers_;
   OnChange on_membership_;
   OnInstalled on_installed_;
+  OnTrimmed on_trimmed_;
   OnGroupCommand on_group_command_;
   /// What group 0's log results in.
   server::ClusterMetadataPtr decided_ = std::make_shared<const server::ClusterMetadata>();

@@ -71,7 +71,11 @@ void RaftChecker::Observe(Watched& watched, GroupId group) {
   }
   CheckMembershipInForce(watched, group, replica, status);
   CheckEndOffset(watched, group, status, real->log_end_offset());
-  if (status.role == raft::Role::kLeader) CheckMatches(watched, group, status);
+  const bool trimmed = std::exchange(replica.first, status.first_index) < status.first_index;
+  if (status.role == raft::Role::kLeader) {
+    CheckMatches(watched, group, status);
+    if (trimmed && on_trimmed_) on_trimmed_(watched.node->id(), group, status.first_index - 1);
+  }
   replica.appended = status.last.index;
   if (status.commit != replica.commit || status.durable != replica.durable) {
     replica.durable = status.durable;

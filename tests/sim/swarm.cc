@@ -117,6 +117,16 @@ std::set<FaultKind> FaultsOf(Theme theme) {
   }
 }
 
+/// Logs are trimmed often, and a replica that restarts has no newer checkpoint than its last
+/// trim's.
+void MaybeCheckpointOnlyToTrim(Random& random, Swarm* swarm) {
+  if (!random.Chance(1, 2)) return;
+  swarm->config.storage.checkpoint_bytes = 1 << 20;
+  swarm->ambushes_await_trims = true;
+  swarm->max_value_bytes = 4'000;
+  swarm->think_us = std::min(swarm->think_us, 20 * kMs);
+}
+
 /// From a stream of its own: what else is drawn stays as it is.
 void ChooseTheme(Random random, Swarm* swarm) {
   const auto themes = static_cast<uint64_t>(Theme::kCount);
@@ -148,7 +158,7 @@ void ChooseTheme(Random random, Swarm* swarm) {
     if (random.Chance(2, 3)) topic.configs["retention.bytes"] = "500";
   }
   // Five, so that one replica can be further behind than another that has just got a checkpoint.
-  if (!random.Chance(1, 2)) return;
+  if (!random.Chance(1, 2)) return MaybeCheckpointOnlyToTrim(random, swarm);
   swarm->nodes = 5;
   while (swarm->drift_ppm.size() < 5) {
     swarm->drift_ppm.push_back(static_cast<int64_t>(random.Below(200)) - 100);
@@ -157,7 +167,9 @@ void ChooseTheme(Random random, Swarm* swarm) {
 }
 
 void ChooseFaults(Random& random, Swarm* swarm) {
-  const std::set<FaultKind> often = FaultsOf(swarm->theme);
+  // Under many faults too little is written for a log to be trimmed.
+  const std::set<FaultKind> often =
+      swarm->ambushes_await_trims ? std::set{FaultKind::kAmbush} : FaultsOf(swarm->theme);
   for (size_t kind = 0; kind < kFaultKinds; ++kind) {
     const bool is_often = often.contains(static_cast<FaultKind>(kind));
     // Whoever comes back after a power loss must find nodes that were not there from the beginning.

@@ -102,6 +102,7 @@ struct Swarm {
   int shards = 2;
   server::Config config;  // of every node, but for its id and address
   Theme theme = Theme::kNone;
+  bool ambushes_await_trims = false;  // and nothing else
   server::PartitionOptions base;
   std::vector<TopicPlan> topics;
   LinkWeather weather;
