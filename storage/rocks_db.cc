@@ -33,7 +33,10 @@ namespace fs = std::filesystem;
 // and more, took six times the CPU of a plain file.
 constexpr uint64_t kMinBlobSize = 512;
 constexpr int kWaitingTables = 8;  // on a small disk
-constexpr int kBackgroundJobs = 2;
+/// Every flush adds a table to each family, and RocksDB stops all writes when some dozens wait. So
+/// a compaction that copies for minutes must not be the only one: the second merges those tables.
+/// RocksDB starts it only when they pile up.
+constexpr int kCompactions = 2;
 constexpr int kOpenFiles = 1024;
 constexpr uint64_t kBytesUnderWay = 512 << 10;
 constexpr size_t kManifestAhead = 256 << 10;  // in place of 4 MiB, which a small disk must spare
@@ -86,7 +89,8 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
   db.max_bgerror_resume_count =
       0;  // after an error nothing is known; never go on as if it had not been
   db.allow_concurrent_memtable_write = false;  // there is one writer
-  db.max_background_jobs = kBackgroundJobs;
+  db.max_background_flushes = 1;
+  db.max_background_compactions = kCompactions;
   db.max_open_files = kOpenFiles;
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
   db.manifest_preallocation_size = kManifestAhead;
