@@ -27,10 +27,7 @@ Status SetLogLevel(const std::string& name) {
     return Error{ErrorCode::kInvalidArgument,
                  "\"" + name + "\" is no log level: it must be one of " + known + "."};
   }
-  const spdlog::level::level_enum level = kSpdlogLevels[found - kLogLevels.begin()];
-  spdlog::set_level(level);
-  // Lines of a level that somebody has asked for are wanted now, not when a buffer is full.
-  spdlog::flush_on(std::min(level, spdlog::level::info));
+  spdlog::set_level(kSpdlogLevels[found - kLogLevels.begin()]);
   return {};
 }
 

@@ -22,6 +22,10 @@ constexpr std::chrono::milliseconds kPatience{100};
 constexpr std::chrono::seconds kLastPatience{1};
 /// That wait for the disk; later ones are lost, and counted.
 constexpr size_t kMaxLines = 10'000;
+/// More lines than this within kFloodSpan are a flood, whose lines gather for kGather.
+constexpr uint64_t kFloodLines = 100;
+constexpr std::chrono::milliseconds kFloodSpan{200};
+constexpr std::chrono::milliseconds kGather{10};
 
 }  // namespace
 
@@ -34,6 +38,8 @@ struct SideLog::State {
   /// Until everything that came before is written, or patience is at its end. Callers that come
   /// while it is do not wait.
   void Await(std::unique_lock<std::mutex>& lock);
+  /// Counts a line that comes now.
+  bool IsFlood();
 
   const spdlog::sink_ptr to;
   std::mutex mutex;
@@ -42,9 +48,12 @@ struct SideLog::State {
 
   // Guarded by the mutex.
   std::deque<spdlog::details::log_msg_buffer> waiting;
-  uint64_t came = 0;  // lines, so far
-  uint64_t done = 0;  // of them
-  uint64_t lost = 0;  // since the last that was written
+  uint64_t came = 0;     // lines, so far
+  uint64_t done = 0;     // of them
+  uint64_t lost = 0;     // since the last that was written
+  uint64_t awaited = 0;  // the last line that somebody waits for
+  std::chrono::steady_clock::time_point span_began;
+  uint64_t in_span = 0;  // lines
   bool hangs = false;
   bool ends = false;
 };
@@ -54,6 +63,7 @@ void SideLog::State::Write() {
   while (true) {
     news.wait(lock, [this] { return !waiting.empty() || ends; });
     if (waiting.empty()) return;
+    news.wait_for(lock, kGather, [this] { return awaited > done || ends; });
     const auto lines = std::exchange(waiting, {});
     const uint64_t lost_lines = std::exchange(lost, 0);
     const uint64_t until = came;
@@ -84,9 +94,19 @@ void SideLog::State::WriteAll(const std::deque<spdlog::details::log_msg_buffer>&
 }
 
 void SideLog::State::Await(std::unique_lock<std::mutex>& lock) {
+  const uint64_t mine = awaited = came;
+  news.notify_one();
   if (hangs) return;
-  const uint64_t mine = came;
   hangs = !written.wait_for(lock, kPatience, [this, mine] { return done >= mine; });
+}
+
+bool SideLog::State::IsFlood() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now - span_began >= kFloodSpan) {
+    span_began = now;
+    in_span = in_span > 2 * kFloodLines ? kFloodLines : 0;  // one that is strong goes on
+  }
+  return ++in_span > kFloodLines;
 }
 
 SideLog::SideLog(spdlog::sink_ptr to) : state_(std::make_shared<State>(std::move(to))) {
@@ -122,8 +142,10 @@ void SideLog::log(const spdlog::details::log_msg& line) {
   }
   state_->waiting.emplace_back(line);
   ++state_->came;
-  state_->news.notify_one();
-  state_->Await(lock);
+  const bool may_come_later = state_->IsFlood() && line.level <= spdlog::level::info &&
+                              state_->waiting.size() < kMaxLines / 2;
+  if (!may_come_later) return state_->Await(lock);
+  if (state_->waiting.size() == 1) state_->news.notify_one();
 }
 
 void SideLog::flush() {

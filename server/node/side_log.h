@@ -1,7 +1,9 @@
 // SideLog: writes the log on a thread of its own, for the disk that holds it may hang, and with it
 // whoever writes a line: a shard that would still vote, or the thread that is about to say that the
 // disk hangs. As long as the disk works, a line is written when the call that logs it returns. Of a
-// disk that does not, callers wait once, for a moment; their lines come later. Any thread.
+// disk that does not, callers wait once, for a moment; their lines come later. So, by some
+// milliseconds, do lines below a warning in a flood, as when thousands of groups elect: a wait for
+// each would cost more than the election. Any thread.
 #pragma once
 
 #include <spdlog/sinks/sink.h>
@@ -13,7 +15,8 @@ namespace jangada::server {
 
 class SideLog final : public spdlog::sinks::sink {
  public:
-  /// `to` is called by that thread alone; its formatter says how lines look.
+  /// `to` is called by that thread alone; its formatter says how lines look. It is flushed
+  /// after whatever is written, so the logger needs no flush level.
   explicit SideLog(spdlog::sink_ptr to);
   /// Waits for what is still to be written, but not for long.
   ~SideLog() override;

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <spdlog/logger.h>
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
@@ -26,7 +27,7 @@ class Disk final : public spdlog::sinks::sink {
     lines_.emplace_back(line.payload.data(), line.payload.size());
     written_.notify_all();
   }
-  void flush() override {}
+  void flush() override { ++flushes; }
   void set_pattern(const std::string&) override {}
   void set_formatter(std::unique_ptr<spdlog::formatter>) override {}
 
@@ -44,6 +45,8 @@ class Disk final : public spdlog::sinks::sink {
     written_.wait_for(lock, std::chrono::seconds(20), [&] { return lines_.size() >= count; });
     return lines_;
   }
+
+  std::atomic<size_t> flushes = 0;
 
  private:
   std::mutex mutex_;
@@ -64,6 +67,20 @@ TEST_F(SideLogTest, ALineIsWrittenWhenTheCallReturns) {
     log_.info("line {}", i);
     ASSERT_EQ(disk_->lines().size(), static_cast<size_t>(i) + 1);
   }
+}
+
+TEST_F(SideLogTest, AFloodIsWrittenInBatchesAndAWarningWaitsForIt) {
+  for (int i = 0; i < 30'000; ++i) log_.info("line {}", i);
+  log_.warn("last");
+  const std::vector<std::string> lines = disk_->lines();
+  ASSERT_EQ(lines.size(), 30'001u);
+  EXPECT_EQ(lines.back(), "last");
+  EXPECT_LT(disk_->flushes, 10'000u);
+}
+
+TEST_F(SideLogTest, TheEndOfAFloodIsWrittenUnasked) {
+  for (int i = 0; i < 1'000; ++i) log_.info("line {}", i);
+  EXPECT_EQ(disk_->AwaitLines(1'000).size(), 1'000u);
 }
 
 TEST_F(SideLogTest, ADiskThatHangsHoldsNobodyUpAndGetsItsLinesLater) {
