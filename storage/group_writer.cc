@@ -26,9 +26,11 @@ bool GroupWriter::NeedsCommittedRows(const GroupWrite& write, const GroupLog& lo
   return write.erase || write.install || write.trim_below > log.first || Truncates(write, log);
 }
 
-void GroupWriter::Make(bool damaged) {
+Status GroupWriter::Make(const GroupWrite& write, const Placement& placement, bool damaged) {
   if (damaged) MarkDamaged(/*forgot_votes=*/true);
-  PutLogStart();
+  TRY(Apply(write, placement));
+  PutLogStart();  // behind the checkpoint: a key that follows the last costs RocksDB no search
+  return {};
 }
 
 void GroupWriter::Erase() {

@@ -20,9 +20,9 @@ class GroupWriter {
   /// The write removes entries that are held, or asks where rows are.
   static bool NeedsCommittedRows(const GroupWrite& write, const GroupLog& log);
 
-  /// The rows of a group that is new to the store. `damaged`: it may have been here before, and was
+  /// Apply, for a group that is new to the store. `damaged`: it may have been here before, and was
   /// lost with its votes.
-  void Make(bool damaged);
+  Status Make(const GroupWrite& write, const Placement& placement, bool damaged);
   void Erase();
   /// In the batch that erases it for good.
   void NoteErased();

@@ -191,12 +191,14 @@ Status LogWriter::AddToBatch(Write* pending) {
   }
   const bool removes =
       known != groups_.end() && GroupWriter::NeedsCommittedRows(write, known->second);
-  if ((removes || known == groups_.end()) &&
+  const bool may_be_erased = known == groups_.end() && batch_erases_;
+  if ((removes || may_be_erased) &&
       std::find(touched_.begin(), touched_.end(), write.group) != touched_.end()) {
     Commit();
   }
   if (failed_) return *failed_;
   batch_removes_ |= removes;
+  batch_erases_ |= write.erase;
 
   const bool is_new = known == groups_.end() || write.erase;
   const bool stays = !write.erase || write.hard_state || write.install || !write.entries.empty();
@@ -215,9 +217,10 @@ Status LogWriter::AddToBatch(Write* pending) {
       return {};
     }
   }
-  if (is_new) writer.Make(lost_groups_ || was_damaged || write.joins);
   if (segments_) pending->placement.Place(write.entries, SIZE_MAX, &segments_->frames());
-  const Status applied = writer.Apply(write, pending->placement);
+  const Status applied =
+      is_new ? writer.Make(write, pending->placement, lost_groups_ || was_damaged || write.joins)
+             : writer.Apply(write, pending->placement);
   if (segments_ && applied.ok() && !write.entries.empty()) {
     segments_->AddToDirectories(write, pending->placement, &batch_);
     NoteAppend(pending->bytes, &log);
@@ -291,6 +294,7 @@ Status LogWriter::CommitBatch() {
     }
   }
   touched_.clear();
+  batch_erases_ = false;
   if (std::exchange(batch_removes_, false)) ++removals_;
   NoteWriting(true);  // what comes next in this round
   return {};

@@ -144,6 +144,7 @@ class LogWriter {
   rocksdb::WriteBatch batch_;
   std::vector<GroupId> touched_;        // by the batch
   bool batch_removes_ = false;          // entries
+  bool batch_erases_ = false;           // a group
   size_t admitted_bytes_ = 0;           // of records that this round still has space for
   std::optional<SegmentLog> segments_;  // in format 2
   SyncBudget budget_;
