@@ -43,6 +43,9 @@ struct Options {
   size_t max_uncommitted_bytes = 64 << 20;
   /// Tell followers of a new commit index at once instead of with the next append or heartbeat.
   bool eager_commit = false;
+  /// For a shell that gives signs of life, which take a few heartbeat intervals to begin: the first
+  /// leader of a group tells of its first commit at once, and sends no other heartbeat for so long.
+  Ticks quiet_start_ticks = 0;
 };
 
 /// What the shell found on its disk. A new group: only `snapshot.membership` = {0, its voters}, or
@@ -159,6 +162,8 @@ class Raft {
   /// Starts a (pre-vote) election now, unless leading, repairing or no voter. One that is under way
   /// asks for its pre-votes again.
   void Campaign();
+  /// The election timeout that runs ends so much later, for another member is about to campaign.
+  void PostponeElection(Ticks ticks) { election_deadline_ += ticks; }
 
   // ---- completions ----
   /// The Ready of that number (and all before) is synced.
@@ -288,6 +293,7 @@ class Raft {
   void TickLeader(Ticks passed);
   void ForgiveSilence(Ticks passed);
   bool HeardQuorum() const;
+  Ticks HeartbeatAfter(Ticks tick) const;
   void SendHeartbeats();
   void SendDueHeartbeats();
   bool NeedsHeartbeat(const PeerState& peer) const;

@@ -32,7 +32,8 @@ void Raft::BecomeLeader() {
   suspect_.reset();
   LeaderState state;
   state.first_of_term = log_.last().index + 1;
-  state.next_heartbeat = (now_ / options_.heartbeat_ticks + 1) * options_.heartbeat_ticks;
+  state.next_heartbeat =
+      HeartbeatAfter(state.first_of_term == 1 ? now_ + options_.quiet_start_ticks : now_);
   role_ = std::move(state);
   SyncPeers();
   // Older entries commit only through one of this term (thesis 3.6.2), so there is one at once.
@@ -63,8 +64,12 @@ void Raft::TickLeader(Ticks passed) {
     return entry.second.removed_by.has_value() && now_ >= entry.second.give_up_at;
   });
   SendDueHeartbeats();
-  // All groups of a node beat on the same ticks, so that a peer gets one message for all.
-  leader.next_heartbeat = (now_ / options_.heartbeat_ticks + 1) * options_.heartbeat_ticks;
+  leader.next_heartbeat = HeartbeatAfter(now_);
+}
+
+/// All groups of a node beat on the same ticks, so that a peer gets one message for all.
+Ticks Raft::HeartbeatAfter(Ticks tick) const {
+  return (tick / options_.heartbeat_ticks + 1) * options_.heartbeat_ticks;
 }
 
 bool Raft::HeardQuorum() const {
@@ -200,7 +205,10 @@ bool Raft::LeaderHasReady(const LeaderState& leader) const {
 }
 
 bool Raft::OwesCommit(const PeerState& peer) const {
-  return options_.eager_commit && std::min(peer.progress.match(), log_.commit()) > peer.commit_told;
+  const bool starts_quietly =
+      options_.quiet_start_ticks > 0 && leading()->first_of_term == 1 && peer.commit_told == 0;
+  return (options_.eager_commit || starts_quietly) &&
+         std::min(peer.progress.match(), log_.commit()) > peer.commit_told;
 }
 
 void Raft::OrderAppends(LeaderState& leader) {

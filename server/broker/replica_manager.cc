@@ -26,6 +26,13 @@ uint64_t ElectionSeed(NodeId node, GroupId group) {
   return static_cast<uint64_t>(node.value()) * 0x9e3779b97f4a7c15 + group.value();
 }
 
+/// Until the batched heartbeats speak for a new group; but a follower that they do not reach still
+/// has a heartbeat an interval before it would campaign.
+raft::Ticks QuietStartTicks(const raft::Options& raft) {
+  const raft::Ticks margin = std::min(raft.election_ticks, 2 * raft.heartbeat_ticks);
+  return std::min(3 * raft.heartbeat_ticks, raft.election_ticks - margin);
+}
+
 bool HasNamesakeInTrash(const ClusterMetadata& metadata, const TopicInfo& topic) {
   for (const auto& [id, deleted] : metadata.trash) {
     if (deleted->name == topic.name && id != topic.id) return true;
@@ -220,6 +227,7 @@ ReplicaOptions ReplicaManager::OptionsOf(GroupId group) const {
   options.raft.max_uncommitted_bytes = static_cast<size_t>(config.raft.max_uncommitted_bytes);
   // Every node applies the controller's log: what is committed is news at once.
   options.raft.eager_commit = group == kControllerGroup;
+  if (group != kControllerGroup) options.raft.quiet_start_ticks = QuietStartTicks(options.raft);
   return options;
 }
 

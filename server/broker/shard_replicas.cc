@@ -11,6 +11,8 @@ namespace {
 
 /// Enough to share frames and syncs, and few enough to end well within an election timeout.
 constexpr size_t kMaxElections = 64;
+/// More run at once while they take less than so many heartbeat intervals; a timeout is at least 3.
+constexpr int64_t kQuickIntervals = 2;
 /// A line of handovers that stands still is dropped, lest it resume long after the drain has ended.
 constexpr int64_t kStalledHandoversUs = 1'000'000;
 
@@ -49,9 +51,12 @@ ShardReplicas::ShardReplicas(const Options& options, Executor& shard, storage::L
       cache_(options.cache_bytes),
       backlog_(options.max_backlog_bytes),
       batched_heartbeats_(options.batched_heartbeats, shard_, transport),
-      elections_(options.max_elections.value_or(kMaxElections), shard_, [this](GroupId group) {
-        if (ReplicatedLog* replicated = Find(group)) replicated->replica().OnTurnToCampaign();
-      }) {}
+      elections_(options.max_elections.value_or(kMaxElections),
+                 kQuickIntervals * options.batched_heartbeats.interval_us, shard_,
+                 [this](GroupId group) {
+                   if (ReplicatedLog* replicated = Find(group))
+                     replicated->replica().OnTurnToCampaign();
+                 }) {}
 
 ReplicaContext ShardReplicas::context() {
   return {.executor = shard_,
@@ -304,7 +309,10 @@ void ShardReplicas::OnFatal(GroupId group, const Error& error) {
   observer_.OnStoreFailed(error);
 }
 
-void ShardReplicas::OnActivity(GroupId group) { active_.insert(group); }
+void ShardReplicas::OnActivity(GroupId group) {
+  const auto found = logs_.find(group);
+  if (found != logs_.end() && !std::exchange(found->second.active, true)) active_.push_back(group);
+}
 
 void ShardReplicas::CheckActive() {
   for (const GroupId group : std::exchange(active_, {})) {
@@ -312,6 +320,7 @@ void ShardReplicas::CheckActive() {
     if (found == logs_.end()) continue;
     ++replicas_checked_;
     Slot& slot = found->second;
+    slot.active = false;
     replay_bytes_ -= slot.replay_bytes;
     slot.replay_bytes = slot.replicated->replica().replay_bytes();
     replay_bytes_ += slot.replay_bytes;

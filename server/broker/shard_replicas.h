@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -119,6 +120,7 @@ class ShardReplicas final : public ReplicaObserver {
     Partition* partition = nullptr;
     groups::Coordinator* coordinator = nullptr;
     size_t replay_bytes = 0;  // its part of replay_bytes_
+    bool active = false;      // it is in active_
   };
 
   /// What is left to do of the last HandOver.
@@ -149,8 +151,8 @@ class ShardReplicas final : public ReplicaObserver {
   BatchedHeartbeats batched_heartbeats_;
   ElectionQueue elections_;
   Handovers handovers_;
-  std::set<GroupId> active_;  // since the last CheckActive
-  std::map<GroupId, Slot> logs_;
+  std::vector<GroupId> active_;  // since the last CheckActive
+  std::unordered_map<GroupId, Slot> logs_;
   size_t replay_bytes_ = 0;          // of all replicas, as each was last checked
   ClusterMetadataPtr in_sync_with_;  // null unless tally_ found all in sync, and still holds
   ReplicaTally tally_;

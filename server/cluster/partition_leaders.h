@@ -4,9 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <mutex>
 #include <optional>
+#include <unordered_map>
 #include <vector>
 
 #include "base/ids.h"
@@ -50,7 +50,7 @@ class PartitionLeaders {
   static LeaderHint HintOf(GroupId group, const Line& line);
 
   mutable std::mutex mutex_;
-  std::map<GroupId, Line> lines_;
+  std::unordered_map<GroupId, Line> lines_;
   uint64_t changes_ = 0;
   uint64_t swept_version_ = 0;  // of the metadata, at the last EraseDeleted
   size_t swept_lines_ = 0;      // that it left

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/compact_queue.h"
 #include "base/ids.h"
 #include "raft/message.h"
 #include "server/replication/transport.h"
@@ -93,7 +94,7 @@ class Outbox {
   static constexpr size_t kHeavyBytes = 64 << 10;
 
   struct Waiting {
-    std::deque<Outgoing> items;
+    CompactQueue<Outgoing> items;
     size_t bytes = 0;
     bool heavy = false;
   };

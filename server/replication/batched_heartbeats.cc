@@ -31,8 +31,9 @@ BatchedHeartbeats::~BatchedHeartbeats() { executor_.Cancel(timer_); }
 // ---- what this shard's replicas say ----
 
 void BatchedHeartbeats::Join(GroupId group, HeartbeatMember& member) {
-  members_[group].replica = &member;
-  NoteChange(group);
+  const auto [entry, is_new] = members_.try_emplace(group);
+  entry->second.replica = &member;
+  if (!is_new) NoteChange(group);  // what its predecessor said holds no more
   Arm();
 }
 
@@ -150,6 +151,7 @@ void BatchedHeartbeats::OnHeartbeatBatch(NodeId from, const HeartbeatBatch& hear
   const std::vector<GroupId> concerned =
       adds_up && !heartbeats.whole ? GroupsIn(heartbeats) : GroupsWith(from);
   for (const GroupId group : concerned) {
+    if (!peer.its_led.contains(group) && !peer.its_followed.contains(group)) continue;
     if (HeartbeatMember* member = Find(group)) member->HearHeartbeats();
   }
   // Not before: the answer of a peer that returns would vouch for all that it said before it left.

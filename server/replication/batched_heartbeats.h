@@ -21,7 +21,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
+#include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "base/executor.h"
@@ -73,12 +74,14 @@ class BatchedHeartbeats {
   BatchedHeartbeats(const BatchedHeartbeats&) = delete;
   BatchedHeartbeats& operator=(const BatchedHeartbeats&) = delete;
 
-  /// `member` outlives its membership.
+  /// `member` outlives its membership. Nothing is said of it before its first change.
   void Join(GroupId group, HeartbeatMember& member);
   /// Nothing, where another member has taken the group's place since.
   void Leave(GroupId group, const HeartbeatMember& member);
   /// The member's stance may have changed: it is asked for it before the next batched heartbeat.
   void NoteChange(GroupId group) { changed_.insert(group); }
+  /// Asks it now. For a change that is rare this costs less: the member is still in the cache.
+  void TakeHeartbeatState(GroupId group);
 
   void OnHeartbeatBatch(NodeId from, const HeartbeatBatch& heartbeats);
 
@@ -112,15 +115,15 @@ class BatchedHeartbeats {
     // once it is told.
     uint64_t round = 0;  // of the last batched heartbeat to it
     bool whole_due = true;
-    std::map<GroupId, Told> led;
-    std::map<GroupId, Standing> followed;
-    std::set<GroupId> news_led;  // the lines that the next batched heartbeat must carry
-    std::set<GroupId> news_followed;
+    std::unordered_map<GroupId, Told> led;
+    std::unordered_map<GroupId, Standing> followed;
+    std::unordered_set<GroupId> news_led;  // the lines that the next batched heartbeat must carry
+    std::unordered_set<GroupId> news_followed;
 
     // What it says. P3. Both maps are all that it said up to its_round; empty while that is 0.
     uint64_t its_round = 0;
-    std::map<GroupId, raft::Term> its_led;
-    std::map<GroupId, Standing> its_followed;
+    std::unordered_map<GroupId, raft::Term> its_led;
+    std::unordered_map<GroupId, Standing> its_followed;
     int64_t heard_at_us = 0;     // its last batched heartbeat that added up
     uint64_t hears = 0;          // our newest round that it said it has
     int64_t answered_at_us = 0;  // when it said so
@@ -134,7 +137,6 @@ class BatchedHeartbeats {
 
   void Arm();
   void Round();
-  void TakeHeartbeatState(GroupId group);
   void SetLines(Peer* peer, GroupId group, raft::Term led, const Standing& followed);
   void Tell(NodeId node, Peer* peer);
   void NoteAnswer(Peer* peer, uint64_t heard_round);
@@ -155,8 +157,8 @@ class BatchedHeartbeats {
   Executor::TimerId timer_ = 0;
   ListeningClock clock_;
   uint64_t heard_ = 0;
-  std::map<GroupId, Member> members_;
-  std::set<GroupId> changed_;
+  std::unordered_map<GroupId, Member> members_;
+  std::unordered_set<GroupId> changed_;
   std::map<NodeId, Peer> peers_;
 };
 

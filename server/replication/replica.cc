@@ -111,6 +111,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   log_end_offset_ = holds_entries ? state.end_offset : next.base.next_offset;
   raft_ = std::make_unique<raft::Raft>(options_.raft, std::move(restored), NowTicks());
   phase_ = Phase::kRunning;
+  told_role_ = {};
   if (context_.batched_heartbeats != nullptr)
     context_.batched_heartbeats->Join(options_.group, *this);
   // It may have stopped before it trimmed. Thousands of groups that start take turns.
@@ -283,7 +284,11 @@ Status Replica::Start(const storage::GroupState& state, const raft::Membership& 
   if (is_new) BootstrapGroup();
   const raft::Membership& membership = raft_->status().membership.membership;
   const bool alone = membership.voters == std::vector{options_.raft.self} && !membership.IsJoint();
-  if (alone || (is_new && options_.preferred)) CampaignUntilLed(kCampaignTries);
+  if (alone || (is_new && options_.preferred)) {
+    CampaignUntilLed(kCampaignTries);
+  } else if (is_new) {
+    WaitForPreferredLeader();
+  }
   return Status();
 }
 

@@ -229,6 +229,7 @@ class Replica final : private HeartbeatMember {
   /// False: it is in line now.
   bool AskToCampaign();
   bool WaitsToCampaign() const;
+  void WaitForPreferredLeader();
   void CampaignUntilLed(int tries);
 
   // ---- carrying out a Ready: replica_ready.cc ----
@@ -256,7 +257,7 @@ class Replica final : private HeartbeatMember {
   raft::Ticks NowTicks() const;
   /// Before a call of the core; after it ScheduleTurn.
   void Touch();
-  void HearDisk();
+  void HearDisk(raft::Ticks now);
   void HearHeartbeats() const override;
   bool MayRest() const;
   std::optional<raft::Ticks> NextSlowHeartbeat() const;

@@ -7,6 +7,8 @@ namespace jangada::server {
 namespace {
 
 constexpr int64_t kCampaignEveryUs = 50'000;  // see kCampaignTries
+/// For each group in line: several times what it takes on a busy node.
+constexpr int64_t kPlaceInLineUs = 3'000;
 
 }  // namespace
 
@@ -17,6 +19,14 @@ bool Replica::AskToCampaign() {
 bool Replica::WaitsToCampaign() const {
   return context_.elections != nullptr && raft_->IsElectionDue() &&
          context_.elections->IsWaiting(options_.group);
+}
+
+/// Where thousands of groups are made at once, the preferred leader stands in a line about as long
+/// as this shard's. A rival that timed out meanwhile would split the votes.
+void Replica::WaitForPreferredLeader() {
+  if (context_.elections == nullptr) return;
+  const int64_t wait_us = static_cast<int64_t>(context_.elections->waiting()) * kPlaceInLineUs;
+  raft_->PostponeElection(static_cast<raft::Ticks>(wait_us / options_.tick_us));
 }
 
 void Replica::OnTurnToCampaign() {

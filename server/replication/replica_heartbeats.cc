@@ -28,16 +28,15 @@ raft::Ticks Replica::NowTicks() const {
 
 void Replica::Touch() {
   HearHeartbeats();
-  HearDisk();
   const raft::Ticks now = NowTicks();
+  HearDisk(now);
   raft_->Tick(now, /*may_campaign=*/false);
   if (raft_->IsElectionDue() && AskToCampaign()) raft_->Tick(now);
 }
 
 /// Where a write waits for long the disk is busy, or hangs: the store knows which.
-void Replica::HearDisk() {
+void Replica::HearDisk(raft::Ticks now) {
   const std::optional<raft::Ticks> since = raft_->WaitsForDiskSince();
-  const raft::Ticks now = NowTicks();
   if (!since || now < *since + options_.raft.election_ticks) return;
   const auto writing =
       static_cast<raft::Ticks>(context_.store.usage().writing_us / options_.tick_us);
@@ -136,9 +135,13 @@ void Replica::OnHeartbeatChange() {
 void Replica::NoteHeartbeatState() {
   if (context_.batched_heartbeats == nullptr) return;
   const raft::Index index = raft_->IsLeader() ? raft_->membership_index() : raft_->commit();
-  if (role_ == told_role_ && index == told_index_) return;
-  told_role_ = role_;
+  const raft::RoleChange role{role_.role, raft_->term(), raft_->leader()};
+  if (role == told_role_ && index == told_index_) return;
+  if (!role.leader && !told_role_.leader) return;  // nothing is said of an election
+  const bool is_rare = role != told_role_ || told_index_ == 0;
+  told_role_ = role;
   told_index_ = index;
+  if (is_rare) return context_.batched_heartbeats->TakeHeartbeatState(options_.group);
   context_.batched_heartbeats->NoteChange(options_.group);
 }
 

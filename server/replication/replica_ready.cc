@@ -45,7 +45,7 @@ void Replica::CarryOut(raft::Ready ready) {
 void Replica::OnRoleChange(const raft::RoleChange& change) {
   const bool led = role_.role == raft::Role::kLeader;
   const bool leads_on = led && change.role == raft::Role::kLeader && change.term == role_.term;
-  if (change.role == raft::Role::kLeader || led) {
+  if (led) {  // of a leadership that begins, BecomeReady tells
     log::Info("role changed group={} role={} term={} leader={}", options_.group.value(),
               raft::RoleName(change.role), change.term, change.leader ? change.leader->value() : 0);
   } else {
@@ -54,6 +54,7 @@ void Replica::OnRoleChange(const raft::RoleChange& change) {
                change.leader ? change.leader->value() : 0);
   }
   role_ = change;
+  if (change.leader) context_.executor.Cancel(std::exchange(campaign_timer_, 0));
   if (!leads_on) ready_term_ = 0;
   if (led && !leads_on) OnLeadershipLost();
   observer_.OnRoleChange(options_.group, change, ready_term_ != 0);

@@ -54,7 +54,7 @@ struct Node final : Transport {
   void Deliver(NodeId to, Callback<ShardReplicas&> arrive) {
     if (!network.contains(self) || !network.contains(to)) return;
     Node& peer = *network.at(to);
-    peer.busy_until_us = std::max(peer.busy_until_us, time.NowUs()) + kMessageUs;
+    peer.busy_until_us = std::max(peer.busy_until_us, time.NowUs()) + message_us;
     time.After(peer.busy_until_us - time.NowUs(),
                [&peer, arrive = std::move(arrive)]() mutable { arrive(peer.shard); });
   }
@@ -73,6 +73,7 @@ struct Node final : Transport {
   const NodeId self;
   VirtualTime& time;
   std::map<NodeId, Node*>& network;  // those that are connected
+  int64_t message_us = kMessageUs;
   int64_t busy_until_us = 0;
   size_t sent = 0;
   storage::MemLogStore store;
@@ -91,6 +92,7 @@ class ManyGroupsTest : public testing::Test {
       options.batched_heartbeats.self = id;
       network_[id] =
           nodes_.emplace_back(std::make_unique<Node>(id, time_, network_, options)).get();
+      network_[id]->message_us = message_us_;
       for (size_t i = 1; i <= kGroups; ++i) Start(id, GroupId(i), kNodes, kNodes[i % 3] == id);
     }
     time_.RunFor(10 * kSecond);
@@ -102,6 +104,7 @@ class ManyGroupsTest : public testing::Test {
     options.replica.raft.self = id;
     options.replica.raft.heartbeat_ticks = 10;  // as a node has them
     options.replica.raft.election_ticks = 50;
+    options.replica.raft.quiet_start_ticks = 30;
     options.replica.raft.seed = group.value() * 3 + static_cast<uint64_t>(id.value());
     node(id.value()).shard.StartPartition(options, {.group = group}, {.voters = voters});
   }
@@ -118,6 +121,7 @@ class ManyGroupsTest : public testing::Test {
   Node& node(int id) { return *nodes_.at(static_cast<size_t>(id - 1)); }
 
   VirtualTime time_;
+  int64_t message_us_ = kMessageUs;
   std::map<NodeId, Node*> network_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::shared_ptr<ClusterMetadata> metadata_ = std::make_shared<ClusterMetadata>();
@@ -133,6 +137,43 @@ TEST_F(ManyGroupsTest, CreationAndFailoverTakeAboutOneElectionAGroup) {
   time_.RunFor(3 * kSecond);
   EXPECT_EQ(Totals().leaders, kGroups);
   EXPECT_LE(Elections() - before, orphans * 11 / 10);
+}
+
+TEST_F(ManyGroupsTest, NobodyContestsAPreferredLeaderThatWaitsInLine) {
+  message_us_ = 300;  // the line still lasts longer than an election timeout
+  Create();
+  EXPECT_EQ(Elections(), kGroups);
+  for (size_t i = 1; i <= kGroups; ++i) {
+    ASSERT_TRUE(network_.at(kNodes[i % 3])->shard.Find(GroupId(i))->replica().IsReadyLeader()) << i;
+  }
+}
+
+TEST_F(ManyGroupsTest, ANewGroupRestsWithoutRoundsOfHeartbeats) {
+  message_us_ = 50;
+  Create();
+  // To each of two followers a pre-vote, a vote, the first entry and its commit; and their answers.
+  EXPECT_LE(node(1).sent + node(2).sent + node(3).sent, kGroups * 16);
+}
+
+TEST_F(ManyGroupsTest, MoreElectionsRunAtOnceWhileTheyAreQuick) {
+  constexpr int64_t kQuickUs = 200'000;
+  std::vector<GroupId> running;
+  ElectionQueue queue(2, kQuickUs, time_, [&](GroupId group) {
+    if (queue.Admit(group)) running.push_back(group);
+  });
+  for (size_t i = 1; i <= kGroups; ++i) {
+    if (queue.Admit(GroupId(i))) running.emplace_back(i);
+  }
+  const auto win_all_after = [&](int64_t us) {
+    for (const GroupId group : running) queue.OnRoleChange(group, raft::Role::kCandidate, false);
+    time_.RunFor(us);
+    for (const GroupId group : std::exchange(running, {}))
+      queue.OnRoleChange(group, raft::Role::kLeader, true);
+    time_.RunFor(0);
+    return running.size();
+  };
+  for (const size_t next : {4U, 8U, 16U, 32U, 32U}) EXPECT_EQ(win_all_after(kQuickUs - 1), next);
+  EXPECT_EQ(win_all_after(kQuickUs), 2u);
 }
 
 TEST_F(ManyGroupsTest, WithoutTheLimitElectionsTimeEachOtherOut) {

@@ -74,10 +74,10 @@ class BatchedHeartbeatsTest : public ::testing::Test {
   void Connect() {
     leader->other = follower.get();
     follower->other = leader.get();
-    leader->member.heartbeat_state = Leading();
-    follower->member.heartbeat_state = Following();
     leader->batched_heartbeats.Join(kGroup, leader->member);
     follower->batched_heartbeats.Join(kGroup, follower->member);
+    Change(*leader, Leading());
+    Change(*follower, Following());
   }
   void Change(End& end, const HeartbeatState& heartbeat_state, GroupId group = kGroup) {
     end.member.heartbeat_state = heartbeat_state;
@@ -206,8 +206,8 @@ TEST_F(BatchedHeartbeatsTest, NodeThatStartsAnewIsHeardAnew) {
   Run(3);
   EXPECT_FALSE(FollowerIsHeard());
   EXPECT_FALSE(LeaderIsHeard()) << "it lacks what was said before it started";
-  follower->member.heartbeat_state = Following();
   follower->batched_heartbeats.Join(kGroup, follower->member);
+  Change(*follower, Following());
   Run(4);
   EXPECT_TRUE(LeaderIsHeard());
   EXPECT_TRUE(FollowerIsHeard());
