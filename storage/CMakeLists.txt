@@ -15,7 +15,7 @@ find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
   SOURCES ballast.cc checkpoint.cc disk_space.cc entry_cache.cc group_log.cc group_writer.cc log_writer.cc manifest_check.cc mem_log_store.cc
           rocks_crc32c.cc rocks_db.cc rocks_flush_pace.cc rocks_known.cc rocks_load.cc rocks_log_store.cc rocks_pace_limiter.cc
-          rocks_reader.cc rocks_rows.cc rocks_sizes.cc space_reclaimer.cc
+          rocks_memtable.cc rocks_reader.cc rocks_rows.cc rocks_sizes.cc space_reclaimer.cc
           rocks_segment_log.cc rocks_segment_reclaimer.cc rocks_segment_rows.cc
           segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc segments/payload_reader.cc segments/segment_files.cc
           synced_mark.cc timestamps.cc
