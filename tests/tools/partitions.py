@@ -2,7 +2,7 @@
 
 A cluster with --base partitions and then one with --partitions go through the same steps:
 
-creation         one CreateTopics request, until every partition has a leader
+creation         one CreateTopics request, until every partition has a leader; the median of --rounds new clusters
 idle             processor time and memory while no client is connected
 rolling restart  each node is stopped and started, until it is ready and leads its partitions again
 failover         from kill -9 of the controller's leader until both other nodes name a live leader for every partition
@@ -16,10 +16,11 @@ import contextlib
 import dataclasses
 import os
 import re
+import statistics
 import sys
 import time
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import harness
 import kafka_bulk
@@ -84,8 +85,6 @@ class Run:
                   for first in range(0, self.partitions, per_topic)}
         with self.timed("creation"):
             kafka_bulk.create_topics(self.cluster.port("kafka"), topics, replicas=3)
-        for node in self.running():
-            self.await_share(node)
 
     def append_to_all(self) -> dict[kafka_bulk.Partition, int]:
         offsets: dict[kafka_bulk.Partition, int] = {}
@@ -127,6 +126,8 @@ def measure(partitions: int, options: argparse.Namespace) -> dict[str, float]:
     with Cluster() as cluster:
         run = Run(cluster, partitions)
         run.create(options.per_topic)
+        for node in run.running():
+            run.await_share(node)
         first = run.append_to_all()
         if "idle" not in options.skip:
             run.idle(options.settle, options.seconds)
@@ -138,6 +139,18 @@ def measure(partitions: int, options: argparse.Namespace) -> dict[str, float]:
             raise RuntimeError(f"{len(lost)} partitions lost an acknowledged record, among them {lost[0]}")
         cluster.kill(*run.running())
         return run.figures
+
+
+def create_once(partitions: int, per_topic: int) -> dict[str, float]:
+    with Cluster() as cluster:
+        run = Run(cluster, partitions)
+        run.create(per_topic)
+        cluster.kill(*run.running())
+        return run.figures
+
+
+def medians(runs: Sequence[dict[str, float]]) -> dict[str, float]:
+    return {name: statistics.median(run[name] for run in runs) for name in runs[0]}
 
 
 def report(base: dict[str, float], large: dict[str, float], growth: float) -> bool:
@@ -159,18 +172,22 @@ def main() -> int:
     parser.add_argument("--base", type=int, default=1_000, help="partitions of the small cluster (%(default)s)")
     parser.add_argument("--partitions", type=int, default=10_000, help="of the large one (%(default)s)")
     parser.add_argument("--per-topic", type=int, default=1_000, help="partitions of each topic (%(default)s)")
+    parser.add_argument("--rounds", type=int, default=15, help="of creation (%(default)s)")
     parser.add_argument("--settle", type=float, default=8, help="seconds of rest before idle is measured (%(default)s)")
     parser.add_argument("--seconds", type=float, default=20, help="for which it is measured (%(default)s)")
     parser.add_argument("--skip", nargs="+", choices=["idle", "rolling"], default=[], help="steps to leave out")
     options = parser.parse_args()
     if not 0 < options.base < options.partitions:
         parser.error("--base must be at least 1 and less than --partitions")
-    if options.per_topic < 1 or options.seconds <= 0 or options.settle < 0:
-        parser.error("--per-topic and --seconds must be positive, and --settle must not be negative")
+    if min(options.per_topic, options.rounds, options.seconds) <= 0 or options.settle < 0:
+        parser.error("--per-topic, --rounds and --seconds must be positive, and --settle must not be negative")
 
     say(f"commit {harness.commit()}, three nodes, 3 replicas, topics of {options.per_topic} partitions")
     try:
-        base, large = measure(options.base, options), measure(options.partitions, options)
+        sizes = options.base, options.partitions
+        # The small creation takes a tenth of a second, so one slow sync would decide its ratio.
+        rounds = [[create_once(size, options.per_topic) for size in sizes] for _ in range(options.rounds)]
+        base, large = (measure(size, options) | medians([one[i] for one in rounds]) for i, size in enumerate(sizes))
     except (RuntimeError, OSError) as error:
         print(f"measure.sh partitions: {error}", file=sys.stderr)
         return 1
