@@ -324,7 +324,7 @@ void ShardReplicas::CheckActive() {
     replay_bytes_ -= slot.replay_bytes;
     slot.replay_bytes = slot.replicated->replica().replay_bytes();
     replay_bytes_ += slot.replay_bytes;
-    if (!TallyOf(slot.replicated.get()).in_sync()) in_sync_with_.reset();
+    if (in_sync_with_ && !TallyOf(slot.replicated.get()).in_sync()) in_sync_with_.reset();
   }
 }
 

@@ -201,6 +201,7 @@ void Replica::ArmTimer() {
     WatchLag();
     if (const auto core_us = CoreDueUs()) due_us = due_us ? std::min(*due_us, *core_us) : *core_us;
   }
+  if (!due_us && resting_) context_.executor.Cancel(std::exchange(timer_, 0));
   if (!due_us || (timer_ != 0 && timer_at_us_ <= *due_us)) return;
   context_.executor.Cancel(timer_);
   timer_at_us_ = *due_us;
