@@ -296,6 +296,9 @@ void ShardReplicas::OnRoleChange(GroupId group, const raft::RoleChange& change, 
     shard_.Post([this] { HandOverNext(); });
   }
   observer_.OnLeadership(group, change, ready);
+  const auto found = logs_.find(group);
+  const bool served = found == logs_.end() || std::exchange(found->second.serves, ready);
+  if (ready || served) observer_.OnServing(group, change.term, ready);
 }
 
 void ShardReplicas::OnRepair(GroupId group, RepairEvent event) { observer_.OnRepair(group, event); }

@@ -35,6 +35,8 @@ class ReplicasObserver {
  public:
   virtual ~ReplicasObserver() = default;
   virtual void OnLeadership(GroupId group, const raft::RoleChange& change, bool ready) = 0;
+  /// The replica began to serve as the ready leader of `term`, or ended to. After OnLeadership.
+  virtual void OnServing(GroupId group, raft::Term term, bool serves) = 0;
   virtual void OnRepair(GroupId group, RepairEvent event) = 0;
   /// Of a group that is led here: see ReplicaObserver.
   virtual void OnLagging(GroupId group, raft::Term term, const std::vector<NodeId>& nodes) = 0;
@@ -121,6 +123,7 @@ class ShardReplicas final : public ReplicaObserver {
     groups::Coordinator* coordinator = nullptr;
     size_t replay_bytes = 0;  // its part of replay_bytes_
     bool active = false;      // it is in active_
+    bool serves = false;      // as the observer was told
   };
 
   /// What is left to do of the last HandOver.

@@ -265,15 +265,17 @@ void NodeServices::LearnPeersFromLog(raft::IndexRange range) {
 }
 
 void NodeServices::OnLeadership(GroupId group, const raft::RoleChange& change, bool ready) {
-  const LeaderHint self_leads{.group = group, .leader = config_.self(), .term = change.term};
   if (ready) {
-    leaders_.Learn(self_leads);
+    leaders_.Learn({.group = group, .leader = config_.self(), .term = change.term});
   } else {
     leaders_.Forget(group, change.term, config_.self());
   }
-  controller_shard().Post([this, group, ready, self_leads] {
-    if (controller_services_) controller_services_->reconciler().OnLeadership(group, ready);
-    if (ready) publisher_->OnReadyToLead(self_leads);
+}
+
+void NodeServices::OnServing(GroupId group, raft::Term term, bool serves) {
+  controller_shard().Post([this, group, term, serves] {
+    if (controller_services_) controller_services_->reconciler().OnLeadership(group, serves);
+    if (serves) publisher_->OnReadyToLead({.group = group, .leader = config_.self(), .term = term});
   });
 }
 

@@ -93,6 +93,7 @@ class NodeServices final : public ReplicasObserver,
 
   // ReplicasObserver (any shard)
   void OnLeadership(GroupId group, const raft::RoleChange& change, bool ready) override;
+  void OnServing(GroupId group, raft::Term term, bool serves) override;
   void OnRepair(GroupId group, RepairEvent event) override {
     controller_shard().Post([this, group, event] { publisher_->OnRepair(group, event); });
   }

@@ -20,6 +20,7 @@ class NoTransport final : public Transport {
 class NoObserver final : public ReplicasObserver {
  public:
   void OnLeadership(GroupId, const raft::RoleChange&, bool) override {}
+  void OnServing(GroupId, raft::Term, bool) override {}
   void OnRepair(GroupId, RepairEvent) override {}
   void OnLagging(GroupId, raft::Term, const std::vector<NodeId>&) override {}
   void OnStoreFailed(const Error& error) override { ADD_FAILURE() << error.message; }
