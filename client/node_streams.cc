@@ -7,6 +7,8 @@ namespace jangada::client {
 namespace {
 
 constexpr int64_t kWatchIntervalUs = 200'000;
+/// While tries are doubted: a node that gives one partition away is likely to give others, too.
+constexpr int64_t kDoubtIntervalUs = 20'000;
 /// Commits take milliseconds. Who waits longer than this asks around whether the leader moved.
 constexpr int64_t kSlowUs = 600'000;
 /// A node that lives answers each try within the timeout that the try names, and this for the way.
@@ -50,6 +52,10 @@ void NodeStreams::OnAnswer(const std::string& node, int64_t stream_number,
   if (it == to_node->second.under_way.end()) return;
   const UnderWay done = std::move(it->second);
   to_node->second.under_way.erase(it);
+  if (!reply.ok() && reply.failure().error.code == ErrorCode::kNotLeader) {
+    if (!to_node->second.HasDoubted()) WatchAfter(node, kDoubtIntervalUs);
+    to_node->second.doubted_up_to = last_number_;
+  }
   events_.on_answer(done.where, done.number, reply);
 }
 
@@ -84,14 +90,44 @@ void NodeStreams::LeaderIs(const TopicPartition& where, const std::string& node)
   }
 }
 
+void NodeStreams::TakeBackDoubted(const TopicPartition& where, const std::string& node) {
+  std::vector<int64_t> taken;
+  for (auto& [other, to_node] : streams_) {
+    if (other == node) continue;
+    bool doubted = false;  // those behind such a try are answered behind it
+    for (auto it = to_node.under_way.begin(); it != to_node.under_way.end();) {
+      if (!doubted && it->first > to_node.doubted_up_to) break;
+      if (it->second.where == where) {
+        doubted = true;
+        taken.push_back(it->second.number);
+        it = to_node.under_way.erase(it);
+      } else {
+        ++it;
+      }
+    }
+  }
+  for (const int64_t number : taken) {
+    events_.on_answer(where, number,
+                      Failure{.error = {ErrorCode::kTimeout, "node " + node + " leads by now"},
+                              .fate_unknown = true,
+                              .retriable = true});
+  }
+}
+
+void NodeStreams::WatchAfter(const std::string& node, int64_t delay_us) {
+  Executor::TimerId& watch = streams_[node].watch;
+  loop_.Cancel(watch);
+  watch = loop_.After(delay_us, [this, node] { Watch(node); });
+}
+
 void NodeStreams::Watch(const std::string& node) {
   NodeStream& to_node = streams_[node];
-  to_node.watch = loop_.After(kWatchIntervalUs, [this, node] { Watch(node); });
+  WatchAfter(node, to_node.HasDoubted() ? kDoubtIntervalUs : kWatchIntervalUs);
   const int64_t now_us = loop_.NowUs();
   std::vector<TopicPartition> slow;
   for (const auto& [number, waiting] : to_node.under_way) {
     const int64_t waited_us = now_us - waiting.sent_us;
-    if (waited_us <= kSlowUs) break;
+    if (waited_us <= kSlowUs && number > to_node.doubted_up_to) break;
     if (waited_us > waiting.timeout_us + kGraceUs) {
       Break(node, {.error = {ErrorCode::kTimeout, "node " + node + " did not answer in time"},
                    .fate_unknown = true,

@@ -35,6 +35,9 @@ class NodeStreams {
   /// `where` is led by `node` now: tries that wait at another node are in vain, and that stream is
   /// given up.
   void LeaderIs(const TopicPartition& where, const std::string& node);
+  /// The same for a producer that may send twice. A node that has just refused another try as no
+  /// leader may learn only late what became of those before: they fail now, with unknown fate.
+  void TakeBackDoubted(const TopicPartition& where, const std::string& node);
 
  private:
   struct UnderWay {
@@ -47,11 +50,17 @@ class NodeStreams {
     std::unique_ptr<ProduceStream> stream;
     std::map<int64_t, UnderWay> under_way;  // by stream number: oldest first
     Executor::TimerId watch = 0;
+    int64_t doubted_up_to = 0;  // what was under way when the node last refused as no leader
+
+    bool HasDoubted() const {
+      return !under_way.empty() && under_way.begin()->first <= doubted_up_to;
+    }
   };
 
   NodeStream& StreamTo(const std::string& node);
   void OnAnswer(const std::string& node, int64_t stream_number, const Reply<ProduceAck>& reply);
   void Break(const std::string& node, const Failure& failure);
+  void WatchAfter(const std::string& node, int64_t delay_us);
   void Watch(const std::string& node);
 
   Executor& loop_;

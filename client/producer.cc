@@ -240,6 +240,7 @@ void Producer::Impl::OnMetadata(const std::string& name) {
   for (const auto& partition : topic.partitions) {
     const std::string leader = core_.metadata.LeaderOf(partition->where);
     if (!leader.empty()) streams_.LeaderIs(partition->where, leader);
+    if (!leader.empty() && options_.idempotent) streams_.TakeBackDoubted(partition->where, leader);
     if (!partition->queue.empty()) Pump(partition.get());
   }
 }

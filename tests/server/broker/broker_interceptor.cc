@@ -110,6 +110,11 @@ bool BrokerInterceptor::IsLeaderless(const TopicPartition& where) const {
   return leaderless_.contains(where);
 }
 
+size_t BrokerInterceptor::held() {
+  const std::lock_guard lock(mutex_);
+  return held_.size();
+}
+
 /// Now, or once a test releases what is held.
 void BrokerInterceptor::Answer(Callback<> answer) {
   {

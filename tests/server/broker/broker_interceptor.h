@@ -35,6 +35,7 @@ class BrokerInterceptor final : public Broker {
   /// Produces and fails, but keeps the answers back until ReleaseAnswers.
   void HoldAnswers(bool hold) { hold_ = hold; }
   void ReleaseAnswers();
+  size_t held();
   /// Nobody leads the partition, as between two elections, until it is called with false. What
   /// waits at the real leader is answered all the same.
   void SetLeaderless(const TopicPartition& where, bool leaderless);
