@@ -36,7 +36,7 @@ constexpr uint64_t kMinBlobSize = 512;
 constexpr int kWaitingTables = 8;  // on a small disk
 /// Every flush adds a table to each family, and RocksDB stops all writes when some dozens wait. So
 /// a compaction that copies for minutes must not be the only one: the second merges those tables.
-/// RocksDB starts it only when they pile up.
+/// A small disk has room for one only.
 constexpr int kCompactions = 2;
 constexpr int kOpenFiles = 1024;
 constexpr uint64_t kBytesUnderWay = 512 << 10;
@@ -76,6 +76,10 @@ class Listener final : public rocksdb::EventListener {
   FlushPace pace_;
 };
 
+bool IsOnSmallDisk(const RocksOptions& options) {
+  return options.compaction_step_bytes < RocksOptions().compaction_step_bytes;
+}
+
 rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
                                    std::shared_ptr<std::atomic<bool>> manifest_grew) {
   rocksdb::DBOptions db;
@@ -91,7 +95,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
       0;  // after an error nothing is known; never go on as if it had not been
   db.allow_concurrent_memtable_write = false;  // there is one writer
   db.max_background_flushes = 1;
-  db.max_background_compactions = kCompactions;
+  db.max_background_compactions = IsOnSmallDisk(options) ? 1 : kCompactions;
   db.max_open_files = kOpenFiles;
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
   db.manifest_preallocation_size = kManifestAhead;
@@ -132,7 +136,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& option
   entries.max_bytes_for_level_base = options.compaction_step_bytes;
   entries.target_file_size_base = options.compaction_step_bytes / 4;
   // Tables that wait are compacted together, whatever a step is: a small disk has no room for many.
-  if (options.compaction_step_bytes < RocksOptions().compaction_step_bytes) {
+  if (IsOnSmallDisk(options)) {
     entries.level0_slowdown_writes_trigger = kWaitingTables;
     entries.level0_stop_writes_trigger = 2 * kWaitingTables;
   }

@@ -3,7 +3,7 @@
 // disk hangs. As long as the disk works, a line is written when the call that logs it returns. Of a
 // disk that does not, callers wait once, for a moment; their lines come later. So, by some
 // milliseconds, do lines below a warning in a flood, as when thousands of groups elect: a wait for
-// each would cost more than the election. Any thread.
+// each would cost more than the election. A crash may lose those. Any thread.
 #pragma once
 
 #include <spdlog/sinks/sink.h>

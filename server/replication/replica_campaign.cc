@@ -1,5 +1,7 @@
 // When a replica campaigns: at its election timeout, or at once as the preferred leader of a new
 // group; in both cases only when its shard's ElectionQueue admits it.
+#include <algorithm>
+
 #include "server/replication/election_queue.h"
 #include "server/replication/replica.h"
 
@@ -9,6 +11,8 @@ namespace {
 constexpr int64_t kCampaignEveryUs = 50'000;  // see kCampaignTries
 /// For each group in line: several times what it takes on a busy node.
 constexpr int64_t kPlaceInLineUs = 3'000;
+/// The preferred leader may be dead.
+constexpr int64_t kLongestWaitUs = 3'000'000;
 
 }  // namespace
 
@@ -25,7 +29,8 @@ bool Replica::WaitsToCampaign() const {
 /// as this shard's. A rival that timed out meanwhile would split the votes.
 void Replica::WaitForPreferredLeader() {
   if (context_.elections == nullptr) return;
-  const int64_t wait_us = static_cast<int64_t>(context_.elections->waiting()) * kPlaceInLineUs;
+  const int64_t wait_us = std::min(
+      static_cast<int64_t>(context_.elections->waiting()) * kPlaceInLineUs, kLongestWaitUs);
   raft_->PostponeElection(static_cast<raft::Ticks>(wait_us / options_.tick_us));
 }
 
