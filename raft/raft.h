@@ -43,8 +43,11 @@ struct Options {
   size_t max_uncommitted_bytes = 64 << 20;
   /// Tell followers of a new commit index at once instead of with the next append or heartbeat.
   bool eager_commit = false;
+  /// The same for the first commit of a term. It decides what the last leader left uncommitted,
+  /// whose producers wait there and send nothing that would carry the news.
+  bool eager_first_commit = false;
   /// For a shell that gives signs of life, which take a few heartbeat intervals to begin: the first
-  /// leader of a group tells of its first commit at once, and sends no other heartbeat for so long.
+  /// leader of a group sends no round of heartbeats for so long.
   Ticks quiet_start_ticks = 0;
 };
 

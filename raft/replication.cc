@@ -205,10 +205,10 @@ bool Raft::LeaderHasReady(const LeaderState& leader) const {
 }
 
 bool Raft::OwesCommit(const PeerState& peer) const {
-  const bool starts_quietly =
-      options_.quiet_start_ticks > 0 && leading()->first_of_term == 1 && peer.commit_told == 0;
-  return (options_.eager_commit || starts_quietly) &&
-         std::min(peer.progress.match(), log_.commit()) > peer.commit_told;
+  const Index commit = std::min(peer.progress.match(), log_.commit());
+  const Index first = leading()->first_of_term;
+  const bool is_first = options_.eager_first_commit && peer.commit_told < first && commit >= first;
+  return is_first || (options_.eager_commit && commit > peer.commit_told);
 }
 
 void Raft::OrderAppends(LeaderState& leader) {

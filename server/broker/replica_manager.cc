@@ -227,6 +227,7 @@ ReplicaOptions ReplicaManager::OptionsOf(GroupId group) const {
   options.raft.max_uncommitted_bytes = static_cast<size_t>(config.raft.max_uncommitted_bytes);
   // Every node applies the controller's log: what is committed is news at once.
   options.raft.eager_commit = group == kControllerGroup;
+  options.raft.eager_first_commit = true;
   if (group != kControllerGroup) options.raft.quiet_start_ticks = QuietStartTicks(options.raft);
   return options;
 }

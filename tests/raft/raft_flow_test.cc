@@ -212,22 +212,30 @@ TEST(RaftFlow, EagerCommitTellsFollowersAtOnce) {
   EXPECT_TRUE(solo.SentTo<Heartbeat>(3).empty()) << "3 does not hold it";
 }
 
-TEST(RaftFlow, AQuietStartTellsOfTheFirstCommitAndThenWaitsForSigns) {
+TEST(RaftFlow, EagerFirstCommitTellsOfNoOtherCommit) {
+  Options options = SoloOptions(1);
+  options.eager_first_commit = true;
+  Solo solo(SeedNode(3, {1}, {.term = 1}), options);
+  solo.Lead(3);
+  solo.Acknowledge(2, 2);
+  ASSERT_EQ(solo.SentTo<Heartbeat>(2).size(), 1u);
+  EXPECT_EQ(solo.LastTo<Heartbeat>(2)->commit, 2u);
+  ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
+  solo.Settle();
+  solo.Acknowledge(2, 3);
+  EXPECT_EQ(solo.SentTo<Heartbeat>(2).size(), 1u);
+}
+
+TEST(RaftFlow, AQuietStartWaitsForSigns) {
   Options options = SoloOptions(1);
   options.quiet_start_ticks = 30;
   Solo solo(SeedNode(3), options);
   solo.Lead(3);
   solo.Acknowledge(2, 1);
-  EXPECT_EQ(solo.LastTo<Heartbeat>(2)->commit, 1u);
-  solo.Forget();
-  ASSERT_TRUE(solo.raft.Propose(MakeEntry(0, 0)).ok());
-  solo.Settle();
-  solo.Acknowledge(2, 2);
   solo.Pass(39);
   EXPECT_TRUE(solo.SentTo<Heartbeat>(2).empty());
   solo.Pass(1);
   EXPECT_EQ(solo.SentTo<Heartbeat>(2).size(), 1u) << "no sign came";
-  EXPECT_EQ(solo.SentTo<Heartbeat>(3).size(), 1u);
 }
 
 TEST(RaftFlow, ALaterLeaderDoesNotStartQuietly) {

@@ -104,6 +104,7 @@ class ManyGroupsTest : public testing::Test {
     options.replica.raft.self = id;
     options.replica.raft.heartbeat_ticks = 10;  // as a node has them
     options.replica.raft.election_ticks = 50;
+    options.replica.raft.eager_first_commit = true;
     options.replica.raft.quiet_start_ticks = 30;
     options.replica.raft.seed = group.value() * 3 + static_cast<uint64_t>(id.value());
     node(id.value()).shard.StartPartition(options, {.group = group}, {.voters = voters});
