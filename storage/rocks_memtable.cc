@@ -46,7 +46,7 @@ class HintedSkipListFactory final : public rocksdb::SkipListFactory {
                                           rocksdb::Logger* logger) override {
     std::unique_ptr<rocksdb::MemTableRep> list(
         SkipListFactory::CreateMemTableRep(compare, allocator, prefix, logger));
-    return new HintedSkipList(std::move(list), allocator);
+    return std::make_unique<HintedSkipList>(std::move(list), allocator).release();
   }
   bool IsInsertConcurrentlySupported() const override { return false; }
 };
