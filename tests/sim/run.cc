@@ -289,12 +289,19 @@ bool SimRun::Elect() {
 
 bool SimRun::Converge(const char* when) {
   std::string why;
-  const bool converged = RunUntil(kConvergeUs, [&] {
+  const auto rests = [&] {
     why = nemesis_.Unfinished();
     if (why.empty()) why = nemesis_.WhoIsDown();
     if (why.empty()) why = cluster_.WhyNotConverged();
     return why.empty();
-  });
+  };
+  // Nodes are replaced one after the other, perhaps entry by entry onto a slow disk: each such step
+  // has its own time.
+  std::set<std::string> steps = {"", nemesis_.Unfinished()};
+  bool converged = RunUntil(kConvergeUs, rests);
+  while (!converged && steps.insert(nemesis_.Unfinished()).second) {
+    converged = RunUntil(kConvergeUs, rests);
+  }
   if (!converged) Fail("liveness", std::string("not at rest ") + when + ": " + why);
   return converged;
 }
