@@ -83,6 +83,11 @@ void Metadata::Want(const std::string& name) {
   });
 }
 
+void Metadata::Refresh(const std::string& name) {
+  const Topic& topic = topics_[name];
+  if (!topic.asking && topic.timer == 0 && !topic.refused) Ask(name);
+}
+
 void Metadata::Follow(const std::string& name) {
   if (topics_[name].followers++ == 0) RefreshLater(name);
 }
@@ -94,8 +99,7 @@ void Metadata::Unfollow(const std::string& name) {
 
 void Metadata::RefreshLater(const std::string& name) {
   topics_[name].refresh = loop_.After(options_.metadata_refresh_ms * 1000, [this, name] {
-    const Topic& topic = topics_[name];
-    if (!topic.asking && topic.timer == 0 && !topic.refused) Ask(name);
+    Refresh(name);
     RefreshLater(name);
   });
 }

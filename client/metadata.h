@@ -44,6 +44,8 @@ class Metadata {
   /// Asks for news of the topic: at once the first time, then ever less often while they are wanted
   /// again and no answer names a new leader.
   void Want(const std::string& topic);
+  /// Asks once, unless a question is coming anyway. It does not make later Wants wait longer.
+  void Refresh(const std::string& topic);
 
   /// While anybody follows a topic it is asked about now and then without a reason, so that new
   /// partitions are seen. As many Unfollows as Follows.

@@ -1,5 +1,6 @@
 #include "client/node_streams.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -9,12 +10,21 @@ namespace {
 constexpr int64_t kWatchIntervalUs = 200'000;
 /// While tries are doubted: a node that gives one partition away is likely to give others, too.
 constexpr int64_t kDoubtIntervalUs = 20'000;
+/// A try is overdue after so many times the node's usual time to answer, and this at least.
+constexpr int64_t kOverdueFactor = 3;
+constexpr int64_t kMinOverdueUs = 30'000;
+/// The usual time is a moving average, in which the last answer has one share of so many.
+constexpr int64_t kAverageOver = 8;
 /// Commits take milliseconds. Who waits longer than this asks around whether the leader moved.
 constexpr int64_t kSlowUs = 600'000;
 /// A node that lives answers each try within the timeout that the try names, and this for the way.
 constexpr int64_t kGraceUs = 500'000;
 
 }  // namespace
+
+int64_t NodeStreams::NodeStream::OverdueAtUs() const {
+  return under_way.begin()->second.sent_us + std::max(kMinOverdueUs, kOverdueFactor * usual_us);
+}
 
 NodeStreams::~NodeStreams() {
   for (auto& [node, to_node] : streams_) loop_.Cancel(to_node.watch);
@@ -28,7 +38,6 @@ NodeStreams::NodeStream& NodeStreams::StreamTo(const std::string& node) {
                                 int64_t number,
                                 const Reply<ProduceAck>& reply) { OnAnswer(node, number, reply); },
                .on_broken = [this, node](const Failure& failure) { Break(node, failure); }});
-    Watch(node);
   }
   return to_node;
 }
@@ -41,6 +50,7 @@ void NodeStreams::Send(const std::string& node, const TopicPartition& where,
                                              .number = what.number,
                                              .sent_us = loop_.NowUs(),
                                              .timeout_us = what.timeout_ms * 1000});
+  if (to_node.watch == 0) WatchAfter(node, kMinOverdueUs);
   to_node.stream->Send(number, where, what.batch, what.timeout_ms);
 }
 
@@ -52,6 +62,8 @@ void NodeStreams::OnAnswer(const std::string& node, int64_t stream_number,
   if (it == to_node->second.under_way.end()) return;
   const UnderWay done = std::move(it->second);
   to_node->second.under_way.erase(it);
+  int64_t& usual_us = to_node->second.usual_us;
+  usual_us += (loop_.NowUs() - done.sent_us - usual_us) / (usual_us == 0 ? 1 : kAverageOver);
   if (!reply.ok() && reply.failure().error.code == ErrorCode::kNotLeader) {
     if (!to_node->second.HasDoubted()) WatchAfter(node, kDoubtIntervalUs);
     to_node->second.doubted_up_to = last_number_;
@@ -90,11 +102,13 @@ void NodeStreams::LeaderIs(const TopicPartition& where, const std::string& node)
   }
 }
 
-void NodeStreams::TakeBackDoubted(const TopicPartition& where, const std::string& node) {
+bool NodeStreams::TakeBackDoubted(const TopicPartition& where, const std::string& node) {
   std::vector<int64_t> taken;
   for (auto& [other, to_node] : streams_) {
-    if (other == node) continue;
-    bool doubted = false;  // those behind such a try are answered behind it
+    if (other == node || to_node.under_way.empty()) continue;
+    // Those behind such a try are answered behind it.
+    bool doubted =
+        to_node.under_way.begin()->second.where == where && loop_.NowUs() >= to_node.OverdueAtUs();
     for (auto it = to_node.under_way.begin(); it != to_node.under_way.end();) {
       if (!doubted && it->first > to_node.doubted_up_to) break;
       if (it->second.where == where) {
@@ -112,6 +126,7 @@ void NodeStreams::TakeBackDoubted(const TopicPartition& where, const std::string
                               .fate_unknown = true,
                               .retriable = true});
   }
+  return !taken.empty();
 }
 
 void NodeStreams::WatchAfter(const std::string& node, int64_t delay_us) {
@@ -122,8 +137,14 @@ void NodeStreams::WatchAfter(const std::string& node, int64_t delay_us) {
 
 void NodeStreams::Watch(const std::string& node) {
   NodeStream& to_node = streams_[node];
-  WatchAfter(node, to_node.HasDoubted() ? kDoubtIntervalUs : kWatchIntervalUs);
+  to_node.watch = 0;
+  if (to_node.under_way.empty()) return;
   const int64_t now_us = loop_.NowUs();
+  // The longer a try is overdue, the likelier the node is only slow, and the rarer we ask.
+  const int64_t until_overdue_us = to_node.OverdueAtUs() - now_us;
+  const int64_t next_us = until_overdue_us > 0 ? until_overdue_us : -until_overdue_us / 2;
+  WatchAfter(node, std::clamp(next_us, kDoubtIntervalUs / 2,
+                              to_node.HasDoubted() ? kDoubtIntervalUs : kWatchIntervalUs));
   std::vector<TopicPartition> slow;
   for (const auto& [number, waiting] : to_node.under_way) {
     const int64_t waited_us = now_us - waiting.sent_us;
@@ -136,6 +157,9 @@ void NodeStreams::Watch(const std::string& node) {
       return;
     }
     slow.push_back(waiting.where);
+  }
+  if (slow.empty() && until_overdue_us <= 0) {
+    events_.on_overdue(to_node.under_way.begin()->second.where);
   }
   for (const TopicPartition& where : slow) events_.on_slow(where);
 }

@@ -24,6 +24,8 @@ class NodeStreams {
     std::function<void(const std::string& node)> on_node_failed;
     /// A try waits strangely long: its leader may have moved without a broken connection.
     std::function<void(const TopicPartition&)> on_slow;
+    /// A node's oldest try waits much longer than is usual there. Mostly that means nothing.
+    std::function<void(const TopicPartition&)> on_overdue;
   };
 
   NodeStreams(Executor& loop, Wire& wire, Events events)
@@ -35,9 +37,10 @@ class NodeStreams {
   /// `where` is led by `node` now: tries that wait at another node are in vain, and that stream is
   /// given up.
   void LeaderIs(const TopicPartition& where, const std::string& node);
-  /// The same for a producer that may send twice. A node that has just refused another try as no
-  /// leader may learn only late what became of those before: they fail now, with unknown fate.
-  void TakeBackDoubted(const TopicPartition& where, const std::string& node);
+  /// The same for a producer that may send twice. A former leader may learn only late what became
+  /// of its last tries. If they are overdue, or it has refused another as no leader, they fail now,
+  /// with unknown fate. False: there were none.
+  bool TakeBackDoubted(const TopicPartition& where, const std::string& node);
 
  private:
   struct UnderWay {
@@ -49,9 +52,12 @@ class NodeStreams {
   struct NodeStream {
     std::unique_ptr<ProduceStream> stream;
     std::map<int64_t, UnderWay> under_way;  // by stream number: oldest first
-    Executor::TimerId watch = 0;
+    Executor::TimerId watch = 0;            // 0: nothing was under way at the last look
+    int64_t usual_us = 0;                   // from a try to its answer
     int64_t doubted_up_to = 0;  // what was under way when the node last refused as no leader
 
+    /// Of the oldest try. REQUIRES: there is one.
+    int64_t OverdueAtUs() const;
     bool HasDoubted() const {
       return !under_way.empty() && under_way.begin()->first <= doubted_up_to;
     }

@@ -50,6 +50,8 @@ class PartitionQueue {
   void OnFailure(int64_t number, const Failure& failure, int64_t now_us);
   /// If it is another one, the backoff that the last one caused shrinks to the shortest.
   void SetLeader(const std::string& address);
+  /// For tries that failed only because they had waited too long already.
+  void SkipBackoff() { retry_at_us_ = 0; }
   /// Why nothing can be sent at present; told to those whose time runs out.
   void NoteTrouble(const Error& error) { last_error_ = error; }
   /// Gives up what has waited longer than the delivery timeout.

@@ -42,8 +42,11 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
                               const TopicPartition& where, int64_t number,
                               const Reply<ProduceAck>& reply) { OnAnswer(where, number, reply); },
              .on_node_failed = [this](const std::string& node) { core_.metadata.NodeFailed(node); },
-             .on_slow =
-                 [this](const TopicPartition& where) { core_.metadata.Want(where.topic); }}) {}
+             .on_slow = [this](const TopicPartition& where) { core_.metadata.Want(where.topic); },
+             .on_overdue =
+                 [this](const TopicPartition& where) {
+                   if (options_.idempotent) core_.metadata.Refresh(where.topic);
+                 }}) {}
 
   // ---- any thread ----
   Intake::Pending MakePending(const std::string& topic, Record record,
@@ -240,7 +243,10 @@ void Producer::Impl::OnMetadata(const std::string& name) {
   for (const auto& partition : topic.partitions) {
     const std::string leader = core_.metadata.LeaderOf(partition->where);
     if (!leader.empty()) streams_.LeaderIs(partition->where, leader);
-    if (!leader.empty() && options_.idempotent) streams_.TakeBackDoubted(partition->where, leader);
+    if (!leader.empty() && options_.idempotent &&
+        streams_.TakeBackDoubted(partition->where, leader)) {
+      partition->queue.SkipBackoff();
+    }
     if (!partition->queue.empty()) Pump(partition.get());
   }
 }

@@ -66,6 +66,25 @@ TEST_F(ClientTest, WhatWaitsAtANodeThatHandsOverGoesToTheNewLeader) {
   EXPECT_EQ(stays.get().value().offset, 0);
 }
 
+TEST_F(ClientTest, WhatIsOverdueAtAFormerLeaderGoesToTheNewOneThoughNothingWasRefused) {
+  CreateTopic("t", 2, NodeId(1));
+  Producer producer(*client_, kQuick);
+  ASSERT_TRUE(producer.Send("t", Numbered(0), 0).get().ok());
+  auto& old_leader = nodes_[1]->broker;
+  old_leader.HoldAnswers(true);
+  auto orphan = producer.Send("t", Numbered(1), 0);
+  ASSERT_TRUE(Eventually([&] { return old_leader.held() == 1; }));
+  auto stays = producer.Send("t", Numbered(2), 1);
+  ASSERT_TRUE(Eventually([&] { return old_leader.held() == 2; }));
+  old_leader.HoldAnswers(false);
+  SetLeader(At("t", 0), NodeId(2));
+  EXPECT_EQ(orphan.get().value().offset, 1) << "written once";
+  EXPECT_EQ(stays.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout)
+      << "the stream was given up as one that hangs, and this was sent again";
+  old_leader.ReleaseAnswers();
+  EXPECT_EQ(stays.get().value().offset, 0);
+}
+
 TEST_F(ClientTest, LeadersThatMoveAllTheTimeAreFollowed) {
   CreateTopic("t", 3, NodeId(1));
   Deliveries deliveries;
