@@ -18,6 +18,7 @@ Exit: 0 no record failed and no rolling pause is longer than twice the planned o
 import argparse
 import contextlib
 import dataclasses
+import gc
 import itertools
 import json
 import os
@@ -151,6 +152,18 @@ def slow_syncs(file: pathlib.Path) -> Iterator[list[Pause]]:
         thread.join()
 
 
+@contextlib.contextmanager
+def unhindered() -> Iterator[pathlib.Path]:
+    """A folder for the probe's notes. This process feeds the probe and times its acknowledgements, so a wait of its own
+    would count as a pause: for the loaded disk, or for Python's collector, which takes longer as the run goes on."""
+    gc.disable()
+    try:
+        with tempfile.TemporaryDirectory(prefix="rolling-", dir="/dev/shm") as folder:
+            yield pathlib.Path(folder)
+    finally:
+        gc.enable()
+
+
 def pauses_of(acks: list[tuple[float, int, int, int]]) -> list[Pause]:
     times = sorted((partition, at) for at, partition, _, _ in acks)
     return [Pause(one, began, ended) for (one, began), (other, ended) in itertools.pairwise(times) if one == other]
@@ -166,8 +179,9 @@ def measure(operator: Operator, options: argparse.Namespace) -> dict[str, list[P
     with (running("jangada", "-b", cluster.addresses(), "bench", "produce", TOPIC, "--duration", "1h",
                   "--in-flight", options.in_flight) as load,
           running("kafka_load", "produce", "--bootstrap", cluster.addresses("kafka"), "--topic", TOPIC, "--rate", rate,
-                  "--record-bytes", 50, "--seconds", 3600, "--round-robin", options.partitions) as kafka):
-        grpc = harness.Producer(cluster, TOPIC, endless(), rate, cluster.folder, "probe")
+                  "--record-bytes", 50, "--seconds", 3600, "--round-robin", options.partitions) as kafka,
+          unhindered() as notes):
+        grpc = harness.Producer(cluster, TOPIC, endless(), rate, notes, "probe")
         try:
             time.sleep(2)  # the clients connect
             with operator.step("steady", "nothing"):
@@ -180,11 +194,11 @@ def measure(operator: Operator, options: argparse.Namespace) -> dict[str, list[P
                 operator.restart_nodes()
             load_lasted = load.poll() is None
         finally:
-            code = grpc.finish()
+            code, errors = grpc.finish(), grpc.errors()
         kafka.send_signal(signal.SIGUSR1)
         seen = json.loads(kafka.communicate(timeout=2 * GIVE_UP_S)[0])
     if code != 0 or kafka.returncode != 0 or not load_lasted:
-        harness.stop_with(f"records failed: {grpc.errors() or seen['last_error'] or 'the load ended early'}")
+        harness.stop_with(f"records failed: {errors or seen['last_error'] or 'the load ended early'}")
     seconds = time.monotonic() - began
     loaded = operator.records() - len(grpc.acks) - seen["acknowledged"]
     kind = "control" if options.control else "upgrade" if options.older else "restart"
