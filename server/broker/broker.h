@@ -83,6 +83,9 @@ class Broker {
   /// The leader hands over to `to`; answered when that has begun.
   virtual void HandOver(TopicPartition where, NodeId to, Callback<Status> done) = 0;
 
+  /// At once, or when what this node knows of leaders is not about to change: handover_wait.h.
+  virtual void AwaitHandovers(Callback<> done) = 0;
+
   // ---- soft state of this node; immediate ----
   virtual ClusterMetadataPtr metadata() const = 0;
   virtual NodeId self() const = 0;

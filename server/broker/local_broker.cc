@@ -53,7 +53,8 @@ LocalBroker::LocalBroker(const Context& context)
                .replicas = context.replicas,
                .leaders = context.leaders,
                .metadata = context.metadata,
-               .partitions = static_cast<int32_t>(context.config.groups.partitions)}) {}
+               .partitions = static_cast<int32_t>(context.config.groups.partitions)}),
+      handovers_(context.replicas.controller_host().shard(), context.leaders) {}
 
 void LocalBroker::SetController(Controller* controller) { controller_ = controller; }
 

@@ -6,9 +6,11 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "server/broker/broker.h"
+#include "server/broker/handover_wait.h"
 #include "server/broker/local_groups.h"
 #include "server/broker/replica_manager.h"
 #include "server/cluster/metadata_cache.h"
@@ -36,6 +38,8 @@ class LocalBroker final : public Broker {
   void SetController(Controller* controller);
   /// Who was heard from, and what they told, as of now.
   void SetNodes(std::map<NodeId, NodeView> nodes);
+  HandoverWait& handovers() { return handovers_; }
+  void AwaitHandovers(Callback<> done) override { handovers_.Await(std::move(done)); }
 
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;
@@ -102,6 +106,7 @@ class LocalBroker final : public Broker {
   const ClusterClock& date_;
   std::atomic<Controller*> controller_{nullptr};
   LocalGroups groups_;
+  HandoverWait handovers_;
 
   mutable std::mutex nodes_mutex_;
   std::map<NodeId, NodeView> nodes_;  // guarded by nodes_mutex_

@@ -175,6 +175,7 @@ void NodeServices::Close(Callback<> done) {
   publisher_->Stop();
   dispatcher_.SetControllerServices(nullptr);
   broker_->SetController(nullptr);
+  broker_->handovers().Release();
   bootstrap_.reset();
   if (controller_services_) {
     controller_services_->Stop(std::move(done));
@@ -248,6 +249,7 @@ Status NodeServices::CheckRollback(const PeerIdentity& peer) {
 }
 
 void NodeServices::OnPeerStatus(const NodeStatus& status) {
+  broker_->handovers().OnStatus(status);
   if (rollback_guard_ == nullptr || !rollback_guard_->Learn(status.from, status.generation)) return;
   network_->SetIdentity(IdentityForPeers());
 }

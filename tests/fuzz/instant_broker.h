@@ -45,6 +45,7 @@ class InstantBroker final : public server::Broker {
   std::optional<server::KnownLeader> KnownLeaderOf(
       const server::TopicPartition& where) const override;
   std::optional<NodeId> ControllerLeader() const override { return controller_; }
+  void AwaitHandovers(Callback<> done) override { done(); }
   std::vector<NodeId> LiveNodes() const override { return {NodeId(1), NodeId(2)}; }
   std::map<NodeId, server::NodeView> Nodes() const override { return {}; }
   server::LogDirView LogDir() const override {

@@ -142,7 +142,7 @@ void HandleMetadata(Call<MetadataRequest> call) {
   HandlerContext& shared = work->call.shared();
   const int32_t replicas = DefaultReplicas(shared, *shared.broker.metadata());
   if (work->created.empty() || static_cast<int32_t>(shared.broker.LiveNodes().size()) < replicas) {
-    return Answer(*work);
+    return shared.broker.AwaitHandovers([work] { Answer(*work); });
   }
   auto left =
       std::make_shared<Latch>(static_cast<int>(work->created.size()), [work] { Answer(*work); });

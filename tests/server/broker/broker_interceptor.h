@@ -114,6 +114,7 @@ class BrokerInterceptor final : public Broker {
   std::optional<NodeId> ControllerLeader() const override {
     return knows_no_leaders_ ? std::nullopt : real_.ControllerLeader();
   }
+  void AwaitHandovers(Callback<> done) override { real_.AwaitHandovers(std::move(done)); }
   std::vector<NodeId> LiveNodes() const override;
   std::map<NodeId, NodeView> Nodes() const override;
   UpgradeView Upgrade() const override;

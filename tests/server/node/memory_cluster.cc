@@ -191,6 +191,19 @@ void MemoryCluster::Start(NodeId node) {
 }
 
 /// As server/node/node.cc does.
+void MemoryCluster::Drain(NodeId node, NodeId heard_by) {
+  NodeServices& draining = services(node);
+  const std::string what = "drain of node " + std::to_string(node.value());
+  RunOn(draining.controller_shard(), what, [&](Callback<> done) {
+    draining.drain().Set(true);
+    done();
+  });
+  Await(what, [&] {
+    LookAtNodes(heard_by);
+    return broker(heard_by).Nodes()[node].condition.draining;
+  });
+}
+
 void MemoryCluster::Stop(NodeId node) {
   NodeServices& stopping = services(node);
   const std::string what = "stop of node " + std::to_string(node.value());

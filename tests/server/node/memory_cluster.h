@@ -81,6 +81,8 @@ class MemoryCluster {
 
   // ---- nodes ----
   void Start(NodeId node);
+  /// As `jangada node drain`; returns when `heard_by` knows of it.
+  void Drain(NodeId node, NodeId heard_by);
   /// A clean stop: it hands its partitions over first.
   void Stop(NodeId node);
   /// kill -9: what was not synced is lost.

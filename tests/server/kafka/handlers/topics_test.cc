@@ -1,6 +1,7 @@
 // Metadata, ListOffsets, CreateTopics, DeleteTopics and InitProducerId through the dispatcher.
 #include <set>
 
+#include "server/broker/handover_wait.h"
 #include "server/config/config.h"
 #include "tests/server/kafka/dispatch_fixture.h"
 
@@ -59,6 +60,14 @@ TEST_F(KafkaWithoutAnAddress, TheControllerIsOneOfTheNodesNamedAlsoWhileItsLeade
   const auto response = Ask(MetadataRequest{}, 9);
   ASSERT_EQ(response.brokers.size(), 2u);
   EXPECT_EQ(response.controller_id, response.brokers[0].node_id);
+}
+
+TEST_F(KafkaTopics, MetadataWaitsForAHandoverButNotForEver) {
+  cluster_.CreateTopic("stays", 1, NodeId(2));
+  const int64_t before_us = SteadyNowUs();
+  cluster_.Drain(NodeId(2), /*heard_by=*/NodeId(1));
+  EXPECT_EQ(Ask(Named("stays"), 9).topics.at(0).partitions.at(0).leader_id, 2);
+  EXPECT_GE(SteadyNowUs() - before_us, HandoverWait::kLongestUs);
 }
 
 TEST_F(KafkaTopics, ANodeThatIsCutOffNamesAllNodesSoThatItsClientsFindTheOthers) {

@@ -1,0 +1,50 @@
+#include "server/broker/handover_wait.h"
+
+#include <optional>
+#include <utility>
+
+namespace jangada::server {
+namespace {
+
+constexpr int64_t kLookEveryUs = 3'000;
+
+}  // namespace
+
+void HandoverWait::OnStatus(const NodeStatus& status) {
+  if (!status.condition.draining) {
+    draining_.erase(status.from);
+    return;
+  }
+  // Its first word of the drain lists all that it leads.
+  if (!draining_.insert(status.from).second) return;
+  leaving_.insert(leaving_.end(), status.leaders.begin(), status.leaders.end());
+  if (under_way_.exchange(true)) return;
+  until_us_ = executor_.NowUs() + kLongestUs;
+  Look();
+}
+
+void HandoverWait::Await(Callback<> done) {
+  if (!under_way_) return done();
+  executor_.Post([this, done = std::move(done)]() mutable {
+    if (!under_way_) return done();
+    waiting_.push_back(std::move(done));
+  });
+}
+
+void HandoverWait::Look() {
+  for (; !leaving_.empty(); leaving_.pop_back()) {
+    const std::optional<LeaderHint> now = leaders_.Find(leaving_.back().group);
+    if (!now || now->leader == leaving_.back().leader) break;
+  }
+  if (leaving_.empty() || executor_.NowUs() >= until_us_) return Release();
+  timer_ = executor_.After(kLookEveryUs, [this] { Look(); });
+}
+
+void HandoverWait::Release() {
+  executor_.Cancel(timer_);
+  leaving_.clear();
+  under_way_ = false;
+  for (Callback<>& done : std::exchange(waiting_, {})) done();
+}
+
+}  // namespace jangada::server
