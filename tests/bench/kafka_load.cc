@@ -186,7 +186,9 @@ class Load {
          {"queue.buffering.max.messages", "1000000"},
          {"queue.buffering.max.kbytes", std::to_string(options.in_flight_bytes >> 10)},
          {"message.timeout.ms", "120000"},
-         {"topic.metadata.refresh.interval.ms", "1000"},
+         // Pauses are measured with the default: a refresh that falls into one cuts it short by
+         // luck.
+         {"topic.metadata.refresh.interval.ms", options.round_robin > 0 ? "300000" : "1000"},
          // As a record would otherwise stick to one partition for a whole batch, and only so long.
          {"sticky.partitioning.linger.ms", "10"}});
     std::string error;
