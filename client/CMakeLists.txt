@@ -6,7 +6,7 @@ target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
   SOURCES client.cc consumer.cc consumer_impl.cc
-    identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc node_streams.cc producer.cc read_ahead.cc
+    identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc node_streams.cc producer.cc producer_impl.cc read_ahead.cc
     port_probe.cc tls_settings.cc token_cache.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
