@@ -41,8 +41,8 @@ Failure LocalFailure(const grpc::Status& status, const std::string& node) {
     case grpc::StatusCode::UNIMPLEMENTED:
       failure = {.error = {ErrorCode::kUnsupportedVersion,
                            node +
-                               " does not serve this call; is it a Jangada node's gRPC port, and "
-                               "new enough?"}};
+                               " does not serve this call; is it a Jangada node's gRPC port? Then "
+                               "it runs an older program: upgrade it, or ask another node"}};
       break;
     default:
       failure.error = {ErrorCode::kInternal, node + " failed: " + status.error_message()};

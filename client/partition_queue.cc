@@ -162,6 +162,8 @@ void PartitionQueue::OnFailure(int64_t number, const Failure& failure, int64_t n
   const std::optional<Error> final_error = Verdict(*batch, failure);
   batch->maybe_written = batch->maybe_written || failure.fate_unknown;
   last_error_ = failure.error;
+  // It speaks of "this node".
+  if (last_error_.code == ErrorCode::kDiskFull) last_error_.message.insert(0, leader_ + ": ");
   draining_ = true;
   if (final_error.has_value()) {
     GiveUp(batch, batch->maybe_written ? FateUnknown(*final_error) : *final_error);

@@ -36,12 +36,20 @@ Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
                               DurationText(trash->retention_ms) + ", while the disks have space)?");
 }
 
+/// False also where the cluster does not say.
+bool HasNoTrash(const Context& context) {
+  const Result<TrashView> trash = Calls(context).List();
+  if (!trash.ok()) return trash.error().code == ErrorCode::kUnsupportedVersion;
+  return trash->retention_ms == 0 && trash->topics.empty();
+}
+
 Status DeleteTopic(const Context& context, const TrashOptions& options) {
   TRY(ConfirmDeletion(context, options));
   TRY(options.purge ? EraseTopic(context, options.name)
                     : context.client.DeleteTopic(options.name, context.timeout_ms));
+  const bool permanently = options.purge || (!context.output.json && HasNoTrash(context));
   return Answer(context, json::DeletedTopic(options.name),
-                "deleted topic " + options.name + (options.purge ? " permanently" : ""));
+                "deleted topic " + options.name + (permanently ? " permanently" : ""));
 }
 
 Status ListTrash(const Context& context) {
@@ -61,7 +69,16 @@ Status ListTrash(const Context& context) {
 }
 
 Status UndeleteTopic(const Context& context, const TrashOptions& options) {
-  TRY(Calls(context).Undelete(options.name, Trimmed(options.id), options.new_name));
+  const Status undeleted =
+      Calls(context).Undelete(options.name, Trimmed(options.id), options.new_name);
+  // The node's advice would be to finalize the upgrade, which cannot be taken back and won't help.
+  if (!undeleted.ok() && undeleted.error().code == ErrorCode::kFailedPrecondition &&
+      HasNoTrash(context)) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "until an upgrade is finalized, deleted topics are erased at once; restore '" +
+                     options.name + "' from a backup"};
+  }
+  TRY(undeleted);
   const bool renamed = !options.new_name.empty();
   return Answer(context, json::UndeletedTopic(renamed ? options.new_name : options.name),
                 "undeleted topic " + options.name + (renamed ? " as " + options.new_name : ""));
@@ -92,7 +109,9 @@ Command DeleteTopicRow() {
       .more =
           "The topic is gone for clients at once, and its name is free. Its records stay in the "
           "trash for a day (trash.retention_ms) while the disks have space; until then `jangada "
-          "topic undelete` brings it back. Asks first on a terminal; --yes answers beforehand.",
+          "topic undelete` brings it back. A cluster that is upgraded from the first release has "
+          "no trash until the upgrade is finalized. Asks first on a terminal; --yes answers "
+          "beforehand.",
       .arguments = {TopicArgument(&options->name)},
       .options = {{.names = "--purge",
                    .target = &options->purge,

@@ -23,7 +23,7 @@ bool IsFresh(int64_t for_ms) { return for_ms >= 0 && for_ms < kPatienceMs; }
 
 struct Selection {
   int32_t count = 0;
-  std::string topic;     // of one of them
+  std::string topic;     // of one of them, rather not an internal one
   int32_t replicas = 0;  // that it has
 };
 
@@ -33,6 +33,7 @@ Selection Select(const Assessment& all, Predicate holds) {
   for (const PartitionFacts& facts : all.partitions) {
     if (!holds(facts)) continue;
     selection.count += facts.partitions->count();
+    if (!selection.topic.empty() && facts.partitions->topic().starts_with("__")) continue;
     selection.topic = facts.partitions->topic();
     selection.replicas = facts.partitions->replicas_size();
   }
@@ -117,8 +118,8 @@ void FindMissingNodes(const Assessment& all, CauseList& causes) {
        .for_ms = AgeOf(all.view.has_too_few_nodes_for_ms(), all.view.too_few_nodes_for_ms(), all),
        .impact = Counted(few.count, "{partition has|partitions have} fewer replicas than wanted"),
        .partitions = few.count,
-       .next = "start another node after: jangada node add ID, or ask for fewer: jangada topic "
-               "alter " +
+       .next = "start another node after: jangada node add ID, or ask for fewer in each topic, "
+               "as in: jangada topic alter " +
                few.topic + " --replicas " + std::to_string(few.replicas)});
 }
 

@@ -115,6 +115,18 @@ TEST_F(PartitionQueueTest, ABatchExpiresWithItsFirstRecordHoweverLongThatWaitedB
   EXPECT_EQ(results_.at(1).error().code, ErrorCode::kUnavailable);
 }
 
+TEST_F(PartitionQueueTest, ARecordThatExpiresAtAFullDiskIsToldWhoseItIs) {
+  Start(OneRecordPerBatch());
+  Add(1);
+  queue_->SetLeader("b:7000");
+  queue_->OnFailure(Tries().at(0).number,
+                    {.error = {ErrorCode::kDiskFull, "this node's disk"}, .retriable = true},
+                    now_us_);
+  queue_->Expire(now_us_ + delivery_timeout_us_);
+  Deliver();
+  EXPECT_NE(results_.at(0).error().message.find("b:7000: this node's disk"), std::string::npos);
+}
+
 TEST_F(PartitionQueueTest, RecordsOfOneBatchShareItsAnswer) {
   Start({.linger_ms = 5, .delivery_timeout_ms = 10'000});
   Add(3);

@@ -187,6 +187,10 @@ class RollingUpgradeTest(UpgradeTest):
             self.change_something(f"up-{node}")
             refused = Cli(self.cluster.address(1)).run("config", "set", "log.level=warn")
             self.assertIn("needs feature level 3", refused.err)
+            cli = Cli(self.cluster.address(1))
+            self.do("topic", "create", "gone")
+            self.assertIn("deleted topic gone permanently", cli.run("topic", "delete", "gone", "--yes").out)
+            self.assertNotIn("finalize-upgrade", cli.run("topic", "undelete", "gone").err, "it would not help")
         self.wait_for_upgrade()
         for node in (3, 1, 2):
             self.change(node, self.old)
