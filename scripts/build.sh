@@ -52,7 +52,7 @@ case "$preset" in
     ((${#targets[@]})) || targets=(jangada_tsan)
     ;;
   fuzz)
-    options+=(-DJANGADA_FUZZ=ON -DCMAKE_CXX_COMPILER=clang++-14)
+    options+=(-DJANGADA_FUZZ=ON -DCMAKE_CXX_COMPILER=clang++)
     ((${#targets[@]})) || targets=(fuzzers)
     ;;
   coverage)

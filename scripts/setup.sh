@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that building and testing need. Quick (well under a second, no network)
+# Installs the packages that building and testing need. Quick (well under a second, no network)
 # when nothing is missing, so the other scripts call it every time.
 #
 #   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test] [--check]
@@ -14,16 +14,19 @@
 #   --package-test  also what its --test makes, boots and unpacks systems with
 #   --check   installs nothing: lists what is missing and exits 1 if anything is
 #
-# Debian 12 is what we build and test on. Needs root, or sudo, only when a package is missing.
+# We build and test on Debian 12 and 13. Where systems name a package differently, the first name that this one offers
+# is taken. Needs root, or sudo, only when a package is missing.
 # Exit: 0 everything is installed, 1 something could not be, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
+# a|b: one of these.
 packages=(
   build-essential cmake ninja-build ccache mold pkg-config
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc  # the APIs
   librocksdb-dev libsnappy-dev libzstd-dev liblz4-dev zlib1g-dev          # storage, compression
-  libboost1.81-dev libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev libre2-dev nlohmann-json3-dev libcli11-dev
+  'libboost1.83-dev|libboost1.81-dev'
+  libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev libre2-dev nlohmann-json3-dev libcli11-dev
   libgoogle-perftools-dev                                                 # tcmalloc
   libsystemd-dev                                                          # the watchdog
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests
@@ -37,15 +40,16 @@ check_only=false
 for argument in "$@"; do
   case "$argument" in
     --docs) packages+=(ca-certificates); command -v go >/dev/null || packages+=(golang-go) ;;
-    --browser) packages+=(chromium-headless-shell chromium-driver python3-selenium fonts-dejavu-core) ;;
+    --browser) packages+=('chromium-headless-shell|chromium-browser' 'chromium-driver|chromium-chromedriver'
+      python3-selenium fonts-dejavu-core) ;;
     --kafka)
       packages+=(ca-certificates)
-      command -v java >/dev/null || packages+=(openjdk-17-jre-headless)
+      command -v java >/dev/null || packages+=(default-jre-headless)
       command -v mvn >/dev/null || packages+=(maven)
       ;;
     --format) packages+=(clang-format python3-venv) ;;
     --lint) packages+=(clang-format python3-venv clang-tidy) ;;
-    --fuzz) packages+=(clang-14 libclang-rt-14-dev) ;;
+    --fuzz) packages+=(clang libclang-rt-dev) ;;
     --package) packages+=(ca-certificates file python3-venv) ;;
     --package-test) packages+=(debootstrap git skopeo systemd-container umoci) ;;
     --check) check_only=true ;;
@@ -55,18 +59,34 @@ for argument in "$@"; do
 done
 
 command -v dpkg-query >/dev/null ||
-  die "this is not Debian; install by hand what these packages hold: ${packages[*]}"
+  die "this system has no dpkg; install by hand what these packages hold: ${packages[*]}"
 
 find_missing() {
-  local name
+  local entry name names
   declare -A installed=()
+  IFS=' |' read -ra names <<<"${packages[*]}"
   while read -r name; do installed["$name"]=1; done < <(
-    dpkg-query -W -f '${db:Status-Status} ${Package}\n' "${packages[@]}" 2>/dev/null |
-      sed -n 's/^installed //p')
+    dpkg-query -W -f '${db:Status-Status} ${Package}\n' "${names[@]}" 2>/dev/null | sed -n 's/^installed //p')
   missing=()
-  for name in "${packages[@]}"; do
-    [[ -n "${installed[$name]:-}" ]] || missing+=("$name")
+  for entry in "${packages[@]}"; do
+    for name in ${entry//|/ }; do
+      [[ -z "${installed[$name]:-}" ]] || continue 2
+    done
+    missing+=("$entry")
   done
+}
+
+# Prints the first name of an entry that the package lists offer. If they offer none, apt names the first as missing.
+choose() {
+  local name
+  if [[ "$1" == *'|'* ]]; then
+    for name in ${1//|/ }; do
+      [[ "$(LC_ALL=C apt-cache policy "$name" 2>/dev/null)" =~ Candidate:\ [0-9] ]] || continue
+      echo "$name"
+      return
+    done
+  fi
+  echo "${1%%|*}"
 }
 
 find_missing
@@ -78,27 +98,33 @@ fi
 as_root=()
 if ((EUID != 0)); then
   command -v sudo >/dev/null ||
-    die "packages are missing and only root can install them; as root: apt-get install ${missing[*]}"
+    die "packages are missing and only root can install them; as root: apt-get install $(for entry in "${missing[@]}"; do choose "$entry"; done | xargs)"
   as_root=(sudo)
 fi
 
 release="$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}")"
-[[ "$release" == "debian 12" ]] ||
-  say "this is ${release:-an unknown system}, not Debian 12, which is what we test on; trying anyway"
+[[ "$release" == "debian 12" || "$release" == "debian 13" ]] ||
+  say "this is ${release:-an unknown system}; we test on Debian 12 and 13, and try anyway"
 
 apt() {
   ${as_root[@]+"${as_root[@]}"} env DEBIAN_FRONTEND=noninteractive \
     apt-get -qq -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 "$@"
 }
 
+install_missing() {
+  local entry chosen=()
+  for entry in "${missing[@]}"; do chosen+=("$(choose "$entry")"); done
+  apt install -y --no-install-recommends "${chosen[@]}"
+}
+
 say "installing ${#missing[@]} packages: ${missing[*]}"
 log="$(mktemp)"
 trap 'rm -f "$log"' EXIT
 # The package lists may be old or absent: fetch them only when the first try fails.
-if ! apt install -y --no-install-recommends "${missing[@]}" >"$log" 2>&1; then
+if ! install_missing >"$log" 2>&1; then
   say "fetching the package lists first"
   apt update >"$log" 2>&1 || { cat "$log" >&2; die "apt-get update failed, see above."; }
-  apt install -y --no-install-recommends "${missing[@]}" >"$log" 2>&1 || {
+  install_missing >"$log" 2>&1 || {
     cat "$log" >&2
     die "apt-get could not install the packages, see above."
   }
