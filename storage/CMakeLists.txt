@@ -14,16 +14,13 @@ endif()
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
   SOURCES ballast.cc checkpoint.cc disk_space.cc entry_cache.cc group_log.cc group_writer.cc log_writer.cc manifest_check.cc mem_log_store.cc
-          rocks_crc32c.cc rocks_db.cc rocks_flush_pace.cc rocks_known.cc rocks_load.cc rocks_log_store.cc rocks_pace_limiter.cc
-          rocks_memtable.cc rocks_reader.cc rocks_rows.cc rocks_sizes.cc space_reclaimer.cc
+          rocks_db.cc rocks_flush_pace.cc rocks_known.cc rocks_load.cc rocks_log_store.cc rocks_pace_limiter.cc
+          rocks_reader.cc rocks_rows.cc rocks_sizes.cc space_reclaimer.cc
           rocks_segment_log.cc rocks_segment_reclaimer.cc rocks_segment_rows.cc
           segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc segments/payload_reader.cc segments/segment_files.cc
           synced_mark.cc timestamps.cc
   PUBLIC jangada_raft jangada_thread_executor
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)
-# rocksdb::crc32c::Extend of rocks_crc32c.cc: nothing of ours calls it, and librocksdb must find it.
-target_link_options(jangada_storage INTERFACE
-  LINKER:-u,_ZN7rocksdb6crc32c6ExtendEjPKcm LINKER:--export-dynamic-symbol=_ZN7rocksdb6crc32c6ExtendEjPKcm)
 
 # Whose folder it is: identity, lock, format version.
 jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base)

@@ -20,7 +20,6 @@
 #include "base/coding.h"
 #include "base/log.h"
 #include "storage/rocks_flush_pace.h"
-#include "storage/rocks_memtable.h"
 #include "storage/rocks_rows.h"
 #include "storage/rocks_sizes.h"
 
@@ -125,7 +124,6 @@ std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& option
   small.compression = rocksdb::kNoCompression;
   small.write_buffer_size = SmallBufferBytes(options);
   small.max_write_buffer_number = kWriteBuffers;
-  small.memtable_factory = NewHintedSkipListFactory();
   small.ttl = 0;
   small.periodic_compaction_seconds = 0;
   small.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

@@ -6,9 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/net/grpc_handshaker.h"
-#include "server/net/grpc_window_updates.h"
-
 namespace jangada::server {
 namespace {
 
@@ -33,7 +30,6 @@ class FirstCalls final : public experimental::ServerInterceptorFactoryInterface 
 }  // namespace
 
 void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortKind kind) {
-  DeferWindowUpdates();
   constexpr auto kFromFd = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
   if (tls == nullptr || tls->mode(kind) == TlsMode::kTransition) {
     plaintext_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -59,7 +55,8 @@ void GrpcPort::Start() {
     plaintext_->HandleNewConnection(&connection);
   };
   ConnectionAcceptor::TlsHandler on_tls = [this](int fd, const std::string& hello) {
-    if (!acceptor_.options().waits_for_admission) GrpcHandshakes::AcceptClientsHere();
+    // gRPC answers the hello within this call. So the costly part of a handshake, the signature,
+    // runs on the acceptor's thread, and not on those that carry Raft's messages.
     const grpc::Slice read(hello);
     NewConnection connection;
     connection.fd = fd;

@@ -15,9 +15,9 @@
 #include <system_error>
 #include <utility>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
-#include "server/net/grpc_handshaker.h"
 
 namespace jangada::server {
 namespace {
@@ -164,7 +164,6 @@ struct GrpcTls::Impl {
   std::shared_ptr<grpc::ChannelCredentials> plaintext = grpc::InsecureChannelCredentials();
   std::shared_ptr<experimental::CertificateProviderInterface> provider;
   std::shared_ptr<grpc::ChannelCredentials> dialer;
-  GrpcHandshakes handshakes;
 
   std::mutex mutex;
   std::set<NodeId> plaintext_nodes;

@@ -14,10 +14,14 @@
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
 #include "base/thread_executor.h"
-#include "server/net/tls_ciphers.h"
 
 namespace jangada::server {
 namespace {
+
+/// The cheapest first. All have forward secrecy and authenticated encryption.
+constexpr char kTls13Ciphers[] =
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+constexpr char kTls12Ciphers[] = "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20";
 
 constexpr int64_t kRefreshUs = 500'000;
 constexpr int64_t kHourUs = 3'600'000'000;

@@ -145,7 +145,7 @@ Status PeerTransport::Start(const Endpoint& listen) {
     builder.AddChannelArgument(name, value);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsOfConnection);
   for (const char* size : {GRPC_ARG_TCP_READ_CHUNK_SIZE, GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE,
-                           GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE, GRPC_ARG_TSI_MAX_FRAME_SIZE}) {
+                           GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE}) {
     builder.AddChannelArgument(size, static_cast<int>(kReadBufferBytes));
   }
   impl_->port.AddTo(builder, impl_->context.tls, GrpcPortKind::kPeer);

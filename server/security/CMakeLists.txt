@@ -9,7 +9,8 @@ jangada_library(jangada_authentication
   PRIVATE OpenSSL::Crypto re2)
 
 # What the APIs use: see security.h.
+find_package(nlohmann_json REQUIRED)
 jangada_library(jangada_security
   SOURCES audit_file.cc audit_log.cc login_throttle.cc security.cc worker_pool.cc
   PUBLIC jangada_authentication
-  PRIVATE jangada_log jangada_thread_executor)
+  PRIVATE jangada_log jangada_thread_executor nlohmann_json::nlohmann_json)

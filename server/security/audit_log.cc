@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/cut_text.h"
@@ -25,16 +26,9 @@ std::string RefusalsPath(const std::string& path) {
 /// Leaves out an empty value.
 void AddField(std::string& line, std::string_view key, std::string_view value) {
   if (value.empty()) return;
-  line += fmt::format(",\"{}\":\"", key);
-  for (const char letter : ToUtf8(CutText(std::string(value), kMaxFieldBytes))) {
-    if (letter == '"' || letter == '\\') line += '\\';
-    if (static_cast<unsigned char>(letter) < 0x20) {
-      line += fmt::format("\\u{:04x}", static_cast<int>(letter));
-    } else {
-      line += letter;
-    }
-  }
-  line += '"';
+  const nlohmann::json text = ToUtf8(CutText(std::string(value), kMaxFieldBytes));
+  line += fmt::format(",\"{}\":{}", key,
+                      text.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
 bool MayHaveChanged(const Status& outcome) {

@@ -65,7 +65,6 @@ fuzz_target(peer_frame LIBS fuzzed_states jangada_wire jangada_messages)
 fuzz_target(controller_records LIBS fuzzed_controller)
 fuzz_target(authentication LIBS jangada_authentication)
 fuzz_target(pem LIBS jangada_x509)
-fuzz_target(tls_records LIBS jangada_tls_records)
 fuzz_target(groups LIBS fuzzed_groups)
 fuzz_target(config LIBS jangada_config DEFINITIONS JANGADA_YAML="${CMAKE_SOURCE_DIR}/deploy/jangada.yaml")
 fuzz_target(kafka_frame SOURCES instant_broker.cc LIBS jangada_kafka_protocol jangada_record_batch

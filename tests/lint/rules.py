@@ -55,7 +55,7 @@ WALLS = {
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/security/principal_mapper.cc"],
-    "openssl/": ["base/x509", "server/net/tls_", "server/net/grpc_tsi.h", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
+    "openssl/": ["base/x509", "server/net/tls_", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/password.cc"],
     "absl/": ["server/node/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/profile", "client/cli/machine/config_file.cc"],
@@ -115,8 +115,7 @@ BANS = [
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
-                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc",
-                                                      "server/net/tls_traffic_key.cc"]),
+                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

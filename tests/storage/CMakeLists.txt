@@ -7,7 +7,6 @@ jangada_test(entry_cache_test SOURCES entry_cache_test.cc LIBS jangada_storage)
 jangada_test(disk_space_test SOURCES disk_space_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(rocks_compaction_test SOURCES rocks_compaction_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_flush_pace_test SOURCES rocks_flush_pace_test.cc LIBS jangada_storage rocksdb)
-jangada_test(rocks_memtable_test SOURCES rocks_memtable_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_pace_limiter_test SOURCES rocks_pace_limiter_test.cc LIBS jangada_storage rocksdb)
 jangada_test(log_store_contract_test SOURCES log_store_contract_test.cc log_store_contract_disk_test.cc log_store_gone_groups_test.cc
              LIBS jangada_storage jangada_record_batch)

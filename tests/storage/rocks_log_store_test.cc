@@ -1,6 +1,5 @@
 // What is true of the real store alone: which CRC it runs, how fast it opens, that the room of
 // trimmed entries returns, and that reads which race with trims are answered honestly.
-#include <dlfcn.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -10,29 +9,10 @@
 #include "tests/storage/manual_executor.h"
 #include "tests/storage/rocks_store_fixture.h"
 
-// storage/rocks_crc32c.cc, by the name that librocksdb calls.
-namespace rocksdb::crc32c {
-uint32_t Extend(uint32_t init_crc, const char* data, size_t n);
-}
-
 namespace jangada::storage {
 namespace {
 
 constexpr GroupId kGroup{7};
-
-TEST(RocksLogStore, TheDynamicLinkerGivesLibrocksdbOurCrc) {
-  // What any shared library that asks for the name gets.
-  void* const resolved = ::dlsym(RTLD_DEFAULT, "_ZN7rocksdb6crc32c6ExtendEjPKcm");
-  ASSERT_NE(resolved, nullptr);
-  Dl_info ours;
-  Dl_info rocks;
-  ASSERT_NE(::dladdr(resolved, &ours), 0);
-  void* const some_function = ::dlsym(RTLD_DEFAULT, "_ZN7rocksdb6crc32c13Crc32cCombineEjjm");
-  ASSERT_NE(some_function, nullptr);
-  ASSERT_NE(::dladdr(some_function, &rocks), 0);
-  EXPECT_NE(ours.dli_fbase, rocks.dli_fbase) << "it is librocksdb's own, which runs from tables";
-  EXPECT_EQ(rocksdb::crc32c::Extend(0, "123456789", 9), 0xe3069283U);
-}
 
 TEST(RocksLogStore, AThousandGroupsLoadAtOnce) {
   constexpr uint64_t kGroups = 1000;

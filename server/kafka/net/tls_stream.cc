@@ -55,7 +55,6 @@ TlsStream::TlsStream(SSL_CTX* context) : ssl_(SSL_new(context)) {
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
   SSL_set_accept_state(ssl_);
-  CaptureTrafficSecrets(ssl_);
 }
 
 TlsStream::~TlsStream() { SSL_free(ssl_); }
@@ -65,16 +64,12 @@ Result<bool> TlsStream::Handshake() {
   starved_ = false;
   const bool complete = SSL_do_handshake(ssl_) == 1;
   consumed_ = 0;
-  if (const auto secrets = complete ? TakeTrafficSecrets(ssl_) : std::nullopt) {
-    records_.emplace(*secrets);
-  }
   if (complete || starved_) return complete;
   return Error{ErrorCode::kPermissionDenied, TlsContext::HandshakeFailure(ssl_)};
 }
 
 Result<size_t> TlsStream::Read(std::span<char> plaintext) {
   CHECK_GT(plaintext.size(), kRecordBytes);
-  if (records_) return ReadRecord(plaintext.data());
   size_t bytes = 0;
   // A call without input would leave OpenSSL's read buffer allocated.
   if (input_.empty() && SSL_pending(ssl_) == 0) return bytes;
@@ -87,25 +82,8 @@ Result<size_t> TlsStream::Read(std::span<char> plaintext) {
   return Error{ErrorCode::kUnavailable, failed_ ? "a TLS record was invalid" : "the peer ended it"};
 }
 
-Result<size_t> TlsStream::ReadRecord(char* plaintext) {
-  const size_t unread = input_.size();
-  size_t bytes = 0;
-  while (bytes == 0 && records_->NextRecord(input_) > 0) bytes = records_->Open(plaintext);
-  consumed_ += unread - input_.size();
-  if (bytes > 0) overhead_ += std::exchange(consumed_, 0) - bytes;
-  failed_ = records_->failed();
-  if (records_->ended()) return Error{ErrorCode::kUnavailable, records_->DescribeEnd()};
-  return bytes;
-}
-
 bool TlsStream::Write(std::string_view plaintext, std::string* ciphertext) {
   if (failed_) return false;
-  if (records_) {
-    const size_t begin = ciphertext->size();
-    ciphertext->resize(begin + TlsRecordLayer::MaxSealedBytes(plaintext.size()));
-    ciphertext->resize(begin + records_->Seal({&plaintext, 1}, ciphertext->data() + begin));
-    return true;
-  }
   if (!pending_.empty()) ciphertext->append(TakeOutput());
   output_ = ciphertext;
   size_t bytes = 0;
@@ -116,7 +94,6 @@ bool TlsStream::Write(std::string_view plaintext, std::string* ciphertext) {
 }
 
 std::string TlsStream::CloseNotify() {
-  if (records_) return records_->SealAlert();
   if (!failed_ && SSL_shutdown(ssl_) < 0) ERR_clear_error();
   return TakeOutput();
 }

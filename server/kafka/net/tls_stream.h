@@ -1,28 +1,25 @@
 // TlsStream: the server's side of one TLS connection, from bytes to bytes. It has no socket, so a
 // handshake can run on a worker while the connection's thread closes it, and many records share one
-// system call. The buffers are the caller's: an idle connection holds none. After a TLS 1.3
-// handshake a TlsRecordLayer takes the place of OpenSSL. One thread at a time.
+// system call. The buffers are the caller's: an idle connection holds none. One thread at a time.
 #pragma once
 
 #include <openssl/bio.h>
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/result.h"
-#include "server/net/tls_record_layer.h"
 
 namespace jangada::server::kafka {
 
 class TlsStream {
  public:
   /// The most plaintext of one record.
-  static constexpr size_t kRecordBytes = TlsRecordLayer::kMaxPlaintextBytes;
+  static constexpr size_t kRecordBytes = 16 << 10;
 
   explicit TlsStream(SSL_CTX* context);
   ~TlsStream();
@@ -44,7 +41,7 @@ class TlsStream {
   /// REQUIRES: plaintext.size() > kRecordBytes.
   Result<size_t> Read(std::span<char> plaintext);
   /// How many more bytes cannot reach beyond the current record. REQUIRES: Read has answered 0.
-  size_t wanted() const { return records_ ? records_->missing() : wanted_; }
+  size_t wanted() const { return wanted_; }
   /// By how much the records that were read since the last call exceeded their plaintext.
   uint64_t TakeOverhead() { return std::exchange(overhead_, 0); }
 
@@ -54,16 +51,13 @@ class TlsStream {
   std::string CloseNotify();
 
  private:
-  static constexpr size_t kHeaderBytes = TlsRecordLayer::kHeaderBytes;
+  static constexpr size_t kHeaderBytes = 5;  // of a record
 
   static const BIO_METHOD* Method();
   static int OnRead(BIO* bio, char* to, int size);
   static int OnWrite(BIO* bio, const char* from, int size);
 
-  Result<size_t> ReadRecord(char* plaintext);
-
   SSL* const ssl_;
-  std::optional<TlsRecordLayer> records_;
   std::string_view input_;
   bool starved_ = false;  // the last call of OpenSSL ran out of input
   bool failed_ = false;

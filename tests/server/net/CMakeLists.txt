@@ -1,4 +1,3 @@
 # A listening end with nothing behind it.
 jangada_test(net_test SOURCES connection_acceptor_test.cc first_bytes_test.cc tls_context_test.cc vanish_watch_test.cc
   LIBS jangada_net jangada_tls)
-jangada_test(tls_record_layer_test SOURCES tls_record_layer_test.cc LIBS jangada_tls_records jangada_cli_cert)

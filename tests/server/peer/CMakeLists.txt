@@ -6,4 +6,4 @@ jangada_test(peer_transport_test SOURCES peer_transport_test.cc LIBS jangada_pee
 jangada_test(peer_handshake_test SOURCES peer_handshake_test.cc LIBS jangada_peer jangada_proto)
 jangada_test(peer_faults_test SOURCES peer_faults_test.cc LIBS jangada_peer jangada_proto)
 jangada_test(peer_port_test SOURCES peer_port_test.cc LIBS jangada_peer jangada_proto)
-jangada_test(peer_grpc_test SOURCES peer_grpc_test.cc LIBS jangada_peer jangada_grpc_tls jangada_proto jangada_cli_cert)
+jangada_test(peer_tls_test SOURCES peer_tls_test.cc LIBS jangada_peer jangada_grpc_tls jangada_proto jangada_cli_cert)

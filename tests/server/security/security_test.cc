@@ -158,7 +158,7 @@ TEST_F(AuditLogTest, AnyNameMakesOneLineOfJsonAlsoAfterATornOne) {
             "{torn\n"
             R"({"time":"1970-01-01T00:00:00.000Z","node":7,"principal":"User:alice",)"
             R"("host":"10.0.0.1","api":"kafka","action":"DeleteTopics","resource_type":"topic",)"
-            R"("resource":"a\"\\\u000a)"
+            R"("resource":"a\"\\\n)"
             "\uFFFD\",\"outcome\":\"ok\"}\n");
 }
 
