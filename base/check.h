@@ -22,7 +22,7 @@ template <class T>
 std::string Show(const T& value) {
   if constexpr (std::is_arithmetic_v<T>) {
     return std::to_string(value);
-  } else if constexpr (requires(std::ostream & out) { out << value; }) {
+  } else if constexpr (requires(std::ostream& out) { out << value; }) {
     return ShowStreamed(
         [](std::ostream& out, const void* it) { out << *static_cast<const T*>(it); }, &value);
   } else {

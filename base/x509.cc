@@ -141,7 +141,7 @@ Result<std::string> ReadFile(const std::string& path) {
   };
   const int fd = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);  // a pipe must not block
   if (fd < 0) return unreadable(errno);
-  struct stat file {};
+  struct stat file{};
   const bool fits = fstat(fd, &file) == 0 && S_ISREG(file.st_mode) && file.st_size <= kMaxFileBytes;
   std::string bytes(fits ? static_cast<size_t>(file.st_size) : 0, '\0');
   const ssize_t got = read(fd, bytes.data(), bytes.size());

@@ -64,7 +64,7 @@ check_lint() {
 }
 
 part "set-up" scripts/setup.sh --lint
-if $fix; then sources | xargs clang-format -i; fi
+if $fix; then sources | xargs clang-format-19 -i; fi
 part "format and Python code" python3 tests/lint/standard_linters_test.py
 part "include and style rules" python3 tests/lint/lint_test.py
 part "seeded bugs find their places" python3 scripts/lib/mutants.py check

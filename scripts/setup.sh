@@ -5,7 +5,7 @@
 #   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test] [--check]
 #
 #   --format  also clang-format, and Python's venv, into which a test installs the linter and the type checker of Python
-#   --lint    also these and clang-tidy, which only scripts/check.sh needs
+#   --lint    also these and clang-tidy
 #   --docs    also Go, where there is none, and the certificates that it fetches with: the tests of the docs build grpcurl
 #   --browser also Chromium and Selenium, with which the console is tested
 #   --kafka   also Java and Maven, where there are none: bench.sh runs Apache Kafka beside us
@@ -36,6 +36,7 @@ packages=(
   curl                                                                    # the README's tour
   nftables strace libfaketime librdkafka-dev                              # chaos.sh
 )
+formatter=(clang-format-19 python3-venv)  # each version lays out some code in its own way
 check_only=false
 for argument in "$@"; do
   case "$argument" in
@@ -47,8 +48,8 @@ for argument in "$@"; do
       command -v java >/dev/null || packages+=(default-jre-headless)
       command -v mvn >/dev/null || packages+=(maven)
       ;;
-    --format) packages+=(clang-format python3-venv) ;;
-    --lint) packages+=(clang-format python3-venv clang-tidy) ;;
+    --format) packages+=("${formatter[@]}") ;;
+    --lint) packages+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
     --fuzz) packages+=(clang libclang-rt-dev) ;;
     --package) packages+=(ca-certificates file python3-venv) ;;
     --package-test) packages+=(debootstrap git skopeo systemd-container umoci) ;;

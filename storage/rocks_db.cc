@@ -357,7 +357,9 @@ Result<RocksOpened> OpenRocksDb(const RocksOptions& options, bool is_new) {
   const bool damaged =
       status.ok() ? checked.error().code == ErrorCode::kDataCorrupt : !IsPassing(status);
   if (!damaged) return checked.error();
-  { const RocksDb closed = std::move(opened.db); }
+  {
+    const RocksDb closed = std::move(opened.db);
+  }
   return OpenNewInstead(options, checked.error().message);
 }
 

@@ -199,7 +199,9 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::OpenOn(StoreParts parts, E
   Result<LoadedLogs> loaded = LoadAndSettle(parts.opened, &parts.mark, *parts.space);
   if (loaded.ok()) return make(std::move(parts), *std::move(loaded));
   if (loaded.error().code != ErrorCode::kDataCorrupt) return loaded.error();
-  { const RocksDb closed = std::move(parts.opened.db); }
+  {
+    const RocksDb closed = std::move(parts.opened.db);
+  }
   TRY_ASSIGN(RocksOpened instead, parts.open_new_instead(loaded.error().message));
   // An open database cannot be assigned to, so all parts are put together anew.
   StoreParts anew{.opened = std::move(instead),

@@ -14,7 +14,7 @@ namespace jangada::client {
 
 struct SecuritySetting {
   const char* key;  // in a profile
-  std::string SecuritySettings::*field;
+  std::string SecuritySettings::* field;
   const char* value;  // what stands for it in the help
   bool is_path;
   const char* help;

@@ -36,7 +36,7 @@ StopSignal::StopSignal() {
   CHECK_EQ(signal_pipe, -1);
   asked = false;
   signal_pipe = pipe_[1];
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = OnSignal;
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   sigaction(SIGINT, &action, nullptr);
@@ -44,7 +44,7 @@ StopSignal::StopSignal() {
 }
 
 StopSignal::~StopSignal() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = SIG_DFL;
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);

@@ -19,13 +19,14 @@ class CallbackOf<R(Args...)> {
   CallbackOf() = default;
   /// nullptr reads as "no callback". A template, so that a literal 0 does not.
   template <class Null>
-  requires std::is_null_pointer_v<Null> CallbackOf(Null) {}  // NOLINT(google-explicit-constructor)
+    requires std::is_null_pointer_v<Null>
+  CallbackOf(Null) {}  // NOLINT(google-explicit-constructor)
 
   // Without std::make_unique, which has the compiler instantiate a std::unique_ptr for each lambda.
   template <class F>
-  requires(!std::is_same_v<std::decay_t<F>, CallbackOf> &&
-           std::is_invocable_r_v<R, std::decay_t<F>&, Args...>)
-      CallbackOf(F&& function)  // NOLINT(google-explicit-constructor): a lambda is a callback
+    requires(!std::is_same_v<std::decay_t<F>, CallbackOf> &&
+             std::is_invocable_r_v<R, std::decay_t<F>&, Args...>)
+  CallbackOf(F&& function)  // NOLINT(google-explicit-constructor): a lambda is a callback
       : target_(new Target<std::decay_t<F>>(std::forward<F>(function))) {}
 
   explicit operator bool() const { return target_ != nullptr; }

@@ -69,7 +69,11 @@ class [[nodiscard]] Result {
   // NOLINTNEXTLINE(google-explicit-constructor)
   Result(Error error) : error_(std::move(error)), ok_(false) {}
 
-  Result(const Result& other) requires std::is_copy_constructible_v<T> { ConstructFrom(other); }
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+  {
+    ConstructFrom(other);
+  }
   Result(Result&& other) noexcept { ConstructFrom(std::move(other)); }
   Result& operator=(Result other) noexcept {
     Destroy();

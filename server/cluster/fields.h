@@ -26,9 +26,7 @@ namespace jangada::server::fields {
 inline constexpr uint8_t kVersion = 1;
 
 template <class T, class V>
-concept HasFields = requires(T& message, V& visitor) {
-  T::Fields(message, visitor);
-};
+concept HasFields = requires(T& message, V& visitor) { T::Fields(message, visitor); };
 
 class Writer {
  public:
@@ -38,8 +36,10 @@ class Writer {
   void operator()(const Uuid& id) { out += id.Raw(); }
   void operator()(const Endpoint& at) { (*this)(at.host), (*this)(at.port); }
   template <class T>
-  requires std::integral<T> || std::is_enum_v<T>
-  void operator()(T value) { AppendVarint(&out, static_cast<int64_t>(value)); }
+    requires std::integral<T> || std::is_enum_v<T>
+  void operator()(T value) {
+    AppendVarint(&out, static_cast<int64_t>(value));
+  }
   template <class Tag, class Int>
   void operator()(StrongId<Tag, Int> id) {
     (*this)(id.value());
@@ -60,8 +60,10 @@ class Writer {
     for (const auto& [key, value] : values) (*this)(key), (*this)(value);
   }
   template <class T>
-  requires HasFields<const T, Writer>
-  void operator()(const T& message) { T::Fields(message, *this); }
+    requires HasFields<const T, Writer>
+  void operator()(const T& message) {
+    T::Fields(message, *this);
+  }
   /// A container at the very end of a message, left out when empty: older programs can read the
   /// message as long as it is.
   void Trailing(const auto& values) {
@@ -81,8 +83,10 @@ class Reader {
   void operator()(Uuid& id) { id = Uuid::FromRaw(in_.Take(16)).value_or(Uuid()); }
   void operator()(Endpoint& at) { (*this)(at.host), (*this)(at.port); }
   template <class T>
-  requires std::integral<T> || std::is_enum_v<T>
-  void operator()(T& value) { value = static_cast<T>(in_.Varint()); }
+    requires std::integral<T> || std::is_enum_v<T>
+  void operator()(T& value) {
+    value = static_cast<T>(in_.Varint());
+  }
   template <class Tag, class Int>
   void operator()(StrongId<Tag, Int>& id) {
     Int value = 0;
@@ -109,8 +113,10 @@ class Reader {
     }
   }
   template <class T>
-  requires HasFields<T, Reader>
-  void operator()(T& message) { T::Fields(message, *this); }
+    requires HasFields<T, Reader>
+  void operator()(T& message) {
+    T::Fields(message, *this);
+  }
   void Trailing(auto& values) {
     if (in_.AtEnd()) return;
     (*this)(values);

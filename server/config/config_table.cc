@@ -17,10 +17,7 @@ constexpr int64_t kHourMs = 3600 * 1000;
 constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
 
 /// The field's accessor, of the type that the variant knows it by.
-#define FIELD(path)          \
-  +[](Config & c) -> auto& { \
-    return c.path;           \
-  }
+#define FIELD(path) +[](Config& c) -> auto& { return c.path; }
 
 Option OneOf(Option option, std::vector<const char*> words) {
   option.allowed = std::move(words);

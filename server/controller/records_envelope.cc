@@ -70,8 +70,7 @@ uint32_t LevelOf(const google::protobuf::Message& message) {
     const uint32_t value = is_number ? part.GetReflection()->GetUInt32(part, &field) : 0;
     level = std::max(level, LevelOfField(field.full_name(), value));
   };
-  Walk(
-      message, [](const auto&) {}, raise);
+  Walk(message, [](const auto&) {}, raise);
   return level;
 }
 

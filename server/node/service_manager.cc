@@ -34,7 +34,7 @@ bool HasServiceManager() { return std::getenv("NOTIFY_SOCKET") != nullptr; }
 bool StderrIsJournal() {
   // The variable is inherited, also by a process whose stderr was redirected.
   const char* const stream = std::getenv("JOURNAL_STREAM");
-  struct stat file {};
+  struct stat file{};
   if (stream == nullptr || fstat(STDERR_FILENO, &file) != 0) return false;
   return stream == std::to_string(file.st_dev) + ":" + std::to_string(file.st_ino);
 }

@@ -37,7 +37,7 @@ bool WriteAll(int fd, std::string_view bytes) {
 
 /// Writes as many lines as there is room for, and at least one into an empty file.
 Status Fill(const AuditFile& file, int fd, std::string_view& lines) {
-  struct stat info {};
+  struct stat info{};
   if (fstat(fd, &info) != 0) return LastError(file.path);
   if (!S_ISREG(info.st_mode)) return CannotWrite(file.path, "it is not a regular file");
   const std::string_view mend = EndsInsideLine(fd, info.st_size) ? "\n" : "";

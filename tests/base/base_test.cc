@@ -31,7 +31,9 @@ TEST(Bytes, SliceSharesTheMemoryOfItsWhole) {
 
 TEST(Bytes, ShortStringsSurviveTheirSource) {
   Bytes b;
-  { b = Bytes(std::string("ab")); }
+  {
+    b = Bytes(std::string("ab"));
+  }
   EXPECT_EQ(b.view(), "ab");
 }
 

@@ -104,9 +104,8 @@ void ExpectHeals(Filled& filled, int node) {
   EXPECT_TRUE(filled.load->Produce(100));
   EXPECT_EQ(filled.load->Judge(filled.load->client()), "");
   // The healed copy is good by itself: it leads, and serves everything.
-  EXPECT_TRUE(Eventually([&] {
-    return filled.load->client().TransferLeadership({"t", 0}, node, kCallMs).ok();
-  }));
+  EXPECT_TRUE(Eventually(
+      [&] { return filled.load->client().TransferLeadership({"t", 0}, node, kCallMs).ok(); }));
   EXPECT_EQ(filled.load->Judge(*filled.cluster.MakeClient({node})), "");
 }
 

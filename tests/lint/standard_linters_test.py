@@ -82,7 +82,7 @@ class CppTest(unittest.TestCase):
         files = sorted(str(path) for folder in CPP_FOLDERS for path in (ROOT / folder).rglob("*")
                        if path.suffix in (".h", ".cc"))
         cores = os.cpu_count() or 1
-        jobs = [subprocess.Popen(["clang-format", "--dry-run", "--Werror", *files[part::cores]],
+        jobs = [subprocess.Popen(["clang-format-19", "--dry-run", "--Werror", *files[part::cores]],
                                  text=True, stderr=subprocess.PIPE) for part in range(cores)]
         found = "".join(job.communicate()[1] for job in jobs)
         self.assertFalse(found, f"{found}\nscripts/check.sh --fix formats every file")

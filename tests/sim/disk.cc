@@ -233,10 +233,7 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
       .opened = std::move(opened),
       .mark = storage::SyncedMark::Open(std::make_unique<MemoryMark>(*this)).value(),
       .space = std::make_unique<storage::DiskSpace>(
-          [this] {
-            return std::optional(storage::DiskSpace::Room{free_bytes_, kRoomy});
-          },
-          1 << 20),
+          [this] { return std::optional(storage::DiskSpace::Room{free_bytes_, kRoomy}); }, 1 << 20),
       .readers = std::move(readers),
       .open_new_instead = [this](const std::string&) -> Result<RocksOpened> {
         reached_.Count(Rare::kStoreMovedAside);

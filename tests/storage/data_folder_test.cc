@@ -89,7 +89,9 @@ TEST_F(DataFolderTest, ASecondProcessIsKeptOut) {
 }
 
 TEST_F(DataFolderTest, TheFolderOfAnotherNodeIsRefused) {
-  { ASSERT_TRUE(Open(1).ok()); }
+  {
+    ASSERT_TRUE(Open(1).ok());
+  }
   auto other = Open(2);
   ASSERT_FALSE(other.ok());
   EXPECT_EQ(other.error().code, ErrorCode::kFailedPrecondition);
@@ -107,7 +109,9 @@ TEST_F(DataFolderTest, ALogWithoutItsMetaIsRefusedAndADiskJustMountedThereIsNone
 }
 
 TEST_F(DataFolderTest, EveryFlippedBitOfTheMetaIsNoticed) {
-  { ASSERT_TRUE(Open(1).ok()); }
+  {
+    ASSERT_TRUE(Open(1).ok());
+  }
   std::ifstream in(path() + "/meta", std::ios::binary);
   const std::string good((std::istreambuf_iterator<char>(in)), {});
   for (size_t bit = 0; bit < good.size() * 8; ++bit) {

@@ -21,7 +21,9 @@ TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   options.segments = {};
   ASSERT_TRUE(
       RunningStore(options).call().Append(kGroup, MakeEntries(1, 100, 1, 0, 1, kEntryBytes)).ok());
-  { const RunningStore flushes_the_rows(options); }
+  {
+    const RunningStore flushes_the_rows(options);
+  }
 
   RocksOpened opened = OpenRocksDb(options, /*is_new=*/false).value();
   const auto files = std::make_shared<MemSegmentFiles>(1);

@@ -198,7 +198,9 @@ TEST_P(CrashAt, KeepsWhatWasAcknowledged) {
 
 TEST_P(CrashAt, TheDamageMarkNeverGoesWithoutTheVoteThatReplacesIt) {
   TempFolder folder;
-  { const RunningStore running(SmallOptions(folder.path())); }
+  {
+    const RunningStore running(SmallOptions(folder.path()));
+  }
   fs::remove(folder.path() / "store/db/CURRENT");
   {
     RunningStore running(SmallOptions(folder.path()));

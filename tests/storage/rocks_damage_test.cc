@@ -160,7 +160,9 @@ TEST(RocksDamage, AStoreMadeInPlaceOfALostOneNoticesThatItsFirstWriteIsGone) {
   TempFolder folder;
   Fill(SmallOptions(folder.path()));
   fs::remove(folder.path() / "store/db/CURRENT");
-  { const RunningStore running(SmallOptions(folder.path())); }
+  {
+    const RunningStore running(SmallOptions(folder.path()));
+  }
   // That write alone says that groups were lost.
   size_t cut = 0;
   for (const fs::path& file : FilesUnder(folder.path() / "store/db")) {
@@ -402,7 +404,9 @@ class WrongRow : public ::testing::Test {
       RunningStore running(SmallOptions(folder_.path()));
       ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(1, 5, kTerm, 0)).ok());
     }
-    { const RunningStore flushes(SmallOptions(folder_.path())); }
+    {
+      const RunningStore flushes(SmallOptions(folder_.path()));
+    }
     const auto opened = OpenRocksDb(SmallOptions(folder_.path()), /*is_new=*/false);
     ASSERT_TRUE(opened.ok());
     const std::array<char, kEntryHeaderSize> header = EntryHeader(kGroup, wrong);

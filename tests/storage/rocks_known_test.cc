@@ -274,7 +274,9 @@ TEST(StoreIsIn, OnlyWhereItsMarkAndItsDatabaseAre) {
   TempFolder folder;
   const fs::path store = folder.path() / "store";
   EXPECT_FALSE(RocksLogStore::IsIn(store));
-  { const RunningStore running(SmallOptions(folder.path())); }
+  {
+    const RunningStore running(SmallOptions(folder.path()));
+  }
   EXPECT_TRUE(RocksLogStore::IsIn(store));
   fs::remove(store / "db/CURRENT");
   EXPECT_TRUE(RocksLogStore::IsIn(store)) << "that is damage, which heals";

@@ -65,8 +65,7 @@ Result<Holder> ParseNode(const std::string& text) {
   }
   if (equals == std::string::npos) {
     node.name = ("node-" + node.hosts.front()).substr(0, kMaxNameBytes);
-    std::ranges::replace_if(
-        node.name, [](char c) { return c == ':' || c == '*'; }, '_');
+    std::ranges::replace_if(node.name, [](char c) { return c == ':' || c == '*'; }, '_');
   } else {
     node.name = "node-" + text.substr(0, equals);
   }

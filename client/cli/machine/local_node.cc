@@ -54,7 +54,7 @@ Result<std::vector<std::string>> DataEntriesIn(const path& folder) {
   }
   std::vector<std::string> found;
   for (const char* name : kDataEntries) {
-    struct stat entry {};
+    struct stat entry{};
     if (lstat((folder / name).c_str(), &entry) == 0) {
       found.emplace_back(name);
     } else if (errno != ENOENT) {
@@ -199,7 +199,7 @@ Result<std::string> SetDataAside(const ConfigFile& config) {
   TRY_ASSIGN(const std::vector<std::string> entries, DataEntriesIn(folder));
   if (entries.empty()) return std::string();
   const path aside = UnusedPath(folder / "before-join-");
-  struct stat owner {};
+  struct stat owner{};
   if (stat(folder.c_str(), &owner) != 0 || mkdir(aside.c_str(), 0700) != 0 ||
       lchown(aside.c_str(), owner.st_uid, owner.st_gid) != 0) {
     return FileError("create", aside);

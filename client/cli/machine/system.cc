@@ -116,7 +116,7 @@ Result<std::string> ReadWholeFile(const std::filesystem::path& path) {
 
 Status WriteFileLike(const std::filesystem::path& model, const std::filesystem::path& path,
                      const std::string& text) {
-  struct stat like {};
+  struct stat like{};
   if (stat(model.c_str(), &like) != 0) return FileError("read", model);
   const Descriptor file(
       open(path.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0600));

@@ -159,9 +159,8 @@ Status Admission::Check(const Need& need, const Message& request) const {
       break;
     case Need::On::kNamed: break;
   }
-  return need.field.ForEach(request, [&](const std::string& name) {
-    return require({need.type, name});
-  });
+  return need.field.ForEach(request,
+                            [&](const std::string& name) { return require({need.type, name}); });
 }
 
 Status Admission::CheckEveryTopic(const Need& need) const {

@@ -117,9 +117,8 @@ void ForwardingBroker::FetchLocally(FetchRequest request, const CallScope& scope
   const auto cancellation = scope.cancellation;
   const uint64_t cancel_id = cancellation->OnCancel([poll] {
     // Not inside Cancel, whose caller may hold the lock of the call.
-    RunAfter(0, [poll] {
-      poll->Answer(Error{ErrorCode::kUnavailable, "The call was cancelled."});
-    });
+    RunAfter(0,
+             [poll] { poll->Answer(Error{ErrorCode::kUnavailable, "The call was cancelled."}); });
   });
   if (cancel_id == 0) return;
   request.abandoned = cancellation;

@@ -49,8 +49,8 @@ void Retry(const CallScope& scope, bool idempotent, Callback<Callback<Status>> a
 
 /// The same for attempts that yield a value: `attempt` takes a Callback<Result<T>>.
 template <class T, class Attempt>
-requires(!std::is_void_v<T>) void Retry(const CallScope& scope, bool idempotent, Attempt attempt,
-                                        Callback<Result<T>> done) {
+  requires(!std::is_void_v<T>)
+void Retry(const CallScope& scope, bool idempotent, Attempt attempt, Callback<Result<T>> done) {
   const auto value = std::make_shared<std::optional<T>>();
   Retry(
       scope, idempotent,

@@ -17,7 +17,7 @@ inline constexpr char kDeniedMessage[] =
 /// the member `answers` of the handler's response.
 template <class Request, class Asked, class Response, class Answer>
 void RemoveDenied(Call<Request>& call, std::vector<Asked>& asked,
-                  std::vector<Answer> Response::*answers, const auto& refusal_of) {
+                  std::vector<Answer> Response::* answers, const auto& refusal_of) {
   std::vector<Answer> refusals;
   std::erase_if(asked, [&](const Asked& one) {
     std::optional<Answer> refusal = refusal_of(one);

@@ -67,7 +67,7 @@ void HideSubscriptions(DescribeGroupsResponse::Group& group, const Gate& gate) {
 /// For a list of groups' names.
 template <class Request, class Response, class Answer>
 bool GuardGroups(Call<Request>& call, Gate& gate, std::vector<std::string>& names,
-                 std::vector<Answer> Response::*answers) {
+                 std::vector<Answer> Response::* answers) {
   RemoveDenied(call, names, answers, [&gate](const std::string& name) -> std::optional<Answer> {
     if (gate.AllowsGroup(name)) return std::nullopt;
     Answer answer{.group_id = name};

@@ -52,7 +52,7 @@ std::optional<DeleteTopicsResponse::Topic> RefuseDeletion(const DeleteTopicsRequ
 }
 
 template <class Request, class Response, class Answer>
-bool GuardConfigs(Call<Request>& call, Gate& gate, std::vector<Answer> Response::*answers) {
+bool GuardConfigs(Call<Request>& call, Gate& gate, std::vector<Answer> Response::* answers) {
   const auto refusal_of = [&gate](const auto& asked) -> std::optional<Answer> {
     const bool is_topic = asked.type == ResourceType::kTopic;
     if (is_topic ? gate.AllowsTopic(asked.name) : gate.AllowsCluster()) return std::nullopt;

@@ -64,9 +64,7 @@ struct Records {
 };
 
 template <class T, class V>
-concept HasFields = requires(T& message, V& visitor) {
-  T::Fields(message, visitor);
-};
+concept HasFields = requires(T& message, V& visitor) { T::Fields(message, visitor); };
 
 namespace internal {
 template <class T>
@@ -90,7 +88,7 @@ struct WireInt<bool> {
   using Type = int8_t;
 };
 template <Scalar T>
-requires std::is_enum_v<T>
+  requires std::is_enum_v<T>
 struct WireInt<T> {
   using Type = std::underlying_type_t<T>;
 };
@@ -113,7 +111,7 @@ class Reader {
   size_t remaining() const { return in_.size(); }
 
   template <class T>
-  requires HasFields<T, Reader>
+    requires HasFields<T, Reader>
   void ReadMessage(T& message) {
     T::Fields(message, *this);
     if (flexible_) ReadTags(message);
@@ -187,8 +185,10 @@ class Reader {
     ReadElements(values, Length<int32_t>(false).value_or(0));
   }
   template <class T>
-  requires HasFields<T, Reader>
-  void Read(T& message, bool) { ReadMessage(message); }
+    requires HasFields<T, Reader>
+  void Read(T& message, bool) {
+    ReadMessage(message);
+  }
 
   template <class T>
   void Read(std::optional<T>& value, bool nullable) {
@@ -265,7 +265,7 @@ class Writer {
   }
 
   template <class T>
-  requires HasFields<const T, Writer>
+    requires HasFields<const T, Writer>
   void WriteMessage(const T& message) {
     std::vector<Tag> outer = std::exchange(tags_, {});
     T::Fields(message, *this);
@@ -344,8 +344,10 @@ class Writer {
     for (const T& value : values) Write(value, false);
   }
   template <class T>
-  requires HasFields<const T, Writer>
-  void Write(const T& message, bool) { WriteMessage(message); }
+    requires HasFields<const T, Writer>
+  void Write(const T& message, bool) {
+    WriteMessage(message);
+  }
 
   template <class T>
   void Write(const std::optional<T>& value, bool nullable) {

@@ -43,9 +43,8 @@ TEST_F(ControllerTest, APartitionMovesOnlyToLiveNodesAndBackAtAnyTime) {
   request.assignment = {Nodes({3, 2})};
   ASSERT_TRUE(CreateTopic(1, request).ok());
   const auto move = [&](std::vector<NodeId> replicas) {
-    return Wait([&](auto done) {
-      node(2).controller->MovePartition({"t", 0}, replicas, std::move(done));
-    });
+    return Wait(
+        [&](auto done) { node(2).controller->MovePartition({"t", 0}, replicas, std::move(done)); });
   };
   EXPECT_EQ(move(Nodes({1, 9})).error().code, ErrorCode::kInvalidArgument);
   ASSERT_TRUE(move(Nodes({1, 2})).ok());

@@ -202,10 +202,10 @@ TEST_F(ControllerTest, ConfigsAreJudgedWithTheReplicasOfTheirTopic) {
   ASSERT_TRUE(CreateTopic(2, by_hand).ok());
   EXPECT_EQ(factor(), 3);
   for (const int at : {1, 2, 3}) node(at).validated_factor = 0;
-  EXPECT_TRUE(
-      Wait([&](auto done) {
-        node(3).controller->AlterTopicConfigs("two", {{"retention.ms", "7"}}, std::move(done));
-      }).ok());
+  EXPECT_TRUE(Wait([&](auto done) {
+                node(3).controller->AlterTopicConfigs("two", {{"retention.ms", "7"}},
+                                                      std::move(done));
+              }).ok());
   EXPECT_EQ(factor(), 2);
 }
 
@@ -388,10 +388,10 @@ TEST_F(ControllerTest, TopicsAreDeletedGrownAndConfigured) {
   EXPECT_FALSE(Wait([&](auto done) {
                  node(2).controller->CreatePartitions({"t", 5, {}}, std::move(done));
                }).ok());
-  EXPECT_TRUE(
-      Wait([&](auto done) {
-        node(3).controller->AlterTopicConfigs("t", {{"retention.ms", "7"}}, std::move(done));
-      }).ok());
+  EXPECT_TRUE(Wait([&](auto done) {
+                node(3).controller->AlterTopicConfigs("t", {{"retention.ms", "7"}},
+                                                      std::move(done));
+              }).ok());
   EXPECT_EQ(node(3).metadata->FindTopic("t")->configs.at("retention.ms"), "7");
   EXPECT_FALSE(Wait([&](auto done) {
                  node(3).controller->AlterTopicConfigs(

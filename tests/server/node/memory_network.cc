@@ -189,9 +189,8 @@ void MemoryNetwork::Ask(NodeId from, NodeId to, PeerCall call, int64_t timeout_u
   }
   const uint64_t id = ++last_question_;
   questions_.emplace(id, Question{from, std::move(done)});
-  wires_.After(timeout_us, [this, id] {
-    Complete(id, Error{ErrorCode::kTimeout, "No answer came in time."});
-  });
+  wires_.After(timeout_us,
+               [this, id] { Complete(id, Error{ErrorCode::kTimeout, "No answer came in time."}); });
   Arrive({.from = from,
           .to = to,
           .deliver = [this, from, to, id, call = std::move(call)](PeerSink& sink) mutable {

@@ -59,7 +59,9 @@ TEST(MonotonicWaitsTest, AWaitOfAbseilNeverStandsOnTheWallClock) {
 
 TEST(MonotonicWaitsTest, LocksTakenInAnotherOrderEndNoNode) {
   absl::Mutex first, second;
-  { const absl::MutexLock outer(&first), inner(&second); }
+  {
+    const absl::MutexLock outer(&first), inner(&second);
+  }
   // Abseil that looks for deadlocks ends the process here, though nobody waits for anybody.
   const absl::MutexLock outer(&second), inner(&first);
 }

@@ -176,12 +176,10 @@ TEST(WireTest, SnapshotWithAnImpossibleMembershipIsMalformed) {
     return MessageTo(2, 7, std::move(install));
   };
   EXPECT_TRUE(Malformed(changed([](auto& m) { m.membership.membership.voters.clear(); })));
-  EXPECT_TRUE(Malformed(changed([](auto& m) {
-    m.membership.membership.voters = {NodeId(2), NodeId(1)};
-  })));
-  EXPECT_TRUE(Malformed(changed([](auto& m) {
-    m.membership.membership.learners = {NodeId(3), NodeId(3)};
-  })));
+  EXPECT_TRUE(
+      Malformed(changed([](auto& m) { m.membership.membership.voters = {NodeId(2), NodeId(1)}; })));
+  EXPECT_TRUE(Malformed(
+      changed([](auto& m) { m.membership.membership.learners = {NodeId(3), NodeId(3)}; })));
   EXPECT_TRUE(Malformed(changed([](auto& m) { m.membership.membership.outgoing = {NodeId(0)}; })));
   EXPECT_TRUE(Malformed(changed([](auto& m) { m.membership.index = 101; })));
   EXPECT_TRUE(Malformed(changed([](auto& m) { m.last.index = 0; })));

@@ -314,9 +314,7 @@ class FetchWaitersTest : public ::testing::Test {
   void Wait(size_t bytes, int64_t wait_us, int tag,
             std::shared_ptr<const CancellationToken> abandoned = nullptr) {
     waiters_.Add(bytes, world_.now_us() + wait_us, std::move(abandoned),
-                 [this, tag](FetchWaiters::Wake reason) {
-                   woken_.push_back({tag, reason});
-                 });
+                 [this, tag](FetchWaiters::Wake reason) { woken_.push_back({tag, reason}); });
   }
   using Woken = std::vector<std::pair<int, FetchWaiters::Wake>>;
   VirtualWorld world_;

@@ -227,9 +227,8 @@ TEST_F(KafkaAdmin, PreferredLeadersAreElectedAndOthersAreNot) {
   EXPECT_EQ(named.at(1).error_code, Code::kNone);
   EXPECT_EQ(named.at(2).error_code, Code::kUnknownTopicOrPartition);
   EXPECT_THAT(broker_.admin_calls(), ElementsAre("HandOver u/1 1"));
-  EXPECT_TRUE(testing::Eventually([&] {
-    return cluster_.AwaitLeader({"u", 1}).node == NodeId(1);
-  }));
+  EXPECT_TRUE(
+      testing::Eventually([&] { return cluster_.AwaitLeader({"u", 1}).node == NodeId(1); }));
   cluster_.MoveLeadership({"u", 1}, NodeId(2));
   const auto all = elect({});
   ASSERT_EQ(all.topics.size(), 1u);
