@@ -10,15 +10,18 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
 endif()
 
-# The stores. RocksDB stays behind rocks_*.cc, group_writer and log_writer.
+# The store. RocksDB stays in rocks/.
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
-  SOURCES ballast.cc checkpoint.cc disk_space.cc entry_cache.cc group_log.cc group_writer.cc log_writer.cc manifest_check.cc mem_log_store.cc
-          rocks_db.cc rocks_flush_pace.cc rocks_known.cc rocks_load.cc rocks_log_store.cc rocks_pace_limiter.cc
-          rocks_reader.cc rocks_rows.cc rocks_sizes.cc space_reclaimer.cc
-          rocks_segment_log.cc rocks_segment_reclaimer.cc rocks_segment_rows.cc
-          segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc segments/payload_reader.cc segments/segment_files.cc
-          synced_mark.cc timestamps.cc
+  SOURCES checkpoint.cc entry_cache.cc timestamps.cc
+    disk/ballast.cc disk/disk_space.cc
+    segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
+    segments/segment_files.cc
+    rocks/db/flush_pace.cc rocks/db/manifest_check.cc rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc
+    rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
+    rocks/entries/group_log.cc rocks/entries/payload_reader.cc rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc
+    rocks/load.cc rocks/log_syncer.cc rocks/rocks_log_store.cc rocks/segment_log.cc rocks/segment_reclaimer.cc
+    rocks/space_reclaimer.cc rocks/version_check.cc
   PUBLIC jangada_raft jangada_thread_executor
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)
 

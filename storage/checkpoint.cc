@@ -5,7 +5,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "storage/log_store.h"
-#include "storage/rocks_rows.h"
+#include "storage/rocks/db/rows.h"
 
 namespace jangada::storage {
 namespace {

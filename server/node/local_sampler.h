@@ -8,7 +8,7 @@
 #include "server/net/tls_context.h"
 #include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {
 

@@ -31,7 +31,7 @@
 #include "server/peer/peer_transport.h"
 #include "server/security/worker_pool.h"
 #include "storage/data_folder.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {
 namespace {

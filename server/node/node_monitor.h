@@ -24,7 +24,7 @@
 #include "server/node/memory_trimmer.h"
 #include "server/node/node_services.h"
 #include "server/peer/peer_transport.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {
 

@@ -73,7 +73,7 @@ std::string_view FrameWriter::Padding(const FrameHeader& header) {
   return std::string_view(zeros_).substr(0, padded_to_ - end);
 }
 
-Status FrameWriter::Commit(std::string_view rows) {
+Status FrameWriter::WriteAndSync(std::string_view rows) {
   FrameHeader header = NextHeader();
   header.payload_bytes = Narrow(payload_bytes_);
   header.extents = Narrow(payloads_.size());

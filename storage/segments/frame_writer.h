@@ -24,12 +24,13 @@ class FrameWriter {
   /// REQUIRES: `start` is from StartNewSegment.
   FrameWriter(SegmentFiles& files, const SegmentOptions& options, const LogPosition& start);
 
-  /// Where `payload` will lie after the next Commit. `crc`: its CRC32C; 0: it is computed here.
+  /// Where `payload` will lie after the next WriteAndSync. `crc`: its CRC32C; 0: it is computed
+  /// here.
   Extent Add(Bytes payload, uint32_t crc = 0);
   /// kDiskFull: the call may be repeated. After any other error nothing may be written.
-  Status Commit(std::string_view rows);
+  Status WriteAndSync(std::string_view rows);
 
-  /// Added since the last Commit.
+  /// Added since the last WriteAndSync.
   size_t payload_bytes() const { return payload_bytes_; }
   /// The end of the last frame that is synced.
   const LogPosition& position() const { return position_; }

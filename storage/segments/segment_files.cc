@@ -18,9 +18,9 @@
 #include <optional>
 #include <utility>
 
-#include "storage/crash_points.h"
+#include "storage/disk/crash_points.h"
+#include "storage/disk/sync_folder.h"
 #include "storage/segments/direct_read_buffer.h"
-#include "storage/sync_folder.h"
 
 namespace jangada::storage {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "base/random.h"
 #include "base/thread_executor.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 #include "tests/storage/manual_executor.h"
 
 namespace jangada::storage {

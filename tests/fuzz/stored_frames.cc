@@ -6,7 +6,7 @@
 #include "storage/segments/frame_replay.h"
 #include "storage/segments/frame_writer.h"
 #include "tests/fuzz/target.h"
-#include "tests/storage/mem_segment_files.h"
+#include "tests/storage/segments/mem_segment_files.h"
 
 namespace jangada::fuzz {
 namespace {
@@ -29,7 +29,7 @@ void Run(std::string_view bytes) {
   storage::FrameWriter writer(files, {.segment_bytes = 400, .block_bytes = 64}, start);
   for (uint64_t frame = 1; frame <= kFrames; ++frame) {
     writer.Add(Bytes(std::string(60, 'p')));
-    CHECK(writer.Commit(RowsOf(frame)).ok());
+    CHECK(writer.WriteAndSync(RowsOf(frame)).ok());
   }
   const LogPosition end = writer.position();
   ByteReader in(bytes);

@@ -1,7 +1,7 @@
 // The rows of the store as a disk may give them back: entry headers, sparse rows, hard states.
 #include "base/check.h"
 #include "base/coding.h"
-#include "storage/rocks_rows.h"
+#include "storage/rocks/db/rows.h"
 #include "tests/fuzz/target.h"
 
 namespace jangada::fuzz {

@@ -54,7 +54,7 @@ class RuleTest(unittest.TestCase):
                              ("server/node/node.h", "yaml-cpp/yaml.h"),
                              ("server/kafka/a.h", "boost/beast/http.hpp"), ("server/monitoring/a.h", "boost/asio.hpp"), ("server/partition/a.h", "zstd.h")):
             self.broken(path, GOOD + f"#include <{header}>\n", "behind the wall")
-        self.kept("storage/rocks_log_store.h", GOOD + "#include <rocksdb/db.h>\n")
+        self.kept("storage/rocks/rocks_log_store.h", GOOD + "#include <rocksdb/db.h>\n")
 
     def test_core(self):
         for header in rules.RAFT_BANNED_HEADERS:
@@ -89,7 +89,7 @@ class RuleTest(unittest.TestCase):
                      "static_assert(x);", "std::snprintf(b, 1, f);", "/* delete this */",
                      "std::unique_ptr<Thing> thing(new Thing(1));"):
             self.kept("server/partition/a.h", GOOD + line + "\n")
-        self.kept("storage/log_writer.h", GOOD + "std::mutex m;\n")
+        self.kept("storage/rocks/log_syncer.h", GOOD + "std::mutex m;\n")
 
     def test_length(self):
         self.broken("base/a.h", GOOD + "\n" * 500, "split it")

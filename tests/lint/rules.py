@@ -45,8 +45,7 @@ HIDDEN = {
 
 # Third parties live behind walls: header prefix -> who may include it.
 WALLS = {
-    "rocksdb/": ["storage/rocks_", "storage/log_writer", "storage/group_writer",
-                 "storage/space_reclaimer"],
+    "rocksdb/": ["storage/rocks/"],
     "grpc": ["server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
@@ -82,8 +81,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/",
                    "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
-                "base/log_rate_limiter", "storage/log_writer", "storage/rocks_", "storage/group_log",
-                "storage/mem_log_store", "storage/disk_space", "storage/segments/segment_files.cc",
+                "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "storage/rocks_rows.h"
+#include "storage/rocks/db/rows.h"
 #include "tests/sim/batch_reader.h"
 
 namespace jangada::sim {
@@ -200,7 +200,7 @@ void SimDisk::GiveLogBack() {
 
 namespace {
 
-/// As storage/rocks_db.cc does for a new database.
+/// As storage/rocks/db/rocks_db.cc does for a new database.
 Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool is_new, bool lost_groups) {
   RocksOpened opened;
   opened.db.path = "simulated";

@@ -17,10 +17,10 @@
 
 #include "base/random.h"
 #include "storage/data_folder.h"
-#include "storage/rocks_parts.h"
+#include "storage/rocks/store_parts.h"
 #include "storage/segments/frame.h"
 #include "tests/sim/reached.h"
-#include "tests/storage/mem_segment_files.h"
+#include "tests/storage/segments/mem_segment_files.h"
 
 namespace jangada::sim {
 

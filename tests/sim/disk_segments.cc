@@ -2,7 +2,7 @@
 // at each start what it had not flushed. The disk's own tables remain the truth: they take each
 // frame once, with its payloads, and whatever the store recovers or reclaims is held against them.
 #include "base/coding.h"
-#include "storage/rocks_rows.h"
+#include "storage/rocks/db/rows.h"
 #include "tests/sim/batch_reader.h"
 #include "tests/sim/disk.h"
 

@@ -11,7 +11,7 @@
 
 #include "server/kafka/dispatcher.h"
 #include "server/node/node_services.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/network.h"

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/replication/checkpoint_state.h"
-#include "storage/rocks_rows.h"
+#include "storage/rocks/db/rows.h"
 #include "tests/sim/ghost_machines.h"
 #include "tests/sim/majority.h"
 

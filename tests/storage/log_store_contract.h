@@ -10,8 +10,8 @@
 #include <string>
 #include <type_traits>
 
-#include "storage/mem_log_store.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
+#include "tests/storage/mem_log_store.h"
 #include "tests/storage/store_fixture.h"
 
 namespace jangada::storage {

@@ -1,6 +1,6 @@
 // The faults of the store in memory: the disk is an executor of the test's, so that a test decides
 // what was synced.
-#include "storage/mem_log_store.h"
+#include "tests/storage/mem_log_store.h"
 
 #include <gtest/gtest.h>
 

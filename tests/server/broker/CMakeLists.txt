@@ -1,4 +1,4 @@
 jangada_test(broker_test
   SOURCES handover_wait_test.cc partition_calls_test.cc replica_manager_test.cc shard_replicas_test.cc successor_test.cc
-  LIBS jangada_broker)
-jangada_test(many_groups_test SOURCES many_groups_test.cc LIBS jangada_broker)
+  LIBS jangada_broker jangada_mem_log_store)
+jangada_test(many_groups_test SOURCES many_groups_test.cc LIBS jangada_broker jangada_mem_log_store)

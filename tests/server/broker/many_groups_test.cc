@@ -4,8 +4,8 @@
 
 #include "base/timers.h"
 #include "server/broker/shard_replicas.h"
-#include "storage/mem_log_store.h"
 #include "tests/server/broker/lonely_replicas.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server {
 namespace {

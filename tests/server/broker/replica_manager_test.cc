@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "server/broker/local_broker.h"
-#include "storage/mem_log_store.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/server/broker/lonely_replicas.h"
 #include "tests/storage/manual_executor.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/mem_log_store.h"
 #include "tests/server/broker/lonely_replicas.h"
 #include "tests/storage/manual_executor.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server {
 namespace {

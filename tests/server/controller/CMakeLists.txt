@@ -13,4 +13,4 @@ jangada_test(controller_test
   LIBS jangada_controller jangada_raft)
 jangada_test(controller_stuck_machine_test
   SOURCES stuck_machine_test.cc
-  LIBS jangada_controller jangada_replication jangada_storage)
+  LIBS jangada_controller jangada_replication jangada_mem_log_store)

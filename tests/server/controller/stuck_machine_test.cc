@@ -5,8 +5,8 @@
 #include "server/replication/replica.h"
 #include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
-#include "storage/mem_log_store.h"
 #include "tests/server/controller/fakes.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server {
 namespace {

@@ -15,8 +15,8 @@
 #include "server/groups/coordinator.h"
 #include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
-#include "storage/mem_log_store.h"
 #include "tests/server/partition/virtual_world.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server::groups::testing {
 

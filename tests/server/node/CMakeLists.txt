@@ -1,7 +1,7 @@
 # Real nodes in one process, for the tests of the APIs.
 jangada_library(jangada_memory_cluster
   SOURCES memory_cluster.cc memory_network.cc ../broker/broker_interceptor.cc
-  PUBLIC jangada_node_services jangada_record_batch jangada_threads
+  PUBLIC jangada_node_services jangada_mem_log_store jangada_record_batch jangada_threads
   PRIVATE jangada_log)
 jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_memory_cluster)
 

@@ -10,8 +10,8 @@
 #include "base/random.h"
 #include "base/shard.h"
 #include "server/node/node_services.h"
-#include "storage/mem_log_store.h"
 #include "tests/server/node/memory_network.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server::testing {
 namespace {

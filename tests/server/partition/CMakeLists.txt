@@ -1,7 +1,7 @@
 # Several nodes of one partition on one thread, in virtual time.
 jangada_library(jangada_test_cluster
   SOURCES test_cluster.cc virtual_world.cc
-  PUBLIC jangada_partition jangada_storage jangada_record_batch)
+  PUBLIC jangada_partition jangada_mem_log_store jangada_record_batch)
 
 foreach(name idempotence partition partition_read partition_state partition_waiting producers retention timestamp_limits unknown_producers)
   jangada_test(${name}_test SOURCES ${name}_test.cc LIBS jangada_test_cluster)

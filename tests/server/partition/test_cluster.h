@@ -17,9 +17,9 @@
 #include "server/replication/batched_heartbeats.h"
 #include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
-#include "storage/mem_log_store.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/server/partition/virtual_world.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::testing {
 

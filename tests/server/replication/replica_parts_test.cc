@@ -13,8 +13,8 @@
 #include "server/replication/trim.h"
 #include "server/replication/write_queue.h"
 #include "storage/entry_cache.h"
-#include "storage/mem_log_store.h"
 #include "tests/server/partition/virtual_world.h"
+#include "tests/storage/mem_log_store.h"
 
 namespace jangada::server {
 namespace {

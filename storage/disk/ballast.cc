@@ -1,0 +1,69 @@
+#include "storage/disk/ballast.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <utility>
+
+#include "base/random.h"
+
+namespace jangada::storage {
+namespace {
+
+constexpr int64_t kPieces = 8;       // that it can be given up in
+constexpr int64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
+
+int64_t BlocksOf(const std::string& path) {
+  struct stat file;
+  return ::stat(path.c_str(), &file) == 0 ? file.st_blocks * kStatBlock : 0;
+}
+
+/// For file systems that reserve nothing ahead. Random bytes: zeros might be kept as a hole.
+bool Write(int file, int64_t bytes) {
+  Random random(static_cast<uint64_t>(bytes));
+  std::string piece(1 << 20, '\0');
+  for (int64_t at = 0; at < bytes;) {
+    for (char& byte : piece) byte = static_cast<char>(random.Below(256));
+    const auto size = std::min<int64_t>(bytes - at, static_cast<int64_t>(piece.size()));
+    const ssize_t written = ::pwrite(file, piece.data(), static_cast<size_t>(size), at);
+    if (written <= 0) return false;
+    at += written;
+  }
+  return ::fsync(file) == 0;
+}
+
+}  // namespace
+
+Ballast::Ballast(std::string path, int64_t bytes)
+    : path_(std::move(path)), bytes_(bytes), held_(BlocksOf(path_)) {}
+
+bool Ballast::Take() {
+  const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+  if (file < 0) return false;
+  bool taken = ::fallocate(file, 0, 0, bytes_) == 0;
+  // Some file systems only look whether there is space.
+  if (taken ? BlocksOf(path_) < bytes_ : errno == EOPNOTSUPP) taken = Write(file, bytes_);
+  ::close(file);
+  held_ = BlocksOf(path_);
+  if (!taken) GiveUp();
+  return taken;
+}
+
+void Ballast::GiveUp(int64_t bytes) {
+  const int64_t left = held_ - std::max(bytes, bytes_ / kPieces);
+  if (left <= 0 || ::truncate(path_.c_str(), left) != 0) ::unlink(path_.c_str());
+  // A journal keeps freed blocks back until it has written down that they are free.
+  const std::string folder = std::filesystem::path(path_).parent_path().string();
+  const int parent = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (parent >= 0) {
+    ::fsync(parent);
+    ::close(parent);
+  }
+  held_ = BlocksOf(path_);
+}
+
+}  // namespace jangada::storage

@@ -1,0 +1,81 @@
+#include "storage/rocks/db/manifest_check.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <charconv>
+#include <cstring>
+#include <string_view>
+
+#include "base/crc32c.h"
+
+namespace jangada::storage {
+namespace {
+
+// RocksDB's log format (its wiki, "Write Ahead Log File Format"): blocks of 32 KiB; a record is a
+// little-endian u32 masked CRC32C of what follows the length, u16 length, u8 type, payload; a
+// block's last six bytes are unused.
+constexpr size_t kBlock = 32768;
+constexpr size_t kHeader = 7;
+constexpr std::string_view kNamePrefix = "MANIFEST-";
+
+uint32_t LittleEndian(std::string_view bytes) {
+  uint32_t value = 0;
+  for (size_t i = bytes.size(); i-- > 0;) value = value << 8 | static_cast<uint8_t>(bytes[i]);
+  return value;
+}
+
+/// A stored CRC is rotated and shifted, so that the CRC of data that holds CRCs stays useful.
+uint32_t Mask(uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8U; }
+
+/// Empty where there is no such file.
+Result<std::string> ReadAll(const std::string& path) {
+  std::string bytes;
+  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0 && errno == ENOENT) return bytes;
+  char piece[kBlock];
+  ssize_t got = fd < 0 ? -1 : 0;
+  while (fd >= 0 && (got = read(fd, piece, sizeof piece)) > 0) {
+    bytes.append(piece, static_cast<size_t>(got));
+  }
+  const int error = errno;
+  if (fd >= 0) close(fd);
+  if (got == 0) return bytes;
+  return Error{ErrorCode::kIoError, "cannot read " + path + ": " + std::strerror(error)};
+}
+
+/// Where the last sound record ends.
+size_t SoundBytes(std::string_view log) {
+  size_t at = 0;
+  for (;;) {
+    const size_t left_in_block = kBlock - at % kBlock;
+    if (left_in_block < kHeader) at += left_in_block;
+    if (at + kHeader > log.size()) return at;
+    const size_t length = LittleEndian(log.substr(at + 4, 2));
+    if (length > kBlock - at % kBlock - kHeader || at + kHeader + length > log.size()) return at;
+    const std::string_view covered = log.substr(at + 6, length + 1);
+    if (LittleEndian(log.substr(at, 4)) != Mask(Crc32c(covered))) return at;
+    at += kHeader + length;
+  }
+}
+
+}  // namespace
+
+Result<bool> ManifestReaches(const std::string& db_path, const ManifestLength& noted) {
+  if (noted.number == 0) return true;
+  std::string_view name;
+  TRY_ASSIGN(const std::string current, ReadAll(db_path + "/CURRENT"));
+  name = std::string_view(current).substr(0, current.find('\n'));
+  if (!name.starts_with(kNamePrefix)) return false;
+  const std::string_view digits = name.substr(kNamePrefix.size());
+  uint64_t number = 0;
+  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  if (parsed.ec != std::errc() || number < noted.number) return false;
+  // A newer file begins with all that the older one said.
+  if (number > noted.number) return true;
+  TRY_ASSIGN(const std::string manifest, ReadAll(db_path + "/" + std::string(name)));
+  return SoundBytes(manifest) >= noted.bytes;
+}
+
+}  // namespace jangada::storage

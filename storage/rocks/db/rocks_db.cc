@@ -1,0 +1,387 @@
+#include "storage/rocks/db/rocks_db.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/options.h>
+#include <rocksdb/table.h>
+#include <unistd.h>
+
+#include <array>
+#include <charconv>
+#include <cstdio>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "base/coding.h"
+#include "base/log.h"
+#include "storage/rocks/db/flush_pace.h"
+#include "storage/rocks/db/rows.h"
+#include "storage/rocks/db/sizes.h"
+
+namespace jangada::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Values from this size on live in blob files: compaction moves their keys only, and trimmed ones
+// cost nothing more than a range tombstone. RocksDB's default, which writes each value three times
+// and more, took six times the CPU of a plain file.
+constexpr uint64_t kMinBlobSize = 512;
+constexpr int kWaitingTables = 8;  // on a small disk
+/// Every flush adds a table to each family, and RocksDB stops all writes when some dozens wait. So
+/// a compaction that copies for minutes must not be the only one: the second merges those tables.
+/// A small disk has room for one only.
+constexpr int kCompactions = 2;
+constexpr int kOpenFiles = 1024;
+constexpr uint64_t kBytesUnderWay = 512 << 10;
+constexpr size_t kManifestAhead = 256 << 10;  // in place of 4 MiB, which a small disk must spare
+constexpr char kEntries[] = "entries";
+constexpr char kMeta[] = "meta";
+
+/// A file beside the database that says: some of its files were found unreadable while it ran.
+fs::path SuspectFile(const std::string& path) { return fs::path(path) / "suspect"; }
+
+/// Hears from RocksDB's background threads. After damage it refuses writes, so the node stops.
+class Listener final : public rocksdb::EventListener {
+ public:
+  Listener(std::string path, std::shared_ptr<std::atomic<bool>> manifest_grew, FlushPace pace)
+      : path_(std::move(path)), manifest_grew_(std::move(manifest_grew)), pace_(std::move(pace)) {}
+
+  void OnMemTableSealed(const rocksdb::MemTableInfo& buffer) override {
+    if (buffer.cf_name != kEntries) return;
+    pace_.OnBufferFull(static_cast<int64_t>(rocksdb::Env::Default()->NowNanos() / 1000));
+  }
+
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    *manifest_grew_ = true;
+  }
+  void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    *manifest_grew_ = true;
+  }
+  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* status) override {
+    if (status->IsShutdownInProgress()) return;  // a flush that the end of the process cut short
+    log::Error("the store failed in the background error=\"{}\"", status->ToString());
+    if (status->IsCorruption()) MarkSuspect(path_);
+  }
+
+ private:
+  const std::string path_;
+  const std::shared_ptr<std::atomic<bool>> manifest_grew_;
+  FlushPace pace_;
+};
+
+bool IsOnSmallDisk(const RocksOptions& options) {
+  return options.compaction_step_bytes < RocksOptions().compaction_step_bytes;
+}
+
+rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
+                                   std::shared_ptr<std::atomic<bool>> manifest_grew) {
+  rocksdb::DBOptions db;
+  if (options.env != nullptr) db.env = options.env;
+  db.create_if_missing = is_new;
+  db.create_missing_column_families = is_new;
+  // All families are written out together, so that what recovery finds is one prefix of all writes.
+  db.atomic_flush = true;
+  db.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  db.paranoid_checks = true;
+  db.avoid_flush_during_shutdown = true;  // the disk may be full; every start replays the log
+  db.max_bgerror_resume_count =
+      0;  // after an error nothing is known; never go on as if it had not been
+  db.allow_concurrent_memtable_write = false;  // there is one writer
+  db.max_background_flushes = 1;
+  db.max_background_compactions = IsOnSmallDisk(options) ? 1 : kCompactions;
+  db.max_open_files = kOpenFiles;
+  db.max_total_wal_size = 4 * options.write_buffer_bytes;
+  db.manifest_preallocation_size = kManifestAhead;
+  db.keep_log_file_num = 3;
+  db.max_log_file_size = 4 << 20;
+  db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
+  db.stats_dump_period_sec = 0;
+  db.stats_persist_period_sec = 0;
+  db.skip_stats_update_on_db_open = true;
+  db.avoid_unnecessary_blocking_io = true;
+  // What is written out goes to the disk little by little, beside the syncs of what comes.
+  db.bytes_per_sync = kBytesUnderWay;
+  FlushPace pace(options.write_buffer_bytes);
+  db.rate_limiter = pace.limiter();
+  db.listeners.push_back(
+      std::make_shared<Listener>(options.path, std::move(manifest_grew), std::move(pace)));
+  return db;
+}
+
+std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options) {
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  table.cache_index_and_filter_blocks = true;
+  table.checksum = rocksdb::kCRC32c;
+
+  rocksdb::ColumnFamilyOptions small;
+  small.compression = rocksdb::kNoCompression;
+  small.write_buffer_size = SmallBufferBytes(options);
+  small.max_write_buffer_number = kWriteBuffers;
+  small.ttl = 0;
+  small.periodic_compaction_seconds = 0;
+  small.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+
+  rocksdb::ColumnFamilyOptions entries = small;
+  entries.write_buffer_size = options.write_buffer_bytes;
+  entries.max_compaction_bytes = options.compaction_step_bytes;
+  entries.max_bytes_for_level_base = options.compaction_step_bytes;
+  entries.target_file_size_base = options.compaction_step_bytes / 4;
+  // Tables that wait are compacted together, whatever a step is: a small disk has no room for many.
+  if (IsOnSmallDisk(options)) {
+    entries.level0_slowdown_writes_trigger = kWaitingTables;
+    entries.level0_stop_writes_trigger = 2 * kWaitingTables;
+  }
+  entries.disable_auto_compactions = true;  // SpaceReclaimer allows them where there is room
+  entries.enable_blob_files = true;
+  entries.min_blob_size = kMinBlobSize;
+  entries.enable_blob_garbage_collection =
+      false;  // it copies by age; SpaceReclaimer asks by garbage
+
+  return {{rocksdb::kDefaultColumnFamilyName, small},
+          {kEntries, entries},
+          {"sparse", small},
+          {kMeta, small}};
+}
+
+void Fill(RocksDb* out, const RocksOptions& options, rocksdb::DB* db,
+          const std::vector<rocksdb::ColumnFamilyHandle*>& handles) {
+  out->path = options.path;
+  out->compaction_step_bytes = static_cast<int64_t>(options.compaction_step_bytes);
+  out->db.reset(db);
+  db->DestroyColumnFamilyHandle(handles[0]);
+  out->entries = handles[1];
+  out->sparse = handles[2];
+  out->meta = handles[3];
+  out->segment_options = options.segments;
+}
+
+std::string DatabaseIn(const RocksOptions& options) {
+  return (fs::path(options.path) / "db").string();
+}
+
+rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) {
+  auto segments = SegmentFiles::Open(DatabaseIn(options) + "/segments");
+  if (!segments.ok()) return rocksdb::Status::IOError(segments.error().message);
+  out->segments = *std::move(segments);
+  rocksdb::DB* raw = nullptr;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  const rocksdb::Status status =
+      rocksdb::DB::Open(rocksdb::Options(DatabaseOptions(options, is_new, out->manifest_grew), {}),
+                        DatabaseIn(options), Families(options), &handles, &raw);
+  if (status.ok()) Fill(out, options, raw, handles);
+  return status;
+}
+
+Status WriteStoreRows(RocksDb* db, const RocksOptions& options, bool lost_groups) {
+  rocksdb::WriteBatch batch;
+  TRY_ASSIGN(const uint32_t format, db->Format());
+  db->PutFormat(std::max(format, kFirstStoreFormat), &batch);
+  if (!options.disk_id.IsZero()) {
+    batch.Put(db->meta, MetaKey(kStoreRows, MetaTag::kDisk), options.disk_id.Raw());
+  }
+  if (lost_groups) batch.Put(db->meta, MetaKey(kStoreRows, MetaTag::kLostGroups), "");
+  const rocksdb::Status status = db->WriteSynced(&batch);
+  if (!status.ok()) return ToError(status, "write the store's own rows");
+  return {};
+}
+
+/// Under a free name, so that an operator may still look at it.
+Status MoveAside(const std::string& path, const std::string& why) {
+  const fs::path from = fs::path(path) / "db";
+  for (int i = 1;; ++i) {
+    const fs::path to = fs::path(path) / ("db.damaged-" + std::to_string(i));
+    if (fs::exists(to)) continue;
+    std::error_code error;
+    if (fs::exists(from)) fs::rename(from, to, error);
+    if (error) {
+      return Error{ErrorCode::kIoError,
+                   "cannot move the damaged store " + from.string() + " aside: " + error.message()};
+    }
+    log::Error(
+        "the store is damaged beyond repair and was moved aside; its groups are repaired from "
+        "their peers kept={} why=\"{}\"",
+        to.string(), why);
+    return {};
+  }
+}
+
+}  // namespace
+
+RocksDb::~RocksDb() {
+  if (db == nullptr) return;
+  if (abandoned) {
+    struct LeftOpen {
+      rocksdb::DB* db;
+      std::array<rocksdb::ColumnFamilyHandle*, 3> families;
+    };
+    static auto* const left_open = new std::vector<LeftOpen>;  // still reachable, so no leak
+    left_open->push_back({db.release(), {entries, sparse, meta}});
+    return;
+  }
+  for (rocksdb::ColumnFamilyHandle* family : {entries, sparse, meta}) {
+    if (family != nullptr) db->DestroyColumnFamilyHandle(family);
+  }
+  db->Close();
+}
+
+ManifestLength RocksDb::Manifest() const {
+  std::vector<std::string> files;
+  ManifestLength length;
+  if (!db->GetLiveFiles(files, &length.bytes, false).ok()) return {};
+  constexpr std::string_view kPrefix = "/MANIFEST-";
+  for (const std::string& name : files) {
+    if (name.starts_with(kPrefix)) {
+      std::from_chars(name.data() + kPrefix.size(), name.data() + name.size(), length.number);
+    }
+  }
+  return length;
+}
+
+int64_t RocksDb::BufferedBytes() const {
+  uint64_t bytes = 0;
+  db->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+  return static_cast<int64_t>(bytes);
+}
+
+Result<uint32_t> RocksDb::Format() const {
+  std::string value;
+  const rocksdb::Status status = db->Get({}, meta, MetaKey(kStoreRows, MetaTag::kFormat), &value);
+  if (status.IsNotFound()) return uint32_t{0};
+  if (!status.ok()) return ToError(status, "read the format of the store");
+  ByteReader in(value);
+  const auto format = in.Big<uint32_t>();
+  if (in.AtEnd() && format >= kFirstStoreFormat && format <= kSegmentStoreFormat) return format;
+  return Error{
+      ErrorCode::kUnsupportedVersion,
+      "the store has a format that this program does not know; run the version that wrote it"};
+}
+
+void RocksDb::PutFormat(uint32_t format, rocksdb::WriteBatch* batch) const {
+  std::string value;
+  AppendBig(&value, format);
+  batch->Put(meta, MetaKey(kStoreRows, MetaTag::kFormat), value);
+}
+
+rocksdb::Status RocksDb::WriteSynced(rocksdb::WriteBatch* batch) const {
+  rocksdb::WriteOptions synced;
+  synced.sync = true;
+  return db->Write(synced, batch);
+}
+
+std::unique_ptr<rocksdb::Iterator> RocksDb::Walk(rocksdb::ColumnFamilyHandle* family,
+                                                 const rocksdb::Slice* upper,
+                                                 const rocksdb::Slice* lower) const {
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = upper;
+  options.iterate_lower_bound = lower;
+  return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(options, family));
+}
+
+rocksdb::Status LookInto(const RocksOptions& options, RocksDb* out) {
+  rocksdb::DBOptions to_look = DatabaseOptions(options, false, out->manifest_grew);
+  to_look.listeners.clear();  // what it meets is for the real start to judge
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = Families(options);
+  std::erase_if(families, [](const rocksdb::ColumnFamilyDescriptor& family) {
+    return family.name != rocksdb::kDefaultColumnFamilyName && family.name != kMeta;
+  });
+  rocksdb::DB* raw = nullptr;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  const rocksdb::Status status =
+      rocksdb::DB::OpenForReadOnly(to_look, DatabaseIn(options), families, &handles, &raw);
+  if (!status.ok()) return status;
+  out->path = options.path;
+  out->db.reset(raw);
+  raw->DestroyColumnFamilyHandle(handles[0]);
+  out->meta = handles[1];
+  return status;
+}
+
+Status CheckStoreRows(const RocksDb& db, const RocksOptions& options) {
+  const Error none{ErrorCode::kNotFound, "the store has no rows of its own yet"};
+  TRY_ASSIGN(const uint32_t format, db.Format());
+  if (format == 0) return none;
+  if (options.disk_id.IsZero()) return {};
+  std::string value;
+  const rocksdb::Status status =
+      db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kDisk), &value);
+  if (status.IsNotFound()) return none;
+  if (!status.ok()) return ToError(status, "read whose store it is");
+  if (value == options.disk_id.Raw()) return {};
+  return Error{
+      ErrorCode::kFailedPrecondition,
+      "the log in " + options.path +
+          " belongs to another data_dir than the file \"meta\" beside it; mount or restore "
+          "the log and that file as they were together"};
+}
+
+Status CompleteStoreRows(RocksDb* db, const RocksOptions& options) {
+  const Status checked = CheckStoreRows(*db, options);
+  if (checked.ok() || checked.error().code != ErrorCode::kNotFound) return checked;
+  return WriteStoreRows(db, options, /*lost_groups=*/false);
+}
+
+Result<RocksOpened> OpenNewInstead(const RocksOptions& options, const std::string& why) {
+  TRY(MoveAside(options.path, why));
+  ClearSuspect(options.path);
+  RocksOpened opened;
+  opened.found = Found::kNothing;
+  if (const auto status = TryOpen(options, true, &opened.db); !status.ok()) {
+    return ToError(status, "create a new store");
+  }
+  TRY(WriteStoreRows(&opened.db, options, /*lost_groups=*/true));
+  return opened;
+}
+
+Result<RocksOpened> OpenRocksDb(const RocksOptions& options, bool is_new) {
+  RocksOpened opened;
+  opened.suspect = fs::exists(SuspectFile(options.path));
+  rocksdb::Status status = TryOpen(options, is_new, &opened.db);
+  if (status.ok() && opened.suspect) {
+    log::Warn("checking all of the store, since damage was found before the last stop");
+    status = opened.db.db->VerifyChecksum();
+  }
+  Status checked =
+      status.ok() ? CheckStoreRows(opened.db, options) : ToError(status, "open the store");
+  if (!checked.ok() && checked.error().code == ErrorCode::kNotFound) {
+    // An older store gets them once its lost writes are noted: they would count in their place.
+    checked = is_new ? WriteStoreRows(&opened.db, options, /*lost_groups=*/false) : Status();
+  }
+  if (checked.ok()) return opened;
+  const bool damaged =
+      status.ok() ? checked.error().code == ErrorCode::kDataCorrupt : !IsPassing(status);
+  if (!damaged) return checked.error();
+  {
+    const RocksDb closed = std::move(opened.db);
+  }
+  return OpenNewInstead(options, checked.error().message);
+}
+
+void MarkSuspect(const std::string& path) {
+  std::FILE* file = std::fopen(SuspectFile(path).c_str(), "we");
+  if (file != nullptr) std::fclose(file);
+}
+
+void ClearSuspect(const std::string& path) {
+  std::error_code ignored;
+  fs::remove(SuspectFile(path), ignored);
+}
+
+bool IsPassing(const rocksdb::Status& status) {
+  const bool damage = status.IsCorruption() || status.IsInvalidArgument() || status.IsNotFound() ||
+                      status.IsPathNotFound();
+  return !status.ok() && !damage;
+}
+
+Error ToError(const rocksdb::Status& status, const std::string& doing) {
+  const ErrorCode code = status.IsCorruption() ? ErrorCode::kDataCorrupt : ErrorCode::kIoError;
+  return {code, "cannot " + doing + ": " + status.ToString()};
+}
+
+}  // namespace jangada::storage

@@ -1,0 +1,32 @@
+// What the store does when it opens: reads the rows of every group back, checks them, and makes
+// durable what it found damaged before anything else is written. Blocks; on the thread that opens
+// the store.
+#pragma once
+
+#include "storage/rocks/db/rocks_db.h"
+#include "storage/rocks/log_syncer.h"
+
+namespace jangada::storage {
+
+struct LoadedLogs {
+  LogSyncer::Groups groups;
+  std::vector<std::pair<GroupId, raft::Index>> damage;  // the first bad entry of a group
+  std::vector<GroupId> erased;                          // on this disk, once
+  GroupId erased_below;  // so are those below it that are not among `groups`
+  bool lost_groups = false;
+  std::optional<LogPosition> position;  // where the segment log goes on; nullopt: format 1
+};
+
+/// Whether the `meta` rows of all groups can be understood. kUnsupportedVersion: something newer
+/// wrote one; else as LoadLogs.
+Status CheckRows(const RocksDb& db);
+
+/// Replays the log, reads the logs of all groups, and makes durable what of them is damaged or
+/// gone. The entries after the last sparse row are checked (64 KiB a group); all are if the store
+/// is suspect. kDataCorrupt: rows are damaged by which the others would be understood.
+Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, DiskSpace& space);
+
+/// The state that a replica starts from: the rows of the group, and its log as the writer knows it.
+Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log);
+
+}  // namespace jangada::storage

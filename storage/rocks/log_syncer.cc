@@ -1,0 +1,418 @@
+#include "storage/rocks/log_syncer.h"
+
+#include <algorithm>
+#include <unordered_set>
+
+#include "base/coding.h"
+#include "base/log.h"
+#include "storage/disk/crash_points.h"
+#include "storage/rocks/entries/rocks_reader.h"
+
+namespace jangada::storage {
+namespace {
+
+/// One sync carries at most this much, or one larger write: a longer one would make everyone wait
+/// for the slowest.
+constexpr size_t kMaxBatchBytes = 2 << 20;
+/// See GroupLog::bulk_until_us.
+constexpr int64_t kBulkUs = 1'000'000;
+
+int64_t HeldBytes(const GroupLog& log) {
+  return log.open.bytes_before + log.open.bytes - log.bytes_gone;
+}
+
+size_t RecordBytes(const GroupWrite& write) {
+  size_t bytes = 0;
+  for (const raft::Entry& entry : write.entries) {
+    if (entry.type == raft::EntryType::kRecords) bytes += entry.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+LogSyncer::LogSyncer(const Context& context, Groups groups, const std::vector<GroupId>& erased,
+                     bool lost_groups, const std::optional<LogPosition>& position)
+    : context_(context),
+      small_bytes_(context.db.segment_options.min_sync_bytes / 4),
+      groups_(std::move(groups)),
+      budget_(context.db.segment_options.min_sync_bytes),
+      lost_groups_(lost_groups) {
+  for (const GroupId id : erased) context_.views.SetErased(id);
+  for (const auto& [id, log] : groups_) context_.views.Set(id, log.View());
+  if (position) segments_.emplace(context_.db, *position);
+  SealSegments();
+}
+
+void LogSyncer::Submit(GroupWrite write, Executor& reply_to, Callback<Status> done) {
+  const size_t bytes = RecordBytes(write);
+  Enqueue(Write{std::move(write), &reply_to, std::move(done), bytes});
+}
+
+void LogSyncer::Run(Callback<> task) { Enqueue(std::move(task)); }
+
+void LogSyncer::Enqueue(Item item) {
+  bool post = false;
+  {
+    const std::lock_guard lock(mutex_);
+    queue_.push_back(std::move(item));
+    post = !std::exchange(drain_posted_, true);
+    if (post) NoteWriting(true);  // the executor itself may hang
+  }
+  if (post) context_.executor.Post([this] { Drain(); });
+}
+
+void LogSyncer::Drain() {
+  {
+    const std::lock_guard lock(mutex_);
+    std::move(queue_.begin(), queue_.end(), std::back_inserter(pending_));
+    queue_.clear();
+  }
+  RunTasks();
+  NoteWriting(true);  // to ask how much space there is takes the disk, too
+  TakeRound();
+  SyncAndAnswer();
+  SealSegments();
+  bool post = false;
+  {
+    const std::lock_guard lock(mutex_);
+    left_over_ = pending_.size();
+    post = drain_posted_ = left_over_ > 0 || !queue_.empty();
+    NoteWriting(post);
+  }
+  if (post) context_.executor.Post([this] { Drain(); });
+}
+
+void LogSyncer::RunTasks() {
+  while (!pending_.empty() && std::holds_alternative<Callback<>>(pending_.front())) {
+    Callback<> task = std::get<Callback<>>(std::move(pending_.front()));
+    pending_.pop_front();
+    task();
+    NoteWriting(true);
+  }
+}
+
+void LogSyncer::TakeRound() {
+  admitted_bytes_ = 0;
+  size_t bytes = 0;
+  const bool only_small = TakeUpTo(small_bytes_, &bytes) && !gave_way_;
+  if (!only_small) TakeUpTo(SIZE_MAX, &bytes);
+  std::erase_if(pending_, [](const Item& item) {
+    const auto* write = std::get_if<Write>(&item);
+    return write != nullptr && write->taken;
+  });
+  gave_way_ = only_small && !pending_.empty();
+}
+
+bool LogSyncer::TakeUpTo(size_t largest, size_t* bytes) {
+  bool took = false;
+  const bool may_split = segments_ && largest > small_bytes_;
+  size_t room = may_split ? budget_.bytes(context_.executor.NowUs()) : SIZE_MAX;
+  std::unordered_set<GroupId> held_up;  // by a larger write of their own
+  for (Item& item : pending_) {
+    auto* const write = std::get_if<Write>(&item);
+    if (write == nullptr) break;
+    if (write->taken) continue;
+    if (write->bytes > largest) held_up.insert(write->write.group);
+    if (held_up.contains(write->write.group)) continue;
+    const size_t left = write->bytes - write->placement.bytes();
+    // None behind it either: they may be of its group.
+    if (took && *bytes + std::min(left, room) > kMaxBatchBytes) break;
+    if (took && left > room && room < small_bytes_) break;  // not worth an extent
+    took = true;
+    if (left > room && TakePart(write, room)) break;
+    *bytes += left;
+    room -= std::min(left, room);
+    Take(write);
+  }
+  return took;
+}
+
+bool LogSyncer::TakePart(Write* write, size_t bytes) {
+  if (failed_ || !AdmitsRecords(write->bytes - write->placement.bytes())) return false;
+  return !write->placement.Place(write->write.entries, bytes, &segments_->frames());
+}
+
+bool LogSyncer::AdmitsRecords(size_t bytes) {
+  if (bytes > admitted_bytes_) {
+    // The file system is asked once a round, unless space is short.
+    if (!context_.space.AdmitsRecords(bytes + kMaxBatchBytes)) {
+      return context_.space.AdmitsRecords(bytes);
+    }
+    admitted_bytes_ = bytes + kMaxBatchBytes;
+  }
+  admitted_bytes_ -= bytes;
+  return true;
+}
+
+void LogSyncer::NoteAppend(size_t bytes, GroupLog* log) {
+  const int64_t now_us = context_.executor.NowUs();
+  if (bytes > SyncBudget::kSmallAppendBytes) {
+    log->bulk_until_us = now_us + kBulkUs;
+  } else if (now_us >= log->bulk_until_us) {
+    budget_.OnSmallAppend(now_us);
+  }
+}
+
+void LogSyncer::SealSegments() {
+  if (!segments_ || failed_) return;
+  uint64_t below = segments_->frames().position().segment;
+  if (below == sealed_below_) return;
+  for (const Item& item : pending_) {
+    const auto* write = std::get_if<Write>(&item);
+    if (write == nullptr || write->placement.extents().empty()) continue;
+    below = std::min(below, write->placement.extents().front().segment);  // its rows are to come
+  }
+  segments_->SealBelow(below);
+  sealed_below_ = below;
+}
+
+void LogSyncer::Take(Write* write) {
+  write->taken = true;
+  Status answer = failed_ ? Status(*failed_) : AddToBatch(write);
+  if (!answer.ok() && answer.error().code == ErrorCode::kIoError && !failed_) {
+    failed_ = answer.error();
+    batch_.Clear();
+  }
+  waiting_.push_back({write->reply_to, std::move(write->done), std::move(answer)});
+}
+
+Status LogSyncer::AddToBatch(Write* pending) {
+  const GroupWrite& write = pending->write;
+  if (!AdmitsRecords(pending->bytes - pending->placement.bytes())) {
+    ++refused_writes_;
+    return Error{ErrorCode::kDiskFull,
+                 "the disk has no space for more records; free some space or shorten retention"};
+  }
+  const auto known = groups_.find(write.group);
+  if (known != groups_.end() && known->second.needs_reload && !write.erase) {
+    return Error{ErrorCode::kDataCorrupt, "group " + std::to_string(write.group.value()) +
+                                              " was found damaged; restart its replica"};
+  }
+  const bool removes = known != groups_.end() && RowEncoder::NeedsWrittenRows(write, known->second);
+  const bool may_be_erased = known == groups_.end() && batch_erases_;
+  if ((removes || may_be_erased) &&
+      std::find(touched_.begin(), touched_.end(), write.group) != touched_.end()) {
+    SyncAndAnswer();
+  }
+  if (failed_) return *failed_;
+  batch_removes_ |= removes;
+  batch_erases_ |= write.erase;
+
+  const bool is_new = known == groups_.end() || write.erase;
+  const bool stays = !write.erase || write.hard_state || write.install || !write.entries.empty();
+  GroupLog& log = groups_[write.group];
+  RowEncoder writer(context_.db, &batch_, write.group, &log);
+  touched_.push_back(write.group);
+  const int64_t gone_before = log.bytes_gone;
+  const int64_t held_before = HeldBytes(log);
+  const bool was_damaged = log.damaged;
+  if (write.erase) {
+    bytes_dropped_ += held_before;
+    writer.Erase();
+    if (!stays) {
+      writer.NoteErased();
+      groups_.erase(write.group);
+      return {};
+    }
+  }
+  if (segments_) pending->placement.Place(write.entries, SIZE_MAX, &segments_->frames());
+  const Status applied =
+      is_new ? writer.Make(write, pending->placement, lost_groups_ || was_damaged || write.joins)
+             : writer.Apply(write, pending->placement);
+  if (segments_ && applied.ok() && !write.entries.empty()) {
+    segments_->AddToDirectories(write, pending->placement, &batch_);
+    NoteAppend(pending->bytes, &log);
+  }
+  if (!applied.ok() && applied.error().code == ErrorCode::kDataCorrupt) {
+    log::Error("a damaged entry was found group={} why=\"{}\"", write.group.value(),
+               applied.error().message);
+    ++damage_found_;
+    TRY(writer.CutDamage(write.entries.front().index));
+    log.needs_reload = true;
+    bytes_dropped_ += std::max<int64_t>(0, held_before - HeldBytes(log));
+    return applied;
+  }
+  if (!is_new) bytes_dropped_ += log.bytes_gone - gone_before;
+  return applied;
+}
+
+void LogSyncer::SyncAndAnswer() {
+  const Status done = WriteAndSync();
+  if (!done.ok()) {
+    for (Waiting& waiting : waiting_) {
+      if (waiting.answer.ok()) waiting.answer = done;
+    }
+  }
+  Answer();
+}
+
+Status LogSyncer::WriteAndSync() {
+  if (failed_) return *failed_;
+  const size_t payload_bytes = segments_ ? segments_->frames().payload_bytes() : 0;
+  if (batch_.Count() == 0 && payload_bytes == 0) return {};
+  ReachCrashPoint(kCrashBeforeSync);
+  NoteWriting(true);
+  const size_t bytes = batch_.GetDataSize() + payload_bytes;
+  context_.space.BeforeWrite(bytes);
+  written_bytes_ += bytes;
+  group_writes_ += touched_.size();
+  const int64_t began_us = context_.executor.NowUs();
+  const rocksdb::Status status = segments_ ? segments_->WriteAndSync(&batch_, context_.space)
+                                           : context_.db.WriteSynced(&batch_);
+  const int64_t took_us = context_.executor.NowUs() - began_us;
+  sync_latency_.Record(took_us);
+  budget_.OnSync(bytes, took_us);
+  batch_.Clear();
+  if (!status.ok()) {
+    met_io_error_ = status.IsIOError();
+    failed_ = Error{ErrorCode::kIoError,
+                    "writing to the store failed, so nothing is known of the disk "
+                    "any more and the node must stop: " +
+                        status.ToString()};
+    log::Error("writing to the store failed error=\"{}\"", status.ToString());
+    return *failed_;
+  }
+  ReachCrashPoint(kCrashAfterSync);
+  const ManifestLength manifest = context_.db.manifest_grew->exchange(false)
+                                      ? context_.db.Manifest()
+                                      : context_.mark.manifest();
+  const uint64_t synced =
+      segments_ ? segments_->frames().position().frame : context_.db.db->GetLatestSequenceNumber();
+  if (const Status noted = context_.mark.Note(synced, manifest); !noted.ok()) {
+    failed_ = noted.error();
+    return *failed_;
+  }
+  ReachCrashPoint(kCrashAfterMark);
+  for (const GroupId group : touched_) {
+    const auto log = groups_.find(group);
+    if (log == groups_.end()) {
+      context_.views.SetErased(group);
+    } else {
+      context_.views.Set(group, log->second.View());
+    }
+  }
+  touched_.clear();
+  batch_erases_ = false;
+  if (std::exchange(batch_removes_, false)) ++removals_;
+  NoteWriting(true);  // what comes next in this round
+  return {};
+}
+
+void LogSyncer::Answer() {
+  // One post for each executor, not for each write: a sync of a thousand groups wakes a shard once.
+  // In the order of the writes, not of addresses, so that a simulated run can be replayed.
+  using Answers = std::vector<std::pair<Callback<Status>, Status>>;
+  std::vector<std::pair<Executor*, Answers>> by_executor;
+  for (Waiting& waiting : waiting_) {
+    auto known = std::find_if(by_executor.begin(), by_executor.end(),
+                              [&](const auto& entry) { return entry.first == waiting.reply_to; });
+    if (known == by_executor.end()) {
+      known = by_executor.emplace(known, waiting.reply_to, Answers());
+    }
+    known->second.emplace_back(std::move(waiting.done), std::move(waiting.answer));
+  }
+  waiting_.clear();
+  for (auto& [executor, list] : by_executor) {
+    executor->Post([list = std::move(list)]() mutable {
+      for (auto& [done, answer] : list) done(std::move(answer));
+    });
+  }
+}
+
+const GroupLog* LogSyncer::Find(GroupId group) const {
+  const auto log = groups_.find(group);
+  return log == groups_.end() ? nullptr : &log->second;
+}
+
+std::vector<GroupId> LogSyncer::GroupIds() const {
+  std::vector<GroupId> ids;
+  for (const auto& [id, log] : groups_) ids.push_back(id);
+  std::sort(ids.begin(), ids.end());
+  return ids;
+}
+
+void LogSyncer::AllowWrites(GroupId group) { groups_.at(group).needs_reload = false; }
+
+Result<bool> LogSyncer::ConfirmDamage(GroupId group, raft::Index index) {
+  if (failed_) return *failed_;
+  const auto known = groups_.find(group);
+  if (known == groups_.end()) return false;
+  GroupLog& log = known->second;
+  if (log.needs_reload) return true;
+  if (log.empty() || index < log.first || index > log.last.index) return false;
+  const RocksReader reader(context_.db);
+  const raft::Index before = std::max(log.first, index - 1);
+  const auto go_on = [](const raft::Entry&) { return true; };
+  TRY_ASSIGN(const auto suspect, reader.Visit(group, *log.View(), {before, index}, go_on));
+  if (!suspect) return false;
+  log::Error("a damaged entry was found; the replica is cut there and repaired group={} index={}",
+             group.value(), *suspect);
+  ReachCrashPoint(kCrashBeforeCut);
+  ++damage_found_;
+  const int64_t held_before = HeldBytes(log);
+  TRY(RowEncoder(context_.db, &batch_, group, &log).CutDamage(*suspect));
+  bytes_dropped_ += std::max<int64_t>(0, held_before - HeldBytes(log));
+  log.needs_reload = true;
+  touched_.push_back(group);
+  batch_removes_ = true;
+  TRY(WriteAndSync());
+  return true;
+}
+
+int64_t LogSyncer::writing_us() const {
+  const int64_t since_us = writing_since_us_;
+  return since_us == 0 ? 0 : std::max<int64_t>(0, context_.executor.NowUs() - since_us);
+}
+
+WriterStats LogSyncer::stats() const {
+  WriterStats stats{.sync = sync_latency_.Snapshot(),
+                    .group_writes = group_writes_,
+                    .written_bytes = written_bytes_,
+                    .refused_writes = refused_writes_,
+                    .writing_us = writing_us(),
+                    .damage_found = damage_found_,
+                    .dropped_bytes = bytes_dropped_,
+                    .lost_groups = lost_groups_};
+  const std::lock_guard lock(mutex_);
+  stats.queue = queue_.size() + left_over_;
+  return stats;
+}
+
+Status LogSyncer::UpgradeToSegments() {
+  if (failed_) return *failed_;
+  if (segments_) return {};
+  ReachCrashPoint(kCrashBeforeUpgrade);
+  const RocksDb& db = context_.db;
+  // Frame numbers go on from the sequence number after this write, so the mark keeps its meaning.
+  constexpr uint32_t kRows = 4;
+  const uint64_t frame = db.db->GetLatestSequenceNumber() + kRows;
+  context_.space.BeforeWrite(0);
+  const Result<LogPosition> start = StartNewSegment(*db.segments, {.frame = frame});
+  if (!start.ok()) {
+    log::Warn("the store keeps format 1 until its next start reason=\"{}\"", start.error().message);
+    return {};
+  }
+  db.PutFormat(kSegmentStoreFormat, &batch_);
+  PutPosition(db, *start, &batch_);
+  CHECK_EQ(batch_.Count(), kRows);
+  TRY(WriteAndSync());
+  segments_.emplace(db, *start);
+  SealSegments();
+  NoteWriting(false);
+  log::Info("upgraded the store format={}", kSegmentStoreFormat);
+  return {};
+}
+
+Status LogSyncer::ForgetLostGroups(GroupId next) {
+  batch_.Delete(context_.db.meta, MetaKey(kStoreRows, MetaTag::kLostGroups));
+  std::string below;
+  AppendBig(&below, next.value());
+  batch_.Put(context_.db.meta, MetaKey(kStoreRows, MetaTag::kErasedBelow), below);
+  TRY(WriteAndSync());
+  context_.views.SetErasedBelow(next);
+  lost_groups_ = false;
+  return {};
+}
+
+}  // namespace jangada::storage

@@ -1,0 +1,101 @@
+// RocksLogStore: the real LogStore, one RocksDB and (in format 2) one segment log per node. All
+// writes of all groups go through one writer, which merges what is queued into one synced write;
+// cold reads are served by a small pool of its own. What it promises about damage is in
+// docs/storage-format.md.
+//
+// Threads: as LogStore says. Open blocks. The destructor waits for the calls that are being carried
+// out; the writer's executor must have stopped, or must never run a task again, before.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/uuid.h"
+#include "storage/log_store.h"
+#include "storage/segments/segment_options.h"
+#include "storage/store_stats.h"
+
+namespace rocksdb {
+class Env;
+}
+
+namespace jangada::storage {
+
+struct RocksOptions {
+  std::string path;  // a folder of the store's own; made if absent
+  /// A store of an older format is upgraded to this one; one of a newer format keeps its own.
+  uint32_t format = 2;
+  SegmentOptions segments;
+  /// Below this much free space no produce is accepted. 0: the smaller of 1 GiB and 5 % of the
+  /// disk.
+  int64_t min_free_bytes = 0;
+  /// Of entries in memory before they are written out a second time. On a small disk both are
+  /// smaller.
+  size_t write_buffer_bytes = 32 << 20;
+  /// What one step of a compaction of entries reads, about: its results are there before that goes.
+  uint64_t compaction_step_bytes = 256 << 20;
+  size_t block_cache_bytes = 16 << 20;
+  int reader_threads = 2;
+  /// Of the folder that the store is part of. A store that names another one is refused; zero: any
+  /// will do.
+  Uuid disk_id;
+  /// The files of the database; null: the machine's. A test puts one with faults there. Outlives
+  /// the store.
+  rocksdb::Env* env = nullptr;
+};
+
+struct StoreParts;  // store_parts.h
+
+class RocksLogStore final : public LogStore {
+ public:
+  /// Whether `path` holds a store, sound or not. False also where the greater part of one is
+  /// missing: a folder that was not mounted, or restored in part.
+  static bool IsIn(const std::string& path);
+
+  /// Opens or makes the store. `writer`: a thread of its own, where every write and sync happens.
+  /// Refused, with nothing changed on the disk: kUnsupportedVersion, something newer wrote it;
+  /// kFailedPrecondition, it belongs to another disk; kDiskFull, there is no space to open it.
+  static Result<std::unique_ptr<RocksLogStore>> Open(const RocksOptions& options, Executor& writer);
+  /// On a database, a mark and readers of the caller's. It starts no thread.
+  static Result<std::unique_ptr<RocksLogStore>> OpenOn(StoreParts parts, Executor& writer);
+  ~RocksLogStore() override;
+
+  /// For a store from OpenOn, once. `executor` stops before the store is destroyed.
+  void ReclaimSegmentsOn(Executor& executor);
+  /// Raises RocksOptions::format while the store runs: for all writes that are submitted after this
+  /// call. There is no way back. Any thread.
+  void UpgradeFormat(uint32_t format);
+
+  Result<std::vector<GroupState>> Load() override;
+  bool may_have_lost_groups() const override;
+  bool WasErased(GroupId group) const override;
+  void ForgetLostGroups(GroupId next, Executor& reply_to, Callback<Status> done) override;
+  void Reload(GroupId group, Executor& reply_to, Callback<Result<GroupState>> done) override;
+  void Persist(GroupWrite write, Executor& reply_to, Callback<Status> done) override;
+  void Read(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
+            Callback<Result<std::vector<raft::Entry>>> done) override;
+  void ReadOffset(GroupId group, int64_t offset, raft::Index last, size_t max_bytes,
+                  Executor& reply_to, Callback<Result<std::vector<raft::Entry>>> done) override;
+  void FindTimestamp(GroupId group, int64_t timestamp_ms, raft::Index last, Executor& reply_to,
+                     Callback<Result<OffsetAndTime>> done) override;
+  void ReadSparse(GroupId group, Executor& reply_to,
+                  Callback<Result<std::vector<SparseRow>>> done) override;
+  void ReadCheckpoint(GroupId group, Executor& reply_to,
+                      Callback<Result<Checkpoint>> done) override;
+  Usage usage() const override;
+  std::optional<int64_t> LogBytes(GroupId group) const override;
+  /// Any thread.
+  StoreStats stats() const;
+  /// Replaces RocksOptions::min_free_bytes. Any thread.
+  void SetMinFreeBytes(int64_t bytes);
+  /// See DiskSpace::min_free_bytes. Any thread.
+  int64_t min_free_bytes() const;
+
+ private:
+  struct Impl;
+  explicit RocksLogStore(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace jangada::storage
