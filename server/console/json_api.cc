@@ -22,10 +22,10 @@
 #include "jangada/v1/auth.pb.h"
 #include "server/broker/limits.h"
 #include "server/console/access.h"
-#include "server/grpc/call_scope.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/call/timer.h"
 #include "server/grpc/forwarding/peers.h"
-#include "server/grpc/status_map.h"
-#include "server/grpc/timer.h"
 #include "server/net/grpc_tls.h"
 
 namespace jangada::server::console {

@@ -13,12 +13,12 @@
 #include "server/broker/replica_totals.h"
 #include "server/cluster/node_status.h"
 #include "server/grpc/grpc_stats.h"
-#include "server/grpc/node_reporter.h"
 #include "server/kafka/kafka_stats.h"
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/process_stats.h"
 #include "server/net/tls_stats.h"
 #include "server/peer/transport_stats.h"
+#include "server/reports/node_reporter.h"
 #include "server/security/security_stats.h"
 #include "storage/store_stats.h"
 

@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "server/broker/replica_manager.h"
-#include "server/grpc/node_reporter.h"
 #include "server/net/tls_context.h"
 #include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
+#include "server/reports/node_reporter.h"
 #include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {

@@ -25,8 +25,8 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
     "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/replication/",
-    "server/peer/", "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS, "server/grpc/",
-    "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
+    "server/peer/", "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS,
+    "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
 CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
 
@@ -36,6 +36,7 @@ HIDDEN = {
     # The APIs know the broker, and nothing of what is behind it.
     "server/kafka/": ["raft/", "storage/", "server/replication/", "server/peer/"],
     "server/grpc/": ["raft/", "storage/", "server/replication/", "server/peer/"],
+    "server/reports/": ["raft/", "storage/", "server/replication/", "server/peer/"],
     "server/broker/broker.h": ["raft/", "storage/", "server/replication/", "server/peer/"],
     # The metrics are numbers, the pages are text: neither knows who makes them.
     "server/monitoring/": ["raft/", "storage/log_store.h", "server/replication/replica.h", "server/partition/", "server/controller/",
@@ -49,7 +50,7 @@ WALLS = {
     "grpc": ["server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
-    "jangada/v1/": [DIAGNOSIS, "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
+    "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
                     "server/controller/security_records", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
@@ -106,7 +107,7 @@ BANS = [
      ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "base/"],
      ["base/shard", "base/thread_executor", "base/log_rate_limiter"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
-     ["base/shard.cc", "client/cli/output.cc", "server/grpc/timer.h", "server/grpc/call_scope.cc",
+     ["base/shard.cc", "client/cli/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),
     (r"\bco_(await|return|yield)\b", "a move-only done callback",
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),

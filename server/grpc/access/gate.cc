@@ -7,8 +7,8 @@
 
 #include "base/cut_text.h"
 #include "server/grpc/access/rpc_rules.h"
-#include "server/grpc/call_scope.h"
-#include "server/grpc/status_map.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/status_map.h"
 #include "server/net/grpc_tls.h"
 #include "server/security/security.h"
 

@@ -12,9 +12,9 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "server/broker/limits.h"
-#include "server/grpc/call_scope.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/peers.h"
-#include "server/grpc/status_map.h"
 
 namespace jangada::server::grpc_api {
 

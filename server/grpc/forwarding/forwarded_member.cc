@@ -6,8 +6,8 @@
 #include <mutex>
 #include <utility>
 
-#include "server/grpc/call_scope.h"
-#include "server/grpc/status_map.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/status_map.h"
 
 namespace jangada::server::grpc_api {
 namespace {

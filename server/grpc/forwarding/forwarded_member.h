@@ -4,9 +4,9 @@
 
 #include <memory>
 
-#include "server/grpc/call_scope.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/forwarding/peers.h"
-#include "server/grpc/group_member.h"
+#include "server/grpc/groups/group_member.h"
 
 namespace jangada::server::grpc_api {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "server/broker/group_broker.h"
-#include "server/grpc/convert.h"
+#include "server/grpc/call/convert.h"
 #include "server/grpc/forwarding/forwarded_member.h"
 #include "server/grpc/forwarding/remote_leader.h"
-#include "server/grpc/group_errors.h"
+#include "server/grpc/groups/group_errors.h"
 
 namespace jangada::server::grpc_api {
 namespace {

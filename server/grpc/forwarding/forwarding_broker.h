@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "server/broker/broker.h"
-#include "server/grpc/call_scope.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/forwarding/forward.h"
 #include "server/grpc/forwarding/peers.h"
 #include "server/grpc/forwarding/retry.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "server/grpc/convert.h"
+#include "server/grpc/call/convert.h"
 
 namespace jangada::server::grpc_api {
 namespace {

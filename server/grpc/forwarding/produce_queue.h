@@ -17,7 +17,7 @@
 #include <mutex>
 #include <optional>
 
-#include "server/grpc/call_scope.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/forwarding/forwarding_broker.h"
 #include "server/grpc/forwarding/retry.h"
 

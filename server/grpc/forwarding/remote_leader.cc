@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/grpc/convert.h"
+#include "server/grpc/call/convert.h"
 #include "server/grpc/forwarding/forward.h"
 
 namespace jangada::server::grpc_api::remote {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "base/result.h"
-#include "server/grpc/call_scope.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/forwarding/peers.h"
 #include "server/partition/requests.h"
 

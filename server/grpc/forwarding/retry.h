@@ -12,8 +12,8 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "server/broker/limits.h"
-#include "server/grpc/call_scope.h"
-#include "server/grpc/timer.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/timer.h"
 
 namespace jangada::server::grpc_api {
 

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "server/config/config.h"
+#include "server/grpc/call/status_map.h"
 #include "server/grpc/grpc_server.h"
-#include "server/grpc/status_map.h"
 #include "tests/server/broker/broker_interceptor.h"
 #include "tests/server/node/memory_cluster.h"
 

@@ -2,7 +2,7 @@
 // controller which there are: after a power loss of all nodes each begins with old metadata.
 #include <gtest/gtest.h>
 
-#include "server/grpc/status_map.h"
+#include "server/grpc/call/status_map.h"
 #include "server/kafka/handlers/handlers.h"
 #include "tests/fuzz/kafka_desk.h"
 #include "tests/server/kafka/kafka_frames.h"

@@ -1,0 +1,117 @@
+// Admin.DescribePartitions: asks each partition's leader, all at once, and tells what this node
+// knows of those that have none.
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/latch.h"
+#include "server/grpc/admin/admin_service.h"
+#include "server/grpc/call/arguments.h"
+#include "server/grpc/call/convert.h"
+#include "server/grpc/call/unary_call.h"
+#include "server/reports/partition_health.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+Result<std::vector<TopicPartition>> PartitionsAskedFor(const v1::DescribePartitionsRequest& request,
+                                                       const ClusterMetadata& metadata) {
+  std::vector<TopicPartition> wanted;
+  for (const auto& id : request.partitions()) {
+    TRY(CheckWhere(id.topic(), id.partition()));
+    const auto topic = metadata.FindTopic(id.topic());
+    if (topic == nullptr || static_cast<size_t>(id.partition()) >= topic->partitions.size()) {
+      return Error{ErrorCode::kUnknownTopic, "There is no partition " +
+                                                 std::to_string(id.partition()) + " of a topic \"" +
+                                                 id.topic() + "\"."};
+    }
+    wanted.push_back({id.topic(), id.partition()});
+  }
+  const auto add_topic = [&wanted](const TopicInfo& topic) {
+    for (const auto& partition : topic.partitions)
+      wanted.push_back({topic.name, partition.partition});
+  };
+  for (const std::string& name : request.topics()) {
+    const auto topic = metadata.FindTopic(name);
+    if (topic == nullptr)
+      return Error{ErrorCode::kUnknownTopic, "There is no topic \"" + name + "\"."};
+    add_topic(*topic);
+  }
+  if (request.partitions().empty() && request.topics().empty()) {
+    for (const auto& [name, topic] : metadata.topics) add_topic(*topic);
+  }
+  return wanted;
+}
+
+/// What this node knows of a partition whose leader did not answer.
+PartitionView ViewFromMetadata(const TopicPartition& where, const Broker& broker) {
+  PartitionView view{.where = where};
+  view.leader = broker.LeaderOf(where);
+  const auto topic = broker.metadata()->FindTopic(where.topic);
+  if (topic != nullptr && static_cast<size_t>(where.partition) < topic->partitions.size()) {
+    const PartitionInfo& info = topic->partitions[static_cast<size_t>(where.partition)];
+    view.group = info.group;
+    view.desired_replicas = info.replicas;
+  }
+  return view;
+}
+
+void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_t wait_us,
+              v1::DescribePartitionsResponse* response) {
+  response->set_controller_node_id(ControllerOf(call->shared().broker));
+  if (wanted.empty()) return call->Answer();
+  ServiceContext& shared = call->shared();
+  const CallScope scope = call->scope().WithDeadline(AfterNow(wait_us));
+  const auto views = std::make_shared<std::vector<PartitionView>>(wanted.size());
+  const auto latch =
+      std::make_shared<Latch>(static_cast<int>(wanted.size()), [call, response, views] {
+        // Only now: while a leader was waited for, it was perhaps noticed that its node is dead.
+        const Broker& broker = call->shared().broker;
+        const std::map<NodeId, NodeView> nodes = broker.Nodes();
+        const ClusterMetadataPtr metadata = broker.metadata();
+        for (const PartitionView& view : *views) {
+          v1::PartitionState* state = response->add_partitions();
+          ToProto(view, state);
+          ToProto(JudgePartition(view, *metadata, nodes), state);
+        }
+        call->Answer();
+      });
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    shared.forwarding.DescribePartition(
+        wanted[i], scope,
+        [&shared, where = wanted[i], latch, view = &(*views)[i]](Result<PartitionView> answer) {
+          *view = answer.ok() ? *std::move(answer) : ViewFromMetadata(where, shared.broker);
+          latch->Done();
+        });
+  }
+}
+
+}  // namespace
+
+grpc::ServerUnaryReactor* AdminService::DescribePartitions(
+    grpc::CallbackServerContext* context, const v1::DescribePartitionsRequest* request,
+    v1::DescribePartitionsResponse* response) {
+  auto* call = new UnaryCall(shared_, Method::kDescribePartitions, *context, kMaxCallUs);
+  if (!call->Admit(*context, *request, response)) return call;
+  const auto wait_us =
+      WaitOf("max_wait_ms", request->max_wait_ms(), kDefaultDescribeWaitUs, kMaxFetchWaitUs);
+  if (!wait_us.ok()) {
+    call->Fail(wait_us.error());
+    return call;
+  }
+  // Not passed through Resolve, where GCC 12 takes the moved vector for uninitialized.
+  const auto wanted = std::make_shared<std::vector<TopicPartition>>();
+  shared_.forwarding.Resolve<size_t>(
+      call->scope(),
+      [request, wanted](const ClusterMetadata& metadata) -> Result<size_t> {
+        TRY_ASSIGN(*wanted, PartitionsAskedFor(*request, metadata));
+        return wanted->size();
+      },
+      [call, wanted, wait_us = *wait_us, response](const Result<size_t>& found) {
+        found.ok() ? Describe(call, *wanted, wait_us, response) : call->Fail(found.error());
+      });
+  return call;
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,228 @@
+#include "server/grpc/admin/status_service.h"
+
+#include <atomic>
+#include <list>
+#include <map>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "base/latch.h"
+#include "jangada/v1/status.grpc.pb.h"
+#include "server/broker/broker.h"
+#include "server/broker/limits.h"
+#include "server/diagnosis/diagnose.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/plain_call.h"
+#include "server/grpc/call/timer.h"
+#include "server/grpc/forwarding/peers.h"
+#include "server/net/grpc_tls.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+constexpr int64_t kProbeUs = 1'000'000;
+/// A report goes without its traffic where a shard takes longer.
+constexpr int64_t kTrafficUs = 400'000;
+constexpr int32_t kMaxUtcOffsetMinutes = 24 * 60;
+
+using Stub = v1::ClusterStatus::Stub;
+
+/// One call of GetStatus. Each answer is written to a place of its own, so there is no lock.
+struct Inquiry {
+  struct Call {
+    NodeId node;
+    std::shared_ptr<Stub> stub;
+    grpc::ClientContext context;
+    v1::NodeReport report;
+  };
+  v1::GetNodeReportRequest request;
+  std::list<Call> calls;
+  diagnosis::Evidence evidence;
+  Callback<Status> answer;
+};
+
+void HideFrom(const Admission& admission, diagnosis::Evidence& evidence) {
+  const auto* const rpc = v1::GetNodeReportRequest::descriptor();
+  admission.Hide(rpc, &evidence.view);
+  for (auto& [node, probe] : evidence.probes) {
+    if (probe.report) admission.Hide(rpc, &*probe.report);
+  }
+}
+
+void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& probe) {
+  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED || DetailFrom(status)) {
+    probe.reach = v1::REACH_ANSWERED;  // by an older program, or one that wants a certificate
+  } else if (!status.ok()) {
+    probe.reach = diagnosis::ReachOfFailure(status.error_message());
+  } else if (call.report.node_id() != call.node.value()) {
+    probe.reach = v1::REACH_REFUSED;  // another node has that address
+  } else {
+    probe.reach = v1::REACH_ANSWERED;
+    probe.report = std::move(call.report);
+  }
+}
+
+class StatusService final : public v1::ClusterStatus::CallbackService {
+ public:
+  StatusService(ServiceContext& shared, NodeReporter& reporter,
+                std::function<std::vector<GroupLagStats>()> group_lags)
+      : broker_(shared.broker),
+        gate_(shared.gate),
+        tls_(shared.options.tls),
+        reporter_(reporter),
+        group_lags_(std::move(group_lags)) {}
+
+  grpc::ServerUnaryReactor* GetNodeReport(grpc::CallbackServerContext* context,
+                                          const v1::GetNodeReportRequest* request,
+                                          v1::NodeReport* response) override {
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      FillReport(*request, response, [answer = std::move(answer)]() mutable { answer(Status()); });
+    });
+  }
+
+  grpc::ServerUnaryReactor* GetStatus(grpc::CallbackServerContext* context,
+                                      const v1::GetStatusRequest* request,
+                                      v1::GetStatusResponse* response) override {
+    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
+      const int32_t offset = request->utc_offset_minutes();
+      if (offset < -kMaxUtcOffsetMinutes || offset > kMaxUtcOffsetMinutes) {
+        return answer(
+            Error{ErrorCode::kInvalidArgument,
+                  "utc_offset_minutes must be between -1440 and 1440; leave it out for UTC."});
+      }
+      const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
+      inquiry->answer = std::move(answer);
+      const auto diagnose = [this, inquiry, admission, response] {
+        inquiry->evidence.now_ms = broker_.DateMs();
+        HideFrom(admission, inquiry->evidence);
+        *response = diagnosis::Diagnose(inquiry->evidence);
+        inquiry->answer(Status());
+      };
+      // This node's own report comes last: its ages are then those of the answer's time.
+      AskOthers(inquiry, ScopeOf(*context, kProbeUs, nullptr).deadline, [this, inquiry, diagnose] {
+        FillReport(inquiry->request, &inquiry->evidence.view, diagnose);
+      });
+    };
+    return ServePlain(context, gate_, *request, response, serve);
+  }
+
+ private:
+  struct Connection {
+    Endpoint address;
+    bool with_tls = false;
+    std::shared_ptr<Stub> stub;
+  };
+
+  void FillReport(const v1::GetNodeReportRequest& request, v1::NodeReport* report,
+                  Callback<> done) {
+    *report = reporter_.Report();
+    if (request.with_groups()) {
+      for (const GroupLagStats& stats : group_lags_()) {
+        v1::GroupLag& group = *report->add_groups();
+        group.set_group(stats.group);
+        group.set_lag_records(stats.records);
+        group.set_lag_ms(stats.ms);
+        group.set_complete(stats.complete);
+      }
+    }
+    if (!request.with_traffic() || report->has_thread_hung_for_ms()) return done();
+    struct Race {
+      std::atomic<bool> decided = false;
+      Callback<> done;
+    };
+    const auto race = std::make_shared<Race>();
+    race->done = std::move(done);
+    RunAfter(kTrafficUs, [race] {
+      if (!race->decided.exchange(true)) std::exchange(race->done, nullptr)();
+    });
+    reporter_.sampler().CountTraffic([race, report](NodeSampler::Traffic traffic) {
+      if (race->decided.exchange(true)) return;
+      report->mutable_traffic()->set_produced_records(traffic.produced_records);
+      report->mutable_traffic()->set_produced_bytes(traffic.produced_bytes);
+      report->mutable_traffic()->set_fetched_bytes(traffic.fetched_bytes);
+      RunAfter(0, std::move(race->done));  // not on the shard
+    });
+  }
+
+  std::shared_ptr<Inquiry> Prepare(const v1::GetStatusRequest& request) {
+    auto inquiry = std::make_shared<Inquiry>();
+    inquiry->request.set_with_groups(request.with_groups());
+    inquiry->request.set_with_traffic(request.with_traffic());
+    diagnosis::Evidence& evidence = inquiry->evidence;
+    if (request.has_utc_offset_minutes()) {
+      evidence.utc_offset_minutes = request.utc_offset_minutes();
+    }
+    const auto add_probe = [&](NodeId id) {
+      diagnosis::Probe& probe = evidence.probes[id.value()];
+      const auto told = request.caller_reach().find(id.value());
+      if (told == request.caller_reach().end() || !v1::Reach_IsValid(told->second)) return;
+      probe.caller_reach = told->second;
+    };
+    for (const auto& [id, peer] : reporter_.sampler().Take().peers) add_probe(id);
+    const ClusterMetadataPtr metadata = broker_.metadata();
+    const std::lock_guard lock(mutex_);
+    std::erase_if(connections_,
+                  [&metadata](const auto& one) { return !metadata->nodes.contains(one.first); });
+    for (const auto& [id, node] : metadata->nodes) {
+      if (id == broker_.self() || node.grpc.port == 0) continue;
+      Connection& connection = connections_[id];
+      const bool with_tls = DialsWithTls(tls_, id);
+      if (connection.stub == nullptr || connection.address != node.grpc ||
+          connection.with_tls != with_tls) {
+        connection = {node.grpc, with_tls,
+                      std::make_shared<Stub>(grpc::CreateCustomChannel(
+                          node.grpc.ToString(), NodeCredentials(tls_, with_tls),
+                          ChannelSettings(kMaxGrpcMessageBytes)))};
+      }
+      Inquiry::Call& call = inquiry->calls.emplace_back();
+      call.node = id;
+      call.stub = connection.stub;
+      add_probe(id);
+    }
+    return inquiry;
+  }
+
+  void AskOthers(const std::shared_ptr<Inquiry>& inquiry, TimePoint deadline, Callback<> done) {
+    const auto latch =
+        std::make_shared<Latch>(static_cast<int>(inquiry->calls.size()) + 1, std::move(done));
+    for (Inquiry::Call& call : inquiry->calls) {
+      call.context.set_deadline(ToGrpc(deadline));
+      call.stub->async()->GetNodeReport(&call.context, &inquiry->request, &call.report,
+                                        [this, inquiry, latch, &call](const grpc::Status& status) {
+                                          diagnosis::Probe& probe =
+                                              inquiry->evidence.probes.at(call.node.value());
+                                          Record(status, call, probe);
+                                          if (probe.reach != v1::REACH_ANSWERED)
+                                            Disconnect(call.node);
+                                          latch->Done();
+                                        });
+    }
+    latch->Done();
+  }
+
+  /// A channel that has failed repeats its last error for a while: the next inquiry dials anew.
+  void Disconnect(NodeId node) {
+    const std::lock_guard lock(mutex_);
+    connections_.erase(node);
+  }
+
+  Broker& broker_;
+  Gate& gate_;
+  const GrpcTls* const tls_;
+  NodeReporter& reporter_;
+  const std::function<std::vector<GroupLagStats>()> group_lags_;
+
+  std::mutex mutex_;
+  std::map<NodeId, Connection> connections_;  // under mutex_
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeStatusService(
+    ServiceContext& shared, NodeReporter& reporter,
+    std::function<std::vector<GroupLagStats>()> group_lags) {
+  return std::make_unique<StatusService>(shared, reporter, std::move(group_lags));
+}
+
+}  // namespace jangada::server::grpc_api

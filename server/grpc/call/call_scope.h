@@ -1,0 +1,51 @@
+// CallScope: what a call from outside brings along besides its message: how long it may take,
+// whether it may be passed on to another node, and who tells when its client has gone.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/cancellation_token.h"
+#include "server/grpc/call/timer.h"
+
+namespace jangada::server::grpc_api {
+
+inline constexpr char kForwardedKey[] = "jangada-forwarded";
+inline constexpr char kNoForwardKey[] = "jangada-no-forward";
+inline constexpr char kAuthorizationKey[] = "authorization";
+/// From a node: the address of the client for which it calls. See access/gate.h.
+inline constexpr char kClientKey[] = "jangada-client";
+
+class Admission;
+
+struct CallScope {
+  bool forwarded = false;   // comes from another node, which waits and tries again itself
+  bool no_forward = false;  // the client routes itself
+  TimePoint deadline;
+  std::shared_ptr<CancellationToken> cancellation;
+  /// The host of a client without a name: another node applies its own rules to such a call.
+  std::optional<std::string> anonymous_client = std::nullopt;
+
+  void SetCaller(const Admission& admission);
+  /// Marks a call to another node as made for this one.
+  void MarkForwarded(grpc::ClientContext* context) const;
+
+  /// Answer from this node alone, and at once if it does not lead.
+  bool local_only() const { return forwarded || no_forward; }
+  int64_t MicrosLeft() const { return MicrosUntil(deadline); }
+  CallScope WithDeadline(TimePoint other) const {
+    CallScope scope = *this;
+    scope.deadline = std::min(deadline, other);
+    return scope;
+  }
+};
+
+/// The scope of a call that may take `limit_us`, or until just before the client's own deadline, so
+/// that the client still learns why it failed.
+CallScope ScopeOf(const grpc::CallbackServerContext& context, int64_t limit_us,
+                  std::shared_ptr<CancellationToken> cancellation);
+
+}  // namespace jangada::server::grpc_api

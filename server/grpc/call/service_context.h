@@ -1,0 +1,56 @@
+// ServiceContext: what all calls of one gRPC server share. Calls of the services hold a reference;
+// the server outlives them, since it stops only when the last of them has been answered. Any
+// thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "base/cancellation_token.h"
+#include "base/memory_budget.h"
+#include "server/broker/broker.h"
+#include "server/grpc/access/gate.h"
+#include "server/grpc/call/call_meter.h"
+#include "server/grpc/forwarding/forwarding_broker.h"
+#include "server/grpc/grpc_server.h"
+
+namespace jangada::server::grpc_api {
+
+struct ServiceContext {
+  ServiceContext(Broker& its_broker, const GrpcServerOptions& its_options)
+      : broker(its_broker),
+        options(its_options),
+        gate(its_broker, options),
+        forwarding(its_broker, its_options.max_message_bytes, its_options.tls),
+        produce_bytes(its_options.max_produce_bytes_in_flight),
+        consume_bytes(its_options.max_consume_bytes_in_flight) {}
+
+  Broker& broker;
+  const GrpcServerOptions options;
+  Gate gate;
+  ForwardingBroker forwarding;
+  MemoryBudget produce_bytes;
+  MemoryBudget consume_bytes;
+  /// Requests that were refused because produce_bytes had no room.
+  std::atomic<uint64_t> throttled = 0;
+  CallMeter meter;
+  /// Turns of the calls that leave the choice of a partition to the node.
+  std::atomic<uint64_t> turn = 0;
+  /// Pulled when the server stops: streams end in order, their clients go elsewhere.
+  CancellationToken stopping;
+};
+
+/// Counts the refusal, too.
+inline Error Throttled(ServiceContext& shared) {
+  ++shared.throttled;
+  return {ErrorCode::kThrottled,
+          "This node holds too many unanswered produce bytes: wait for acknowledgements, then try "
+          "again."};
+}
+
+inline Error Stopping() {
+  return {ErrorCode::kShuttingDown,
+          "This node is stopping: continue on another node of the cluster."};
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,358 @@
+#include "server/grpc/log/consume_call.h"
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "server/grpc/call/arguments.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/log/cursor.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+/// A stream without a deadline lasts as long as its client likes.
+constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
+
+class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
+                          public std::enable_shared_from_this<ConsumeCall> {
+ public:
+  ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
+              const v1::ConsumeRequest& request)
+      : shared_(shared),
+        admission_(shared.gate.Admit(context, request)),
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())),
+        request_(request) {
+    scope_.SetCaller(admission_);
+    shared_.meter.Began(Method::kConsume);
+  }
+
+  void Begin(std::shared_ptr<ConsumeCall> self) {
+    self_ = std::move(self);
+    if (!admission_.ok()) return Fail(admission_.refusal());
+    BeginWork();
+    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
+      if (auto call = weak.lock()) call->Fail(Stopping(), nullptr);
+    });
+    if (const Status checked = CheckConsume(request_); !checked.ok()) {
+      Fail(checked.error(), nullptr);
+      return EndWork();
+    }
+    shared_.forwarding.Resolve<std::deque<Cursor>>(
+        scope_, [this](const ClusterMetadata& metadata) { return CursorsFrom(request_, metadata); },
+        [call = self_](Result<std::deque<Cursor>> cursors) {
+          call->OnCursors(std::move(cursors));
+        });
+  }
+
+ private:
+  void OnWriteDone(bool ok) override;
+  void OnCancel() override;
+  void OnDone() override {
+    shared_.stopping.Forget(stopping_id_);
+    self_.reset();
+  }
+
+  // A cursor belongs to one of: its one question to the forwarding broker (FindStart, FindEnd,
+  // Fetch), the queue of ready ones, or the pump that cuts a response from it. So its fields need
+  // no lock.
+  void OnCursors(Result<std::deque<Cursor>> cursors);
+  void Advance(size_t i);
+  void FindStart(Cursor* cursor, size_t i);
+  void FindEnd(Cursor* cursor, size_t i);
+  void Fetch(Cursor* cursor, size_t i);
+  void OnFetched(size_t i, Result<FetchResult> result);
+  void Restart(size_t i, const Error& error);
+  void Enqueue(size_t i);
+
+  void Pump();
+  bool CutNext(size_t i);
+
+  void BeginWork();
+  void EndWork();
+  void Fail(const Error& error, const TopicPartition* where);
+  void Fail(const grpc::Status& status);
+  void FinishIfOver();
+
+  ServiceContext& shared_;
+  const Admission admission_;
+  CallScope scope_;  // constant after construction
+  const v1::ConsumeRequest request_;
+  std::shared_ptr<ConsumeCall> self_;
+  uint64_t stopping_id_ = 0;
+  size_t fetch_bytes_ = 0;        // constant once the cursors are there
+  std::deque<Cursor> cursors_;    // the same
+  v1::ConsumeResponse response_;  // the pump's, then the write's
+  BudgetShare written_;           // the same: for what the response was cut from
+
+  // Under mutex_.
+  std::mutex mutex_;
+  std::deque<size_t> ready_;  // cursors with something to write, first come first served
+  size_t open_ = 0;           // cursors that have not ended
+  size_t working_ = 0;        // questions and timers under way
+  bool started_ = false;
+  bool writing_ = false;  // the pump is at work, or a write is
+  bool finished_ = false;
+  std::optional<grpc::Status> failure_;
+};
+
+void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
+  if (!cursors.ok()) {
+    Fail(cursors.error(), nullptr);
+    return EndWork();
+  }
+  cursors_ = std::move(*cursors);
+  fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),
+                          *FetchBytesOf("max_response_bytes", request_.max_response_bytes()));
+  {
+    const std::lock_guard lock(mutex_);
+    started_ = true;
+    open_ = cursors_.size();
+  }
+  for (size_t i = 0; i < cursors_.size(); ++i) Advance(i);
+  EndWork();
+}
+
+/// The cursor's next question, or its turn to write.
+void ConsumeCall::Advance(size_t i) {
+  if (scope_.cancellation->cancelled()) return;
+  Cursor* cursor = &cursors_[i];
+  if (cursor->start_at) return FindStart(cursor, i);
+  if (cursor->find_end) return FindEnd(cursor, i);
+  if (cursor->AtEnd()) return Enqueue(i);
+  Fetch(cursor, i);
+}
+
+/// By time, the end is asked for first: it is where to start if nothing is so late. Asked for
+/// afterwards, it would leave out what came in between.
+void ConsumeCall::FindStart(Cursor* cursor, size_t i) {
+  BeginWork();
+  const bool by_time = *cursor->start_at >= 0;
+  const bool finds_end = by_time && !cursor->end_at_start;
+  shared_.forwarding.ListOffset(
+      cursor->where, finds_end ? kLatestOffset : *cursor->start_at, scope_,
+      [self = shared_from_this(), cursor, i, finds_end](Result<ListedOffset> listed) {
+        if (!listed.ok()) {
+          self->Fail(listed.error(), &cursor->where);
+          return self->EndWork();
+        }
+        if (finds_end) {
+          cursor->end_at_start = listed->offset;
+        } else {
+          cursor->start_at.reset();
+          cursor->next_offset = listed->offset < 0 ? *cursor->end_at_start : listed->offset;
+        }
+        self->Advance(i);
+        self->EndWork();
+      });
+}
+
+void ConsumeCall::FindEnd(Cursor* cursor, size_t i) {
+  BeginWork();
+  shared_.forwarding.ListOffset(
+      cursor->where, kLatestOffset, scope_,
+      [self = shared_from_this(), cursor, i](Result<ListedOffset> listed) {
+        if (!listed.ok()) {
+          self->Fail(listed.error(), &cursor->where);
+          return self->EndWork();
+        }
+        cursor->find_end = false;
+        cursor->end_offset = std::min(listed->offset, cursor->end_offset.value_or(listed->offset));
+        self->Advance(i);
+        self->EndWork();
+      });
+}
+
+void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
+  BeginWork();
+  // Room is kept for what is known to be there. At the end a fetch may wait for long: it asks for
+  // little, and the next one knows more.
+  size_t max_bytes = std::min(fetch_bytes_, kMinFetchBytes);
+  if (cursor->next_offset < cursor->high_watermark) {
+    max_bytes = shared_.consume_bytes.TakeUpTo(fetch_bytes_, kMinFetchBytes);
+    cursor->share = BudgetShare(shared_.consume_bytes, max_bytes);
+  }
+  server::FetchRequest fetch{.where = cursor->where,
+                             .offset = cursor->next_offset,
+                             .max_bytes = max_bytes,
+                             .min_bytes = 1,
+                             .max_wait_us = kConsumePollUs};
+  shared_.forwarding.Fetch(std::move(fetch), scope_,
+                           [self = shared_from_this(), i](Result<FetchResult> result) {
+                             self->OnFetched(i, std::move(result));
+                             self->EndWork();
+                           });
+}
+
+void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
+  Cursor* cursor = &cursors_[i];
+  // After the read, so that no record leaves that was written after a right was taken away.
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Fail(known);
+  const Status allowed = admission_.AuthorizeTopic(cursor->where.topic);
+  if (!allowed.ok()) return Fail(allowed.error(), &cursor->where);
+  if (!result.ok()) return Restart(i, result.error());
+  cursor->high_watermark = result->high_watermark;
+  cursor->log_start_offset = result->log_start_offset;
+  size_t bytes = 0;
+  for (const FetchedBatch& batch : result->batches) bytes += batch.bytes.size();
+  cursor->share.GrowTo(bytes, shared_.consume_bytes);
+  cursor->share.ShrinkTo(bytes);
+  std::move(result->batches.begin(), result->batches.end(), std::back_inserter(cursor->fetched));
+  if (!cursor->fetched.empty()) return Enqueue(i);
+  BeginWork();  // nothing came: ask again, though never in a tight circle
+  RunAfter(kFirstBackoffUs, [self = shared_from_this(), i] {
+    self->Advance(i);
+    self->EndWork();
+  });
+}
+
+/// A failed fetch ends the call, unless the client said where to go on when records are gone.
+void ConsumeCall::Restart(size_t i, const Error& error) {
+  Cursor* cursor = &cursors_[i];
+  const bool reset = error.code == ErrorCode::kOffsetOutOfRange &&
+                     request_.out_of_range() >= v1::OUT_OF_RANGE_EARLIEST;
+  if (!reset) return Fail(error, &cursor->where);
+  cursor->start_at =
+      request_.out_of_range() == v1::OUT_OF_RANGE_EARLIEST ? kEarliestOffset : kLatestOffset;
+  BeginWork();
+  RunAfter(kFirstBackoffUs, [self = shared_from_this(), i] {
+    self->Advance(i);
+    self->EndWork();
+  });
+}
+
+void ConsumeCall::Enqueue(size_t i) {
+  {
+    const std::lock_guard lock(mutex_);
+    ready_.push_back(i);
+    if (writing_) return;  // its end looks here again
+  }
+  // Cutting decodes and copies: not on the thread that answers for a shard.
+  RunAfter(0, [self = shared_from_this()] { self->Pump(); });
+}
+
+/// Writes one response, of the cursor that has waited longest.
+void ConsumeCall::Pump() {
+  while (true) {
+    size_t i = 0;
+    {
+      const std::lock_guard lock(mutex_);
+      if (writing_ || finished_ || failure_ || ready_.empty()) return;
+      writing_ = true;
+      i = ready_.front();
+      ready_.pop_front();
+    }
+    if (CutNext(i)) return StartWrite(&response_);
+    {
+      const std::lock_guard lock(mutex_);
+      writing_ = false;
+    }
+    FinishIfOver();
+  }
+}
+
+/// False: there is nothing to write of this cursor just now.
+bool ConsumeCall::CutNext(size_t i) {
+  Cursor* cursor = &cursors_[i];
+  auto response = CutResponse(cursor, request_.format());
+  if (!response.ok()) {
+    Fail(response.error(), &cursor->where);
+    return false;
+  }
+  response_ = std::move(*response);
+  if (cursor->ended || cursor->fetched.empty()) written_ = std::exchange(cursor->share, {});
+  written_.GrowTo(cursor->replay_bytes, shared_.consume_bytes);
+  if (cursor->ended) {
+    const std::lock_guard lock(mutex_);
+    --open_;
+    return true;
+  }
+  const bool empty = response_.records().empty() && response_.batches().empty();
+  if (cursor->fetched.empty()) {
+    Advance(i);  // fetches ahead while the response is being written
+  } else {
+    const std::lock_guard lock(mutex_);
+    ready_.push_back(i);
+  }
+  if (empty) written_ = {};
+  return !empty;
+}
+
+void ConsumeCall::OnWriteDone(bool ok) {
+  written_ = {};
+  {
+    const std::lock_guard lock(mutex_);
+    writing_ = false;
+  }
+  if (!ok) OnCancel();
+  Pump();
+  FinishIfOver();
+}
+
+void ConsumeCall::OnCancel() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!failure_) failure_ = grpc::Status::CANCELLED;
+  }
+  scope_.cancellation->Cancel();
+  FinishIfOver();
+}
+
+void ConsumeCall::BeginWork() {
+  const std::lock_guard lock(mutex_);
+  ++working_;
+}
+
+void ConsumeCall::EndWork() {
+  {
+    const std::lock_guard lock(mutex_);
+    --working_;
+  }
+  FinishIfOver();
+}
+
+void ConsumeCall::Fail(const Error& error, const TopicPartition* where) {
+  Fail(StatusOf(error, where, shared_.broker));
+}
+
+void ConsumeCall::Fail(const grpc::Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!failure_) failure_ = status;
+  }
+  scope_.cancellation->Cancel();
+  FinishIfOver();
+}
+
+/// Ends the call when it failed or every cursor has ended, once nothing is under way: what is under
+/// way uses the API, which must not go before.
+void ConsumeCall::FinishIfOver() {
+  grpc::Status status = grpc::Status::OK;
+  {
+    const std::lock_guard lock(mutex_);
+    const bool over = failure_ || (started_ && open_ == 0);
+    if (finished_ || !over || writing_ || working_ > 0) return;
+    finished_ = true;
+    if (failure_) status = *failure_;
+  }
+  // Nobody works with them any more, and this call may outlive the API by a moment.
+  written_ = {};
+  for (Cursor& cursor : cursors_) cursor.share = {};
+  shared_.meter.Ended(Method::kConsume, status.error_code());
+  Finish(status);
+}
+
+}  // namespace
+
+grpc::ServerWriteReactor<v1::ConsumeResponse>* StartConsume(
+    ServiceContext& shared, const grpc::CallbackServerContext& context,
+    const v1::ConsumeRequest& request) {
+  auto call = std::make_shared<ConsumeCall>(shared, context, request);
+  call->Begin(call);
+  return call.get();
+}
+
+}  // namespace jangada::server::grpc_api

@@ -1,0 +1,320 @@
+#include "server/grpc/log/produce_stream.h"
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <mutex>
+
+#include "server/grpc/call/arguments.h"
+#include "server/grpc/call/convert.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/forwarding/produce_queue.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+/// A stream without a deadline lasts as long as its client likes.
+constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
+
+class ProduceStreamCall final
+    : public grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>,
+      public std::enable_shared_from_this<ProduceStreamCall> {
+ public:
+  ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
+      : shared_(shared),
+        admission_(shared.gate.Admit(context, v1::ProduceStreamRequest())),
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
+    scope_.SetCaller(admission_);
+    shared_.meter.Began(Method::kProduceStream);
+  }
+
+  void Begin(std::shared_ptr<ProduceStreamCall> self) {
+    self_ = std::move(self);
+    if (!admission_.ok()) return Refuse(admission_.refusal());
+    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
+      if (auto call = weak.lock()) call->Stop();
+    });
+    StartRead(&read_);
+  }
+
+ private:
+  /// A request between its reading and the writing of its ack.
+  struct Ticket {
+    int64_t number = 0;
+    size_t bytes = 0;
+    bool budgeted = false;  // its bytes are taken from the node's budget
+    TimePoint read_at = Now();
+    TimePoint until = read_at;  // it is given up then
+    TopicPartition where;
+  };
+  struct OpenQueue {
+    std::shared_ptr<ProduceQueue> queue;
+    size_t unanswered = 0;
+  };
+  struct Ack {
+    v1::ProduceStreamResponse message;
+    size_t bytes = 0;
+  };
+
+  // gRPC's callbacks.
+  void OnReadDone(bool ok) override;
+  void OnWriteDone(bool ok) override;
+  void OnCancel() override;
+  void OnDone() override {
+    shared_.stopping.Forget(stopping_id_);
+    self_.reset();
+  }
+
+  void TakeRoom(Ticket ticket);
+  void Take(Ticket ticket);
+  void Append(Ticket ticket);
+  void Answer(Ticket ticket, Result<ProduceResult> result);
+  void Stop();
+  void Refuse(const grpc::Status& status);
+
+  void Taken();
+  void ReadOn();
+  void WriteOn();
+  void DropAcks();
+  void FinishIfOver();
+
+  ServiceContext& shared_;
+  const Admission admission_;
+  CallScope scope_;  // constant after construction
+  std::shared_ptr<ProduceStreamCall> self_;
+  uint64_t stopping_id_ = 0;
+  v1::ProduceStreamRequest read_;  // belongs to the read, then to Take, never to both
+
+  // Under mutex_.
+  std::mutex mutex_;
+  std::map<TopicPartition, OpenQueue> queues_;
+  std::deque<Ack> acks_;  // the front is being written if writing_
+  size_t requests_ = 0;   // read, ack not written
+  size_t bytes_ = 0;      // of those
+  bool reading_ = true;   // a read is under way, or its request is being taken
+  bool writing_ = false;
+  bool half_closed_ = false;  // no further request comes
+  bool stopped_ = false;      // no further request is read
+  grpc::Status refusal_;      // why; OK: the node stops
+  bool gone_ = false;         // nobody hears us any more
+  bool finished_ = false;
+};
+
+void ProduceStreamCall::OnReadDone(bool ok) {
+  if (!ok) {
+    {
+      const std::lock_guard lock(mutex_);
+      reading_ = false;
+      half_closed_ = true;
+    }
+    return FinishIfOver();
+  }
+  if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Refuse(known);
+  Ticket ticket;
+  ticket.number = read_.number();
+  ticket.bytes = read_.ByteSizeLong();
+  {
+    const std::lock_guard lock(mutex_);
+    if (finished_)
+      return;  // it came too late: the status that left says that it may not have been done
+    ++requests_;
+    bytes_ += ticket.bytes;
+  }
+  ticket.where = {read_.produce().topic(), read_.produce().partition()};
+  Status checked = admission_.Authorize(read_);
+  if (checked.ok()) checked = CheckProduce(read_.produce());
+  if (checked.ok()) {
+    ticket.until =
+        AfterNow(*WaitOf("timeout_ms", read_.produce().timeout_ms(), kDefaultCallUs, kMaxCallUs));
+    return TakeRoom(std::move(ticket));
+  }
+  Answer(std::move(ticket), checked.error());
+  Taken();
+}
+
+/// While the node holds too many bytes the request waits, and with it those behind it.
+void ProduceStreamCall::TakeRoom(Ticket ticket) {
+  const bool waits = MicrosUntil(ticket.until) > 0 && !scope_.cancellation->cancelled();
+  ticket.budgeted = shared_.produce_bytes.TryTake(ticket.bytes);
+  if (ticket.budgeted) return Take(std::move(ticket));
+  if (waits) {
+    return RunAfter(kMaxBackoffUs / 4,
+                    [self = shared_from_this(), ticket = std::move(ticket)]() mutable {
+                      self->TakeRoom(std::move(ticket));
+                    });
+  }
+  Answer(std::move(ticket), Throttled(shared_));
+  Taken();
+}
+
+/// Finds the request's partition. A topic that is not known yet holds up the reading for a moment,
+/// since without its partition the request's place in the order is not known either.
+void ProduceStreamCall::Take(Ticket ticket) {
+  shared_.forwarding.Resolve<int32_t>(
+      scope_,
+      [this, turn = shared_.turn++](const ClusterMetadata& metadata) {
+        return PartitionFor(read_.produce(), metadata, turn);
+      },
+      [self = shared_from_this(), ticket = std::move(ticket)](Result<int32_t> partition) mutable {
+        if (partition.ok()) {
+          ticket.where.partition = *partition;
+          self->Append(std::move(ticket));
+        } else {
+          self->Answer(std::move(ticket), partition.error());
+        }
+        self->Taken();
+      });
+}
+
+void ProduceStreamCall::Append(Ticket ticket) {
+  Result<Bytes> batch = read_.produce().batch().empty()
+                            ? BatchFrom(read_.produce(), shared_.broker.DateMs())
+                            : Bytes(std::move(*read_.mutable_produce()->mutable_batch()));
+  if (!batch.ok()) return Answer(std::move(ticket), batch.error());
+  std::shared_ptr<ProduceQueue> queue;
+  {
+    const std::lock_guard lock(mutex_);
+    OpenQueue& entry = queues_[ticket.where];
+    if (entry.queue == nullptr)
+      entry.queue = std::make_shared<ProduceQueue>(shared_.forwarding, ticket.where, scope_);
+    ++entry.unanswered;
+    queue = entry.queue;
+  }
+  queue->Add(std::move(*batch), ticket.until,
+             [self = shared_from_this(), ticket](Result<ProduceResult> result) mutable {
+               {
+                 const std::lock_guard lock(self->mutex_);
+                 auto entry = self->queues_.find(ticket.where);
+                 if (--entry->second.unanswered == 0) self->queues_.erase(entry);
+               }
+               self->Answer(std::move(ticket), std::move(result));
+             });
+}
+
+void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
+  Ack ack;
+  ack.bytes = ticket.bytes;
+  ack.message.set_number(ticket.number);
+  if (result.ok()) {
+    ToProto(*result, ticket.where.partition, ack.message.mutable_ack());
+  } else {
+    *ack.message.mutable_error() = DetailOf(result.error(), &ticket.where, shared_.broker);
+  }
+  if (ticket.budgeted) shared_.produce_bytes.Return(ticket.bytes);
+  shared_.meter.Answered(Method::kProduceStream, -MicrosUntil(ticket.read_at));
+  {
+    const std::lock_guard lock(mutex_);
+    acks_.push_back(std::move(ack));
+    if (gone_ && !writing_) DropAcks();
+  }
+  WriteOn();
+  FinishIfOver();
+}
+
+void ProduceStreamCall::Taken() {
+  {
+    const std::lock_guard lock(mutex_);
+    reading_ = false;
+  }
+  ReadOn();
+}
+
+/// Reads the next request, if there is room for it and somebody to answer to.
+void ProduceStreamCall::ReadOn() {
+  // Begun under the lock: never after the call was finished.
+  const std::lock_guard lock(mutex_);
+  const bool room =
+      bytes_ < shared_.options.max_stream_bytes_in_flight && requests_ < kMaxStreamRequestsInFlight;
+  if (reading_ || half_closed_ || stopped_ || gone_ || finished_ || !room) return;
+  reading_ = true;
+  StartRead(&read_);
+}
+
+void ProduceStreamCall::WriteOn() {
+  grpc::WriteOptions options;
+  const v1::ProduceStreamResponse* message = nullptr;
+  {
+    const std::lock_guard lock(mutex_);
+    if (writing_ || finished_ || gone_ || acks_.empty()) return;
+    writing_ = true;
+    message = &acks_.front().message;
+    if (acks_.size() > 1) options.set_buffer_hint();  // the next one follows at once
+  }
+  StartWrite(message, options);
+}
+
+void ProduceStreamCall::OnWriteDone(bool ok) {
+  {
+    const std::lock_guard lock(mutex_);
+    writing_ = false;
+    bytes_ -= acks_.front().bytes;
+    --requests_;
+    acks_.pop_front();
+    if (!ok) gone_ = true;
+    if (gone_) DropAcks();
+  }
+  WriteOn();
+  ReadOn();
+  FinishIfOver();
+}
+
+void ProduceStreamCall::OnCancel() {
+  scope_.cancellation->Cancel();
+  {
+    const std::lock_guard lock(mutex_);
+    gone_ = true;
+    if (!writing_) DropAcks();
+  }
+  FinishIfOver();
+}
+
+void ProduceStreamCall::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopped_ = true;
+  }
+  FinishIfOver();
+}
+
+/// Earlier requests are still answered; the status says that all others were not done.
+void ProduceStreamCall::Refuse(const grpc::Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    refusal_ = status;
+  }
+  Stop();
+}
+
+/// REQUIRES: mutex_ held, gone_, nothing being written.
+void ProduceStreamCall::DropAcks() {
+  requests_ -= acks_.size();
+  acks_.clear();
+}
+
+/// Ends the call once every request that was read has its answer written, or has nobody to hear it.
+void ProduceStreamCall::FinishIfOver() {
+  grpc::Status status = grpc::Status::OK;
+  {
+    const std::lock_guard lock(mutex_);
+    if (finished_ || writing_ || requests_ > 0 || !(half_closed_ || stopped_ || gone_)) return;
+    finished_ = true;
+    if (gone_) {
+      status = grpc::Status::CANCELLED;
+    } else if (!half_closed_) {
+      status = refusal_.ok() ? StatusOf(Stopping(), nullptr, shared_.broker) : refusal_;
+    }
+  }
+  shared_.meter.Ended(Method::kProduceStream, status.error_code());
+  Finish(status);
+}
+
+}  // namespace
+
+grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>* StartProduceStream(
+    ServiceContext& shared, const grpc::CallbackServerContext& context) {
+  auto call = std::make_shared<ProduceStreamCall>(shared, context);
+  call->Begin(call);
+  return call.get();
+}
+
+}  // namespace jangada::server::grpc_api
