@@ -30,8 +30,8 @@
 #include "server/config/config.h"
 #include "server/config/log_level.h"
 #include "server/node/node.h"
-#include "server/node/service_manager.h"
-#include "server/node/side_log.h"
+#include "server/node/process/async_logger.h"
+#include "server/node/process/service_manager.h"
 
 namespace {
 
@@ -134,7 +134,7 @@ int AwaitEnd(const sigset_t& signals, LogSink& log) {
 /// The last lines say why a node ended.
 void FinishLog() {
   for (const spdlog::sink_ptr& sink : spdlog::default_logger()->sinks()) {
-    if (auto* side = dynamic_cast<jangada::server::SideLog*>(sink.get())) side->Finish();
+    if (auto* side = dynamic_cast<jangada::server::AsyncLogger*>(sink.get())) side->Finish();
   }
 }
 
@@ -166,7 +166,7 @@ bool SetUpLog(const Config& config, LogSink& log) {
     PrintError(std::string("log.file: cannot be opened: ") + error.what());
     return false;
   }
-  auto side = std::make_shared<jangada::server::SideLog>(log.sink());
+  auto side = std::make_shared<jangada::server::AsyncLogger>(log.sink());
   spdlog::set_default_logger(std::make_shared<spdlog::logger>("jangada", std::move(side)));
   return jangada::server::SetLogLevel(config.log.level)
       .ok();  // the loader let no other word through

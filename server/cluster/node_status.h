@@ -41,7 +41,7 @@ struct LeaderHint {
   std::vector<NodeId> lagging = {};
 };
 
-/// The age of a node's data folder (server/node/rollback_guard.h).
+/// The age of a node's data folder (server/node/identity/rollback_guard.h).
 struct FolderGeneration {
   Uuid lineage;  // numbers of different lineages do not compare; zero: not told
   uint64_t number = 0;
@@ -51,7 +51,7 @@ struct FolderGeneration {
 
 /// Soft state that every node tells every other: every second, with the leaderships whose lagging
 /// followers changed, and at once when a leadership did; with all its leaderships when that may be
-/// news (server/node/status_publisher.h). The controller's leader takes it as a sign of life.
+/// news (server/node/peers/status_publisher.h). The controller's leader takes it as a sign of life.
 struct NodeStatus {
   NodeId from;
   bool full = false;  // `leaders` lists every group that `from` leads (and is ready to serve)

@@ -14,7 +14,7 @@
 #include "server/controller/controller_machine.h"
 #include "server/controller/liveness.h"
 #include "server/controller/reconciler.h"
-#include "server/node/controller_replica.h"
+#include "server/node/adapters/controller_replica.h"
 
 namespace jangada::server {
 

@@ -21,8 +21,8 @@
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/node_stats.h"
 #include "server/monitoring/readiness.h"
-#include "server/node/memory_trimmer.h"
 #include "server/node/node_services.h"
+#include "server/node/process/memory_trimmer.h"
 #include "server/peer/peer_transport.h"
 #include "storage/rocks/rocks_log_store.h"
 

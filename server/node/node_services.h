@@ -21,14 +21,14 @@
 #include "server/cluster/partition_leaders.h"
 #include "server/config/config.h"
 #include "server/config/dynamic_config.h"
-#include "server/node/clock_watch.h"
 #include "server/node/controller_services.h"
-#include "server/node/drain.h"
-#include "server/node/peer_directory.h"
-#include "server/node/peer_dispatcher.h"
-#include "server/node/rollback_guard.h"
-#include "server/node/saved_identity.h"
-#include "server/node/status_publisher.h"
+#include "server/node/drain/drain.h"
+#include "server/node/identity/rollback_guard.h"
+#include "server/node/identity/saved_identity.h"
+#include "server/node/peers/clock_watch.h"
+#include "server/node/peers/peer_directory.h"
+#include "server/node/peers/peer_dispatcher.h"
+#include "server/node/peers/status_publisher.h"
 
 namespace jangada::server {
 

@@ -43,7 +43,7 @@ set_tests_properties(sim_history_test PROPERTIES TIMEOUT 120)
 # quorum, and two put a whole cluster out of reach after everyday events. They must be killed, or the simulator has gone
 # blind. (The objects come before the libraries, which then give no second ones.) All the seeded bugs: scripts/sim.sh --mutants.
 set(canaries quorum-of-the-living=raft/repair.cc missing-log-taken-for-new=storage/data_folder.cc
-  seed-nodes-alone-are-dialed=server/node/peer_directory.cc)
+  seed-nodes-alone-are-dialed=server/node/peers/peer_directory.cc)
 set(canary_folder ${CMAKE_CURRENT_BINARY_DIR}/canary)
 foreach(canary_with_file ${canaries})
   string(REPLACE "=" ";" canary_with_file ${canary_with_file})

@@ -83,7 +83,7 @@ Session::Session(asio::ip::tcp::socket socket, std::string address,
       writer_wake_(socket_.get_executor(), asio::steady_timer::time_point::max()),
       cutter_(group.options().max_request_bytes),
       active_us_(group.NowUs()),
-      vanish_watch_(group.options().vanished_ms) {}
+      dead_peer_detector_(group.options().vanished_ms) {}
 
 void Session::Start() {
   error_code ignored;
@@ -130,7 +130,7 @@ void Session::Drain() {
 }
 
 void Session::Sweep(int64_t now_us) {
-  if (vanish_watch_.HasVanished(socket_.native_handle(), now_us)) {
+  if (dead_peer_detector_.HasVanished(socket_.native_handle(), now_us)) {
     ForgetUnsent(socket_.native_handle());
     return Close("the peer has vanished");
   }
@@ -310,7 +310,7 @@ void Session::HandOn() {
 }
 
 void Session::OnFrame(Bytes frame) {
-  told_refusals_.Forget(handed_on_, group_.NowUs());
+  rejected_batches_.Forget(handed_on_, group_.NowUs());
   handed_on_ += frame.size() + sizeof(int32_t);  // its length stands before it
   if (tls_ == nullptr && connection_->listener().tls == TlsMode::kTransition) {
     group_.dispatcher().shared().meter.Plaintext();
@@ -396,7 +396,7 @@ asio::awaitable<void> Session::WriteLoop() {
     for (Slot& slot : ready) {
       bytes_ -= slot.bytes();
       if (slot.reply->places.empty()) continue;
-      told_refusals_.Keep(std::move(slot.reply->places), arrived, group_.NowUs());
+      rejected_batches_.Keep(std::move(slot.reply->places), arrived, group_.NowUs());
     }
     if (ready.back().reply->close) Refuse(*ready.back().reply->close);
     reader_wake_.cancel();  // there may be room again

@@ -19,8 +19,8 @@
 #include "server/kafka/access/connection.h"
 #include "server/kafka/call.h"
 #include "server/kafka/net/frame_cutter.h"
-#include "server/kafka/net/told_refusals.h"
-#include "server/net/vanish_watch.h"
+#include "server/kafka/net/rejected_batches.h"
+#include "server/net/dead_peer_detector.h"
 
 namespace jangada::server::kafka {
 
@@ -135,7 +135,7 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t first_slot_ = 0;
   uint64_t arrived_ = 0;    // bytes that were read
   uint64_t handed_on_ = 0;  // of those, in whole frames
-  ToldRefusals told_refusals_;
+  RejectedBatches rejected_batches_;
   uint64_t hold_for_slot_ = 0;  // a refusal waits for the answers before this one; 0: none does
   int64_t held_since_us_ = 0;
   size_t bytes_ = 0;  // of all slots, and of what is being written
@@ -151,7 +151,7 @@ class Session : public std::enable_shared_from_this<Session> {
   int64_t write_since_us_ = 0;    // of the replies that are being written
   int64_t taken_us_ = 0;          // the last time that the peer took anything of them
   int unsent_bytes_ = 0;          // that the kernel held for the peer when it was last looked
-  VanishWatch vanish_watch_;
+  DeadPeerDetector dead_peer_detector_;
 };
 
 }  // namespace jangada::server::kafka

@@ -5,14 +5,14 @@ jangada_library(jangada_memory_cluster
   PRIVATE jangada_log)
 jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_memory_cluster)
 
-jangada_test(node_parts_test SOURCES catch_up_notice_test.cc memory_trimmer_test.cc saved_identity_test.cc LIBS jangada_node)
-jangada_test(clock_watch_test SOURCES clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
-jangada_test(rollback_guard_test SOURCES rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)
-jangada_test(stop_obstacle_test SOURCES stop_obstacle_test.cc LIBS jangada_node_services)
-jangada_test(side_log_test SOURCES side_log_test.cc LIBS jangada_side_log)
-jangada_test(peer_dispatcher_test SOURCES peer_directory_test.cc peer_dispatcher_test.cc LIBS jangada_node_services)
+jangada_test(node_parts_test SOURCES peers/catch_up_notice_test.cc process/memory_trimmer_test.cc identity/saved_identity_test.cc LIBS jangada_node)
+jangada_test(clock_watch_test SOURCES peers/clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
+jangada_test(rollback_guard_test SOURCES identity/rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)
+jangada_test(stop_obstacle_test SOURCES drain/stop_obstacle_test.cc LIBS jangada_node_services)
+jangada_test(async_logger_test SOURCES process/async_logger_test.cc LIBS jangada_async_logger)
+jangada_test(peer_dispatcher_test SOURCES peers/peer_directory_test.cc peers/peer_dispatcher_test.cc LIBS jangada_node_services)
 jangada_test(fresh_node_test
   SOURCES fresh_node_test.cc ../../fuzz/instant_broker.cc
   LIBS jangada_grpc jangada_proto jangada_kafka_protocol jangada_record_batch PRECOMPILED jangada_grpc_test_headers)
 jangada_test(monotonic_waits_test
-  SOURCES monotonic_waits_test.cc LIBS jangada_monotonic_waits PkgConfig::JANGADA_ABSL_SYNC)
+  SOURCES process/monotonic_waits_test.cc LIBS jangada_monotonic_waits PkgConfig::JANGADA_ABSL_SYNC)

@@ -1,0 +1,48 @@
+#include "server/node/adapters/local_sampler.h"
+
+#include <utility>
+
+namespace jangada::server {
+
+LocalSampler::LocalSampler(const Context& context)
+    : context_(context), began_us_(NowUs()), restarted_(!context.identity.Get().IsEmpty()) {}
+
+int64_t LocalSampler::NowUs() const { return context_.replicas.controller_host().shard().NowUs(); }
+
+NodeSampler::Sample LocalSampler::Take() const {
+  const LatencyCounts syncs = context_.store.stats().writer.sync;
+  const storage::LogStore::Usage usage = context_.store.usage();
+  Sample sample{.uptime_ms = (NowUs() - began_us_) / 1000,
+                .bootstrapping = context_.identity.Get().IsEmpty(),
+                .restarted = restarted_,
+                .disk_low = usage.disk_free_bytes / 2 < context_.store.min_free_bytes(),
+                .syncs = syncs.count(),
+                .sync_us = syncs.sum_us};
+  for (const auto& [id, peer] : context_.transport.stats().peers) {
+    sample.peers[id] = {.connected = peer.connected > 0, .connections = peer.connections};
+  }
+  if (context_.tls != nullptr) {
+    constexpr double kDayMs = 86'400'000;
+    const TlsStats tls = context_.tls->stats();
+    sample.certificate_left_ms = static_cast<int64_t>(tls.days_left.value() * kDayMs);
+    sample.tls_files_refused = tls.files_refused;
+  }
+  return sample;
+}
+
+void LocalSampler::CountTraffic(Callback<Traffic> done) const { CountFrom(0, {}, std::move(done)); }
+
+void LocalSampler::CountFrom(size_t shard, Traffic sum, Callback<Traffic> done) const {
+  const auto& hosts = context_.replicas.hosts();
+  if (shard == hosts.size()) return done(sum);
+  ShardReplicas& host = *hosts[shard];
+  host.shard().Post([this, &host, shard, sum, done = std::move(done)]() mutable {
+    const ReplicaCounters counters = host.stats(/*per_partition=*/false).counters;
+    sum.produced_records += counters.appended_records;
+    sum.produced_bytes += counters.appended_bytes;
+    sum.fetched_bytes += counters.fetched_bytes;
+    CountFrom(shard + 1, sum, std::move(done));
+  });
+}
+
+}  // namespace jangada::server

@@ -1,0 +1,41 @@
+// The NodeSampler of a real node: reads the counters of its store, its transport and its shards.
+#pragma once
+
+#include <memory>
+
+#include "server/broker/replica_manager.h"
+#include "server/net/tls_context.h"
+#include "server/node/identity/saved_identity.h"
+#include "server/peer/peer_transport.h"
+#include "server/reports/node_reporter.h"
+#include "storage/rocks/rocks_log_store.h"
+
+namespace jangada::server {
+
+class LocalSampler final : public NodeSampler {
+ public:
+  struct Context {  // all outlive the sampler
+    const SavedIdentity& identity;
+    const storage::RocksLogStore& store;
+    const PeerTransport& transport;
+    ReplicaManager& replicas;
+    const TlsContext* tls;  // null without TLS
+  };
+
+  /// REQUIRES: the node has not begun to look for its cluster.
+  explicit LocalSampler(const Context& context);
+
+  Sample Take() const override;
+  void CountTraffic(Callback<Traffic> done) const override;
+
+ private:
+  int64_t NowUs() const;
+  /// Adds the traffic of the shards from this one on.
+  void CountFrom(size_t shard, Traffic sum, Callback<Traffic> done) const;
+
+  const Context context_;
+  const int64_t began_us_;
+  const bool restarted_;
+};
+
+}  // namespace jangada::server

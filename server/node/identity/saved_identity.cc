@@ -1,0 +1,75 @@
+#include "server/node/identity/saved_identity.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace jangada::server {
+namespace {
+
+/// Programs of lower levels cannot read a `meta` that records a level.
+constexpr uint32_t kFirstRecordedLevel = 3;
+
+}  // namespace
+
+Status CheckFeatureLevel(const storage::DataFolderMeta& meta) {
+  if (meta.feature_level <= kNewestFeatureLevel) return {};
+  return Error{ErrorCode::kUnsupportedVersion,
+               "data_dir belongs to a cluster that uses feature level " +
+                   std::to_string(meta.feature_level) + ", and this program knows levels up to " +
+                   std::to_string(kNewestFeatureLevel) + "; start a newer jangada-server on it"};
+}
+
+uint32_t StoreFormatOf(const storage::DataFolderMeta& meta) {
+  return FeaturesOf(std::max(meta.feature_level, kFirstFeatureLevel)).store_format;
+}
+
+SavedIdentity::SavedIdentity(storage::DataFolder& folder)
+    : SavedIdentity(folder.meta(),
+                    [&folder](const storage::DataFolderMeta& meta) { return folder.Save(meta); }) {}
+
+SavedIdentity::SavedIdentity(storage::DataFolderMeta meta, Save save)
+    : save_(std::move(save)), meta_(std::move(meta)) {
+  // The folder's meta has a version and a CRC of its own: bytes that are not ours can't come here.
+  identity_ = {.node = meta_.node,
+               .disk_id = meta_.disk_id,
+               .seed_disks = DecodeBootstrap(meta_.seed_disks).value(),
+               .cluster_id = meta_.cluster_id};
+}
+
+NodeIdentity SavedIdentity::Get() const {
+  const std::lock_guard lock(mutex_);
+  return identity_;
+}
+
+Status SavedIdentity::SaveBootstrap(const std::vector<SeedDisk>& seed_nodes) {
+  storage::DataFolderMeta next = meta_;
+  next.seed_disks = EncodeBootstrap(seed_nodes);
+  TRY(save_(next));
+  meta_ = std::move(next);
+  const std::lock_guard lock(mutex_);
+  identity_.seed_disks = seed_nodes;
+  return {};
+}
+
+Status SavedIdentity::SaveCluster(const Uuid& cluster_id) {
+  storage::DataFolderMeta next = meta_;
+  next.cluster_id = cluster_id;
+  TRY(save_(next));
+  meta_ = std::move(next);
+  const std::lock_guard lock(mutex_);
+  identity_.cluster_id = cluster_id;
+  return {};
+}
+
+Status SavedIdentity::SaveFeatureLevel(uint32_t level) {
+  if (level < kFirstRecordedLevel || level <= meta_.feature_level) return {};
+  storage::DataFolderMeta next = meta_;
+  next.feature_level = level;
+  TRY(save_(next));
+  meta_ = std::move(next);
+  return {};
+}
+
+}  // namespace jangada::server

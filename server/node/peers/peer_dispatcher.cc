@@ -1,0 +1,121 @@
+#include "server/node/peers/peer_dispatcher.h"
+
+#include <utility>
+
+#include "server/broker/partition_calls.h"
+
+namespace jangada::server {
+
+PeerDispatcher::PeerDispatcher(const Config& config, const SavedIdentity& identity,
+                               const MetadataCache& metadata, PartitionLeaders& leaders)
+    : config_(config), identity_(identity), metadata_(metadata), leaders_(leaders) {}
+
+void PeerDispatcher::Attach(ReplicaManager& replicas, StatusPublisher& publisher,
+                            LocalBroker& broker, Hooks hooks) {
+  replicas_ = &replicas;
+  publisher_ = &publisher;
+  broker_ = &broker;
+  hooks_ = std::move(hooks);
+}
+
+void PeerDispatcher::SetControllerServices(ControllerServices* controller_services) {
+  controller_services_ = controller_services;
+}
+
+template <class Task>
+void PeerDispatcher::WithControllerServices(Task task) {
+  replicas_->controller_host().shard().Post([this, task = std::move(task)]() mutable {
+    if (controller_services_ != nullptr) task(*controller_services_);
+  });
+}
+
+ClusterMetadataPtr PeerDispatcher::KnownMetadata() const {
+  ClusterMetadataPtr metadata = metadata_.Get();
+  // The metadata may be of a past in which a peer had another disk.
+  return metadata->version > 0 && metadata_.IsCurrent() ? metadata : nullptr;
+}
+
+Status PeerDispatcher::CheckPeer(const PeerIdentity& peer) {
+  const ClusterMetadataPtr metadata = KnownMetadata();
+  TRY(AdmitPeer(identity_.Get(), metadata.get(), peer));
+  return hooks_.check ? hooks_.check(peer) : Status();
+}
+
+void PeerDispatcher::OnPeerMessage(GroupId group, raft::Message message) {
+  if (group == kControllerGroup) {
+    WithControllerServices(
+        [message = std::move(message)](ControllerServices& controller_services) mutable {
+          controller_services.replica().Step(std::move(message));
+        });
+  } else {
+    replicas_->Step(group, std::move(message));
+  }
+}
+
+void PeerDispatcher::OnPeerMessages(std::vector<GroupMessage> messages) {
+  std::vector<GroupMessage> for_partitions;
+  for_partitions.reserve(messages.size());
+  for (auto& [group, message] : messages) {
+    if (group == kControllerGroup) {
+      OnPeerMessage(group, std::move(message));
+    } else {
+      publisher_->catch_up().OnMessage(message);
+      for_partitions.emplace_back(group, std::move(message));
+    }
+  }
+  replicas_->StepAll(std::move(for_partitions));
+}
+
+void PeerDispatcher::OnPeerStatus(const NodeStatus& status) {
+  leaders_.Learn(status);
+  WithControllerServices([this, status](ControllerServices& controller_services) {
+    hooks_.on_status(status);
+    publisher_->catch_up().OnStatus(status);
+    controller_services.liveness().OnStatus(status, replicas_->controller_host().shard().NowUs());
+  });
+}
+
+void PeerDispatcher::OnPeerHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats) {
+  replicas_->OnHeartbeatBatch(from, std::move(heartbeats));
+}
+
+void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Bytes>> reply) {
+  if (call.method == kBootstrapProbe) {
+    reply(AnswerBootstrapProbe(call));
+    return;
+  }
+  if (peer_calls::IsOne(call)) return broker_->AnswerPeer(call, std::move(reply));
+  replicas_->controller_host().shard().Post(
+      [this, from, call = std::move(call), reply = std::move(reply)]() mutable {
+        if (controller_services_ == nullptr) {
+          reply(Error{ErrorCode::kUnavailable, "the node has not found its cluster yet"});
+          return;
+        }
+        controller_services_->OnPeerCall(from, call, std::move(reply));
+      });
+}
+
+Result<Bytes> PeerDispatcher::AnswerBootstrapProbe(const PeerCall& call) const {
+  TRY_ASSIGN(const ProbeQuestion question, DecodeProbeQuestion(call.payload.view()));
+  const ClusterMetadataPtr metadata = KnownMetadata();
+  return EncodeProbeAnswer(
+      AnswerProbe(identity_.Get(), config_.cluster.seed_nodes, metadata.get(), question));
+}
+
+void PeerDispatcher::OnPeerUnreachable(NodeId peer, bool refused) {
+  if (refused) leaders_.ForgetNode(peer);
+  replicas_->OnPeerUnreachable(peer, refused);
+  WithControllerServices([peer, refused](ControllerServices& controller_services) {
+    controller_services.OnPeerUnreachable(peer, refused);
+  });
+}
+
+void PeerDispatcher::OnPeerConnected(NodeId peer) {
+  replicas_->controller_host().shard().Post([this, peer] { publisher_->TellAll(peer); });
+}
+
+void PeerDispatcher::OnPeerAdmitted(const PeerIdentity& peer) {
+  replicas_->controller_host().shard().Post([this, peer] { hooks_.on_admitted(peer); });
+}
+
+}  // namespace jangada::server

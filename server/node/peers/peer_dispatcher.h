@@ -1,0 +1,69 @@
+// PeerDispatcher: what comes in from the other nodes, carried to the shard that it concerns. Any
+// thread.
+#pragma once
+
+#include <functional>
+
+#include "server/broker/local_broker.h"
+#include "server/broker/replica_manager.h"
+#include "server/cluster/metadata_cache.h"
+#include "server/cluster/partition_leaders.h"
+#include "server/node/controller_services.h"
+#include "server/node/identity/saved_identity.h"
+#include "server/node/peers/status_publisher.h"
+#include "server/replication/transport.h"
+
+namespace jangada::server {
+
+class PeerDispatcher final : public PeerSink {
+ public:
+  PeerDispatcher(const Config& config, const SavedIdentity& identity, const MetadataCache& metadata,
+                 PartitionLeaders& leaders);
+
+  struct Hooks {
+    /// Any thread, for each member that connects or is connected to; an error refuses it.
+    std::function<Status(const PeerIdentity&)> check;
+    /// On group 0's shard, for each connection of a peer.
+    std::function<void(const PeerIdentity&)> on_admitted;
+    /// On group 0's shard, once the node has found its cluster.
+    std::function<void(const NodeStatus&)> on_status;
+  };
+
+  /// REQUIRES: before the transport starts. All outlive the transport.
+  void Attach(ReplicaManager& replicas, StatusPublisher& publisher, LocalBroker& broker,
+              Hooks hooks);
+  /// Group 0 runs here (or, nullptr, no longer). On group 0's shard.
+  void SetControllerServices(ControllerServices* controller_services);
+
+  Status CheckPeer(const PeerIdentity& peer) override;
+  void OnPeerMessage(GroupId group, raft::Message message) override;
+  /// One post for each shard concerned: the heartbeats of an idle node are a thousand messages in
+  /// one frame.
+  void OnPeerMessages(std::vector<GroupMessage> messages) override;
+  void OnPeerStatus(const NodeStatus& status) override;
+  void OnPeerHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats) override;
+  void OnPeerCall(NodeId from, PeerCall call, Callback<Result<Bytes>> reply) override;
+  void OnPeerUnreachable(NodeId peer, bool refused) override;
+  void OnPeerConnected(NodeId peer) override;
+  void OnPeerAdmitted(const PeerIdentity& peer) override;
+
+ private:
+  /// Runs `task` with the controller's services on their shard; drops it while there are none.
+  template <class Task>
+  void WithControllerServices(Task task);
+  Result<Bytes> AnswerBootstrapProbe(const PeerCall& call) const;
+  /// nullptr unless group 0 follows a leader and its log said something.
+  ClusterMetadataPtr KnownMetadata() const;
+
+  const Config& config_;
+  const SavedIdentity& identity_;
+  const MetadataCache& metadata_;
+  PartitionLeaders& leaders_;
+  ReplicaManager* replicas_ = nullptr;
+  StatusPublisher* publisher_ = nullptr;
+  LocalBroker* broker_ = nullptr;
+  Hooks hooks_;
+  ControllerServices* controller_services_ = nullptr;  // owned by group 0's shard
+};
+
+}  // namespace jangada::server

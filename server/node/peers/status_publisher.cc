@@ -1,0 +1,173 @@
+#include "server/node/peers/status_publisher.h"
+
+#include <utility>
+
+#include "base/log.h"
+#include "base/version.h"
+#include "server/cluster/feature_level.h"
+
+namespace jangada::server {
+
+StatusPublisher::StatusPublisher(const Context& context, std::function<void()> on_round)
+    : context_(context), on_round_(std::move(on_round)) {}
+
+void StatusPublisher::Start() {
+  stopped_ = false;
+  Round();
+}
+
+void StatusPublisher::Stop() { stopped_ = true; }
+
+void StatusPublisher::OnInCluster() {
+  if (stopped_) return;
+  first_rounds_left_ = kFirstRounds;
+  rounds_since_full_ = kFullEveryRounds;
+  context_.executor.Cancel(round_timer_);
+  Round();
+}
+
+void StatusPublisher::OnReadyToLead(const LeaderHint& hint) {
+  if (stopped_) return;
+  news_.push_back(hint);
+  if (news_.size() == 1) context_.executor.After(kGatherUs, [this] { TellNews(); });
+}
+
+void StatusPublisher::SetDraining(bool draining) {
+  draining_ = draining;
+  TellEveryone(Full());
+  on_round_();
+}
+
+void StatusPublisher::OnRepair(GroupId group, RepairEvent event) {
+  if (event == RepairEvent::kBegan) {
+    ++repairs_begun_;
+    repairing_.insert(group);
+    return;
+  }
+  if (event == RepairEvent::kEnded) ++repairs_ended_;
+  repairing_.erase(group);
+}
+
+void StatusPublisher::TellAll(NodeId to) {
+  if (!stopped_) Tell(to, Full());
+}
+
+void StatusPublisher::Round() {
+  if (stopped_) return;
+  const storage::LogStore::Usage usage = context_.store.usage();
+  LogRoom(usage);
+  LogStall(usage);
+  // A list of all that is led is long, and nearly always the same.
+  const uint64_t changes = context_.leaders.changes();
+  const bool full = changes != told_changes_ || ++rounds_since_full_ >= kFullEveryRounds;
+  if (full) {
+    told_changes_ = changes;
+    rounds_since_full_ = 0;
+  }
+  // The lag first: of a group that changed hands since, the newer term stands in the other news.
+  if (!full) news_.insert(news_.begin(), lag_news_.begin(), lag_news_.end());
+  lag_news_.clear();
+  TellEveryone(full ? Full() : News());
+  on_round_();
+  const bool first = first_rounds_left_ > 0;
+  if (first) --first_rounds_left_;
+  round_timer_ = context_.executor.After(first ? kFirstRoundUs : kRoundUs, [this] { Round(); });
+}
+
+/// Producers hear of a full disk from the refusals, whoever runs the node from its log.
+void StatusPublisher::LogRoom(const storage::LogStore::Usage& usage) {
+  if (usage.accepts_produce == had_room_) return;
+  had_room_ = usage.accepts_produce;
+  if (had_room_) {
+    log::Info("disk has space again; produce is accepted free_bytes={}", usage.disk_free_bytes);
+  } else {
+    log::Error(
+        "disk has less free space than storage.min_free_bytes or than the store may need itself; "
+        "produce is refused, reads are served free_bytes={}",
+        usage.disk_free_bytes);
+  }
+}
+
+int64_t StatusPublisher::StalledMs(const storage::LogStore::Usage& usage) const {
+  const int64_t writing_ms = usage.writing_us / 1000;
+  return writing_ms > context_.disk_stall_ms ? writing_ms : 0;
+}
+
+void StatusPublisher::LogStall(const storage::LogStore::Usage& usage) {
+  const bool stalled = StalledMs(usage) > 0;
+  if (stalled == stalled_since_us_.has_value()) return;
+  const int64_t now_us = context_.executor.NowUs();
+  if (stalled) {
+    stalled_since_us_ = now_us - usage.writing_us;
+    log::Error(
+        "disk hangs: a write has not completed for longer than raft.disk_stall_ms; leadership "
+        "moves to other nodes writing_ms={}",
+        usage.writing_us / 1000);
+  } else {
+    log::Warn("disk works again hung_ms={}", (now_us - *stalled_since_us_) / 1000);
+    stalled_since_us_.reset();
+  }
+}
+
+void StatusPublisher::TellNews() {
+  if (stopped_) return;
+  TellEveryone(News());
+}
+
+NodeStatus StatusPublisher::News() {
+  return {.from = context_.self,
+          .full = false,
+          .leaders = std::exchange(news_, {}),
+          .condition = Condition(),
+          .generation = Generation()};
+}
+
+NodeCondition StatusPublisher::Condition() const {
+  const storage::LogStore::Usage usage = context_.store.usage();
+  NodeCondition condition{.disk_free_bytes = usage.disk_free_bytes,
+                          .disk_total_bytes = usage.disk_total_bytes,
+                          .accepts_produce = usage.accepts_produce,
+                          .draining = draining_,
+                          .repairing = {},
+                          .repaired = repairs_ended_,
+                          .version = std::string(Version()),
+                          .feature_level = kNewestFeatureLevel,
+                          .date_ms = context_.executor.WallNowMs(),
+                          .disk_stalled_ms = StalledMs(usage)};
+  for (const GroupId group : repairing_) {
+    if (condition.repairing.size() == kMaxRepairingTold) break;
+    condition.repairing.push_back(group);
+  }
+  return condition;
+}
+
+NodeStatus StatusPublisher::Full() const {
+  return {.from = context_.self,
+          .full = true,
+          .leaders = context_.leaders.LedBy(context_.self),
+          .condition = Condition(),
+          .generation = Generation()};
+}
+
+FolderGeneration StatusPublisher::Generation() const {
+  return context_.rollback_guard != nullptr ? context_.rollback_guard->own() : FolderGeneration();
+}
+
+void StatusPublisher::Tell(NodeId to, const NodeStatus& status) {
+  if (!catch_up_.IsDueTo(to, context_.executor.NowUs())) {
+    return context_.transport.SendStatus(to, status);
+  }
+  NodeStatus wants_no_leadership = status;
+  wants_no_leadership.condition.draining = true;
+  context_.transport.SendStatus(to, wants_no_leadership);
+}
+
+void StatusPublisher::TellEveryone(const NodeStatus& status) {
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  for (const auto& [id, node] : metadata->nodes) {
+    if (id != context_.self) Tell(id, status);
+  }
+  context_.transport.Flush();
+}
+
+}  // namespace jangada::server

@@ -1,0 +1,109 @@
+// StatusPublisher: tells every other node how this one is, every second, which the others take as a
+// sign of life; and what it leads: at once when that changed, within the second when other
+// followers lag, and in full in the second after a change of leaders anywhere, to whoever was just
+// reached, and every ten seconds, should news have been lost.
+// A node that has just come tells more often: it is not to wait a second to be counted among the
+// living, and another to be found ready.
+// Owned by group 0's shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/executor.h"
+#include "server/cluster/metadata_cache.h"
+#include "server/cluster/partition_leaders.h"
+#include "server/node/identity/rollback_guard.h"
+#include "server/node/peers/catch_up_notice.h"
+#include "server/replication/replica.h"
+#include "server/replication/transport.h"
+#include "storage/log_store.h"
+
+namespace jangada::server {
+
+class StatusPublisher {
+ public:
+  struct Context {  // all outlive the teller
+    NodeId self;
+    Executor& executor;
+    Transport& transport;
+    const PartitionLeaders& leaders;
+    const MetadataCache& metadata;
+    const storage::LogStore& store;
+    int64_t disk_stall_ms;                          // raft.disk_stall_ms
+    const RollbackGuard* rollback_guard = nullptr;  // null: no generation is told
+  };
+
+  /// `on_round` runs once a second and after each change of who can be heard.
+  StatusPublisher(const Context& context, std::function<void()> on_round);
+
+  void Start();
+  void Stop();
+  /// This node sees itself in the cluster for the first time: the others hear of it at once.
+  void OnInCluster();
+  /// This node became the ready leader of a group: the others hear of it within kGatherUs.
+  void OnReadyToLead(const LeaderHint& hint);
+  /// Other followers lag of a group that this node leads: the others hear of it in the next round.
+  void OnLagging(const LeaderHint& hint) { lag_news_.push_back(hint); }
+  /// A node that is drained, or being stopped, wants no leaderships.
+  void SetDraining(bool draining);
+  /// A replica of this node, group 0's included, that was found damaged.
+  void OnRepair(GroupId group, RepairEvent event);
+  /// A node was reached (again): it hears everything now.
+  void TellAll(NodeId to);
+  CatchUpNotice& catch_up() { return catch_up_; }
+
+  /// This node's own, as of now.
+  NodeCondition Condition() const;
+  struct Repairs {
+    size_t now = 0;      // replicas being repaired
+    uint64_t begun = 0;  // since this process began
+    uint64_t ended = 0;
+  };
+  Repairs repairs() const { return {repairing_.size(), repairs_begun_, repairs_ended_}; }
+
+ private:
+  static constexpr int64_t kRoundUs = 1'000'000;
+  static constexpr int kFullEveryRounds = 10;
+  /// The first rounds of a node in its cluster. Longer than its leaders' heartbeats, so that
+  /// between two of them it has heard what it lacks.
+  static constexpr int64_t kFirstRoundUs = 250'000;
+  static constexpr int kFirstRounds = 8;
+  /// After a failover many groups change hands in one moment: they leave in one message.
+  static constexpr int64_t kGatherUs = 3'000;
+
+  void Round();
+  void LogRoom(const storage::LogStore::Usage& usage);
+  /// When the disk begins to hang, and when it ends, with how long it did.
+  void LogStall(const storage::LogStore::Usage& usage);
+  /// For how long the disk has not finished a write, once that is too long; else 0.
+  int64_t StalledMs(const storage::LogStore::Usage& usage) const;
+  void TellNews();
+  NodeStatus News();
+  NodeStatus Full() const;
+  FolderGeneration Generation() const;
+  void Tell(NodeId to, const NodeStatus& status);
+  void TellEveryone(const NodeStatus& status);
+
+  const Context context_;
+  const std::function<void()> on_round_;
+  std::vector<LeaderHint> news_;
+  std::vector<LeaderHint> lag_news_;  // since the last round; at most one a second of each group
+  uint64_t told_changes_ = 0;         // of the leader table, when it was told in full last
+  int rounds_since_full_ = kFullEveryRounds;
+  int first_rounds_left_ = 0;
+  Executor::TimerId round_timer_ = 0;
+  bool draining_ = false;
+  CatchUpNotice catch_up_;
+  std::set<GroupId> repairing_;
+  uint64_t repairs_begun_ = 0;
+  uint64_t repairs_ended_ = 0;
+  bool had_room_ = true;
+  std::optional<int64_t> stalled_since_us_;  // as the log was told
+  bool stopped_ = true;
+};
+
+}  // namespace jangada::server
