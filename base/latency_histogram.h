@@ -1,7 +1,7 @@
 // LatencyHistogram: how long something took, counted in the few fixed buckets that Prometheus is
-// given; exact percentiles are the business of client/cli/latency_percentiles.h. Recording takes no
-// lock and allocates nothing; a snapshot that is taken meanwhile may miss the newest durations,
-// never invent any. Any thread.
+// given; exact percentiles are the business of client/cli/bench/latency_percentiles.h. Recording
+// takes no lock and allocates nothing; a snapshot that is taken meanwhile may miss the newest
+// durations, never invent any. Any thread.
 #pragma once
 
 #include <algorithm>

@@ -23,34 +23,44 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(yaml-cpp REQUIRED)
 jangada_library(jangada_cli
-  SOURCES cli/arguments.cc cli/bench.cc cli/bench_consume.cc cli/bench_options.cc cli/bench_produce.cc
-    cli/balance_command.cc cli/balance_plan.cc cli/maintenance_json.cc cli/moves.cc
-    cli/cluster_commands.cc cli/cluster_status.cc cli/command.cc cli/command_line.cc cli/completion.cc cli/consume_command.cc cli/context.cc
-    cli/docs.cc cli/exit_code.cc cli/group_commands.cc cli/catch_up_watch.cc cli/health.cc cli/help.cc cli/json.cc cli/latency_percentiles.cc cli/line_source.cc
-    cli/node_commands.cc cli/offsets_command.cc cli/output.cc cli/partition_commands.cc cli/partition_table.cc cli/produce_command.cc
-    cli/producing.cc cli/profile.cc cli/profile_commands.cc cli/recover_act.cc cli/recover_command.cc cli/recover_file.cc cli/recover_plan.cc
-    cli/config_commands.cc cli/json_records.cc cli/record_source.cc cli/trash_commands.cc
-    cli/password.cc cli/security_settings.cc cli/whoami_command.cc
-    cli/acl_arguments.cc cli/acl_commands.cc cli/security_json.cc cli/user_commands.cc
-    cli/record_format.cc cli/sentences.cc cli/start_position.cc
-    cli/stop_signal.cc cli/suggest.cc cli/table.cc cli/topic_commands.cc cli/values.cc cli/wait_command.cc
+  SOURCES
+    cli/command_line.cc cli/context.cc cli/stop_signal.cc
+    cli/balance/balance_plan.cc cli/balance/moves.cc
+    cli/bench/bench.cc cli/bench/bench_options.cc cli/bench/latency_percentiles.cc
+    cli/commands/acl_command.cc cli/commands/balance_command.cc cli/commands/bench_consume_command.cc
+    cli/commands/bench_produce_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
+    cli/commands/config_command.cc cli/commands/consume_command.cc cli/commands/group_command.cc
+    cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
+    cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/produce_command.cc
+    cli/commands/producing.cc cli/commands/profile_command.cc cli/commands/recover_command.cc
+    cli/commands/topic_command.cc cli/commands/trash_command.cc cli/commands/user_command.cc
+    cli/commands/wait_command.cc cli/commands/whoami_command.cc
+    cli/input/acl_arguments.cc cli/input/json_records.cc cli/input/line_source.cc cli/input/record_source.cc
+    cli/input/start_position.cc
+    cli/machine/config_file.cc cli/machine/local_node.cc cli/machine/system.cc
+    cli/output/exit_code.cc cli/output/json.cc cli/output/maintenance_json.cc cli/output/output.cc
+    cli/output/partition_report.cc cli/output/partition_table.cc cli/output/record_format.cc cli/output/security_json.cc
+    cli/output/sentences.cc cli/output/table.cc
+    cli/parser/arguments.cc cli/parser/command.cc cli/parser/completion.cc cli/parser/help.cc cli/parser/manual.cc
+    cli/parser/suggest.cc cli/parser/values.cc
+    cli/recover/recover_act.cc cli/recover/recover_file.cc cli/recover/recover_plan.cc
+    cli/settings/password.cc cli/settings/profile.cc cli/settings/security_settings.cc
+    cli/status/catch_up_watch.cc
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
-target_sources(jangada_cli PRIVATE cli/machine/config_file.cc cli/machine/join_command.cc cli/machine/listen_command.cc
-  cli/machine/local_node.cc cli/machine/system.cc)
-set_source_files_properties(cli/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
-add_library(jangada_cli_status OBJECT cli/status_command.cc cli/status_inquiry.cc)
+set_source_files_properties(cli/output/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
+add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 target_precompile_headers(jangada_cli_status REUSE_FROM jangada_grpc_headers)
-set_source_files_properties(cli/status_command.cc cli/status_inquiry.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/commands/status_command.cc cli/status/status_inquiry.cc PROPERTIES COMPILE_OPTIONS -Og)
 target_link_libraries(jangada_cli PRIVATE jangada_cli_status jangada_diagnosis)
 jangada_library(jangada_cli_cert
-  SOURCES cli/cert/authority.cc cli/cert/commands.cc cli/cert/folder.cc
+  SOURCES cli/cert/authority.cc cli/commands/cert_command.cc cli/cert/folder.cc
   PUBLIC jangada_cli jangada_x509
   PRIVATE nlohmann_json::nlohmann_json)
-set_source_files_properties(cli/cert/commands.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/commands/cert_command.cc PROPERTIES COMPILE_OPTIONS -Og)
 add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
-set_source_files_properties(cli/arguments.cc cli/maintenance_json.cc cli/recover_file.cc cli/security_json.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/parser/arguments.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc PROPERTIES COMPILE_OPTIONS -Og)

@@ -6,17 +6,17 @@
 #include <memory>
 #include <utility>
 
-#include "client/cli/arguments.h"
-#include "client/cli/completion.h"
 #include "client/cli/context.h"
-#include "client/cli/docs.h"
-#include "client/cli/exit_code.h"
-#include "client/cli/help.h"
-#include "client/cli/json.h"
-#include "client/cli/security_settings.h"
-#include "client/cli/sentences.h"
+#include "client/cli/output/exit_code.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/sentences.h"
+#include "client/cli/parser/arguments.h"
+#include "client/cli/parser/completion.h"
+#include "client/cli/parser/help.h"
+#include "client/cli/parser/manual.h"
+#include "client/cli/parser/suggest.h"
+#include "client/cli/settings/security_settings.h"
 #include "client/cli/stop_signal.h"
-#include "client/cli/suggest.h"
 
 namespace jangada::client {
 namespace {

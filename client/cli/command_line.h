@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/command.h"
-#include "client/cli/profile.h"
+#include "client/cli/parser/command.h"
+#include "client/cli/settings/profile.h"
 
 namespace jangada::client {
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/cli/output.h"
-#include "client/cli/profile.h"
+#include "client/cli/output/output.h"
+#include "client/cli/settings/profile.h"
 #include "jangada/client.h"
 
 namespace jangada::client {

@@ -1,8 +1,8 @@
 // jangada: the command line. Its table of commands, a line for each part of it; each part is in the
-// file of its name (topic_commands.cc, ...). The exit code says how it went (exit_code.h).
-#include "client/cli/cert/commands.h"
+// file of its name (topic_command.cc, ...). The exit code says how it went (exit_code.h).
 #include "client/cli/command_line.h"
-#include "client/cli/groups.h"
+#include "client/cli/commands/cert_command.h"
+#include "client/cli/commands/commands.h"
 
 int main(int argc, char** argv) {
   using jangada::client::Command;

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/cli/command.h"
 #include "client/cli/context.h"
 #include "client/cli/machine/config_file.h"
+#include "client/cli/parser/command.h"
 
 namespace jangada::client {
 

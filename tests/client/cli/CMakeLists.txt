@@ -2,7 +2,7 @@
 # (../CMakeLists.txt), all of them against real nodes in tests/integration/cli_test.py.
 jangada_test(cli_test
   SOURCES
-    arguments_test.cc bench_test.cc cli_test.cc command_line_test.cc completion_test.cc catch_up_watch_test.cc health_test.cc profile_test.cc
+    arguments_test.cc bench_test.cc cli_test.cc command_line_test.cc completion_test.cc catch_up_watch_test.cc partition_report_test.cc profile_test.cc
     suggest_test.cc values_test.cc
   LIBS jangada_cli)
 target_compile_definitions(cli_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -1,4 +1,4 @@
-#include "client/cli/arguments.h"
+#include "client/cli/parser/arguments.h"
 
 #include <gtest/gtest.h>
 

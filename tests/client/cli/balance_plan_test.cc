@@ -1,4 +1,4 @@
-#include "client/cli/balance_plan.h"
+#include "client/cli/balance/balance_plan.h"
 
 #include <gtest/gtest.h>
 

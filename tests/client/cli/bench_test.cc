@@ -1,4 +1,4 @@
-#include "client/cli/bench.h"
+#include "client/cli/bench/bench.h"
 
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 #include <cmath>
 #include <random>
 
-#include "client/cli/bench_options.h"
-#include "client/cli/producing.h"
+#include "client/cli/bench/bench_options.h"
+#include "client/cli/commands/producing.h"
 
 namespace jangada::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/cli/catch_up_watch.h"
+#include "client/cli/status/catch_up_watch.h"
 
 #include <gtest/gtest.h>
 

@@ -6,14 +6,14 @@
 #include <thread>
 
 #include "base/base64.h"
-#include "client/cli/exit_code.h"
-#include "client/cli/line_source.h"
-#include "client/cli/produce_command.h"
-#include "client/cli/record_format.h"
-#include "client/cli/start_position.h"
+#include "client/cli/commands/produce_command.h"
+#include "client/cli/input/line_source.h"
+#include "client/cli/input/start_position.h"
+#include "client/cli/output/exit_code.h"
+#include "client/cli/output/record_format.h"
+#include "client/cli/output/table.h"
+#include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
-#include "client/cli/table.h"
-#include "client/cli/values.h"
 
 namespace jangada::client {
 namespace {

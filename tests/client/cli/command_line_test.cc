@@ -5,11 +5,11 @@
 #include <fstream>
 #include <map>
 
-#include "client/cli/arguments.h"
-#include "client/cli/exit_code.h"
-#include "client/cli/help.h"
-#include "client/cli/sentences.h"
-#include "client/cli/values.h"
+#include "client/cli/output/exit_code.h"
+#include "client/cli/output/sentences.h"
+#include "client/cli/parser/arguments.h"
+#include "client/cli/parser/help.h"
+#include "client/cli/parser/values.h"
 #include "tests/client/cli/table_of_commands.h"
 
 namespace jangada::client {

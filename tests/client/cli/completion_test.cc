@@ -1,4 +1,4 @@
-#include "client/cli/completion.h"
+#include "client/cli/parser/completion.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/cli/profile.h"
+#include "client/cli/settings/profile.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

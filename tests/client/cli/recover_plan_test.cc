@@ -1,11 +1,11 @@
 // The plan of `jangada recover`, judged by what the nodes that are left say.
-#include "client/cli/recover_plan.h"
+#include "client/cli/recover/recover_plan.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "client/cli/recover_file.h"
+#include "client/cli/recover/recover_file.h"
 
 namespace jangada::client {
 namespace {

@@ -6,8 +6,8 @@
 #include <csignal>
 #include <fstream>
 
-#include "client/cli/consume_command.h"
-#include "client/cli/produce_command.h"
+#include "client/cli/commands/consume_command.h"
+#include "client/cli/commands/produce_command.h"
 #include "client/cli/stop_signal.h"
 #include "tests/client/client_fixture.h"
 

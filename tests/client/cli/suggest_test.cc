@@ -1,4 +1,4 @@
-#include "client/cli/suggest.h"
+#include "client/cli/parser/suggest.h"
 
 #include <gtest/gtest.h>
 

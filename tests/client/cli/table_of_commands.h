@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "client/cli/groups.h"
+#include "client/cli/commands/commands.h"
 
 namespace jangada::client {
 

@@ -1,4 +1,4 @@
-#include "client/cli/values.h"
+#include "client/cli/parser/values.h"
 
 #include <gtest/gtest.h>
 

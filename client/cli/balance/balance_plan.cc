@@ -1,0 +1,332 @@
+#include "client/cli/balance/balance_plan.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "client/cli/parser/values.h"
+
+namespace jangada::client {
+namespace {
+
+using Partition = Layout::Partition;
+
+/// Nodes that differ by less are even, and a replica that is smaller evens out nothing.
+constexpr int64_t kLeastGapBytes = 1 << 20;
+constexpr int64_t kLeastMoveBytes = 64 << 10;
+/// Of a topic's smallest partitions, so many are tried in exchange for a large one.
+constexpr size_t kExchangeTries = 256;
+
+bool Holds(const Partition& partition, int32_t node) {
+  return std::ranges::count(partition.replicas, node) > 0;
+}
+
+/// A layout that is changed step by step. Each step lowers a sum of squares of one goal and raises
+/// that of no earlier goal, so every loop ends.
+class Planner {
+ public:
+  explicit Planner(Layout layout) : layout_(std::move(layout)), original_(layout_.partitions) {
+    for (const auto& [id, node] : layout_.nodes) {
+      total_[id] = {};
+      if (node.trouble.empty()) available_.push_back(id);
+    }
+    int64_t bytes = 0;
+    for (Partition& partition : layout_.partitions) {
+      Topic& topic = topics_[partition.where.topic];
+      topic.partitions.push_back(&partition);
+      Count(topic, partition, 1);
+      bytes += partition.bytes * std::ssize(partition.replicas);
+    }
+    for (auto& [name, topic] : topics_) {
+      std::ranges::stable_sort(topic.partitions, std::greater(), &Partition::bytes);
+    }
+    before_ = total_;
+    tolerance_ =
+        std::max(kLeastGapBytes, bytes / std::max<int64_t>(std::ssize(available_), 1) / 10);
+  }
+
+  /// The other topics count, but stay as they are.
+  void Only(const std::vector<std::string>& names) {
+    std::erase_if(topics_,
+                  [&](const auto& topic) { return std::ranges::count(names, topic.first) == 0; });
+  }
+
+  void LevelReplicas() {
+    while (Sweep(&Planner::Spread) || Sweep(&Planner::ShiftBytes)) {
+    }
+  }
+
+  void LevelLeaders() {
+    for (bool changed = true; changed;) {
+      for (auto& [name, topic] : topics_) {
+        while (std::ranges::any_of(
+            available_, [&, &one = topic](int32_t node) { return ShedLeader(one, node); })) {
+        }
+      }
+      changed = Sweep(&Planner::ShiftOddLeader);
+    }
+  }
+
+  Status Resize(const std::string& name, size_t replicas) {
+    Topic& topic = topics_[name];
+    for (Partition* partition : topic.partitions) {
+      while (partition->replicas.size() > replicas) DropReplica(topic, *partition);
+      while (partition->replicas.size() < replicas) TRY(AddReplica(topic, *partition));
+    }
+    return {};
+  }
+
+  BalancePlan Plan() const {
+    BalancePlan plan{.moves = {}, .before = before_, .after = total_};
+    for (size_t i = 0; i < original_.size(); ++i) {
+      const Partition& old = original_[i];
+      const std::vector<int32_t>& now = layout_.partitions[i].replicas;
+      const int64_t copies =
+          std::ranges::count_if(now, [&](int32_t node) { return !Holds(old, node); });
+      if (copies == 0 && now.size() == old.replicas.size() && now[0] == old.replicas[0]) continue;
+      plan.moves.push_back({old.where, old.replicas, now, copies, copies * old.bytes});
+    }
+    std::ranges::stable_partition(plan.moves, [](const Move& move) { return move.copies == 0; });
+    return plan;
+  }
+
+ private:
+  struct Topic {
+    std::vector<Partition*> partitions;  // the largest first
+    std::map<int32_t, NodeLoad> load;
+  };
+
+  // ---- bookkeeping ----
+
+  void Count(Topic& topic, const Partition& partition, int64_t by) {
+    for (auto* load : {&topic.load, &total_}) {
+      (*load)[partition.replicas.front()].leaders += by;
+      for (const int32_t node : partition.replicas) {
+        (*load)[node].replicas += by;
+        (*load)[node].bytes += by * partition.bytes;
+      }
+    }
+  }
+
+  template <class Edit>
+  void Change(Topic& topic, Partition& partition, Edit edit) {
+    Count(topic, partition, -1);
+    edit(partition.replicas);
+    Count(topic, partition, 1);
+  }
+
+  void Replace(Topic& topic, Partition& partition, int32_t from, int32_t to) {
+    Change(topic, partition, [&](auto& nodes) { std::ranges::replace(nodes, from, to); });
+  }
+
+  void Prefer(Topic& topic, Partition& partition, int32_t leader) {
+    Change(topic, partition,
+           [&](auto& nodes) { std::iter_swap(nodes.begin(), std::ranges::find(nodes, leader)); });
+  }
+
+  /// Tries one step on each partition. True: one was made.
+  bool Sweep(bool (Planner::*step)(Topic&, Partition&)) {
+    bool changed = false;
+    for (auto& [name, topic] : topics_) {
+      for (Partition* partition : topic.partitions) changed |= (this->*step)(topic, *partition);
+    }
+    return changed;
+  }
+
+  // ---- what is allowed ----
+
+  /// The replicas in the rack of `node`, but for `except`. A node without a rack is one of its own.
+  int64_t RackMates(const Partition& partition, int32_t node, int32_t except) const {
+    const std::string& rack = layout_.nodes.at(node).view.rack;
+    if (rack.empty()) return 0;
+    return std::ranges::count_if(partition.replicas, [&](int32_t other) {
+      return other != except && layout_.nodes.at(other).view.rack == rack;
+    });
+  }
+
+  int64_t RackGain(const Partition& partition, int32_t from, int32_t to) const {
+    return RackMates(partition, from, from) - RackMates(partition, to, from);
+  }
+
+  bool MayLead(int32_t id) const {
+    const Layout::Node& node = layout_.nodes.at(id);
+    return node.trouble.empty() && !node.view.disk_full;
+  }
+
+  bool MayTake(const Partition& partition, int32_t node) const {
+    const int64_t gained = total_.at(node).bytes + partition.bytes - before_.at(node).bytes;
+    return !Holds(partition, node) && MayLead(node) &&
+           gained <= layout_.nodes.at(node).view.disk_free_bytes / 2;
+  }
+
+  bool MayMove(const Partition& partition, int32_t from, int32_t to) const {
+    return Holds(partition, from) && MayTake(partition, to) && RackGain(partition, from, to) >= 0;
+  }
+
+  // ---- replicas ----
+
+  /// Moves a replica to a rack with fewer of this partition, or a node with fewer of this topic.
+  bool Spread(Topic& topic, Partition& partition) {
+    std::tuple<int64_t, int64_t, int64_t, int32_t, int32_t> best{};
+    for (const int32_t from : partition.replicas) {
+      for (const int32_t to : available_) {
+        if (!MayMove(partition, from, to)) continue;
+        best = std::max(best, {RackGain(partition, from, to),
+                               topic.load[from].replicas - topic.load[to].replicas,
+                               total_[from].bytes - total_[to].bytes, from, to});
+      }
+    }
+    const auto [racks, replicas, bytes, from, to] = best;
+    if (racks == 0 && replicas < 2) return false;
+    Replace(topic, partition, from, to);
+    return true;
+  }
+
+  bool Narrows(int64_t gap, int64_t bytes) const {
+    return bytes >= kLeastMoveBytes && bytes <= gap - tolerance_ / 2;
+  }
+
+  /// Moves a replica to a node with fewer bytes; in exchange for a smaller one where the topic
+  /// would otherwise become uneven.
+  bool ShiftBytes(Topic& topic, Partition& partition) {
+    std::vector<std::tuple<int64_t, int32_t, int32_t>> gaps;
+    for (const int32_t from : partition.replicas) {
+      for (const int32_t to : available_) {
+        const int64_t gap = total_[from].bytes - total_[to].bytes;
+        if (gap > tolerance_ && MayMove(partition, from, to)) gaps.emplace_back(gap, from, to);
+      }
+    }
+    std::ranges::sort(gaps, std::greater());
+    for (const auto& [gap, from, to] : gaps) {
+      if (topic.load[from].replicas <= topic.load[to].replicas || !Narrows(gap, partition.bytes)) {
+        Partition* const smaller = FindExchange(topic, partition, from, to);
+        if (smaller == nullptr) continue;
+        Replace(topic, *smaller, to, from);
+      }
+      Replace(topic, partition, from, to);
+      return true;
+    }
+    return false;
+  }
+
+  Partition* FindExchange(const Topic& topic, const Partition& large, int32_t from,
+                          int32_t to) const {
+    const int64_t gap = total_.at(from).bytes - total_.at(to).bytes;
+    for (size_t i = 1; i <= std::min(topic.partitions.size(), kExchangeTries); ++i) {
+      Partition* const small = topic.partitions[topic.partitions.size() - i];
+      const int64_t difference = large.bytes - small->bytes;
+      if (difference <= large.bytes / 4) break;  // not worth two copies
+      if (Narrows(gap, difference) && MayMove(*small, to, from)) return small;
+    }
+    return nullptr;
+  }
+
+  Status AddReplica(Topic& topic, Partition& partition) {
+    std::vector<int32_t> nodes = available_;
+    std::erase_if(nodes, [&](int32_t node) { return !MayTake(partition, node); });
+    if (nodes.empty()) return NoNodeFor(partition);
+    const int32_t best = std::ranges::min(nodes, {}, [&](int32_t node) {
+      return std::tuple(RackMates(partition, node, node), topic.load[node].replicas,
+                        total_[node].bytes);
+    });
+    Change(topic, partition, [&](auto& replicas) { replicas.push_back(best); });
+    return {};
+  }
+
+  void DropReplica(Topic& topic, Partition& partition) {
+    const int32_t worst = std::ranges::max(partition.replicas, {}, [&](int32_t node) {
+      return std::tuple(!layout_.nodes.at(node).view.live, !MayLead(node),
+                        RackMates(partition, node, node), topic.load[node].replicas,
+                        node != partition.replicas[0], total_[node].bytes);
+    });
+    Change(topic, partition, [&](auto& replicas) { std::erase(replicas, worst); });
+  }
+
+  Error NoNodeFor(const Partition& partition) const {
+    std::vector<std::string> reasons;
+    for (const auto& [id, node] : layout_.nodes) {
+      if (Holds(partition, id)) continue;
+      reasons.push_back("node " + std::to_string(id) + " is " +
+                        (node.trouble.empty() ? "short of disk space" : node.trouble));
+    }
+    return {ErrorCode::kFailedPrecondition,
+            "no node can take another replica of " + partition.where.topic + " (" +
+                Joined(reasons, ", ") + "): put that right, or add a node"};
+  }
+
+  // ---- leaders ----
+
+  /// Passes one leadership of `start` to a node that leads at least two fewer of the topic. They
+  /// may share no partition, so this is a breadth-first search for a chain of hand-overs.
+  bool ShedLeader(Topic& topic, int32_t start) {
+    const auto has_fewer = [&](int32_t node) {
+      return MayLead(node) && topic.load[node].leaders + 2 <= topic.load[start].leaders;
+    };
+    if (std::ranges::none_of(available_, has_fewer)) return false;
+    std::map<int32_t, Partition*> reached_by{{start, nullptr}};
+    std::vector<int32_t> queue{start};
+    for (size_t i = 0; i < queue.size(); ++i) {
+      for (Partition* partition : topic.partitions) {
+        if (partition->replicas[0] != queue[i]) continue;
+        for (const int32_t node : partition->replicas) {
+          if (MayLead(node) && reached_by.emplace(node, partition).second) queue.push_back(node);
+        }
+        if (queue.size() >= layout_.nodes.size()) break;
+      }
+    }
+    int32_t node =
+        std::ranges::min(queue, {}, [&](int32_t one) { return topic.load[one].leaders; });
+    if (!has_fewer(node)) return false;
+    while (Partition* const partition = reached_by[node]) {
+      Prefer(topic, *partition, std::exchange(node, partition->replicas[0]));
+    }
+    return true;
+  }
+
+  /// What is left where a topic does not divide evenly goes to the nodes that lead least in all.
+  bool ShiftOddLeader(Topic& topic, Partition& partition) {
+    const int32_t from = partition.replicas[0];
+    for (const int32_t to : partition.replicas) {
+      if (MayLead(to) && topic.load[to].leaders < topic.load[from].leaders &&
+          total_[to].leaders + 2 <= total_[from].leaders) {
+        Prefer(topic, partition, to);
+        return true;
+      }
+    }
+    return false;
+  }
+
+  Layout layout_;
+  const std::vector<Partition> original_;
+  std::vector<int32_t> available_;
+  std::map<std::string, Topic> topics_;  // those that may change
+  std::map<int32_t, NodeLoad> total_;
+  std::map<int32_t, NodeLoad> before_;
+  int64_t tolerance_ = 0;
+};
+
+}  // namespace
+
+BalancePlan PlanBalance(Layout layout, const std::vector<std::string>& topics, bool leaders_only) {
+  Planner planner(std::move(layout));
+  if (!topics.empty()) planner.Only(topics);
+  if (!leaders_only) planner.LevelReplicas();
+  planner.LevelLeaders();
+  return planner.Plan();
+}
+
+Result<BalancePlan> PlanReplicas(Layout layout, const std::string& topic, int32_t replicas) {
+  if (replicas > std::ssize(layout.nodes)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 Counted(replicas, "replica") + " need as many nodes, and the cluster has " +
+                     std::to_string(layout.nodes.size()) + ": ask for fewer, or add nodes"};
+  }
+  Planner planner(std::move(layout));
+  planner.Only({topic});
+  TRY(planner.Resize(topic, static_cast<size_t>(replicas)));
+  if (!planner.Plan().moves.empty()) planner.LevelLeaders();
+  return planner.Plan();
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,271 @@
+#include "client/cli/balance/moves.h"
+
+#include <algorithm>
+#include <list>
+#include <set>
+#include <utility>
+
+#include "client/cli/output/partition_report.h"
+#include "client/cli/output/sentences.h"
+#include "client/cli/parser/values.h"
+#include "client/cli/stop_signal.h"
+#include "client/grpc_maintenance.h"
+
+namespace jangada::client {
+namespace {
+
+constexpr int64_t kLookEveryUs = 200'000;
+constexpr int64_t kCallTimeoutMs = 5'000;
+/// Moves that copy nothing are cheap, and the nodes pace their hand-overs themselves.
+constexpr size_t kFreeMovesAtOnce = 32;
+/// Well within the lease of a copy rate.
+constexpr int64_t kRenewEveryUs = 2'000'000;
+/// For a change to reach a partition's leader; also for a preferred leader to take over, which the
+/// cluster sees to in any case.
+constexpr int64_t kSettleUs = 15'000'000;
+/// Without a --timeout, a cluster that answers nothing for so long ends the command.
+constexpr int64_t kSilenceUs = 60'000'000;
+
+bool MayPass(const Error& error) {
+  return error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kTimeout ||
+         error.code == ErrorCode::kShuttingDown;
+}
+
+Error ChangedMeanwhile(const Move& move) {
+  return {ErrorCode::kFailedPrecondition,
+          Shown(move.where) + " was changed since the plan was made"};
+}
+
+class Mover {
+ public:
+  Mover(const Context& context, const Layout& layout, const std::vector<Move>& moves,
+        const MoveLimits& limits)
+      : context_(context),
+        layout_(layout),
+        moves_(moves),
+        limits_(limits),
+        progress_(context.output) {
+    for (const Move& move : moves) total_bytes_ += move.copy_bytes;
+  }
+
+  Status Run() {
+    const StopSignal stop;
+    const int64_t began_us = NowUs();
+    for (int64_t answered_us = began_us;;) {
+      const int64_t look_us = NowUs();
+      const Status stepped = Step();
+      if (done_ == moves_.size()) return stepped;
+      if (stepped.ok()) {
+        answered_us = NowUs();
+      } else if (!MayPass(stepped.error()) || NowUs() - answered_us > kSilenceUs) {
+        return next_ == 0 ? stepped.error() : Unfinished(stepped.error());
+      }
+      if (progress_.Due()) progress_.Show(Done() + waits_for_);
+      if (context_.timeout_given && NowUs() - began_us >= context_.timeout_ms * 1000) {
+        return Unfinished({ErrorCode::kTimeout, "not done within --timeout" + waits_for_});
+      }
+      // A look at thousands of partitions is work for the cluster, too.
+      if (!stop.WaitFor(std::clamp(NowUs() - look_us, kLookEveryUs, kRenewEveryUs))) {
+        return Unfinished({ErrorCode::kInternal, "interrupted"});
+      }
+    }
+  }
+
+ private:
+  struct Active {
+    const Move* move = nullptr;
+    int64_t began_us = 0;
+    int64_t arrived_us = 0;
+  };
+  using States = std::map<TopicPartition, PartitionStateView>;
+
+  Status Step() {
+    if (moves_.empty()) return {};
+    TRY_ASSIGN(States states, Look());
+    TRY(Follow(states));
+    const size_t end = EndOfNextBatch(states);
+    if (end > next_ || NowUs() >= renew_us_) LimitRates(end, states);
+    for (; next_ < end; ++next_) {
+      const Move& move = moves_[next_];
+      const std::vector<int32_t>& desired = states[move.where].desired_replicas;
+      if (desired != move.from && desired != move.to) return ChangedMeanwhile(move);
+      TRY(context_.client.MovePartition(move.where, move.to, kCallTimeoutMs));
+      active_.push_back({&move, NowUs()});
+    }
+    return {};
+  }
+
+  /// At the moves under way, and those that come next.
+  Result<States> Look() const {
+    std::set<std::string> topics;
+    for (const Active& one : active_) topics.insert(one.move->where.topic);
+    for (size_t i = next_; i < std::min(next_ + kFreeMovesAtOnce, moves_.size()); ++i) {
+      topics.insert(moves_[i].where.topic);
+    }
+    TRY_ASSIGN(const auto found,
+               context_.client.DescribePartitions({topics.begin(), topics.end()}, kCallTimeoutMs));
+    States states;
+    for (const PartitionStateView& state : found) states[state.where] = state;
+    if (next_ < moves_.size() && !states.contains(moves_[next_].where))
+      return ChangedMeanwhile(moves_[next_]);
+    return states;
+  }
+
+  Status Follow(States& states) {
+    waits_for_.clear();
+    for (auto one = active_.begin(); one != active_.end();) {
+      const Move& move = *one->move;
+      const PartitionStateView& state = states[move.where];
+      if (state.desired_replicas != move.to && NowUs() - one->began_us > kSettleUs)
+        return ChangedMeanwhile(move);
+      if (one->arrived_us == 0 && HasArrived(state, move.to)) one->arrived_us = NowUs();
+      const bool led = state.from_leader && state.leader == move.to.front();
+      if (one->arrived_us == 0 || (!led && NowUs() - one->arrived_us < kSettleUs)) {
+        if (waits_for_.empty()) waits_for_ = WaitsFor(state);
+        ++one;
+        continue;
+      }
+      one = active_.erase(one);
+      ++done_;
+      done_bytes_ += move.copy_bytes;
+      renew_us_ = 0;  // the others get its share
+      if (context_.output.json) continue;
+      progress_.Wipe();
+      TRY(context_.output.Print(Done() + ": " + Shown(move.where) + " is on " +
+                                JoinNumbers(move.to) +
+                                (led ? "\n" : "; the first leads it once it can\n")));
+    }
+    return {};
+  }
+
+  static std::string WaitsFor(const PartitionStateView& state) {
+    if (!state.from_leader) return "; " + Shown(state.where) + " has no leader";
+    for (const ReplicaStateView& replica : state.replicas) {
+      if (replica.voter) continue;
+      return "; " + Shown(state.where) + ": node " + std::to_string(replica.node) +
+             (replica.live
+                  ? " lacks " + Grouped(static_cast<int64_t>(replica.lag_entries)) + " log entries"
+                  : " does not answer");
+    }
+    return {};
+  }
+
+  size_t EndOfNextBatch(const States& states) const {
+    size_t end = next_;
+    for (; end < moves_.size() && states.contains(moves_[end].where); ++end) {
+      const size_t most =
+          moves_[end].copies == 0 ? kFreeMovesAtOnce : static_cast<size_t>(limits_.parallel);
+      if (active_.size() + end - next_ >= most) break;
+    }
+    return end;
+  }
+
+  /// Shares the rate among the moves under way and those up to `end`. Every old replica is told,
+  /// since any of them may come to lead; one that does not answer is tried again at the renewal.
+  void LimitRates(size_t end, States& states) {
+    std::vector<const Move*> copying;
+    for (const Active& one : active_) {
+      if (one.arrived_us == 0) copying.push_back(one.move);
+    }
+    for (size_t i = next_; i < end; ++i) copying.push_back(&moves_[i]);
+    std::erase_if(copying, [](const Move* move) { return move->copies == 0; });
+    int64_t copies = 0;
+    for (const Move* move : copying) copies += move->copies;
+    std::set<int32_t> silent;
+    for (const Move* move : copying) {
+      const int64_t share = std::max<int64_t>(limits_.rate.value / copies, 1);
+      for (const int32_t id : move->from) {
+        if (silent.contains(id) || !layout_.nodes.contains(id)) continue;
+        const NodeView& node = layout_.nodes.at(id).view;
+        if (!node.live && states[move->where].leader != id) continue;
+        if (!calls_.LimitCopyRate(node, move->where, share).ok()) silent.insert(id);
+      }
+    }
+    renew_us_ = NowUs() + kRenewEveryUs;
+  }
+
+  std::string Done() const {
+    const std::string text = std::to_string(done_) + " of " + Counted(std::ssize(moves_), "move");
+    return total_bytes_ == 0
+               ? text
+               : text + ", " + BytesText(done_bytes_) + " of " + BytesText(total_bytes_);
+  }
+
+  Error Unfinished(const Error& why) const {
+    return {why.code, Sentence(why.message) + " (" + Done() +
+                          "); moves that have begun continue: repeat the command for the rest"};
+  }
+
+  const Context& context_;
+  const Layout& layout_;
+  const std::vector<Move>& moves_;
+  const MoveLimits limits_;
+  MaintenanceCalls calls_{context_.client, kCallTimeoutMs};
+  Progress progress_;
+  std::list<Active> active_;
+  size_t next_ = 0;  // the first move that has not begun
+  size_t done_ = 0;
+  int64_t done_bytes_ = 0;
+  int64_t total_bytes_ = 0;
+  int64_t renew_us_ = 0;
+  std::string waits_for_;
+};
+
+}  // namespace
+
+Option RateOption(MoveLimits* limits) {
+  return {
+      .names = "--rate",
+      .value = "SIZE",
+      .target = &limits->rate,
+      .help = "Copy at most so much a second to new replicas, beyond what is produced meanwhile",
+      .at_least = 1};
+}
+
+Result<Layout> ReadLayout(const Context& context) {
+  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({}, context.timeout_ms));
+  if (view.controller == 0) {
+    return Error{
+        ErrorCode::kUnavailable,
+        "the controller has no leader, so nothing can be moved: see `jangada cluster status`"};
+  }
+  Layout layout;
+  std::map<TopicPartition, int64_t> sizes;
+  MaintenanceCalls calls(context.client, kCallTimeoutMs);
+  for (const NodeView& node : view.nodes) {
+    Layout::Node& entry = layout.nodes[node.id] = {node};
+    if (!node.live || node.grpc_address.empty()) {
+      entry.trouble = node.grpc_address.empty() ? "not started yet" : "down";
+      continue;
+    }
+    TRY_ASSIGN(const auto replicas, calls.DescribeReplicas(node));
+    if (node.draining) entry.trouble = "drained";
+    if (node.disk_stalled_ms > 0) entry.trouble = "waiting for a disk that hangs";
+    if (replicas.removing) entry.trouble = "being removed";
+    for (const auto& [where, bytes] : replicas.bytes) sizes[where] = std::max(sizes[where], bytes);
+  }
+  for (const TopicView& topic : view.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const TopicPartition where{topic.name, static_cast<int32_t>(i)};
+      layout.partitions.push_back({where, topic.partitions[i].replicas, sizes[where]});
+      for (const int32_t node : topic.partitions[i].replicas) {
+        if (!layout.nodes.contains(node)) layout.nodes[node].trouble = "being removed";
+      }
+    }
+  }
+  return layout;
+}
+
+Status RunMoves(const Context& context, const Layout& layout, const std::vector<Move>& moves,
+                const MoveLimits& limits) {
+  return Mover(context, layout, moves, limits).Run();
+}
+
+bool HasArrived(const PartitionStateView& state, std::vector<int32_t> wanted) {
+  std::vector<int32_t> voters = VotersOf(state);
+  std::vector<int32_t> desired = state.desired_replicas;
+  for (auto* nodes : {&voters, &desired, &wanted}) std::sort(nodes->begin(), nodes->end());
+  return state.from_leader && !state.reassigning && voters == wanted && desired == wanted;
+}
+
+}  // namespace jangada::client

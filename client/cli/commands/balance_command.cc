@@ -1,0 +1,180 @@
+#include "client/cli/commands/balance_command.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "client/cli/output/maintenance_json.h"
+#include "client/cli/output/partition_report.h"
+#include "client/cli/output/table.h"
+#include "client/cli/parser/values.h"
+
+namespace jangada::client {
+namespace {
+
+/// Of a plan that is carried out; --dry-run lists all.
+constexpr size_t kMovesShown = 20;
+
+struct BalanceOptions {
+  std::vector<std::string> topics;
+  bool dry_run = false;
+  bool leaders_only = false;
+  MoveLimits limits;
+};
+
+std::string Change(const std::string& before, const std::string& after) {
+  return before == after ? before : before + " -> " + after;
+}
+
+std::string NodeTable(const BalancePlan& plan, const Layout& layout, bool color) {
+  Table table({"NODE", "RACK", "LEADERS", "REPLICAS", "SIZE"});
+  for (const auto& [node, before] : plan.before) {
+    const NodeLoad& after = plan.after.at(node);
+    table.Add({node, layout.nodes.at(node).view.rack,
+               Change(Grouped(before.leaders), Grouped(after.leaders)),
+               Change(Grouped(before.replicas), Grouped(after.replicas)),
+               Change(BytesText(before.bytes), BytesText(after.bytes))});
+  }
+  return table.ToString(color) + "\n";
+}
+
+std::string MoveTable(const BalancePlan& plan, const BalanceOptions& options, bool color) {
+  if (plan.moves.empty()) return {};
+  Table table({"TOPIC", "PARTITION", "FROM", "TO", "COPY"});
+  for (const Move& move : plan.moves) {
+    if (!options.dry_run && table.rows() == kMovesShown) break;
+    table.Add({move.where.topic, move.where.partition, JoinNumbers(move.from), JoinNumbers(move.to),
+               move.copies == 0 ? "" : BytesText(move.copy_bytes)});
+  }
+  const size_t more = plan.moves.size() - table.rows();
+  return table.ToString(color) +
+         (more == 0 ? "\n" : "and " + std::to_string(more) + " more; --dry-run lists all\n\n");
+}
+
+/// "12 moves, 3 GiB to copy: at least 1m2s at 50 MiB a second"
+std::string Summary(const BalancePlan& plan, const MoveLimits& limits) {
+  int64_t bytes = 0;
+  for (const Move& move : plan.moves) bytes += move.copy_bytes;
+  const std::string text =
+      Counted(std::ssize(plan.moves), "move") + ", " + BytesText(bytes) + " to copy";
+  const int64_t seconds = bytes / limits.rate.value;
+  if (seconds == 0) return text;
+  return text + ": at least " + DurationText(seconds * 1000) + " at " +
+         BytesText(limits.rate.value) + " a second";
+}
+
+/// What an interrupted command began is followed to its end, too, and limited again.
+Status AddMovesUnderWay(const Context& context, const std::vector<std::string>& topics,
+                        std::vector<Move>* moves) {
+  TRY_ASSIGN(const auto states, context.client.DescribePartitions(topics, context.timeout_ms));
+  for (const PartitionStateView& state : states) {
+    if (!state.reassigning || std::ranges::count(*moves, state.where, &Move::where) > 0) continue;
+    const int64_t learners = std::ranges::count(state.replicas, false, &ReplicaStateView::voter);
+    moves->insert(moves->begin(), {state.where, VotersOf(state), state.desired_replicas, learners});
+  }
+  return {};
+}
+
+Status Balance(const Context& context, const BalanceOptions& options) {
+  if (!options.topics.empty())
+    TRY(context.client.DescribeTopics(options.topics, context.timeout_ms));
+  TRY_ASSIGN(const Layout layout, ReadLayout(context));
+  for (const auto& [id, node] : layout.nodes) {
+    if (node.trouble.empty()) continue;
+    return Error{ErrorCode::kFailedPrecondition,
+                 "node " + std::to_string(id) + " is " + node.trouble +
+                     ": balance when it is in service, or out of the cluster"};
+  }
+  BalancePlan plan = PlanBalance(layout, options.topics, options.leaders_only);
+  if (!options.leaders_only) TRY(AddMovesUnderWay(context, options.topics, &plan.moves));
+  const Output& output = context.output;
+  if (!output.json)
+    TRY(output.Print(MoveTable(plan, options, output.color) +
+                     NodeTable(plan, layout, output.color)));
+  if (plan.moves.empty())
+    return Answer(context, json::Balance(plan, !options.dry_run), "balanced: nothing to move");
+  const std::string summary = Summary(plan, options.limits);
+  if (options.dry_run)
+    return Answer(context, json::Balance(plan, false), summary + "; nothing was done");
+  if (!output.json) TRY(output.Print(summary + "\n"));
+  TRY(Confirm(context, "make " + Counted(std::ssize(plan.moves), "move") + "?"));
+  TRY(RunMoves(context, layout, plan.moves, options.limits));
+  return Answer(context, json::Balance(plan, true), "balanced");
+}
+
+/// The cluster takes a new number of replicas from a move that changes their number. A partition
+/// that lost a replica with a removed node, and has the new number already, makes no such move.
+Status SetReplicationFactor(const Context& context, const std::string& topic, int32_t replicas) {
+  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({topic}, context.timeout_ms));
+  const TopicView& now = view.topics.at(0);
+  const bool is_current = std::ranges::all_of(
+      now.partitions, [&](const auto& one) { return std::ssize(one.replicas) == replicas; });
+  if (!is_current) return {};
+  // Also if the topic has that number: a partition that was moved by hand may ask for another.
+  Status set = context.client.AlterTopicConfigs(
+      topic, {.set = {{"replication.factor", std::to_string(replicas)}}}, context.timeout_ms);
+  if (set.ok() || now.replication_factor == replicas) return {};
+  TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
+  constexpr uint32_t kLevel = 6;  // older programs take the key for a misspelt config
+  if (cluster.feature_level >= kLevel) return set;
+  return Error{ErrorCode::kFailedPrecondition,
+               "this cluster cannot lower the number after nodes were removed; upgrade all nodes "
+               "and run `jangada cluster finalize-upgrade`"};
+}
+
+}  // namespace
+
+Status AlterReplicas(const Context& context, const std::string& topic, int32_t replicas,
+                     const MoveLimits& limits) {
+  TRY(context.client.DescribeTopics({topic}, context.timeout_ms));
+  TRY_ASSIGN(const Layout layout, ReadLayout(context));
+  TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, topic, replicas));
+  if (std::ranges::any_of(plan.moves,
+                          [](const Move& move) { return move.to.size() < move.from.size(); })) {
+    TRY(Confirm(context, "keep only " + Counted(replicas, "replica") + " of each partition of " +
+                             topic + "?"));
+  }
+  TRY(AddMovesUnderWay(context, {topic}, &plan.moves));
+  if (!context.output.json && !plan.moves.empty())
+    TRY(context.output.Print(Summary(plan, limits) + "\n"));
+  TRY(RunMoves(context, layout, plan.moves, limits));
+  return SetReplicationFactor(context, topic, replicas);
+}
+
+Command BalanceRow() {
+  const auto options = std::make_shared<BalanceOptions>();
+  return {.name = "balance",
+          .about = "Even out leaders within each topic, then replicas by bytes",
+          .more =
+              "Prints a plan, asks on a terminal (--yes answers beforehand), and follows the moves "
+              "until they are done or a given --timeout is over. Partitions serve throughout and "
+              "stay spread over racks. After an interruption the moves that have begun continue; "
+              "repeat the command for the rest.",
+          .arguments = {{.names = "TOPIC",
+                         .target = &options->topics,
+                         .help = "Move only these topics' partitions (default: all)",
+                         .completion = Completion::kTopics}},
+          .options = {{.names = "--dry-run",
+                       .target = &options->dry_run,
+                       .help = "Print the plan, change nothing"},
+                      {.names = "--leaders-only",
+                       .target = &options->leaders_only,
+                       .help = "Change preferred leaders only, which copies nothing"},
+                      RateOption(&options->limits),
+                      {.names = "--parallel",
+                       .value = "N",
+                       .target = &options->limits.parallel,
+                       .help = "Copy at most so many partitions at once",
+                       .at_least = 1}},
+          .examples = {{"What would move", "jangada cluster balance --dry-run"},
+                       {"Fill a new node slowly", "jangada cluster balance --rate 10MiB"}},
+          .json = R"({"applied": "boolean",
+ "moves": [{"topic": "string", "partition": "integer", "from": ["integer"], "to": ["integer"],
+            "copy_bytes": "integer"}],
+ "nodes": [{"node": "integer",
+            "before": {"leaders": "integer", "replicas": "integer", "bytes": "integer"},
+            "after": {"leaders": "integer", "replicas": "integer", "bytes": "integer"}}]})",
+          .also = {"rebalance", "spread"},
+          .run = [options](const Context& context) { return Balance(context, *options); }};
+}
+
+}  // namespace jangada::client

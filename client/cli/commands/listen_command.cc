@@ -1,0 +1,97 @@
+// jangada node listen: moves this machine's node to an address where other machines reach it.
+#include <memory>
+#include <string>
+
+#include "client/cli/commands/machine_command.h"
+#include "client/cli/machine/local_node.h"
+#include "client/cli/machine/system.h"
+#include "client/cli/output/json.h"
+#include "client/cli/stop_signal.h"
+
+namespace jangada::client {
+namespace {
+
+constexpr int64_t kPollUs = 100'000;
+
+/// cluster.seed_nodes with the node's own entry at `host`; empty: the default, the node alone.
+std::string SeedNodesAt(const ConfigFile& config, const std::string& host) {
+  const std::string id = config.Get("node.id") + "@";
+  const std::string own = "," + id + config.Get("peer.advertised") + ",";
+  std::string list = "," + config.Get("cluster.seed_nodes") + ",";
+  if (list == own) return "";
+  if (const size_t at = list.find(own); at != std::string::npos) {
+    const std::string address = AddressText({host, config.Address("peer.listen").port});
+    list.replace(at, own.size(), "," + id + address + ",");
+  }
+  return list.substr(1, list.size() - 2);
+}
+
+/// Until the cluster has recorded the new address, which is what joining nodes are told.
+Status AwaitNewAddress(const Context& context, const LocalNode& node, const ConfigFile& config) {
+  TRY_ASSIGN(const std::unique_ptr<Client> client, ClientOf(context, config));
+  const int64_t give_up_us = NowUs() + StartTimeoutMs(context) * 1000;
+  const StopSignal stop;
+  do {
+    const Result<ClusterView> cluster = client->DescribeCluster(context.timeout_ms);
+    if (!cluster.ok() && cluster.error().code == ErrorCode::kPermissionDenied) {
+      return Error{cluster.error().code, "the node was restarted, but " + cluster.error().message};
+    }
+    if (!cluster.ok()) continue;
+    for (const NodeView& member : cluster->nodes) {
+      if (member.peer_address == config.Get("peer.advertised")) return {};
+    }
+  } while (NowUs() < give_up_us && stop.WaitFor(kPollUs));
+  return Error{ErrorCode::kUnavailable,
+               "the node was restarted, but its cluster has not recorded the new address yet; " +
+                   node.WhereToLook()};
+}
+
+Status Listen(const Context& context, const LocalNode& node, const std::string& host) {
+  TRY_ASSIGN(const ConfigFile before, ConfigFile::Read(node.config));
+  TRY_ASSIGN(ConfigFile::Options changes, ListenersAt(before, host));
+  changes["cluster.seed_nodes"] = SeedNodesAt(before, host);
+  TRY_ASSIGN(const ConfigFile config, node.Reconfigure(before, changes));
+  TRY(ClientOf(context, config));  // reads the certificate, while nothing is changed yet
+  TRY(node.Stop());
+  const Status saved = config.Save();
+  const Status started = node.Start();  // with the old configuration, if need be
+  TRY(saved);
+  TRY(SaveMachineProfile(config, {}));
+  TRY(started);
+  const int32_t id = std::stoi(config.Get("node.id"));
+  const std::string name = "node " + std::to_string(id);
+  if (node.no_restart) {
+    return Answer(context, json::NodeChange(id, "configured"),
+                  name + " listens at " + host + " from its next start on");
+  }
+  TRY(AwaitNewAddress(context, node, config));
+  return Answer(context, json::NodeChange(id, "listening"),
+                name + " listens at " + host + "; on each other machine run: jangada node join " +
+                    config.Get("grpc.advertised") +
+                    (config.Get("allow_anonymous") == "true" ? " --allow-anonymous" : ""));
+}
+
+}  // namespace
+
+Command NodeListenRow() {
+  const auto node = std::make_shared<LocalNode>();
+  const auto host = std::make_shared<std::string>();
+  return {.name = "listen",
+          .about = "Let other machines reach this machine's node",
+          .more =
+              "Moves the node's gRPC, Kafka and peer ports to an address of this machine and "
+              "restarts it; its records stay. The configuration must turn on authentication, "
+              "unless you give --allow-anonymous. The HTTP port stays where it is. Needs root.",
+          .arguments = {{.names = "HOST",
+                         .target = host.get(),
+                         .help = "An IP address or a name of this machine",
+                         .required = true}},
+          .options = node->Options(),
+          .examples = {{"On the first machine of a cluster", "jangada node listen 10.0.0.1"}},
+          .json = R"({"node": "integer", "state": "string"})",
+          .also = {"expose", "bind", "advertise", "init"},
+          .local = true,
+          .run = [node, host](const Context& context) { return Listen(context, *node, *host); }};
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,238 @@
+// jangada recover: a cluster, or partitions of it, whose disks are lost for good.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "client/cli/commands/commands.h"
+#include "client/cli/context.h"
+#include "client/cli/output/table.h"
+#include "client/cli/parser/help.h"
+#include "client/cli/parser/values.h"
+#include "client/cli/recover/recover_act.h"
+#include "client/cli/recover/recover_file.h"
+#include "client/cli/recover/recover_plan.h"
+#include "client/cli/stop_signal.h"
+
+namespace jangada::client {
+namespace {
+
+constexpr int64_t kUsualPatienceMs = 60'000;
+constexpr int64_t kLookEveryUs = 200'000;
+constexpr size_t kWidth = 100;  // of what is said below the table
+
+struct RecoverOptions {
+  std::vector<std::string> give_up;
+  std::string save;
+  std::string apply;
+};
+
+std::string NodesText(const v1::RecoveryPlan& plan, bool (*chosen)(const v1::PlannedNode&)) {
+  std::vector<int32_t> nodes;
+  for (const v1::PlannedNode& node : plan.nodes()) {
+    if (chosen(node)) nodes.push_back(node.node_id());
+  }
+  return nodes.empty() ? "none" : JoinNumbers(nodes);
+}
+
+std::string FateText(const v1::PlannedGroup& group) {
+  switch (group.fate()) {
+    case v1::GROUP_CONTINUES: return "goes on";
+    case v1::GROUP_BEGINS_ANEW: return "begins anew";
+    default: return "lost";
+  }
+}
+
+/// What is at risk, or why nothing is.
+std::string RiskOf(const v1::PlannedGroup& group) {
+  if (group.fate() == v1::GROUP_BEGINS_ANEW) return "every record: nothing is left of it";
+  if (group.fate() == v1::GROUP_LOST) return "every record: no node that answers holds any";
+  if (group.damaged()) return "what this disk lost, for the copy is damaged";
+  if (group.may_lack_records()) return "what the lost nodes alone may have acknowledged";
+  return "nothing: all that was acknowledged is here";
+}
+
+Table::Cell ToneOf(const v1::PlannedGroup& group) {
+  return {FateText(group), group.fate() == v1::GROUP_CONTINUES ? Tone::kGood : Tone::kBad};
+}
+
+std::string GroupTable(const v1::RecoveryPlan& plan, bool color) {
+  Table table({"PARTITION", "FATE", "NODE", "FROM", "COMMITTED", "KEPT", "AT-RISK"});
+  for (const v1::PlannedGroup& group : plan.groups()) {
+    const bool is_controller = group.group_id() == 0;
+    const bool goes_on = group.fate() == v1::GROUP_CONTINUES && !is_controller;
+    const auto offset = [&](int64_t value) { return goes_on ? std::to_string(value) : ""; };
+    table.Add(
+        {is_controller ? "controller" : group.topic() + "/" + std::to_string(group.partition()),
+         ToneOf(group), group.node_id() == 0 ? "" : std::to_string(group.node_id()),
+         group.fate() == v1::GROUP_BEGINS_ANEW ? std::to_string(group.end_offset())
+                                               : offset(group.log_start_offset()),
+         offset(group.committed_offset()), offset(group.end_offset()), RiskOf(group)});
+  }
+  return table.ToString(color);
+}
+
+bool Has(const v1::RecoveryPlan& plan, v1::GroupFate fate) {
+  return std::any_of(plan.groups().begin(), plan.groups().end(),
+                     [fate](const auto& group) { return group.fate() == fate; });
+}
+
+std::string Paragraph(const std::string& text) { return "\n" + Wrapped(text, 0, kWidth) + "\n"; }
+
+std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) {
+  std::string advice;
+  if (Has(plan, v1::GROUP_CONTINUES)) {
+    advice += Paragraph(
+        "Records up to COMMITTED are known to be committed; those from there up to KEPT are kept "
+        "too, though some of them may never have been acknowledged. (A node that was restarted "
+        "since knows only what its last checkpoint says of that.) If a lost disk is still "
+        "available, start its node instead.");
+    advice += Paragraph(
+        "Nodes count as lost when this command cannot reach them: be sure that none of them is "
+        "still running, behind a broken network for instance. Once this is carried out, never "
+        "start the lost disks again: together they may still form their own majority, and would "
+        "serve clients a divergent history.");
+  }
+  if (Has(plan, v1::GROUP_LOST)) {
+    advice += Paragraph(
+        "What is lost stays as it is, and holds up the removal of its node, until it is given up "
+        "by name: --give-up TOPIC/PARTITION.");
+  }
+  if (!ChangesAnything(plan)) return advice;
+  if (options.save.empty()) {
+    return advice + Paragraph(
+                        "Nothing was changed. Write the plan to a file with --save FILE, then "
+                        "carry it out with --apply FILE.");
+  }
+  return advice + "\nNothing was changed. To carry out exactly this: jangada recover --apply " +
+         options.save + "\n";
+}
+
+std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, bool color) {
+  const std::string untouched = Grouped(plan.untouched_partitions());
+  if (plan.groups().empty()) {
+    return "nothing needs to be recovered: a majority of every partition's replicas answers, " +
+           untouched + " of " + untouched + "\n";
+  }
+  return "cluster              " + plan.cluster_id() + "\nnodes that answer    " +
+         NodesText(plan, [](const v1::PlannedNode& node) { return !node.gone(); }) +
+         "\ntaken for lost       " +
+         NodesText(plan, [](const v1::PlannedNode& node) { return node.gone(); }) +
+         "\nto be removed        " +
+         NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); }) +
+         "\nneed nothing         " + untouched + " partitions\n\n" + GroupTable(plan, color) +
+         Advice(plan, options);
+}
+
+/// Nodes need some seconds to notice that others have just gone.
+Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOptions& options) {
+  RecoveryCalls calls(context.client);
+  const PlanOptions wishes{.give_up = options.give_up,
+                           .lowest_term = LowestTerm(WallNowUs() / 1'000'000)};
+  const int64_t give_up_us = NowUs() + context.timeout_ms * 1000;
+  const StopSignal stop;
+  for (;;) {
+    TRY_ASSIGN(const auto surveys, SurveyNodes(&calls, context.connection.bootstrap));
+    Result<v1::RecoveryPlan> plan = MakePlan(surveys, wishes);
+    if (plan.ok() || plan.error().code != ErrorCode::kUnavailable || NowUs() >= give_up_us ||
+        !stop.WaitFor(kLookEveryUs)) {
+      return plan;
+    }
+  }
+}
+
+Status Plan(const Context& context, const RecoverOptions& options) {
+  TRY_ASSIGN(const v1::RecoveryPlan plan, SettledPlan(context, options));
+  if (!options.save.empty()) TRY(WritePlan(plan, options.save));
+  return context.output.Print(context.output.json ? PlanText(plan)
+                                                  : Shown(plan, options, context.output.color));
+}
+
+Status Apply(const Context& context, const RecoverOptions& options) {
+  if (!options.give_up.empty() || !options.save.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "--apply does what the plan says, no more: give --give-up and --save when you "
+                 "create the plan"};
+  }
+  TRY_ASSIGN(const v1::RecoveryPlan plan, ReadPlan(options.apply));
+  const std::string gone = NodesText(plan, [](const v1::PlannedNode& node) { return node.gone(); });
+  TRY(Confirm(context, "carry out " + options.apply + ", and never start the old disks of nodes " +
+                           gone + " again?"));
+  RecoveryCalls calls(context.client);
+  const int64_t patience_ms = context.timeout_given ? context.timeout_ms : kUsualPatienceMs;
+  Status said;
+  Recoverer recoverer(plan, {.calls = calls,
+                             .client = context.client,
+                             .say =
+                                 [&](const std::string& line) {
+                                   if (!context.output.json && said.ok()) {
+                                     said = context.output.Print(line + "\n");
+                                   }
+                                 },
+                             .patience_us = patience_ms * 1000});
+  TRY(recoverer.Run());
+  TRY(said);
+  const std::string removed =
+      NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); });
+  return Answer(context, PlanText(plan),
+                "recovered. For each lost node (" + removed +
+                    "): `jangada node add NODE`, then start it with an empty data folder; replicas "
+                    "are restored automatically");
+}
+
+constexpr const char* kShape = R"({
+  "format": "integer", "cluster_id": "string",
+  "nodes": [{"node_id": "integer", "grpc_address": "string", "disk_id": "string", "gone": "boolean", "remove": "boolean"}],
+  "groups": [{"group_id": "integer", "topic": "string", "partition": "integer", "fate": "string", "node_id": "integer",
+              "last?": {"index": "integer", "term": "integer"}, "term": "integer", "revision": "integer",
+              "replicas": ["integer"], "log_start_offset": "integer", "committed_offset": "integer",
+              "end_offset": "integer", "may_lack_records": "boolean", "damaged": "boolean"}],
+  "untouched_partitions": "integer"
+})";
+
+}  // namespace
+
+Command RecoverRow() {
+  const auto options = std::make_shared<RecoverOptions>();
+  return {
+      .name = "recover",
+      .about = "Recover from permanently lost disks: create a plan, then apply it",
+      .more =
+          "Where a majority of the replicas is lost, a partition stops, because the remaining "
+          "replicas cannot know what the lost ones acknowledged. This overrules that: for each "
+          "such partition, and for the controller, the most up-to-date replica continues alone; "
+          "then the lost nodes are removed, new ones can be admitted, and replicas are restored. "
+          "Without --apply it changes nothing and prints what is left, up to where that is known "
+          "to be committed, and what is at risk. Name every node that still runs with -b, or one "
+          "that knows the others. Never start a lost disk again afterwards: together they may "
+          "still form their own majority, and would serve clients a divergent history.",
+      .options =
+          {{.names = "--give-up",
+            .value = "TOPIC/PARTITION",
+            .target = &options->give_up,
+            .help = "Let a partition of which nothing is left restart empty; a topic without a "
+                    "number: all of its partitions that are lost. May be repeated",
+            .comma_separated = true},
+           {.names = "--save",
+            .value = "FILE",
+            .target = &options->save,
+            .help = "Write the plan there, as JSON",
+            .completion = Completion::kFiles},
+           {.names = "--apply",
+            .value = "FILE",
+            .target = &options->apply,
+            .help =
+                "Carry out the plan of this file. Refused if a node that it lists as lost answers, "
+                "or anything else is not as it was; may be repeated after an interruption",
+            .completion = Completion::kFiles}},
+      .examples = {{"What can be saved?", "jangada recover --save plan.json"},
+                   {"Save it", "jangada recover --apply plan.json"},
+                   {"The only replica of a partition is gone",
+                    "jangada recover --give-up events/3 --save plan.json"}},
+      .json = kShape,
+      .also = {"rescue", "repair", "restore", "force", "salvage"},
+      .run = [options](const Context& context) {
+        return options->apply.empty() ? Plan(context, *options) : Apply(context, *options);
+      }};
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,182 @@
+#include "client/cli/commands/trash_command.h"
+
+#include <memory>
+
+#include "client/cli/commands/commands.h"
+#include "client/cli/output/json.h"
+#include "client/cli/output/table.h"
+#include "client/cli/parser/values.h"
+#include "client/grpc_trash.h"
+
+namespace jangada::client {
+namespace {
+
+struct TrashOptions {
+  std::string name;
+  std::string id;
+  std::string new_name;
+  bool purge = false;
+};
+
+TrashCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
+
+Option DeletedTopicArgument(std::string* name) {
+  return {
+      .names = "TOPIC", .target = name, .help = "The name that the topic had", .required = true};
+}
+
+/// The question says whether the deletion can be undone, which only the cluster knows.
+Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
+  if (context.assume_yes || !StdinIsTerminal()) return {};
+  const Result<TrashView> trash = options.purge ? TrashView() : Calls(context).List();
+  if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
+  const std::string question = "delete topic " + options.name + " with all its records";
+  if (!trash.ok() || trash->retention_ms == 0) return Confirm(context, question + " permanently?");
+  return Confirm(context, question + " (`jangada topic undelete` works for " +
+                              DurationText(trash->retention_ms) + ", while the disks have space)?");
+}
+
+/// False also where the cluster does not say.
+bool HasNoTrash(const Context& context) {
+  const Result<TrashView> trash = Calls(context).List();
+  if (!trash.ok()) return trash.error().code == ErrorCode::kUnsupportedVersion;
+  return trash->retention_ms == 0 && trash->topics.empty();
+}
+
+Status DeleteTopic(const Context& context, const TrashOptions& options) {
+  TRY(ConfirmDeletion(context, options));
+  TRY(options.purge ? EraseTopic(context, options.name)
+                    : context.client.DeleteTopic(options.name, context.timeout_ms));
+  const bool permanently = options.purge || (!context.output.json && HasNoTrash(context));
+  return Answer(context, json::DeletedTopic(options.name),
+                "deleted topic " + options.name + (permanently ? " permanently" : ""));
+}
+
+Status ListTrash(const Context& context) {
+  TRY_ASSIGN(const TrashView trash, Calls(context).List());
+  if (context.output.json) return context.output.Print(json::Trash(trash));
+  if (trash.retention_ms == 0 && trash.topics.empty()) {
+    return context.output.Print(
+        "deleted topics are erased at once: trash.retention_ms is 0, or an upgrade is not "
+        "finalized\n");
+  }
+  Table table({"TOPIC", "PARTITIONS", "REPLICAS", "DELETED", "EXPIRES", "ID"});
+  for (const TrashView::Topic& topic : trash.topics) {
+    table.Add({topic.name, topic.partitions, topic.replicas, TimeText(topic.deleted_at_ms),
+               TimeText(topic.deleted_at_ms + trash.retention_ms), topic.id});
+  }
+  return context.output.Print(table.ToString(context.output.color));
+}
+
+Status UndeleteTopic(const Context& context, const TrashOptions& options) {
+  const Status undeleted =
+      Calls(context).Undelete(options.name, Trimmed(options.id), options.new_name);
+  // The node's advice would be to finalize the upgrade, which cannot be taken back and won't help.
+  if (!undeleted.ok() && undeleted.error().code == ErrorCode::kFailedPrecondition &&
+      HasNoTrash(context)) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "until an upgrade is finalized, deleted topics are erased at once; restore '" +
+                     options.name + "' from a backup"};
+  }
+  TRY(undeleted);
+  const bool renamed = !options.new_name.empty();
+  return Answer(context, json::UndeletedTopic(renamed ? options.new_name : options.name),
+                "undeleted topic " + options.name + (renamed ? " as " + options.new_name : ""));
+}
+
+Status PurgeTopic(const Context& context, const TrashOptions& options) {
+  const std::string which = options.id.empty() ? "every" : "that";
+  TRY(Confirm(context,
+              "erase " + which + " deleted topic called " + options.name + " permanently?"));
+  TRY(Calls(context).Purge(options.name, Trimmed(options.id)));
+  return Answer(context, json::DeletedTopic(options.name),
+                "purged " + options.name + " from the trash");
+}
+
+}  // namespace
+
+Status EraseTopic(const Context& context, const std::string& name) {
+  Status erased = Calls(context).Erase(name);
+  if (erased.ok() || erased.error().code != ErrorCode::kUnsupportedVersion) return erased;
+  return context.client.DeleteTopic(name, context.timeout_ms);  // such a cluster has no trash
+}
+
+Command DeleteTopicRow() {
+  const auto options = std::make_shared<TrashOptions>();
+  return {
+      .name = "delete",
+      .about = "Delete a topic with all its records",
+      .more =
+          "The topic is gone for clients at once, and its name is free. Its records stay in the "
+          "trash for a day (trash.retention_ms) while the disks have space; until then `jangada "
+          "topic undelete` brings it back. A cluster that is upgraded from the first release has "
+          "no trash until the upgrade is finalized. Asks first on a terminal; --yes answers "
+          "beforehand.",
+      .arguments = {TopicArgument(&options->name)},
+      .options = {{.names = "--purge",
+                   .target = &options->purge,
+                   .help = "Erase it permanently and free its space, bypassing the trash"}},
+      .examples = {{"Without confirmation", "jangada topic delete events --yes"},
+                   {"Permanently", "jangada topic delete events --purge"}},
+      .json = R"({"topic": "string", "deleted": "boolean"})",
+      .also = {"rm", "remove", "drop", "destroy"},
+      .run = [options](const Context& context) { return DeleteTopic(context, *options); }};
+}
+
+Command TrashRow() {
+  return {.name = "trash",
+          .about = "The deleted topics that can still be undeleted",
+          .more = "A topic is purged before it expires if a disk that holds it runs short.",
+          .examples = {{"Oldest first", "jangada topic trash"}},
+          .json = R"({"topics": [
+  {"topic": "string", "id": "string", "partitions": "integer", "replicas": "integer",
+   "deleted_at_ms": "integer"}],
+ "retention_ms": "integer"})",
+          .also = {"list-deleted", "bin"},
+          .run = ListTrash};
+}
+
+Command UndeleteTopicRow() {
+  const auto options = std::make_shared<TrashOptions>();
+  return {.name = "undelete",
+          .about = "Bring a deleted topic back from the trash",
+          .more =
+              "It has its id, its settings and its records at their offsets. Under its old name it "
+              "also has the offsets that consumer groups committed.",
+          .arguments = {DeletedTopicArgument(&options->name)},
+          .options = {{.names = "--as",
+                       .value = "NAME",
+                       .target = &options->new_name,
+                       .help = "A new name for it, where another topic has taken the old one"},
+                      {.names = "--id",
+                       .value = "ID",
+                       .target = &options->id,
+                       .help = "Which one, where the trash holds several topics of that name"}},
+          .examples = {{"Undo a deletion", "jangada topic undelete events"},
+                       {"Beside a new topic of its name",
+                        "jangada topic undelete events --as events-old"}},
+          .json = R"({"topic": "string", "undeleted": "boolean"})",
+          .also = {"restore", "recover", "undo", "undrop"},
+          .run = [options](const Context& context) { return UndeleteTopic(context, *options); }};
+}
+
+Command PurgeTopicRow() {
+  const auto options = std::make_shared<TrashOptions>();
+  return {.name = "purge",
+          .about = "Erase a deleted topic from the trash permanently",
+          .more =
+              "Never touches a live topic; `jangada topic trim` empties one. Asks first on a "
+              "terminal; --yes answers beforehand.",
+          .arguments = {DeletedTopicArgument(&options->name)},
+          .options = {{.names = "--id",
+                       .value = "ID",
+                       .target = &options->id,
+                       .help = "Which one",
+                       .default_text = "every deleted topic of that name"}},
+          .examples = {{"Free its space now", "jangada topic purge events --yes"}},
+          .json = R"({"topic": "string", "deleted": "boolean"})",
+          .also = {"erase"},
+          .run = [options](const Context& context) { return PurgeTopic(context, *options); }};
+}
+
+}  // namespace jangada::client

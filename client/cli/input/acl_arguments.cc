@@ -1,0 +1,187 @@
+#include "client/cli/input/acl_arguments.h"
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <cctype>
+#include <set>
+
+#include "base/utf8.h"
+#include "client/cli/parser/values.h"
+
+namespace jangada::client {
+namespace {
+
+using Words = std::vector<std::string>;
+
+Error Mistake(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
+
+Words OperationsOn(const std::string& type) {
+  if (type == "topic") {
+    return {"all",          "read",  "write",    "create",
+            "delete",       "alter", "describe", "describe-configs",
+            "alter-configs"};
+  }
+  if (type == "group")
+    return {"all", "read", "delete", "describe", "describe-configs", "alter-configs"};
+  if (type == "transactional-id") return {"all", "write", "describe"};
+  return {"all",           "create",          "alter",
+          "describe",      "cluster-action",  "describe-configs",
+          "alter-configs", "idempotent-write"};
+}
+
+/// Also takes Kafka's spellings: DescribeConfigs, DESCRIBE_CONFIGS.
+Result<std::string> OperationOf(const std::string& given) {
+  const auto letters = [](std::string word) {
+    std::erase_if(word, [](char letter) { return letter == '-' || letter == '_'; });
+    for (char& letter : word)
+      letter = static_cast<char>(std::tolower(static_cast<uint8_t>(letter)));
+    return word;
+  };
+  std::set<std::string> known;
+  for (const char* type : {"topic", "cluster"}) {
+    for (const std::string& operation : OperationsOn(type)) {
+      if (letters(operation) == letters(given)) return operation;
+      known.insert(operation);
+    }
+  }
+  return Mistake("--operation must be one of " + Joined(Words(known.begin(), known.end()), ", ") +
+                 ", not '" + given + "'");
+}
+
+/// The shorthands are those of kafka-acls. One empty word: none was given.
+Result<std::set<std::string>> OperationsFor(const AclArguments& given, const std::string& type) {
+  std::set<std::string> operations;
+  for (const std::string& word : given.operations) {
+    TRY_ASSIGN(std::string operation, OperationOf(word));
+    operations.insert(std::move(operation));
+  }
+  const auto add = [&operations](std::initializer_list<std::string> more) {
+    operations.insert(more);
+  };
+  if (given.producer && type == "topic") add({"write", "describe", "create"});
+  if (given.producer && type == "transactional-id") add({"write", "describe"});
+  if (given.consumer && type == "topic") add({"read", "describe"});
+  if (given.consumer && type == "group") add({"read"});
+  if (!operations.empty()) return operations;
+  if (!given.producer && !given.consumer) return std::set<std::string>{""};
+  return Mistake(std::string(given.producer ? "--producer" : "--consumer") +
+                 " gives no right on --" + type + "; use --operation in a command of its own");
+}
+
+/// A certificate's subject may hold colons too, but only after an equals sign.
+std::string PrincipalOf(const std::string& given) {
+  return given.empty() || given.find(':') < given.find('=') ? given : "User:" + given;
+}
+
+std::set<std::string> OrAny(const Words& words) {
+  return words.empty() ? std::set<std::string>{""} : std::set(words.begin(), words.end());
+}
+
+std::vector<AclView> ResourcesOf(const AclArguments& given) {
+  const char* pattern = given.match ? "match" : given.prefixed ? "prefixed" : "literal";
+  std::vector<AclView> resources;
+  const auto add = [&resources](const char* type, const char* its_pattern, const Words& names) {
+    for (const std::string& name : names) {
+      resources.push_back(
+          {.resource_type = type, .pattern_type = its_pattern, .resource_name = name});
+    }
+  };
+  add("topic", pattern, given.topics);
+  add("group", pattern, given.groups);
+  add("transactional-id", pattern, given.transactional_ids);
+  if (given.cluster) add("cluster", given.match ? pattern : "literal", {"kafka-cluster"});
+  if (resources.empty()) add("", given.prefixed ? pattern : "", {""});
+  return resources;
+}
+
+Status CheckWords(const AclArguments& given) {
+  // An unset variable of a script must not turn into a filter that matches everything.
+  for (const Words* words :
+       {&given.principals, &given.hosts, &given.topics, &given.groups, &given.transactional_ids}) {
+    for (const std::string& word : *words) {
+      if (word.empty() || !IsUtf8(word))
+        return Mistake("a name is empty or not UTF-8; '*' stands for all");
+    }
+  }
+  if (given.match && given.prefixed) return Mistake("give --match or --prefixed, not both");
+  if ((given.producer || given.consumer) && given.topics.empty()) {
+    return Mistake("--producer and --consumer need --topic");
+  }
+  return {};
+}
+
+bool IsAddress(const std::string& host) {
+  in6_addr address{};
+  return inet_pton(AF_INET, host.c_str(), &address) == 1 ||
+         inet_pton(AF_INET6, host.c_str(), &address) == 1;
+}
+
+Status CheckName(const AclView& acl) {
+  const std::string& name = acl.resource_name;
+  if (name == "*" && acl.pattern_type == "literal") return {};
+  if (name.ends_with('*')) {
+    return Mistake("'" + name +
+                   "' is not a pattern; give '*' alone for all, or the beginning of the names with "
+                   "--prefixed");
+  }
+  const auto is_legal = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
+  };
+  if (acl.resource_type != "topic" || std::ranges::all_of(name, is_legal)) return {};
+  return Mistake("no topic can be named '" + name +
+                 "'; names have letters, digits, '.', '_' and '-'");
+}
+
+Status CheckCanApply(const AclView& acl) {
+  if (acl.resource_type.empty())
+    return Mistake("name a resource with --topic, --group or --cluster");
+  const Words operations = OperationsOn(acl.resource_type);
+  if (std::ranges::find(operations, acl.operation) == operations.end()) {
+    return Mistake("--" + acl.resource_type + " needs an --operation among " +
+                   Joined(operations, ", "));
+  }
+  if (!acl.principal.starts_with("User:") || acl.principal == "User:") {
+    return Mistake("nobody has the principal '" + acl.principal + "'; write NAME or User:NAME");
+  }
+  if (acl.host != "*" && !IsAddress(acl.host)) {
+    return Mistake("--host takes one IP address, not a name or a range such as '" + acl.host + "'");
+  }
+  return CheckName(acl);
+}
+
+}  // namespace
+
+Result<std::vector<AclView>> AclFiltersOf(const AclArguments& given) {
+  TRY(CheckWords(given));
+  // Taking a role away must not lift a denial.
+  const bool only_allowed = given.permission.empty() && (given.producer || given.consumer);
+  std::vector<AclView> filters;
+  for (AclView filter : ResourcesOf(given)) {
+    filter.permission = only_allowed ? "allow" : given.permission;
+    TRY_ASSIGN(const auto operations, OperationsFor(given, filter.resource_type));
+    for (const std::string& principal : OrAny(given.principals)) {
+      filter.principal = PrincipalOf(principal);
+      for (const std::string& host : OrAny(given.hosts)) {
+        filter.host = host;
+        for (const std::string& operation : operations)
+          filters.emplace_back(filter).operation = operation;
+      }
+    }
+  }
+  return filters;
+}
+
+Result<std::vector<AclView>> AclsOf(const AclArguments& given) {
+  TRY_ASSIGN(std::vector<AclView> acls, AclFiltersOf(given));
+  if (given.consumer && given.groups.empty()) {
+    return Mistake("--consumer needs --group; for a reader without a group give --operation read");
+  }
+  for (AclView& acl : acls) {
+    if (acl.host.empty()) acl.host = "*";
+    TRY(CheckCanApply(acl));
+  }
+  return acls;
+}
+
+}  // namespace jangada::client

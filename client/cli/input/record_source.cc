@@ -1,0 +1,82 @@
+#include "client/cli/input/record_source.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/cli/parser/values.h"
+
+namespace jangada::client {
+namespace {
+
+/// Nodes describe only the settings that a topic has set. This default is Kafka's, and fixed.
+constexpr int64_t kDefaultRetentionMs = 604'800'000;
+
+std::string SettingOf(const TopicView& topic, const std::string& key) {
+  const auto found = topic.configs.find(key);
+  return found == topic.configs.end() ? "" : found->second;
+}
+
+}  // namespace
+
+RecordSource::RecordSource(const ProduceOptions& options, const TopicView& topic,
+                           std::vector<RecordHeader> headers, int fd, const StopSignal& stop)
+    : options_(options),
+      topic_(topic),
+      headers_(std::move(headers)),
+      lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText) {}
+
+Result<std::optional<std::string>> RecordSource::NextLine() {
+  const auto index = static_cast<size_t>(line_number_++);
+  if (options_.values.empty()) return lines_.Next();
+  if (index >= options_.values.size()) return std::optional<std::string>();
+  return std::optional(options_.values[index]);
+}
+
+Result<std::optional<PlacedRecord>> RecordSource::Next() {
+  std::optional<std::string> line;
+  do {
+    TRY_ASSIGN(line, NextLine());
+    if (!line) return std::optional<PlacedRecord>();
+  } while (options_.json && line->find_first_not_of(" \t\r") == line->npos);
+  Result<PlacedRecord> placed =
+      options_.json ? FromJson(*line) : PlacedRecord{RecordOfLine(*std::move(line), options_)};
+  if (!placed.ok()) {
+    return Error{placed.error().code,
+                 "line " + std::to_string(line_number_) + ": " + placed.error().message};
+  }
+  if (options_.partition >= 0) placed->partition = options_.partition;
+  placed->record.headers.insert(placed->record.headers.end(), headers_.begin(), headers_.end());
+  return std::optional(*std::move(placed));
+}
+
+Result<PlacedRecord> RecordSource::FromJson(const std::string& line) {
+  TRY_ASSIGN(PlacedRecord placed, ParseJsonRecord(line));
+  if (options_.repartition || options_.partition >= 0) placed.partition.reset();
+  if (placed.partition && static_cast<size_t>(*placed.partition) >= topic_.partitions.size()) {
+    return Error{
+        ErrorCode::kNotFound,
+        "topic '" + options_.topic + "' has no partition " + std::to_string(*placed.partition) +
+            "; give it as many as the source has, or place records by key with --repartition"};
+  }
+  const int64_t time_ms = placed.record.timestamp_ms;
+  if (time_ms > 0) oldest_ms_ = std::min(oldest_ms_.value_or(time_ms), time_ms);
+  return placed;
+}
+
+std::string RecordSource::TimestampWarning() const {
+  if (!oldest_ms_ || topic_.configs_hidden) return "";
+  if (SettingOf(topic_, "message.timestamp.type") == "LogAppendTime") {
+    return "topic '" + options_.topic +
+           "' has replaced the records' timestamps; only a topic with "
+           "message.timestamp.type=CreateTime keeps them";
+  }
+  const int64_t retention_ms =
+      ParseInteger(SettingOf(topic_, "retention.ms")).value_or(kDefaultRetentionMs);
+  if (retention_ms < 0 || SettingOf(topic_, "cleanup.policy") == "compact") return "";
+  if (WallNowUs() / 1000 - *oldest_ms_ <= retention_ms) return "";
+  return "the records go back to " + TimeText(*oldest_ms_) + ", but topic '" + options_.topic +
+         "' deletes those older than " + DurationText(retention_ms) +
+         "; to keep all, produce them into a topic with a longer retention.ms";
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,42 @@
+// RecordSource: the records of `jangada produce`, from --value or the lines of a file, as text or
+// as JSON, each with the partition that it is to go to. Its user's thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cli/commands/produce_command.h"
+#include "client/cli/input/json_records.h"
+#include "client/cli/input/line_source.h"
+
+namespace jangada::client {
+
+class RecordSource {
+ public:
+  /// `options`, `topic` and `stop` outlive it. `headers` are added to every record.
+  RecordSource(const ProduceOptions& options, const TopicView& topic,
+               std::vector<RecordHeader> headers, int fd, const StopSignal& stop);
+
+  /// nullopt at the end, or when a stop was asked for. The error of a wrong line names it.
+  Result<std::optional<PlacedRecord>> Next();
+
+  /// Of the last record, counted from 1.
+  int64_t line_number() const { return line_number_; }
+  /// What the topic's settings do to the timestamps that were read; empty: nothing.
+  std::string TimestampWarning() const;
+
+ private:
+  Result<std::optional<std::string>> NextLine();
+  Result<PlacedRecord> FromJson(const std::string& line);
+
+  const ProduceOptions& options_;
+  const TopicView& topic_;
+  const std::vector<RecordHeader> headers_;
+  LineSource lines_;
+  int64_t line_number_ = 0;
+  std::optional<int64_t> oldest_ms_;  // of the timestamps that were read
+};
+
+}  // namespace jangada::client

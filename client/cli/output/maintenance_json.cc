@@ -1,0 +1,50 @@
+#include "client/cli/output/maintenance_json.h"
+
+#include <nlohmann/json.hpp>
+
+namespace jangada::client::json {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+std::string Document(const Json& value) {
+  return value.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+Json LoadOf(const NodeLoad& load) {
+  return {{"leaders", load.leaders}, {"replicas", load.replicas}, {"bytes", load.bytes}};
+}
+
+}  // namespace
+
+std::string Balance(const BalancePlan& plan, bool applied) {
+  Json moves = Json::array();
+  for (const Move& move : plan.moves) {
+    moves.push_back({{"topic", move.where.topic},
+                     {"partition", move.where.partition},
+                     {"from", move.from},
+                     {"to", move.to},
+                     {"copy_bytes", move.copy_bytes}});
+  }
+  Json nodes = Json::array();
+  for (const auto& [node, before] : plan.before) {
+    nodes.push_back(
+        {{"node", node}, {"before", LoadOf(before)}, {"after", LoadOf(plan.after.at(node))}});
+  }
+  return Document({{"applied", applied}, {"moves", moves}, {"nodes", nodes}});
+}
+
+std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes) {
+  Json topics = Json::array();
+  for (const auto& [topic, bytes] : sizes) topics.push_back({{"topic", topic}, {"bytes", bytes}});
+  return Document({{"topics", std::move(topics)}});
+}
+
+std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles) {
+  return Document({{"node", node},
+                   {"drained", drained},
+                   {"may_stop", obstacles.empty()},
+                   {"obstacles", obstacles}});
+}
+
+}  // namespace jangada::client::json

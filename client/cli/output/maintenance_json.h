@@ -1,0 +1,16 @@
+// What -o json prints for `cluster balance`, `topic sizes` and `node drain`; see json.h. Pure.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/balance/balance_plan.h"
+
+namespace jangada::client::json {
+
+std::string Balance(const BalancePlan& plan, bool applied);
+std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes);
+std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles);
+
+}  // namespace jangada::client::json

@@ -1,0 +1,295 @@
+#include "client/cli/recover/recover_act.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "client/cli/output/output.h"
+#include "client/cli/parser/values.h"
+#include "client/cli/recover/recover_plan.h"
+#include "client/cli/stop_signal.h"
+#include "client/port_probe.h"
+
+namespace jangada::client {
+namespace {
+
+/// Longer than an attempt to connect takes: then it is known whether anybody listens.
+constexpr int64_t kLookMs = 4'000;
+constexpr int64_t kConnectMs = 1'000;
+constexpr int64_t kStepMs = 10'000;
+constexpr int64_t kLookEveryUs = 100'000;
+
+Error NotAsPlanned(const std::string& sentence) {
+  return {ErrorCode::kFailedPrecondition, sentence + ": make a new plan"};
+}
+
+std::string Name(int32_t node) { return "node " + std::to_string(node); }
+
+bool MayPass(const Status& status) {
+  if (status.ok()) return false;
+  const ErrorCode code = status.error().code;
+  return code == ErrorCode::kUnavailable || code == ErrorCode::kNotLeader ||
+         code == ErrorCode::kTimeout;
+}
+
+const v1::SurveyedReplica* ReplicaOf(const v1::SurveyResponse& survey, uint64_t group) {
+  for (const v1::SurveyedReplica& replica : survey.replicas()) {
+    if (replica.group_id() == group) return &replica;
+  }
+  return nullptr;
+}
+
+/// The one whose metadata is the controller's own, or nullptr.
+const v1::SurveyResponse* LeaderAmong(const std::vector<v1::SurveyResponse>& surveys) {
+  for (const v1::SurveyResponse& survey : surveys) {
+    const v1::SurveyedReplica* controller = ReplicaOf(survey, 0);
+    if (controller != nullptr && controller->leads()) return &survey;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+Result<std::vector<v1::SurveyResponse>> SurveyNodes(RecoveryCalls* calls,
+                                                    const std::vector<std::string>& bootstrap) {
+  std::vector<v1::SurveyResponse> surveys;
+  std::vector<std::string> to_ask = bootstrap;
+  std::set<std::string> asked;
+  std::set<int32_t> answered;
+  std::string why = "no node is named";
+  while (!to_ask.empty()) {
+    const std::string address = std::move(to_ask.back());
+    to_ask.pop_back();
+    if (!asked.insert(address).second) continue;
+    Result<v1::SurveyResponse> survey = calls->Survey(address, kLookMs);
+    if (!survey.ok() && survey.error().code == ErrorCode::kPermissionDenied) return survey.error();
+    // gRPC can't tell a node that hangs from one that is gone: the first still has its port.
+    if (!survey.ok() && survey.error().code == ErrorCode::kUnavailable &&
+        !TakesConnections(address, kConnectMs)) {
+      why = survey.error().message;
+      continue;
+    }
+    if (!survey.ok()) {
+      return Error{ErrorCode::kFailedPrecondition,
+                   "the process that listens at " + address + " does not report what it holds (" +
+                       survey.error().message +
+                       "): a node that hangs is not lost; repair it or stop it, then try again"};
+    }
+    for (const v1::SurveyedNode& node : survey->nodes()) {
+      if (!node.grpc_address().empty()) to_ask.push_back(node.grpc_address());
+    }
+    if (answered.insert(survey->node_id()).second) surveys.push_back(*std::move(survey));
+  }
+  if (surveys.empty()) return Error{ErrorCode::kUnavailable, "no node answers: " + why};
+  return surveys;
+}
+
+// ---- the plan, step by step ----
+
+const std::string& Recoverer::AddressOf(int32_t node) const {
+  static const std::string kNowhere;
+  for (const v1::PlannedNode& planned : plan_.nodes()) {
+    if (planned.node_id() == node) return planned.grpc_address();
+  }
+  return kNowhere;
+}
+
+bool Recoverer::IsGone(int32_t node) const {
+  return std::any_of(plan_.nodes().begin(), plan_.nodes().end(), [node](const auto& planned) {
+    return planned.node_id() == node && planned.gone();
+  });
+}
+
+Status Recoverer::Persist(const std::function<Status()>& step) const {
+  const StopSignal stop;
+  const int64_t give_up_us = NowUs() + to_.patience_us;
+  for (;;) {
+    const Status status = step();
+    if (!MayPass(status) || NowUs() >= give_up_us) return status;
+    if (!stop.WaitFor(kLookEveryUs)) {
+      return Error{ErrorCode::kInternal, "interrupted: give the same plan again to continue"};
+    }
+  }
+}
+
+Result<Recoverer::Surveys> Recoverer::Look() {
+  std::vector<std::string> addresses;
+  for (const v1::PlannedNode& node : plan_.nodes()) {
+    if (!node.grpc_address().empty()) addresses.push_back(node.grpc_address());
+  }
+  return SurveyNodes(&to_.calls, addresses);
+}
+
+Status Recoverer::CheckNodes(const Surveys& surveys) const {
+  std::vector<const v1::SurveyResponse*> left;
+  for (const v1::PlannedNode& node : plan_.nodes()) {
+    const auto found = std::find_if(surveys.begin(), surveys.end(), [&](const auto& survey) {
+      return survey.node_id() == node.node_id() && survey.disk_id() == node.disk_id();
+    });
+    const std::string name = Name(node.node_id());
+    const bool answers = found != surveys.end();
+    if (answers && node.gone()) {
+      return NotAsPlanned(name + " answers, with the disk that the plan lists as lost");
+    }
+    if (!answers && !node.gone()) {
+      return NotAsPlanned(name + " does not answer, and the plan needs it");
+    }
+    if (!answers) continue;
+    if (found->cluster_id() != plan_.cluster_id()) {
+      return NotAsPlanned(name + " belongs to another cluster than the plan");
+    }
+    left.push_back(&*found);
+  }
+  for (const v1::SurveyResponse* survey : left) {
+    for (const int32_t heard : survey->heard()) {
+      if (!IsGone(heard)) continue;
+      return NotAsPlanned(Name(survey->node_id()) + " heard from " + Name(heard) +
+                          " in the last seconds, which the plan lists as lost");
+    }
+  }
+  return {};
+}
+
+Status Recoverer::Continue(const v1::PlannedGroup& group, int64_t begin_at) {
+  v1::ContinueAloneRequest request;
+  request.set_group_id(group.group_id());
+  *request.mutable_last() = group.last();
+  request.set_term(group.term());
+  const bool anew = group.fate() == v1::GROUP_BEGINS_ANEW;
+  if (anew) request.set_begin_at(begin_at);
+  TRY(Persist(
+      [&] { return to_.calls.ContinueAlone(AddressOf(group.node_id()), request, kStepMs); }));
+  const std::string node = Name(group.node_id());
+  to_.say(NameOf(group) +
+          (anew ? " restarts empty on " + node + ", at offset " + std::to_string(begin_at)
+                : " continues from the copy on " + node));
+  return {};
+}
+
+/// The controller adds replicas by itself as soon as there are nodes for them. So whoever repeats
+/// a plan finds others than it says; only those on lost disks must be gone.
+Status Recoverer::Place(const v1::PlannedGroup& group) {
+  v1::PlaceReplicasRequest request;
+  request.set_group_id(group.group_id());
+  request.set_revision(group.revision());
+  *request.mutable_replicas() = group.replicas();
+  return Persist([&]() -> Status {
+    if (!controller_.empty()) {
+      const Status placed = to_.calls.PlaceReplicas(controller_, request, kStepMs);
+      const bool changed = !placed.ok() && placed.error().code == ErrorCode::kFailedPrecondition;
+      if (!changed && !MayPass(placed)) return placed;
+      if (changed) return HasNobodyLost(group) ? Status() : placed;
+    }
+    TRY_ASSIGN(const Surveys surveys, Look());
+    const v1::SurveyResponse* leader = LeaderAmong(surveys);
+    controller_ = leader == nullptr ? "" : AddressOf(leader->node_id());
+    return Error{ErrorCode::kUnavailable, "the controller has no leader yet"};
+  });
+}
+
+bool Recoverer::HasNobodyLost(const v1::PlannedGroup& group) {
+  const Result<Surveys> surveys = Look();
+  const v1::SurveyResponse* leader = surveys.ok() ? LeaderAmong(*surveys) : nullptr;
+  if (leader == nullptr) return false;
+  for (const v1::SurveyedPartition& partition : leader->partitions()) {
+    if (partition.group_id() != group.group_id()) continue;
+    const auto& replicas = partition.replicas();
+    return std::none_of(replicas.begin(), replicas.end(), [&](int32_t n) { return IsGone(n); });
+  }
+  return false;
+}
+
+/// Until everybody who was told to go on does.
+Status Recoverer::AwaitLeaders(v1::GroupFate fate, bool controller) {
+  return Persist([&]() -> Status {
+    TRY_ASSIGN(const Surveys surveys, Look());
+    std::set<uint64_t> led;
+    for (const v1::SurveyResponse& survey : surveys) {
+      for (const v1::SurveyedReplica& replica : survey.replicas()) {
+        if (replica.leads()) led.insert(replica.group_id());
+      }
+    }
+    for (const v1::PlannedGroup& group : plan_.groups()) {
+      if (group.fate() != fate || (group.group_id() == 0) != controller) continue;
+      if (led.contains(group.group_id())) continue;
+      return Error{ErrorCode::kUnavailable,
+                   NameOf(group) + " has no leader yet: give the same plan again"};
+    }
+    return {};
+  });
+}
+
+/// What groups committed may be more than the plan knew, now that all of them are there again.
+Result<int64_t> Recoverer::BeginOf(const v1::PlannedGroup& group) {
+  TRY_ASSIGN(const Surveys surveys, Look());
+  int64_t begin = group.end_offset();
+  for (const v1::SurveyResponse& survey : surveys) {
+    for (const v1::CommittedOffset& committed : survey.committed()) {
+      const bool same =
+          committed.topic() == group.topic() && committed.partition() == group.partition();
+      if (same) begin = std::max(begin, committed.offset());
+    }
+  }
+  return begin;
+}
+
+/// By the ordinary request, which also says why it is not possible. A node that holds what is lost
+/// and was not given up can't go yet.
+Status Recoverer::RemoveNodes() {
+  std::map<int32_t, std::string> held;
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (group.fate() != v1::GROUP_LOST) continue;
+    for (const int32_t node : group.replicas()) held.emplace(node, NameOf(group));
+  }
+  Status outcome;
+  for (const v1::PlannedNode& node : plan_.nodes()) {
+    if (!node.remove()) continue;
+    const std::string name = Name(node.node_id());
+    if (const auto found = held.find(node.node_id()); found != held.end()) {
+      outcome = Error{ErrorCode::kFailedPrecondition,
+                      "all else is done, but " + name + " is still a member, for " + found->second +
+                          " was there alone and is not given up: never start its old disk, and "
+                          "make a new plan with --give-up"};
+      continue;
+    }
+    const Status removed = Persist([&]() -> Status {
+      const Status status = to_.client.RemoveNode(node.node_id(), kStepMs);
+      if (!status.ok() && status.error().code == ErrorCode::kNotFound) return {};
+      // Who leads what is told around within a second or so.
+      if (!status.ok() && status.error().code == ErrorCode::kFailedPrecondition) {
+        return Error{ErrorCode::kUnavailable, status.error().message};
+      }
+      return status;
+    });
+    if (!removed.ok()) return removed;
+    to_.say(name + " is out of the cluster: its old disk is refused");
+  }
+  return outcome;
+}
+
+Status Recoverer::Run() {
+  TRY_ASSIGN(const Surveys surveys, Look());
+  TRY(CheckNodes(surveys));
+  // The controller first: it says which partitions there are.
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (group.group_id() == 0) TRY(Continue(group, 0));
+  }
+  TRY(AwaitLeaders(v1::GROUP_CONTINUES, /*controller=*/true));
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (group.fate() != v1::GROUP_CONTINUES || group.group_id() == 0) continue;
+    TRY(Continue(group, 0));
+    TRY(Place(group));
+  }
+  TRY(AwaitLeaders(v1::GROUP_CONTINUES, /*controller=*/false));
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (group.fate() != v1::GROUP_BEGINS_ANEW) continue;
+    TRY(Place(group));
+    TRY_ASSIGN(const int64_t begin_at, BeginOf(group));
+    TRY(Continue(group, begin_at));
+  }
+  TRY(AwaitLeaders(v1::GROUP_BEGINS_ANEW, /*controller=*/false));
+  return RemoveNodes();
+}
+
+}  // namespace jangada::client

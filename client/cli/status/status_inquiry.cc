@@ -1,0 +1,237 @@
+#include "client/cli/status/status_inquiry.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <ctime>
+#include <map>
+#include <set>
+#include <thread>
+#include <tuple>
+
+#include "client/cli/output/output.h"
+#include "client/cli/output/partition_report.h"
+#include "client/core.h"
+#include "client/grpc_channels.h"
+#include "client/waits.h"
+#include "jangada/v1/admin.grpc.pb.h"
+#include "jangada/v1/status.grpc.pb.h"
+#include "server/diagnosis/cause_list.h"
+#include "server/diagnosis/diagnose.h"
+#include "server/diagnosis/partition_classes.h"
+
+namespace jangada::client {
+namespace {
+
+using diagnosis::kUnknownAge;
+using diagnosis::Probe;
+
+/// What a node of the first release tells, as a report: it knows no times.
+v1::NodeReport ReportOf(const v1::DescribeClusterResponse& cluster) {
+  v1::NodeReport report;
+  report.set_node_id(cluster.node_id());
+  if (!cluster.nodes().empty()) report.set_cluster_id(cluster.cluster_id());
+  report.set_controller(cluster.controller_node_id());
+  report.set_uptime_ms(kUnknownAge);
+  for (const v1::Node& node : cluster.nodes()) {
+    v1::NodeReport::Member& member = *report.add_members();
+    member.set_node_id(node.node_id());
+    member.set_grpc_address(node.grpc_address());
+    member.set_connected(node.live());
+    member.set_disk_free_bytes(node.disk_free_bytes());
+    member.set_clock_ahead_ms(node.clock_ahead_ms());
+    if (!node.live()) member.set_unheard_for_ms(kUnknownAge);
+    if (node.grpc_address().empty()) member.set_unregistered_for_ms(kUnknownAge);
+    if (node.draining()) member.set_stopping_for_ms(kUnknownAge);
+    if (node.disk_full()) member.set_disk_full_for_ms(kUnknownAge);
+    if (node.disk_stalled_ms() > 0) member.set_disk_hung_for_ms(node.disk_stalled_ms());
+    if (node.refilling_replicas() > 0) member.set_repairing_for_ms(kUnknownAge);
+    if (std::abs(node.clock_ahead_ms()) > kClockIsOffMs) member.set_clock_wrong_for_ms(kUnknownAge);
+  }
+  return report;
+}
+
+diagnosis::PartitionClasses::State StateOf(const v1::PartitionState& partition) {
+  diagnosis::PartitionClasses::State state{
+      .replicas = {partition.desired_replicas().begin(), partition.desired_replicas().end()},
+      .replication_factor = partition.desired_replicas_size(),
+      .leader = partition.from_leader() ? partition.leader_node_id() : 0,
+      .moving = partition.reassigning()};
+  for (const auto& problem : partition.problems()) {
+    const bool damaged = problem.condition() == v1::REPLICA_REFILLING;
+    (damaged ? state.damaged : state.lagging).push_back(problem.node_id());
+  }
+  // Short although every replica is in sync: it should have more of them.
+  if (partition.health() == v1::PARTITION_SHORT_OF_REPLICAS && partition.problems().empty()) {
+    ++state.replication_factor;
+  }
+  return state;
+}
+
+/// The greater, the more the node knows of its cluster.
+auto RankOf(const v1::NodeReport& report) {
+  const auto heard = std::ranges::count_if(
+      report.members(), [](const auto& member) { return !member.has_unheard_for_ms(); });
+  return std::tuple(!report.bootstrapping(), !report.has_thread_hung_for_ms(),
+                    report.controller() != 0, !report.cluster_id().empty(), heard,
+                    report.uptime_ms());
+}
+
+int32_t UtcOffsetMinutes() {
+  const std::time_t now = WallNowUs() / 1'000'000;
+  std::tm local{};
+  localtime_r(&now, &local);
+  return static_cast<int32_t>(local.tm_gmtoff / 60);
+}
+
+class Inquiry {
+ public:
+  Inquiry(Channels& channels, int64_t timeout_ms)
+      : probe_ms_(std::max<int64_t>(timeout_ms / 5, 1)),
+        end_us_(NowUs() + timeout_ms * 1000),
+        channels_(channels) {}
+
+  Result<v1::GetStatusResponse> Run(const std::vector<std::string>& bootstrap) {
+    AskAll({bootstrap.begin(), bootstrap.end()});
+    if (best_.empty()) {
+      for (const auto& [address, refusal] : refusals_) TRY(refusal);
+      std::map<std::string, v1::Reach> reaches;
+      for (const auto& [address, probe] : probes_) reaches[address] = probe.caller_reach;
+      return diagnosis::DiagnoseSilence(reaches, WallNowUs() / 1000);
+    }
+    cluster_id_ = view().cluster_id();
+    std::set<std::string> others;
+    for (const v1::NodeReport::Member& member : view().members()) {
+      if (!ProbeOf(member).report) others.insert(member.grpc_address());
+    }
+    AskAll(others);
+    v1::GetStatusResponse status = Diagnose();
+    AddSecondCluster(status);
+    return status;
+  }
+
+ private:
+  const v1::NodeReport& view() const { return *probes_.at(best_).report; }
+  int64_t MsLeft() const { return std::max<int64_t>((end_us_ - NowUs()) / 1000, 1); }
+
+  /// Side by side, those that were not asked yet.
+  void AskAll(const std::set<std::string>& addresses) {
+    std::vector<std::thread> threads;
+    for (const std::string& address : addresses) {
+      if (address.empty() || probes_.contains(address)) continue;
+      threads.emplace_back([this, &address, &probe = probes_[address],
+                            &refusal = refusals_[address]] { probe = Ask(address, &refusal); });
+    }
+    for (std::thread& thread : threads) thread.join();
+    for (const auto& [address, probe] : probes_) {
+      if (!probe.report) continue;
+      if (!cluster_id_.empty() && probe.report->cluster_id() != cluster_id_) continue;
+      if (best_.empty() || RankOf(*probe.report) > RankOf(view())) best_ = address;
+    }
+  }
+
+  Probe Ask(const std::string& address, Status* refusal) {
+    Reply<v1::NodeReport> report =
+        channels_.Call(address, &v1::ClusterStatus::Stub::GetNodeReport, {}, probe_ms_);
+    if (!report.ok() && report.failure().error.code == ErrorCode::kUnsupportedVersion) {
+      const auto cluster =
+          channels_.Call(address, &v1::Admin::Stub::DescribeCluster, {}, probe_ms_);
+      report = cluster.ok() ? Reply(ReportOf(cluster.value())) : cluster.failure();
+    }
+    if (report.ok()) return {.caller_reach = v1::REACH_ANSWERED, .report = report.value()};
+    const Failure& failure = report.failure();
+    // A node that has not loaded its users yet answers kUnavailable.
+    const bool turned_away =
+        failure.error.code == ErrorCode::kPermissionDenied ||
+        (failure.error.code == ErrorCode::kUnavailable && !failure.disconnected);
+    if (!turned_away) return {.caller_reach = diagnosis::ReachOfFailure(failure.error.message)};
+    *refusal = failure.error;
+    return {.caller_reach = v1::REACH_ANSWERED};
+  }
+
+  /// The member may have answered under another name, or at a new address.
+  Probe ProbeOf(const v1::NodeReport::Member& member) const {
+    for (const auto& [address, probe] : probes_) {
+      if (!probe.report || probe.report->node_id() != member.node_id()) continue;
+      const std::string& cluster_id = probe.report->cluster_id();
+      if (cluster_id.empty() || cluster_id == cluster_id_ || address == member.grpc_address()) {
+        return probe;
+      }
+    }
+    const auto asked = probes_.find(member.grpc_address());
+    if (asked == probes_.end()) return {};
+    const bool another_node = asked->second.report.has_value();
+    return {.caller_reach = another_node ? v1::REACH_REFUSED : asked->second.caller_reach};
+  }
+
+  v1::GetStatusResponse Diagnose() {
+    diagnosis::Evidence evidence{
+        .view = view(), .now_ms = WallNowUs() / 1000, .utc_offset_minutes = UtcOffsetMinutes()};
+    v1::GetStatusRequest request;
+    request.set_utc_offset_minutes(*evidence.utc_offset_minutes);
+    for (const v1::NodeReport::Member& member : view().members()) {
+      const Probe& probe = evidence.probes[member.node_id()] = ProbeOf(member);
+      (*request.mutable_caller_reach())[member.node_id()] = probe.caller_reach;
+    }
+    if (view().uptime_ms() == kUnknownAge) {
+      AddPartitions(evidence.view);
+    } else if (!view().cluster_id().empty()) {  // else it knows no address to ask at
+      const auto answer =
+          channels_.Call(best_, &v1::ClusterStatus::Stub::GetStatus, request, MsLeft());
+      if (answer.ok()) return answer.value();
+    }
+    return diagnosis::Diagnose(evidence);
+  }
+
+  /// Only the caller knows which addresses it takes for one cluster. At a member's address the
+  /// cause is data_lost.
+  void AddSecondCluster(v1::GetStatusResponse& status) const {
+    std::vector<std::string> strangers;
+    for (const auto& [address, probe] : probes_) {
+      if (!probe.report || probe.report->cluster_id().empty() || cluster_id_.empty()) continue;
+      const bool is_member =
+          std::ranges::count(view().members(), address, &diagnosis::Member::grpc_address) > 0;
+      if (!is_member && probe.report->cluster_id() != cluster_id_) strangers.push_back(address);
+    }
+    if (strangers.empty()) return;
+    diagnosis::CauseList first(status.time_ms(), std::nullopt);
+    first.Add(
+        {.kind = "second_cluster",
+         .severity = v1::Cause::CRITICAL,
+         .what = "another cluster answers at " + diagnosis::Listed(strangers) + " than at " + best_,
+         .impact = "clients with both addresses read and write in either",
+         .next = "correct the addresses, or on a node that started empty: jangada node join MEMBER "
+                 "--set-aside"});
+    auto causes = first.ToResponse().causes();
+    causes.MergeFrom(status.causes());
+    status.mutable_causes()->Swap(&causes);
+    status.set_healthy(false);
+    status.mutable_summary()->replace(0, status.summary().find(':'), "failing");
+  }
+
+  /// A node of the first release asks each partition's leader.
+  void AddPartitions(v1::NodeReport& report) {
+    const auto answer = channels_.Call(best_, &v1::Admin::Stub::DescribePartitions, {}, MsLeft());
+    if (!answer.ok()) return;
+    diagnosis::PartitionClasses classes(report);
+    for (const v1::PartitionState& partition : answer.value().partitions()) {
+      classes.Add(partition.topic(), StateOf(partition));
+    }
+  }
+
+  const int64_t probe_ms_;
+  const int64_t end_us_;
+  Channels& channels_;
+  std::map<std::string, Status> refusals_;  // by address
+  std::map<std::string, Probe> probes_;     // by address
+  std::string best_;                        // the address of the node that knows most; empty: none
+  std::string cluster_id_;                  // of the best node among those that the caller named
+};
+
+}  // namespace
+
+Result<v1::GetStatusResponse> InquireStatus(Client& client, int64_t timeout_ms) {
+  const Core& core = client.core();
+  return Inquiry(*core.channels, BoundedMs(timeout_ms)).Run(core.options.bootstrap);
+}
+
+}  // namespace jangada::client
