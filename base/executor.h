@@ -1,4 +1,4 @@
-// Executor: how code on a shard (and the log writer, and the client) meets time and other threads.
+// Executor: how code on a shard (and the log syncer, and the client) meets time and other threads.
 // One executor runs one task at a time, so what it owns needs no lock. The real ones are threads:
 // Shard for those that serve sockets, ThreadExecutor for the others; the simulator's is a virtual
 // clock.

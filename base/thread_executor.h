@@ -1,5 +1,5 @@
 // ThreadExecutor: an Executor that is one dedicated thread and needs nothing but the standard
-// library: for work that blocks (the log writer, the readers of cold entries) and for the client's
+// library: for work that blocks (the log syncer, the readers of cold entries) and for the client's
 // own state. A thread that also serves sockets is a Shard, which has an io_context.
 //
 // Tasks run in the order of their posts, then the timers that are due, then what was deferred.

@@ -5,7 +5,6 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "storage/log_store.h"
-#include "storage/rocks/db/rows.h"
 
 namespace jangada::storage {
 namespace {
@@ -24,6 +23,11 @@ Error NotKnown(const std::string& what) {
 }
 
 }  // namespace
+
+bool IsNewerMembership(std::string_view bytes) {
+  const Bytes ours = raft::EncodeMembership({});
+  return !bytes.empty() && static_cast<uint8_t>(bytes.front()) > static_cast<uint8_t>(*ours.data());
+}
 
 Bytes EncodeCheckpoint(const Checkpoint& checkpoint) {
   std::string out;

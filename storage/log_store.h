@@ -35,6 +35,8 @@ struct Checkpoint {
 Bytes EncodeCheckpoint(const Checkpoint& checkpoint);
 /// kDataCorrupt or kUnsupportedVersion.
 Result<Checkpoint> DecodeCheckpoint(std::string_view bytes);
+/// An encoded membership that does not decode has a version of its own that is not known here.
+bool IsNewerMembership(std::string_view bytes);
 
 /// One group's part of an atomic, synced write. The steps happen in the order of the fields.
 struct GroupWrite {

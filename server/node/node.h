@@ -1,6 +1,6 @@
 // Node: the composition root. Builds the services in order, starts them, and takes them down again
 // so that no acknowledged record is left behind. One thread starts and stops it; the rest happens
-// on the threads that it made: shards, the log writer, gRPC's.
+// on the threads that it made: shards, the log syncer, gRPC's.
 //
 // Order of life: data folder, store, shards, transport, bootstrap (finding out which cluster this
 // is), group 0, the partitions that its metadata names, the clients' API.

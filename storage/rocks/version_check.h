@@ -3,8 +3,9 @@
 // as it left it. Blocks; on the thread that opens the store.
 #pragma once
 
+#include "base/result.h"
 #include "storage/rocks/db/manifest_check.h"
-#include "storage/rocks/rocks_log_store.h"
+#include "storage/rocks/db/options.h"
 
 namespace jangada::storage {
 

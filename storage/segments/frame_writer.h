@@ -1,6 +1,6 @@
 // FrameWriter: gathers payloads and appends them, with their rows, as one frame: one write from
 // where they lie in memory, one sync. A frame is written only after the one before it was synced,
-// which is how recovery tells damage from a torn write. Owned by the log writer.
+// which is how recovery tells damage from a torn write. Owned by the log syncer.
 #pragma once
 
 #include <span>

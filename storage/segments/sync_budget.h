@@ -1,7 +1,7 @@
 // SyncBudget: how many bytes of large writes one sync may carry. A small append waits for the sync
 // that is under way, so while there are such appends a sync is kept to a few times the duration of
 // an almost empty one. That is measured: a fixed size would starve large writes on a disk whose
-// syncs are slow whatever they carry. Pure; owned by the log writer.
+// syncs are slow whatever they carry. Pure; owned by the log syncer.
 #pragma once
 
 #include <algorithm>

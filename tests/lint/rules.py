@@ -58,7 +58,7 @@ WALLS = {
     "openssl/": ["base/x509", "server/net/tls_", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/settings/password.cc"],
     "absl/": ["server/node/process/monotonic_waits"],
-    "yaml-cpp/": ["server/config", "client/cli/profile", "client/cli/machine/config_file.cc"],
+    "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],
     "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],

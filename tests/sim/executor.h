@@ -1,4 +1,4 @@
-// SimExecutor: a thread in virtual time: a shard, the log writer, a reader. It takes turns as the
+// SimExecutor: a thread in virtual time: a shard, the log syncer, a reader. It takes turns as the
 // real ones do (base/turns.h), each a moment after there is something to do. NodeClock:
 // what the clocks of one machine show.
 #pragma once

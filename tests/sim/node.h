@@ -106,7 +106,7 @@ class SimNode {
   int64_t Jitter(int64_t low_us, int64_t high_us);
   void OnFatal(const Error& error);
   void EndProcess(bool power);
-  /// Runs what the log writer has before it, as far as the crash lets it.
+  /// Runs what the log syncer has before it, as far as the crash lets it.
   void DieWhileWriting();
   void RunShardsWhileSyncing();
   template <class F>

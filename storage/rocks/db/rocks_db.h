@@ -1,6 +1,6 @@
 // RocksDb: the one RocksDB of a node, opened with settings chosen for a log, and its column
-// families. Opening it never loses data in silence: see RocksOpen. Only rocks_*,
-// group_writer and log_writer include this header.
+// families. Opening it never loses data in silence: see RocksOpen. Only storage/rocks
+// includes this header.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -11,7 +11,7 @@
 
 #include "base/result.h"
 #include "storage/rocks/db/manifest_check.h"
-#include "storage/rocks/rocks_log_store.h"
+#include "storage/rocks/db/options.h"
 #include "storage/segments/segment_files.h"
 
 namespace jangada::storage {

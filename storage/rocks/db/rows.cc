@@ -223,11 +223,6 @@ std::string EncodeDamage(bool forgot_votes) { return {forgot_votes ? '\1' : '\0'
 
 bool MayHaveForgottenVotes(std::string_view damage) { return damage != std::string_view("\0", 1); }
 
-bool IsNewerMembership(std::string_view bytes) {
-  const Bytes ours = raft::EncodeMembership({});
-  return !bytes.empty() && static_cast<uint8_t>(bytes.front()) > static_cast<uint8_t>(*ours.data());
-}
-
 std::string EncodeTerm(raft::Term term) {
   std::string value;
   AppendBig<uint64_t>(&value, term);

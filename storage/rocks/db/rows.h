@@ -104,9 +104,6 @@ std::optional<raft::HardState> DecodeHardState(std::string_view value);
 std::string EncodeDamage(bool forgot_votes);
 bool MayHaveForgottenVotes(std::string_view damage);
 
-/// An encoded membership that does not decode has a version of its own that is not known here.
-bool IsNewerMembership(std::string_view bytes);
-
 std::string EncodeTerm(raft::Term term);
 std::optional<raft::Term> DecodeTerm(std::string_view value);
 

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "storage/rocks/rocks_log_store.h"
+#include "storage/rocks/db/options.h"
 
 namespace jangada::storage {
 

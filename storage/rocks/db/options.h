@@ -1,0 +1,40 @@
+// RocksOptions: where a store lies, and the sizes that it works with. Plain values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/uuid.h"
+#include "storage/segments/segment_options.h"
+
+namespace rocksdb {
+class Env;
+}
+
+namespace jangada::storage {
+
+struct RocksOptions {
+  std::string path;  // a folder of the store's own; made if absent
+  /// A store of an older format is upgraded to this one; one of a newer format keeps its own.
+  uint32_t format = 2;
+  SegmentOptions segments;
+  /// Below this much free space no produce is accepted. 0: the smaller of 1 GiB and 5 % of the
+  /// disk.
+  int64_t min_free_bytes = 0;
+  /// Of entries in memory before they are written out a second time. On a small disk both are
+  /// smaller.
+  size_t write_buffer_bytes = 32 << 20;
+  /// What one step of a compaction of entries reads, about: its results are there before that goes.
+  uint64_t compaction_step_bytes = 256 << 20;
+  size_t block_cache_bytes = 16 << 20;
+  int reader_threads = 2;
+  /// Of the folder that the store is part of. A store that names another one is refused; zero: any
+  /// will do.
+  Uuid disk_id;
+  /// The files of the database; null: the machine's. A test puts one with faults there. Outlives
+  /// the store.
+  rocksdb::Env* env = nullptr;
+};
+
+}  // namespace jangada::storage
