@@ -1,7 +1,8 @@
 # A Raft group on a shard, whatever its state machine.
 jangada_library(jangada_replication
-  SOURCES batched_heartbeats.cc checkpoint_state.cc log_reader.cc message_check.cc pending_proposals.cc read_barriers.cc
-          replica.cc replica_checkpoint.cc replica_heartbeats.cc replica_ready.cc replica_recovery.cc replica_replicate.cc
-          election_queue.cc replica_campaign.cc replica_stats.cc replicated_log.cc trim.cc write_queue.cc
+  SOURCES applier.cc batched_heartbeats.cc campaigner.cc checkpoint_state.cc checkpointer.cc election_queue.cc
+          group_heartbeats.cc log_reader.cc message_check.cc pending_proposals.cc read_barriers.cc
+          replica.cc replica_core.cc replica_lifecycle.cc replica_ready.cc replica_recovery.cc replica_stats.cc
+          replicated_log.cc replicator.cc trim.cc write_queue.cc
   PUBLIC jangada_raft jangada_storage jangada_base
   PRIVATE jangada_log)

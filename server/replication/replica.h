@@ -1,80 +1,30 @@
 // Replica: drives one raft::Raft on one shard. Calls come down (Append), messages come in (Step);
 // at the end of the shard's turn it takes one Ready and carries it out: persist, send, apply, in
-// the order that Ready's groups state. It owns the group's pending proposals and reads, its
-// checkpoints and trims.
+// the order that Ready's groups state. It owns the group's pending proposals and reads.
 //
-// Its functions stand in replica.cc (life, turns, requests), replica_ready.cc (carrying out a
-// Ready), replica_heartbeats.cc (signs of life in bulk), replica_checkpoint.cc (checkpoints, trims,
-// snapshots, damage), replica_campaign.cc (starting elections) and replica_recovery.cc (going on
-// without a majority).
+// Parts with their own state do the rest: Applier, Checkpointer, Replicator, Campaigner and
+// GroupHeartbeats. They share a ReplicaCore, and call back through ReplicaDriver only.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 
 #include "base/callback.h"
-#include "base/executor.h"
-#include "raft/raft.h"
-#include "server/cluster/cluster_clock.h"
-#include "server/replication/batched_heartbeats.h"
-#include "server/replication/checkpoint_state.h"
-#include "server/replication/copy_throttle.h"
-#include "server/replication/lag_watch.h"
+#include "server/replication/applier.h"
+#include "server/replication/campaigner.h"
+#include "server/replication/checkpointer.h"
+#include "server/replication/group_heartbeats.h"
 #include "server/replication/log_reader.h"
 #include "server/replication/pending_proposals.h"
 #include "server/replication/read_barriers.h"
-#include "server/replication/replica_stats.h"
+#include "server/replication/replica_core.h"
+#include "server/replication/replicator.h"
 #include "server/replication/state_machine.h"
-#include "server/replication/transport.h"
-#include "server/replication/trim.h"
 #include "server/replication/write_queue.h"
-#include "storage/log_store.h"
-
-namespace jangada::storage {
-class EntryCache;
-}
 
 namespace jangada::server {
-
-class WriteBacklog;
-
-class ElectionQueue;
-
-struct ReplicaOptions {
-  GroupId group;
-  raft::Options raft;
-  int64_t tick_us = 10'000;
-  size_t checkpoint_every_bytes = 64 << 20;
-  int64_t proposal_timeout_us = 30'000'000;  // then the fate is unknown: kTimeout
-  /// replicas[0] of its partition: campaigns at once when the group is new.
-  bool preferred = false;
-  /// The log start offset moved: what lies below it is dropped from the disk, but no more often
-  /// than this.
-  int64_t trim_interval_us = 10'000'000;
-  /// For tests, in place of the node's own: the limit of its shard's ElectionQueue.
-  std::optional<size_t> max_elections = {};
-};
-
-/// What a replica needs of its surroundings; all outlive it.
-struct ReplicaContext {
-  Executor& executor;  // its shard
-  storage::LogStore& store;
-  storage::EntryCache& cache;  // the shard's own
-  Transport& transport;
-  WriteBacklog& backlog;  // the shard's
-  BatchedHeartbeats* batched_heartbeats =
-      nullptr;  // the shard's; without them every group sends its own heartbeats
-  const ClusterClock* date = nullptr;  // the node's; without it the shard's own clock is believed
-  ElectionQueue* elections = nullptr;  // the shard's; without it no campaign waits
-
-  /// Whether what is old may be deleted now: never by a clock that most nodes contradict.
-  bool MayDeleteByAge() const { return date == nullptr || date->IsAgreed(executor); }
-  /// For stamps: milliseconds since 1970.
-  int64_t DateMs() const { return date == nullptr ? executor.WallNowMs() : date->NowMs(executor); }
-};
 
 /// A copy that was found damaged on its way back (raft/repair.cc).
 enum class RepairEvent : uint8_t {
@@ -108,7 +58,7 @@ class ReplicaObserver {
   virtual void OnFatal(GroupId group, const Error& error) = 0;
 };
 
-class Replica final : private HeartbeatMember {
+class Replica final : private ReplicaDriver, private Applier::Listener {
  public:
   Replica(const ReplicaOptions& options, const ReplicaContext& context,
           std::unique_ptr<StateMachine> machine, ReplicaObserver& observer);
@@ -142,10 +92,12 @@ class Replica final : private HeartbeatMember {
   void ProposeMembership(const raft::MembershipTarget& target, Callback<Result<Proposed>> done);
   Status TransferLeadership(NodeId to);
   /// For `lease_us`, and while it leads, this replica copies its log to each learner no faster.
-  void LimitCopyRate(int64_t bytes_per_second, int64_t lease_us);
-  void Campaign();
+  void LimitCopyRate(int64_t bytes_per_second, int64_t lease_us) {
+    replicator_.LimitCopyRate(bytes_per_second, lease_us);
+  }
+  void Campaign() { campaigner_.Campaign(); }
   /// From the shard's ElectionQueue.
-  void OnTurnToCampaign();
+  void OnTurnToCampaign() { campaigner_.OnTurnToCampaign(); }
   /// Overrules the group: from now on this replica is its only voter, whoever voted before, and all
   /// that its log holds is committed. Only an operator can know that the others never come back.
   /// `done` once that is durable; ordered again it changes nothing. kFailedPrecondition: this
@@ -169,18 +121,18 @@ class Replica final : private HeartbeatMember {
 
   /// Writes a checkpoint now, and drops from the disk what lies below the log start offset. For the
   /// shard, which bounds what all its groups would replay. `done` (optional) once it is durable.
-  void TakeCheckpoint(Callback<Status> done);
+  void TakeCheckpoint(Callback<Status> done) { checkpointer_.Take(std::move(done)); }
   /// Bytes of log applied since the last checkpoint: what a restart would replay.
   size_t replay_bytes() const;
   /// The machine's log start offset moved.
-  void OnLogStartMoved();
+  void OnLogStartMoved() { checkpointer_.OnLogStartMoved(); }
 
   bool IsReadyLeader() const;
   /// kNotLeader or kUnavailable with a sentence, or OK for the ready leader.
   Status CheckReadyLeader() const;
   raft::RaftStatus status() const;
   /// Since this replica was made.
-  ReplicaCounters counters() const;
+  ReplicaCounters counters() const { return core_.Totals(); }
   /// Cheap: no list of anything. `waiting_fetches` is the partition's to fill in.
   ReplicaVitals vitals() const;
   /// Adds what this replica, if it is the ready leader, knows of its followers.
@@ -194,43 +146,22 @@ class Replica final : private HeartbeatMember {
   StateMachine& machine();
 
  private:
-  enum class Phase : uint8_t { kNew, kRunning, kReloading, kStopped };
-  static constexpr int kCampaignTries = 20;  // of the preferred leader of a new group, whose other
-                                             // replicas may be made a little later than itself
+  using Phase = ReplicaCore::Phase;
 
-  /// How far the log was applied. While a new follower gets entries that its checkpoint
-  /// already covers, the machine is ahead of the log; else both places are one.
-  struct AppliedState {
-    LogBase base;             // before the first entry held
-    raft::Index applied = 0;  // told to the core
-    int64_t next_offset = 0;  // of the first record after `applied`
-    raft::Index machine = 0;  // the machine's; >= applied
-    size_t replay_bytes = 0;  // applied since the last checkpoint
-  };
-
-  // ---- life, turns, requests: replica.cc ----
-  Status Open(const storage::GroupState& state, const raft::Membership& bootstrap,
-              bool keep_machine);
-  void BootstrapGroup();
-  void StopWork();
-  /// The core as it is goes; what it counted stays.
-  void DropCore();
-  void ScheduleTurn();
+  // ---- turns and requests: replica.cc ----
+  void Touch() override;
+  void ScheduleTurn() override;
+  void LookAround() override;
+  void HearDisk(raft::Ticks now);
   void Turn();
   void ArmTimer();
   std::optional<int64_t> CoreDueUs() const;
   void OnTimer();
-  void LookAround();
+  void WatchLag();
   void AskForReads();
   Status CheckRunning() const;
   Error NotLeader() const;
-
-  // ---- starting elections: replica_campaign.cc ----
-  /// False: it is in line now.
-  bool AskToCampaign();
-  bool WaitsToCampaign() const;
-  void WaitForPreferredLeader();
-  void CampaignUntilLed(int tries);
+  static Error ShuttingDown();
 
   // ---- carrying out a Ready: replica_ready.cc ----
   void CarryOut(raft::Ready ready);
@@ -243,38 +174,16 @@ class Replica final : private HeartbeatMember {
   void Persist(raft::Ready* ready, storage::GroupWrite write);
   void OnPersisted(uint64_t number, std::vector<raft::Message> messages);
   void Send(std::vector<raft::Message> messages);
-  void Apply();
-  void ReadForApply();
-  void ApplyOne(const raft::Entry& entry);
+  void OnEntryApplied(const raft::Entry& entry) override;
+  void OnApplied(raft::Index index) override;
 
-  // ---- to the followers: replica_replicate.cc ----
-  void ReplicateEntries(const raft::Replicate& order);
-  void SendEntries(const raft::Replicate& order, std::vector<raft::Entry> entries);
-  void ReplicateCheckpoint(const raft::SendSnapshot& order);
-  void SendCheckpoint(const raft::SendSnapshot& order, const storage::Checkpoint& checkpoint);
-
-  // ---- signs of life: replica_heartbeats.cc ----
-  raft::Ticks NowTicks() const;
-  /// Before a call of the core; after it ScheduleTurn.
-  void Touch();
-  void HearDisk(raft::Ticks now);
-  void HearHeartbeats() const override;
-  bool MayRest() const;
-  std::optional<raft::Ticks> NextSlowHeartbeat() const;
-  void WatchLag();
-  void OnHeartbeatChange() override;
-  void NoteHeartbeatState();
-  HeartbeatState CurrentHeartbeatState() const override;
-
-  // ---- checkpoints, trims, damage: replica_checkpoint.cc ----
-  bool CanCheckpoint() const;
-  bool MayCheckpoint() const;
-  void ArmTrim(int64_t delay_us);
-  void WriteTrimmedCheckpoint(const std::vector<storage::SparseRow>& rows);
-  void WriteCheckpoint(const std::optional<TrimPoint>& trim);
-  void OnCheckpointDurable(const LogBase& base, bool trimmed);
-  void EndCheckpoint(const Status& status);
-  void OnStoreError(const Error& error);
+  // ---- start, stop, a store that fails: replica_lifecycle.cc ----
+  Status Open(const storage::GroupState& state, const raft::Membership& bootstrap,
+              bool keep_machine);
+  void BootstrapGroup();
+  void CancelTimers();
+  void StopWork();
+  void OnStoreError(const Error& error) override;
   void OnDamaged(const Error& error);
   void OnDiskFull(const Error& error);
   void Pause(const Error& error);
@@ -290,21 +199,11 @@ class Replica final : private HeartbeatMember {
   template <class T>
   Callback<T> NextStep(Recovery recovery, void (Replica::*step)(Recovery, T));
 
-  /// A completion that is dropped if the replica was destroyed, or started again in place, since.
-  template <class F>
-  auto InSession(F function) {
-    return [alive = std::weak_ptr<bool>(session_),
-            function = std::move(function)](auto&&... args) mutable {
-      if (!alive.expired()) function(std::forward<decltype(args)>(args)...);
-    };
-  }
-
   /// For a read of the store: whoever reads is answered even if the replica was stopped or started
   /// again since, and damage that is found is told to this replica.
   template <class T>
   Callback<Result<T>> Reader(Callback<Result<T>> done) {
-    return [this, alive = std::weak_ptr<bool>(session_),
-            done = std::move(done)](Result<T> found) mutable {
+    return [this, alive = core_.session(), done = std::move(done)](Result<T> found) mutable {
       if (found.ok() || found.error().code != ErrorCode::kDataCorrupt) {
         return done(std::move(found));
       }
@@ -314,64 +213,38 @@ class Replica final : private HeartbeatMember {
     };
   }
 
-  // Constant after construction.
-  const ReplicaOptions options_;
-  const ReplicaContext context_;
+  ReplicaCore core_;
   ReplicaObserver& observer_;
   const std::unique_ptr<StateMachine> machine_;
 
-  // The log and what is known of it.
-  // 1. raft exists while the phase is kRunning or kStopped; no call reaches it in kStopped.
-  // 2. applied_state_.applied <= apply_to: committed entries up to there may be applied.
-  // 3. log_end_offset is the end of the last entry that was handed to the store; next_offset is
-  //    that of the next proposal, and true only at the ready leader.
-  std::unique_ptr<raft::Raft> raft_;
+  // The log. log_end_offset_ is the end of the last entry that was handed to the store;
+  // next_offset_ is that of the next proposal, and true only at the ready leader.
   WriteQueue writes_;
   LogReader log_;
-  AppliedState applied_state_;
-  raft::Index apply_to_ = 0;
   int64_t log_end_offset_ = 0;
   int64_t next_offset_ = 0;
-  bool reading_for_apply_ = false;
+
+  Applier applier_;
+  Checkpointer checkpointer_;
+  Replicator replicator_;
+  Campaigner campaigner_;
+  GroupHeartbeats heartbeats_;
 
   // Requests under way.
   PendingProposals proposals_;
   ReadBarriers reads_;
   std::vector<std::pair<raft::Index, Callback<Status>>> until_synced_;
-  std::vector<Callback<Status>> until_checkpoint_;
-  bool checkpointing_ = false;
 
-  // What was counted; elections of a core that was replaced since included.
-  ReplicaCounters counters_;
-
-  // Role and life.
-  Phase phase_ = Phase::kNew;
+  // The role.
   raft::RoleChange role_;
   raft::Term ready_term_ = 0;  // this term's no-op is applied here, and this replica leads it
-  bool repairing_ = false;
   bool joining_ = false;  // made anew beside a group that lives; `repairing` too until it is whole
   bool must_mark_join_ = false;  // by its first write
 
-  // BatchedHeartbeats.
-  raft::RoleChange told_role_;  // what the batched heartbeats were told of last,
-  raft::Index told_index_ = 0;  // with the leader's membership or the follower's commit index
-  mutable uint64_t heard_batched_heartbeats_ =
-      0;                  // BatchedHeartbeats::heard() when the core was last told of them
-  bool resting_ = false;  // no timer for the core: the batched heartbeats speak for the group
-  std::optional<raft::Ticks> slow_heartbeat_;  // it would rest but for absent peers
-
-  // Of its followers, while it is the ready leader.
-  LagWatch lag_;
-  CopyThrottle copy_throttle_;
-
-  // Turns and timers.
+  // Turns and the timer.
   bool turn_scheduled_ = false;
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = 0;
-  Executor::TimerId trim_timer_ = 0;
-  Executor::TimerId campaign_timer_ = 0;
-  int campaign_tries_ = 0;  // left to CampaignUntilLed, while it waits in line
-  std::shared_ptr<bool> session_ = std::make_shared<bool>(true);
 };
 
 }  // namespace jangada::server

@@ -2,19 +2,12 @@
 // and orders to send leave at once, in parallel with the write; what promises durability waits for
 // it; committed entries are applied in bounded slices.
 
-#include <algorithm>
-
 #include "base/log.h"
 #include "server/replication/message_check.h"
 #include "server/replication/replica.h"
-#include "storage/entry_cache.h"
 
 namespace jangada::server {
 namespace {
-
-// Of one turn; the rest waits for the next, so that a long log holds up no other group.
-constexpr size_t kApplyEntries = 512;
-constexpr size_t kApplyBytes = 4 << 20;
 
 /// How long a replica that leads no more waits for the fate of what it proposed. A next leader
 /// decides it within an election; without one nobody does, and what waits holds memory of the
@@ -25,19 +18,19 @@ constexpr int64_t kOrphanedProposalsUs = 5'000'000;
 
 void Replica::CarryOut(raft::Ready ready) {
   if (ready.role_change) OnRoleChange(*ready.role_change);
-  if (phase_ != Phase::kRunning) return;
+  if (!core_.running()) return;
   storage::GroupWrite write;
   if (ready.install) InstallSnapshot(*ready.install, &write);
-  if (phase_ != Phase::kRunning) return;
+  if (!core_.running()) return;
   if (ready.repaired) EndRepair(&write);
   AssignOffsets(&ready.entries);
   log_.OnWriting(ready.entries, ready.number);
   Send(std::move(ready.messages));
-  for (const raft::Replicate& order : ready.replicate) ReplicateEntries(order);
-  for (const raft::SendSnapshot& order : ready.snapshots) ReplicateCheckpoint(order);
+  for (const raft::Replicate& order : ready.replicate) replicator_.ReplicateEntries(order);
+  for (const raft::SendSnapshot& order : ready.snapshots) replicator_.ReplicateCheckpoint(order);
   Persist(&ready, std::move(write));
-  if (!ready.committed.empty()) apply_to_ = ready.committed.last;
-  for (const raft::ReadGrant& grant : ready.reads) reads_.OnGrant(grant, applied_state_.applied);
+  if (!ready.committed.empty()) applier_.OnCommitted(ready.committed.last);
+  for (const raft::ReadGrant& grant : ready.reads) reads_.OnGrant(grant, applier_.state().applied);
 }
 
 // ---- role ----
@@ -46,22 +39,22 @@ void Replica::OnRoleChange(const raft::RoleChange& change) {
   const bool led = role_.role == raft::Role::kLeader;
   const bool leads_on = led && change.role == raft::Role::kLeader && change.term == role_.term;
   if (led) {  // of a leadership that begins, BecomeReady tells
-    log::Info("role changed group={} role={} term={} leader={}", options_.group.value(),
+    log::Info("role changed group={} role={} term={} leader={}", core_.group().value(),
               raft::RoleName(change.role), change.term, change.leader ? change.leader->value() : 0);
   } else {
-    log::Debug("role changed group={} role={} term={} leader={}", options_.group.value(),
+    log::Debug("role changed group={} role={} term={} leader={}", core_.group().value(),
                raft::RoleName(change.role), change.term,
                change.leader ? change.leader->value() : 0);
   }
   role_ = change;
-  if (change.leader) context_.executor.Cancel(std::exchange(campaign_timer_, 0));
+  if (change.leader) campaigner_.Cancel();
   if (!leads_on) ready_term_ = 0;
   if (led && !leads_on) OnLeadershipLost();
-  observer_.OnRoleChange(options_.group, change, ready_term_ != 0);
+  observer_.OnRoleChange(core_.group(), change, ready_term_ != 0);
 }
 
 void Replica::OnLeadershipLost() {
-  proposals_.Hasten(context_.executor.NowUs() + kOrphanedProposalsUs);
+  proposals_.Hasten(core_.executor().NowUs() + kOrphanedProposalsUs);
   machine_->OnLeadershipLost();
 }
 
@@ -70,10 +63,10 @@ void Replica::OnLeadershipLost() {
 void Replica::BecomeReady() {
   ready_term_ = role_.term;
   next_offset_ = log_end_offset_;
-  log::Info("leader is ready group={} term={} next_offset={}", options_.group.value(), ready_term_,
+  log::Info("leader is ready group={} term={} next_offset={}", core_.group().value(), ready_term_,
             next_offset_);
   machine_->OnLeaderReady(ready_term_);
-  observer_.OnRoleChange(options_.group, role_, true);
+  observer_.OnRoleChange(core_.group(), role_, true);
 }
 
 // ---- 1. what must be written ----
@@ -83,27 +76,17 @@ void Replica::InstallSnapshot(const raft::Ready::Install& install, storage::Grou
   CHECK(opened.ok());  // Step let nothing else through
   CheckpointState& state = opened->contents;
   state.base.meta.membership = install.meta.membership;
-  ++counters_.checkpoints_installed;
+  ++core_.counters().checkpoints_installed;
   log::Info("installing a checkpoint group={} log_begins_after={} applied_up_to={}",
-            options_.group.value(), install.meta.last.index, state.applied.index);
-  // The checkpoint of another leader may cover less than this machine has: the state at hand is
-  // then the newer of two states of the same log.
-  if (state.applied.index > applied_state_.machine) {
-    const Status restored = machine_->RestoreState(state.machine.view(), state.next_offset,
-                                                   opened->checkpoint.log_start_offset);
-    if (!restored.ok()) return OnStoreError(Error{ErrorCode::kIoError, restored.error().message});
-    applied_state_.machine = state.applied.index;
-  }
-  applied_state_.base = state.base;
-  applied_state_.applied = install.meta.last.index;
-  applied_state_.next_offset = state.base.next_offset;
-  applied_state_.replay_bytes = 0;
-  apply_to_ = std::max(apply_to_, applied_state_.applied);
+            core_.group().value(), install.meta.last.index, state.applied.index);
+  const Status installed =
+      applier_.Install(state, install.meta.last.index, opened->checkpoint.log_start_offset);
+  if (!installed.ok()) return OnStoreError(Error{ErrorCode::kIoError, installed.error().message});
   if (!install.keep_suffix) {
     log_.Reset();
     log_end_offset_ = state.base.next_offset;
   }
-  proposals_.OnInstalled(applied_state_.applied);
+  proposals_.OnInstalled(applier_.state().applied);
   // The members are the core's: it knows those that the group began with, whom the sender may
   // never have met.
   opened->checkpoint.meta = install.meta;
@@ -122,12 +105,11 @@ void Replica::AssignOffsets(std::vector<raft::Entry>* entries) {
 
 /// The damage mark goes in the one write that keeps the vote of this term from being given again.
 void Replica::EndRepair(storage::GroupWrite* write) {
-  repairing_ = false;
+  core_.EndRepair();
   write->clear_damaged = true;
-  if (context_.batched_heartbeats != nullptr)
-    context_.batched_heartbeats->NoteChange(options_.group);
-  log::Info("log is in sync; this replica votes group={}", options_.group.value());
-  if (!std::exchange(joining_, false)) observer_.OnRepair(options_.group, RepairEvent::kEnded);
+  heartbeats_.NoteChange();
+  log::Info("log is in sync; this replica votes group={}", core_.group().value());
+  if (!std::exchange(joining_, false)) observer_.OnRepair(core_.group(), RepairEvent::kEnded);
 }
 
 void Replica::Persist(raft::Ready* ready, storage::GroupWrite write) {
@@ -136,21 +118,21 @@ void Replica::Persist(raft::Ready* ready, storage::GroupWrite write) {
   write.hard_state = ready->hard_state;
   write.entries = std::move(ready->entries);
   writes_.Push(std::move(write),
-               InSession([this, number = ready->number,
-                          messages = std::move(ready->messages_after_persist)]() mutable {
+               core_.InSession([this, number = ready->number,
+                                messages = std::move(ready->messages_after_persist)]() mutable {
                  OnPersisted(number, std::move(messages));
                }));
 }
 
 void Replica::OnPersisted(uint64_t number, std::vector<raft::Message> messages) {
   log_.OnSynced(number);
-  if (phase_ != Phase::kRunning) return;
+  if (!core_.running()) return;
   Touch();
-  raft_->OnPersisted(number);
+  core_->OnPersisted(number);
   Send(std::move(messages));
   ScheduleTurn();
   if (until_synced_.empty()) return;
-  const raft::Index durable = raft_->status().durable;
+  const raft::Index durable = core_->status().durable;
   auto waiting = std::exchange(until_synced_, {});
   for (auto& [index, done] : waiting) {
     if (index <= durable) {
@@ -165,81 +147,21 @@ void Replica::OnPersisted(uint64_t number, std::vector<raft::Message> messages) 
 
 void Replica::Send(std::vector<raft::Message> messages) {
   for (raft::Message& message : messages) {
-    context_.transport.Send(options_.group, std::move(message));
+    core_.context().transport.Send(core_.group(), std::move(message));
   }
 }
 
 // ---- 4. what is committed ----
 
-void Replica::Apply() {
-  const raft::Index before = applied_state_.applied;
-  size_t left = kApplyEntries;
-  while (applied_state_.applied < apply_to_ && left > 0 && !reading_for_apply_) {
-    const raft::Index last = std::min(apply_to_, applied_state_.applied + left);
-    const std::vector<raft::Entry> entries =
-        log_.InMemory({applied_state_.applied + 1, last}, kApplyBytes);
-    if (entries.empty()) {
-      ReadForApply();
-      break;
-    }
-    for (const raft::Entry& entry : entries) {
-      ApplyOne(entry);
-      if (phase_ != Phase::kRunning) return;
-    }
-    left -= entries.size();
-  }
-  if (applied_state_.applied == before) return;
-  // Only a leader is asked for applied entries, and a follower's keep read buffers in memory.
-  if (!raft_->IsLeader()) context_.cache.Release(options_.group, applied_state_.applied);
-  raft_->OnApplied(applied_state_.applied);
-  reads_.OnApplied(applied_state_.applied);
-}
-
-void Replica::ReadForApply() {
-  reading_for_apply_ = true;
-  log_.FromStore({applied_state_.applied + 1, apply_to_}, kApplyBytes,
-                 InSession([this](const Result<std::vector<raft::Entry>>& read) {
-                   reading_for_apply_ = false;
-                   if (phase_ != Phase::kRunning) return;
-                   if (!read.ok()) {
-                     if (read.error().code == ErrorCode::kNotFound) return ScheduleTurn();
-                     return OnStoreError(read.error());
-                   }
-                   const raft::Index before = applied_state_.applied;
-                   for (const raft::Entry& entry : *read) {
-                     if (entry.index != applied_state_.applied + 1)
-                       break;  // a checkpoint came in between
-                     ApplyOne(entry);
-                     if (phase_ != Phase::kRunning) return;
-                   }
-                   if (applied_state_.applied > before) {
-                     Touch();
-                     if (!raft_->IsLeader())
-                       context_.cache.Release(options_.group, applied_state_.applied);
-                     raft_->OnApplied(applied_state_.applied);
-                     reads_.OnApplied(applied_state_.applied);
-                   }
-                   ScheduleTurn();
-                 }));
-}
-
-void Replica::ApplyOne(const raft::Entry& entry) {
-  CHECK_EQ(entry.index, applied_state_.applied + 1);
-  if (entry.index > applied_state_.machine) {
-    machine_->Apply(entry);
-    applied_state_.machine = entry.index;
-  }
-  applied_state_.applied = entry.index;
-  applied_state_.next_offset = entry.base_offset + entry.record_count;
-  applied_state_.replay_bytes += entry.size();
-  ++counters_.applied_entries;
-  counters_.applied_bytes += entry.size();
+void Replica::OnEntryApplied(const raft::Entry& entry) {
   const bool of_my_term = role_.role == raft::Role::kLeader && entry.term == role_.term;
-  if (of_my_term && ready_term_ == 0 && raft_->IsLeader() && raft_->term() == role_.term) {
+  if (of_my_term && ready_term_ == 0 && core_->IsLeader() && core_->term() == role_.term) {
     BecomeReady();
   }
-  if (of_my_term && entry.type == raft::EntryType::kRecords) ++counters_.committed_batches;
+  if (of_my_term && entry.type == raft::EntryType::kRecords) ++core_.counters().committed_batches;
   proposals_.OnApplied(entry.position());
 }
+
+void Replica::OnApplied(raft::Index index) { reads_.OnApplied(index); }
 
 }  // namespace jangada::server

@@ -63,16 +63,15 @@ struct Replica::Recovery {
 /// Whoever ordered it is answered even if the replica is stopped or destroyed meanwhile.
 template <class T>
 Callback<T> Replica::NextStep(Recovery recovery, void (Replica::*step)(Recovery, T)) {
-  return [this, alive = std::weak_ptr<bool>(session_), recovery = std::move(recovery),
-          step](T result) mutable {
-    if (alive.expired() || phase_ != Phase::kReloading) return recovery.done(Stopping());
+  return [this, alive = core_.session(), recovery = std::move(recovery), step](T result) mutable {
+    if (alive.expired() || core_.phase() != Phase::kReloading) return recovery.done(Stopping());
     (this->*step)(std::move(recovery), std::move(result));
   };
 }
 
 Status Replica::CheckOrder(const LoneContinuation& order) const {
-  const raft::RaftStatus now = raft_->status();
-  const std::string group = "group " + std::to_string(options_.group.value());
+  const raft::RaftStatus now = core_->status();
+  const std::string group = "group " + std::to_string(core_.group().value());
   if (now.leader) {  // perhaps it does not know yet that nobody follows
     return Error{ErrorCode::kUnavailable,
                  group + " is led by node " + std::to_string(now.leader->value()) +
@@ -93,43 +92,45 @@ Status Replica::CheckOrder(const LoneContinuation& order) const {
 }
 
 void Replica::ContinueAlone(const LoneContinuation& order, Callback<Status> done) {
-  if (phase_ == Phase::kStopped) return done(Stopping());
-  if (phase_ != Phase::kRunning) {
+  if (core_.phase() == Phase::kStopped) return done(Stopping());
+  if (!core_.running()) {
     return done(Error{ErrorCode::kUnavailable, "this replica is just starting; try again shortly"});
   }
   Touch();
-  if (raft_->TermAt(order.last.index + 1) == order.term) return done({});  // ordered before
+  if (core_->TermAt(order.last.index + 1) == order.term) return done({});  // ordered before
   if (const Status status = CheckOrder(order); !status.ok()) return done(status);
   log::Warn(
       "this replica continues as the only voter, as recovery requested group={} term={} last={} "
       "begins_at={}",
-      options_.group.value(), order.term, order.last.index, order.begin_at.value_or(-1));
+      core_.group().value(), order.term, order.last.index, order.begin_at.value_or(-1));
   // Of a damaged log a part is gone that the machine may have applied.
-  Recovery recovery{
-      .order = order, .keep_machine = !repairing_ && !order.begin_at, .done = std::move(done)};
+  Recovery recovery{.order = order,
+                    .keep_machine = !core_.repairing() && !order.begin_at,
+                    .done = std::move(done)};
   Pause(Error{ErrorCode::kUnavailable, "this replica is just starting again"});
-  context_.store.Reload(options_.group, context_.executor,
-                        NextStep(std::move(recovery), &Replica::OverruleMembers));
+  core_.context().store.Reload(core_.group(), core_.executor(),
+                               NextStep(std::move(recovery), &Replica::OverruleMembers));
 }
 
 void Replica::OverruleMembers(Recovery recovery, Result<storage::GroupState> state) {
   if (!state.ok() && state.error().code == ErrorCode::kNotFound) {
-    state = storage::GroupState{.group = options_.group};
+    state = storage::GroupState{.group = core_.group()};
   }
   if (!state.ok()) return EndRecovery(std::move(recovery), state.error());
   const LoneContinuation& order = recovery.order;
   if (state->last != order.last) {
     return EndRecovery(std::move(recovery), NotAsSeen("the log has just changed"));
   }
-  const raft::Membership alone{.voters = {options_.raft.self}, .outgoing = {}, .learners = {}};
+  const raft::Membership alone{
+      .voters = {core_.options().raft.self}, .outgoing = {}, .learners = {}};
   storage::GroupWrite write = order.begin_at ? BeginAnew(*state, order.term, alone, *order.begin_at)
                                              : GoOn(*state, order.term, alone);
-  write.group = options_.group;
-  write.hard_state = raft::HardState{.term = order.term, .vote = options_.raft.self};
+  write.group = core_.group();
+  write.hard_state = raft::HardState{.term = order.term, .vote = core_.options().raft.self};
   must_mark_join_ = false;
-  if (repairing_) EndRepair(&write);
-  context_.store.Persist(std::move(write), context_.executor,
-                         NextStep(std::move(recovery), &Replica::EndRecovery));
+  if (core_.repairing()) EndRepair(&write);
+  core_.context().store.Persist(std::move(write), core_.executor(),
+                                NextStep(std::move(recovery), &Replica::EndRecovery));
 }
 
 void Replica::EndRecovery(Recovery recovery, Status outcome) {
@@ -138,13 +139,13 @@ void Replica::EndRecovery(Recovery recovery, Status outcome) {
     return OnStoreError(outcome.error());
   }
   recovery.outcome = std::move(outcome);
-  context_.store.Reload(options_.group, context_.executor,
-                        NextStep(std::move(recovery), &Replica::ReopenAfter));
+  core_.context().store.Reload(core_.group(), core_.executor(),
+                               NextStep(std::move(recovery), &Replica::ReopenAfter));
 }
 
 void Replica::ReopenAfter(Recovery recovery, Result<storage::GroupState> state) {
   Reopen(std::move(state), recovery.keep_machine || !recovery.outcome.ok());
-  CampaignUntilLed(kCampaignTries);
+  campaigner_.CampaignUntilLed();
   recovery.done(recovery.outcome);
 }
 

@@ -1,0 +1,104 @@
+#include "server/replication/applier.h"
+
+#include <algorithm>
+
+#include "storage/entry_cache.h"
+
+namespace jangada::server {
+namespace {
+
+// Of one turn; the rest waits for the next, so that a long log holds up no other group.
+constexpr size_t kApplyEntries = 512;
+constexpr size_t kApplyBytes = 4 << 20;
+
+}  // namespace
+
+void Applier::Start(const AppliedState& state) {
+  state_ = state;
+  apply_to_ = state.applied;
+  reading_ = false;
+}
+
+Status Applier::Install(const CheckpointState& contents, raft::Index last,
+                        int64_t log_start_offset) {
+  // The checkpoint of another leader may cover less than this machine has: the state at hand is
+  // then the newer of two states of the same log.
+  if (contents.applied.index > state_.machine) {
+    TRY(machine_.RestoreState(contents.machine.view(), contents.next_offset, log_start_offset));
+    state_.machine = contents.applied.index;
+  }
+  state_.base = contents.base;
+  state_.applied = last;
+  state_.next_offset = contents.base.next_offset;
+  state_.replay_bytes = 0;
+  apply_to_ = std::max(apply_to_, last);
+  return {};
+}
+
+void Applier::Apply() {
+  const raft::Index before = state_.applied;
+  size_t left = kApplyEntries;
+  while (HasMore() && left > 0) {
+    const raft::Index last = std::min(apply_to_, state_.applied + left);
+    const std::vector<raft::Entry> entries = log_.InMemory({state_.applied + 1, last}, kApplyBytes);
+    if (entries.empty()) {
+      ReadFromStore();
+      break;
+    }
+    for (const raft::Entry& entry : entries) {
+      ApplyOne(entry);
+      if (!core_.running()) return;
+    }
+    left -= entries.size();
+  }
+  if (state_.applied != before) EndSlice();
+}
+
+void Applier::ReadFromStore() {
+  reading_ = true;
+  log_.FromStore({state_.applied + 1, apply_to_}, kApplyBytes,
+                 core_.InSession([this](const auto& read) { OnRead(read); }));
+}
+
+void Applier::OnRead(const Result<std::vector<raft::Entry>>& read) {
+  reading_ = false;
+  if (!core_.running()) return;
+  if (!read.ok()) {
+    if (read.error().code == ErrorCode::kNotFound) return driver_.ScheduleTurn();
+    return driver_.OnStoreError(read.error());
+  }
+  const raft::Index before = state_.applied;
+  for (const raft::Entry& entry : *read) {
+    if (entry.index != state_.applied + 1) break;  // a checkpoint came in between
+    ApplyOne(entry);
+    if (!core_.running()) return;
+  }
+  if (state_.applied > before) {
+    driver_.Touch();
+    EndSlice();
+  }
+  driver_.ScheduleTurn();
+}
+
+void Applier::ApplyOne(const raft::Entry& entry) {
+  CHECK_EQ(entry.index, state_.applied + 1);
+  if (entry.index > state_.machine) {
+    machine_.Apply(entry);
+    state_.machine = entry.index;
+  }
+  state_.applied = entry.index;
+  state_.next_offset = entry.base_offset + entry.record_count;
+  state_.replay_bytes += entry.size();
+  ++core_.counters().applied_entries;
+  core_.counters().applied_bytes += entry.size();
+  listener_.OnEntryApplied(entry);
+}
+
+void Applier::EndSlice() {
+  // Only a leader is asked for applied entries, and a follower's keep read buffers in memory.
+  if (!core_->IsLeader()) core_.context().cache.Release(core_.group(), state_.applied);
+  core_->OnApplied(state_.applied);
+  listener_.OnApplied(state_.applied);
+}
+
+}  // namespace jangada::server

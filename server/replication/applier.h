@@ -1,0 +1,76 @@
+// Applier: hands committed entries to the state machine, in order and in bounded slices, from
+// memory or from the store. It knows how far the log and the machine have come. A part of Replica,
+// on the group's shard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "server/replication/checkpoint_state.h"
+#include "server/replication/log_reader.h"
+#include "server/replication/replica_core.h"
+#include "server/replication/state_machine.h"
+
+namespace jangada::server {
+
+/// How far the log was applied. While a new follower gets entries that its checkpoint
+/// already covers, the machine is ahead of the log; else both places are one.
+struct AppliedState {
+  LogBase base;             // before the first entry held
+  raft::Index applied = 0;  // told to the core
+  int64_t next_offset = 0;  // of the first record after `applied`
+  raft::Index machine = 0;  // the machine's; >= applied
+  size_t replay_bytes = 0;  // applied since the last checkpoint
+};
+
+class Applier {
+ public:
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    virtual void OnEntryApplied(const raft::Entry& entry) = 0;
+    /// After a slice of entries, of which `index` was the last.
+    virtual void OnApplied(raft::Index index) = 0;
+  };
+
+  Applier(ReplicaCore& core, ReplicaDriver& driver, Listener& listener, LogReader& log,
+          StateMachine& machine)
+      : core_(core), driver_(driver), listener_(listener), log_(log), machine_(machine) {}
+
+  const AppliedState& state() const { return state_; }
+  StateMachine& machine() const { return machine_; }
+
+  /// Starts from what the store holds.
+  void Start(const AppliedState& state);
+  /// Goes on from a leader's checkpoint, whose log begins at `contents.base`.
+  Status Install(const CheckpointState& contents, raft::Index last, int64_t log_start_offset);
+  void OnCommitted(raft::Index index) { apply_to_ = index; }
+  /// A restart replays from here on.
+  void OnCheckpoint() { state_.replay_bytes = 0; }
+  void OnTrimmed(const LogBase& base) { state_.base = base; }
+
+  /// Applies one slice, or starts to read it from the store.
+  void Apply();
+  /// Whether another call of Apply would do something.
+  bool HasMore() const { return state_.applied < apply_to_ && !reading_; }
+
+ private:
+  void ReadFromStore();
+  void OnRead(const Result<std::vector<raft::Entry>>& read);
+  void ApplyOne(const raft::Entry& entry);
+  void EndSlice();
+
+  ReplicaCore& core_;
+  ReplicaDriver& driver_;
+  Listener& listener_;
+  LogReader& log_;
+  StateMachine& machine_;
+
+  // 1. state_.applied <= apply_to_: committed entries up to there may be applied.
+  AppliedState state_;
+  raft::Index apply_to_ = 0;
+  bool reading_ = false;  // from the store
+};
+
+}  // namespace jangada::server

@@ -1,0 +1,66 @@
+// Checkpointer: writes the checkpoints of one replica, one at a time, and trims its log. A
+// checkpoint is written before, and with, the trim that it allows. A part of Replica, on the
+// group's shard.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/callback.h"
+#include "server/replication/applier.h"
+#include "server/replication/replica_core.h"
+#include "server/replication/trim.h"
+#include "server/replication/write_queue.h"
+
+namespace jangada::server {
+
+class Checkpointer {
+ public:
+  Checkpointer(ReplicaCore& core, ReplicaDriver& driver, Applier& applier, WriteQueue& writes)
+      : core_(core), driver_(driver), applier_(applier), writes_(writes) {}
+  ~Checkpointer() { CancelTrim(); }
+  Checkpointer(const Checkpointer&) = delete;
+  Checkpointer& operator=(const Checkpointer&) = delete;
+
+  void OnStart();
+  /// The voters that a group begins with are part of no entry, so `write`, the group's first, gets
+  /// a checkpoint that covers nothing.
+  void WriteFirst(storage::GroupWrite write);
+  /// At a clean stop. REQUIRES: MayCheckpoint() held before the core stopped.
+  void WriteLast() { WriteCheckpoint(std::nullopt); }
+
+  bool MayCheckpoint() const;
+  /// Writes a checkpoint and trims below the log start offset, or joins the one under way. `done`
+  /// (optional) runs once it is durable.
+  void Take(Callback<Status> done);
+  /// Takes one if a restart would replay too much.
+  void TakeIfDue();
+  /// Answers all who wait for the checkpoint under way.
+  void EndCheckpoint(const Status& status);
+
+  /// Trims a while later, so that one checkpoint serves many moves of the log start offset.
+  void OnLogStartMoved() { ArmTrim(core_.options().trim_interval_us); }
+  void CancelTrim();
+
+ private:
+  const AppliedState& state() const { return applier_.state(); }
+  StateMachine& machine() const { return applier_.machine(); }
+
+  bool CanCheckpoint() const;
+  void ArmTrim(int64_t delay_us);
+  void WriteTrimmedCheckpoint(const std::vector<storage::SparseRow>& rows);
+  void WriteCheckpoint(const std::optional<TrimPoint>& trim);
+  void OnCheckpointDurable(const LogBase& base, bool trimmed);
+
+  ReplicaCore& core_;
+  ReplicaDriver& driver_;
+  Applier& applier_;
+  WriteQueue& writes_;
+
+  bool checkpointing_ = false;
+  std::vector<Callback<Status>> waiting_;
+  Executor::TimerId trim_timer_ = 0;
+};
+
+}  // namespace jangada::server

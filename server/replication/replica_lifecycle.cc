@@ -1,0 +1,222 @@
+// How a replica starts and stops, and what it does when its store fails: a damaged log is opened
+// again in place and repaired by the leader (raft/repair.cc).
+#include <algorithm>
+
+#include "base/log.h"
+#include "server/replication/replica.h"
+
+namespace jangada::server {
+
+Status Replica::Open(const storage::GroupState& state, const raft::Membership& bootstrap,
+                     bool keep_machine) {
+  // It may have been here before, have voted and acknowledged, and been erased when it was moved
+  // away: with its vote a candidate that knows of none of that could win a second time.
+  joining_ = state.IsEmpty() && bootstrap.IsEmpty();
+  // So may one whose group the disk lost. The store's own mark of that may go before the first
+  // write.
+  const bool holds_nothing = state.last == raft::Position() && !state.checkpoint;
+  must_mark_join_ = joining_ || (holds_nothing && state.damaged);
+  AppliedState next;
+  raft::Position covered;  // of the checkpoint
+  if (state.checkpoint) {
+    TRY_ASSIGN(const CheckpointState stored, DecodeCheckpointState(state.checkpoint->state));
+    next.base = stored.base;
+    covered = stored.applied;
+    next.machine = covered.index;
+    next.next_offset = stored.next_offset;
+    if (!keep_machine) {
+      TRY(machine_->RestoreState(stored.machine.view(), stored.next_offset,
+                                 state.checkpoint->log_start_offset));
+    }
+  } else {
+    next.base.meta.membership.membership = bootstrap;
+    if (!keep_machine) TRY(machine_->RestoreState({}, 0, 0));
+  }
+  if (keep_machine) next.machine = std::max(next.machine, applier_.state().machine);
+
+  const raft::Position base = next.base.meta.last;
+  const bool holds_entries = state.last.index > base.index;
+  if (holds_entries && state.first_index != base.index + 1) {
+    return Error{ErrorCode::kDataCorrupt,
+                 "the log of group " + std::to_string(core_.group().value()) + " begins at " +
+                     std::to_string(state.first_index) + " but its checkpoint says " +
+                     std::to_string(base.index + 1) +
+                     "; remove the replica so that it is repaired"};
+  }
+  raft::Restored restored{.hard_state = state.hard_state,
+                          .snapshot = next.base.meta,
+                          .first_index = base.index + 1,
+                          .last = holds_entries ? state.last : base,
+                          .terms = {},
+                          .memberships = {},
+                          .applied = 0,
+                          .repair = state.damaged || joining_,
+                          .forgot_votes = state.forgot_votes || joining_};
+  if (base.index > 0) restored.terms.push_back({base.index, base.term});
+  if (holds_entries) {
+    for (const raft::TermRun& run : state.terms) {
+      if (restored.terms.empty() || restored.terms.back().term != run.term) {
+        restored.terms.push_back(run);
+      }
+    }
+    restored.memberships = state.memberships;
+  }
+  // From the checkpoint on, even where the machine has come further: what it has had already passes
+  // it by. Is the entry to which the checkpoint reaches not in the log, then nobody knows how much
+  // of the log is committed: behind a checkpoint of the leader's a suffix may have stayed that goes
+  // another way.
+  const bool holds_applied = raft::RestoreTerms(restored).Contains(covered);
+  next.applied = holds_applied ? covered.index : base.index;
+  if (!holds_applied) next.next_offset = next.base.next_offset;
+  restored.applied = next.applied;
+  if (state.damaged) ++core_.counters().damage_found;
+  applier_.Start(next);
+  log_end_offset_ = holds_entries ? state.end_offset : next.base.next_offset;
+  core_.Run(std::move(restored));
+  if (state.damaged) observer_.OnRepair(core_.group(), RepairEvent::kBegan);
+  heartbeats_.Join();
+  checkpointer_.OnStart();
+  ScheduleTurn();
+  return Status();
+}
+
+void Replica::BootstrapGroup() {
+  checkpointer_.WriteFirst({.joins = std::exchange(must_mark_join_, false)});
+}
+
+void Replica::CancelTimers() {
+  core_.executor().Cancel(std::exchange(timer_, 0));
+  checkpointer_.CancelTrim();
+  campaigner_.Cancel();
+}
+
+void Replica::StopWork() {
+  const bool led = role_.role == raft::Role::kLeader;
+  core_.Stop();
+  role_.role = raft::Role::kFollower;
+  ready_term_ = 0;
+  CancelTimers();
+  heartbeats_.Leave();
+  if (led) machine_->OnLeadershipLost();
+  proposals_.FailAll(ShuttingDown());
+  reads_.FailAll(ShuttingDown());
+  for (auto& [index, done] : std::exchange(until_synced_, {})) done(ShuttingDown());
+  checkpointer_.EndCheckpoint(ShuttingDown());
+}
+
+Status Replica::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
+  CHECK(core_.phase() == Phase::kNew);
+  TRY(Open(state, bootstrap, /*keep_machine=*/false));
+  const bool is_new = !state.checkpoint && !bootstrap.IsEmpty();
+  if (is_new) BootstrapGroup();
+  const raft::Membership& membership = core_->status().membership.membership;
+  const bool alone =
+      membership.voters == std::vector{core_.options().raft.self} && !membership.IsJoint();
+  if (alone || (is_new && core_.options().preferred)) {
+    campaigner_.CampaignUntilLed();
+  } else if (is_new) {
+    campaigner_.WaitForPreferredLeader();
+  }
+  return Status();
+}
+
+void Replica::Stop(Callback<> done) {
+  CHECK(core_.phase() != Phase::kNew);
+  const bool may_checkpoint = checkpointer_.MayCheckpoint() && applier_.state().replay_bytes > 0;
+  StopWork();
+  if (may_checkpoint) checkpointer_.WriteLast();
+  if (writes_.failed()) writes_.Reset();
+  writes_.WhenIdle(core_.InSession(std::move(done)));
+}
+
+void Replica::Remove(Callback<Status> done) {
+  CHECK(core_.phase() != Phase::kNew);
+  StopWork();
+  if (writes_.failed()) writes_.Reset();
+  storage::GroupWrite write;
+  write.erase = true;
+  writes_.Push(std::move(write), core_.InSession([this, done = std::move(done)]() mutable {
+    log_.Reset();
+    done(Status());
+  }));
+}
+
+// ---- the store failed ----
+
+void Replica::OnStoreError(const Error& error) {
+  if (core_.phase() == Phase::kStopped) {
+    writes_.Reset();  // nobody waits for more
+    if (error.code == ErrorCode::kIoError) observer_.OnFatal(core_.group(), error);
+    return;
+  }
+  if (error.code == ErrorCode::kDataCorrupt) return OnDamaged(error);
+  if (error.code == ErrorCode::kDiskFull) return OnDiskFull(error);
+  log::Error("the store failed group={} reason=\"{}\"", core_.group().value(), error.message);
+  StopWork();
+  observer_.OnFatal(core_.group(), error);
+}
+
+/// The store found a damaged entry, cut the log before it and takes no write until the group is
+/// loaded again.
+void Replica::OnDamaged(const Error& error) {
+  if (!core_.running()) return;
+  log::Error(
+      "log is damaged; this replica stops voting and is repaired from its peers group={} "
+      "reason=\"{}\"",
+      core_.group().value(), error.message);
+  StartAgain(error);
+}
+
+/// Records that this replica had taken, but nobody was told of, are not written. It forgets them,
+/// as a crash would have done: terms and votes must not wait behind them until there is room.
+void Replica::OnDiskFull(const Error& error) {
+  if (!core_.running()) return;
+  log::Warn("no space for records; this replica starts again without them group={} reason=\"{}\"",
+            core_.group().value(), error.message);
+  StartAgain(error);
+}
+
+/// No call and no message reaches the core any more, until Reopen.
+void Replica::Pause(const Error& error) {
+  const bool led = role_.role == raft::Role::kLeader;
+  core_.Pause();
+  turn_scheduled_ = false;
+  CancelTimers();
+  role_ = {.role = raft::Role::kFollower, .term = role_.term, .leader = std::nullopt};
+  ready_term_ = 0;
+  heartbeats_.NoteChange();
+  writes_.Reset();
+  log_.Reset();
+  if (led) OnLeadershipLost();
+  observer_.OnRoleChange(core_.group(), role_, false);
+  reads_.FailAll(NotLeader());
+  checkpointer_.EndCheckpoint(error);
+  for (auto& [index, done] : std::exchange(until_synced_, {})) done(NotLeader());
+  ArmTimer();
+}
+
+/// With what the store holds. The machine stays: what it has applied was committed.
+void Replica::StartAgain(const Error& error) {
+  Pause(error);
+  core_.context().store.Reload(core_.group(), core_.executor(),
+                               core_.InSession([this](Result<storage::GroupState> state) {
+                                 if (core_.phase() == Phase::kReloading) Reopen(std::move(state));
+                               }));
+}
+
+void Replica::Reopen(Result<storage::GroupState> state, bool keep_machine) {
+  if (!state.ok() && state.error().code == ErrorCode::kNotFound) {
+    state = storage::GroupState{.group = core_.group()};  // its very first write was refused
+  }
+  if (!state.ok()) return OnStoreError(Error{ErrorCode::kIoError, state.error().message});
+  // Where the log must be replayed from its beginning, the voters that the group began with may be
+  // nowhere else than in what this replica still remembers.
+  raft::Membership bootstrap;
+  const raft::MembershipAt& base = applier_.state().base.meta.membership;
+  if (base.index == 0) bootstrap = base.membership;
+  const Status opened = Open(*state, bootstrap, keep_machine);
+  if (!opened.ok()) return OnStoreError(Error{ErrorCode::kIoError, opened.error().message});
+  if (!state->checkpoint && !bootstrap.IsEmpty()) BootstrapGroup();
+}
+
+}  // namespace jangada::server
