@@ -1,3 +1,9 @@
+include(JangadaCheckedLibraries)
+find_package(gRPC CONFIG REQUIRED)
+find_package(absl CONFIG REQUIRED)
+find_package(RocksDB REQUIRED)
+jangada_check_libraries("${gRPC_VERSION}" "${absl_VERSION}" "${RocksDB_VERSION}")
+
 # The folders in the order in which they may include each other: each knows those above it.
 add_subdirectory(net)
 add_subdirectory(cluster)

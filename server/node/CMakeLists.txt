@@ -17,7 +17,6 @@ jangada_library(jangada_async_logger SOURCES process/async_logger.cc PUBLIC spdl
 # The semaphore under Abseil's waits: nothing of ours calls it, and libabsl_synchronization must find it.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(JANGADA_ABSL_SYNC REQUIRED IMPORTED_TARGET GLOBAL absl_synchronization)
-jangada_library(jangada_monotonic_waits SOURCES process/monotonic_waits.cc PRIVATE PkgConfig::JANGADA_ABSL_SYNC)
-foreach(symbol AbslInternalPerThreadSemPost_debian3 AbslInternalPerThreadSemWait_debian3)
-  target_link_options(jangada_monotonic_waits INTERFACE LINKER:-u,${symbol} LINKER:--export-dynamic-symbol=${symbol})
-endforeach()
+add_library(jangada_monotonic_waits OBJECT process/monotonic_waits.cc)
+target_link_libraries(jangada_monotonic_waits PRIVATE jangada_options PkgConfig::JANGADA_ABSL_SYNC)
+target_link_options(jangada_monotonic_waits INTERFACE "LINKER:--export-dynamic-symbol=AbslInternalPerThreadSem*")

@@ -7,7 +7,8 @@
 #include "server/net/sockets.h"
 
 // ChannelArguments::SetSocketMutator is public, but gRPC does not install the header that defines
-// its argument (src/core/lib/iomgr/socket_mutator.h). These declarations have its layout.
+// its argument (src/core/lib/iomgr/socket_mutator.h). These declarations have its layout in
+// the version of scripts/cmake/JangadaCheckedLibraries.cmake. No channel argument sets the option.
 struct grpc_socket_mutator_vtable {
   bool (*on_socket)(int fd, grpc_socket_mutator*);
   int (*compare)(grpc_socket_mutator*, grpc_socket_mutator*);

@@ -54,7 +54,6 @@ constexpr size_t kVersionAt = kFooterSize - 12;
 constexpr size_t kMagicAt = kFooterSize - 8;
 constexpr uint64_t kOurTables = 0x88e241b785f4cff7;
 constexpr uint64_t kOtherTables[] = {0x8242229663bf9564, 0x4f3418eb7a8f13b8, 0x926789d0c5f17873};
-constexpr uint32_t kOurVersion = 5;
 /// Stands after the first byte of the footer since version 6.
 constexpr std::string_view kNewerFooter("\x3e\0\x7a\0", 4);
 
@@ -70,9 +69,9 @@ bool LooksNewer(std::string_view footer) {
   if (std::find(std::begin(kOtherTables), std::end(kOtherTables), magic) != std::end(kOtherTables))
     return true;
   const auto version = static_cast<uint32_t>(LittleEndian(footer.substr(kVersionAt, 4)));
-  return magic == kOurTables && version > kOurVersion &&
+  return magic == kOurTables && version > kTableFormatVersion &&
          (footer.substr(1, kNewerFooter.size()) == kNewerFooter ||
-          std::popcount(version ^ kOurVersion) > 1);
+          std::popcount(version ^ kTableFormatVersion) > 1);
 }
 
 Status CheckTables(const RocksOptions& options, const std::string& database) {

@@ -14,6 +14,10 @@ class Env;
 
 namespace jangada::storage {
 
+/// The format of RocksDB's table files. It is pinned, because RocksDB 9 would write version 6,
+/// which RocksDB 7.8 does not read: a data folder could not go back to an older system.
+inline constexpr uint32_t kTableFormatVersion = 5;
+
 struct RocksOptions {
   std::string path;  // a folder of the store's own; made if absent
   /// A store of an older format is upgraded to this one; one of a newer format keeps its own.

@@ -119,6 +119,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& option
   table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
   table.cache_index_and_filter_blocks = true;
   table.checksum = rocksdb::kCRC32c;
+  table.format_version = kTableFormatVersion;
 
   rocksdb::ColumnFamilyOptions small;
   small.compression = rocksdb::kNoCompression;
