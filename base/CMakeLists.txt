@@ -12,6 +12,13 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
 endif()
 
+# The commit is a library of its own, so that a new commit links the programs again and not every test.
+add_custom_target(jangada_find_commit
+  COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit.cc
+    -P ${PROJECT_SOURCE_DIR}/scripts/cmake/write_commit.cmake
+  BYPRODUCTS commit.cc COMMENT "Finding the commit" VERBATIM)
+jangada_library(jangada_commit SOURCES ${CMAKE_CURRENT_BINARY_DIR}/commit.cc PUBLIC jangada_base)
+
 # Lines of the log. Only this library compiles spdlog's templates.
 find_package(fmt REQUIRED GLOBAL)
 find_package(spdlog REQUIRED GLOBAL)

@@ -47,8 +47,7 @@ jangada_library(jangada_cli
     cli/settings/password.cc cli/settings/profile.cc cli/settings/security_settings.cc
     cli/status/catch_up_watch.cc
   PUBLIC jangada_client
-  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
-set_source_files_properties(cli/output/sentences.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
+  PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 target_precompile_headers(jangada_cli_status REUSE_FROM jangada_grpc_headers)

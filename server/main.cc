@@ -222,7 +222,7 @@ int main(int argc, char** argv) {
   setenv("GRPC_EXPERIMENTS", "-tcp_read_chunks", /*replace=*/0);
   CLI::App app("A node of a Jangada cluster: a Raft-replicated, partitioned log.",
                "jangada-server");
-  app.set_version_flag("--version", std::string(jangada::Version()));
+  app.set_version_flag("--version", jangada::VersionAndCommit());
   std::string file;
   std::vector<std::string> settings;
   bool print = false;

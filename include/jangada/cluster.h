@@ -39,6 +39,7 @@ struct NodeView {
   uint32_t feature_level = 0;   // the newest that its program knows; 0: not known
   int64_t disk_stalled_ms = 0;  // for how long its disk has not finished a write; 0: it works
   int64_t clock_ahead_ms = 0;   // of most nodes' clocks; negative: behind; 0 also: not known
+  std::string commit;           // that its program was built from; empty: not known
 };
 
 struct TopicView {

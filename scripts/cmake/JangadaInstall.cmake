@@ -33,7 +33,7 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/jangada-config.cmake.in
   ${CMAKE_BINARY_DIR}/package/jangada-config.cmake
   INSTALL_DESTINATION ${package_folder} PATH_VARS JANGADA_PROTO_FOLDER)
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/package/jangada-config-version.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)  # a program that asks for 0.1 builds with every later release
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME library)
 install(TARGETS jangada_archive EXPORT jangada ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})

@@ -27,6 +27,7 @@ struct NodeCondition {
   /// For how long its disk has not finished a write, once that is longer than raft.disk_stall_ms;
   /// else 0.
   int64_t disk_stalled_ms = 0;
+  std::string commit = {};  // of its program; empty: an older program does not say
   friend bool operator==(const NodeCondition&, const NodeCondition&) = default;
 };
 

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/shard.h"
 #include "base/thread_executor.h"
+#include "base/version.h"
 #include "server/config/log_level.h"
 #include "server/console/console.h"
 #include "server/grpc/grpc_server.h"
@@ -183,7 +184,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       // and a client that is told so may believe it for minutes.
       .on_current = [this] { kafka_listener->Open(); },
       .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
-      .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); }};
+      .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); },
+      .commit = Commit()};
   for (size_t i = 0; i < ShardCount(config); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });

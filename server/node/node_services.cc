@@ -66,7 +66,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                .metadata = metadata_,
                                .store = *store_,
                                .disk_stall_ms = config_.raft.disk_stall_ms,
-                               .rollback_guard = rollback_guard_},
+                               .rollback_guard = rollback_guard_,
+                               .commit = surroundings.commit},
       [this] { OnStatusRound(); });
   drain_ = std::make_unique<server::Drain>(
       server::Drain::Context{.executor = controller_shard(),

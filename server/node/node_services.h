@@ -51,6 +51,7 @@ class NodeServices final : public ReplicasObserver,
     /// On the controller's executor, just before on_current and with each version of the metadata
     /// after it; may be empty.
     std::function<void(const ClusterMetadata&)> on_current_metadata = {};
+    std::string_view commit = {};  // of the program, for the other nodes
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end

@@ -61,7 +61,8 @@ size_t WireBytes(const Outgoing& item) {
   }
   const auto& status = std::get<NodeStatus>(item.content);
   return kMessageBytes + kHintBytes * status.leaders.size() +
-         kGroupBytes * status.condition.repairing.size() + status.condition.version.size();
+         kGroupBytes * status.condition.repairing.size() + status.condition.version.size() +
+         status.condition.commit.size();
 }
 
 Outbox::Pushed Outbox::Push(Outgoing item) {

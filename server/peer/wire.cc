@@ -138,6 +138,7 @@ void EncodeStatus(const NodeStatus& status, v1::PeerStatus* out) {
   for (const GroupId group : condition.repairing) out->add_refilling(group.value());
   out->set_refilled(condition.repaired);
   out->set_version(condition.version);
+  out->set_commit(condition.commit);
   out->set_feature_level(condition.feature_level);
   out->set_date_ms(condition.date_ms);
   out->set_disk_stalled_ms(condition.disk_stalled_ms);
@@ -329,7 +330,8 @@ std::optional<NodeStatus> DecodeStatus(NodeId from, const v1::PeerStatus& status
                    .version = status.version(),
                    .feature_level = std::max(1U, status.feature_level()),
                    .date_ms = std::max<int64_t>(0, status.date_ms()),
-                   .disk_stalled_ms = std::max<int64_t>(0, status.disk_stalled_ms())};
+                   .disk_stalled_ms = std::max<int64_t>(0, status.disk_stalled_ms()),
+                   .commit = status.commit()};
   out.generation = DecodeGeneration(status.generation());
   for (const uint64_t group : status.refilling()) {
     out.condition.repairing.push_back(GroupId(group));

@@ -496,4 +496,4 @@ class OneNodeTest(CliTest):
             ran = self.cli.run(*words)
             self.assertEqual((ran.code, ran.out), (2, ""), ran)
             self.assertIn("\nCommands:\n", ran.err)
-        self.assertRegex(self.cli.run("--version").out, r"^jangada \d+\.\d+\.\d+\n$")
+        self.assertRegex(self.cli.run("--version").out, r"^jangada \d+\.\d+\.\d+ \([\w-]+\)\n$")

@@ -18,6 +18,11 @@ namespace {
 
 // ---- nodes, leaders ----
 
+/// "0.2.0+1a2b3c4": one word, so that the columns stay where scripts expect them.
+std::string BuildOf(const NodeView& node) {
+  return node.commit.empty() ? node.version : node.version + "+" + node.commit;
+}
+
 Status ShowNodes(const Context& context) {
   TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
   if (context.output.json) return context.output.Print(json::Nodes(cluster.nodes));
@@ -25,7 +30,7 @@ Status ShowNodes(const Context& context) {
       {"NODE", "STATE", "RACK", "CLIENTS", "PEERS", "KAFKA", "HTTP", "FREE", "VERSION", "NOTE"});
   for (const NodeView& node : cluster.nodes) {
     table.Add({node.id, StateOf(node), node.rack, node.grpc_address, node.peer_address,
-               node.kafka_address, node.http_address, FreeOf(node), node.version, NoteOf(node)});
+               node.kafka_address, node.http_address, FreeOf(node), BuildOf(node), NoteOf(node)});
   }
   return context.output.Print(table.ToString(context.output.color));
 }
@@ -38,7 +43,8 @@ Command NodesRow() {
           .json = R"({"nodes": [
   {"node": "integer", "live": "boolean", "rack": "string|null", "clients": "string|null",
    "peers": "string|null", "kafka": "string|null", "http": "string|null",
-   "version": "string|null", "draining": "boolean", "disk_full": "boolean",
+   "version": "string|null", "commit": "string|null",
+   "draining": "boolean", "disk_full": "boolean",
    "disk_free_bytes": "integer|null", "disk_total_bytes": "integer|null",
    "refilling_replicas": "integer", "refilled_replicas": "integer",
    "disk_stalled_ms": "integer", "clock_ahead_ms": "integer"}]})",

@@ -306,6 +306,7 @@ std::string Nodes(const std::vector<NodeView>& nodes) {
                     {"kafka", TextOrNull(node.kafka_address)},
                     {"http", TextOrNull(node.http_address)},
                     {"version", TextOrNull(node.version)},
+                    {"commit", TextOrNull(node.commit)},
                     {"draining", node.draining},
                     {"disk_full", node.disk_full},
                     {"disk_free_bytes", DiskBytes(node, node.disk_free_bytes)},

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/version.h"
 #include "client/cli/parser/suggest.h"
 #include "client/cli/parser/values.h"
 
@@ -110,6 +111,6 @@ std::vector<std::string> TopicNames(Client& client, int64_t timeout_ms) {
   return names;
 }
 
-std::string VersionText() { return "jangada " JANGADA_VERSION "\n"; }
+std::string VersionText() { return "jangada " + VersionAndCommit() + "\n"; }
 
 }  // namespace jangada::client

@@ -20,7 +20,7 @@ Error WithNextStep(const Error& error, const Command& command, const Context& co
 /// The names of all topics, or none if nobody answers in time.
 std::vector<std::string> TopicNames(Client& client, int64_t timeout_ms);
 
-/// "jangada 0.1.0"
+/// "jangada 0.2.0 (1a2b3c4)"
 std::string VersionText();
 
 }  // namespace jangada::client

@@ -37,6 +37,7 @@ export function nodesView() {
   const details = {
     Rack: "rack",
     Version: "version",
+    Commit: "commit",
     Kafka: "kafka_address",
     gRPC: "grpc_address",
     HTTP: "http_address",

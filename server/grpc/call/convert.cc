@@ -240,6 +240,7 @@ void ToProto(const NodeInfo& node, const NodeView& view, v1::Node* out) {
   out->set_refilling_replicas(static_cast<int32_t>(condition.repairing.size()));
   out->set_refilled_replicas(static_cast<int64_t>(condition.repaired));
   out->set_version(condition.version);
+  out->set_commit(condition.commit);
   out->set_feature_level(condition.feature_level);
   out->set_disk_stalled_ms(condition.disk_stalled_ms);
   out->set_clock_ahead_ms(view.clock_ahead_ms);

@@ -133,7 +133,8 @@ NodeCondition StatusPublisher::Condition() const {
                           .version = std::string(Version()),
                           .feature_level = kNewestFeatureLevel,
                           .date_ms = context_.executor.WallNowMs(),
-                          .disk_stalled_ms = StalledMs(usage)};
+                          .disk_stalled_ms = StalledMs(usage),
+                          .commit = std::string(context_.commit)};
   for (const GroupId group : repairing_) {
     if (condition.repairing.size() == kMaxRepairingTold) break;
     condition.repairing.push_back(group);

@@ -197,7 +197,8 @@ TEST_F(AdminServiceTest, NodesAreDescribedWithWhatTheyToldOfThemselves) {
                                         .repairing = {GroupId(3), GroupId(4)},
                                         .repaired = 7,
                                         .version = "1.2.3",
-                                        .disk_stalled_ms = 45'000});
+                                        .disk_stalled_ms = 45'000,
+                                        .commit = "1a2b3c4"});
   v1::DescribeClusterResponse response;
   ASSERT_TRUE(Call(&v1::Admin::Stub::DescribeCluster, {}, &response).ok());
   const v1::Node& node = response.nodes(0);
@@ -208,6 +209,7 @@ TEST_F(AdminServiceTest, NodesAreDescribedWithWhatTheyToldOfThemselves) {
   EXPECT_EQ(node.refilling_replicas(), 2);
   EXPECT_EQ(node.refilled_replicas(), 7);
   EXPECT_EQ(node.version(), "1.2.3");
+  EXPECT_EQ(node.commit(), "1a2b3c4");
   EXPECT_EQ(node.disk_stalled_ms(), 45'000);
 }
 
