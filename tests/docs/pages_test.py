@@ -53,6 +53,15 @@ def wrong_path(code: str) -> str:
     return "" if any(ROOT.glob(pattern)) or any(ROOT.glob(f"{pattern}.*")) else f"there is no {code}"
 
 
+def topic_settings() -> dict[str, str]:
+    """The default of every setting in the server's table, by name."""
+    (source,) = (ROOT / "server").rglob("topic_config.cc")
+    table = source.read_text().partition("kKeys = {")[2].partition("\n};")[0]
+    rows = re.findall(r'^    \w+[({]"([^"]+)"(?:,\s+"([^"]*)")?', table, re.MULTILINE)
+    flags = re.findall(r'IgnoredFlag\("([^"]+)"\)', table)  # false unless they name a default
+    return dict(rows) | dict.fromkeys(flags, "false")
+
+
 class PagesTest(unittest.TestCase):
     def complaints(self, found: list[tuple[pathlib.Path, int, str]]) -> None:
         wrong = [f"{page.relative_to(ROOT)}:{line}: {what}" for page, line, what in found if what]
@@ -81,6 +90,17 @@ class PagesTest(unittest.TestCase):
     def test_paths_in_the_text_exist(self) -> None:
         self.complaints([(page, line, wrong_path(code)) for page in PAGES
                          for line, code in shown_commands.code_in_text(page.read_text())])
+
+    def test_the_readme_lists_every_page(self) -> None:
+        table = (ROOT / "README.md").read_text().partition("\n## Pages\n")[2]
+        listed = {ROOT / link for link in LINK.findall(table)}
+        self.assertEqual(set(PAGES) - listed, {ROOT / "README.md"})
+
+    def test_every_topic_setting_is_listed_with_its_default(self) -> None:
+        page = (ROOT / "docs" / "topic-settings.md").read_text()
+        listed = re.findall(r"^\| `([\w.]+)` \| (?:`([^`]+)`|empty)", page, re.MULTILINE)
+        self.assertEqual(sorted(listed), sorted(topic_settings().items()))
+        self.assertGreater(len(listed), 30)
 
     def test_pages_that_the_sources_name_exist(self) -> None:
         found = []

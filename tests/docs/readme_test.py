@@ -69,15 +69,16 @@ def as_installed(block: str, folder: pathlib.Path, offset: int) -> str:
 
 class ReadmeTest(unittest.TestCase):
     def test_every_command_runs(self) -> None:
-        first, *blocks = shell_blocks((workshop.ROOT / "README.md").read_text())
-        self.assertGreater(len(blocks), 4)
+        blocks = shell_blocks((workshop.ROOT / "README.md").read_text())
+        self.assertGreater(len(blocks), 6)
         offset = harness.free_offset(3)
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             make_checkout(folder)
             environment = {key: value for key, value in os.environ.items() if not key.startswith("JANGADA_")}
-            script = "set -eo pipefail\nset -x\n" + as_installed(first, folder, offset)
-            script += "\n".join(in_test(block, offset) for block in blocks)
+            script = "set -eo pipefail\nset -x\n" + "\n".join(
+                as_installed(block, folder, offset) if "apt install" in block else in_test(block, offset)
+                for block in blocks)
             try:
                 result = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True,
                                         text=True, timeout=250)
