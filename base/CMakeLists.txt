@@ -25,5 +25,5 @@ find_package(spdlog REQUIRED GLOBAL)
 jangada_library(jangada_log SOURCES log.cc log_rate_limiter.cc PUBLIC jangada_base fmt::fmt PRIVATE spdlog::spdlog)
 
 # Threads that also serve sockets.
-find_package(Boost 1.81 REQUIRED GLOBAL)
+find_package(Boost 1.81 CONFIG REQUIRED GLOBAL)
 jangada_library(jangada_threads SOURCES shard.cc PUBLIC jangada_thread_executor Boost::headers)

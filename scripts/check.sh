@@ -4,7 +4,7 @@
 #
 #   scripts/check.sh [--all] [--sanitize] [--fix]
 #
-#   --all        lint every file, not only those changed since the last commit of the upstream branch
+#   --all        has no effect: every file is linted, but those of tests/lint/older_cpp_files.txt
 #   --sanitize   also build and test with AddressSanitizer and UndefinedBehaviorSanitizer, and, for the targets
 #                that link neither gRPC nor RocksDB, with ThreadSanitizer; and compare the simulator's runs
 #                in the two builds
@@ -14,10 +14,10 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-all=false sanitize=false fix=false
+sanitize=false fix=false
 for argument in "$@"; do
   case "$argument" in
-    --all) all=true ;;
+    --all) ;;
     --sanitize) sanitize=true ;;
     --fix) fix=true ;;
     -h | --help) print_help; exit 0 ;;
@@ -43,34 +43,13 @@ sources() {
   find include base raft storage server client tests \( -name '*.h' -o -name '*.cc' \) -type f | sort
 }
 
-# What differs from the branch that this one follows, or from the commit before where it follows none. A header is
-# linted through the file of its name.
-changed_sources() {
-  local base
-  if $all || ! git rev-parse --verify -q HEAD >/dev/null 2>&1; then
-    sources | grep '\.cc$'
-    return
-  fi
-  base="$(git merge-base HEAD '@{upstream}' 2>/dev/null || git rev-parse -q --verify 'HEAD~1' || git rev-parse HEAD)"
-  { git diff --name-only --diff-filter=d "$base" -- '*.cc' '*.h'; git ls-files -o --exclude-standard -- '*.cc' '*.h'; } |
-    sed 's/\.h$/.cc/' | sort -u | while IFS= read -r file; do [[ ! -f "$file" ]] || printf '%s\n' "$file"; done
-}
-
-check_lint() {
-  local files
-  mapfile -t files < <(changed_sources)
-  ((${#files[@]})) || return 0
-  python3 scripts/lib/lint.py --build build/release "${files[@]}"
-}
-
 part "set-up" scripts/setup.sh --lint
 if $fix; then sources | xargs clang-format-19 -i; fi
 part "format and Python code" python3 tests/lint/standard_linters_test.py
 part "include and style rules" python3 tests/lint/lint_test.py
 part "seeded bugs find their places" python3 scripts/lib/mutants.py check
 part "build" scripts/build.sh release
-part "lint" check_lint
-part "tests" scripts/test.sh release
+part "tests and clang-tidy" scripts/test.sh release
 part "fuzzers, a few seconds each" scripts/fuzz.sh all --minutes 0.1
 if $sanitize; then
   part "tests with AddressSanitizer and UndefinedBehaviorSanitizer" scripts/test.sh asan

@@ -6,7 +6,7 @@
 #   deb      jangada_*.deb (server, command line, systemd unit) and libjangada-dev_*.deb (C++ library)
 #   image    jangada_*.oci.tar, a container image; making it needs neither Docker nor root
 #   python   jangada-*.whl, the Python client; pip fetches the tools that generate its code
-#   --test   makes all three, then installs and uses them on bare Debian 12 systems under systemd, each in
+#   --test   makes all three, then installs and uses them on bare systems of this Debian release, each in
 #            namespaces of its own. Needs root and Debian's and Python's package registries; takes minutes.
 #
 # Without a word all three are made. Earlier packages of the same kind are replaced.

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Sets up, builds and runs every test.
 #
-#   scripts/test.sh [release|debug|asan|tsan] [CTEST-OPTION...]
+#   scripts/test.sh [release|debug|asan|tsan] [--quick] [CTEST-OPTION...]
 #
-# Options after the preset go to ctest: -R NAME runs a part, -j N sets how many run at once (default: two
+#   --quick   only the fast tests that start no node: about a minute after the build
+#
+# Other options go to ctest: -R NAME runs a part, -j N sets how many run at once (default: two
 # per core, one under sanitizers). Tests use loopback, free ports and temporary folders only.
 # With CI=true in the environment a skipped test is a failure, unless its reason is listed in
 # tests/allowed-skips.txt. The last line is "N passed, N failed", counted in single tests.
@@ -19,6 +21,13 @@ case "${1:-}" in
   *) usage_error "$1 is not a preset." ;;
 esac
 
+quick=false
+options=()
+for argument in "$@"; do
+  if [[ "$argument" == --quick ]]; then quick=true; else options+=("$argument"); fi
+done
+set -- ${options[@]+"${options[@]}"}
+
 # ctest says nothing of an option that it does not know, and runs everything. (Not there yet on a bare machine: no check.)
 known="$(ctest --help 2>/dev/null | sed -nE '/^ +-/p' | grep -oE '(^| |,)-[A-Za-z-]+' | tr -d ' ,' || true)"
 for argument in "$@"; do
@@ -28,7 +37,7 @@ for argument in "$@"; do
     usage_error "$argument is not an option of this command or of ctest."
 done
 
-[[ "$preset" == asan || "$preset" == tsan ]] || "$ROOT/scripts/setup.sh" --docs --browser --format --package
+$quick || [[ "$preset" == asan || "$preset" == tsan ]] || "$ROOT/scripts/setup.sh" --docs --browser --lint --package
 "$ROOT/scripts/build.sh" "$preset"
 
 build="$ROOT/build/$preset"
@@ -44,6 +53,7 @@ export TSAN_OPTIONS="${TSAN_OPTIONS:-halt_on_error=1:second_deadlock_stack=1}"
 
 part=()
 [[ "$preset" != tsan ]] || part=(-R "$(cat "$build/tsan-tests.txt")")
+! $quick || part+=(-LE .)  # a test with a label starts nodes, installs something or is slow
 jobs="$(nproc)"
 [[ "$preset" == asan || "$preset" == tsan ]] || jobs=$((2 * jobs))  # most tests wait for timers and disks
 status=0

@@ -1,6 +1,6 @@
 """Runs clang-tidy over files, some at once, and says once what it found.
 
-  lint.py --build build/release [--jobs N] [--seconds S] FILE...
+  lint.py --build build/release [--jobs N] [--seconds S] [--header-filter REGEX] FILE...
 
 A finding in a header comes up in every file that includes it: it is printed the first time only. A file that
 clang-tidy could not judge (it failed, or did not end in time) is named with the reason. Exit: 0 nothing found,
@@ -13,6 +13,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -21,6 +22,9 @@ FINDING = re.compile(r"^\S.*:\d+:\d+: (?:warning|error): ")
 COUNTS = re.compile(r"^\d+ (?:warnings?|errors?)(?: and \d+ errors?)? generated\.$|^Suppressed |^Use -header-filter")
 GCC_ONLY = re.compile(r" -include \S*/cmake_pch\.hxx| -Winvalid-pch| --param=\S+| -Wno-(?:restrict|stringop-\w+)")
 PROGRESS_EVERY = 20  # files
+CONFIG = pathlib.Path(__file__).resolve().parents[2] / ".clang-tidy"
+# Version 22 skips system headers, which makes it several times as fast as older ones.
+PROGRAM = shutil.which("clang-tidy-22") or "clang-tidy"
 
 
 def write_commands(build, folder):
@@ -42,10 +46,11 @@ def findings_of(output):
     return ["\n".join(lines).rstrip() for lines in found]
 
 
-def lint(path, folder, seconds):
+def lint(path, folder, seconds, header_filter):
     """(findings, why the file could not be judged or None) of one file."""
     try:
-        done = subprocess.run(["clang-tidy", "--quiet", "-p", folder, path], text=True, timeout=seconds,
+        done = subprocess.run([PROGRAM, "--quiet", "-p", folder, f"--config-file={CONFIG}",
+                               f"--header-filter={header_filter}", path], text=True, timeout=seconds,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     except subprocess.TimeoutExpired:
         return [], f"clang-tidy did not end within {seconds} s"
@@ -63,6 +68,7 @@ def main():
     parser.add_argument("--build", type=pathlib.Path, required=True, help="folder with compile_commands.json")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--seconds", type=int, default=900, help="for one file; a loaded machine needs minutes")
+    parser.add_argument("--header-filter", default="", help="the headers whose findings count; default: none")
     parser.add_argument("files", nargs="+")
     options = parser.parse_args()
 
@@ -70,7 +76,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder, \
             concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         write_commands(options.build, pathlib.Path(folder))
-        tasks = {pool.submit(lint, path, folder, options.seconds): path for path in options.files}
+        tasks = {pool.submit(lint, path, folder, options.seconds, options.header_filter): path
+                 for path in options.files}
         for done, task in enumerate(concurrent.futures.as_completed(tasks), start=1):
             found, why = task.result()
             for finding in found:

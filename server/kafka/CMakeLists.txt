@@ -1,5 +1,5 @@
 # The Kafka protocol: see net/listener.h. Asio and OpenSSL stay in its second half.
-find_package(Boost 1.81 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED)
 
 # What is said: frames in, frames out.
 jangada_library(jangada_kafka_protocol

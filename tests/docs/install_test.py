@@ -48,7 +48,7 @@ class InstallTest(unittest.TestCase):
 
     def test_the_installed_program_takes_the_installed_configuration(self):
         server = workshop.INSTALLED / "bin" / "jangada-server"
-        self.assertRegex(workshop.run(server, "--version"), r"^\d+\.\d+\.\d+$")
+        self.assertRegex(workshop.run(server, "--version"), r"^\d+\.\d+\.\d+ \([\w-]+\)$")
         config = workshop.INSTALLED / "share" / "jangada" / "jangada.yaml"
         self.assertIn("127.0.0.1:7092", workshop.run(server, "--config", config, "--print-config"))
 

@@ -1,12 +1,13 @@
-"""Bare Debian 12 systems for tests, booted by systemd-nspawn. Needs root.
+"""Bare Debian systems of this machine's release, for tests, booted by systemd-nspawn. Needs root.
 
 Each has namespaces and a network of its own, and writes to an overlay over one folder that debootstrap has filled. The
-folder is kept in build/debian-12 for the next run.
+folder is kept in build/debian-CODENAME for the next run.
 """
 
 import contextlib
 import os
 import pathlib
+import platform
 import shutil
 import subprocess
 import tempfile
@@ -14,7 +15,8 @@ from collections.abc import Iterator
 
 from support import ROOT, run, wait_until
 
-BASE = ROOT / "build" / "debian-12"
+RELEASE = platform.freedesktop_os_release()["VERSION_CODENAME"]
+BASE = ROOT / "build" / f"debian-{RELEASE}"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 # $1: the machine's folder; $2: the base; the rest: its control groups. The mounts end with the process.
 BOOT = """
@@ -31,10 +33,10 @@ def make_base() -> None:
     """Debian's required packages, systemd and sudo, from the mirror that this machine uses."""
     if BASE.exists():
         return
-    mirrors = run("apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)", "Release: bookworm")
+    mirrors = run("apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)", f"Release: {RELEASE}")
     draft = BASE.with_name(BASE.name + ".new")
     run("rm", "-rf", "--one-file-system", draft)
-    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,sudo", "bookworm", draft,
+    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,sudo", RELEASE, draft,
         *mirrors.split()[:1], timeout=1800)
     (draft / "etc" / "machine-id").write_text("")
     draft.rename(BASE)
