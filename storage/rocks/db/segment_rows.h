@@ -9,6 +9,8 @@
 #include <optional>
 #include <vector>
 
+#include "base/ids.h"
+#include "raft/types.h"
 #include "storage/rocks/db/rocks_db.h"
 #include "storage/segments/frame.h"
 
