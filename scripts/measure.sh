@@ -1,14 +1,11 @@
 #!/usr/bin/env bash
 # Measures Jangada on this machine; each prints its figures and the commit that they belong to.
 #
-#   scripts/measure.sh soak FOLDER [--minutes M]   clients write the lines of FOLDER's files while nodes are
-#                                                  killed and paused; everything must come back as acknowledged
 #   scripts/measure.sh failover [--kills N]        kill -9 of a leader to the partition's next acknowledgement
 #   scripts/measure.sh steadiness [--against FOLDER]  changes of leader under full load; how fast a silent or killed
 #                                                  leader is replaced; beside the programs of another release
 #   scripts/measure.sh rolling [--from FOLDER]     each partition's longest pause in a rolling restart under full load,
 #                                                  or an upgrade from older programs, beside planned moves of its leader
-#   scripts/measure.sh idle                        CPU and memory per node with 100 and 1,000 partitions
 #   scripts/measure.sh partitions [--per-topic N]  creation, idle, memory, rolling restart and failover with 10,000
 #                                                  partitions against 1,000; exits with 1 if one grows too fast
 #   scripts/measure.sh bench                       MB/s, requests/s, latencies and the nodes' CPU a GB under
@@ -16,8 +13,6 @@
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
-#   scripts/measure.sh cold-start                  start of one node to its first acknowledgement
-#   scripts/measure.sh build [--against COMMIT]    processor time of a clean build, beside another commit's
 #
 # Each has --help with all its options. Builds first. Clusters live below build/, on ports of their own.
 # Exit: 0 measured (and, where records were written, all came back as acknowledged), 1 not, 2 wrong arguments.
@@ -27,14 +22,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  soak | failover | steadiness | rolling | idle | partitions | bench | tls | burden | cold-start | build) ;;
+  failover | steadiness | rolling | partitions | bench | tls | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
-[[ "$what" != build ]] || exec python3 "$ROOT/tests/tools/build_cost.py" "$@"
-[[ "$what" != tls ]] || what=tls-cost
+[[ "$what" != tls ]] || what=tls_cost
 programs=(jangada jangada-server)
 [[ "$what" != steadiness && "$what" != rolling ]] || programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
-exec python3 "$ROOT/tests/tools/${what//-/_}.py" "$@"
+exec python3 "$ROOT/tests/tools/$what.py" "$@"

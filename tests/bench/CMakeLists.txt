@@ -1,6 +1,3 @@
-# tests of bench
-add_executable(transport_bench transport_bench.cc)
-target_link_libraries(transport_bench PRIVATE jangada_options jangada_peer)
 # Benchmarks: built with the rest, run by hand.
 add_executable(store_bench store_bench.cc)
 find_package(spdlog REQUIRED)

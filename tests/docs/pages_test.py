@@ -109,7 +109,7 @@ jangada-server
 echo 'two
 lines' | build/release/bin/jangada produce events --key-separator "$(printf '\\t')"
 ```
-`jangada COMMAND --help`, `jangada-server --set grpc.listen=127.0.0.1:1`, `scripts/measure.sh idle --settle 1`
+`jangada COMMAND --help`, `jangada-server --set grpc.listen=127.0.0.1:1`, `scripts/measure.sh failover --kills 1`
 """), [""] * 7)
 
     def test_each_mistake_is_named(self) -> None:
@@ -122,7 +122,7 @@ lines' | build/release/bin/jangada produce events --key-separator "$(printf '\\t
                 "scripts/run.sh": "there is no scripts/run.sh",
                 "scripts/cluster.sh begin": "scripts/cluster.sh has no command begin",
                 "scripts/cluster.sh start --node 3": "scripts/cluster.sh has no option --node",
-                "scripts/measure.sh idle --minute 3": "scripts/measure.sh has no option --minute",
+                "scripts/measure.sh failover --minute 3": "scripts/measure.sh has no option --minute",
         }.items():
             with self.subTest(command):
                 self.assertEqual(self.judged(f"```sh\n{command}\n```\n"), [wrong])

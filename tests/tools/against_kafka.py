@@ -21,13 +21,11 @@ from collections.abc import Callable
 
 import comparison_table
 import harness
-import rate_chart
 import rival_kafka
 from comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
 from comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
 from local_cluster import BIN, ROOT, free_offset
 
-EXTRA_RATES = (5000, 35000)  # records a second, for the chart
 SPARE_GB = 3  # a load notices late that its space is used up
 
 
@@ -53,14 +51,13 @@ class Comparison:
         self.step(f"{name}: 20000 records/s to the memory disk", loads.latency, "memory", 20000, 5)
         self.step(f"{name}: consume", loads.consume)
 
-    def latencies(self, name: str, loads: Loads, topic: str) -> None:
-        for rate in (20000, *(EXTRA_RATES if self.options.extras else ())):
-            self.step(f"{name}: {rate} records/s", loads.latency, topic, rate, 5)
+    def latency(self, name: str, loads: Loads, topic: str) -> None:
+        self.step(f"{name}: 20000 records/s", loads.latency, topic, 20000, 5)
 
     def on_disk(self, name: str, loads: Loads) -> None:
-        self.latencies(name, loads, "disk")
+        self.latency(name, loads, "disk")
         if name == KAFKA:
-            self.latencies(SYNCING, Loads(loads.system, self.figures[SYNCING], self.options), "synced")
+            self.latency(SYNCING, Loads(loads.system, self.figures[SYNCING], self.options), "synced")
         else:
             self.step(f"{name}: 2000 records/s", loads.latency, "disk", 2000, 0)
             self.step(f"{name}: one record a request", loads.small_requests)
@@ -115,14 +112,6 @@ class Comparison:
         if self.options.released:
             self.step(RELEASED, self.jangada, RELEASED, self.options.released.resolve())
 
-    def draw(self, path: pathlib.Path) -> None:
-        curves = {f"{system}, {quantile}": [
-            (rate, value) for rate in sorted((20000, *EXTRA_RATES))
-            if (value := comparison_table.median(self.figures, system, f"{rate} {quantile}"))]
-            for system in (KAFKA, SYNCING, OURS) for quantile in ("p50", "p99")}
-        if any(curves.values()):
-            path.write_text(rate_chart.picture(curves, "Latency of an acknowledgement, 1 KiB records, 3 replicas"))
-
     def report(self) -> int:
         options, figures = self.options, self.figures
         (options.dir / "figures.json").write_text(json.dumps(figures, indent=1) + "\n")
@@ -135,8 +124,6 @@ class Comparison:
         if costs is not None and not rival_kafka.Kafka.is_warm(costs):
             print(f"Kafka may NOT have been warm: its gigabytes cost {[round(cost, 1) for cost in costs]} s; "
                   "raise --warmup-seconds or --warmup-gb.")
-        if options.extras:
-            self.draw(options.dir / "latency.svg")
         if void := comparison_table.why_void(figures):
             self.problems.append(void)
         print(*self.problems, f"All figures and the nodes' logs are in {options.dir}.", sep="\n")
@@ -154,7 +141,7 @@ def parse_options() -> argparse.Namespace:
     add("--warmup-gb", type=int, default=30, help="the most that Kafka is warmed up with (%(default)s)")
     add("--warmup-seconds", type=float, default=300, help="the longest that Kafka is warmed up (%(default)s)")
     add("--without-kafka", action="store_true", help="measure Jangada only")
-    add("--extras", action="store_true", help="also failover, start and idle processor; draws latency.svg")
+    add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
     add("--space-gb", type=float, default=10, help="on each disk; a round ends early beyond it (%(default)s)")

@@ -9,8 +9,7 @@ rolling   from the first SIGTERM until every node was restarted, has caught up a
 
 A plain file beside the nodes' is synced all the time. The columns on the right leave out of every pause, planned or
 not, the time in which that file waited for a slow sync. They tell a stalled device from a slow hand-over, and do not
-change the exit code. --control goes through the same run and restarts nothing: where that fails, the machine is too
-unsteady to judge a restart on.
+change the exit code.
 
 Exit: 0 no record failed and no rolling pause is longer than twice the planned one, 1 otherwise.
 """
@@ -43,7 +42,6 @@ PROBES_PER_S = 200  # of each producer, to each partition
 STEADY_S = 4
 RETAINED_BYTES = 1 << 30  # on each node, so that a run fits a memory disk
 SLOW_SYNC_S = 0.02
-CONTROL_S = 25  # about as long as an upgrade takes
 MOVE_S = 0.9  # a move begins within a quarter of a second, and its pause with it
 
 
@@ -187,11 +185,7 @@ def measure(operator: Operator, options: argparse.Namespace) -> dict[str, list[P
             with operator.step("steady", "nothing"):
                 time.sleep(STEADY_S)
             operator.move_leaders()
-            if options.control:
-                with operator.step("rolling", "nothing"):
-                    time.sleep(CONTROL_S)
-            else:
-                operator.restart_nodes()
+            operator.restart_nodes()
             load_lasted = load.poll() is None
         finally:
             code, errors = grpc.finish(), grpc.errors()
@@ -201,7 +195,7 @@ def measure(operator: Operator, options: argparse.Namespace) -> dict[str, list[P
         harness.stop_with(f"records failed: {errors or seen['last_error'] or 'the load ended early'}")
     seconds = time.monotonic() - began
     loaded = operator.records() - len(grpc.acks) - seen["acknowledged"]
-    kind = "control" if options.control else "upgrade" if options.older else "restart"
+    kind = "upgrade" if options.older else "restart"
     say(f"commit {harness.commit()}, {kind} of 3 nodes, {seconds:.0f} s at "
         f"{loaded * 1024 / seconds / 1e6:.0f} MB/s, no record failed; longest pauses in ms")
     return {"gRPC": pauses_of(grpc.acks),
@@ -248,7 +242,6 @@ def main() -> int:
     parser.add_argument("--partitions", type=int, default=6)
     parser.add_argument("--in-flight", type=int, default=2000, help="records of 1 KiB that the load keeps under way")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build", help="for some GB, which are removed")
-    parser.add_argument("--control", action="store_true", help="wait instead of restarting the nodes")
     parser.add_argument("--timeline", action="store_true", help="also each step, with its longest pauses")
     options = parser.parse_args()
     if options.older and not (options.older / "jangada-server").is_file():
