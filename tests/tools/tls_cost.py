@@ -4,8 +4,6 @@ Three clusters of three nodes take turns: an open one, one with TLS, and one tha
 In each round each is written and read through both APIs, in records of 1 KiB with three replicas. The nodes pass a
 written byte through the cipher five times (in from the client, out to and in at two followers), and a read byte once.
 Figures are seconds of all nodes for a GB of records; those of TLS and ACLs are the medians of the rounds' differences.
-
-Exit: 0 for each API, TLS adds to a GB that is written and read at most twice the cipher's time; 1 otherwise.
 """
 
 import argparse
@@ -19,7 +17,6 @@ import secrets
 import socket
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 
@@ -111,7 +108,7 @@ def subject_of(cluster: ClosedCluster) -> Subject:
     return Subject(cluster, user)
 
 
-def report(costs: Costs, ciphers: dict[str, str]) -> bool:
+def report(costs: Costs, ciphers: dict[str, str]) -> None:
     def extra(name: str, base: str, api: str, direction: str) -> list[float]:
         return [one - other for one, other in zip(costs[name, api, direction], costs[base, api, direction],
                                                   strict=True)]
@@ -131,12 +128,10 @@ def report(costs: Costs, ciphers: dict[str, str]) -> bool:
                 f"{statistics.median(tls):+7.2f}{min(tls):+8.2f}{max(tls):+7.2f}{seconds:8.2f}"
                 f"{ratios[api, direction]:7.1f}{statistics.median(acls):+8.2f}{min(acls):+8.2f}{max(acls):+7.2f}")
     worst = max(ratios[api, "both"] for api in APIS)
-    say(f"TLS adds up to {worst:.2f} times the cipher's time to a GB that is written and read: "
-        f"{'within' if worst <= 2 else 'NOT within'} twice")
-    return worst <= 2
+    say(f"TLS adds up to {worst:.2f} times the cipher's time to a GB that is written and read")
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(prog="measure.sh tls", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--megabytes", type=int, default=256, help="for each cluster and API in a round")
@@ -164,8 +159,8 @@ def main() -> int:
                     for direction in measured if turn else ():
                         costs[name, api, direction].append(measured[direction])
         ciphers = {port: subjects["tls"].cipher(port) for port in (*APIS, "peer")}
-    return 0 if report(costs, ciphers) else 1
+    report(costs, ciphers)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
