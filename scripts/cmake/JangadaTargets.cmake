@@ -139,6 +139,31 @@ function(jangada_test name)
   endif()
 endfunction()
 
+# jangada_python_test(NAME [FILE f] [ARGS ...] [PYTHON p] [BIN folder] [TIMEOUT s] [LABELS ...] [ENVIRONMENT ...]): one ctest
+# entry that runs FILE, by default NAME.py, with the programs of BIN, by default those of this build.
+# A test that starts nodes or installs something has a label: integration, docs or packages. A quick test has none.
+function(jangada_python_test name)
+  cmake_parse_arguments(ARG "" "FILE;PYTHON;BIN;TIMEOUT" "ARGS;LABELS;ENVIRONMENT" ${ARGN})
+  if(NOT ARG_FILE)
+    set(ARG_FILE ${name}.py)
+  endif()
+  if(NOT ARG_PYTHON)
+    set(ARG_PYTHON python3)
+  endif()
+  if(NOT ARG_BIN)
+    set(ARG_BIN ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  endif()
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 120)
+  endif()
+  list(APPEND ARG_ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR} JANGADA_BIN=${ARG_BIN})
+  add_test(NAME ${name} COMMAND ${ARG_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_FILE} ${ARG_ARGS})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
+  if(ARG_LABELS)
+    set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}")
+  endif()
+endfunction()
+
 # jangada_links_uninstrumented(TARGET RESULT): does TARGET, through any of our libraries, link gRPC, RocksDB or Abseil?
 # Debian builds those without ThreadSanitizer, which then reports races that do not exist.
 function(jangada_links_uninstrumented target result)

@@ -1,8 +1,9 @@
 # What every script here shares: the folder of the checkout, and how to speak and to give up.
-# Sourced, never run. Sets ROOT and PROGRAM.
+# Sourced, never run. Sets ROOT and PROGRAM, and lets Python find the package `tests`.
 
 ROOT="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
 PROGRAM="$(basename "$0")"
+export PYTHONPATH="$ROOT${PYTHONPATH:+:$PYTHONPATH}"
 
 say() { printf '%s: %s\n' "$PROGRAM" "$*"; }
 

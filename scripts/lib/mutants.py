@@ -31,7 +31,10 @@ import re
 import shutil
 import sys
 
-import mutant_trials
+if __package__:  # imported by its test
+    from . import mutant_trials
+else:
+    import mutant_trials
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 MUTANTS = ROOT / "tests/sim/mutants"

@@ -10,9 +10,9 @@ import signal
 import time
 from collections.abc import Callable
 
-from faults import inject
-from lab import Lab, LabError, retry
-from network import Network
+from tests.chaos.faults import inject
+from tests.chaos.lab import Lab, LabError, retry
+from tests.chaos.network import Network
 
 TOPIC = "events"
 ALL = (1, 2, 3)

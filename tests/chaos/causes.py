@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'PYTHONPATH="$(dirname "$0")/../.." exec python3 "$0" "$@"'
 """Does the first line of `jangada status` name the cause? Strikes a new, nearly idle cluster with each fault of
 cause_cases.py, and asks once, at a fixed time after it. Needs root, and jangada, jangada-server and steady_timers in
 build/release/bin or in JANGADA_BIN. Exits with 0 if every cause was named.
@@ -15,8 +15,8 @@ import sys
 import tempfile
 import time
 
-from cause_cases import CASES, CONTROLLER, SETTINGS, TOPIC, Case, controller, produce
-from lab import Lab, LabError, retry
+from tests.chaos.cause_cases import CASES, CONTROLLER, SETTINGS, TOPIC, Case, controller, produce
+from tests.chaos.lab import Lab, LabError, retry
 
 BY_NAME = {case.name: case for case in CASES}
 

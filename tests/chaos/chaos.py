@@ -21,11 +21,11 @@ import sys
 import threading
 import time
 
-import copies
-import faults
-from faults import ALONE, FAULTS, OVERLAPPING, stands_alone
-from lab import BIN, ROOT, WORKLOADS, Lab, LabError
-from timeline import picture
+from tests.chaos import copies
+from tests.chaos import faults
+from tests.chaos.faults import ALONE, FAULTS, OVERLAPPING, stands_alone
+from tests.chaos.lab import BIN, ROOT, WORKLOADS, Lab, LabError
+from tests.chaos.timeline import picture
 
 LEAST_ACKED = 1000
 FINISH_SECONDS = 300

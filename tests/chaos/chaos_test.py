@@ -18,12 +18,11 @@ from unittest import mock
 HERE = pathlib.Path(__file__).resolve().parent
 BIN = sys.argv.pop(1) if len(sys.argv) > 1 else str(HERE.parents[1] / "build" / "release" / "bin")
 os.environ["JANGADA_BIN"] = BIN
-sys.path.insert(0, str(HERE))
 
-import chaos  # noqa: E402
-import timeline  # noqa: E402
-from lab import FAKETIME, STEADY_TIMERS  # noqa: E402
-from network import CLIENTS, Network, can_make_namespaces  # noqa: E402
+from tests.chaos import chaos  # noqa: E402
+from tests.chaos import timeline  # noqa: E402
+from tests.chaos.lab import FAKETIME, STEADY_TIMERS  # noqa: E402
+from tests.chaos.network import CLIENTS, Network, can_make_namespaces  # noqa: E402
 
 SKIPPED = 77
 
@@ -119,7 +118,7 @@ class RunTest(unittest.TestCase):
     def test_a_short_run_loses_nothing_and_leaves_nothing(self):
         with tempfile.TemporaryDirectory() as folder:
             result = subprocess.run(
-                [sys.executable, HERE / "chaos.py", "--workload", "both", "--minutes", "0.4", "--seed", "1",
+                [HERE.parents[1] / "scripts" / "chaos.sh", "--workload", "both", "--minutes", "0.4", "--seed", "1",
                  "--faults",
                  "kill,pause,partition,power,corrupt", "--dir", pathlib.Path(folder) / "run"],
                 capture_output=True, text=True)

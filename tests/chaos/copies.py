@@ -7,7 +7,7 @@ import json
 import subprocess
 import time
 
-from lab import LabError
+from tests.chaos.lab import LabError
 
 LEAD_SECONDS = 60
 READ_SECONDS = 120

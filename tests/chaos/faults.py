@@ -9,8 +9,8 @@ import signal
 import subprocess
 import time
 
-from lab import REPLICAS, LabError, retry
-from network import CLIENTS, Network
+from tests.chaos.lab import REPLICAS, LabError, retry
+from tests.chaos.network import CLIENTS, Network
 
 
 @contextlib.contextmanager

@@ -9,16 +9,13 @@ import random
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-import local_cluster  # noqa: E402
-from local_cluster import BIN, ROOT  # noqa: E402  (ROOT for chaos.py)
-
-from disk import Disk
-from network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
+from tests.tools import local_cluster
+from tests.tools.local_cluster import BIN, ROOT  # ROOT for chaos.py
+from tests.chaos.disk import Disk
+from tests.chaos.network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
 
 NAMESPACES = "jangada-lab"  # then the lab's process id
 REPLICAS = 3

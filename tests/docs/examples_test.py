@@ -10,8 +10,8 @@ import subprocess
 import tempfile
 import unittest
 
-import workshop
-from workshop import harness
+from tests.docs import workshop
+from tests.docs.workshop import harness
 
 EXAMPLES = workshop.ROOT / "docs" / "examples"
 COUNT, PER_SECOND = 1500, 400

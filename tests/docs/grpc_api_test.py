@@ -14,7 +14,7 @@ import subprocess
 import tempfile
 import unittest
 
-import workshop
+from tests.docs import workshop
 
 PAGE = workshop.ROOT / "docs" / "grpc.md"
 PROJECT = """cmake_minimum_required(VERSION 3.16)

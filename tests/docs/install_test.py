@@ -6,7 +6,7 @@ import shutil
 import tempfile
 import unittest
 
-import workshop
+from tests.docs import workshop
 
 HEADERS = sorted(path.name for path in (workshop.ROOT / "include" / "jangada").glob("*.h"))
 OTHERS = {

@@ -9,13 +9,10 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
 import unittest
 
-import workshop
-
-sys.path.insert(0, str(workshop.ROOT / "tests" / "interop"))
-import examples  # noqa: E402  (reads JANGADA_BIN)
+from tests.docs import workshop
+from tests.interop import examples
 
 EXAMPLES = workshop.ROOT / "docs" / "examples"
 FOLDER = workshop.BUILD / "tools" / "kafka-examples"

@@ -8,8 +8,8 @@ import pathlib
 import re
 import unittest
 
-import shown_commands
-from shown_commands import ROOT
+from tests.docs import shown_commands
+from tests.docs.shown_commands import ROOT
 
 EXAMPLES = ROOT / "docs" / "examples"
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])

@@ -13,8 +13,8 @@ import subprocess
 import tempfile
 import unittest
 
-import workshop
-from workshop import harness
+from tests.docs import workshop
+from tests.docs.workshop import harness
 
 # What ctest has done already, or other tests do: nothing happens, but the script must exist.
 LEFT_OUT = ("build.sh", "setup.sh", "test.sh", "demo.sh", "package.sh")

@@ -4,11 +4,11 @@ import json
 import unittest
 from typing import Any
 
-from cluster_case import PATIENCE, ClusterCase, new_cluster
+from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 # isort: split
-from closed_cluster import ADMIN, ClosedCluster, Identity
-from local_cluster import listens
+from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.tools.local_cluster import listens
 
 
 class OpenNodeTest(ClusterCase):

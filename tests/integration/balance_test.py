@@ -2,17 +2,14 @@
 
 import collections
 import json
-import pathlib
 import signal
 import subprocess
-import sys
 import time
 import unittest
 from collections.abc import Callable
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from local_cluster import BIN, ENDS_WITH_US, Cluster, Node, free_offset  # noqa: E402
+from tests.tools.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, free_offset
 
 
 class ClusterTest(unittest.TestCase):

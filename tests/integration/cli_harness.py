@@ -10,15 +10,14 @@ import pty
 import re
 import select
 import subprocess
-import sys
 import tempfile
 import termios
 import time
 import unittest
 
+from tests.tools import harness
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "tools"))
-import harness  # noqa: E402
 
 class Ran:
     """How a run ended."""

@@ -7,8 +7,8 @@ import subprocess
 import tempfile
 import time
 
-from cli_harness import SHAPES, Cli, CliTest
-from harness import BIN, Cluster
+from tests.integration.cli_harness import SHAPES, Cli, CliTest
+from tests.tools.harness import BIN, Cluster
 
 
 class OneNodeTest(CliTest):

@@ -6,9 +6,9 @@ The tests of one class share a cluster; each makes topics of its own.
 
 import unittest
 
-from cli_harness import PRINTED, SHAPES
-from cli_one_node import OneNodeTest
-from cli_three_nodes import ThreeNodesTest
+from tests.integration.cli_harness import PRINTED, SHAPES
+from tests.integration.cli_one_node import OneNodeTest
+from tests.integration.cli_three_nodes import ThreeNodesTest
 
 
 class EveryCommandTest(unittest.TestCase):

@@ -2,8 +2,8 @@
 
 import signal
 
-from cli_harness import NUMBERS, Cli, CliTest
-from harness import Cluster, wait_until
+from tests.integration.cli_harness import NUMBERS, Cli, CliTest
+from tests.tools.harness import Cluster, wait_until
 
 
 class ThreeNodesTest(CliTest):

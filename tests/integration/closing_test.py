@@ -10,10 +10,9 @@ import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity  # noqa: E402
-from local_cluster import BIN, wait_until  # noqa: E402
-from traffic import PATIENCE, Traffic, await_progress, named_traffic  # noqa: E402
+from tests.integration.traffic import PATIENCE, Traffic, await_progress, named_traffic
+from tests.tools.closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity
+from tests.tools.local_cluster import BIN, wait_until
 
 FIRST_PROGRAMS = pathlib.Path(os.environ.get("JANGADA_RELEASED") or BIN)
 

@@ -1,16 +1,13 @@
 """ClusterCase: a test that drives real nodes through the command line and reads its JSON."""
 
 import json
-import pathlib
 import subprocess
-import sys
 import unittest
 import urllib.request
 from collections.abc import Callable
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-import local_cluster  # noqa: E402
+from tests.tools import local_cluster
 
 PATIENCE = 60  # seconds; only a failure takes so long
 

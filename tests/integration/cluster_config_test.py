@@ -3,7 +3,7 @@
 import socket
 import unittest
 
-from cluster_case import PATIENCE, ClusterCase, new_cluster
+from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 
 class OneNodeTest(ClusterCase):

@@ -7,7 +7,7 @@ import socket
 import struct
 import unittest
 
-from cli_harness import harness
+from tests.integration.cli_harness import harness
 
 ROUNDS = 3
 STRANGERS = 1000        # of each kind, in each round

@@ -7,18 +7,15 @@ import hashlib
 import hmac
 import itertools
 import json
-import pathlib
 import random
 import socket
 import ssl
 import struct
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from closed_cluster import ADMIN, ClosedCluster, Identity  # noqa: E402
-from local_cluster import Cluster, wait_until  # noqa: E402
+from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.tools.local_cluster import Cluster, wait_until
 
 PATIENCE = 60
 METADATA, FIND_COORDINATOR, SASL_HANDSHAKE, API_VERSIONS, CREATE_TOPICS, DESCRIBE_ACLS = 3, 10, 17, 18, 19, 29

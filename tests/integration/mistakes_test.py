@@ -17,7 +17,7 @@ import tempfile
 import time
 import unittest
 
-from cli_harness import Cli, CliTest, harness
+from tests.integration.cli_harness import Cli, CliTest, harness
 
 DOORS = ("kafka", "gRPC", "peer", "HTTP")
 NOBODY = 65534

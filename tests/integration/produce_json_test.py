@@ -6,7 +6,7 @@ import subprocess
 import unittest
 from typing import Any
 
-from cluster_case import PATIENCE, ClusterCase, new_cluster
+from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 EVERY_KIND: list[dict[str, Any]] = [
     {"key": "gone", "value": None},

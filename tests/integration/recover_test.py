@@ -7,7 +7,7 @@ import pathlib
 import tempfile
 import unittest
 
-from cli_harness import Cli, harness
+from tests.integration.cli_harness import Cli, harness
 
 PATIENCE = "60s"
 

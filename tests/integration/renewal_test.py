@@ -1,18 +1,15 @@
 """Certificates are replaced on all nodes while Kafka and gRPC clients write and read; expired ones are refused."""
 
-import pathlib
 import re
 import shutil
 import socket
 import ssl
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from closed_cluster import ClosedCluster, Identity  # noqa: E402
-from local_cluster import PORTS, wait_until  # noqa: E402
-from traffic import PATIENCE, await_progress, named_traffic  # noqa: E402
+from tests.integration.traffic import PATIENCE, await_progress, named_traffic
+from tests.tools.closed_cluster import ClosedCluster, Identity
+from tests.tools.local_cluster import PORTS, wait_until
 
 
 class CertificateCase(unittest.TestCase):

@@ -6,7 +6,7 @@ import re
 import shutil
 import unittest
 
-from cli_harness import Cli, harness
+from tests.integration.cli_harness import Cli, harness
 
 PATIENCE_S = 60
 # The file "generations" up to the node's own, once that is above 0 (docs/storage-format.md).

@@ -13,10 +13,8 @@ import tempfile
 import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / "chaos"), str(ROOT / "tests" / "tools")]
-from local_cluster import BIN, Node, wait_until  # noqa: E402
-from network import CLIENTS, Network, can_make_namespaces, enter, run  # noqa: E402
+from tests.tools.local_cluster import BIN, Node, wait_until
+from tests.chaos.network import CLIENTS, Network, can_make_namespaces, enter, run
 
 SKIPPED = 77
 NODES = (1, 2, 3)

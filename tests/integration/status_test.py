@@ -5,16 +5,14 @@ import json
 import os
 import pathlib
 import re
-import sys
 import time
 import unittest
 import urllib.request
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from cli_harness import SHAPES, Cli, mismatch
-from closed_cluster import ClosedCluster
-from local_cluster import Cluster, wait_until
+from tests.integration.cli_harness import SHAPES, Cli, mismatch
+from tests.tools.closed_cluster import ClosedCluster
+from tests.tools.local_cluster import Cluster, wait_until
 
 RELEASED = os.environ.get("JANGADA_RELEASED")
 

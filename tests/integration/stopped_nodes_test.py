@@ -6,7 +6,7 @@ import json
 import time
 import unittest
 
-from cli_harness import Cli, harness
+from tests.integration.cli_harness import Cli, harness
 
 TOPIC = "steady"
 PARTITIONS = 12

@@ -6,7 +6,6 @@ JANGADA_STRANGERS sets how many connections come to each port.
 import concurrent.futures
 import contextlib
 import os
-import pathlib
 import resource
 import socket
 import ssl
@@ -17,10 +16,9 @@ import time
 import unittest
 from collections.abc import Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from closed_cluster import ClosedCluster, Identity  # noqa: E402
-from harness import process_cost  # noqa: E402
-from local_cluster import PORTS  # noqa: E402
+from tests.tools.closed_cluster import ClosedCluster, Identity
+from tests.tools.harness import process_cost
+from tests.tools.local_cluster import PORTS
 
 PATIENCE = 60
 STRANGERS = int(os.environ.get("JANGADA_STRANGERS", 300))

@@ -6,13 +6,10 @@ import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-
-from closed_cluster import ClosedCluster, Identity
-from local_cluster import wait_until
+from tests.tools.closed_cluster import ClosedCluster, Identity
+from tests.tools.local_cluster import wait_until
 
 __all__ = ["PATIENCE", "TLS_PORTS", "TlsCase", "openssl", "wait_until"]
 

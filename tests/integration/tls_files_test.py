@@ -7,7 +7,7 @@ import ssl
 import textwrap
 import unittest
 
-from tls_case import PATIENCE, TLS_PORTS, TlsCase, openssl, wait_until
+from tests.integration.tls_case import PATIENCE, TLS_PORTS, TlsCase, openssl, wait_until
 
 
 class FilesTest(TlsCase):

@@ -7,7 +7,7 @@ import socket
 import ssl
 import unittest
 
-from tls_case import PATIENCE, TLS_PORTS, TlsCase, wait_until
+from tests.integration.tls_case import PATIENCE, TLS_PORTS, TlsCase, wait_until
 
 
 class PortsTest(TlsCase):

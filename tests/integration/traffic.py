@@ -9,13 +9,11 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import threading
 from typing import Any, Literal, Self
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
-from closed_cluster import ClosedCluster, Identity  # noqa: E402
-from local_cluster import BIN, ENDS_WITH_US, wait_until  # noqa: E402
+from tests.tools.closed_cluster import ClosedCluster, Identity
+from tests.tools.local_cluster import BIN, ENDS_WITH_US, wait_until
 
 PATIENCE = 60  # seconds; only a failure takes so long
 PARTITIONS = 3

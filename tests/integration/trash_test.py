@@ -5,7 +5,7 @@ import struct
 import subprocess
 import unittest
 
-from cluster_case import PATIENCE, ClusterCase, new_cluster
+from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 COORDINATOR_LOAD_IN_PROGRESS = 14
 

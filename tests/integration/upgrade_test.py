@@ -18,7 +18,7 @@ import tempfile
 import unittest
 from typing import Any, Iterator
 
-from cli_harness import Cli, harness
+from tests.integration.cli_harness import Cli, harness
 
 DATA = pathlib.Path(__file__).with_name("released")
 RELEASED = os.environ.get("JANGADA_RELEASED")

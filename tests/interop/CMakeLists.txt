@@ -4,5 +4,4 @@ jangada_test(kcat_groups_test
   SOURCES kcat_groups_test.cc LIBS jangada_integration TIMEOUT 300 LABELS integration)
 
 # The other clients are installed and run by scripts/interop.sh; this tests its parts.
-add_test(NAME interop_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/interop_test.py)
-set_tests_properties(interop_test PROPERTIES TIMEOUT 60)
+jangada_python_test(interop_test TIMEOUT 60)

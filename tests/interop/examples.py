@@ -20,10 +20,10 @@ import tempfile
 import threading
 import time
 
+from tests.tools import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path.insert(0, str(ROOT / "tests" / "tools"))
-import harness  # noqa: E402
 
 PAYMENTS = 100  # that one run of the producer sends, to ten accounts in turn
 SECONDS = 40    # for what a program has to do
@@ -143,7 +143,8 @@ def play(play):
     """In a network of its own, if there can be one. Raises Wrong."""
     network = own_network()
     done = subprocess.run([*network, sys.executable, __file__, json.dumps(play)], text=True, capture_output=True,
-                          timeout=5 * SECONDS, env=dict(os.environ, **({OWN_NETWORK: "1"} if network else {})))
+                          timeout=5 * SECONDS,
+                          env=dict(os.environ, PYTHONPATH=str(ROOT), **({OWN_NETWORK: "1"} if network else {})))
     if done.returncode != 0:
         said = (done.stderr or done.stdout).strip().splitlines()
         raise Wrong(said[-1] if said else f"it ended with {done.returncode}")

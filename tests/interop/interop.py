@@ -21,15 +21,15 @@ import tempfile
 import threading
 import time
 
+from tests.interop import examples
+from tests.tools import harness
+from tests.interop import installers
+from tests.interop import matrix
+from tests.interop import secured
+from tests.interop import transcripts
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path[:0] = [str(ROOT / "tests" / "tools"), str(HERE)]
-import examples  # noqa: E402
-import harness  # noqa: E402
-import installers  # noqa: E402
-import matrix  # noqa: E402
-import secured  # noqa: E402
-import transcripts  # noqa: E402
 
 FEATURES = {
     "create": "create, list and describe a topic",

@@ -4,17 +4,15 @@
 import itertools
 import pathlib
 import socket
-import sys
 import tempfile
 import unittest
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import examples  # noqa: E402
-import installers  # noqa: E402
-import interop  # noqa: E402
-import matrix  # noqa: E402
-import transcripts  # noqa: E402
+from tests.interop import examples
+from tests.interop import installers
+from tests.interop import interop
+from tests.interop import matrix
+from tests.interop import transcripts
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FEATURES = {"one": "the first", "two": "the second"}

@@ -1,12 +1,11 @@
 """The rules over the whole tree, and for each rule a file that breaks it: a rule that cannot fail is none."""
 
 import pathlib
-import sys
 import unittest
 
+from tests.lint import rules
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(pathlib.Path(__file__).parent))
-import rules  # noqa: E402
 
 GOOD = "// A file.\n#pragma once\n"
 

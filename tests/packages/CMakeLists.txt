@@ -4,7 +4,5 @@ if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)
   list(APPEND tests contents_test python_package_test)
 endif()
 foreach(test IN LISTS tests)
-  add_test(NAME ${test} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
-  set_tests_properties(${test}
-    PROPERTIES ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" TIMEOUT 600 LABELS packages)
+  jangada_python_test(${test} TIMEOUT 600 LABELS packages)
 endforeach()

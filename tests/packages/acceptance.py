@@ -13,9 +13,9 @@ import tempfile
 import time
 import unittest
 
-import debian_machine
-from debian_machine import Machine
-from support import HERE, ROOT, run, wait_until, write_fetching_project
+from tests.packages import debian_machine
+from tests.packages.debian_machine import Machine
+from tests.packages.support import HERE, ROOT, run, wait_until, write_fetching_project
 
 PACKAGES = ROOT / "build" / "packages"
 INSTALL = "apt install ./build/packages/jangada_*.deb"

@@ -10,7 +10,7 @@ import tarfile
 import tempfile
 import unittest
 
-from support import BIN, ROOT, run, write_fetching_project
+from tests.packages.support import BIN, ROOT, run, write_fetching_project
 
 
 class ContentsTest(unittest.TestCase):

@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from support import ROOT, run, wait_until
+from tests.packages.support import ROOT, run, wait_until
 
 BASE = ROOT / "build" / "debian-12"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
-from support import BIN, HERE, PORTS, free_offset, run, wait_until
+from tests.packages.support import BIN, HERE, PORTS, free_offset, run, wait_until
 
 
 class Machine:

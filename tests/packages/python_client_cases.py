@@ -8,12 +8,12 @@ import itertools
 import re
 import unittest
 
+import grpc
 import jangada
 from jangada import JangadaError, Message, Record
 from jangada.v1 import admin_pb2_grpc, log_pb2_grpc
 
-import grpc
-from support import ROOT, Cluster
+from tests.packages.support import ROOT, Cluster
 
 
 class LosesAnswers(log_pb2_grpc.LogServicer, admin_pb2_grpc.AdminServicer):

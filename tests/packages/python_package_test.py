@@ -11,7 +11,7 @@ import sys
 import tempfile
 import unittest
 
-from support import HERE, ROOT, run
+from tests.packages.support import HERE, ROOT, run
 
 TOOLS = ROOT / "build" / "python-tools"
 
@@ -50,11 +50,11 @@ class PythonPackageTest(unittest.TestCase):
 
     def test_the_client_works(self) -> None:
         run(TOOLS / "bin" / "python", HERE / "python_client_cases.py",
-            env=dict(os.environ, PYTHONPATH=str(self.folder)))
+            env=dict(os.environ, PYTHONPATH=f"{self.folder}:{ROOT}"))
 
     def test_the_client_works_at_a_closed_node(self) -> None:
         run(TOOLS / "bin" / "python", HERE / "python_security_cases.py", timeout=200,
-            env=dict(os.environ, PYTHONPATH=str(self.folder)))
+            env=dict(os.environ, PYTHONPATH=f"{self.folder}:{ROOT}"))
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ from typing import Any
 
 from jangada import Client, JangadaError
 
-from support import ADMIN, ClosedCluster, Cluster
+from tests.packages.support import ADMIN, ClosedCluster, Cluster
 
 SMALL = ["groups.partitions=1", "shards=1"]
 

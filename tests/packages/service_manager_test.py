@@ -12,7 +12,7 @@ import time
 import unittest
 from collections.abc import Iterator
 
-from support import BIN, ROOT, Cluster
+from tests.packages.support import BIN, ROOT, Cluster
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 WAIT_FOR_THREADS = 0x40000000

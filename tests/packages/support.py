@@ -3,13 +3,12 @@
 import pathlib
 import shutil
 import subprocess
-import sys
 from typing import Any
 
+from tests.tools.closed_cluster import ADMIN, ClosedCluster
+from tests.tools.local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, wait_until
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "tools"))
-from closed_cluster import ADMIN, ClosedCluster  # noqa: E402
-from local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, wait_until  # noqa: E402
 
 __all__ = ["ADMIN", "BIN", "HERE", "PORTS", "ROOT", "ClosedCluster", "Cluster", "free_offset", "run", "wait_until",
            "write_fetching_project"]

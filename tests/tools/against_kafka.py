@@ -19,12 +19,10 @@ import tempfile
 import time
 from collections.abc import Callable
 
-import comparison_table
-import harness
-import rival_kafka
-from comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
-from comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
-from local_cluster import BIN, ROOT, free_offset
+from tests.tools import comparison_table, harness, rival_kafka
+from tests.tools.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
+from tests.tools.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
+from tests.tools.local_cluster import BIN, ROOT, free_offset
 
 SPARE_GB = 3  # a load notices late that its space is used up
 

@@ -2,8 +2,19 @@
 
 import unittest
 
-import rival_kafka
-from comparison_table import KAFKA, OURS, PLAIN, RELEASED, ROWS, Figures, requirements, table, verdict, why_void
+from tests.tools import rival_kafka
+from tests.tools.comparison_table import (
+    KAFKA,
+    OURS,
+    PLAIN,
+    RELEASED,
+    ROWS,
+    Figures,
+    requirements,
+    table,
+    verdict,
+    why_void,
+)
 
 
 def of(figure: str, ours: float, theirs: float, against: str = KAFKA) -> Figures:

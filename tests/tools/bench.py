@@ -9,8 +9,8 @@ import statistics
 import subprocess
 import sys
 
-import harness
-from harness import say
+from tests.tools import harness
+from tests.tools.harness import say
 
 TOPIC = "bench"
 RUNS = {"batches of 64 KiB": ["--batch-bytes", "64KiB"], "one record a request": ["--one-per-request"]}

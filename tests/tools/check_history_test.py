@@ -3,12 +3,10 @@
 import contextlib
 import io
 import pathlib
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent))
-import check_history  # noqa: E402
+from tests.tools import check_history
 
 
 class Run:

@@ -18,7 +18,7 @@ import subprocess
 import urllib.request
 from collections.abc import Sequence
 
-from local_cluster import BIN, SERVE_SECONDS, Cluster, wait_until
+from tests.tools.local_cluster import BIN, SERVE_SECONDS, Cluster, wait_until
 
 ADMIN = "User:CN=admin,OU=jangada-admins"
 CLOSED = ("security.authentication=true", "security.acls=true")

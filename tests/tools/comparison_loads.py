@@ -14,9 +14,9 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-import harness
-from local_cluster import BIN, ENDS_WITH_US, listens, wait_until
-from rival_kafka import Jangada, Kafka
+from tests.tools import harness
+from tests.tools.local_cluster import BIN, ENDS_WITH_US, listens, wait_until
+from tests.tools.rival_kafka import Jangada, Kafka
 
 GIGA = 10 ** 9
 RECORD_BYTES = 1024

@@ -11,8 +11,8 @@ import random
 import sys
 import time
 
-import harness
-from harness import say
+from tests.tools import harness
+from tests.tools.harness import say
 
 TOPIC = "failover"
 GIVE_UP_S = 60

@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 
-from local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, is_free, listens, wait_until  # for all who import this
+from tests.tools.local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, is_free, listens, wait_until  # for all who import this
 
 KILL, PAUSE, RESUME = signal.SIGKILL, signal.SIGSTOP, signal.SIGCONT
 

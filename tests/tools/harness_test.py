@@ -1,12 +1,9 @@
 """The arithmetic of the measuring tools: a figure that is computed wrongly is worse than none."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent))
-import bench  # noqa: E402
-import harness  # noqa: E402
+from tests.tools import bench
+from tests.tools import harness
 
 
 class HarnessTest(unittest.TestCase):

@@ -8,8 +8,8 @@ import sys
 import tempfile
 import unittest
 
-import local_cluster
-from local_cluster import Cluster
+from tests.tools import local_cluster
+from tests.tools.local_cluster import Cluster
 
 # A node serves once there is a file named as its port beside the programs.
 SERVER = """#!/usr/bin/env bash
@@ -31,7 +31,7 @@ for node in 1 2 3; do echo "$node live"; done
 # Starts nodes, says which, and is killed.
 VICTIM = """
 import os, pathlib, signal, sys
-from local_cluster import Cluster
+from tests.tools.local_cluster import Cluster
 cluster = Cluster(sys.argv[1], programs=pathlib.Path(sys.argv[2]))
 cluster.start()
 print(*(node.pid for node in cluster.members.values()), flush=True)
@@ -66,7 +66,7 @@ class LocalClusterTest(unittest.TestCase):
 
     def test_nodes_end_with_a_test_that_is_killed(self) -> None:
         done = subprocess.run([sys.executable, "-c", VICTIM, self.programs / "cluster", self.programs], text=True,
-                              cwd=pathlib.Path(__file__).parent, capture_output=True, timeout=60, check=False)
+                              cwd=local_cluster.ROOT, capture_output=True, timeout=60, check=False)
         self.assertEqual(done.returncode, -signal.SIGKILL, done.stderr)
         pids = [int(pid) for pid in done.stdout.split()]
         self.assertEqual(len(pids), 3)

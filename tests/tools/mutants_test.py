@@ -7,13 +7,11 @@ import io
 import os
 import pathlib
 import stat
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "lib"))
-import mutant_trials  # noqa: E402
-import mutants  # noqa: E402
+from scripts.lib import mutant_trials
+from scripts.lib import mutants
 
 GOOD = """Half of the voters commit.
 rule: a majority commits

@@ -22,10 +22,9 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 
-import harness
-import kafka_bulk
-from harness import say
-from local_cluster import Cluster
+from tests.tools import harness, kafka_bulk
+from tests.tools.harness import say
+from tests.tools.local_cluster import Cluster
 
 IDLE_RATIO = 2
 FAILOVER_SECONDS = 5

@@ -3,8 +3,8 @@
 import argparse
 import unittest
 
-import partitions
-from partitions import FAILOVER, IDLE
+from tests.tools import partitions
+from tests.tools.partitions import FAILOVER, IDLE
 
 
 class PartitionsTest(unittest.TestCase):

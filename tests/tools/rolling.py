@@ -31,10 +31,10 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-import harness
-from failover import endless
-from harness import say
-from local_cluster import BIN, ENDS_WITH_US, ROOT, Cluster
+from tests.tools import harness
+from tests.tools.failover import endless
+from tests.tools.harness import say
+from tests.tools.local_cluster import BIN, ENDS_WITH_US, ROOT, Cluster
 
 TOPIC = "rolling"
 GIVE_UP_S = 120

@@ -4,12 +4,10 @@ import contextlib
 import io
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "lib"))
-import sim_coverage  # noqa: E402
+from scripts.lib import sim_coverage
 
 CODE = """int Twice(int number) {
   if (number < 0) {

@@ -20,10 +20,10 @@ import subprocess
 import tempfile
 import time
 
-import harness
-from closed_cluster import CLOSED, ClosedCluster, Identity
-from harness import say
-from local_cluster import BIN, ROOT, wait_until
+from tests.tools import harness
+from tests.tools.closed_cluster import CLOSED, ClosedCluster, Identity
+from tests.tools.harness import say
+from tests.tools.local_cluster import BIN, ROOT, wait_until
 
 RECORD_BYTES = 1024
 PARTITIONS = 3

@@ -6,10 +6,7 @@ jangada_test(cli_test
     suggest_test.cc values_test.cc
   LIBS jangada_cli)
 target_compile_definitions(cli_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-add_test(NAME cli_manual_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py $<TARGET_FILE:jangada>)
-set_tests_properties(cli_manual_test PROPERTIES TIMEOUT 60)
+jangada_python_test(cli_manual_test FILE manual_test.py ARGS $<TARGET_FILE:jangada> TIMEOUT 60)
 jangada_test(balance_plan_test SOURCES balance_plan_test.cc LIBS jangada_cli)
 jangada_test(recover_plan_test SOURCES recover_plan_test.cc LIBS jangada_cli jangada_proto)
-add_test(NAME cli_credentials_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/credentials_test.py)
-set_tests_properties(cli_credentials_test PROPERTIES TIMEOUT 400 LABELS integration
-  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+jangada_python_test(cli_credentials_test FILE credentials_test.py TIMEOUT 400 LABELS integration)

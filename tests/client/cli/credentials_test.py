@@ -2,20 +2,16 @@
 
 import json
 import os
-import pathlib
 import pty
 import select
 import shutil
 import subprocess
-import sys
 import termios
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-
-from closed_cluster import ADMIN, ClosedCluster, Identity
-from local_cluster import BIN, Cluster, wait_until
+from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.tools.local_cluster import BIN, Cluster, wait_until
 
 SMALL = ["groups.partitions=1", "shards=1"]
 # One of each way in which commands reach a node.

@@ -10,11 +10,8 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-
-from console_client import Client, encoded
-
-from local_cluster import BIN, ROOT, Cluster
+from tests.server.console.console_client import Client, encoded
+from tests.tools.local_cluster import BIN, ROOT, Cluster
 
 MANUAL = (ROOT / "docs" / "console.md").read_text()
 PASSWORD = "água: doze letras"
@@ -108,7 +105,7 @@ class NodeTest(unittest.TestCase):
             if subprocess.run([*unshare, "true"]).returncode != 0:
                 self.skipTest("needs root, or user namespaces")
             subprocess.run([*unshare, sys.executable, __file__, self.id().removeprefix("__main__.")],
-                           env={**os.environ, "JANGADA_OWN_NETWORK": "1"}, check=True)
+                           env={**os.environ, "JANGADA_OWN_NETWORK": "1", "PYTHONPATH": str(ROOT)}, check=True)
             return
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         everywhere = ["http.listen=0.0.0.0:8092", "http.advertised=127.0.0.1:8092",

@@ -8,10 +8,5 @@ jangada_test(grpc_api_test
   TIMEOUT 240 PRECOMPILED jangada_grpc_test_headers)
 
 # Debian's own Python, which sees Debian's gRPC.
-add_test(NAME grpc_access_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/access_test.py)
-set_tests_properties(grpc_access_test PROPERTIES TIMEOUT 400 LABELS integration
-  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
-
-add_test(NAME grpc_large_input_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_input_test.py)
-set_tests_properties(grpc_large_input_test PROPERTIES TIMEOUT 200 LABELS integration
-  ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+jangada_python_test(grpc_access_test FILE access_test.py PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
+jangada_python_test(grpc_large_input_test FILE large_input_test.py PYTHON /usr/bin/python3 TIMEOUT 200 LABELS integration)

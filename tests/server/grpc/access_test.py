@@ -3,19 +3,13 @@
 import contextlib
 import dataclasses
 import json
-import pathlib
-import sys
 import unittest
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "console"))
-
-from console_client import Client as Console
-from raw_client import METHODS, RawClient
-
-from closed_cluster import ADMIN, ClosedCluster, Identity
-from local_cluster import wait_until
+from tests.server.console.console_client import Client as Console
+from tests.server.grpc.raw_client import METHODS, RawClient
+from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.tools.local_cluster import wait_until
 
 SMALL = ["groups.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0"]
 RECORDS = [{"value": "aGk="}]

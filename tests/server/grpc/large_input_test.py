@@ -4,13 +4,10 @@ import gzip
 import pathlib
 import socket
 import struct
-import sys
 import unittest
 import zlib
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
-
-from closed_cluster import ClosedCluster, Identity
+from tests.tools.closed_cluster import ClosedCluster, Identity
 
 MIB = 1 << 20
 QUOTA = 256 * MIB  # the smallest

@@ -5,11 +5,11 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
+import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
-import grpc
-from closed_cluster import Identity
-from local_cluster import ROOT
+from tests.tools.closed_cluster import Identity
+from tests.tools.local_cluster import ROOT
 
 SECONDS = 60
 

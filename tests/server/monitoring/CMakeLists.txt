@@ -13,5 +13,4 @@ jangada_test(metrics_test
 target_compile_definitions(metrics_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # The alert rules and the dashboard of deploy/, judged by promtool, which the test fetches the first time.
-add_test(NAME alerts_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/alerts_test.py)
-set_tests_properties(alerts_test PROPERTIES TIMEOUT 300 ENVIRONMENT "JANGADA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+jangada_python_test(alerts_test TIMEOUT 300 LABELS packages)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S sh -c 'PYTHONPATH="$(dirname "$0")/../../../.." exec python3 "$0" "$@"'
 """Makes the captured requests in captured/ anew: what stock clients send, byte for byte, heads included.
 
   tests/server/kafka/golden/capture.py [CLIENT...]     clients as scripts/interop.sh names them; default: kcat, kafka-python
@@ -15,12 +15,12 @@ import sys
 import tempfile
 import threading
 
+from tests.tools import harness
+from tests.interop import installers
+from tests.interop import interop
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
-sys.path[:0] = [str(ROOT / "tests" / "interop"), str(ROOT / "tests" / "tools")]
-import harness  # noqa: E402
-import installers  # noqa: E402
-import interop  # noqa: E402
 
 NODES = 3
 LONGEST = 1024
