@@ -21,9 +21,9 @@ esac
 [[ "${2:-}" == kafka ]] || usage_error "${2:-nobody} is no rival that is known here; there is: kafka."
 shift 2
 for word in "$@"; do
-  [[ "$word" != -h && "$word" != --help ]] || exec python3 "$ROOT/tests/tools/against_kafka.py" --help
+  [[ "$word" != -h && "$word" != --help ]] || exec python3 "$ROOT/tests/bench/against_kafka.py" --help
 done
 
 "$ROOT/scripts/setup.sh" --kafka
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada-server kafka_load store_bench
-exec python3 "$ROOT/tests/tools/against_kafka.py" "$@"
+exec python3 "$ROOT/tests/bench/against_kafka.py" "$@"

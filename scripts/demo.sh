@@ -7,7 +7,7 @@
 # Sets up, builds, starts three nodes, creates a topic of 6 partitions with 3 replicas and produces FILE (default:
 # this machine's /var/log/dpkg.log, or 5,000 generated lines), a record a line, keyed by the line's third word.
 # While that runs it kills (SIGKILL) the leader of a partition that is being written. Then it reads everything
-# back through another node, and tests/tools/check_history.py judges it against the recorded acknowledgements.
+# back through another node, and tests/fixture/check_history.py judges it against the recorded acknowledgements.
 # The dead node is started again and catches up.
 #
 #   --dir D       where the cluster and the records of the run live (default: build/demo); what a demo left there
@@ -66,10 +66,10 @@ prepare_source() {
   local log=/var/log/dpkg.log
   if [[ -z "$file" && -r "$log" ]] && (($(wc -l <"$log") >= MIN_LINES)); then file="$log"; fi
   if [[ -n "$file" ]]; then
-    python3 "$ROOT/tests/tools/keyed_lines.py" <"$file" >"$dir/source"
+    python3 "$ROOT/scripts/lib/keyed_lines.py" <"$file" >"$dir/source"
   else
     file="5,000 generated lines"
-    generate_lines | python3 "$ROOT/tests/tools/keyed_lines.py" >"$dir/source"
+    generate_lines | python3 "$ROOT/scripts/lib/keyed_lines.py" >"$dir/source"
   fi
   lines="$(wc -l <"$dir/source")"
   ((lines >= MIN_LINES)) || die "$file has only $lines lines; at least $MIN_LINES are needed to show anything"
@@ -155,7 +155,7 @@ say "all $lines lines are acknowledged; the others took over from node $victim"
 reader=$((victim % NODES + 1))
 say "reading everything back through node $reader"
 consume_everything "$reader"
-python3 "$ROOT/tests/tools/check_history.py" --client "$dir/source" "$dir/acks" --consumed "$dir/consumed" \
+python3 "$ROOT/tests/fixture/check_history.py" --client "$dir/source" "$dir/acks" --consumed "$dir/consumed" \
   --acks-before "$acks_before" --watched "$watched" --all-acked || die "NOT proven: see the findings above"
 
 say "starting node $victim again"

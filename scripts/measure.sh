@@ -8,7 +8,7 @@
 #                                                  or an upgrade from older programs, beside planned moves of its leader
 #   scripts/measure.sh partitions [--per-topic N]  creation, idle, memory, rolling restart and failover with 10,000
 #                                                  partitions against 1,000; exits with 1 if one grows too fast
-#   scripts/measure.sh bench                       MB/s, requests/s, latencies and the nodes' CPU a GB under
+#   scripts/measure.sh throughput                  MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
@@ -22,7 +22,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | bench | tls | burden) ;;
+  failover | steadiness | rolling | partitions | throughput | tls | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
@@ -31,4 +31,4 @@ esac
 programs=(jangada jangada-server)
 [[ "$what" != steadiness && "$what" != rolling ]] || programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
-exec python3 "$ROOT/tests/tools/$what.py" "$@"
+exec python3 "$ROOT/tests/bench/$what.py" "$@"

@@ -12,8 +12,8 @@ import subprocess
 import threading
 import time
 
-from tests.tools import local_cluster
-from tests.tools.local_cluster import BIN, ROOT  # ROOT for chaos.py
+from tests.fixture import local_cluster
+from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
 from tests.chaos.disk import Disk
 from tests.chaos.network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
 

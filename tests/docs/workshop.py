@@ -13,7 +13,7 @@ BUILD = pathlib.Path(os.environ.get("JANGADA_BUILD", ROOT / "build" / "release")
 INSTALLED = pathlib.Path(os.environ.get("JANGADA_INSTALLED", BUILD / "installed"))
 os.environ.setdefault("JANGADA_BIN", str(INSTALLED / "bin"))
 
-from tests.tools import harness  # noqa: E402  (reads JANGADA_BIN)
+from tests.fixture import harness  # noqa: E402  (reads JANGADA_BIN)
 
 
 def run(*words, timeout=250, **options):

@@ -7,8 +7,8 @@ from typing import Any
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 # isort: split
-from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
-from tests.tools.local_cluster import listens
+from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.fixture.local_cluster import listens
 
 
 class OpenNodeTest(ClusterCase):

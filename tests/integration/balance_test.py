@@ -9,7 +9,7 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-from tests.tools.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, free_offset
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, free_offset
 
 
 class ClusterTest(unittest.TestCase):

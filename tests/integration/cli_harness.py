@@ -15,7 +15,7 @@ import termios
 import time
 import unittest
 
-from tests.tools import harness
+from tests.fixture import harness
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 

@@ -8,7 +8,7 @@ import tempfile
 import time
 
 from tests.integration.cli_harness import SHAPES, Cli, CliTest
-from tests.tools.harness import BIN, Cluster
+from tests.fixture.harness import BIN, Cluster
 
 
 class OneNodeTest(CliTest):

@@ -3,7 +3,7 @@
 import signal
 
 from tests.integration.cli_harness import NUMBERS, Cli, CliTest
-from tests.tools.harness import Cluster, wait_until
+from tests.fixture.harness import Cluster, wait_until
 
 
 class ThreeNodesTest(CliTest):

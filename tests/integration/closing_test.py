@@ -10,9 +10,9 @@ import subprocess
 import sys
 import unittest
 
+from tests.fixture.closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity
+from tests.fixture.local_cluster import BIN, wait_until
 from tests.integration.traffic import PATIENCE, Traffic, await_progress, named_traffic
-from tests.tools.closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity
-from tests.tools.local_cluster import BIN, wait_until
 
 FIRST_PROGRAMS = pathlib.Path(os.environ.get("JANGADA_RELEASED") or BIN)
 

@@ -7,7 +7,7 @@ import urllib.request
 from collections.abc import Callable
 from typing import Any
 
-from tests.tools import local_cluster
+from tests.fixture import local_cluster
 
 PATIENCE = 60  # seconds; only a failure takes so long
 

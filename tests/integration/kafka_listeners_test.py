@@ -14,8 +14,8 @@ import struct
 import subprocess
 import unittest
 
-from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
-from tests.tools.local_cluster import Cluster, wait_until
+from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.fixture.local_cluster import Cluster, wait_until
 
 PATIENCE = 60
 METADATA, FIND_COORDINATOR, SASL_HANDSHAKE, API_VERSIONS, CREATE_TOPICS, DESCRIBE_ACLS = 3, 10, 17, 18, 19, 29

@@ -7,9 +7,9 @@ import ssl
 import time
 import unittest
 
+from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.local_cluster import PORTS, wait_until
 from tests.integration.traffic import PATIENCE, await_progress, named_traffic
-from tests.tools.closed_cluster import ClosedCluster, Identity
-from tests.tools.local_cluster import PORTS, wait_until
 
 
 class CertificateCase(unittest.TestCase):

@@ -13,7 +13,7 @@ import tempfile
 import time
 import unittest
 
-from tests.tools.local_cluster import BIN, Node, wait_until
+from tests.fixture.local_cluster import BIN, Node, wait_until
 from tests.chaos.network import CLIENTS, Network, can_make_namespaces, enter, run
 
 SKIPPED = 77

@@ -10,9 +10,9 @@ import unittest
 import urllib.request
 from typing import Any
 
+from tests.fixture.closed_cluster import ClosedCluster
+from tests.fixture.local_cluster import Cluster, wait_until
 from tests.integration.cli_harness import SHAPES, Cli, mismatch
-from tests.tools.closed_cluster import ClosedCluster
-from tests.tools.local_cluster import Cluster, wait_until
 
 RELEASED = os.environ.get("JANGADA_RELEASED")
 

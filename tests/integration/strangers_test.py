@@ -16,9 +16,9 @@ import time
 import unittest
 from collections.abc import Callable
 
-from tests.tools.closed_cluster import ClosedCluster, Identity
-from tests.tools.harness import process_cost
-from tests.tools.local_cluster import PORTS
+from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.harness import process_cost
+from tests.fixture.local_cluster import PORTS
 
 PATIENCE = 60
 STRANGERS = int(os.environ.get("JANGADA_STRANGERS", 300))

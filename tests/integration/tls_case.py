@@ -8,8 +8,8 @@ import ssl
 import subprocess
 import unittest
 
-from tests.tools.closed_cluster import ClosedCluster, Identity
-from tests.tools.local_cluster import wait_until
+from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.local_cluster import wait_until
 
 __all__ = ["PATIENCE", "TLS_PORTS", "TlsCase", "openssl", "wait_until"]
 

@@ -12,8 +12,8 @@ import subprocess
 import threading
 from typing import Any, Literal, Self
 
-from tests.tools.closed_cluster import ClosedCluster, Identity
-from tests.tools.local_cluster import BIN, ENDS_WITH_US, wait_until
+from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, wait_until
 
 PATIENCE = 60  # seconds; only a failure takes so long
 PARTITIONS = 3

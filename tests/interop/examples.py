@@ -20,7 +20,7 @@ import tempfile
 import threading
 import time
 
-from tests.tools import harness
+from tests.fixture import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]

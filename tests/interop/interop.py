@@ -22,7 +22,7 @@ import threading
 import time
 
 from tests.interop import examples
-from tests.tools import harness
+from tests.fixture import harness
 from tests.interop import installers
 from tests.interop import matrix
 from tests.interop import secured

@@ -15,8 +15,8 @@ import subprocess
 import tempfile
 from typing import NamedTuple
 
+from tests.fixture.closed_cluster import ClosedCluster, Identity
 from tests.interop.installers import Client
-from tests.tools.closed_cluster import ClosedCluster, Identity
 
 FEATURES = {
     "secure-scram": "SCRAM-SHA-512 over TLS; ACLs allow and refuse",

@@ -5,8 +5,8 @@ import shutil
 import subprocess
 from typing import Any
 
-from tests.tools.closed_cluster import ADMIN, ClosedCluster
-from tests.tools.local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, wait_until
+from tests.fixture.closed_cluster import ADMIN, ClosedCluster
+from tests.fixture.local_cluster import BIN, PORTS, ROOT, Cluster, free_offset, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 

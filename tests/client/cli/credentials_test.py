@@ -10,8 +10,8 @@ import termios
 import time
 import unittest
 
-from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
-from tests.tools.local_cluster import BIN, Cluster, wait_until
+from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.fixture.local_cluster import BIN, Cluster, wait_until
 
 SMALL = ["groups.partitions=1", "shards=1"]
 # One of each way in which commands reach a node.

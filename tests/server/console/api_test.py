@@ -10,8 +10,8 @@ import sys
 import tempfile
 import unittest
 
+from tests.fixture.local_cluster import BIN, ROOT, Cluster
 from tests.server.console.console_client import Client, encoded
-from tests.tools.local_cluster import BIN, ROOT, Cluster
 
 MANUAL = (ROOT / "docs" / "console.md").read_text()
 PASSWORD = "água: doze letras"

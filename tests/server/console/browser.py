@@ -14,7 +14,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.remote.webelement import WebElement
 
-from tests.tools.local_cluster import ENDS_WITH_US
+from tests.fixture.local_cluster import ENDS_WITH_US
 
 PATIENCE_SECONDS = 45
 FLAGS = ["--headless", "--window-size=1200,900", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",

@@ -9,10 +9,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from tests.fixture.closed_cluster import ClosedCluster
+from tests.fixture.local_cluster import Cluster, wait_until
 from tests.server.console.browser import Browser, Keys
 from tests.server.console.console_client import Client, encoded
-from tests.tools.closed_cluster import ClosedCluster
-from tests.tools.local_cluster import Cluster, wait_until
 
 MARKUP = "<img src=x onerror=alert(1)><b>?#/%"
 NOON_MS = 1_704_121_200_000  # 2024-01-01 12:00 in the browser's time zone

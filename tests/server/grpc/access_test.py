@@ -6,10 +6,10 @@ import json
 import unittest
 from typing import Any
 
+from tests.fixture.closed_cluster import ADMIN, ClosedCluster, Identity
+from tests.fixture.local_cluster import wait_until
 from tests.server.console.console_client import Client as Console
 from tests.server.grpc.raw_client import METHODS, RawClient
-from tests.tools.closed_cluster import ADMIN, ClosedCluster, Identity
-from tests.tools.local_cluster import wait_until
 
 SMALL = ["groups.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0"]
 RECORDS = [{"value": "aGk="}]

@@ -7,7 +7,7 @@ import struct
 import unittest
 import zlib
 
-from tests.tools.closed_cluster import ClosedCluster, Identity
+from tests.fixture.closed_cluster import ClosedCluster, Identity
 
 MIB = 1 << 20
 QUOTA = 256 * MIB  # the smallest

@@ -8,8 +8,8 @@ from typing import Any
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
-from tests.tools.closed_cluster import Identity
-from tests.tools.local_cluster import ROOT
+from tests.fixture.closed_cluster import Identity
+from tests.fixture.local_cluster import ROOT
 
 SECONDS = 60
 

@@ -15,7 +15,7 @@ import sys
 import tempfile
 import threading
 
-from tests.tools import harness
+from tests.fixture import harness
 from tests.interop import installers
 from tests.interop import interop
 

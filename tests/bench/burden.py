@@ -15,8 +15,8 @@ import sys
 import threading
 import time
 
-from tests.tools import harness
-from tests.tools.harness import say
+from tests.fixture import harness
+from tests.fixture.harness import say
 
 SETTLE_SECONDS = 2
 BURDENS = ["nothing", "a_consumer_that_stops_reading", "a_thousand_idle_connections", "a_hundred_slow_consumers",

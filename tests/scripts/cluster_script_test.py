@@ -12,7 +12,7 @@ import tempfile
 import time
 import unittest
 
-from tests.tools import harness
+from tests.fixture import harness
 
 SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "scripts" / "cluster.sh"
 

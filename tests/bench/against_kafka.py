@@ -19,10 +19,11 @@ import tempfile
 import time
 from collections.abc import Callable
 
-from tests.tools import comparison_table, harness, rival_kafka
-from tests.tools.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
-from tests.tools.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
-from tests.tools.local_cluster import BIN, ROOT, free_offset
+from tests.bench import comparison_table, rival_kafka
+from tests.bench.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
+from tests.bench.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
+from tests.fixture import harness
+from tests.fixture.local_cluster import BIN, ROOT, free_offset
 
 SPARE_GB = 3  # a load notices late that its space is used up
 

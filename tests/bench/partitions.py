@@ -22,9 +22,10 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 
-from tests.tools import harness, kafka_bulk
-from tests.tools.harness import say
-from tests.tools.local_cluster import Cluster
+from tests.bench import kafka_bulk
+from tests.fixture import harness
+from tests.fixture.harness import say
+from tests.fixture.local_cluster import Cluster
 
 IDLE_RATIO = 2
 FAILOVER_SECONDS = 5

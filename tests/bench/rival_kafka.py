@@ -12,7 +12,7 @@ import uuid
 from collections.abc import Mapping, Sequence
 from typing import Self
 
-from tests.tools.local_cluster import ENDS_WITH_US, PORTS, ROOT, Cluster, wait_until
+from tests.fixture.local_cluster import ENDS_WITH_US, PORTS, ROOT, Cluster, wait_until
 
 TEMPLATES = ROOT / "tests" / "bench" / "kafka"
 VERSION = "4.4.0"

@@ -9,8 +9,8 @@ import statistics
 import subprocess
 import sys
 
-from tests.tools import harness
-from tests.tools.harness import say
+from tests.fixture import harness
+from tests.fixture.harness import say
 
 TOPIC = "bench"
 RUNS = {"batches of 64 KiB": ["--batch-bytes", "64KiB"], "one record a request": ["--one-per-request"]}
@@ -98,7 +98,7 @@ def compare(ours, theirs, name, words, options):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="measure.sh bench", description=__doc__)
+    parser = argparse.ArgumentParser(prog="measure.sh throughput", description=__doc__)
     parser.add_argument("--seconds", type=int, default=20, help="of each run")
     parser.add_argument("--partitions", type=int, default=6)
     parser.add_argument("--producers", type=int, default=1)

@@ -11,8 +11,8 @@ import random
 import sys
 import time
 
-from tests.tools import harness
-from tests.tools.harness import say
+from tests.fixture import harness
+from tests.fixture.harness import say
 
 TOPIC = "failover"
 GIVE_UP_S = 60

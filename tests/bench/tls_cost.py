@@ -20,10 +20,10 @@ import subprocess
 import tempfile
 import time
 
-from tests.tools import harness
-from tests.tools.closed_cluster import CLOSED, ClosedCluster, Identity
-from tests.tools.harness import say
-from tests.tools.local_cluster import BIN, ROOT, wait_until
+from tests.fixture import harness
+from tests.fixture.closed_cluster import CLOSED, ClosedCluster, Identity
+from tests.fixture.harness import say
+from tests.fixture.local_cluster import BIN, ROOT, wait_until
 
 RECORD_BYTES = 1024
 PARTITIONS = 3

@@ -3,8 +3,8 @@
 import argparse
 import unittest
 
-from tests.tools import partitions
-from tests.tools.partitions import FAILOVER, IDLE
+from tests.bench import partitions
+from tests.bench.partitions import FAILOVER, IDLE
 
 
 class PartitionsTest(unittest.TestCase):

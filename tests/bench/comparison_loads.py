@@ -14,9 +14,9 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tests.tools import harness
-from tests.tools.local_cluster import BIN, ENDS_WITH_US, listens, wait_until
-from tests.tools.rival_kafka import Jangada, Kafka
+from tests.bench.rival_kafka import Jangada, Kafka
+from tests.fixture import harness
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, listens, wait_until
 
 GIGA = 10 ** 9
 RECORD_BYTES = 1024

@@ -4,8 +4,8 @@ import contextlib
 import io
 import unittest
 
-from tests.tools import rolling
-from tests.tools.rolling import Pause, Step
+from tests.bench import rolling
+from tests.bench.rolling import Pause, Step
 
 STEPS = [Step("steady", "nothing", 0, 1), Step("planned", "a move", 1, 2, partition=0),
          Step("rolling", "node 1 stops", 2, 4)]

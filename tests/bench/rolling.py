@@ -31,10 +31,10 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tests.tools import harness
-from tests.tools.failover import endless
-from tests.tools.harness import say
-from tests.tools.local_cluster import BIN, ENDS_WITH_US, ROOT, Cluster
+from tests.bench.failover import endless
+from tests.fixture import harness
+from tests.fixture.harness import say
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, ROOT, Cluster
 
 TOPIC = "rolling"
 GIVE_UP_S = 120

@@ -2,8 +2,8 @@
 
 import unittest
 
-from tests.tools import rival_kafka
-from tests.tools.comparison_table import (
+from tests.bench import rival_kafka
+from tests.bench.comparison_table import (
     KAFKA,
     OURS,
     PLAIN,

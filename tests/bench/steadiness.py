@@ -19,9 +19,9 @@ import time
 from datetime import datetime
 from typing import Iterator
 
-from tests.tools import harness
-from tests.tools.failover import endless, one_round
-from tests.tools.harness import say
+from tests.fixture import harness
+from tests.bench.failover import endless, one_round
+from tests.fixture.harness import say
 
 TOPIC = "steadiness"
 GIVE_UP_S = 60
