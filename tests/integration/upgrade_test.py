@@ -20,7 +20,7 @@ from typing import Any, Iterator
 
 from tests.integration.cli_harness import Cli, harness
 
-DATA = pathlib.Path(__file__).with_name("released")
+DATA = pathlib.Path(__file__).with_name("released") / "65dc037"
 RELEASED = os.environ.get("JANGADA_RELEASED")
 PATIENCE = "60s"
 RATE = 300  # records a second, of each producer
