@@ -40,7 +40,8 @@ class PortsTest(TlsCase):
 
     def test_an_authority_of_ones_own_with_an_intermediate(self) -> None:
         self.prepare()
-        middle = self.issue("middle", "/CN=middle", "basicConstraints=CA:TRUE", "keyUsage=keyCertSign", days=20)
+        middle = self.issue("middle", "/CN=middle", "basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign",
+                            days=20)
         node = self.issue("node", "/O=Example/CN=log-1", issuer=middle)
         self.start(f"tls.dir={node}", "tls.node_subjects=CN=log-*,O=Example")
         self.await_log("warning the certificate 'CN=middle' expires on")
