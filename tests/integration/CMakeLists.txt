@@ -62,5 +62,5 @@ foreach(test recover_test restore_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
 
-# From the first release to this one, and back. With JANGADA_RELEASED=FOLDER in its environment also with that release's programs.
+# The data folders of each release. With JANGADA_RELEASED=FOLDER in its environment also upgrades from that release's programs.
 jangada_python_test(upgrade_test TIMEOUT 400 LABELS integration)

@@ -1,20 +1,19 @@
 """An open cluster is closed node by node, as docs/security.md describes, while Kafka and gRPC clients write and read.
 
-Where JANGADA_RELEASED names a folder with the programs of the first release, the cluster and its first gRPC clients
+Where JANGADA_RELEASED names a folder with the programs of a release, the cluster and its first gRPC clients
 begin with those, and it is upgraded and finalized first.
 """
 
-import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
 from tests.fixture.closed_cluster import CLOSED, TRANSITION, ClosedCluster, Identity
 from tests.fixture.local_cluster import BIN, wait_until
+from tests.fixture.releases import RELEASED
 from tests.integration.traffic import PATIENCE, Traffic, await_progress, named_traffic
 
-FIRST_PROGRAMS = pathlib.Path(os.environ.get("JANGADA_RELEASED") or BIN)
+FIRST_PROGRAMS = RELEASED or BIN
 
 
 class ClosingTest(unittest.TestCase):

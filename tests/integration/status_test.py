@@ -2,8 +2,6 @@
 
 import datetime
 import json
-import os
-import pathlib
 import re
 import time
 import unittest
@@ -12,9 +10,8 @@ from typing import Any
 
 from tests.fixture.closed_cluster import ClosedCluster
 from tests.fixture.local_cluster import Cluster, wait_until
+from tests.fixture.releases import NEWEST_LEVEL, RELEASED, feature_level
 from tests.integration.cli_harness import SHAPES, Cli, mismatch
-
-RELEASED = os.environ.get("JANGADA_RELEASED")
 
 
 def gauge(cluster: Cluster, node: int, series: str) -> float | None:
@@ -111,14 +108,16 @@ class StatusTest(StatusCase):
 if RELEASED:
     class ReleasedNodesTest(StatusCase):
         def test_causes_are_named_before_and_during_an_upgrade(self) -> None:
-            self.cluster.start(programs=pathlib.Path(str(RELEASED)))
+            self.cluster.start(programs=RELEASED)
+            level = feature_level(self.cluster)
             self.create_topic()
             self.await_status(None, '3 of 3 nodes up, 6 partitions"')
             self.cluster.kill(3)
-            down = self.await_status("node_down", "node 3 is down: 6 partitions are one failure from standing still")
-            self.assertIsNone(down["since"])
+            down = self.await_status("node_down", "6 partitions are one failure from standing still")
+            self.assertRegex(down["what"], r"^node 3 (is|has been) down")
+            self.assertEqual(down["since"] is None, level == 1, "nodes of feature level 1 report no time")
             self.cluster.start(3)
-            self.await_status(None, "upgrade_unfinished")
+            self.await_status(None, "upgrade_unfinished" if level < NEWEST_LEVEL else "3 of 3 nodes up")
             self.cluster.pause(2)
             self.await_status("node_silent", "node 2 has not answered since")
 

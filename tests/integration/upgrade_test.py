@@ -1,31 +1,38 @@
-"""Upgrades. What the first release wrote is read whole. And where JANGADA_RELEASED names a folder with its two programs, three
-nodes are upgraded one by one under load, taken back, upgraded again and finalized: no record is lost, and the older program is
-refused from then on.
+"""Upgrades. The data folders that each release wrote are read in full. Where JANGADA_RELEASED names a folder with the
+two programs of a release, three nodes are also upgraded one by one under load, taken back and upgraded again, and a
+released node and a new one replicate over TLS.
 
-`released/` holds the folders of three nodes of the first release (commit 65dc037), and what that release said of them:
-`jangada topic list`, `topic describe` and `group describe` with `-o json`, and of each topic
-`jangada consume TOPIC --format '%p %o %t %k %h %v\\n' | LC_ALL=C sort | sha256sum`.
+`released/COMMIT` holds the folders of three nodes of that release, and what the release reported of them.
+
+65dc037  Store format 1, feature level 1. `jangada topic list`, `topic describe` and `group describe` with `-o json`, and
+         of each topic `jangada consume TOPIC --format '%p %o %t %k %h %v\\n' | LC_ALL=C sort | sha256sum`.
+97071b0  Store format 2, feature level 6, a user, ACLs, a cluster option, and a `compact` topic with records without keys.
+         `fingerprint.txt` has the lines that `fingerprint` computes.
+
+These tests do not depend on the date. No topic of the folders has a retention by age, and the nodes run with AGELESS. The
+topic in the trash of 97071b0 expires whatever the settings, so no test looks at it.
 """
 
 import hashlib
 import itertools
 import json
-import os
+import lzma
 import pathlib
+import subprocess
 import sys
-import tarfile
 import tempfile
 import unittest
 from typing import Any, Iterator
 
+from tests.fixture.closed_cluster import ClosedCluster
+from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, feature_level
 from tests.integration.cli_harness import Cli, harness
 
-DATA = pathlib.Path(__file__).with_name("released") / "65dc037"
-RELEASED = os.environ.get("JANGADA_RELEASED")
+DATA = pathlib.Path(__file__).with_name("released")
+AGELESS = ["groups.offsets_retention_minutes=52560000"]  # the longest that a node accepts: a hundred years
 PATIENCE = "60s"
 RATE = 300  # records a second, of each producer
 PARTITIONS = 3
-NEWEST_LEVEL = 6
 
 
 class UpgradeTest(unittest.TestCase):
@@ -55,25 +62,36 @@ class UpgradeTest(unittest.TestCase):
         self.assertEqual(ran.code, 5, ran)
         self.assertIn(sentence, ran.err)
 
-    def wait_for_upgrade(self) -> None:
+    def wait_for_upgrade(self, from_level: int) -> None:
         """Until nothing is in the way of finalizing it."""
         def waits() -> bool:
             status = self.json("cluster", "status")
-            self.assertEqual(status["feature_level"], 1)
+            self.assertEqual(status["feature_level"], from_level)
             return "upgrade" in status and status["upgrade"]["hindrance"] is None
         harness.wait_until(waits, 30, "an upgrade that can be finalized")
 
 
 class ReleasedDataTest(UpgradeTest):
+    data: pathlib.Path
+
     def setUp(self) -> None:
         super().setUp()
-        with tarfile.open(DATA / "cluster.tar.xz") as archive:
-            archive.extractall(self.folder, filter="data")
-        self.cluster = harness.Cluster(self.folder)
+        # Debian 12's Python has no extraction filters, and newer versions warn when none is given.
+        (self.folder / "cluster.tar").write_bytes(lzma.decompress((self.data / "cluster.tar.xz").read_bytes()))
+        subprocess.run(["tar", "--extract", "--no-same-owner", "--file", "cluster.tar"], cwd=self.folder, timeout=60,
+                       check=True)
+        self.cluster = harness.Cluster(self.folder, settings=AGELESS)
         self.addCleanup(self.cluster.stop)
-        self.cluster.start()
         self.cli = Cli(self.cluster.addresses())
+        self.start()
+
+    def start(self) -> None:
+        self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
+
+
+class Format1DataTest(ReleasedDataTest):
+    data = DATA / "65dc037"
 
     def digests(self) -> dict[str, str]:
         found = {}
@@ -87,7 +105,7 @@ class ReleasedDataTest(UpgradeTest):
         return {int.from_bytes((node.data / "meta").read_bytes()[12:16]) for node in self.cluster.members.values()}
 
     def expected(self, name: str) -> Any:
-        return json.loads((DATA / f"{name}.json").read_text())
+        return json.loads((self.data / f"{name}.json").read_text())
 
     def check_groups(self) -> None:
         for name in ("done", "readers"):
@@ -106,11 +124,11 @@ class ReleasedDataTest(UpgradeTest):
             self.assertEqual([one[key] for one in now["partitions"]], [one[key] for one in then["partitions"]], key)
 
     def test_everything_is_there_before_and_after_it_is_finalized(self) -> None:
-        expected = dict(reversed(line.split()) for line in (DATA / "records.sha256").read_text().splitlines())
+        expected = dict(reversed(line.split()) for line in (self.data / "records.sha256").read_text().splitlines())
         self.assertEqual(self.digests(), expected)
         self.check_topics()
         self.check_groups()
-        self.wait_for_upgrade()
+        self.wait_for_upgrade(from_level=1)
         self.assertEqual(self.json("topic", "trash"), {"topics": [], "retention_ms": 0})
         self.assertEqual(self.meta_versions(), {1})
         self.assertEqual(self.nodes_with_segments(), 0)
@@ -122,14 +140,50 @@ class ReleasedDataTest(UpgradeTest):
         harness.wait_until(lambda: self.nodes_with_segments(value.encode()) == 3, 30, "the record in a segment of each node")
         self.assertEqual(self.digests(), expected)
         self.cluster.kill(1, 2, 3)
-        self.cluster.start()
-        self.do("wait", "--caught-up", "--timeout", PATIENCE)
+        self.start()
         self.assertEqual(self.json("cluster", "status")["feature_level"], NEWEST_LEVEL)
         self.assertEqual(self.do("consume", "new", "--format", "%v"), value)
         self.do("topic", "delete", "new", "--yes", "--purge")
         self.assertEqual(self.digests(), expected)
         self.check_topics()
         self.check_groups()
+
+
+class Format2DataTest(ReleasedDataTest):
+    data = DATA / "97071b0"
+
+    def records_line(self, topic: str, partition: int) -> str:
+        printed = subprocess.run(["kcat", "-b", self.cluster.addresses("kafka"), "-C", "-t", topic, "-p", str(partition),
+                                  "-o", "beginning", "-e", "-q", "-Z", "-f", r"%o %T %k %h %S %s\n",
+                                  "-Xfetch.wait.max.ms=10"], stdout=subprocess.PIPE, timeout=60, check=True).stdout
+        count = printed.count(b"\n")
+        return f"{topic}/{partition} {hashlib.sha256(printed).hexdigest()[:32]} {count} records"
+
+    def fingerprint(self) -> list[str]:
+        offsets = sorted((one["topic"], one["partition"], one["committed"], one["end"])
+                         for one in self.json("group", "describe", "readers")["partitions"])
+        options = {words[0]: words[1] for words in map(str.split, self.do("config", "list").splitlines())}
+        return [*(self.records_line(topic, partition)
+                  for topic, partitions in (("payments", 3), ("bulk", 3), ("state", 3), ("solo", 1))
+                  for partition in range(partitions)),
+                f"readers {offsets}",
+                f"user {sum(user['name'] == 'alice' for user in self.json('user', 'list')['users'])}",
+                f"acl {sum(acl['principal'] == 'User:alice' for acl in self.json('acl', 'list')['acls'])}",
+                f"config {options['kafka.default_partitions']}",
+                f"policy {json.dumps(self.json('topic', 'describe', 'state')['configs']['cleanup.policy'])}"]
+
+    def test_everything_is_there_before_and_after_new_writes_and_a_crash(self) -> None:
+        expected = (self.data / "fingerprint.txt").read_text().splitlines()
+        self.assertEqual(self.fingerprint(), expected)
+        self.assertEqual(feature_level(self.cluster), 6)
+        self.do("cluster", "finalize-upgrade")
+        self.do("topic", "create", "new", "--partitions", "1", "--replicas", "3")
+        self.do("produce", "new", "--value", "after the upgrade")
+        self.cluster.kill(1, 2, 3)
+        self.start()
+        self.assertEqual(feature_level(self.cluster), NEWEST_LEVEL)
+        self.assertEqual(self.do("consume", "new", "--format", "%v"), "after the upgrade")
+        self.assertEqual(self.fingerprint(), expected)
 
 
 class NewClusterTest(UpgradeTest):
@@ -149,15 +203,16 @@ def numbered(name: str) -> Iterator[tuple[bytes, bytes]]:
         yield f"{name}-{number % 100}".encode(), f"{name} {number}".encode()
 
 
-@unittest.skipUnless(RELEASED, "needs the programs of the first release: JANGADA_RELEASED names their folder")
+@unittest.skipUnless(RELEASED, SKIP_REASON)
 class RollingUpgradeTest(UpgradeTest):
     def setUp(self) -> None:
         super().setUp()
-        self.old, self.new = pathlib.Path(RELEASED or ""), harness.BIN
+        self.old, self.new = RELEASED, harness.BIN
         self.cluster = harness.Cluster(self.folder / "cluster")
         self.addCleanup(self.cluster.stop)
         self.cluster.start(programs=self.old)
         self.cli = Cli(self.cluster.addresses())
+        self.old_level = feature_level(self.cluster)
         self.do("topic", "create", "load", "--partitions", str(PARTITIONS), "--replicas", "3")
 
     def change(self, node: int, programs: pathlib.Path) -> None:
@@ -174,35 +229,16 @@ class RollingUpgradeTest(UpgradeTest):
         self.do("topic", "create", name)
         self.do("topic", "delete", name, "--yes", "--purge")
 
-    def test_nodes_are_upgraded_taken_back_and_upgraded_for_good(self) -> None:
-        producers = [harness.Producer(self.cluster, "load", numbered(name), RATE, self.folder / "load", name,
-                                      programs=programs)
-                     for name, programs in (("old", self.old), ("new", self.new))]
-        for producer in producers:
-            self.addCleanup(producer.finish, 10)
-        for node in (1, 2, 3):
-            self.change(node, self.new)
-            if node < 3:
-                self.refused_upgrade("node 3 still runs an older program")
-            self.change_something(f"up-{node}")
-            refused = Cli(self.cluster.address(1)).run("config", "set", "log.level=warn")
-            self.assertIn("needs feature level 3", refused.err)
-            cli = Cli(self.cluster.address(1))
-            self.do("topic", "create", "gone")
-            self.assertIn("deleted topic gone permanently", cli.run("topic", "delete", "gone", "--yes").out)
-            self.assertNotIn("finalize-upgrade", cli.run("topic", "undelete", "gone").err, "it would not help")
-        self.wait_for_upgrade()
-        for node in (3, 1, 2):
-            self.change(node, self.old)
-            self.change_something(f"back-{node}")
-        for node in (2, 3, 1):
-            self.change(node, self.new)
-        self.wait_for_upgrade()
-        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": NEWEST_LEVEL})
-        self.assertNotIn("upgrade", self.json("cluster", "status"))
-        harness.wait_until(lambda: self.nodes_with_segments() == 3, 30, "store format 2 on each node")
+    def check_features_wait_for_finalizing(self) -> None:
+        """At feature level 1 there are no cluster options and no trash."""
+        cli = Cli(self.cluster.address(1))
+        self.assertIn("needs feature level 3", cli.run("config", "set", "log.level=warn").err)
+        self.do("topic", "create", "gone")
+        self.assertIn("deleted topic gone permanently", cli.run("topic", "delete", "gone", "--yes").out)
+        self.assertNotIn("finalize-upgrade", cli.run("topic", "undelete", "gone").err, "it would not help")
 
-        # By what its own folder says, before it opens the log: after a clean stop, and after a kill.
+    def check_old_program_is_refused(self) -> None:
+        """A program of feature level 1 refuses the folder before it opens the log: after a clean stop, and after a kill."""
         with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
             self.cluster.restart(2, self.old)
         self.change(2, self.new)
@@ -210,14 +246,76 @@ class RollingUpgradeTest(UpgradeTest):
         with self.assertRaisesRegex(RuntimeError, "meta has format version 2"):
             self.cluster.restart(3, self.old)
         self.change(3, self.new)
+
+    def test_nodes_are_upgraded_taken_back_and_upgraded_for_good(self) -> None:
+        level_rises = self.old_level < NEWEST_LEVEL
+        producers = [harness.Producer(self.cluster, "load", numbered(name), RATE, self.folder / "load", name,
+                                      programs=programs)
+                     for name, programs in (("old", self.old), ("new", self.new))]
+        for producer in producers:
+            self.addCleanup(producer.finish, 10)
+        for node in (1, 2, 3):
+            self.change(node, self.new)
+            if level_rises and node < 3:
+                self.refused_upgrade("node 3 still runs an older program")
+            self.change_something(f"up-{node}")
+            if self.old_level == 1:
+                self.check_features_wait_for_finalizing()
+        if level_rises:
+            self.wait_for_upgrade(self.old_level)
+        for node in (3, 1, 2):
+            self.change(node, self.old)
+            self.change_something(f"back-{node}")
+        for node in (2, 3, 1):
+            self.change(node, self.new)
+        if level_rises:
+            self.wait_for_upgrade(self.old_level)
+        self.assertEqual(self.json("cluster", "finalize-upgrade"), {"feature_level": NEWEST_LEVEL})
+        self.assertNotIn("upgrade", self.json("cluster", "status"))
+        harness.wait_until(lambda: self.nodes_with_segments() == 3, 30, "store format 2 on each node")
+        if self.old_level == 1:
+            self.check_old_program_is_refused()
         self.change_something("after")
 
         for producer in producers:
+            harness.wait_until(lambda: len(producer.acks) > 10 * RATE, 60, "ten seconds of acknowledged records")
             self.assertEqual(producer.finish(), 0, producer.errors())
-            self.assertGreater(len(producer.acks), 10 * RATE)
         self.cluster.consume_all("load", PARTITIONS, self.folder / "consumed")
         self.assertTrue(harness.judge(producers, self.folder / "consumed"))
         print(f"{sum(len(producer.acks) for producer in producers)} records acknowledged, none lost", file=sys.stderr)
+
+
+@unittest.skipUnless(RELEASED, SKIP_REASON)
+class MixedTlsTest(UpgradeTest):
+    """Node 1 is released and node 2 is new. A majority needs both, so each acknowledged record has crossed their link."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        if "\n  tls.dir (" not in subprocess.check_output([RELEASED / "jangada-server", "--help"], text=True, timeout=60):
+            self.skipTest("needs the programs of a release that has TLS")
+        self.cluster = ClosedCluster(self.folder, nodes=2, settings=["groups.partitions=1"])
+        self.addCleanup(self.cluster.stop)
+        self.cluster.start(programs=RELEASED)
+        self.cluster.restart(2, harness.BIN)
+        self.cluster.run("topic", "create", "mixed", "--partitions", "1", "--replicas", "2", "--timeout", PATIENCE)
+
+    def client(self, programs: pathlib.Path, node: int, *words: str, given: bytes = b"") -> bytes:
+        return subprocess.run([*self.cluster.command(node, programs), *words, "--timeout", PATIENCE], input=given,
+                              stdout=subprocess.PIPE, timeout=120, check=True).stdout
+
+    def test_a_released_leader_and_a_new_leader_replicate_to_each_other(self) -> None:
+        written = b""
+        for leader, follower in ((1, 2), (2, 1), (1, 2)):
+            self.cluster.run("partition", "move", "mixed", "0", "--replicas", f"{leader},{follower}", "--wait")
+            harness.wait_until(lambda: self.cluster.leaders("mixed") == {0: leader}, 60, f"node {leader} to lead")
+            for programs in (RELEASED, harness.BIN):
+                # Several MB fill many TLS records and flow-control windows.
+                lines = b"".join(b"%01023d\n" % (len(written) + number) for number in range(4000))
+                self.client(programs, leader, "produce", "mixed", given=lines)
+                written += lines
+                read = self.client(programs, leader, "consume", "mixed")
+                self.assertTrue(read == written, f"node {leader} served {len(read)} bytes of {len(written)}, or others")
+            self.assertEqual(self.cluster.leaders("mixed"), {0: leader})
 
 
 if __name__ == "__main__":
