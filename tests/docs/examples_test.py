@@ -48,15 +48,12 @@ class ExamplesTest(unittest.TestCase):
         cls.folder = pathlib.Path(tempfile.mkdtemp())
         cls.addClassCleanup(shutil.rmtree, cls.folder)
         workshop.build_outside(EXAMPLES / "cpp", cls.folder / "cpp")
-        # Python gets the .proto files and grpcio, and nothing else of Jangada's.
-        shutil.copytree(EXAMPLES / "python", cls.folder / "python", ignore=shutil.ignore_patterns("jangada", "__*"))
-        workshop.run(cls.folder / "python" / "generate.sh", workshop.INSTALLED / "share" / "jangada" / "proto")
-        cls.python = workshop.python_with_grpc()
+        cls.python = workshop.python_with_package()
 
     def program(self, language, name):
         if language == "cpp":
             return [self.folder / "cpp" / name]
-        return [self.python, self.folder / "python" / f"{name}.py"]
+        return [self.python, EXAMPLES / "python" / f"{name}.py"]
 
     def check(self, lines):
         """Each payment once; offsets without holes; an account's payments in order."""
@@ -100,10 +97,9 @@ class ExamplesTest(unittest.TestCase):
     def test_payments_of_the_python_producer_reach_both_consumers_though_a_node_dies(self):
         self.payments_flow("python")
 
-    def test_the_python_example_puts_keys_where_kafkas_clients_do(self):
-        hashes = workshop.run(self.python, "-c", "import jangada_client as j; "
-                              "print([j.murmur2(k) for k in (b'21', b'foobar', b'a-little-bit-longer-string', b'abc')])",
-                              cwd=self.folder / "python")
+    def test_the_python_package_puts_keys_where_kafkas_clients_do(self):
+        hashes = workshop.run(self.python, "-c", "import jangada._producer as j; "
+                              "print([j.murmur2(k) for k in (b'21', b'foobar', b'a-little-bit-longer-string', b'abc')])")
         signed = [value - 2**32 if value >= 2**31 else value for value in json.loads(hashes)]
         self.assertEqual(signed, [-973932308, -790332482, -1486304829, 479470107])
 

@@ -101,13 +101,11 @@ class ServiceTest(unittest.TestCase):
             workshop.run(self.folder / "build" / "page", timeout=60)
 
     def test_the_python_examples_run(self):
-        generate = workshop.ROOT / "docs" / "examples" / "python" / "generate.sh"
-        shutil.copy(generate, self.folder)
-        workshop.run(self.folder / "generate.sh", workshop.INSTALLED / "share" / "jangada" / "proto")
+        python = workshop.python_with_package()
         with workshop.three_nodes(self.folder / "nodes") as cluster:
             code = "".join(f"# {heading}\n{text}\n" for heading, _, text, _ in self.of("python"))
             (self.folder / "page.py").write_text(workshop.with_ports_of(cluster, code))
-            workshop.run(workshop.python_with_grpc(), self.folder / "page.py", timeout=60)
+            workshop.run(python, self.folder / "page.py", timeout=60)
 
     def test_the_grpcurl_examples_run_and_answer_what_the_page_shows(self):
         environment = dict(os.environ, PATH=f"{make_grpcurl()}:{os.environ['PATH']}")

@@ -8,7 +8,6 @@ here, which configure and start a real node; tests/packages/acceptance.py runs t
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 import unittest
@@ -27,10 +26,8 @@ def shell_blocks(page: str) -> list[str]:
 
 def make_checkout(folder: pathlib.Path) -> None:
     """A tree of links to the checkout, with the installed programs where the build puts them."""
-    (folder / "proto").symlink_to(workshop.ROOT / "proto")
-    # A copy, for code is generated into it.
-    shutil.copytree(workshop.ROOT / "docs" / "examples", folder / "docs" / "examples",
-                    ignore=shutil.ignore_patterns("jangada", "__*"))
+    for name in ("CMakeLists.txt", "client", "docs", "proto", "pyproject.toml"):
+        (folder / name).symlink_to(workshop.ROOT / name)
     (folder / "scripts").mkdir()
     for path in (workshop.ROOT / "scripts").iterdir():
         link = folder / "scripts" / path.name
@@ -80,7 +77,7 @@ class ReadmeTest(unittest.TestCase):
             script += "\n".join(in_test(block, offset) for block in blocks)
             try:
                 result = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True,
-                                        text=True, timeout=250)
+                                        text=True, timeout=500)
             finally:
                 subprocess.run(["scripts/cluster.sh", "stop"], cwd=folder, env=environment, capture_output=True,
                                timeout=60)

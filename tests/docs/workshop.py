@@ -1,7 +1,9 @@
-"""What the tests of the docs share: where Jangada is installed, projects outside of its tree, Python that knows
-gRPC, three nodes on free ports.
+"""What the tests of the docs share: where Jangada is installed, projects outside of its tree, a Python with its
+package, three nodes on free ports.
 """
 
+import fcntl
+import hashlib
 import os
 import pathlib
 import re
@@ -31,12 +33,19 @@ def build_outside(source, build, more_flags=""):
     run("cmake", "--build", build)
 
 
-def python_with_grpc():
-    """Debian's packages are for Debian's Python, which need not be the first in PATH."""
-    for python in (sys.executable, "/usr/bin/python3"):
-        if subprocess.run([python, "-c", "import grpc, google.protobuf"], capture_output=True).returncode == 0:
-            return python
-    raise AssertionError("no Python here knows grpc; scripts/setup.sh installs python3-grpcio and python3-protobuf")
+def python_with_package() -> pathlib.Path:
+    """A Python into which pip has installed the checkout's package. It is kept until the package's sources change."""
+    folder = BUILD / "tools" / "python"
+    sources = [ROOT / "pyproject.toml", *ROOT.glob("client/python/**/*.py"), *ROOT.glob("proto/**/*.proto")]
+    digest = hashlib.sha256(b"".join(path.read_bytes() for path in sorted(sources))).hexdigest()
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with open(folder.with_suffix(".lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests may need it at once
+        if not (folder / digest).exists():
+            run(sys.executable, "-m", "venv", "--clear", folder)
+            run(folder / "bin" / "pip", "install", ROOT)
+            (folder / digest).touch()
+    return folder / "bin" / "python3"
 
 
 def three_nodes(folder):

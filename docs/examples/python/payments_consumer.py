@@ -11,15 +11,15 @@ import itertools
 import json
 import sys
 
-import jangada_client
+import jangada
 
 
 def main(nodes, count):
-    cluster = jangada_client.Cluster(nodes)
-    cluster.create_topic("payments", partitions=3, replicas=3)
-    for partition, record in itertools.islice(jangada_client.consume(cluster, "payments"), int(count)):
-        payment = json.loads(record.value)
-        print(partition, record.offset, payment["account"], record.value.decode(), flush=True)
+    with jangada.Client(nodes) as client:
+        client.create_topic("payments", partitions=3, replicas=3, exist_ok=True)
+        for record in itertools.islice(client.consume("payments", follow=True), int(count)):
+            payment = json.loads(record.value)
+            print(record.partition, record.offset, payment["account"], record.value.decode(), flush=True)
 
 
 if __name__ == "__main__":

@@ -11,20 +11,19 @@ import json
 import sys
 import time
 
-import jangada_client
+import jangada
 
 
 def main(nodes, count, per_second=200):
-    cluster = jangada_client.Cluster(nodes)
-    cluster.create_topic("payments", partitions=3, replicas=3)
-    producer = jangada_client.Producer(cluster, "payments")
-    due = time.monotonic()
-    for number in range(int(count)):
-        account = f"account-{number % 10}"
-        payment = {"id": number, "account": account, "cents": 100 + number % 900}
-        producer.send(account.encode(), json.dumps(payment).encode())
-        due += 1 / float(per_second)
-        time.sleep(max(0, due - time.monotonic()))
+    with jangada.Client(nodes) as client:
+        client.create_topic("payments", partitions=3, replicas=3, exist_ok=True)
+        due = time.monotonic()
+        for number in range(int(count)):
+            account = f"account-{number % 10}"
+            payment = {"id": number, "account": account, "cents": 100 + number % 900}
+            client.produce("payments", json.dumps(payment), key=account)
+            due += 1 / float(per_second)
+            time.sleep(max(0, due - time.monotonic()))
     print(count, "payments acknowledged")
 
 
