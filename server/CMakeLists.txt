@@ -1,3 +1,9 @@
+include(JangadaCheckedLibraries)
+find_package(gRPC CONFIG REQUIRED)
+find_package(absl CONFIG REQUIRED)
+find_package(RocksDB REQUIRED)
+jangada_check_libraries("${gRPC_VERSION}" "${absl_VERSION}" "${RocksDB_VERSION}")
+
 # The folders in the order in which they may include each other: each knows those above it.
 add_subdirectory(net)
 add_subdirectory(cluster)
@@ -11,6 +17,7 @@ add_subdirectory(controller)
 add_subdirectory(broker)
 add_subdirectory(kafka)
 add_subdirectory(diagnosis)
+add_subdirectory(reports)
 add_subdirectory(grpc)
 add_subdirectory(monitoring)
 add_subdirectory(console)
@@ -19,6 +26,6 @@ add_subdirectory(node)
 find_package(CLI11 REQUIRED)
 add_executable(jangada-server main.cc)
 target_link_libraries(jangada-server PRIVATE
-  jangada_options jangada_node jangada_log_level jangada_service_manager jangada_side_log
+  jangada_options jangada_commit jangada_node jangada_log_level jangada_service_manager jangada_async_logger
   jangada_monotonic_waits jangada_log CLI11::CLI11 spdlog::spdlog)
 target_link_libraries(jangada-server PRIVATE ${JANGADA_ALLOCATOR})

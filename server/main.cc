@@ -30,8 +30,8 @@
 #include "server/config/config.h"
 #include "server/config/log_level.h"
 #include "server/node/node.h"
-#include "server/node/service_manager.h"
-#include "server/node/side_log.h"
+#include "server/node/process/async_logger.h"
+#include "server/node/process/service_manager.h"
 
 namespace {
 
@@ -134,7 +134,7 @@ int AwaitEnd(const sigset_t& signals, LogSink& log) {
 /// The last lines say why a node ended.
 void FinishLog() {
   for (const spdlog::sink_ptr& sink : spdlog::default_logger()->sinks()) {
-    if (auto* side = dynamic_cast<jangada::server::SideLog*>(sink.get())) side->Finish();
+    if (auto* side = dynamic_cast<jangada::server::AsyncLogger*>(sink.get())) side->Finish();
   }
 }
 
@@ -143,7 +143,7 @@ void WatchSignals(EndSignal& end, LogSink& log) {
   sigset_t signals;
   sigemptyset(&signals);
   for (const int signal : {SIGTERM, SIGINT}) sigaddset(&signals, signal);
-  struct sigaction hangup {};
+  struct sigaction hangup{};
   sigaction(SIGHUP, nullptr, &hangup);  // ignored, if nohup says so
   if (log.has_file() || hangup.sa_handler != SIG_IGN) sigaddset(&signals, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
@@ -166,7 +166,7 @@ bool SetUpLog(const Config& config, LogSink& log) {
     PrintError(std::string("log.file: cannot be opened: ") + error.what());
     return false;
   }
-  auto side = std::make_shared<jangada::server::SideLog>(log.sink());
+  auto side = std::make_shared<jangada::server::AsyncLogger>(log.sink());
   spdlog::set_default_logger(std::make_shared<spdlog::logger>("jangada", std::move(side)));
   return jangada::server::SetLogLevel(config.log.level)
       .ok();  // the loader let no other word through
@@ -222,7 +222,7 @@ int main(int argc, char** argv) {
   setenv("GRPC_EXPERIMENTS", "-tcp_read_chunks", /*replace=*/0);
   CLI::App app("A node of a Jangada cluster: a Raft-replicated, partitioned log.",
                "jangada-server");
-  app.set_version_flag("--version", std::string(jangada::Version()));
+  app.set_version_flag("--version", jangada::VersionAndCommit());
   std::string file;
   std::vector<std::string> settings;
   bool print = false;

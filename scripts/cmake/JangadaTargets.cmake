@@ -47,7 +47,7 @@ if(JANGADA_ASAN)
 endif()
 if(JANGADA_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)
-    message(FATAL_ERROR "libFuzzer is a part of clang: configure with -DCMAKE_CXX_COMPILER=clang++-14, as scripts/fuzz.sh does.")
+    message(FATAL_ERROR "libFuzzer is a part of clang: configure with -DCMAKE_CXX_COMPILER=clang++, as scripts/fuzz.sh does.")
   endif()
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -O1)
   add_link_options(-fsanitize=address,undefined)
@@ -141,7 +141,7 @@ endfunction()
 
 # jangada_python_test(NAME [FILE f] [ARGS ...] [PYTHON p] [BIN folder] [TIMEOUT s] [LABELS ...] [ENVIRONMENT ...]): one ctest
 # entry that runs FILE, by default NAME.py, with the programs of BIN, by default those of this build.
-# A test that starts nodes or installs something has a label: integration, docs or packages. A quick test has none.
+# A test that starts nodes or installs something has a label: integration, docs, packages or slow. A quick test has none.
 function(jangada_python_test name)
   cmake_parse_arguments(ARG "" "FILE;PYTHON;BIN;TIMEOUT" "ARGS;LABELS;ENVIRONMENT" ${ARGN})
   if(NOT ARG_FILE)

@@ -12,26 +12,27 @@
 #include "base/log.h"
 #include "base/shard.h"
 #include "base/thread_executor.h"
+#include "base/version.h"
 #include "server/config/log_level.h"
 #include "server/console/console.h"
 #include "server/grpc/grpc_server.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
+#include "server/node/adapters/local_admin.h"
+#include "server/node/adapters/local_maintenance.h"
+#include "server/node/adapters/local_recovery.h"
+#include "server/node/adapters/local_sampler.h"
+#include "server/node/adapters/local_security.h"
+#include "server/node/identity/rollback_guard.h"
+#include "server/node/identity/saved_identity.h"
 #include "server/node/kafka_listeners.h"
-#include "server/node/local_admin.h"
-#include "server/node/local_maintenance.h"
-#include "server/node/local_recovery.h"
-#include "server/node/local_sampler.h"
-#include "server/node/local_security.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
 #include "server/node/node_tls.h"
-#include "server/node/rollback_guard.h"
-#include "server/node/saved_identity.h"
 #include "server/peer/peer_transport.h"
 #include "server/security/worker_pool.h"
 #include "storage/data_folder.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {
 namespace {
@@ -183,7 +184,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       // and a client that is told so may believe it for minutes.
       .on_current = [this] { kafka_listener->Open(); },
       .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
-      .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); }};
+      .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); },
+      .commit = Commit()};
   for (size_t i = 0; i < ShardCount(config); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });

@@ -21,14 +21,14 @@
 #include "server/cluster/partition_leaders.h"
 #include "server/config/config.h"
 #include "server/config/dynamic_config.h"
-#include "server/node/clock_watch.h"
 #include "server/node/controller_services.h"
-#include "server/node/drain.h"
-#include "server/node/peer_directory.h"
-#include "server/node/peer_dispatcher.h"
-#include "server/node/rollback_guard.h"
-#include "server/node/saved_identity.h"
-#include "server/node/status_publisher.h"
+#include "server/node/drain/drain.h"
+#include "server/node/identity/rollback_guard.h"
+#include "server/node/identity/saved_identity.h"
+#include "server/node/peers/clock_watch.h"
+#include "server/node/peers/peer_directory.h"
+#include "server/node/peers/peer_dispatcher.h"
+#include "server/node/peers/status_publisher.h"
 
 namespace jangada::server {
 
@@ -51,6 +51,7 @@ class NodeServices final : public ReplicasObserver,
     /// On the controller's executor, just before on_current and with each version of the metadata
     /// after it; may be empty.
     std::function<void(const ClusterMetadata&)> on_current_metadata = {};
+    std::string_view commit = {};  // of the program, for the other nodes
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end

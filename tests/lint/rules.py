@@ -25,8 +25,8 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
     "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/replication/",
-    "server/peer/", "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS, "server/grpc/",
-    "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
+    "server/peer/", "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS,
+    "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
 CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
 
@@ -36,6 +36,7 @@ HIDDEN = {
     # The APIs know the broker, and nothing of what is behind it.
     "server/kafka/": ["raft/", "storage/", "server/replication/", "server/peer/"],
     "server/grpc/": ["raft/", "storage/", "server/replication/", "server/peer/"],
+    "server/reports/": ["raft/", "storage/", "server/replication/", "server/peer/"],
     "server/broker/broker.h": ["raft/", "storage/", "server/replication/", "server/peer/"],
     # The metrics are numbers, the pages are text: neither knows who makes them.
     "server/monitoring/": ["raft/", "storage/log_store.h", "server/replication/replica.h", "server/partition/", "server/controller/",
@@ -45,23 +46,22 @@ HIDDEN = {
 
 # Third parties live behind walls: header prefix -> who may include it.
 WALLS = {
-    "rocksdb/": ["storage/rocks_", "storage/log_writer", "storage/group_writer",
-                 "storage/space_reclaimer"],
+    "rocksdb/": ["storage/rocks/"],
     "grpc": ["server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
-    "jangada/v1/": [DIAGNOSIS, "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
+    "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
                     "server/controller/security_records", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/security/principal_mapper.cc"],
-    "openssl/": ["base/x509", "server/net/tls_", "server/net/grpc_tsi.h", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
-                 "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/password.cc"],
-    "absl/": ["server/node/monotonic_waits"],
-    "yaml-cpp/": ["server/config", "client/cli/profile", "client/cli/machine/config_file.cc"],
-    "systemd/": ["server/node/service_manager.cc"],
+    "openssl/": ["base/x509", "server/net/tls_", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
+                 "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/settings/password.cc"],
+    "absl/": ["server/node/process/monotonic_waits"],
+    "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
+    "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],
-    "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/side_log", "server/main.cc"],
+    "spdlog/": ["base/log.cc", "server/config/log_level.cc", "server/node/process/async_logger", "server/main.cc"],
     "nlohmann/": ["client/", "server/"],
     "zstd": [RECORD_BATCH], "lz4": [RECORD_BATCH], "snappy": [RECORD_BATCH], "zlib": [RECORD_BATCH],
 }
@@ -82,8 +82,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/",
                    "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
-                "base/log_rate_limiter", "storage/log_writer", "storage/rocks_", "storage/group_log",
-                "storage/mem_log_store", "storage/disk_space", "storage/segments/segment_files.cc",
+                "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]
@@ -108,15 +107,14 @@ BANS = [
      ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "base/"],
      ["base/shard", "base/thread_executor", "base/log_rate_limiter"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
-     ["base/shard.cc", "client/cli/output.cc", "server/grpc/timer.h", "server/grpc/call_scope.cc",
+     ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),
     (r"\bco_(await|return|yield)\b", "a move-only done callback",
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
-                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc",
-                                                      "server/net/tls_traffic_key.cc"]),
+                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

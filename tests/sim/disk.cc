@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "storage/rocks_rows.h"
+#include "storage/rocks/db/rows.h"
 #include "tests/sim/batch_reader.h"
 
 namespace jangada::sim {
@@ -200,7 +200,7 @@ void SimDisk::GiveLogBack() {
 
 namespace {
 
-/// As storage/rocks_db.cc does for a new database.
+/// As storage/rocks/db/rocks_db.cc does for a new database.
 Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool is_new, bool lost_groups) {
   RocksOpened opened;
   opened.db.path = "simulated";
@@ -233,10 +233,7 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
       .opened = std::move(opened),
       .mark = storage::SyncedMark::Open(std::make_unique<MemoryMark>(*this)).value(),
       .space = std::make_unique<storage::DiskSpace>(
-          [this] {
-            return std::optional(storage::DiskSpace::Room{free_bytes_, kRoomy});
-          },
-          1 << 20),
+          [this] { return std::optional(storage::DiskSpace::Room{free_bytes_, kRoomy}); }, 1 << 20),
       .readers = std::move(readers),
       .open_new_instead = [this](const std::string&) -> Result<RocksOpened> {
         reached_.Count(Rare::kStoreMovedAside);

@@ -11,7 +11,7 @@
 
 #include "server/kafka/dispatcher.h"
 #include "server/node/node_services.h"
-#include "storage/rocks_log_store.h"
+#include "storage/rocks/rocks_log_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/network.h"
@@ -106,7 +106,7 @@ class SimNode {
   int64_t Jitter(int64_t low_us, int64_t high_us);
   void OnFatal(const Error& error);
   void EndProcess(bool power);
-  /// Runs what the log writer has before it, as far as the crash lets it.
+  /// Runs what the log syncer has before it, as far as the crash lets it.
   void DieWhileWriting();
   void RunShardsWhileSyncing();
   template <class F>

@@ -7,8 +7,8 @@
 
 #include "base/cut_text.h"
 #include "server/grpc/access/rpc_rules.h"
-#include "server/grpc/call_scope.h"
-#include "server/grpc/status_map.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/status_map.h"
 #include "server/net/grpc_tls.h"
 #include "server/security/security.h"
 
@@ -159,9 +159,8 @@ Status Admission::Check(const Need& need, const Message& request) const {
       break;
     case Need::On::kNamed: break;
   }
-  return need.field.ForEach(request, [&](const std::string& name) {
-    return require({need.type, name});
-  });
+  return need.field.ForEach(request,
+                            [&](const std::string& name) { return require({need.type, name}); });
 }
 
 Status Admission::CheckEveryTopic(const Need& need) const {

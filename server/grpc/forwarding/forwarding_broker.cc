@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "server/broker/group_broker.h"
-#include "server/grpc/convert.h"
+#include "server/grpc/call/convert.h"
 #include "server/grpc/forwarding/forwarded_member.h"
 #include "server/grpc/forwarding/remote_leader.h"
-#include "server/grpc/group_errors.h"
+#include "server/grpc/groups/group_errors.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -117,9 +117,8 @@ void ForwardingBroker::FetchLocally(FetchRequest request, const CallScope& scope
   const auto cancellation = scope.cancellation;
   const uint64_t cancel_id = cancellation->OnCancel([poll] {
     // Not inside Cancel, whose caller may hold the lock of the call.
-    RunAfter(0, [poll] {
-      poll->Answer(Error{ErrorCode::kUnavailable, "The call was cancelled."});
-    });
+    RunAfter(0,
+             [poll] { poll->Answer(Error{ErrorCode::kUnavailable, "The call was cancelled."}); });
   });
   if (cancel_id == 0) return;
   request.abandoned = cancellation;

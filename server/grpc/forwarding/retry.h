@@ -12,8 +12,8 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "server/broker/limits.h"
-#include "server/grpc/call_scope.h"
-#include "server/grpc/timer.h"
+#include "server/grpc/call/call_scope.h"
+#include "server/grpc/call/timer.h"
 
 namespace jangada::server::grpc_api {
 
@@ -49,8 +49,8 @@ void Retry(const CallScope& scope, bool idempotent, Callback<Callback<Status>> a
 
 /// The same for attempts that yield a value: `attempt` takes a Callback<Result<T>>.
 template <class T, class Attempt>
-requires(!std::is_void_v<T>) void Retry(const CallScope& scope, bool idempotent, Attempt attempt,
-                                        Callback<Result<T>> done) {
+  requires(!std::is_void_v<T>)
+void Retry(const CallScope& scope, bool idempotent, Attempt attempt, Callback<Result<T>> done) {
   const auto value = std::make_shared<std::optional<T>>();
   Retry(
       scope, idempotent,
