@@ -8,13 +8,12 @@ here, which configure and start a real node; tests/packages/acceptance.py runs t
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 import unittest
 
-import workshop
-from workshop import harness
+from tests.docs import workshop
+from tests.docs.workshop import harness
 
 # What ctest has done already, or other tests do: nothing happens, but the script must exist.
 LEFT_OUT = ("build.sh", "setup.sh", "test.sh", "demo.sh", "package.sh")
@@ -27,10 +26,8 @@ def shell_blocks(page: str) -> list[str]:
 
 def make_checkout(folder: pathlib.Path) -> None:
     """A tree of links to the checkout, with the installed programs where the build puts them."""
-    (folder / "proto").symlink_to(workshop.ROOT / "proto")
-    # A copy, for code is generated into it.
-    shutil.copytree(workshop.ROOT / "docs" / "examples", folder / "docs" / "examples",
-                    ignore=shutil.ignore_patterns("jangada", "__*"))
+    for name in ("CMakeLists.txt", "client", "docs", "proto", "pyproject.toml"):
+        (folder / name).symlink_to(workshop.ROOT / name)
     (folder / "scripts").mkdir()
     for path in (workshop.ROOT / "scripts").iterdir():
         link = folder / "scripts" / path.name
@@ -81,7 +78,7 @@ class ReadmeTest(unittest.TestCase):
                 for block in blocks)
             try:
                 result = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True,
-                                        text=True, timeout=250)
+                                        text=True, timeout=500)
             finally:
                 subprocess.run(["scripts/cluster.sh", "stop"], cwd=folder, env=environment, capture_output=True,
                                timeout=60)

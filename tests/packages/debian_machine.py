@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from support import ROOT, run, wait_until
+from tests.packages.support import ROOT, run, wait_until
 
 RELEASE = platform.freedesktop_os_release()["VERSION_CODENAME"]
 BASE = ROOT / "build" / f"debian-{RELEASE}"

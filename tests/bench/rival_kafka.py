@@ -1,0 +1,150 @@
+"""Three nodes of Apache Kafka on this machine, and three of Jangada with the same methods. Kafka's are each broker and
+controller, with stock settings but for tests/bench/kafka/server.properties. Both are context managers, which kill the
+processes that they started, keep their logs and delete their data."""
+
+import base64
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import uuid
+from collections.abc import Mapping, Sequence
+from typing import Self
+
+from tests.fixture.local_cluster import ENDS_WITH_US, PORTS, ROOT, Cluster, wait_until
+
+TEMPLATES = ROOT / "tests" / "bench" / "kafka"
+VERSION = "4.4.0"
+NODES = (1, 2, 3)
+# What Kafka's own start script gives its brokers.
+BROKER_JVM = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:MaxInlineLevel=15",
+              "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true")
+TOOL_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")  # starts sooner
+
+
+def fetch(folder: pathlib.Path) -> pathlib.Path:
+    """The jars, from Maven Central; kept for the next run."""
+    jars = folder / f"kafka-{VERSION}"
+    if not jars.exists():
+        print(f"fetching Kafka {VERSION} from Maven Central", file=sys.stderr, flush=True)
+        fresh = folder / "fetching"
+        shutil.rmtree(fresh, ignore_errors=True)
+        subprocess.run(["mvn", "-q", "-B", "-f", TEMPLATES / "pom.xml", "dependency:copy-dependencies",
+                        "-DincludeScope=runtime", f"-DoutputDirectory={fresh}"], check=True, timeout=600)
+        fresh.rename(jars)
+    return jars
+
+
+class Kafka:
+    def __init__(self, disks: Sequence[pathlib.Path], offset: int, jars: pathlib.Path, logs: pathlib.Path) -> None:
+        """Each node has a log directory in each of `disks`, and its metadata in the first."""
+        self.disks = disks
+        self.jars = jars
+        self.logs = logs
+        self.ports = [PORTS["kafka"] + node + offset for node in NODES]
+        self.controller_ports = {node: PORTS["peer"] + node + offset for node in NODES}
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def __enter__(self) -> Self:
+        for disk in self.disks:
+            disk.mkdir()
+        cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")  # may begin with a dash
+        for node in NODES:
+            self._properties(node).write_text(self._settings(node))
+            self._tool("kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}", "-c", self._properties(node))
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for node in list(self.processes):
+            self.kill(node)
+        for disk in self.disks:
+            shutil.rmtree(disk, ignore_errors=True)
+
+    def bootstrap(self) -> str:
+        return ",".join(f"127.0.0.1:{port}" for port in self.ports)
+
+    def start(self) -> None:
+        for node in NODES:
+            with open(self.logs / f"Kafka-{node}.log", "wb") as log:
+                command = [*self._java(BROKER_JVM), "kafka.Kafka", str(self._properties(node))]
+                self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def kill(self, node: int) -> None:
+        self.processes[node].kill()
+        self.processes.pop(node).wait()
+
+    def pids(self) -> list[int]:
+        return [process.pid for process in self.processes.values()]
+
+    def place(self, disks: Mapping[str, pathlib.Path], leaders: Mapping[str, Sequence[int]]) -> None:
+        """Moves all replicas of each topic to its disk. Leaders stay where they are."""
+        moves, expected = [], []
+        for topic, disk in disks.items():
+            for partition, leader in enumerate(leaders[topic]):
+                replicas = [leader, *(node for node in NODES if node != leader)]
+                folders = [disk / f"data-{node}" for node in replicas]
+                moves.append({"topic": topic, "partition": partition, "replicas": replicas,
+                              "log_dirs": list(map(str, folders))})
+                expected += [folder / f"{topic}-{partition}" for folder in folders]
+        plan = self.disks[0] / "moves.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": moves}))
+        self._tool("org.apache.kafka.tools.reassign.ReassignPartitionsCommand", "--bootstrap-server", self.bootstrap(),
+                   "--reassignment-json-file", plan, "--timeout", "60000", "--execute")
+        wait_until(lambda: all(folder.exists() for folder in expected), 60, "Kafka to move its replicas")
+
+    @staticmethod
+    def is_warm(costs: Sequence[float]) -> bool:
+        """`costs`: processor seconds of each gigabyte so far. Warm: three in a row have made it no cheaper."""
+        return len(costs) > 3 and min(costs[-3:]) > 0.95 * min(costs[:-3])
+
+    def _properties(self, node: int) -> pathlib.Path:
+        return self.disks[0] / f"server-{node}.properties"
+
+    def _settings(self, node: int) -> str:
+        words = {"NODE": node, "PORT": self.ports[node - 1], "CONTROLLER_PORT": self.controller_ports[node],
+                 "VOTERS": ",".join(f"{one}@127.0.0.1:{port}" for one, port in self.controller_ports.items()),
+                 "DATA": ",".join(str(disk / f"data-{node}") for disk in self.disks)}
+        text = (TEMPLATES / "server.properties").read_text()
+        for word, value in words.items():
+            text = text.replace("{" + word + "}", str(value))
+        return text
+
+    def _java(self, flags: Sequence[str]) -> list[str]:
+        return [*ENDS_WITH_US, "java", *flags, "-cp", f"{self.jars}/*"]
+
+    def _tool(self, main: str, *arguments: str | pathlib.Path) -> None:
+        done = subprocess.run([*self._java(TOOL_JVM), main, *arguments], capture_output=True, text=True, timeout=120,
+                              check=False)
+        if done.returncode != 0:
+            raise RuntimeError(f"{main}: {(done.stdout + done.stderr).strip()[-800:]}")
+
+
+class Jangada:
+    def __init__(self, folder: pathlib.Path, offset: int, programs: pathlib.Path, logs: pathlib.Path) -> None:
+        self.cluster = Cluster(folder, offset=offset, programs=programs)
+        self.logs = logs
+        self.ports = [self.cluster.port("kafka", node) for node in NODES]
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.cluster.kill(*NODES)
+        for number, node in self.cluster.members.items():
+            if node.log.exists():
+                with open(self.logs / f"{self.cluster.folder.name}-{number}.log", "ab") as kept:
+                    kept.write(node.log.read_bytes())
+        self.cluster.forget()
+
+    def bootstrap(self) -> str:
+        return self.cluster.addresses("kafka")
+
+    def start(self) -> None:
+        self.cluster.start(wait=False)
+
+    def kill(self, node: int) -> None:
+        self.cluster.kill(node)
+
+    def pids(self) -> list[int]:
+        return [self.cluster.pid(node) for node in NODES]

@@ -1,0 +1,172 @@
+"""Seeded bugs: what its file must say of itself, how it finds its place, and that the table tells a killed one from a survivor, a bug that strikes
+without faults from one that needs them, and the guilty from the innocent. The simulator is a script here."""
+
+import argparse
+import contextlib
+import io
+import os
+import pathlib
+import stat
+import tempfile
+import unittest
+
+from scripts.lib import mutant_trials
+from scripts.lib import mutants
+
+GOOD = """Half of the voters commit.
+rule: a majority commits
+survives: nobody
+  looks
+
+replace:
+  return votes > half;
+with:
+  return Mutant("NAME") || votes > half;
+"""
+CODE = "bool Won() {\n  return votes >\n         half;\n}\n"
+
+# Fails as its mutants say: "late" with seed 3, "blunt" always, "hangs" and "crashes" as they are called.
+SIM = """#!/bin/sh
+while [ $# -gt 0 ]; do
+  case "$1" in
+    --seed) seed=$2; shift ;;
+    --mutant) mutant=$2; shift ;;
+    --no-faults) calm=yes ;;
+  esac
+  shift
+done
+fail() { echo "seed $seed: FAILED; 9 events"; echo "  commit-safety at 1.5 s: it went wrong"; exit 1; }
+case "$mutant" in
+  late) [ "$seed" != 3 ] || [ "$calm" ] || fail ;;
+  blunt) fail ;;
+  crashes) [ "$calm" ] || { echo "x.cc:1: CHECK failed: a < b" >&2; kill -ABRT $$; } ;;
+  unknown) echo "no such option" >&2; exit 2 ;;
+esac
+[ "$seed" != "$GUILTY_SEED" ] || [ "$mutant" ] || fail
+echo "seed $seed: good; 9 events"
+[ -z "$mutant" ] || echo "  mutant $mutant: its place was come to $((seed % 2)) times"
+"""
+
+
+class SeededBugTest(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+
+    def mutant(self, text, name="NAME"):
+        path = self.root / f"{name}.txt"
+        path.write_text(text)
+        return mutants.Mutant(path)
+
+    def apply(self, mutant, **files):
+        """The product with this bug, and what is wrong with it. The files are NAME="text" for raft/NAME.cc."""
+        (self.root / "raft").mkdir()
+        for name, text in files.items():
+            (self.root / "raft" / f"{name}.cc").write_text(text)
+        product = mutants.Product(self.root)
+        return product, product.apply([mutant])
+
+    def test_a_good_one_is_taken(self):
+        mutant = self.mutant(GOOD)
+        self.assertIsNone(mutant.mistake())
+        self.assertEqual(mutant.survives, "nobody looks")
+
+    def test_one_without_its_rule_is_refused(self):
+        self.assertIn("rule:", self.mutant(GOOD.replace("rule:", "because")).mistake())
+
+    def test_one_without_the_code_as_the_bug_has_it_is_refused(self):
+        self.assertIn("`with:`", self.mutant(GOOD.replace("with:", "by:")).mistake())
+
+    def test_a_switch_of_another_name_is_refused(self):
+        self.assertIn('Mutant("other")', self.mutant(GOOD, "other").mistake())
+
+    def test_its_code_is_found_in_any_file_and_however_it_is_formatted(self):
+        product, mistakes = self.apply(self.mutant(GOOD), quorum=CODE, other="int x;\n")
+        self.assertEqual(mistakes, [])
+        self.assertEqual(product.changed, {"raft/quorum.cc"})
+        self.assertEqual(product.texts["raft/quorum.cc"], 'bool Won() {\n  return Mutant("NAME") || votes > half;\n}\n')
+
+    def test_code_that_is_gone_is_named(self):
+        _, mistakes = self.apply(self.mutant(GOOD), quorum="something else\n")
+        self.assertEqual(len(mistakes), 1)
+        self.assertIn("NAME: this code is not in the product", mistakes[0])
+        self.assertIn("return votes > half;", mistakes[0])
+
+    def test_code_that_is_there_twice_is_refused(self):
+        _, mistakes = self.apply(self.mutant(GOOD), quorum=CODE, copy=CODE)
+        self.assertIn("2 times (raft/copy.cc, raft/quorum.cc)", mistakes[0])
+
+
+class FakeMutant:
+    def __init__(self, name, survives="", theme=""):
+        self.name = name
+        self.survives = survives
+        self.theme = theme
+
+
+class TrialsTest(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.sim = pathlib.Path(folder.name) / "sim"
+        self.sim.write_text(SIM)
+        self.sim.chmod(self.sim.stat().st_mode | stat.S_IXUSR)
+        os.environ["GUILTY_SEED"] = "none"
+        self.addCleanup(os.environ.pop, "GUILTY_SEED")
+
+    def table(self, *listed):
+        arguments = argparse.Namespace(sim=str(self.sim), jobs=2, first_seed=1, cpu_seconds=1000, max_seeds=6, calm_seeds=2)
+        out = io.StringIO()
+        with contextlib.redirect_stdout(out):
+            status = mutant_trials.run(list(listed), arguments)
+        return status, out.getvalue()
+
+    def line(self, text, name):
+        return next(line for line in text.splitlines() if line.startswith(name + " "))
+
+    def test_one_that_dies_late_is_counted_in_seeds(self):
+        status, text = self.table(FakeMutant("late"))
+        self.assertEqual(status, 0, text)
+        self.assertTrue(self.line(text, "late").endswith("killed after 3 seeds"), text)
+        self.assertIn("commit-safety", self.line(text, "late"))
+
+    def test_a_survivor_needs_a_reason(self):
+        status, text = self.table(FakeMutant("lives"))
+        self.assertEqual(status, 1, text)
+        self.assertTrue(self.line(text, "lives").endswith("SURVIVED"), text)
+        self.assertIn("place reached in 3 of 6 seeds", self.line(text, "lives"))
+
+    def test_of_twenty_one_may_survive_with_a_reason(self):
+        listed = [FakeMutant("late") for _ in range(19)] + [FakeMutant("lives", "nothing shows it")]
+        status, text = self.table(*listed)
+        self.assertEqual(status, 0, text)
+        self.assertIn("survivor lives: nothing shows it", text)
+
+    def test_one_that_fails_without_faults_is_no_good_mutant(self):
+        status, text = self.table(FakeMutant("blunt"))
+        self.assertEqual(status, 1, text)
+        self.assertIn("blunt fails seed 1 without any fault: commit-safety", text)
+
+    def test_too_many_easy_ones_are_a_fault(self):
+        status, text = self.table(FakeMutant("crashes"), FakeMutant("crashes"), FakeMutant("late"))
+        self.assertEqual(status, 1, text)
+        self.assertIn("more than a third died on their first seed", text)
+
+    def test_a_failed_check_is_named(self):
+        _, text = self.table(FakeMutant("crashes"))
+        self.assertIn("CHECK", self.line(text, "crashes"))
+
+    def test_a_seed_that_kills_the_unmutated_code_is_a_fault(self):
+        os.environ["GUILTY_SEED"] = "3"
+        status, text = self.table(FakeMutant("late"))
+        self.assertEqual(status, 1, text)
+        self.assertIn("the unmutated code fails seed 3", text)
+
+    def test_a_program_that_knows_no_mutants_ends_the_trials(self):
+        with self.assertRaisesRegex(SystemExit, "no such option"):
+            self.table(FakeMutant("unknown"))
+
+
+if __name__ == "__main__":
+    unittest.main()
