@@ -51,15 +51,15 @@ jangada_library(jangada_cli
 add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc)
 target_link_libraries(jangada_cli_status PRIVATE jangada_options jangada_proto nlohmann_json::nlohmann_json)
 target_precompile_headers(jangada_cli_status REUSE_FROM jangada_grpc_headers)
-set_source_files_properties(cli/commands/status_command.cc cli/status/status_inquiry.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/commands/status_command.cc cli/status/status_inquiry.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")
 target_link_libraries(jangada_cli PRIVATE jangada_cli_status jangada_diagnosis)
 jangada_library(jangada_cli_cert
   SOURCES cli/cert/authority.cc cli/commands/cert_command.cc cli/cert/folder.cc
   PUBLIC jangada_cli jangada_x509
   PRIVATE nlohmann_json::nlohmann_json)
-set_source_files_properties(cli/commands/cert_command.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/commands/cert_command.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")
 add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
-set_source_files_properties(cli/parser/arguments.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cli/parser/arguments.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")

@@ -93,6 +93,11 @@ class Reader {
     (*this)(value);
     id = StrongId<Tag, Int>(value);
   }
+// GCC 14 takes the reset of an empty optional for a read of its text.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
   template <class T>
   void operator()(std::optional<T>& value) {
     bool present = false;
@@ -100,6 +105,7 @@ class Reader {
     value.reset();
     if (present) (*this)(value.emplace());
   }
+#pragma GCC diagnostic pop
   template <class T>
   void operator()(std::vector<T>& values) {
     for (size_t left = Count(); left > 0 && in_.ok(); --left) (*this)(values.emplace_back());

@@ -4,4 +4,4 @@ jangada_library(jangada_diagnosis
   PUBLIC jangada_proto
   PRECOMPILED jangada_grpc_headers)
 # They make a few sentences a call: optimising them would only take time to compile.
-set_source_files_properties(cause_list.cc cluster_causes.cc diagnose.cc node_causes.cc PROPERTIES COMPILE_OPTIONS -Og)
+set_source_files_properties(cause_list.cc cluster_causes.cc diagnose.cc node_causes.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")

@@ -29,8 +29,8 @@ class LintTest(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
-        (self.folder / "clang-tidy").write_text(TIDY)
-        (self.folder / "clang-tidy").chmod(0o755)
+        (self.folder / "clang-tidy-22").write_text(TIDY)
+        (self.folder / "clang-tidy-22").chmod(0o755)
         command = "c++ --param=a=1 -Wno-stringop-overflow -Winvalid-pch -include /b/server/cmake_pch.hxx -o a.o -c a.cc"
         (self.folder / "compile_commands.json").write_text(
             json.dumps([{"directory": "/b", "command": command, "file": "a.cc"}]))
