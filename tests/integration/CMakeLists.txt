@@ -25,8 +25,8 @@ endif()
 # Several Kafka listeners, with TLS and SASL.
 jangada_python_test(kafka_listeners_test TIMEOUT 300 LABELS integration)
 
-# A follower behind a slow line, and nodes that were all stopped for a while.
-foreach(test slow_line_test stopped_nodes_test)
+# A follower behind a slow line, nodes that were all stopped for a while, and a storm of TLS handshakes.
+foreach(test slow_line_test stopped_nodes_test handshake_storm_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
   set_tests_properties(${test} PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
 endforeach()
