@@ -28,13 +28,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # GCC collects its garbage from 768 MiB on, not 128: a tenth less time, within what scripts/build.sh allows a compiler.
   add_compile_options(--param=ggc-min-heapsize=786432)
 endif()
-# For files whose code seldom runs. From GCC 13 on, -O2 implies an option of x86 without which they could not use the
-# precompiled headers.
-set(JANGADA_QUICK_TO_COMPILE -Og)
-include(CheckCXXCompilerFlag)
-check_cxx_compiler_flag(-munroll-only-small-loops JANGADA_HAS_UNROLL_OPTION)
-if(JANGADA_HAS_UNROLL_OPTION)
-  list(APPEND JANGADA_QUICK_TO_COMPILE -munroll-only-small-loops)
+# For files whose code seldom runs. From GCC 13 on, a file of another level cannot use the precompiled headers.
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  set(JANGADA_QUICK_TO_COMPILE -Og)
 endif()
 if(NOT JANGADA_FUZZ)  # its compiler warns of other things than the one that we build with
   target_compile_options(jangada_options INTERFACE -Werror)

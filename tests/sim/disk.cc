@@ -119,8 +119,13 @@ class SimDb final : public rocksdb::StackableDB {
   }
   bool GetAggregatedIntProperty(const Slice&, uint64_t*) override { return false; }
   using StackableDB::Get;
+#if ROCKSDB_MAJOR >= 9  // all other overloads call the one with a timestamp
+  Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
+             const Slice& key, rocksdb::PinnableSlice* value, std::string*) override {
+#else
   Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
              const Slice& key, rocksdb::PinnableSlice* value) override {
+#endif
     if (disk_.TakeReadError()) return Status::IOError("injected");
     const Family family = FamilyOf(handle);
     if (family == Family::kMeta && disk_.store_.meta_rotten) return Status::Corruption("injected");
