@@ -8,7 +8,7 @@ import ssl
 import subprocess
 import unittest
 
-from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.closed_cluster import ClosedCluster, validity, Identity
 from tests.fixture.local_cluster import wait_until
 
 __all__ = ["PATIENCE", "TLS_PORTS", "TlsCase", "openssl", "wait_until"]
@@ -57,7 +57,7 @@ class TlsCase(unittest.TestCase):
         request = openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout",
                           folder / "tls.key", "-subj", subject,
                           *(word for one in ("subjectAltName=IP:127.0.0.1", *extensions) for word in ("-addext", one)))
-        signed = openssl("x509", "-req", "-CA", f"{signer}.crt", "-CAkey", f"{signer}.key", "-days", str(days),
+        signed = openssl("x509", "-req", "-CA", f"{signer}.crt", "-CAkey", f"{signer}.key", *validity(days),
                          "-copy_extensions", "copy", given=request)
         (folder / "tls.crt").write_bytes(signed + ((issuer / "tls.crt").read_bytes() if issuer else b""))
         shutil.copy(self.cluster.ca_file, folder)

@@ -28,7 +28,7 @@ std::unique_ptr<GrpcTls> NodeTls(const std::string& folder) {
   return GrpcTls::Make(TlsContext::Open(files).value(), {}).value();
 }
 
-/// Watches every TLS connection of this process that begins after the first call of Get.
+/// Watches the connections of every TLS context that is made after the first call of Get.
 class HandshakeWatch {
  public:
   static HandshakeWatch& Get() {
@@ -46,10 +46,10 @@ class HandshakeWatch {
 
  private:
   HandshakeWatch() {
-    constexpr auto kOnNew = [](void* ssl, void*, CRYPTO_EX_DATA*, int, long, void*) {
-      SSL_set_msg_callback(static_cast<SSL*>(ssl), OnMessage);
+    constexpr auto kOnNew = [](void* context, void*, CRYPTO_EX_DATA*, int, long, void*) {
+      SSL_CTX_set_msg_callback(static_cast<SSL_CTX*>(context), OnMessage);
     };
-    SSL_get_ex_new_index(0, nullptr, kOnNew, nullptr, nullptr);
+    SSL_CTX_get_ex_new_index(0, nullptr, kOnNew, nullptr, nullptr);
   }
 
   static void OnMessage(int sent, int, int type, const void* message, size_t, SSL* ssl, void*) {
@@ -72,16 +72,17 @@ class PeerTlsTest : public ::testing::Test {
  protected:
   ~PeerTlsTest() override { std::filesystem::remove_all(folder_); }
 
+  HandshakeWatch& watch_ = HandshakeWatch::Get();
   std::string pattern_ = ::testing::TempDir() + "jangada-tls-XXXXXX";
   const std::string folder_ = mkdtemp(pattern_.data());
   const std::unique_ptr<GrpcTls> tls_ = NodeTls(folder_);
 };
 
 TEST_F(PeerTlsTest, AServerSignsItsHandshakesOnTheAcceptorsThread) {
-  HandshakeWatch::Get().TakeSigningThreads();
+  watch_.TakeSigningThreads();
   TestNode a(IdentityOf(1), tls_.get()), b(IdentityOf(2), tls_.get());
   ConnectAll({&a, &b});
-  EXPECT_EQ(HandshakeWatch::Get().TakeSigningThreads(), std::set<std::string>{"peer-door"});
+  EXPECT_EQ(watch_.TakeSigningThreads(), std::set<std::string>{"peer-door"});
 }
 
 TEST_F(PeerTlsTest, PayloadsOfEverySizeArriveWhole) {
@@ -101,11 +102,11 @@ TEST_F(PeerTlsTest, PayloadsOfEverySizeArriveWhole) {
 TEST_F(PeerTlsTest, NodesThatStopAmidTheirHandshakesKeepNobodyOut) {
   TestNode a(IdentityOf(1), tls_.get());
   for (uint64_t finished = 0; finished < 12; ++finished) {
-    const uint64_t until = HandshakeWatch::Get().finished() + finished % 6;
+    const uint64_t until = watch_.finished() + finished % 6;
     TestNode leaving(IdentityOf(2), tls_.get());
     Introduce({&a, &leaving});
     const auto give_up = std::chrono::steady_clock::now() + kPatience;
-    while (HandshakeWatch::Get().finished() < until) {
+    while (watch_.finished() < until) {
       ASSERT_LT(std::chrono::steady_clock::now(), give_up);
       sched_yield();
     }
