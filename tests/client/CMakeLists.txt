@@ -14,3 +14,4 @@ jangada_test(client_refusal_test SOURCES refusal_test.cc
   LIBS jangada_client jangada_grpc jangada_memory_cluster jangada_proto jangada_security jangada_log
   PRECOMPILED jangada_grpc_test_headers)
 add_subdirectory(cli)
+set_tests_properties(client_test PROPERTIES LABELS slow)

@@ -3,7 +3,7 @@ target_link_libraries(raft_test_cluster PUBLIC jangada_raft GTest::gtest PRIVATE
 
 jangada_test(raft_values_test SOURCES values_test.cc LIBS jangada_raft)
 jangada_test(raft_test SOURCES raft_test.cc LIBS raft_test_cluster)
-jangada_test(raft_random_test SOURCES random_test.cc LIBS raft_test_cluster)
+jangada_test(raft_random_test SOURCES random_test.cc LIBS raft_test_cluster LABELS slow)
 jangada_test(raft_scenario_test SOURCES scenario_test.cc LIBS raft_test_cluster)
 target_compile_definitions(raft_scenario_test PRIVATE
   JANGADA_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

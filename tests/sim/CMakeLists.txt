@@ -66,3 +66,7 @@ target_link_libraries(sim_canary PRIVATE jangada_options jangada_sim)
 # Every seeded bug still has its place in the product.
 add_test(NAME mutants_apply_test COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py check)
 set_tests_properties(mutants_apply_test PROPERTIES TIMEOUT 60)
+
+get_property(sim_tests DIRECTORY PROPERTY TESTS)
+list(FILTER sim_tests INCLUDE REGEX "^sim_")
+set_tests_properties(${sim_tests} PROPERTIES LABELS slow)

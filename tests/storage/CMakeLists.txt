@@ -27,3 +27,7 @@ foreach(test log_store_contract rocks_crash rocks_damage rocks_version_check rea
   math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
   set_tests_properties(${test}_format1_test PROPERTIES ENVIRONMENT JANGADA_STORE_FORMAT=1 TIMEOUT ${timeout})
 endforeach()
+
+# They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
+set_tests_properties(rocks_log_store_test rocks_damage_test rocks_crash_test read_errors_test segments_test store_crash_loop_test
+  log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)
