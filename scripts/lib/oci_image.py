@@ -142,7 +142,7 @@ def main() -> None:
     parser.add_argument("programs", type=pathlib.Path, help="the folder of jangada and jangada-server")
     parser.add_argument("output", type=pathlib.Path, help="the folder to write the image into")
     options = parser.parse_args()
-    version = output_of(options.programs / "jangada-server", "--version").strip()
+    version = output_of(options.programs / "jangada-server", "--version").split()[0]
     architecture = output_of("dpkg", "--print-architecture").strip()
     file = options.output / f"jangada_{version}_{architecture}.oci.tar"
     file.write_bytes(image(options.programs, version, architecture))
