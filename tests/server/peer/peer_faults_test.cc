@@ -303,9 +303,16 @@ TEST(PeerFaultsTest, PeerIsFoundAtWhicheverOfItsAddressesItAnswers) {
   const Endpoint nobody{"127.0.0.1", 1};
   a.transport->SetPeers({{NodeId(2), {nobody, pending.endpoint, b.endpoint}}});
   ASSERT_TRUE(a.sink.WaitForConnected(NodeId(2)));
+  // That tells of one connection, and a message for one that still dials a wrong address is
+  // dropped.
+  const auto give_up = std::chrono::steady_clock::now() + kPatience;
+  while (a.transport->stats().peers.at(NodeId(2)).connected < 3) {
+    ASSERT_LT(std::chrono::steady_clock::now(), give_up) << "every lane follows";
+    sched_yield();
+  }
   a.transport->Send(kGroup, MessageTo(2, 1, AppendOf(1, 10)));
   a.transport->Send(kGroup, MessageTo(2, 1, raft::VoteRequest{}));
-  ASSERT_TRUE(b.sink.WaitForMessages(2)) << "every lane follows";
+  ASSERT_TRUE(b.sink.WaitForMessages(2));
   a.sink.Forget();
   a.transport->SetPeers({{NodeId(2), {b.endpoint, nobody}}});
   a.transport->Send(kGroup, MessageTo(2, 1, raft::VoteRequest{}));
