@@ -8,7 +8,7 @@ import ssl
 import subprocess
 import unittest
 
-from tests.fixture.closed_cluster import ClosedCluster, validity, Identity
+from tests.fixture.closed_cluster import ClosedCluster, Identity, validity
 from tests.fixture.local_cluster import wait_until
 
 __all__ = ["PATIENCE", "TLS_PORTS", "TlsCase", "openssl", "wait_until"]
