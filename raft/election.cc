@@ -210,7 +210,7 @@ void Raft::HandleVoteRequest(const Message& message, const VoteRequest& request)
   }
   SetHardState({hard_state_.term, message.from});
   ResetElectionTimer();
-  SendDurably(message.from, VoteReply{.granted = true});
+  SendDurably(message.from, VoteReply{.granted = true, .candidate_last = request.last});
 }
 
 void Raft::HandleVoteReply(const Message& message, const VoteReply& reply) {
@@ -223,6 +223,8 @@ void Raft::HandleVoteReply(const Message& message, const VoteReply& reply) {
   const Term expected = reply.pre_vote ? NextTerm() : hard_state_.term;
   const bool asked = reply.pre_vote ? pre_candidate != nullptr : candidate != nullptr;
   if (!asked || (reply.granted && message.term != expected)) return Drop();
+  // A candidate's log does not change, so this answers one that it was before it lost its disk.
+  if (reply.candidate_last && *reply.candidate_last != log_.last()) return Drop();
   auto& votes = reply.pre_vote ? pre_candidate->votes : candidate->votes;
   if (reply.granted) {
     votes[message.from] = true;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -20,6 +21,8 @@ struct VoteRequest {
 struct VoteReply {
   bool pre_vote = false;
   bool granted = false;
+  /// Of a granted vote: `last` of the request that it answers. Older releases do not send it.
+  std::optional<Position> candidate_last = {};
 };
 
 struct AppendRequest {

@@ -45,6 +45,7 @@ struct BodyEncoder {
     v1::PeerVoteReply* reply = out->mutable_vote_reply();
     reply->set_pre_vote(body.pre_vote);
     reply->set_granted(body.granted);
+    if (body.candidate_last) EncodePosition(*body.candidate_last, reply->mutable_candidate_last());
   }
   void operator()(const raft::AppendRequest& body) const {
     v1::PeerAppendRequest* request = out->mutable_append_request();
@@ -226,9 +227,13 @@ std::optional<raft::Message> DecodeMessage(NodeId from, NodeId to, v1::PeerMessa
       out.body = raft::VoteRequest{body.pre_vote(), body.transfer(), DecodePosition(body.last())};
       return out;
     }
-    case v1::PeerMessage::kVoteReply:
-      out.body = raft::VoteReply{message->vote_reply().pre_vote(), message->vote_reply().granted()};
+    case v1::PeerMessage::kVoteReply: {
+      const v1::PeerVoteReply& body = message->vote_reply();
+      raft::VoteReply reply{body.pre_vote(), body.granted()};
+      if (body.has_candidate_last()) reply.candidate_last = DecodePosition(body.candidate_last());
+      out.body = reply;
       return out;
+    }
     case v1::PeerMessage::kAppendRequest: {
       auto body = DecodeAppend(out.term, message->mutable_append_request());
       if (!body) return std::nullopt;

@@ -60,6 +60,19 @@ void RuleChecker::OnSend(SimNode& node, GroupId group, const raft::Message& mess
   } else if (const auto* reply = std::get_if<raft::AppendReply>(&message.body)) {
     raft::Index& match = acknowledged_[{group, message.term, node.id()}];
     if (reply->accepted) match = std::max(match, reply->match);
+    OnLoss(node, group, message.term, reply->loss);
+  } else if (const auto* beat = std::get_if<raft::HeartbeatReply>(&message.body)) {
+    OnLoss(node, group, message.term, beat->loss);
+  }
+}
+
+void RuleChecker::OnLoss(const SimNode& node, GroupId group, raft::Term term,
+                         const raft::Loss& loss) {
+  if (!loss.forgot_votes) return;
+  for (auto& [key, election] : elections_) {
+    if (key.first != group) continue;
+    const auto vote = election.votes.find(node.id());
+    if (vote != election.votes.end()) vote->second.repaired_in = term;
   }
 }
 
@@ -102,14 +115,22 @@ void RuleChecker::OnPreVote(const SimNode& node, GroupId group, const raft::Mess
   }
 }
 
+/// A forgotten vote is void once a leader of an earlier term has repaired the voter, because its
+/// candidate can win no more (raft/repair.cc). The next vote takes its place. That the candidate
+/// does not win is checked: here if it has won already, and by OnElected if it counts the vote
+/// later.
 void RuleChecker::OnVote(const SimNode& node, GroupId group, raft::Term term, NodeId candidate) {
-  const auto [vote, is_first] = votes_[{group, term}].try_emplace(node.id(), candidate);
-  if (vote->second != candidate) {
+  Election& election = elections_[{group, term}];
+  const auto [place, is_first] = election.votes.try_emplace(node.id(), Vote{candidate});
+  const Vote before = std::exchange(place->second, Vote{candidate});
+  const bool is_void =
+      before.repaired_in && *before.repaired_in < term && election.winner != before.candidate;
+  if (before.candidate != candidate && !is_void) {
     Fail("one-vote", node, group,
          "gave its vote in term " + std::to_string(term) + " to " + Name(candidate) +
-             ", and had given it to " + Name(vote->second));
+             ", and had given it to " + Name(before.candidate));
   }
-  if (is_first && joining_.contains({node.id(), group})) {
+  if ((is_first || is_void) && joining_.contains({node.id(), group})) {
     Fail("vote-while-joining", node, group,
          "votes for " + Name(candidate) + " and was never told that it is whole");
   }
@@ -249,11 +270,12 @@ void RuleChecker::LookAtLeader(SimNode& node, GroupId group, const raft::RaftSta
 }
 
 void RuleChecker::OnElected(const SimNode& node, GroupId group, const raft::RaftStatus& status) {
-  const auto found = votes_.find({group, status.term});
-  const auto votes = found == votes_.end() ? Votes() : found->second;
+  Election& election = elections_[{group, status.term}];
+  election.winner = node.id();
+  const auto& votes = election.votes;
   const bool elected = IsMajority(status.membership.membership, [&](NodeId voter) {
     const auto vote = votes.find(voter);
-    return voter == node.id() || (vote != votes.end() && vote->second == node.id());
+    return voter == node.id() || (vote != votes.end() && vote->second.candidate == node.id());
   });
   if (elected) return;
   Fail("elected-by-a-majority", node, group,

@@ -3,10 +3,10 @@
 // older (9.6); a leader gives its vote to nobody (4.2.3), nor does anybody give it in a term whose
 // leader it knows; a leader leads no longer than it hears a quorum (6.2) and its disk keeps up, and
 // leads no group that has removed it (4.2.2); nobody votes for two in a term, whatever its disk
-// forgot, nor while it may have forgotten votes, and each leader was elected by a
-// majority of every voting half; a leader counts as held what was said in its own term only (3.3);
-// changes of a membership come one at a time, in joint steps (4.3). And no replica's state goes
-// back. Looks at what replicas send and say of themselves. One thread.
+// forgot (OnVote has the one exception), nor while it may have forgotten votes, and each leader was
+// elected by a majority of every voting half; a leader counts as held what was said in its own term
+// only (3.3); changes of a membership come one at a time, in joint steps (4.3). And no replica's
+// state goes back. Looks at what replicas send and say of themselves. One thread.
 #pragma once
 
 #include <cstdint>
@@ -60,12 +60,21 @@ class RuleChecker {
     std::optional<NodeId> leader;
     raft::Position last;
   };
-  /// Who gave its vote to whom; a candidate to itself.
-  using Votes = std::map<NodeId, NodeId>;
+  struct Vote {
+    NodeId candidate;
+    /// The term in which the voter last said, after this vote, that it may have forgotten votes. A
+    /// replica says so for the last time to the leader that ends its repair.
+    std::optional<raft::Term> repaired_in{};
+  };
+  struct Election {
+    std::map<NodeId, Vote> votes;  // by voter; a candidate votes for itself
+    std::optional<NodeId> winner;
+  };
 
   void Fail(const std::string& checker, const SimNode& node, GroupId group,
             const std::string& what);
   void OnVote(const SimNode& node, GroupId group, raft::Term term, NodeId candidate);
+  void OnLoss(const SimNode& node, GroupId group, raft::Term term, const raft::Loss& loss);
   void OnVoteReply(SimNode& node, GroupId group, const raft::Message& message);
   void OnPreVote(const SimNode& node, GroupId group, const raft::Message& message,
                  const raft::RaftStatus& status);
@@ -87,7 +96,7 @@ class RuleChecker {
   std::map<std::tuple<GroupId, NodeId, raft::Term>, raft::Position> pre_campaigns_;
   std::map<std::pair<NodeId, GroupId>, Seen> seen_;
   std::set<std::pair<GroupId, NodeId>> asked_to_lead_;  // at any time
-  std::map<std::pair<GroupId, raft::Term>, Votes> votes_;
+  std::map<std::pair<GroupId, raft::Term>, Election> elections_;
   /// Up to where a follower said in a term that it holds what its leader does.
   std::map<std::tuple<GroupId, raft::Term, NodeId>, raft::Index> acknowledged_;
   /// Came to a group that it did not found, and was not told yet that it is whole.

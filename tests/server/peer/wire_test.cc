@@ -68,6 +68,8 @@ std::vector<Outgoing> EveryKind() {
   add(1, 3, raft::VoteRequest{.pre_vote = true, .transfer = false, .last = {9, 2}});
   add(2, 4, raft::Heartbeat{.commit = 1, .read_id = 2});
   add(3, 5, raft::VoteReply{.pre_vote = true, .granted = true});
+  add(3, 5, raft::VoteReply{.granted = true, .candidate_last = raft::Position{9, 2}});
+  add(3, 5, raft::VoteReply{.granted = true, .candidate_last = raft::Position{}});
   add(4, 5, SomeAppend());
   add(5, 6, raft::HeartbeatReply{.read_id = 8, .last = 9});
   add(6, 6, SomeReply());
@@ -97,6 +99,7 @@ std::string Show(const raft::Message& m) {
     out << "vote? " << b->pre_vote << b->transfer << b->last;
   } else if (const auto* b = std::get_if<raft::VoteReply>(&m.body)) {
     out << "vote " << b->pre_vote << b->granted;
+    if (b->candidate_last) out << *b->candidate_last;
   } else if (const auto* b = std::get_if<raft::AppendRequest>(&m.body)) {
     out << "append " << b->prev << " c" << b->commit;
     for (const raft::Entry& e : b->entries) {
