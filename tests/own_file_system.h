@@ -20,14 +20,14 @@ namespace jangada {
 
 class OwnFileSystem {
  public:
-  explicit OwnFileSystem(int mib) {
+  explicit OwnFileSystem(int mib, const std::string& mkfs_options = "") {
     char name[] = "/tmp/jangada-disk-XXXXXX";
     folder_ = ::mkdtemp(name);
     image_ = folder_ / "image";
     mount_ = folder_ / "mnt";
     std::filesystem::create_directory(mount_);
     made_ = Shell("truncate -s " + std::to_string(mib) + "M " + image_.string()) &&
-            Shell("mkfs.ext4 -q -m 0 " + image_.string()) && Mount();
+            Shell("mkfs.ext4 -q -m 0 " + mkfs_options + " " + image_.string()) && Mount();
   }
   ~OwnFileSystem() {
     if (frozen_) Thaw();

@@ -29,12 +29,24 @@ constexpr int64_t kMostAgain = 256 << 20;
 constexpr int64_t kLeastFreeDivisor = 4;
 constexpr int64_t kLeastFreeBesideBallast = 3;
 constexpr std::chrono::milliseconds kFillerTakes{50};
+/// The last inodes count as space, so that records are refused before a file cannot be made. Some
+/// are left for the files of a start.
+constexpr uint64_t kPlentyOfInodes = 4096;
+constexpr int64_t kReservedInodes = 24;
+constexpr int64_t kBytesPerInode = 8 << 20;
 
 std::optional<DiskSpace::Room> AskFileSystem(const std::string& path) {
   struct statvfs space;
   if (::statvfs(path.c_str(), &space) != 0) return std::nullopt;
+  auto free = static_cast<int64_t>(space.f_bavail) * static_cast<int64_t>(space.f_frsize);
+  // f_files is 0 where inodes have no limit.
+  if (space.f_files != 0 && space.f_favail < kPlentyOfInodes) {
+    const int64_t inodes =
+        std::max<int64_t>(0, static_cast<int64_t>(space.f_favail) - kReservedInodes);
+    free = std::min(free, inodes * kBytesPerInode);
+  }
   return DiskSpace::Room{
-      .free_bytes = static_cast<int64_t>(space.f_bavail) * static_cast<int64_t>(space.f_frsize),
+      .free_bytes = free,
       .total_bytes = static_cast<int64_t>(space.f_blocks) * static_cast<int64_t>(space.f_frsize)};
 }
 

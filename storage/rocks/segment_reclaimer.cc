@@ -155,10 +155,16 @@ std::vector<SegmentReclaimer::Marked> SegmentReclaimer::Mark(bool short_of_space
   const uint64_t divisor = short_of_space ? kGarbageDivisorWhenShort : kGarbageDivisor;
   std::vector<Marked> dead;
   std::vector<Marked> to_punch;
-  for (auto& [number, segment] : segments_) {
+  // Most garbage first: after a restart, every segment with holes seems to have a little.
+  std::vector<std::pair<uint64_t, uint64_t>> by_garbage;
+  for (const auto& [number, segment] : segments_)
+    by_garbage.emplace_back(segment.garbage_bytes(), number);
+  std::ranges::sort(by_garbage, std::greater<>());
+  for (const auto& [garbage, number] : by_garbage) {
     if (canceled_ || dead.size() == kMaxRetiredPerRound) break;
+    Segment& segment = segments_.at(number);
     const bool has_garbage =
-        segment.garbage_bytes() >= std::max(segment.kept_bytes / divisor, options_.block_bytes);
+        garbage >= std::max(segment.kept_bytes / divisor, options_.block_bytes);
     if (has_garbage && !segment.garbage_since_us) segment.garbage_since_us = now_us;
     const bool is_due =
         has_garbage && to_punch.size() < kMaxPunchedPerRound &&

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/rocks/db/sizes.h"
+#include "tests/own_file_system.h"
 #include "tests/storage/rocks/rocks_store_fixture.h"
 
 namespace jangada::storage {
@@ -47,6 +48,19 @@ TEST(DiskSpaceTest, MoreThanHalfOfEveryDiskIsForRecords) {
     EXPECT_LE(2 * options.compaction_step_bytes, static_cast<uint64_t>(disk / 16));
   }
   EXPECT_EQ(FitToDisk({}, 1024 * kGiB).write_buffer_bytes, RocksOptions().write_buffer_bytes);
+}
+
+TEST(DiskSpaceTest, RecordsAreRefusedBeforeTheLastInodeIsTaken) {
+  OwnFileSystem disk(256, "-N 128");
+  SKIP_WITHOUT_OWN_FILE_SYSTEM(disk);
+  const DiskSpace space(disk.path(), 0, kMiB);
+  int files = 0;
+  const auto make_file = [&] {
+    return std::ofstream(disk.path() / std::to_string(files++)).good();
+  };
+  while (space.AdmitsRecords(1)) ASSERT_TRUE(make_file());
+  EXPECT_GT(files, 50);
+  for (int more = 0; more < 20; ++more) EXPECT_TRUE(make_file());
 }
 
 TEST(DiskSpaceTest, TheBallastHasRealBlocksAndGoesWhereThereIsNoOtherRoom) {
