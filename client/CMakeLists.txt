@@ -31,6 +31,7 @@ jangada_library(jangada_cli
     cli/commands/bench_produce_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
     cli/commands/config_command.cc cli/commands/consume_command.cc cli/commands/group_command.cc
     cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
+    cli/commands/scrub_command.cc
     cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/produce_command.cc
     cli/commands/producing.cc cli/commands/profile_command.cc cli/commands/recover_command.cc
     cli/commands/topic_command.cc cli/commands/trash_command.cc cli/commands/user_command.cc

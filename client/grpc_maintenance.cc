@@ -68,4 +68,19 @@ Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartitio
   return {};
 }
 
+Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node, bool start) {
+  v1::ScrubRequest request;
+  request.set_start(start);
+  TRY_ASSIGN(const auto answer, Call(channels_, node, &Stub::Scrub, request, timeout_ms_));
+  return Scrubbed{.running = answer.running(),
+                  .checked_bytes = answer.checked_bytes(),
+                  .total_bytes = answer.total_bytes(),
+                  .damaged_entries = answer.damaged_entries(),
+                  .unchecked_replicas = answer.unchecked_replicas(),
+                  .completed_at_ms = answer.completed_at_ms(),
+                  .waiting_entries = answer.waiting_entries(),
+                  .lost_entries = answer.lost_entries(),
+                  .repaired_entries = answer.repaired_entries()};
+}
+
 }  // namespace jangada::client

@@ -25,6 +25,17 @@ class MaintenanceCalls {
     std::map<TopicPartition, int64_t> bytes;
     bool removing = false;
   };
+  struct Scrubbed {
+    bool running = false;
+    int64_t checked_bytes = 0;
+    int64_t total_bytes = 0;
+    uint64_t damaged_entries = 0;
+    uint64_t unchecked_replicas = 0;
+    int64_t completed_at_ms = 0;
+    uint64_t waiting_entries = 0;
+    uint64_t lost_entries = 0;
+    uint64_t repaired_entries = 0;
+  };
 
   /// `timeout_ms`: of each call.
   MaintenanceCalls(Client& client, int64_t timeout_ms);
@@ -33,6 +44,7 @@ class MaintenanceCalls {
   Result<StopVerdict> CheckStop(const NodeView& node);
   Result<Replicas> DescribeReplicas(const NodeView& node);
   Status LimitCopyRate(const NodeView& node, const TopicPartition& where, int64_t bytes_per_second);
+  Result<Scrubbed> Scrub(const NodeView& node, bool start);
 
  private:
   const int64_t timeout_ms_;

@@ -275,6 +275,11 @@ storage:
   # Unit: bytes; default: 67108864
   cache_bytes: 67108864
 
+  # How often the node reads all that it stores, slowly, to find and repair damage. 0: only on
+  # `jangada node scrub`.
+  # Unit: hours; default: 168
+  scrub_interval_hours: 168
+
 trash:
   # How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics at
   # once. The same on all nodes.

@@ -112,6 +112,13 @@ groups:
           summary: "{{ $labels.instance }} found damaged data."
           description: "The other replicas restore it. Check the disk (dmesg, SMART); replace it if this recurs."
 
+      - alert: JangadaRecordsLost
+        expr: jangada_store_lost_entries > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} holds damaged data of which no replica has a sound copy."
+          description: "`jangada status` names the offsets. Move consumers past them, and check the disks."
+
       - alert: JangadaClockWrong
         expr: abs(jangada_clock_ahead_seconds) > 120
         for: 5m

@@ -115,7 +115,7 @@ void Raft::ReplyToLeader() {
   if (follower == nullptr || !follower->reply_due) return;
   follower->reply_due = false;
   if (!follower->leader.has_value()) return;
-  follower->acknowledged = std::min(follower->verified, log_.durable());
+  follower->acknowledged = std::min(follower->verified, SoundIndex());
   Send(*follower->leader,
        AppendReply{.accepted = true, .match = follower->acknowledged, .loss = loss_});
 }
@@ -123,7 +123,7 @@ void Raft::ReplyToLeader() {
 void Raft::AfterFollowerPersist() {
   auto* follower = std::get_if<FollowerState>(&role_);
   if (follower == nullptr) return;
-  if (std::min(follower->verified, log_.durable()) > follower->acknowledged && IsTermDurable()) {
+  if (std::min(follower->verified, SoundIndex()) > follower->acknowledged && IsTermDurable()) {
     follower->reply_due = true;
   }
 }

@@ -182,6 +182,10 @@ class Raft {
   /// The shell dropped entries below `first_index`, which its durable checkpoint `snapshot` covers.
   void OnTrimmed(const SnapshotMeta& snapshot, Index first_index);
 
+  /// From `index` on (0: nowhere) the log on disk has a damaged entry that is not known to be
+  /// committed. Until another call, the log counts as no copy of what lies there and behind.
+  void SetFirstDamaged(Index index);
+
   // ---- output ----
   bool HasReady() const;
   /// REQUIRES: HasReady().
@@ -332,6 +336,8 @@ class Raft {
   uint64_t TellIfRepaired(PeerState& peer);
   bool MayHaveForgottenVotes(const PeerState& peer) const;
   Index ReachedByQuorum() const;
+  /// Up to where this replica counts as a copy towards a commit.
+  Index SoundIndex() const;
 
   // ---- invariants.cc ----
   /// At the end of every public call; O(peers).
@@ -355,6 +361,7 @@ class Raft {
   Ticks disk_heard_at_ = 0;
   std::optional<NodeId> suspect_;  // was the leader of this term, and reported unreachable
   Loss loss_;                      // of this replica, while it is being repaired
+  Index first_damaged_ = 0;
   uint64_t last_read_id_ = 0;
 
   // R5. next_.entries are consecutive and end at log_.last().

@@ -6,9 +6,18 @@
 // Where votes may be forgotten, the replica may have helped to elect a later leader, of which this
 // one has not heard, and be misled now into committing with an older one. So until that entry is
 // committed, and to commit it, it takes so many replicas that forgot nothing that no majority is
-// without one of them. Whoever would be elected by the forgotten vote then lacks that entry or
-// needs the vote of one that has it: it can't be elected any more.
+// without one of them, in either half of a joint configuration. They took that entry, the mark, in
+// this leader's term and after the loss, so no later term had a leader before the loss. A candidate
+// of a later term that got the forgotten vote asked for it before the mark existed. It lacks the
+// mark and needs the vote of one that has it, so it can't win, however late its messages arrive.
+// So the replica may vote again in such a term, and only the vote of this leader's term is used up.
+//
+// The argument needs a grant to be counted by the campaign that asked for it. A candidate that
+// forgot its own term can campaign in it again, now with the mark, and a grant to its former self
+// may still arrive. So a grant repeats the last position of its request, which the mark has
+// changed.
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "raft/quorum.h"
@@ -19,13 +28,27 @@ namespace jangada::raft {
 // ---- the replica ----
 
 /// A vote of this term may be forgotten, so it counts as given: to this leader, who needs it no
-/// more. (A vote of a later term would have prevented the entry that ended the repair.)
+/// more. A forgotten vote of a later term elects nobody now that the mark is committed.
 void Raft::EndRepair(const FollowerState& follower) {
   loss_ = {};
   next_.repaired = true;
   const auto vote = hard_state_.vote.has_value() ? hard_state_.vote : follower.leader;
   SetHardState({hard_state_.term, vote});
   ResetElectionTimer();
+}
+
+/// A replica whose positions are intact still votes with its whole log: it has lost no promise,
+/// only bytes that a peer can give back (Alagappan et al., FAST 2018).
+void Raft::SetFirstDamaged(Index index) {
+  if (std::exchange(first_damaged_, index) == index) return;
+  AfterFollowerPersist();
+  MaybeCommit();
+  CheckInvariants();
+}
+
+Index Raft::SoundIndex() const {
+  if (first_damaged_ == 0) return log_.durable();
+  return std::min(log_.durable(), std::max(first_damaged_ - 1, log_.commit()));
 }
 
 // ---- its leader ----
@@ -67,7 +90,7 @@ bool Raft::MayHaveForgottenVotes(const PeerState& peer) const {
 Index Raft::ReachedByQuorum() const {
   const LeaderState& leader = *leading();
   const auto copied = [&](NodeId node) {
-    return node == options_.self ? log_.durable() : leader.peers.at(node).progress.match();
+    return node == options_.self ? SoundIndex() : leader.peers.at(node).progress.match();
   };
   const Index reached = QuorumValue(membership(), copied);
   const bool votes_forgotten =

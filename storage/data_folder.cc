@@ -21,6 +21,7 @@ namespace {
 
 constexpr std::string_view kMagic = "jangada\n";  // so that `file` and people can tell
 constexpr char kGenerationsFile[] = "generations";
+constexpr char kScrubFile[] = "scrub";
 
 std::string Reason() { return std::strerror(errno); }
 
@@ -196,6 +197,15 @@ std::string DataFolder::LoadGenerations() const {
 
 Status DataFolder::SaveGenerations(std::string_view bytes) const {
   return ReplaceFile(path_, kGenerationsFile, Seal(bytes));
+}
+
+std::string DataFolder::LoadScrubPlace() const {
+  const std::string bytes = ReadFile(path_ + "/" + kScrubFile).value_or("");
+  return std::string(Unseal(bytes).value_or(""));
+}
+
+Status DataFolder::SaveScrubPlace(std::string_view bytes) const {
+  return ReplaceFile(path_, kScrubFile, Seal(bytes));
 }
 
 }  // namespace jangada::storage

@@ -61,6 +61,9 @@ class DataFolder {
   std::string LoadGenerations() const;
   /// Replaces the file `generations` in one step, synced before it returns. May run beside Save.
   Status SaveGenerations(std::string_view bytes) const;
+  /// The same for the file `scrub`.
+  std::string LoadScrubPlace() const;
+  Status SaveScrubPlace(std::string_view bytes) const;
 
  private:
   DataFolder(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}

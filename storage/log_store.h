@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "raft/ready.h"
 #include "raft/types.h"
+#include "storage/damage_table.h"
 
 namespace jangada::storage {
 
@@ -66,6 +67,12 @@ struct GroupWrite {
   raft::Index trim_below = 0;
   /// The repair of a damaged group is complete: the mark that makes `damaged` true goes.
   bool clear_damaged = false;
+  /// This write drops entries that the replica had acknowledged: it is `damaged` from then on.
+  bool marks_damaged = false;
+  /// A write of its own, without the fields above: each entry takes the place of the one with its
+  /// index and term, whose offsets it keeps. Where the log no longer holds that one it changes
+  /// nothing, so the write needs no order among the group's others.
+  std::vector<raft::Entry> replacements;
 };
 
 /// What a group's replica starts from.
@@ -78,8 +85,8 @@ struct GroupState {
   int64_t end_offset = 0;            // offset after the last entry
   std::vector<raft::TermRun> terms;  // of the entries held
   std::vector<raft::MembershipAt> memberships;  // of the entries held
-  /// Entries below the last synced position are damaged or missing: this replica must not vote or
-  /// lead until repaired. The store has already cut the log before the damage. The mark is durable.
+  /// The log has lost its end: this replica must not vote or lead until it was refilled. The mark
+  /// is durable. (Damaged entries within a log whose positions are intact are in `damage()`.)
   bool damaged = false;
   /// With `damaged`: hard_state, too, may be older than what this replica once told, for the newest
   /// writes of the store are gone, or the group itself was. As durable as the mark.
@@ -127,24 +134,22 @@ class LogStore {
   /// The group was erased here, and with it what it had voted and acknowledged: nobody may found it
   /// (ids of groups are never given twice). As durable as the erasure. Any thread.
   virtual bool WasErased(GroupId group) const = 0;
-  /// What a restart would find of one group, so that its replica can start again in place after
-  /// kDataCorrupt. kNotFound: the store holds nothing of it. After every earlier write of the
+  /// What a restart would find of one group, so that its replica can start again in place.
+  /// kNotFound: the store holds nothing of it. After every earlier write of the
   /// group.
   virtual void Reload(GroupId group, Executor& reply_to, Callback<Result<GroupState>> done) = 0;
 
   // ---- write ----
   /// Atomic and synced before `done`. Writes of many groups and shards are merged into one sync.
   /// An error is final: nothing is known of the disk any more and the node must stop (kIoError),
-  /// except two, after which nothing of this write was kept: kDiskFull (later writes may succeed;
-  /// writes without records are never refused so), and kDataCorrupt (the
-  /// group was found damaged: restart its replica from Reload). Every entry's base_offset is
-  /// assigned.
+  /// except kDiskFull, after which nothing of this write was kept (later writes may succeed; writes
+  /// without records are never refused so). Every entry's base_offset is assigned.
   virtual void Persist(GroupWrite write, Executor& reply_to, Callback<Status> done) = 0;
 
   // ---- read; answers are at most `max_bytes` but at least one entry, where there is one ----
   /// Entries first..last, or a prefix of them. kNotFound: `first` was trimmed, or is not yet
-  /// synced. kDataCorrupt: an entry in the range fails its checks. The group is then marked damaged
-  /// on disk, its log is cut before the damage, and every write is refused until Reload.
+  /// synced. kDataCorrupt: the first entry is damaged, and is in `damage()` now. Nothing else
+  /// changes.
   virtual void Read(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
                     Callback<Result<std::vector<raft::Entry>>> done) = 0;
   /// From the kRecords entry that holds `offset` on, kRecords entries only, up to index `last`.
@@ -160,6 +165,21 @@ class LogStore {
   /// The newest durable checkpoint; kNotFound if there is none.
   virtual void ReadCheckpoint(GroupId group, Executor& reply_to,
                               Callback<Result<Checkpoint>> done) = 0;
+
+  // ---- damage ----
+  struct Verified {
+    raft::Index next = 0;  // the first entry that was not looked at; 0: the log has no more
+    size_t bytes = 0;
+    size_t damaged = 0;  // entries
+  };
+  /// Reads entries of the range from the device, about `max_bytes`, and brings `damage()` up to
+  /// date for them: an error of the disk may also pass.
+  virtual void Verify(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
+                      Callback<Result<Verified>> done) = 0;
+  /// Any thread.
+  virtual DamageTable& damage() = 0;
+  /// The groups that the store holds, ascending. Any thread.
+  virtual std::vector<GroupId> Groups() const = 0;
 
   // ---- watch ----
   struct Usage {

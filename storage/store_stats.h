@@ -36,10 +36,9 @@ struct WriterStats {
   uint64_t refused_writes = 0;  // for want of space on the disk
   size_t queue = 0;             // what waits for the writer now
   int64_t writing_us = 0;       // how long the synced write under way has taken; 0: none is
-  uint64_t damage_found =
-      0;  // entries that failed their checks, and cost their replica its log's end
-  int64_t dropped_bytes = 0;  // of entries that were trimmed or erased
-  bool lost_groups = false;   // whole groups may be missing (log_store.h)
+  uint64_t damage_found = 0;    // entries that failed their checks
+  int64_t dropped_bytes = 0;    // of entries that were trimmed or erased
+  bool lost_groups = false;     // whole groups may be missing (log_store.h)
 };
 
 struct StoreStats {

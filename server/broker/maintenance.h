@@ -10,6 +10,7 @@
 #include "base/callback.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "server/cluster/scrub_state.h"
 
 namespace jangada::server {
 
@@ -18,12 +19,20 @@ struct StopVerdict {
   bool permanent = false;              // waiting does not help
 };
 
+struct ScrubView {
+  ScrubState pass;
+  uint64_t waiting_entries = 0;  // damaged, and neither repaired nor lost yet
+  uint64_t lost_entries = 0;
+  uint64_t repaired_entries = 0;  // since the process began
+};
+
 class Maintenance {
  public:
   virtual ~Maintenance() = default;
   virtual void SetDrained(bool drained, Callback<> done) = 0;
   virtual void CheckStop(Callback<Result<StopVerdict>> done) = 0;
   virtual void LimitCopyRate(GroupId group, int64_t bytes_per_second, Callback<> done) = 0;
+  virtual void Scrub(bool start, Callback<ScrubView> done) = 0;
 };
 
 }  // namespace jangada::server

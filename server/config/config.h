@@ -111,6 +111,7 @@ struct Config {
     int64_t min_free_bytes = kAuto;
     int64_t checkpoint_bytes = 64 << 20;
     int64_t cache_bytes = 64 << 20;
+    int64_t scrub_interval_hours = 168;
   } storage;
 
   struct Trash {

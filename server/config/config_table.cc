@@ -265,6 +265,10 @@ std::vector<Option> StorageRows() {
        FIELD(storage.checkpoint_bytes), kMiB, kTiB},
       {"storage.cache_bytes", "bytes", "Recent entries kept in memory, for the whole node.",
        FIELD(storage.cache_bytes), kMiB, kTiB},
+      {"storage.scrub_interval_hours", "hours",
+       "How often the node reads all that it stores, slowly, to find and repair damage. 0: only "
+       "on `jangada node scrub`.",
+       FIELD(storage.scrub_interval_hours), 0, 8'760},
       {"trash.retention_ms", "ms",
        "How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics "
        "at once. The same on all nodes.",

@@ -56,9 +56,10 @@ void AddNodes(const Assessment& all, v1::GetStatusResponse& status) {
     summary.set_leaders(leaders[id]);
     summary.set_replicas(replicas[id]);
     summary.set_reported(node.report != nullptr && node.state != NodeState::kDataLost);
-    if (summary.reported() && node.report->has_traffic()) {
-      *summary.mutable_traffic() = node.report->traffic();
-    }
+    if (!summary.reported()) continue;
+    if (node.report->has_traffic()) *summary.mutable_traffic() = node.report->traffic();
+    summary.set_scrubbed_at_ms(node.report->scrubbed_at_ms());
+    summary.set_repaired_entries(node.report->repaired_entries());
   }
 }
 

@@ -2,6 +2,7 @@
 // with the same trouble share a line.
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 
 #include "server/diagnosis/cause_list.h"
 #include "server/diagnosis/trends.h"
@@ -266,10 +267,18 @@ void FindDamage(const Assessment& all, CauseList& causes) {
                    .preposition = "until",
                    .impact = "the other nodes have restored it",
                    .next = check};
+  Finding waiting{
+      .kind = "data_damaged",
+      .what = "{nodes} {has|have} held damaged data",
+      .next = "start every node that is down, so that a sound copy can be fetched, and " + check};
+  uint64_t entries = 0;
   for (const auto& [id, node] : all.nodes) {
     if (!Runs(node)) continue;
     if (node.condition->has_repairing_for_ms()) {
       Include(id, node.condition->repairing_for_ms(), repairing);
+    } else if (node.report != nullptr && node.report->has_entries_damaged_for_ms()) {
+      Include(id, node.report->entries_damaged_for_ms(), waiting);
+      entries += node.report->waiting_entries();
     } else if (node.report != nullptr && node.report->has_repaired_ago_ms() &&
                node.report->repaired_ago_ms() < kRepairRememberedMs) {
       Include(id, node.report->repaired_ago_ms(), repaired);
@@ -280,7 +289,42 @@ void FindDamage(const Assessment& all, CauseList& causes) {
                        ? "start the nodes with other copies, or if there are none: jangada recover"
                        : "stop no other node while they restore it, and " + check;
   Report(repairing, causes);
+  waiting.impact =
+      Counted(static_cast<int64_t>(entries), "{entry waits|entries wait} for a sound copy");
+  Report(waiting, causes);
   Report(repaired, causes);
+}
+
+/// Several replicas report the same loss, each as far as it has read.
+void FindLostRecords(const Assessment& all, CauseList& causes) {
+  Finding lost{.kind = "records_lost",
+               .severity = v1::Cause::CRITICAL,
+               .what = "{nodes} {has|have} held damaged data of which no replica has a sound copy",
+               .next =
+                   "move consumers past these offsets (jangada group reset-offsets), and check the "
+                   "disks (dmesg, SMART)"};
+  std::map<std::pair<std::string, int32_t>, const v1::NodeReport::Loss*> losses;
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node) || node.report == nullptr || node.report->losses().empty()) continue;
+    Include(id, node.report->entries_lost_for_ms(), lost);
+    for (const v1::NodeReport::Loss& loss : node.report->losses()) {
+      const v1::NodeReport::Loss*& known = losses[{loss.topic(), loss.partition()}];
+      if (known == nullptr || known->records() < loss.records()) known = &loss;
+    }
+  }
+  std::vector<std::string> parts;
+  for (const auto& [where, loss] : losses) {
+    const std::string log = where.first.empty() ? "the controller's log"
+                                                : where.first + "/" + std::to_string(where.second);
+    parts.push_back(loss->records() == 0
+                        ? "an entry of " + log
+                        : Counted(loss->records(), "{record|records}") + " of " + log +
+                              " (within offsets " + std::to_string(loss->first_offset()) + " to " +
+                              std::to_string(loss->last_offset()) + ")");
+  }
+  lost.partitions = static_cast<int32_t>(parts.size());
+  lost.impact = Listed(std::move(parts)) + " cannot be read";
+  Report(lost, causes);
 }
 
 /// In the largest unit of which there are two.
@@ -376,6 +420,7 @@ void FindComingAndGoing(const Assessment& all, CauseList& causes) {
 void FindNodeCauses(const Assessment& all, CauseList& causes) {
   FindAbsent(all, causes);
   FindCuts(all, causes);
+  FindLostRecords(all, causes);
   FindDamage(all, causes);
   FindFullDisks(all, causes);
   FindSlowDisks(all, causes);

@@ -161,6 +161,20 @@ void AddDamage(const NodeStats& stats, Families& out) {
       .Add(Number(stats.store.writer.damage_found));
   Gauge(out, "jangada_store_lost_groups", "1 while whole replicas may be missing from the disk.")
       .Add(Number(stats.store.writer.lost_groups));
+  Gauge(out, "jangada_store_waiting_entries", "Damaged entries that wait for a sound copy.")
+      .Add(Number(uint64_t{stats.damage.damaged - stats.damage.lost}));
+  Gauge(out, "jangada_store_lost_entries", "Damaged entries of which no replica has a sound copy.")
+      .Add(Number(uint64_t{stats.damage.lost}));
+  Counter(out, "jangada_store_repaired_entries_total",
+          "Damaged entries that were replaced by sound copies.")
+      .Add(Number(stats.damage.repaired));
+  Counter(out, "jangada_store_repaired_bytes_total", "Bytes of those copies.")
+      .Add(Number(stats.damage.repaired_bytes));
+  Gauge(out, "jangada_scrub_completed_timestamp_seconds",
+        "When the node last ended a check of all that it stores; 0: it has not.")
+      .Add(Number(stats.scrub.completed_at_ms / 1000));
+  Gauge(out, "jangada_scrub_remaining_bytes", "What the running check has yet to read.")
+      .Add(Number(stats.scrub.total_bytes - stats.scrub.checked_bytes));
 }
 
 void AddPeerLag(const std::map<NodeId, PeerLag>& peers, Families& out) {

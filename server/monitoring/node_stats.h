@@ -12,6 +12,7 @@
 #include "base/shard_stats.h"
 #include "server/broker/replica_totals.h"
 #include "server/cluster/node_status.h"
+#include "server/cluster/scrub_state.h"
 #include "server/grpc/grpc_stats.h"
 #include "server/kafka/kafka_stats.h"
 #include "server/monitoring/http_server.h"
@@ -20,6 +21,7 @@
 #include "server/peer/transport_stats.h"
 #include "server/reports/node_reporter.h"
 #include "server/security/security_stats.h"
+#include "storage/damage_table.h"
 #include "storage/store_stats.h"
 
 namespace jangada::server {
@@ -57,6 +59,8 @@ struct NodeStats {
   int64_t clock_ahead_ms = 0;  // see NodeView
   ClusterSample cluster;
   RepairSample repairs;
+  storage::DamageTable::Totals damage;
+  ScrubState scrub;
   std::vector<ShardSample> shards;
   ReplicaTotals replicas;  // of the shards that answered, and of group 0
   storage::StoreStats store;

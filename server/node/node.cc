@@ -84,6 +84,7 @@ struct Node::Impl {
   Status Start();
   Status OpenDisk();
   Status OpenListeners();
+  Scrubber::Memory ScrubMemory();
   void BuildServices(std::vector<storage::GroupState> loaded);
   /// Hands dynamic options to the parts that keep a copy. On the controller's shard.
   void Reconfigure(const Config& before, const Config& now);
@@ -169,6 +170,17 @@ Status Node::Impl::OpenDisk() {
   return {};
 }
 
+Scrubber::Memory Node::Impl::ScrubMemory() {
+  const auto save = [this](std::string bytes) {
+    generations_thread.Post([this, bytes = std::move(bytes)] {
+      const Status saved = folder->SaveScrubPlace(bytes);
+      if (!saved.ok())
+        log::Warn("cannot save the scrub's place error=\"{}\"", saved.error().message);
+    });
+  };
+  return {.loaded = folder->LoadScrubPlace(), .save = save};
+}
+
 void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
   services = std::make_unique<NodeServices>(config, *identity, EntropySeed(), on_fatal,
                                             rollback_guard.get());
@@ -185,7 +197,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .on_current = [this] { kafka_listener->Open(); },
       .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
       .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); },
-      .commit = Commit()};
+      .commit = Commit(),
+      .scrub_memory = ScrubMemory()};
   for (size_t i = 0; i < ShardCount(config); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
@@ -199,6 +212,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                                                            .store = *store,
                                                            .transport = *transport,
                                                            .replicas = services->replicas(),
+                                                           .damage = store->damage(),
+                                                           .scrubber = services->scrubber(),
                                                            .tls = tls.get()}));
 }
 
@@ -256,7 +271,7 @@ Status Node::Impl::OpenListeners() {
   admin = std::make_unique<LocalAdmin>(config, *services);
   grpc_options.config_admin = admin.get();
   grpc_options.trash_admin = admin.get();
-  maintenance = std::make_unique<LocalMaintenance>(*services);
+  maintenance = std::make_unique<LocalMaintenance>(*services, store->damage());
   grpc_options.maintenance = maintenance.get();
   recovery = std::make_unique<LocalRecovery>(LocalRecovery::Context{
       .self = config.self(),

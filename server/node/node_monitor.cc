@@ -274,6 +274,8 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
     stats.shards[i].stats = context_.shards[i]->stats();
   }
   stats.store = context_.store.stats();
+  stats.damage = context_.store.damage().totals();
+  stats.scrub = context_.services.scrubber().state();
   stats.transport = context_.transport.stats();
   stats.grpc = context_.grpc.stats();
   stats.names_groups = stats.per_partition || MayNameGroups(config);

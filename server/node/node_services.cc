@@ -12,6 +12,7 @@ namespace {
 /// Of group 0's log in one read.
 constexpr size_t kReadBytes = 1 << 20;
 constexpr int64_t kMinuteUs = 60'000'000;
+constexpr int64_t kHourMs = 3'600'000;
 
 Endpoint Advertised(const Config::Listener& listener) {
   return listener.advertised.value_or(listener.listen);
@@ -75,6 +76,17 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                              .broker = *broker_,
                              .publisher = *publisher_,
                              .controller_services = [this] { return controller_services(); }});
+  scrubber_ = std::make_unique<Scrubber>(
+      Scrubber::Context{.executor = controller_shard(),
+                        .store = *store_,
+                        .interval_ms = config_.storage.scrub_interval_hours * kHourMs,
+                        .on_damage =
+                            [this](GroupId group) {
+                              dispatcher_.WithReplica(group, [](Replica* replica) {
+                                if (replica != nullptr) replica->OnDamage();
+                              });
+                            },
+                        .memory = surroundings.scrub_memory});
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
   dispatcher_.Attach(*replicas_, *publisher_, *broker_,
                      {.check = [this](const PeerIdentity& peer) { return CheckRollback(peer); },
@@ -104,6 +116,7 @@ std::map<NodeId, NodeView> NodeServices::LookAtNodes() {
 void NodeServices::Open() {
   network_->SetPeers(peers_.Addresses());
   publisher_->Start();
+  scrubber_->Start();
   FindCluster();
 }
 
@@ -174,6 +187,7 @@ void NodeServices::CheckIfInSyncAgain() {
 void NodeServices::Close(Callback<> done) {
   closed_ = true;
   publisher_->Stop();
+  scrubber_->Stop();
   dispatcher_.SetControllerServices(nullptr);
   broker_->SetController(nullptr);
   broker_->handovers().Release();

@@ -35,12 +35,43 @@ Status Applier::Install(const CheckpointState& contents, raft::Index last,
   return {};
 }
 
+std::optional<storage::DamagedEntry> Applier::NextIfDamaged() const {
+  auto entry = core_.context().store.damage().Find(core_.group(), state_.applied + 1);
+  // The store may not have caught up with a truncation.
+  if (entry && core_->TermAt(entry->position.index) != entry->position.term) entry.reset();
+  return entry;
+}
+
+bool Applier::HasMore() const {
+  if (state_.applied >= apply_to_ || reading_) return false;
+  const auto damaged = NextIfDamaged();
+  return !damaged || damaged->lost;  // else the repairer schedules a turn
+}
+
+/// The state needs little of a record batch but its offsets, so the records behind a lost one are
+/// served. Without a command it would be wrong.
+void Applier::PassLost(const storage::DamagedEntry& entry) {
+  if (!entry.lost) return;  // the scrubber has found it just now
+  if (entry.type != raft::EntryType::kRecords) return driver_.Withhold(entry);
+  ApplyOne({.index = entry.position.index,
+            .term = entry.position.term,
+            .type = raft::EntryType::kRecords,
+            .base_offset = entry.base_offset,
+            .record_count = static_cast<int32_t>(entry.end_offset - entry.base_offset)});
+}
+
 void Applier::Apply() {
   const raft::Index before = state_.applied;
   size_t left = kApplyEntries;
   while (HasMore() && left > 0) {
     const raft::Index last = std::min(apply_to_, state_.applied + left);
     const std::vector<raft::Entry> entries = log_.InMemory({state_.applied + 1, last}, kApplyBytes);
+    if (const auto lost = entries.empty() ? NextIfDamaged() : std::nullopt) {
+      PassLost(*lost);
+      if (!core_.running()) return;
+      --left;
+      continue;
+    }
     if (entries.empty()) {
       ReadFromStore();
       break;
@@ -64,8 +95,8 @@ void Applier::OnRead(const Result<std::vector<raft::Entry>>& read) {
   reading_ = false;
   if (!core_.running()) return;
   if (!read.ok()) {
-    if (read.error().code == ErrorCode::kNotFound) return driver_.ScheduleTurn();
-    return driver_.OnStoreError(read.error());
+    if (read.error().code != ErrorCode::kNotFound) driver_.OnStoreError(read.error());
+    return driver_.ScheduleTurn();
   }
   const raft::Index before = state_.applied;
   for (const raft::Entry& entry : *read) {

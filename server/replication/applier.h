@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "server/replication/checkpoint_state.h"
@@ -53,9 +54,12 @@ class Applier {
   /// Applies one slice, or starts to read it from the store.
   void Apply();
   /// Whether another call of Apply would do something.
-  bool HasMore() const { return state_.applied < apply_to_ && !reading_; }
+  bool HasMore() const;
 
  private:
+  /// The next entry, if the store has found it damaged.
+  std::optional<storage::DamagedEntry> NextIfDamaged() const;
+  void PassLost(const storage::DamagedEntry& entry);
   void ReadFromStore();
   void OnRead(const Result<std::vector<raft::Entry>>& read);
   void ApplyOne(const raft::Entry& entry);

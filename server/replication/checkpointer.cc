@@ -40,6 +40,12 @@ void Checkpointer::OnStart() {
   ArmTrim(core_.options().trim_interval_us * (kTrimTurns + turn) / kTrimTurns);
 }
 
+void Checkpointer::TrimTo(const TrimPoint& point) {
+  if (!MayCheckpoint() || point.first_index <= state().base.meta.last.index + 1) return;
+  checkpointing_ = true;
+  WriteCheckpoint(point);
+}
+
 void Checkpointer::CancelTrim() { core_.executor().Cancel(std::exchange(trim_timer_, 0)); }
 
 void Checkpointer::ArmTrim(int64_t delay_us) {

@@ -42,6 +42,9 @@ class Checkpointer {
   /// Trims a while later, so that one checkpoint serves many moves of the log start offset.
   void OnLogStartMoved() { ArmTrim(core_.options().trim_interval_us); }
   void CancelTrim();
+  /// Trims to exactly this point, unless no checkpoint may be written now. REQUIRES: no readable
+  /// record and no unapplied entry lies before it.
+  void TrimTo(const TrimPoint& point);
 
  private:
   const AppliedState& state() const { return applier_.state(); }

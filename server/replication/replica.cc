@@ -26,6 +26,7 @@ Replica::Replica(const ReplicaOptions& options, const ReplicaContext& context,
       applier_(core_, *this, *this, log_, *machine_),
       checkpointer_(core_, *this, applier_, writes_),
       replicator_(core_, *this, log_, checkpointer_),
+      repairer_(core_, *this, log_, applier_, checkpointer_),
       campaigner_(core_, *this),
       heartbeats_(core_, *this) {}
 
@@ -62,6 +63,7 @@ void Replica::Turn() {
   if (!core_.running()) return;
   observer_.OnActivity(core_.group());
   Touch();
+  repairer_.UpdateCore();
   AskForReads();
   for (int i = 0; i < kReadiesPerTurn && core_->HasReady(); ++i) {
     CarryOut(core_->TakeReady());
@@ -283,7 +285,7 @@ void Replica::ReadOffset(int64_t offset, size_t max_bytes,
   const raft::Index last = applier_.state().applied;
   std::vector<raft::Entry> entries = log_.OffsetInMemory(offset, last, max_bytes);
   if (!entries.empty()) return done(std::move(entries));
-  log_.OffsetFromStore(offset, last, max_bytes, Reader(std::move(done)));
+  log_.OffsetFromStore(offset, last, max_bytes, Reader(offset, std::move(done)));
 }
 
 void Replica::FindTimestamp(int64_t timestamp_ms, Callback<Result<storage::OffsetAndTime>> done) {
@@ -292,7 +294,7 @@ void Replica::FindTimestamp(int64_t timestamp_ms, Callback<Result<storage::Offse
              [this, last, timestamp_ms, done = std::move(done)](const Status& synced) mutable {
                if (!synced.ok()) return done(synced.error());
                core_.context().store.FindTimestamp(core_.group(), timestamp_ms, last,
-                                                   core_.executor(), Reader(std::move(done)));
+                                                   core_.executor(), Reader(-1, std::move(done)));
              });
 }
 

@@ -2,8 +2,8 @@
 // at the end of the shard's turn it takes one Ready and carries it out: persist, send, apply, in
 // the order that Ready's groups state. It owns the group's pending proposals and reads.
 //
-// Parts with their own state do the rest: Applier, Checkpointer, Replicator, Campaigner and
-// GroupHeartbeats. They share a ReplicaCore, and call back through ReplicaDriver only.
+// Parts with their own state do the rest: Applier, Checkpointer, Replicator, Repairer, Campaigner
+// and GroupHeartbeats. They share a ReplicaCore, and call back through ReplicaDriver only.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@
 #include "server/replication/log_reader.h"
 #include "server/replication/pending_proposals.h"
 #include "server/replication/read_barriers.h"
+#include "server/replication/repairer.h"
 #include "server/replication/replica_core.h"
 #include "server/replication/replicator.h"
 #include "server/replication/state_machine.h"
@@ -125,7 +126,17 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// Bytes of log applied since the last checkpoint: what a restart would replay.
   size_t replay_bytes() const;
   /// The machine's log start offset moved.
-  void OnLogStartMoved() { checkpointer_.OnLogStartMoved(); }
+  void OnLogStartMoved() {
+    checkpointer_.OnLogStartMoved();
+    repairer_.OnLogStartMoved();
+  }
+
+  /// The store has found damaged entries of this group.
+  void OnDamage() { repairer_.OnDamage(); }
+  /// Another member asks for sound copies of its damaged entries.
+  void Donate(const RepairRequest& request, Callback<Result<RepairAnswer>> done) {
+    repairer_.Donate(request, std::move(done));
+  }
 
   bool IsReadyLeader() const;
   /// kNotLeader or kUnavailable with a sentence, or OK for the ready leader.
@@ -184,7 +195,9 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void CancelTimers();
   void StopWork();
   void OnStoreError(const Error& error) override;
-  void OnDamaged(const Error& error);
+  void Withhold(const storage::DamagedEntry& entry) override;
+  /// Takes what is withheld out of a state that the store has loaded.
+  void LeaveOutWithheld(storage::GroupState* state) const;
   void OnDiskFull(const Error& error);
   void Pause(const Error& error);
   void StartAgain(const Error& error);
@@ -202,15 +215,16 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// For a read of the store: whoever reads is answered even if the replica was stopped or started
   /// again since, and damage that is found is told to this replica.
   template <class T>
-  Callback<Result<T>> Reader(Callback<Result<T>> done) {
-    return [this, alive = core_.session(), done = std::move(done)](Result<T> found) mutable {
-      if (found.ok() || found.error().code != ErrorCode::kDataCorrupt) {
-        return done(std::move(found));
-      }
-      if (!alive.expired()) OnDamaged(found.error());
-      done(Error{ErrorCode::kNotLeader,
-                 "this replica's copy is damaged and is being repaired; try again shortly"});
-    };
+  Callback<Result<T>> Reader(int64_t offset, Callback<Result<T>> done) {
+    return
+        [this, offset, alive = core_.session(), done = std::move(done)](Result<T> found) mutable {
+          if (found.ok() || found.error().code != ErrorCode::kDataCorrupt) {
+            return done(std::move(found));
+          }
+          if (alive.expired()) return done(ShuttingDown());
+          repairer_.OnDamage();
+          done(repairer_.ErrorOfRead(offset));
+        };
   }
 
   ReplicaCore core_;
@@ -223,10 +237,12 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   LogReader log_;
   int64_t log_end_offset_ = 0;
   int64_t next_offset_ = 0;
+  std::optional<TrimPoint> withheld_;  // the first entry that the store has and the core has not
 
   Applier applier_;
   Checkpointer checkpointer_;
   Replicator replicator_;
+  Repairer repairer_;
   Campaigner campaigner_;
   GroupHeartbeats heartbeats_;
 

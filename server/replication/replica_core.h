@@ -24,6 +24,10 @@ class ReplicaDriver {
   virtual void LookAround() = 0;
   /// The replica may have stopped, or begun to reload, when this returns.
   virtual void OnStoreError(const Error& error) = 0;
+  /// No copy of the entry will come, and the replica cannot go on with it. It starts again as one
+  /// that has lost its log from there on. The store keeps all until a leader or an operator
+  /// overwrites it. REQUIRES: the entry is not applied.
+  virtual void Withhold(const storage::DamagedEntry& entry) = 0;
 };
 
 class ReplicaCore {

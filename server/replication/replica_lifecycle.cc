@@ -1,11 +1,20 @@
-// How a replica starts and stops, and what it does when its store fails: a damaged log is opened
-// again in place and repaired by the leader (raft/repair.cc).
+// How a replica starts and stops, and what it does when its store fails: a log that has lost its
+// end is opened again in place and refilled by the leader (raft/repair.cc).
 #include <algorithm>
 
 #include "base/log.h"
 #include "server/replication/replica.h"
 
 namespace jangada::server {
+namespace {
+
+void AppendRuns(const std::vector<raft::TermRun>& runs, std::vector<raft::TermRun>* terms) {
+  for (const raft::TermRun& run : runs) {
+    if (terms->empty() || terms->back().term != run.term) terms->push_back(run);
+  }
+}
+
+}  // namespace
 
 Status Replica::Open(const storage::GroupState& state, const raft::Membership& bootstrap,
                      bool keep_machine) {
@@ -54,11 +63,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
                           .forgot_votes = state.forgot_votes || joining_};
   if (base.index > 0) restored.terms.push_back({base.index, base.term});
   if (holds_entries) {
-    for (const raft::TermRun& run : state.terms) {
-      if (restored.terms.empty() || restored.terms.back().term != run.term) {
-        restored.terms.push_back(run);
-      }
-    }
+    AppendRuns(state.terms, &restored.terms);
     restored.memberships = state.memberships;
   }
   // From the checkpoint on, even where the machine has come further: what it has had already passes
@@ -76,6 +81,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   if (state.damaged) observer_.OnRepair(core_.group(), RepairEvent::kBegan);
   heartbeats_.Join();
   checkpointer_.OnStart();
+  repairer_.OnDamage();
   ScheduleTurn();
   return Status();
 }
@@ -87,6 +93,7 @@ void Replica::BootstrapGroup() {
 void Replica::CancelTimers() {
   core_.executor().Cancel(std::exchange(timer_, 0));
   checkpointer_.CancelTrim();
+  repairer_.Cancel();
   campaigner_.Cancel();
 }
 
@@ -149,22 +156,35 @@ void Replica::OnStoreError(const Error& error) {
     if (error.code == ErrorCode::kIoError) observer_.OnFatal(core_.group(), error);
     return;
   }
-  if (error.code == ErrorCode::kDataCorrupt) return OnDamaged(error);
+  if (error.code == ErrorCode::kDataCorrupt) return repairer_.OnDamage();
   if (error.code == ErrorCode::kDiskFull) return OnDiskFull(error);
   log::Error("the store failed group={} reason=\"{}\"", core_.group().value(), error.message);
   StopWork();
   observer_.OnFatal(core_.group(), error);
 }
 
-/// The store found a damaged entry, cut the log before it and takes no write until the group is
-/// loaded again.
-void Replica::OnDamaged(const Error& error) {
-  if (!core_.running()) return;
+void Replica::Withhold(const storage::DamagedEntry& entry) {
+  const AppliedState& applied = applier_.state();
+  withheld_ = entry.type ? TrimPoint{entry.position.index, entry.base_offset}
+                         : TrimPoint{applied.applied + 1, applied.next_offset};
   log::Error(
-      "log is damaged; this replica stops voting and is repaired from its peers group={} "
-      "reason=\"{}\"",
-      core_.group().value(), error.message);
-  StartAgain(error);
+      "a damaged entry cannot be repaired in place; this replica stops voting until it is refilled "
+      "group={} index={} withheld_from={}",
+      core_.group().value(), entry.position.index, withheld_->first_index);
+  StartAgain(Error{ErrorCode::kUnavailable, "this replica is damaged and is being refilled"});
+}
+
+void Replica::LeaveOutWithheld(storage::GroupState* state) const {
+  if (!withheld_) return;
+  const raft::Index index = withheld_->first_index;
+  // A write that was under way may have truncated or replaced the log.
+  if (index < state->first_index || index > state->last.index) return;
+  std::erase_if(state->terms, [index](const auto& run) { return run.first_index >= index; });
+  std::erase_if(state->memberships, [index](const auto& at) { return at.index >= index; });
+  const raft::Position base = state->checkpoint ? state->checkpoint->meta.last : raft::Position();
+  state->last = state->terms.empty() ? base : raft::Position{index - 1, state->terms.back().term};
+  state->end_offset = withheld_->next_offset;
+  state->damaged = true;
 }
 
 /// Records that this replica had taken, but nobody was told of, are not written. It forgets them,
@@ -209,6 +229,8 @@ void Replica::Reopen(Result<storage::GroupState> state, bool keep_machine) {
     state = storage::GroupState{.group = core_.group()};  // its very first write was refused
   }
   if (!state.ok()) return OnStoreError(Error{ErrorCode::kIoError, state.error().message});
+  LeaveOutWithheld(&*state);
+  if (!state->damaged) withheld_.reset();
   // Where the log must be replayed from its beginning, the voters that the group began with may be
   // nowhere else than in what this replica still remembers.
   raft::Membership bootstrap;

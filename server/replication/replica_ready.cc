@@ -117,6 +117,10 @@ void Replica::Persist(raft::Ready* ready, storage::GroupWrite write) {
   write.joins = std::exchange(must_mark_join_, false);
   write.hard_state = ready->hard_state;
   write.entries = std::move(ready->entries);
+  if (withheld_ && (write.install || !write.entries.empty())) {
+    withheld_.reset();
+    write.marks_damaged = true;
+  }
   writes_.Push(std::move(write),
                core_.InSession([this, number = ready->number,
                                 messages = std::move(ready->messages_after_persist)]() mutable {

@@ -117,6 +117,7 @@ void Replica::OverruleMembers(Recovery recovery, Result<storage::GroupState> sta
     state = storage::GroupState{.group = core_.group()};
   }
   if (!state.ok()) return EndRecovery(std::move(recovery), state.error());
+  LeaveOutWithheld(&*state);
   const LoneContinuation& order = recovery.order;
   if (state->last != order.last) {
     return EndRecovery(std::move(recovery), NotAsSeen("the log has just changed"));
@@ -138,6 +139,7 @@ void Replica::EndRecovery(Recovery recovery, Status outcome) {
     recovery.done(outcome);
     return OnStoreError(outcome.error());
   }
+  if (outcome.ok()) withheld_.reset();
   recovery.outcome = std::move(outcome);
   core_.context().store.Reload(core_.group(), core_.executor(),
                                NextStep(std::move(recovery), &Replica::ReopenAfter));

@@ -40,7 +40,8 @@ void Replicator::ReplicateEntries(const raft::Replicate& order) {
                  core_.InSession([this, order](Result<std::vector<raft::Entry>> read) {
                    if (!core_.running()) return;
                    if (!read.ok() && read.error().code != ErrorCode::kNotFound) {
-                     return driver_.OnStoreError(read.error());
+                     driver_.OnStoreError(read.error());
+                     if (!core_.running()) return;
                    }
                    driver_.Touch();
                    // In its own term a leader's log only grows, so what was read is what was
@@ -91,7 +92,10 @@ void Replicator::ReplicateCheckpoint(const raft::SendSnapshot& order) {
 void Replicator::SendCheckpoint(const raft::SendSnapshot& order,
                                 const storage::Checkpoint& checkpoint) {
   const Result<CheckpointState> state = DecodeCheckpointState(checkpoint.state);
-  if (!state.ok()) return driver_.OnStoreError(state.error());
+  if (!state.ok()) {  // what is in it is in memory too: the next try finds a new one
+    core_->OnUnreachable(order.to);
+    return checkpointer_.Take({});
+  }
   const storage::Checkpoint at_base = AtBase(checkpoint, *state);
   log::Info("sending a checkpoint group={} to={} log_begins_after={} applied_up_to={}",
             core_.group().value(), order.to.value(), at_base.meta.last.index, state->applied.index);

@@ -70,6 +70,7 @@ bool WriteQueue::MayMerge(const Item& first, const Item& second) {
 
 void WriteQueue::Merge(Item* first, Item second) {
   if (second.write.hard_state) first->write.hard_state = second.write.hard_state;
+  first->write.marks_damaged |= second.write.marks_damaged;
   std::vector<raft::Entry>& entries = first->write.entries;
   if (!second.write.entries.empty()) {
     const raft::Index from = second.write.entries.front().index;
@@ -97,9 +98,7 @@ void WriteQueue::Submit() {
 
 void WriteQueue::OnDone(const Status& status) {
   in_flight_ = false;
-  const bool refused = !status.ok() && (status.error().code == ErrorCode::kDiskFull ||
-                                        status.error().code == ErrorCode::kDataCorrupt);
-  if (refused) {
+  if (!status.ok() && status.error().code == ErrorCode::kDiskFull) {
     // Only an erasure builds on nothing that went before.
     CompactQueue<Item> dropped;
     while (!queue_.empty() && !queue_.front().write.erase) {

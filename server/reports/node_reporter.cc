@@ -82,6 +82,8 @@ struct NodeReporter::Impl {
   void AddCondition(const NodeView& node, Member& member);
   void AddClusterAges(v1::NodeReport& report);
   void AddOwnState(const NodeSampler::Sample& sample, v1::NodeReport& report);
+  void AddDamage(const ClusterMetadata& metadata, const NodeSampler::Sample& sample,
+                 v1::NodeReport& report);
 
   const Broker& broker;
   const std::unique_ptr<NodeSampler> sampler;
@@ -95,7 +97,8 @@ struct NodeReporter::Impl {
   std::set<NodeId> empty_disks;
   std::set<NodeId> ever_heard;
   std::vector<NodeId> live;  // at the last Observe
-  uint64_t repairs = 0;
+  uint64_t repairs = 0;      // of whole replicas
+  uint64_t repaired_entries = 0;
   int64_t repaired_at_ms = 0;
   int64_t observed_at_ms = 0;
   size_t looks_skipped = 0;
@@ -120,6 +123,7 @@ v1::NodeReport NodeReporter::Impl::Look(const NodeSampler::Sample& sample) {
   }
   AddClusterAges(report);
   AddOwnState(sample, report);
+  AddDamage(*metadata, sample, report);
   return report;
 }
 
@@ -210,11 +214,35 @@ void NodeReporter::Impl::AddOwnState(const NodeSampler::Sample& sample, v1::Node
   if (sample.disk_low) report.set_disk_low_for_ms(onsets.Age("disk low"));
   if (sample.certificate_left_ms) report.set_certificate_left_ms(*sample.certificate_left_ms);
   if (sample.tls_files_refused) report.set_tls_files_refused_for_ms(onsets.Age("TLS files"));
-  if (repairs > 0) report.set_repaired_ago_ms(now_ms - repaired_at_ms);
   if (syncs.Increase() < kFewestSyncs) return;
   const uint64_t mean_us = sync_us.Increase() / syncs.Increase();
   report.set_sync_ms(static_cast<int64_t>(mean_us / 1000));
   if (mean_us >= kSlowSyncUs) report.set_disk_slow_for_ms(onsets.Age("disk slow"));
+}
+
+void NodeReporter::Impl::AddDamage(const ClusterMetadata& metadata,
+                                   const NodeSampler::Sample& sample, v1::NodeReport& report) {
+  if (std::exchange(repaired_entries, sample.repaired_entries) != sample.repaired_entries)
+    repaired_at_ms = sample.uptime_ms;
+  if (repairs + repaired_entries > 0) report.set_repaired_ago_ms(sample.uptime_ms - repaired_at_ms);
+  report.set_scrubbed_at_ms(sample.scrubbed_at_ms);
+  report.set_repaired_entries(repaired_entries);
+  report.set_waiting_entries(sample.waiting_entries);
+  if (sample.waiting_entries > 0) report.set_entries_damaged_for_ms(onsets.Age("entries damaged"));
+  if (!sample.losses.empty()) report.set_entries_lost_for_ms(onsets.Age("entries lost"));
+  for (const NodeSampler::Loss& loss : sample.losses) {
+    const auto topic = metadata.FindTopicOfGroup(loss.group);
+    if (topic == nullptr && loss.group != kControllerGroup) continue;  // it is being erased
+    if (topic != nullptr && topic->deleted_at_ms) continue;
+    v1::NodeReport::Loss& out = *report.add_losses();
+    if (topic != nullptr) {
+      out.set_topic(topic->name);
+      out.set_partition(metadata.FindGroup(loss.group)->partition);
+    }
+    out.set_first_offset(loss.base_offset);
+    out.set_last_offset(loss.end_offset - 1);
+    out.set_records(loss.records);
+  }
 }
 
 NodeReporter::NodeReporter(const Broker& broker, std::unique_ptr<NodeSampler> sampler)

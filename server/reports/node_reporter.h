@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "base/callback.h"
 #include "base/ids.h"
@@ -28,6 +29,13 @@ class NodeSampler {
     bool connected = false;
     uint64_t connections = 0;  // made since the process began
   };
+  /// The entries of one group of which no replica has a sound copy.
+  struct Loss {
+    GroupId group;
+    int64_t base_offset = 0;
+    int64_t end_offset = 0;
+    int64_t records = 0;
+  };
   struct Sample {
     int64_t uptime_ms = 0;
     bool bootstrapping = false;
@@ -38,6 +46,10 @@ class NodeSampler {
     std::map<NodeId, Peer> peers;
     std::optional<int64_t> certificate_left_ms;  // nullopt: no TLS
     bool tls_files_refused = false;
+    uint64_t waiting_entries = 0;  // damaged, and neither repaired nor lost
+    uint64_t repaired_entries = 0;
+    std::vector<Loss> losses = {};
+    int64_t scrubbed_at_ms = 0;
   };
   struct Traffic {
     uint64_t produced_records = 0;

@@ -17,8 +17,8 @@ inline void ReachCrashPoint(std::string_view point) {
 inline constexpr std::string_view kCrashBeforeSync = "before_sync";  // built, not yet written
 inline constexpr std::string_view kCrashAfterSync = "after_sync";    // durable, mark not yet noted
 inline constexpr std::string_view kCrashAfterMark = "after_mark";    // noted, nobody told
-inline constexpr std::string_view kCrashBeforeCut =
-    "before_cut";  // damage confirmed, not yet marked
+inline constexpr std::string_view kCrashBeforeCut = "before_cut";
+inline constexpr std::string_view kCrashInReplace = "in_replace";  // some rows are in the batch
 inline constexpr std::string_view kCrashAfterOpen =
     "after_open";  // recovered, damage not yet marked
 
@@ -29,6 +29,7 @@ inline constexpr std::string_view kCrashAfterFrameWrite = "after_frame_write";  
 inline constexpr std::string_view kCrashAfterFrameSync = "after_frame_sync";    // not yet applied
 inline constexpr std::string_view kCrashInReplay = "in_replay";
 inline constexpr std::string_view kCrashAfterResume = "after_resume";  // mark not yet noted
+inline constexpr std::string_view kCrashInRebuild = "in_rebuild";      // after each of its steps
 inline constexpr std::string_view kCrashBeforeFlush = "before_flush";
 inline constexpr std::string_view kCrashBeforeSweep = "before_sweep";
 inline constexpr std::string_view kCrashAfterPunch = "after_punch";

@@ -1,20 +1,21 @@
 #include "storage/rocks/load.h"
 
 #include <algorithm>
-#include <limits>
+#include <filesystem>
+#include <string>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/log.h"
-#include "storage/rocks/entries/rocks_reader.h"
+#include "storage/disk/crash_points.h"
 #include "storage/rocks/entries/row_encoder.h"
-#include "storage/timestamps.h"
 
 namespace jangada::storage {
 namespace {
 
-/// Larger than any index, and still far from the end of the numbers.
-constexpr raft::Index kUnknownLast = std::numeric_limits<raft::Index>::max() / 2;
+/// More entries than one block of a table holds.
+constexpr raft::Index kMaxDamagedRun = 1024;
+constexpr size_t kInspectBytes = 4 << 20;
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
@@ -132,9 +133,33 @@ Result<int64_t> BytesBeforeFirstStretch(const RocksDb& db, GroupId group) {
   return stretch->bytes_before;
 }
 
-/// Completes the log from its sparse rows and its last entries. An index: the first damaged entry.
-Result<std::optional<raft::Index>> LoadTail(const RocksDb& db, GroupId group, bool check_all,
-                                            GroupLog* log) {
+struct LogEnd {
+  raft::Index last = 0;
+  bool is_known = true;  // else `last` is the first of the damaged rows that hide the end
+};
+
+/// Where a damaged block stops an iterator: asks for one row after the other, from `index` on.
+Result<LogEnd> ProbeEnd(const RocksDb& db, GroupId group, raft::Index index) {
+  for (raft::Index damaged = 0; damaged < kMaxDamagedRun; ++index) {
+    rocksdb::PinnableSlice value;
+    const rocksdb::Status status = db.db->Get({}, db.entries, EntryKey(group, index), &value);
+    if (IsPassing(status)) return RowsUnread(status);
+    if (status.IsNotFound()) return LogEnd{index - 1};
+    damaged = status.ok() ? 0 : damaged + 1;
+  }
+  return LogEnd{index - kMaxDamagedRun, false};
+}
+
+Result<LogEnd> FindEnd(const RocksDb& db, GroupId group, const GroupLog& log) {
+  const LastRow entry(db, db.entries, group);
+  if (IsOf(*entry, group)) return LogEnd{IndexOfKey(View(entry->key()))};
+  if (IsPassing(entry->status())) return RowsUnread(entry->status());
+  if (entry->status().ok()) return LogEnd{log.first - 1};
+  return ProbeEnd(db, group, std::max(log.open.first, log.first));
+}
+
+/// Completes the log from its sparse rows and its last entries.
+Status LoadTail(const RocksDb& db, GroupId group, GroupLog* log, LoadedLogs* loaded) {
   log->first = log->start.first_index;
   log->last = log->checkpoint ? log->checkpoint->last : raft::Position{};
   log->end_offset = log->checkpoint ? log->checkpoint->next_offset : 0;
@@ -156,29 +181,43 @@ Result<std::optional<raft::Index>> LoadTail(const RocksDb& db, GroupId group, bo
     log->bytes_gone = log->start.bytes_before;
   }
 
-  const LastRow entry(db, db.entries, group);
-  raft::Index last = log->first - 1;
-  if (IsOf(*entry, group)) {
-    last = IndexOfKey(View(entry->key()));
-  } else if (IsPassing(entry->status())) {
-    return RowsUnread(entry->status());
-  } else if (!entry->status().ok()) {
-    last = kUnknownLast;  // the last value is damaged; the walk below finds the first that is
-  }
-  if (last < log->first) return std::optional<raft::Index>();
+  TRY_ASSIGN(LogEnd end, FindEnd(db, group, *log));
+  const raft::Index covered = log->checkpoint ? log->checkpoint->last.index : 0;
+  if (!end.is_known) end.last = std::max(end.last, covered + 1);
+  if (end.last < log->first) return {};
   if (log->terms.empty() || log->terms.front().first_index > log->first) {
-    return RowsDamaged(group, "the term runs");
+    if (end.is_known) return RowsDamaged(group, "the term runs");
+    log->terms = {{log->first, log->last.term}};  // the log may be empty, and the cut makes it so
   }
-  log->last = {last, log->terms.back().term};
+  log->last = {end.last, log->terms.back().term};
+  TRY_ASSIGN(EntryChecker::Sum sum,
+             EntryChecker(db, group, *log->View()).AddUp(log->open, end.last));
+  log->open = sum.stretch;
+  if (end.last == covered) {
+    log->open.end_offset = log->checkpoint->next_offset;
+  } else if (!end.is_known || sum.exact_to < end.last) {
+    loaded->damaged_tails.emplace_back(group, std::min(end.last, sum.exact_to + 1));
+  }
   log->end_offset = log->open.end_offset;
-  const raft::Index from = check_all ? log->first : std::max(log->open.first, log->first);
-  const auto add = [log](const raft::Entry& held) {
-    if (held.index >= log->open.next) log->open.Add(held, MaxTimestampMs(held));
-    return true;
-  };
-  TRY_ASSIGN(const auto suspect, RocksReader(db).Visit(group, *log->View(), {from, last}, add));
-  log->end_offset = log->open.end_offset;
-  return suspect;
+  if (!sum.suspects.empty()) loaded->suspects[group] = std::move(sum.suspects);
+  return {};
+}
+
+Status Inspect(const RocksDb& db, GroupId group, raft::IndexRange range, LoadedLogs* loaded) {
+  const auto log = loaded->groups.find(group);
+  if (log == loaded->groups.end()) return {};
+  const auto view = log->second.View();
+  while (true) {
+    TRY_ASSIGN(Inspection found, EntryChecker(db, group, *view).Inspect(range, kInspectBytes));
+    if (found.entries.empty()) return {};
+    for (Suspect& suspect : found.suspects) loaded->suspects[group].push_back(std::move(suspect));
+    range.first = found.entries.last + 1;
+  }
+}
+
+bool HasOneMember(const GroupState& state) {
+  if (!state.memberships.empty()) return state.memberships.back().membership.Members().size() == 1;
+  return state.checkpoint && state.checkpoint->meta.membership.membership.Members().size() == 1;
 }
 
 bool HasStoreRows(const RocksDb& db) {
@@ -195,11 +234,12 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
     to_the_end = group == kStoreRows;
     if (to_the_end) break;
     GroupLog log;
-    GroupState ignored;
-    TRY(LoadMeta(row.get(), group, &log, &ignored));
-    TRY_ASSIGN(const auto suspect, LoadTail(db, group, check_all, &log));
-    if (suspect) loaded.damage.emplace_back(group, *suspect);
+    GroupState state;
+    TRY(LoadMeta(row.get(), group, &log, &state));
+    TRY(LoadTail(db, group, &log, &loaded));
+    if (HasOneMember(state)) loaded.only_copies.insert(group);
     loaded.groups.emplace(group, std::move(log));
+    if (check_all) TRY(Inspect(db, group, {0, UINT64_MAX}, &loaded));
   }
   if (!row->status().ok()) return RowsUnread(row->status());
   // The store has rows of its own behind those of all groups. A walk that ends before them may have
@@ -231,9 +271,10 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
 /// which groups nobody knows, so every group is marked, and some may be missing.
 Result<rocksdb::WriteBatch> RecordDamage(const RocksDb& db, LoadedLogs* loaded, bool lost_writes) {
   rocksdb::WriteBatch batch;
-  for (const auto& [group, index] : loaded->damage) {
-    log::Error("a damaged entry was found; the replica is cut there and repaired group={} index={}",
+  for (const auto& [group, index] : loaded->damaged_tails) {
+    log::Error("a damaged entry was found at the end of a log; it is cut there group={} index={}",
                group.value(), index);
+    ReachCrashPoint(kCrashBeforeCut);
     TRY(RowEncoder(db, &batch, group, &loaded->groups.at(group)).CutDamage(index));
   }
   if (lost_writes) {
@@ -259,18 +300,83 @@ Result<LoadedLogs> LoadFirstFormat(const RocksOpened& opened, const SyncedMark* 
   return loaded;
 }
 
+/// A file may only be on a disk that is not mounted, or left out of a restore. Where other nodes
+/// have no copy, the operator must decide.
+Error RefuseWithout(const SegmentFiles& files, const std::set<uint64_t>& segments) {
+  constexpr size_t kMaxNamed = 20;
+  std::string names;
+  size_t named = 0;
+  for (auto at = segments.begin(); at != segments.end() && named++ < kMaxNamed; ++at) {
+    names += " " + files.NameOf(*at);
+  }
+  if (segments.size() > kMaxNamed) {
+    names += " and " + std::to_string(segments.size() - kMaxNamed) + " more";
+  }
+  return {ErrorCode::kFailedPrecondition,
+          "files are missing whose records have no other copy:" + names +
+              "; put them back and start again, or give their records up: create each as an empty "
+              "file, with touch"};
+}
+
+/// Of the first frame that could not be replayed.
+uint64_t NextSegment(const RocksDb& db, const Replayed& replayed) {
+  const bool is_full = replayed.end.offset >= db.segment_options.segment_bytes;
+  return replayed.end.segment + (is_full ? 1 : 0);
+}
+
+Error RefuseAlone(const RocksDb& db, const Replayed& replayed, const std::string& consent) {
+  return {ErrorCode::kFailedPrecondition,
+          "the newest writes, from " + db.segments->NameOf(NextSegment(db, replayed)) +
+              " on, are damaged or missing, and have no other copy; put that file back, or, if "
+              "this is still the cluster's only node, give them up: touch " +
+              consent};
+}
+
+/// Checks the entries of segments whose files are missing or too short.
+Status CheckSegments(const RocksDb& db, const Replayed& replayed, LoadedLogs* loaded) {
+  const std::vector<uint64_t> files = db.segments->List();
+  const auto is_missing = [&files](uint64_t segment) {
+    return !std::ranges::binary_search(files, segment);
+  };
+  std::set<uint64_t> needed;
+  if (replayed.lost_frames && !loaded->only_copies.empty()) {
+    const uint64_t next = NextSegment(db, replayed);
+    if (is_missing(next)) needed.insert(next);
+  }
+  TRY_ASSIGN(const auto shortened, FindShortSegments(db));
+  for (const auto& [segment, directory] : shortened) {
+    for (const auto& [group, use] : directory) {
+      const size_t known = loaded->suspects[group].size();
+      TRY(Inspect(db, group, use.indices, loaded));
+      const bool has_lost = loaded->suspects[group].size() > known;
+      if (has_lost && is_missing(segment) && loaded->only_copies.contains(group)) {
+        needed.insert(segment);
+      }
+    }
+  }
+  if (!needed.empty()) return RefuseWithout(*db.segments, needed);
+  return {};
+}
+
 Result<LoadedLogs> LoadSegmentFormat(const RocksOpened& opened, uint64_t synced, DiskSpace& space) {
   const RocksDb& db = opened.db;
-  TRY_ASSIGN(const Replayed replayed, ReplaySegments(db, synced, space));
+  TRY_ASSIGN(Replayed replayed, ReplaySegments(db, synced, space));
   if (replayed.lost_frames) {
     log::Error("a synced frame is damaged or missing segment={} offset={}", replayed.end.segment,
                replayed.end.offset);
   }
-  TRY_ASSIGN(const bool misses_segments, MissesSegments(db));
-  if (misses_segments) log::Warn("checking all of the store, since segment files are missing");
-  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, opened.suspect || misses_segments));
+  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, opened.suspect));
+  const std::string consent = db.path + "/give-up-newest-writes";
+  std::error_code ignored;
+  if (replayed.lost_frames && loaded.only_copies.contains(kControllerGroup)) {
+    // Nobody could refill a cluster's only node. What it replayed is all its writes up to a moment.
+    if (!std::filesystem::exists(consent, ignored)) return RefuseAlone(db, replayed, consent);
+    replayed.lost_frames = false;
+  }
+  TRY(CheckSegments(db, replayed, &loaded));
   TRY_ASSIGN(rocksdb::WriteBatch batch, RecordDamage(db, &loaded, replayed.lost_frames));
   TRY_ASSIGN(loaded.position, ResumeSegments(db, replayed.end, synced, &batch));
+  std::filesystem::remove(consent, ignored);
   return loaded;
 }
 
@@ -306,6 +412,12 @@ Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, Di
   TRY(mark->Note(synced, db.Manifest()));
   if (opened.suspect) ClearSuspect(db.path);
   return loaded;
+}
+
+Result<LogSyncer::Groups> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space) {
+  TRY(ReplaySegments(db, synced, space));
+  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, /*check_all=*/false));
+  return std::move(loaded.groups);
 }
 
 Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log) {

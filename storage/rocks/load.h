@@ -3,6 +3,9 @@
 // the store.
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "storage/rocks/db/rocks_db.h"
 #include "storage/rocks/log_syncer.h"
 
@@ -10,9 +13,12 @@ namespace jangada::storage {
 
 struct LoadedLogs {
   LogSyncer::Groups groups;
-  std::vector<std::pair<GroupId, raft::Index>> damage;  // the first bad entry of a group
-  std::vector<GroupId> erased;                          // on this disk, once
-  GroupId erased_below;  // so are those below it that are not among `groups`
+  std::map<GroupId, std::vector<Suspect>> suspects;
+  /// Logs whose last rows are damaged, so that their end is not known: the first entry to give up.
+  std::vector<std::pair<GroupId, raft::Index>> damaged_tails;
+  std::set<GroupId> only_copies;  // groups that have no other member
+  std::vector<GroupId> erased;    // on this disk, once
+  GroupId erased_below;           // so are those below it that are not among `groups`
   bool lost_groups = false;
   std::optional<LogPosition> position;  // where the segment log goes on; nullopt: format 1
 };
@@ -24,7 +30,12 @@ Status CheckRows(const RocksDb& db);
 /// Replays the log, reads the logs of all groups, and makes durable what of them is damaged or
 /// gone. The entries after the last sparse row are checked (64 KiB a group); all are if the store
 /// is suspect. kDataCorrupt: rows are damaged by which the others would be understood.
+/// kFailedPrecondition: segment files are missing that may hold an only copy.
 Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, DiskSpace& space);
+
+/// The logs of a store in format 2, as a start would find them. No row on the disk changes. Of a
+/// log whose end is hidden by damage, the last entry is the first damaged one.
+Result<LogSyncer::Groups> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space);
 
 /// The state that a replica starts from: the rows of the group, and its log as the writer knows it.
 Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log);

@@ -6,7 +6,6 @@
 #include "base/coding.h"
 #include "base/log.h"
 #include "storage/disk/crash_points.h"
-#include "storage/rocks/entries/rocks_reader.h"
 
 namespace jangada::storage {
 namespace {
@@ -23,8 +22,10 @@ int64_t HeldBytes(const GroupLog& log) {
 
 size_t RecordBytes(const GroupWrite& write) {
   size_t bytes = 0;
-  for (const raft::Entry& entry : write.entries) {
-    if (entry.type == raft::EntryType::kRecords) bytes += entry.size();
+  for (const std::vector<raft::Entry>* entries : {&write.entries, &write.replacements}) {
+    for (const raft::Entry& entry : *entries) {
+      if (entry.type == raft::EntryType::kRecords) bytes += entry.size();
+    }
   }
   return bytes;
 }
@@ -185,10 +186,6 @@ Status LogSyncer::AddToBatch(Write* pending) {
                  "the disk has no space for more records; free some space or shorten retention"};
   }
   const auto known = groups_.find(write.group);
-  if (known != groups_.end() && known->second.needs_reload && !write.erase) {
-    return Error{ErrorCode::kDataCorrupt, "group " + std::to_string(write.group.value()) +
-                                              " was found damaged; restart its replica"};
-  }
   const bool removes = known != groups_.end() && RowEncoder::NeedsWrittenRows(write, known->second);
   const bool may_be_erased = known == groups_.end() && batch_erases_;
   if ((removes || may_be_erased) &&
@@ -199,6 +196,11 @@ Status LogSyncer::AddToBatch(Write* pending) {
   batch_removes_ |= removes;
   batch_erases_ |= write.erase;
 
+  if (!write.replacements.empty()) {
+    if (known != groups_.end()) AddReplacements(write, &known->second);
+    return {};
+  }
+
   const bool is_new = known == groups_.end() || write.erase;
   const bool stays = !write.erase || write.hard_state || write.install || !write.entries.empty();
   GroupLog& log = groups_[write.group];
@@ -207,6 +209,11 @@ Status LogSyncer::AddToBatch(Write* pending) {
   const int64_t gone_before = log.bytes_gone;
   const int64_t held_before = HeldBytes(log);
   const bool was_damaged = log.damaged;
+  if (write.erase || (write.install && !write.install->keep_suffix)) {
+    NoteOverwritten(write.group, {0, UINT64_MAX});
+  } else if (!write.entries.empty()) {
+    NoteOverwritten(write.group, {write.entries.front().index, UINT64_MAX});
+  }
   if (write.erase) {
     bytes_dropped_ += held_before;
     writer.Erase();
@@ -224,17 +231,24 @@ Status LogSyncer::AddToBatch(Write* pending) {
     segments_->AddToDirectories(write, pending->placement, &batch_);
     NoteAppend(pending->bytes, &log);
   }
-  if (!applied.ok() && applied.error().code == ErrorCode::kDataCorrupt) {
-    log::Error("a damaged entry was found group={} why=\"{}\"", write.group.value(),
-               applied.error().message);
-    ++damage_found_;
-    TRY(writer.CutDamage(write.entries.front().index));
-    log.needs_reload = true;
-    bytes_dropped_ += std::max<int64_t>(0, held_before - HeldBytes(log));
-    return applied;
-  }
   if (!is_new) bytes_dropped_ += log.bytes_gone - gone_before;
+  NoteOverwritten(write.group, {0, log.first - 1});
   return applied;
+}
+
+void LogSyncer::AddReplacements(const GroupWrite& write, GroupLog* log) {
+  RowEncoder encoder(context_.db, &batch_, write.group, log);
+  for (const raft::Entry& entry : write.replacements) {
+    if (!encoder.Holds(entry.position())) continue;
+    ReachCrashPoint(kCrashInReplace);
+    encoder.Replace(entry);
+    NoteOverwritten(write.group, {entry.index, entry.index});
+  }
+  touched_.push_back(write.group);
+}
+
+void LogSyncer::NoteOverwritten(GroupId group, raft::IndexRange range) {
+  if (!context_.damage.empty()) overwritten_.emplace_back(group, range);
 }
 
 void LogSyncer::SyncAndAnswer() {
@@ -293,6 +307,9 @@ Status LogSyncer::WriteAndSync() {
     }
   }
   touched_.clear();
+  for (const auto& [group, range] : std::exchange(overwritten_, {})) {
+    context_.damage.Remove(group, range);
+  }
   batch_erases_ = false;
   if (std::exchange(batch_removes_, false)) ++removals_;
   NoteWriting(true);  // what comes next in this round
@@ -325,39 +342,24 @@ const GroupLog* LogSyncer::Find(GroupId group) const {
   return log == groups_.end() ? nullptr : &log->second;
 }
 
-std::vector<GroupId> LogSyncer::GroupIds() const {
-  std::vector<GroupId> ids;
-  for (const auto& [id, log] : groups_) ids.push_back(id);
-  std::sort(ids.begin(), ids.end());
-  return ids;
-}
-
-void LogSyncer::AllowWrites(GroupId group) { groups_.at(group).needs_reload = false; }
-
-Result<bool> LogSyncer::ConfirmDamage(GroupId group, raft::Index index) {
+Result<size_t> LogSyncer::ConfirmDamage(GroupId group, const std::vector<Suspect>& suspects) {
   if (failed_) return *failed_;
-  const auto known = groups_.find(group);
-  if (known == groups_.end()) return false;
-  GroupLog& log = known->second;
-  if (log.needs_reload) return true;
-  if (log.empty() || index < log.first || index > log.last.index) return false;
-  const RocksReader reader(context_.db);
-  const raft::Index before = std::max(log.first, index - 1);
-  const auto go_on = [](const raft::Entry&) { return true; };
-  TRY_ASSIGN(const auto suspect, reader.Visit(group, *log.View(), {before, index}, go_on));
-  if (!suspect) return false;
-  log::Error("a damaged entry was found; the replica is cut there and repaired group={} index={}",
-             group.value(), *suspect);
-  ReachCrashPoint(kCrashBeforeCut);
-  ++damage_found_;
-  const int64_t held_before = HeldBytes(log);
-  TRY(RowEncoder(context_.db, &batch_, group, &log).CutDamage(*suspect));
-  bytes_dropped_ += std::max<int64_t>(0, held_before - HeldBytes(log));
-  log.needs_reload = true;
-  touched_.push_back(group);
-  batch_removes_ = true;
-  TRY(WriteAndSync());
-  return true;
+  const GroupLog* const log = Find(group);
+  if (log == nullptr) return size_t{0};
+  const auto view = log->View();
+  const EntryChecker checker(context_.db, group, *view);
+  size_t damaged = 0;
+  std::vector<DamagedEntry> news;
+  for (const Suspect& suspect : suspects) {
+    TRY_ASSIGN(const std::optional<DamagedEntry> entry, checker.Confirm(suspect));
+    damaged += entry ? 1 : 0;
+    if (entry && context_.damage.Add(group, *entry)) news.push_back(*entry);
+  }
+  if (!news.empty()) {
+    log::Error("a damaged entry was found group={} index={} count={} offset={}", group.value(),
+               news.front().position.index, news.size(), news.front().base_offset);
+  }
+  return damaged;
 }
 
 int64_t LogSyncer::writing_us() const {
@@ -371,7 +373,7 @@ WriterStats LogSyncer::stats() const {
                     .written_bytes = written_bytes_,
                     .refused_writes = refused_writes_,
                     .writing_us = writing_us(),
-                    .damage_found = damage_found_,
+                    .damage_found = context_.damage.totals().found,
                     .dropped_bytes = bytes_dropped_,
                     .lost_groups = lost_groups_};
   const std::lock_guard lock(mutex_);

@@ -41,6 +41,7 @@ class LogSyncer {
     const RocksDb& db;
     DiskSpace& space;
     ViewTable& views;
+    DamageTable& damage;
     SyncedMark& mark;
     Executor& executor;
   };
@@ -56,12 +57,9 @@ class LogSyncer {
 
   // ---- on the writer's executor, from a task given to Run ----
   const GroupLog* Find(GroupId group) const;  // also before the first write, from any thread
-  std::vector<GroupId> GroupIds() const;      // likewise; sorted
-  /// The replica starts again: writes of a group that was found damaged are taken again.
-  void AllowWrites(GroupId group);
-  /// A reader suspects `index`. True if it is held and bad: the group is then durably marked and
-  /// cut.
-  Result<bool> ConfirmDamage(GroupId group, raft::Index index);
+  /// Enters those suspects in the table of damage that no write explains, and answers how many they
+  /// are. Also before the first write, from any thread.
+  Result<size_t> ConfirmDamage(GroupId group, const std::vector<Suspect>& suspects);
   Status ForgetLostGroups(GroupId next);
   /// Changes format 1 to 2 by one synced write; entries stay where they are. An error is final.
   /// Also before the first write, from any thread.
@@ -117,6 +115,9 @@ class LogSyncer {
   void Take(Write* write);
   bool AdmitsRecords(size_t bytes);
   Status AddToBatch(Write* pending);
+  void AddReplacements(const GroupWrite& write, GroupLog* log);
+  /// Damage in the range ends with the batch.
+  void NoteOverwritten(GroupId group, raft::IndexRange range);
   /// Tells the budget whether somebody would suffer from large syncs.
   void NoteAppend(size_t bytes, GroupLog* log);
   void SealSegments();
@@ -142,9 +143,10 @@ class LogSyncer {
   bool gave_way_ = false;     // larger writes, to the small ones of the last sync
   Groups groups_;
   rocksdb::WriteBatch batch_;
-  std::vector<GroupId> touched_;        // by the batch
-  bool batch_removes_ = false;          // entries
-  bool batch_erases_ = false;           // a group
+  std::vector<GroupId> touched_;                                   // by the batch
+  std::vector<std::pair<GroupId, raft::IndexRange>> overwritten_;  // by the batch
+  bool batch_removes_ = false;                                     // entries
+  bool batch_erases_ = false;                                      // a group
   size_t admitted_bytes_ = 0;           // of records that this round still has space for
   std::optional<SegmentLog> segments_;  // in format 2
   SyncBudget budget_;
@@ -162,7 +164,6 @@ class LogSyncer {
   std::atomic<uint64_t> group_writes_ = 0;
   std::atomic<uint64_t> written_bytes_ = 0;
   std::atomic<uint64_t> refused_writes_ = 0;
-  std::atomic<uint64_t> damage_found_ = 0;
 };
 
 }  // namespace jangada::storage

@@ -1,6 +1,5 @@
 #include "storage/rocks/rocks_log_store.h"
 
-#include <atomic>
 #include <filesystem>
 #include <utility>
 
@@ -11,42 +10,20 @@
 #include "storage/rocks/db/flush_pace.h"
 #include "storage/rocks/db/sizes.h"
 #include "storage/rocks/db/synced_mark.h"
-#include "storage/rocks/entries/rocks_reader.h"
 #include "storage/rocks/load.h"
 #include "storage/rocks/log_syncer.h"
+#include "storage/rocks/reply.h"
 #include "storage/rocks/space_reclaimer.h"
 #include "storage/rocks/store_parts.h"
+#include "storage/rocks/store_reads.h"
+#include "storage/rocks/table_rebuild.h"
 #include "storage/rocks/version_check.h"
-#include "storage/timestamps.h"
 
 namespace jangada::storage {
 namespace {
 
 namespace fs = std::filesystem;
 using Entries = Result<std::vector<raft::Entry>>;
-
-template <class T>
-void Reply(Executor& reply_to, Callback<T> done, T answer) {
-  reply_to.Post(
-      [done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
-}
-
-Error NotHeld(GroupId group, raft::Index index) {
-  return {ErrorCode::kNotFound, "entry " + std::to_string(index) + " of group " +
-                                    std::to_string(group.value()) +
-                                    " was trimmed or is not yet on the disk"};
-}
-
-Error IsDamaged(GroupId group, raft::Index index) {
-  return {ErrorCode::kDataCorrupt, "entry " + std::to_string(index) + " of group " +
-                                       std::to_string(group.value()) +
-                                       " is damaged; its replica must be repaired"};
-}
-
-Error WasTrimmed(int64_t offset) {
-  return {ErrorCode::kOffsetOutOfRange,
-          "offset " + std::to_string(offset) + " was trimmed; read from the log's start"};
-}
 
 /// Only if the start may need their space: the reclaimer runs after it. Otherwise they stay,
 /// because a node that catches up writes fastest into them, and freeing gigabytes can stall the
@@ -58,6 +35,16 @@ Status RemoveSpareFilesIfShort(const RocksOptions& options, int64_t free_bytes_b
   return segments->RemoveSpares();
 }
 
+/// `mark` null: the store is new.
+Result<RocksOpened> OpenOrRebuild(const RocksOptions& options, SyncedMark* mark, DiskSpace& space) {
+  TRY_ASSIGN(RocksOpened opened, OpenRocksDb(options, /*is_new=*/mark == nullptr));
+  if (!opened.has_damaged_table || mark == nullptr) return opened;
+  const Status rebuilt = RebuildTables(std::move(opened.db), options, mark, space);
+  if (rebuilt.ok()) return OpenRocksDb(options, /*is_new=*/false);
+  if (rebuilt.error().code != ErrorCode::kDataCorrupt) return rebuilt.error();
+  return OpenNewInstead(options, rebuilt.error().message);
+}
+
 }  // namespace
 
 struct RocksLogStore::Impl {
@@ -65,11 +52,9 @@ struct RocksLogStore::Impl {
       : db(std::move(parts.opened.db)),
         space(std::move(parts.space)),
         mark(std::move(parts.mark)),
-        read_ahead(parts.prefetcher),
-        reader(db, &read_ahead),
-        writer({db, *space, views, mark, writer_executor}, std::move(loaded.groups), loaded.erased,
-               loaded.lost_groups, loaded.position),
-        readers(std::move(parts.readers)) {
+        writer({db, *space, views, damage, mark, writer_executor}, std::move(loaded.groups),
+               loaded.erased, loaded.lost_groups, loaded.position),
+        reads({db, views, damage, writer}, std::move(parts.readers), parts.prefetcher) {
     views.SetErasedBelow(loaded.erased_below);
   }
 
@@ -80,29 +65,13 @@ struct RocksLogStore::Impl {
     db.abandoned = writer.met_io_error();
   }
 
-  /// Readers take turns: a cold read of one group waits for few others, and their number is
-  /// bounded.
-  Executor& NextReader() { return *readers[next_reader++ % readers.size()]; }
-
-  Entries ReadNow(GroupId group, const ReadLimits& limits, std::optional<raft::Index>* suspect);
-  Entries ReadOffsetNow(GroupId group, int64_t offset, ReadLimits limits,
-                        std::optional<raft::Index>* suspect);
-  Result<OffsetAndTime> FindTimestampNow(GroupId group, int64_t timestamp_ms, raft::Index last,
-                                         std::optional<raft::Index>* suspect);
-  /// Runs `read` on a reader; what it suspects is judged by the writer before anyone is told.
-  template <class T, class ReadFunction>
-  void ReadAndJudge(GroupId group, Executor& reply_to, Callback<T> done, ReadFunction read);
-
   RocksDb db;
   std::unique_ptr<DiskSpace> space;
   ViewTable views;
   SyncedMark mark;
-  ReadAhead read_ahead;
-  RocksReader reader;
+  DamageTable damage;
   LogSyncer writer;
-  const std::vector<Executor*> readers;
-  std::atomic<size_t> next_reader = 0;
-  LatencyHistogram cold_read_latency;
+  StoreReads reads;
   std::optional<SegmentReclaimer> segment_reclaimer;
   // Of a store that opened them itself. First to go: they use all of the above.
   std::unique_ptr<ThreadExecutor> prefetch_thread;
@@ -139,6 +108,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   }
   std::optional<SyncedMark> mark;
   if (!is_new) {
+    TRY(FinishRebuild(options.path));
     TRY_ASSIGN(SyncedMark old_mark, SyncedMark::Open(mark_path));
     mark.emplace(std::move(old_mark));
   }
@@ -151,7 +121,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
       std::make_unique<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
   TRY(RemoveSpareFilesIfShort(options, space->usage().disk_free_bytes - RoomToStart(options)));
   TRY(space->MakeRoomToStart(options.path, RoomToStart(options)));
-  TRY_ASSIGN(RocksOpened opened, whole ? OpenRocksDb(options, is_new)
+  TRY_ASSIGN(RocksOpened opened, whole ? OpenOrRebuild(options, is_new ? nullptr : &*mark, *space)
                                        : OpenNewInstead(options, "its MANIFEST is damaged"));
   ReachCrashPoint(kCrashAfterOpen);
   if (is_new) {
@@ -192,8 +162,11 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
 }
 
 Result<std::unique_ptr<RocksLogStore>> RocksLogStore::OpenOn(StoreParts parts, Executor& writer) {
-  const auto make = [&writer](StoreParts from, LoadedLogs logs) {
+  const auto make = [&writer](StoreParts from,
+                              LoadedLogs logs) -> Result<std::unique_ptr<RocksLogStore>> {
+    const auto suspects = std::move(logs.suspects);
     auto impl = std::make_unique<Impl>(std::move(from), std::move(logs), writer);
+    for (const auto& [group, entries] : suspects) TRY(impl->writer.ConfirmDamage(group, entries));
     return std::unique_ptr<RocksLogStore>(new RocksLogStore(std::move(impl)));
   };
   Result<LoadedLogs> loaded = LoadAndSettle(parts.opened, &parts.mark, *parts.space);
@@ -232,7 +205,7 @@ void RocksLogStore::UpgradeFormat(uint32_t format) {
 
 Result<std::vector<GroupState>> RocksLogStore::Load() {
   std::vector<GroupState> states;
-  for (const GroupId group : impl_->writer.GroupIds()) {
+  for (const GroupId group : Groups()) {
     TRY_ASSIGN(GroupState state, LoadState(impl_->db, group, *impl_->writer.Find(group)));
     states.push_back(std::move(state));
   }
@@ -258,7 +231,6 @@ void RocksLogStore::Reload(GroupId group, Executor& reply_to, Callback<Result<Gr
           Error{ErrorCode::kNotFound,
                 "the store holds nothing of group " + std::to_string(group.value())});
     }
-    impl->writer.AllowWrites(group);
     Reply(reply_to, std::move(done), LoadState(impl->db, group, *log));
   });
 }
@@ -267,117 +239,39 @@ void RocksLogStore::Persist(GroupWrite write, Executor& reply_to, Callback<Statu
   impl_->writer.Submit(std::move(write), reply_to, std::move(done));
 }
 
-template <class T, class ReadFunction>
-void RocksLogStore::Impl::ReadAndJudge(GroupId group, Executor& reply_to, Callback<T> done,
-                                       ReadFunction read) {
-  Executor& on = NextReader();
-  on.Post(
-      [this, group, &on, asked_us = on.NowUs(), &reply_to, done = std::move(done), read]() mutable {
-        std::optional<raft::Index> suspect;
-        T answer = read(&suspect);
-        cold_read_latency.Record(on.NowUs() - asked_us);
-        if (!suspect) return Reply(reply_to, std::move(done), std::move(answer));
-        writer.Run([this, group, index = *suspect, &reply_to, done = std::move(done)]() mutable {
-          const Result<bool> damaged = writer.ConfirmDamage(group, index);
-          T verdict = !damaged.ok() ? damaged.error()
-                      : *damaged    ? IsDamaged(group, index)
-                                    : NotHeld(group, index);
-          Reply(reply_to, std::move(done), std::move(verdict));
-        });
-      });
-}
-
-Entries RocksLogStore::Impl::ReadNow(GroupId group, const ReadLimits& limits,
-                                     std::optional<raft::Index>* suspect) {
-  const auto view = views.Find(group);
-  if (!view || limits.range.first < view->first || limits.range.first > view->last) {
-    return NotHeld(group, limits.range.first);
-  }
-  TRY_ASSIGN(ReadEntries found, reader.Read(group, *view, limits));
-  // Entries before a damaged one are sound; whoever asks for that one itself learns of it.
-  if (found.entries.empty()) *suspect = found.suspect;
-  return std::move(found.entries);
-}
-
 void RocksLogStore::Read(GroupId group, raft::IndexRange range, size_t max_bytes,
                          Executor& reply_to, Callback<Entries> done) {
-  impl_->ReadAndJudge(group, reply_to, std::move(done),
-                      [impl = impl_.get(), group, range, max_bytes](auto* suspect) {
-                        return impl->ReadNow(group, {range, max_bytes, false}, suspect);
-                      });
-}
-
-Entries RocksLogStore::Impl::ReadOffsetNow(GroupId group, int64_t offset, ReadLimits limits,
-                                           std::optional<raft::Index>* suspect) {
-  const auto view = views.Find(group);
-  if (!view || offset >= view->end_offset) return std::vector<raft::Entry>();
-  TRY_ASSIGN(const raft::Index start, reader.StartForOffset(group, *view, offset));
-  std::optional<raft::Entry> holder;
-  const auto is_before = [&](EntryRow row) {
-    if (row.entry.base_offset + row.entry.record_count <= offset) return true;
-    holder = std::move(row.entry);
-    return false;
-  };
-  TRY_ASSIGN(*suspect, reader.VisitRows(group, *view, {start, limits.range.last}, is_before));
-  if (!holder) {
-    // An empty log whose checkpoint lies beyond the offset has trimmed it, too.
-    if (view->last < view->first) return WasTrimmed(offset);
-    return std::vector<raft::Entry>();
-  }
-  if (holder->base_offset > offset) return WasTrimmed(offset);
-  limits.range.first = holder->index;
-  return ReadNow(group, limits, suspect);
+  impl_->reads.Read(group, range, max_bytes, reply_to, std::move(done));
 }
 
 void RocksLogStore::ReadOffset(GroupId group, int64_t offset, raft::Index last, size_t max_bytes,
                                Executor& reply_to, Callback<Entries> done) {
-  const ReadLimits limits{{0, last}, max_bytes, true};
-  impl_->ReadAndJudge(group, reply_to, std::move(done),
-                      [impl = impl_.get(), group, offset, limits](auto* suspect) {
-                        return impl->ReadOffsetNow(group, offset, limits, suspect);
-                      });
-}
-
-Result<OffsetAndTime> RocksLogStore::Impl::FindTimestampNow(GroupId group, int64_t timestamp_ms,
-                                                            raft::Index last,
-                                                            std::optional<raft::Index>* suspect) {
-  const auto view = views.Find(group);
-  Result<OffsetAndTime> found = OffsetAndTime{};
-  if (!view) return found;
-  TRY_ASSIGN(const raft::Index start, reader.StartForTimestamp(group, *view, timestamp_ms));
-  const auto is_older = [&](const raft::Entry& entry) {
-    found = FirstRecordAtOrAfter(entry, timestamp_ms);
-    return found.ok() && found->offset < 0;
-  };
-  TRY_ASSIGN(*suspect, reader.Visit(group, *view, {start, last}, is_older));
-  return found;
+  impl_->reads.ReadOffset(group, offset, last, max_bytes, reply_to, std::move(done));
 }
 
 void RocksLogStore::FindTimestamp(GroupId group, int64_t timestamp_ms, raft::Index last,
                                   Executor& reply_to, Callback<Result<OffsetAndTime>> done) {
-  impl_->ReadAndJudge(group, reply_to, std::move(done),
-                      [impl = impl_.get(), group, timestamp_ms, last](auto* suspect) {
-                        return impl->FindTimestampNow(group, timestamp_ms, last, suspect);
-                      });
+  impl_->reads.FindTimestamp(group, timestamp_ms, last, reply_to, std::move(done));
 }
 
 void RocksLogStore::ReadSparse(GroupId group, Executor& reply_to,
                                Callback<Result<std::vector<SparseRow>>> done) {
-  impl_->NextReader().Post(
-      [impl = impl_.get(), group, &reply_to, done = std::move(done)]() mutable {
-        const auto view = impl->views.Find(group);
-        Reply(reply_to, std::move(done),
-              view ? impl->reader.Sparse(group, *view) : std::vector<SparseRow>());
-      });
+  impl_->reads.ReadSparse(group, reply_to, std::move(done));
 }
 
 void RocksLogStore::ReadCheckpoint(GroupId group, Executor& reply_to,
                                    Callback<Result<Checkpoint>> done) {
-  impl_->NextReader().Post(
-      [impl = impl_.get(), group, &reply_to, done = std::move(done)]() mutable {
-        Reply(reply_to, std::move(done), impl->reader.ReadCheckpoint(group));
-      });
+  impl_->reads.ReadCheckpoint(group, reply_to, std::move(done));
 }
+
+void RocksLogStore::Verify(GroupId group, raft::IndexRange range, size_t max_bytes,
+                           Executor& reply_to, Callback<Result<Verified>> done) {
+  impl_->reads.Verify(group, range, max_bytes, reply_to, std::move(done));
+}
+
+DamageTable& RocksLogStore::damage() { return impl_->damage; }
+
+std::vector<GroupId> RocksLogStore::Groups() const { return impl_->views.Groups(); }
 
 void RocksLogStore::SetMinFreeBytes(int64_t bytes) { impl_->space->SetMinFreeBytes(bytes); }
 
@@ -395,7 +289,7 @@ std::optional<int64_t> RocksLogStore::LogBytes(GroupId group) const {
 }
 
 StoreStats RocksLogStore::stats() const {
-  return {.writer = impl_->writer.stats(), .cold_read = impl_->cold_read_latency.Snapshot()};
+  return {.writer = impl_->writer.stats(), .cold_read = impl_->reads.latency()};
 }
 
 }  // namespace jangada::storage

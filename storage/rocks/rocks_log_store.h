@@ -27,7 +27,8 @@ class RocksLogStore final : public LogStore {
 
   /// Opens or makes the store. `writer`: a thread of its own, where every write and sync happens.
   /// Refused, with nothing changed on the disk: kUnsupportedVersion, something newer wrote it;
-  /// kFailedPrecondition, it belongs to another disk; kDiskFull, there is no space to open it.
+  /// kFailedPrecondition, it belongs to another disk, or files with an only copy are missing;
+  /// kDiskFull, there is no space to open it.
   static Result<std::unique_ptr<RocksLogStore>> Open(const RocksOptions& options, Executor& writer);
   /// On a database, a mark and readers of the caller's. It starts no thread.
   static Result<std::unique_ptr<RocksLogStore>> OpenOn(StoreParts parts, Executor& writer);
@@ -55,6 +56,10 @@ class RocksLogStore final : public LogStore {
                   Callback<Result<std::vector<SparseRow>>> done) override;
   void ReadCheckpoint(GroupId group, Executor& reply_to,
                       Callback<Result<Checkpoint>> done) override;
+  void Verify(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
+              Callback<Result<Verified>> done) override;
+  DamageTable& damage() override;
+  std::vector<GroupId> Groups() const override;
   Usage usage() const override;
   std::optional<int64_t> LogBytes(GroupId group) const override;
   /// Any thread.

@@ -66,10 +66,18 @@ Result<Replayed> ReplaySegments(const RocksDb& db, uint64_t synced, DiskSpace& s
   return Error{ErrorCode::kDataCorrupt, "frames that a column family still needs are damaged"};
 }
 
-Result<bool> MissesSegments(const RocksDb& db) {
-  TRY_ASSIGN(const std::vector<uint64_t> needed, ListDirectories(db));
-  const std::vector<uint64_t> found = db.segments->List();
-  return !std::includes(found.begin(), found.end(), needed.begin(), needed.end());
+Result<std::map<uint64_t, SegmentDirectory>> FindShortSegments(const RocksDb& db) {
+  TRY_ASSIGN(const std::vector<uint64_t> segments, ListDirectories(db));
+  std::map<uint64_t, SegmentDirectory> found;
+  for (const uint64_t segment : segments) {
+    TRY_ASSIGN(const SegmentFiles::Size size, db.segments->SizeOf(segment));
+    if (size.length >= db.segment_options.segment_bytes) continue;
+    TRY_ASSIGN(SegmentDirectory directory, ReadDirectory(db, segment));
+    uint64_t payload_bytes = 0;
+    for (const auto& [group, use] : directory) payload_bytes += use.bytes;
+    if (size.length < payload_bytes) found.emplace(segment, std::move(directory));
+  }
+  return found;
 }
 
 Result<LogPosition> ResumeSegments(const RocksDb& db, LogPosition end, uint64_t synced,

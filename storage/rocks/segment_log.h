@@ -39,8 +39,9 @@ class SegmentLog {
 /// flushed; kDataCorrupt: the database and the frames do not fit together.
 Result<Replayed> ReplaySegments(const RocksDb& db, uint64_t synced, DiskSpace& space);
 
-/// Whether the database refers to a segment whose file is gone.
-Result<bool> MissesSegments(const RocksDb& db);
+/// The segments that the database refers to and whose files are gone, or shorter than the
+/// payloads that were written to them.
+Result<std::map<uint64_t, SegmentDirectory>> FindShortSegments(const RocksDb& db);
 
 /// Makes the replayed rows and `batch` durable, with a position in a new segment. Its new salt
 /// voids whatever lies behind `end`, so no frame is ever written behind a torn one.

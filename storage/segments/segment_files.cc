@@ -11,6 +11,7 @@
 #include <charconv>
 #include <climits>
 #include <cstring>
+#include <ctime>
 #include <deque>
 #include <filesystem>
 #include <map>
@@ -18,7 +19,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/log.h"
+#include "base/log_rate_limiter.h"
 #include "storage/disk/crash_points.h"
+#include "storage/disk/read_file.h"
 #include "storage/disk/sync_folder.h"
 #include "storage/segments/direct_read_buffer.h"
 
@@ -99,6 +103,8 @@ class PosixSegmentFiles final : public SegmentFiles {
     return numbers;
   }
 
+  std::string NameOf(uint64_t segment) const override { return PathOf(segment); }
+
   Result<Size> SizeOf(uint64_t segment) override {
     struct stat file;
     if (::stat(PathOf(segment).c_str(), &file) != 0) {
@@ -132,6 +138,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     if (::fsync(descriptor) != 0) return Failed("sync", segment);
     TRY(SyncFolder(folder_));
     ReachCrashPoint(kCrashAfterNewSegment);
+    FreeBlocksBehindEnd(newest_);
     const std::lock_guard lock(mutex_);
     // The newest file stays open, however many others are read.
     if (segments_.contains(newest_)) NoteOpen(newest_);
@@ -151,19 +158,41 @@ class PosixSegmentFiles final : public SegmentFiles {
   }
 
   Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) override {
-    TRY_ASSIGN(const FilePtr file, Find(segment));
-    size_t done = preloaded_.Copy(segment, offset, into);
-    while (file && done < into.size()) {
-      const ssize_t read = ::pread(file->descriptor(), into.data() + done, into.size() - done,
-                                   static_cast<off_t>(offset + done));
-      if (read < 0 && errno == EINTR) continue;
-      if (read < 0) return Failed("read", segment);
-      if (read == 0) break;
-      done += static_cast<size_t>(read);
+    TRY_ASSIGN(const ReadBytes read, ReadCached(segment, offset, into));
+    errno = read.error;
+    if (read.error != 0) return Failed("read", segment);
+    return CountIfHeld(segment, read.count);
+  }
+
+  Result<size_t> ReadPayload(uint64_t segment, uint64_t offset, std::span<char> into,
+                             Source source) override {
+    ReadBytes read{.error = EINVAL};
+    if (source == Source::kDevice) read = ReadDirect(PathOf(segment), offset, into);
+    if (read.error == EINVAL) {  // also from a file system without O_DIRECT
+      TRY_ASSIGN(read, ReadCached(segment, offset, into));
     }
-    // A file that was recycled during the read may have given another group's records.
-    const std::lock_guard lock(mutex_);
-    return segments_.contains(segment) ? done : 0;
+    errno = read.error;
+    if (IsMediaError(read.error)) {
+      const Error error = Failed("read", segment);
+      if (const uint64_t times = unreadable_.Note("", std::time(nullptr) * 1'000'000)) {
+        log::Error("the disk cannot read a block offset={} times={} error=\"{}\"",
+                   offset + read.count, times, error.message);
+      }
+    } else if (read.error != 0 && read.error != ENOENT) {
+      return Failed("read", segment);
+    }
+    return CountIfHeld(segment, read.count);
+  }
+
+  void DropCached(const SegmentRange& range) override {
+    const Result<FilePtr> file = Find(range.segment);
+    if (!file.ok() || !*file) return;
+    // The kernel keeps a folio of which only a part is named.
+    constexpr uint64_t kLargestFolio = 2 << 20;
+    const uint64_t begin = range.offset / kLargestFolio * kLargestFolio;
+    const uint64_t end = (range.end / kLargestFolio + 1) * kLargestFolio;
+    ::posix_fadvise((*file)->descriptor(), static_cast<off_t>(begin),
+                    static_cast<off_t>(end - begin), POSIX_FADV_DONTNEED);
   }
 
   void Prefetch(uint64_t segment, uint64_t offset, uint64_t length) override {
@@ -224,6 +253,30 @@ class PosixSegmentFiles final : public SegmentFiles {
   }
 
  private:
+  /// XFS allocates up to a growing file's size behind its end, and keeps that for minutes.
+  void FreeBlocksBehindEnd(uint64_t segment) {
+    constexpr uint64_t kWorthFreeing = 1 << 20;
+    const Result<Size> size = SizeOf(segment);
+    if (!size.ok() || size->allocated < size->length + kWorthFreeing) return;
+    std::error_code ignored;  // it costs only space
+    fs::resize_file(PathOf(segment), size->length, ignored);
+  }
+
+  Result<ReadBytes> ReadCached(uint64_t segment, uint64_t offset, std::span<char> into) {
+    TRY_ASSIGN(const FilePtr file, Find(segment));
+    const size_t copied = preloaded_.Copy(segment, offset, into);
+    ReadBytes read =
+        file ? ReadAt(file->descriptor(), offset + copied, into.subspan(copied)) : ReadBytes();
+    read.count += copied;
+    return read;
+  }
+
+  /// A file that was recycled during a read may have given another group's records.
+  size_t CountIfHeld(uint64_t segment, size_t count) const {
+    const std::lock_guard lock(mutex_);
+    return segments_.contains(segment) ? count : 0;
+  }
+
   std::string PathOf(uint64_t number, const char* suffix = kSegmentSuffix) const {
     const std::string digits = std::to_string(number);
     const std::string zeros(kNameDigits - std::min(kNameDigits, digits.size()), '0');
@@ -276,6 +329,7 @@ class PosixSegmentFiles final : public SegmentFiles {
 
   const std::string folder_;
   DirectReadBuffer preloaded_;
+  LogRateLimiter unreadable_;
 
   // Owned by the thread that creates.
   bool folder_is_durable_ = false;

@@ -35,6 +35,8 @@ class SegmentFiles {
 
   /// Ascending.
   virtual std::vector<uint64_t> List() const = 0;
+  /// For messages.
+  virtual std::string NameOf(uint64_t segment) const { return std::to_string(segment); }
   /// Zero for a segment that does not exist.
   virtual Result<Size> SizeOf(uint64_t segment) = 0;
   /// A number that nobody can guess.
@@ -48,6 +50,15 @@ class SegmentFiles {
   /// How many bytes were read: fewer at the end of the file, none if the segment does not exist or
   /// was retired meanwhile. kIoError says nothing about what the file holds.
   virtual Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) = 0;
+  enum class Source : uint8_t { kCache, kDevice };
+  /// Read for payloads, which have other copies: it ends early where the device reports bytes as
+  /// unreadable. kDevice reads past the page cache, where the file system allows that.
+  virtual Result<size_t> ReadPayload(uint64_t segment, uint64_t offset, std::span<char> into,
+                                     Source) {
+    return Read(segment, offset, into);
+  }
+  /// Drops these bytes from the page cache, which may hold them otherwise than the device.
+  virtual void DropCached(const SegmentRange&) {}
   /// Starts to read these bytes into the page cache. Nothing else is read ahead.
   virtual void Prefetch(uint64_t segment, uint64_t offset, uint64_t length) = 0;
   /// Starts to read synced bytes of one segment past the page cache, for Reads that follow within

@@ -3,6 +3,7 @@ how it struck, in a few words, or None where it could not (its node was busy wit
 """
 
 import contextlib
+import json
 import os
 import random
 import signal
@@ -227,6 +228,17 @@ def slow_fsync(lab, chance):
         return f"fsync {delay_ms} ms slower at {numbers}"
 
 
+def flip_bits(path, chance, count):
+    with open(path, "r+b") as file:
+        size = os.fstat(file.fileno()).st_size
+        for _ in range(count):
+            at = chance.randrange(size)
+            file.seek(at)
+            byte = file.read(1)[0]
+            file.seek(at)
+            file.write(bytes([byte ^ (1 << chance.randrange(8))]))
+
+
 def corrupt(lab, chance):
     """Bytes of a stopped node's store change; what was synced there is lost, and must come back from the others."""
     with data_loss(lab), claim(lab, chance) as numbers:
@@ -238,19 +250,31 @@ def corrupt(lab, chance):
                  and (path.suffix in (".seg", ".log", ".sst", ".blob") or path.name.startswith("MANIFEST"))]
         newest_segment = [path for path in files if path.suffix == ".seg"][-1:]  # the next start replays it
         path = chance.choice(files + newest_segment * (len(files) // 2))
-        with open(path, "r+b") as file:
-            size = os.fstat(file.fileno()).st_size
-            for _ in range(chance.choice([1, 1, 16])):
-                at = chance.randrange(size)
-                file.seek(at)
-                byte = file.read(1)[0]
-                file.seek(at)
-                file.write(bytes([byte ^ (1 << chance.randrange(8))]))
+        flip_bits(path, chance, chance.choice([1, 1, 16]))
         lab.corrupted = numbers[0]
         lab.nodes[numbers[0]].revived = False
         lab.start(numbers[0])
         lab.wait_whole()
         return f"corrupted {path.suffix or path.name} at {numbers}"
+
+
+def rot(lab, chance):
+    """Bits flip in the stored batches of two nodes at once. Each batch keeps a sound copy, so one scrub repairs all."""
+    with data_loss(lab), claim(lab, chance, 2) as numbers:
+        if not numbers:
+            return None
+        for number in numbers:
+            lab.kill(number)
+            sealed = sorted(lab.nodes[number].disk.data.glob("log/db/segments/*.seg"))
+            lab.start(number)  # after which no start replays those
+            lab.kill(number)
+            for path in sealed:
+                if path.exists() and path.stat().st_size > 0:
+                    flip_bits(path, chance, 20)
+            lab.start(number)
+        lab.wait_whole()
+        scrubbed = json.loads(lab.run_command("node", "scrub", "-o", "json", timeout=120).stdout)["nodes"]
+        return f"rot at {numbers}; the scrub repaired {sum(node['repaired'] for node in scrubbed)} entries"
 
 
 def empty_disk(lab, chance):
@@ -347,6 +371,7 @@ FAULTS = {
     "slow-fsync": slow_fsync,
     "clock": clock,
     "corrupt": corrupt,
+    "rot": rot,
     "empty-disk": empty_disk,
     "membership": membership,
     "rolling": rolling,
@@ -355,7 +380,7 @@ FAULTS = {
 # These may strike while another fault is under way.
 OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership")
 # ... but beside these nothing else, for then the cluster must be able to become whole.
-ALONE = ("corrupt", "empty-disk", "rolling")
+ALONE = ("corrupt", "rot", "empty-disk", "rolling")
 
 
 def stands_alone(word, nodes):

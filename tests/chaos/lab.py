@@ -303,6 +303,7 @@ class Lab:
         (self.nodes[number].disk.data / "log" / "suspect").touch()
         self.start(number)
         self.wait_whole()
+        self.run_command("node", "scrub", str(number), timeout=120)  # ends when what was found is repaired
         self.corrupted = None
 
     def wipe(self, number):

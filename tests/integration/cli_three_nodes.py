@@ -28,6 +28,7 @@ class ThreeNodesTest(CliTest):
         self.assertTrue(self.both("node drain", "2")[1]["may_stop"])
         self.both("node undrain", "2")
         self.refused(3, "no node 7", "node", "drain", "7")
+        self.assertEqual([node["damaged"] for node in self.both("node scrub")[1]["nodes"]], [0, 0, 0])
         self.table("topic delete", "skewed")
         self.table("wait", "--ready")
 

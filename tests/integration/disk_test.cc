@@ -69,16 +69,19 @@ struct Filled {
   bool started = false;
 };
 
-/// The metrics of the node, and what any node tells of it, count the repair and its end.
+/// The metrics of the node count the repair: in place, or by a refill where the batch lay in a row
+/// that the start had to replay.
 void ExpectMetricsSaySo(const TestCluster& cluster, int node) {
   const auto port = static_cast<uint16_t>(cluster.http_port(node));
+  double refills = 0;
   EXPECT_TRUE(Eventually([&] {
     const auto scrape = server::testing::ParseStrictly(
         server::testing::Body(server::testing::Get(port, "/metrics")));
+    refills = scrape.Sum("jangada_refills_ended_total");
     return scrape.Sum("jangada_damage_found_total") >= 1 &&
-           scrape.Sum("jangada_refills_started_total") >= 1 &&
-           scrape.Sum("jangada_refills_ended_total") ==
-               scrape.Sum("jangada_refills_started_total") &&
+           refills + scrape.Sum("jangada_store_repaired_entries_total") >= 1 &&
+           refills == scrape.Sum("jangada_refills_started_total") &&
+           scrape.Sum("jangada_store_waiting_entries") == 0 &&
            scrape.Sum("jangada_replicas_refilling") == 0;
   }));
   const auto client = cluster.MakeClient();
@@ -87,7 +90,7 @@ void ExpectMetricsSaySo(const TestCluster& cluster, int node) {
     if (!view.ok()) return false;
     const auto self = std::find_if(view->nodes.begin(), view->nodes.end(),
                                    [node](const auto& one) { return one.id == node; });
-    return self != view->nodes.end() && self->refilled_replicas >= 1 &&
+    return self != view->nodes.end() && (self->refilled_replicas > 0) == (refills > 0) &&
            self->refilling_replicas == 0;
   }));
 }

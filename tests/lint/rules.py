@@ -82,7 +82,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/",
                    "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
-                "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/segments/segment_files.cc",
+                "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]

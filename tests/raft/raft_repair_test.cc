@@ -56,6 +56,29 @@ class Leader : public Solo {
   }
 };
 
+// ---- damage within a log ----
+
+TEST(RaftRepair, ALeadersDamagedEntryIsNoCopyTowardsACommit) {
+  Leader leader(3);
+  leader.Append();
+  leader.raft.SetFirstDamaged(2);
+  leader.Acknowledge(2, 2);
+  EXPECT_EQ(leader.raft.commit(), 1U);
+  leader.raft.SetFirstDamaged(0);
+  EXPECT_EQ(leader.raft.commit(), 2U);
+}
+
+TEST(RaftRepair, AFollowerAcknowledgesADamagedEntryOnceItIsRepaired) {
+  Solo solo(SeedNode(3, {1, 1, 1}, {1, {}}));
+  solo.raft.SetFirstDamaged(2);
+  solo.Step(2, 1, AppendRequest{.prev = {3, 1}});
+  solo.Settle();
+  EXPECT_EQ(solo.LastTo<AppendReply>(2)->match, 1U);
+  solo.raft.SetFirstDamaged(0);
+  solo.Settle();
+  EXPECT_EQ(solo.LastTo<AppendReply>(2)->match, 3U);
+}
+
 // ---- the replica ----
 
 TEST(RaftRepair, DamagedReplicaGrantsNothingAndNeverCampaigns) {

@@ -7,7 +7,7 @@ jangada_library(jangada_sim
   SOURCES cluster.cc consumer.cc disk.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc group_member.cc group_member_commits.cc
     group_member_reads.cc group_watch.cc growth.cc leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc
     network.cc node.cc node_dialing.cc node_network.cc operators.cc partition_producer.cc partition_producer_kafka.cc raft_checker.cc raft_observer.cc
-    raft_promises.cc rule_checker.cc run.cc swarm.cc world.cc
+    raft_promises.cc rot.cc rule_checker.cc run.cc swarm.cc world.cc
   PUBLIC jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
   PRIVATE jangada_proto RocksDB::rocksdb-shared jangada_log)
 
@@ -30,6 +30,9 @@ set_tests_properties(sim_late_leader_test PROPERTIES TIMEOUT 120)
 # So it must a repair that ends in the write that begins the next term.
 add_test(NAME sim_repair_and_new_term_test COMMAND sim --seed 2700058)
 set_tests_properties(sim_repair_and_new_term_test PROPERTIES TIMEOUT 120)
+# A candidate loses its disk, is repaired by a leader of an earlier term, and votes again in the term of its campaign.
+add_test(NAME sim_void_vote_test COMMAND sim --seed 81234750)
+set_tests_properties(sim_void_vote_test PROPERTIES TIMEOUT 120)
 # A new producer's later batch reaches the leader three times before its first one does.
 add_test(NAME sim_overtaken_first_batch_test COMMAND sim --seed 2701031)
 set_tests_properties(sim_overtaken_first_batch_test PROPERTIES TIMEOUT 120)

@@ -132,6 +132,8 @@ class SimDb final : public rocksdb::StackableDB {
     const SimDisk::Table& table = disk_.shown(family, options.read_tier == rocksdb::kPersistedTier);
     const auto row = table.find(View(key));
     if (row == table.end()) return Status::NotFound();
+    if (family == Family::kEntries && disk_.store_.rotten.contains(row->first))
+      return Status::Corruption("injected");
     value->PinSelf(row->second);
     return Status::OK();
   }

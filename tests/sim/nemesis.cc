@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/rot.h"
 
 namespace jangada::sim {
 namespace {
@@ -426,6 +427,11 @@ bool Nemesis::Damage(const Fault& fault, NodeId victim, Random random) {
   SimDisk& disk = node.disk();
   switch (fault.kind) {
     case FaultKind::kRot: {
+      if (random.Chance(1, 2)) {
+        cluster_.world().After(static_cast<int64_t>(random.Below(5'000 * kMs)),
+                               [this] { ScrubAll(cluster_); });
+      }
+      if (random.Chance(1, 2) && ScatterRot(cluster_, Random(random.Next()))) return true;
       const std::vector<GroupId> groups = cluster_.checker().Groups();
       if (groups.empty()) return false;
       const GroupId group = OneOf(groups, random);

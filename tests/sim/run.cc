@@ -17,6 +17,7 @@
 #include "tests/sim/metadata_client.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/recorder.h"
+#include "tests/sim/rot.h"
 
 namespace jangada::sim {
 namespace {
@@ -289,10 +290,13 @@ bool SimRun::Elect() {
 
 bool SimRun::Converge(const char* when) {
   std::string why;
+  bool scrubbed = false;
   const auto rests = [&] {
     why = nemesis_.Unfinished();
     if (why.empty()) why = nemesis_.WhoIsDown();
     if (why.empty()) why = cluster_.WhyNotConverged();
+    if (why.empty() && !std::exchange(scrubbed, true)) ScrubAll(cluster_);
+    if (why.empty()) why = WhoHoldsRot(cluster_);
     return why.empty();
   };
   // Nodes are replaced one after the other, perhaps entry by entry onto a slow disk: each such step

@@ -32,8 +32,6 @@ void MemLogStore::OnDisk(Callback<> task) {
 Result<std::vector<GroupState>> MemLogStore::Load() {
   std::vector<GroupState> states;
   for (auto& [id, group] : groups_) {
-    group.needs_reload = false;
-    if (!group.rotten.empty()) MarkDamaged(&group, *group.rotten.begin());
     NoteBytes(id);
     states.push_back(StateOf(id, group));
   }
@@ -60,7 +58,6 @@ void MemLogStore::Reload(GroupId id, Executor& reply_to, Callback<Result<GroupSt
           Error{ErrorCode::kNotFound,
                 "the store holds nothing of group " + std::to_string(id.value())});
     }
-    it->second.needs_reload = false;
     Reply<Result<GroupState>>(reply_to, std::move(done), StateOf(id, it->second));
   });
 }
@@ -75,7 +72,32 @@ Status MemLogStore::Carry(GroupWrite& write) {
   const GroupId group = write.group;
   Status applied = Apply(write);
   NoteBytes(group);
+  for (auto entry = damage_.FindFrom(group, 0); entry;) {
+    const raft::Index index = entry->position.index;
+    if (!groups_.contains(group) || !groups_.at(group).rotten.contains(index))
+      damage_.Remove(group, {index, index});
+    entry = damage_.FindFrom(group, index + 1);
+  }
   return applied;
+}
+
+void MemLogStore::Replace(GroupId id, std::vector<raft::Entry> entries) {
+  if (!groups_.contains(id)) return;
+  Group& group = groups_.at(id);
+  for (raft::Entry& entry : entries) {
+    if (entry.index < group.first || entry.index > group.last()) continue;
+    raft::Entry& held = group.entries[entry.index - group.first];
+    if (held.term != entry.term) continue;
+    group.rotten.erase(entry.index);
+    held = std::move(entry);
+  }
+}
+
+std::vector<GroupId> MemLogStore::Groups() const {
+  const std::lock_guard lock(view_mutex_);
+  std::vector<GroupId> groups;
+  for (const auto& [group, bytes] : bytes_) groups.push_back(group);
+  return groups;
 }
 
 void MemLogStore::NoteBytes(GroupId id) {
@@ -122,9 +144,9 @@ Status MemLogStore::Apply(GroupWrite& write) {
   if (record_bytes > 0 && !space_.AdmitsRecords(record_bytes)) {
     return Error{ErrorCode::kDiskFull, "the disk is full; free some space"};
   }
-  const auto held = groups_.find(write.group);
-  if (held != groups_.end() && held->second.needs_reload && !write.erase) {
-    return Error{ErrorCode::kDataCorrupt, "the group is damaged; restart its replica"};
+  if (!write.replacements.empty()) {
+    Replace(write.group, std::move(write.replacements));
+    return {};
   }
   if (write.erase) groups_.erase(write.group);
   if (write.erase && !write.hard_state && !write.install && write.entries.empty()) {
@@ -136,6 +158,7 @@ Status MemLogStore::Apply(GroupWrite& write) {
   const auto [it, made] = groups_.try_emplace(write.group);
   Group& group = it->second;
   if (made) group.damaged = group.forgot_votes = lost_groups_ || write.joins;
+  if (write.marks_damaged) group.damaged = true;
   if (write.hard_state) group.hard_state = *write.hard_state;
   if (write.install) {
     const raft::Index next = write.install->checkpoint.meta.last.index + 1;
@@ -183,17 +206,12 @@ void MemLogStore::DropBefore(Group* group, raft::Index first) {
   group->rotten.erase(group->rotten.begin(), group->rotten.lower_bound(first));
 }
 
-void MemLogStore::MarkDamaged(Group* group, raft::Index first_bad) {
-  group->damaged = true;
-  group->rotten.clear();
-  KeepFirst(group, first_bad - group->first);
-  if (!group->checkpoint || group->checkpoint->meta.last.index < first_bad) return;
-  // What is left ends before the checkpoint, so it must be applied anew, from the very start or not
-  // at all.
-  group->checkpoint.reset();
-  if (group->first == 1) return;
-  KeepFirst(group, 0);
-  group->first = 1;
+void MemLogStore::LoseTail(GroupId id, raft::Index first) {
+  Group& group = groups_.at(id);
+  CHECK(!group.checkpoint || group.checkpoint->meta.last.index < first);
+  group.damaged = true;
+  group.rotten.erase(group.rotten.lower_bound(first), group.rotten.end());
+  KeepFirst(&group, first - group.first);
 }
 
 GroupState MemLogStore::StateOf(GroupId id, const Group& group) const {
@@ -239,12 +257,33 @@ void MemLogStore::LoseEverything() {
   erased_below_ = {};
 }
 
-/// A read has met it.
-Error MemLogStore::CutDamage(GroupId id, raft::Index index) {
-  MarkDamaged(&groups_[id], index);
-  NoteBytes(id);
-  groups_[id].needs_reload = true;
+Error MemLogStore::NoteDamage(GroupId id, raft::Index index) {
+  const Group& group = groups_.at(id);
+  const raft::Entry& entry = group.entries[index - group.first];
+  damage_.Add(id, {.position = entry.position(),
+                   .type = entry.type,
+                   .base_offset = entry.base_offset,
+                   .end_offset = entry.base_offset + entry.record_count});
   return {ErrorCode::kDataCorrupt, "entry " + std::to_string(index) + " is damaged"};
+}
+
+void MemLogStore::Verify(GroupId id, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
+                         Callback<Result<Verified>> done) {
+  OnDisk([this, id, range, max_bytes, &reply_to, done = std::move(done)]() mutable {
+    Verified verified;
+    if (groups_.contains(id)) {
+      const Group& group = groups_.at(id);
+      raft::Index index = std::max(range.first, group.first);
+      for (; index <= std::min(range.last, group.last()) && verified.bytes < max_bytes; ++index) {
+        verified.bytes += group.entries[index - group.first].size();
+        if (!group.rotten.contains(index)) continue;
+        NoteDamage(id, index);
+        ++verified.damaged;
+      }
+      verified.next = index > group.last() ? 0 : index;
+    }
+    Reply<Result<Verified>>(reply_to, std::move(done), verified);
+  });
 }
 
 Result<std::vector<raft::Entry>> MemLogStore::Take(GroupId id, raft::IndexRange range,
@@ -258,7 +297,7 @@ Result<std::vector<raft::Entry>> MemLogStore::Take(GroupId id, raft::IndexRange 
   for (raft::Index i = range.first; i <= std::min(range.last, group.last()); ++i) {
     if (group.rotten.contains(i)) {
       if (!found.empty()) break;  // whoever asks for this one itself learns of it
-      return CutDamage(id, i);
+      return NoteDamage(id, i);
     }
     const raft::Entry& entry = group.entries[i - group.first];
     if (records_only && entry.type != raft::EntryType::kRecords) continue;
@@ -308,7 +347,7 @@ void MemLogStore::FindTimestamp(GroupId id, int64_t timestamp_ms, raft::Index la
     for (const raft::Entry& entry : groups_[id].entries) {
       if (entry.index > last) break;
       if (groups_[id].rotten.contains(entry.index)) {
-        found = CutDamage(id, entry.index);
+        found = NoteDamage(id, entry.index);
         break;
       }
       found = FirstRecordAtOrAfter(entry, timestamp_ms);

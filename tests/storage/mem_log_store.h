@@ -40,6 +40,10 @@ class MemLogStore final : public LogStore {
                   Callback<Result<std::vector<SparseRow>>> done) override;
   void ReadCheckpoint(GroupId group, Executor& reply_to,
                       Callback<Result<Checkpoint>> done) override;
+  void Verify(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
+              Callback<Result<Verified>> done) override;
+  DamageTable& damage() override { return damage_; }
+  std::vector<GroupId> Groups() const override;
   Usage usage() const override;
   std::optional<int64_t> LogBytes(GroupId group) const override;
 
@@ -49,9 +53,17 @@ class MemLogStore final : public LogStore {
   // ---- faults ----
   /// The power went: calls that the disk has not yet carried out never happen and are never
   /// answered.
-  void Crash() { ++life_; }
+  void Crash() {
+    ++life_;
+    for (const GroupId group : Groups()) damage_.Remove(group, {0, UINT64_MAX});
+  }
   /// The entry's checks fail from now on. REQUIRES: it is held.
   void Rot(GroupId group, raft::Index index);
+  /// Entries of the group that fail their checks, found or not.
+  size_t rotten(GroupId group) const { return groups_.at(group).rotten.size(); }
+  /// As a start that finds the last rows damaged: they are cut off, and the group is marked.
+  /// REQUIRES: no checkpoint covers `first`.
+  void LoseTail(GroupId group, raft::Index first);
   /// All groups are gone, and the store knows that it lost some.
   void LoseEverything();
   /// The next write fails with `error`. kDiskFull passes; after any other every write fails.
@@ -79,7 +91,6 @@ class MemLogStore final : public LogStore {
     int64_t max_timestamp_before = -1;
     bool damaged = false;
     bool forgot_votes = false;
-    bool needs_reload = false;
     std::set<raft::Index> rotten;
 
     raft::Index last() const { return first + entries.size() - 1; }
@@ -94,8 +105,9 @@ class MemLogStore final : public LogStore {
   /// LogBytes says from now on what the group holds.
   void NoteBytes(GroupId id);
   void DropBefore(Group* group, raft::Index first);
-  void MarkDamaged(Group* group, raft::Index first_bad);
-  Error CutDamage(GroupId id, raft::Index index);
+  void Replace(GroupId id, std::vector<raft::Entry> entries);
+  /// Enters a rotten entry in the table of damage.
+  Error NoteDamage(GroupId id, raft::Index index);
   GroupState StateOf(GroupId id, const Group& group) const;
   Result<std::vector<raft::Entry>> Take(GroupId id, raft::IndexRange range, size_t max_bytes,
                                         bool records_only);
@@ -116,6 +128,7 @@ class MemLogStore final : public LogStore {
                    0};
   bool rows_pass_writes_ = false;
   std::atomic<bool> lost_groups_ = false;
+  DamageTable damage_;
 
   // Owned by the disk's executor.
   std::map<GroupId, Group> groups_;

@@ -80,28 +80,14 @@ TEST_F(MemLogStoreFaults, AFailedSyncIsFinalAndAFullDiskIsNot) {
   EXPECT_EQ(after->value().error().code, ErrorCode::kIoError);
 }
 
-TEST_F(MemLogStoreFaults, ARottenEntryIsNotServedAndWritesWaitForTheReload) {
+TEST_F(MemLogStoreFaults, ARottenEntryIsNotServedAndTheRestIs) {
   Append(MakeEntries(1, 9, 1, 0));
   disk_.RunOnce();
   store_.Rot(kGroup, 5);
   EXPECT_EQ(Read({1, 9})->size(), 4U);
   EXPECT_EQ(Read({5, 9}).error().code, ErrorCode::kDataCorrupt);
-  const auto refused = Append(MakeEntries(10, 10, 1, 9));
-  disk_.RunOnce();
-  shard_.RunOnce();
-  EXPECT_EQ(refused->value().error().code, ErrorCode::kDataCorrupt);
-
-  std::optional<Result<GroupState>> state;
-  store_.Reload(kGroup, shard_, [&](auto found) { state = std::move(found); });
-  disk_.RunOnce();
-  shard_.RunOnce();
-  EXPECT_TRUE((*state)->damaged);
-  EXPECT_FALSE((*state)->forgot_votes) << "its term and vote are as sound as ever";
-  EXPECT_EQ((*state)->last.index, 4U);
-  const auto repaired = Append(MakeEntries(5, 9, 1, 4));
-  disk_.RunOnce();
-  shard_.RunOnce();
-  EXPECT_TRUE(repaired->value().ok());
+  EXPECT_TRUE(store_.damage().Find(kGroup, 5).has_value());
+  EXPECT_EQ(Read({6, 9})->size(), 4U);
 }
 
 TEST_F(MemLogStoreFaults, AGroupMadeAfterALossIsDamaged) {

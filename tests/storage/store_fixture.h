@@ -119,6 +119,16 @@ class Caller {
     return Wait<Result<Checkpoint>>(
         [&](auto done) { store_.ReadCheckpoint(group, reply_to_, std::move(done)); });
   }
+  Status Replace(GroupId group, std::vector<raft::Entry> entries) {
+    GroupWrite write{group};
+    write.replacements = std::move(entries);
+    return Persist(std::move(write));
+  }
+  Result<LogStore::Verified> Verify(GroupId group, raft::IndexRange range = {0, UINT64_MAX},
+                                    size_t max_bytes = 1 << 30) {
+    return Wait<Result<LogStore::Verified>>(
+        [&](auto done) { store_.Verify(group, range, max_bytes, reply_to_, std::move(done)); });
+  }
   Result<GroupState> Reload(GroupId group) {
     return Wait<Result<GroupState>>(
         [&](auto done) { store_.Reload(group, reply_to_, std::move(done)); });

@@ -250,11 +250,11 @@ Status LogLevel(const Context& context, const LogLevelOptions& options) {
 
 Command NodeCommands() {
   return {.name = "node",
-          .about = "Admit nodes to the cluster, drain them, or take them out",
+          .about = "Admit nodes to the cluster, drain or scrub them, or take them out",
           .examples = {{"A fourth node", "jangada node add 4"}},
           .also = {"nodes", "broker", "member"},
           .commands = {NodeListenRow(), NodeJoinRow(), AddRow(), RemoveRow(), DrainRow(),
-                       UndrainRow()}};
+                       UndrainRow(), NodeScrubRow()}};
 }
 
 Command LogLevelRow() {

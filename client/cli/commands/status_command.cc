@@ -53,10 +53,13 @@ std::string AsJson(const v1::GetStatusResponse& status) {
                 {"nodes", Json::array()}};
   for (const v1::Cause& cause : status.causes()) document["causes"].push_back(AsJson(cause));
   for (const v1::NodeSummary& node : status.nodes()) {
-    document["nodes"].push_back({{"node", node.node_id()},
-                                 {"up", node.up()},
-                                 {"leads", node.leaders()},
-                                 {"replicas", node.replicas()}});
+    document["nodes"].push_back(
+        {{"node", node.node_id()},
+         {"up", node.up()},
+         {"leads", node.leaders()},
+         {"replicas", node.replicas()},
+         {"scrubbed_at_ms", node.scrubbed_at_ms() > 0 ? Json(node.scrubbed_at_ms()) : Json()},
+         {"repaired_entries", node.repaired_entries()}});
   }
   if (status.has_partitions()) {
     const v1::PartitionCounts& counts = status.partitions();
@@ -95,7 +98,8 @@ Command CausesRow() {
              "impact": "string|null", "next": "string", "since": "string|null",
              "nodes": ["integer"], "partitions": "integer"}],
  "cluster_id": "string|null", "answered_by": "integer|null", "controller": "integer|null",
- "nodes": [{"node": "integer", "up": "boolean", "leads": "integer", "replicas": "integer"}],
+ "nodes": [{"node": "integer", "up": "boolean", "leads": "integer", "replicas": "integer",
+            "scrubbed_at_ms": "integer|null", "repaired_entries": "integer"}],
  "partitions?": {"total": "integer", "without_leader": "integer", "read_only": "integer",
                  "short_of_replicas": "integer", "at_risk": "integer", "moving": "integer"}})",
           .also = {"health", "doctor", "diagnose"},

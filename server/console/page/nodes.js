@@ -2,7 +2,7 @@
 
 import { call } from "./api.js";
 import { badge, h, muted, show, titleBar } from "./dom.js";
-import { UNKNOWN, count, ifKnown, size } from "./format.js";
+import { UNKNOWN, count, duration, ifKnown, size } from "./format.js";
 import { status } from "./status.js";
 import { Table } from "./table.js";
 
@@ -18,6 +18,11 @@ function stateOf(node) {
   if (node.draining) return badge("warning", "draining");
   if (node.refilling_replicas > 0) return badge("warning", "repairing");
   return badge("good", "up");
+}
+
+function scrubbedText(node) {
+  const at = summaryOf(node)?.scrubbed_at_ms;
+  return at > 0 ? `${duration(Math.max(0, status.time_ms - at))} ago` : UNKNOWN;
 }
 
 export const NODE_COLUMNS = [
@@ -46,6 +51,8 @@ export function nodesView() {
     label: "nodes",
     columns: [
       ...NODE_COLUMNS,
+      { title: "Scrubbed", cell: scrubbedText },
+      { title: "Repaired", number: true, cell: (node) => ifKnown(summaryOf(node)?.repaired_entries, count) },
       ...Object.entries(details).map(([title, field]) => ({ title, cell: (node) => node[field] || UNKNOWN })),
     ],
     empty: "This node knows no cluster yet.",

@@ -94,12 +94,14 @@ const RpcRule kRules[] = {
   // GetStatus builds its sentences from reports that are filtered as those of GetNodeReport.
   {"ClusterStatus.GetStatus", {Cluster(kDescribe)}, {Groups("groups.group")}},
   {"ClusterStatus.GetNodeReport", {Cluster(kDescribe)},
-      {Groups("groups.group"), Topics("partitions.topic", kMaskTopic)}},
+      {Groups("groups.group"), Topics("partitions.topic", kMaskTopic),
+       Topics("losses.topic", kMaskTopic)}},
 
   {"Maintenance.SetDrained", {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
   {"Maintenance.CheckStop", {Cluster(kDescribe), EveryTopic(kDescribe)}},
   {"Maintenance.DescribeReplicas", {Cluster(kDescribe)}, {Topics("replicas.topic")}},
   {"Maintenance.LimitCopyRate", {Cluster(kAlter), Topic(kDescribe, "topic")}},
+  {"Maintenance.Scrub", {Cluster(kAlter)}},
 
   {"Recovery.Survey", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
   {"Recovery.ContinueAlone", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},

@@ -26,6 +26,18 @@ Result<GroupId> GroupToLimit(const v1::LimitCopyRateRequest& request,
                                              " of a topic \"" + request.topic() + "\"."};
 }
 
+void ToProto(const ScrubView& view, v1::ScrubResponse* out) {
+  out->set_running(view.pass.running);
+  out->set_checked_bytes(view.pass.checked_bytes);
+  out->set_total_bytes(view.pass.total_bytes);
+  out->set_damaged_entries(view.pass.damaged_entries);
+  out->set_unchecked_replicas(view.pass.unchecked_groups);
+  out->set_completed_at_ms(view.pass.completed_at_ms);
+  out->set_waiting_entries(view.waiting_entries);
+  out->set_lost_entries(view.lost_entries);
+  out->set_repaired_entries(view.repaired_entries);
+}
+
 class MaintenanceService final : public v1::Maintenance::CallbackService {
  public:
   MaintenanceService(Gate& gate, Broker& broker, Maintenance& maintenance)
@@ -81,6 +93,18 @@ class MaintenanceService final : public v1::Maintenance::CallbackService {
       if (!group.ok()) return answer(group.error());
       maintenance_.LimitCopyRate(*group, std::min(request->bytes_per_second(), kMaxCopyRate),
                                  [answer = std::move(answer)]() mutable { answer(Status()); });
+    });
+  }
+
+  grpc::ServerUnaryReactor* Scrub(grpc::CallbackServerContext* context,
+                                  const v1::ScrubRequest* request,
+                                  v1::ScrubResponse* response) override {
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      maintenance_.Scrub(request->start(),
+                         [response, answer = std::move(answer)](const ScrubView& view) mutable {
+                           ToProto(view, response);
+                           answer(Status());
+                         });
     });
   }
 

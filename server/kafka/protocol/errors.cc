@@ -40,6 +40,8 @@ Code CodeOf(ErrorCode code) {
 
 Code ReadCodeOf(ErrorCode code) {
   if (code == ErrorCode::kPermissionDenied) return Code::kTopicAuthorizationFailed;
+  // No replica has these records. Clients retry a storage error for ever, without a word.
+  if (code == ErrorCode::kDataCorrupt) return Code::kCorruptMessage;
   const Code same = CodeOf(code);
   return same == Code::kRequestTimedOut ? Code::kNotLeaderOrFollower : same;
 }

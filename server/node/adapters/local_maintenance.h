@@ -13,8 +13,9 @@ class LocalMaintenance final : public Maintenance {
  public:
   static constexpr int64_t kCopyRateLeaseUs = 30'000'000;
 
-  /// `services` outlive this.
-  explicit LocalMaintenance(NodeServices& services) : services_(services) {}
+  /// Both outlive this.
+  LocalMaintenance(NodeServices& services, const storage::DamageTable& damage)
+      : services_(services), damage_(damage) {}
 
   void SetDrained(bool drained, Callback<> done) override {
     services_.controller_shard().Post([this, drained, done = std::move(done)]() mutable {
@@ -37,8 +38,20 @@ class LocalMaintenance final : public Maintenance {
         });
   }
 
+  void Scrub(bool start, Callback<ScrubView> done) override {
+    services_.controller_shard().Post([this, start, done = std::move(done)]() mutable {
+      if (start) services_.scrubber().ScrubNow();
+      const storage::DamageTable::Totals totals = damage_.totals();
+      done(ScrubView{.pass = services_.scrubber().state(),
+                     .waiting_entries = totals.damaged - totals.lost,
+                     .lost_entries = totals.lost,
+                     .repaired_entries = totals.repaired});
+    });
+  }
+
  private:
   NodeServices& services_;
+  const storage::DamageTable& damage_;
 };
 
 }  // namespace jangada::server

@@ -3,6 +3,11 @@
 #include <utility>
 
 namespace jangada::server {
+namespace {
+
+constexpr size_t kMaxLosses = 20;
+
+}  // namespace
 
 LocalSampler::LocalSampler(const Context& context)
     : context_(context), began_us_(NowUs()), restarted_(!context.identity.Get().IsEmpty()) {}
@@ -12,12 +17,19 @@ int64_t LocalSampler::NowUs() const { return context_.replicas.controller_host()
 NodeSampler::Sample LocalSampler::Take() const {
   const LatencyCounts syncs = context_.store.stats().writer.sync;
   const storage::LogStore::Usage usage = context_.store.usage();
+  const storage::DamageTable::Totals damage = context_.damage.totals();
   Sample sample{.uptime_ms = (NowUs() - began_us_) / 1000,
                 .bootstrapping = context_.identity.Get().IsEmpty(),
                 .restarted = restarted_,
                 .disk_low = usage.disk_free_bytes / 2 < context_.store.min_free_bytes(),
                 .syncs = syncs.count(),
-                .sync_us = syncs.sum_us};
+                .sync_us = syncs.sum_us,
+                .waiting_entries = damage.damaged - damage.lost,
+                .repaired_entries = damage.repaired,
+                .scrubbed_at_ms = context_.scrubber.state().completed_at_ms};
+  for (const storage::DamageTable::Loss& loss : context_.damage.Losses(kMaxLosses)) {
+    sample.losses.push_back({loss.group, loss.base_offset, loss.end_offset, loss.records});
+  }
   for (const auto& [id, peer] : context_.transport.stats().peers) {
     sample.peers[id] = {.connected = peer.connected > 0, .connections = peer.connections};
   }

@@ -84,6 +84,7 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
     reply(AnswerBootstrapProbe(call));
     return;
   }
+  if (IsRepairCall(call)) return AnswerRepairCall(call, std::move(reply));
   if (peer_calls::IsOne(call)) return broker_->AnswerPeer(call, std::move(reply));
   replicas_->controller_host().shard().Post(
       [this, from, call = std::move(call), reply = std::move(reply)]() mutable {
@@ -92,6 +93,32 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
           return;
         }
         controller_services_->OnPeerCall(from, call, std::move(reply));
+      });
+}
+
+void PeerDispatcher::WithReplica(GroupId group, Callback<Replica*> task) {
+  if (group != kControllerGroup) {
+    return replicas_->With(group, [task = std::move(task)](ReplicatedLog* hosted) mutable {
+      task(hosted == nullptr ? nullptr : &hosted->replica());
+    });
+  }
+  replicas_->controller_host().shard().Post([this, task = std::move(task)]() mutable {
+    task(controller_services_ == nullptr ? nullptr : &controller_services_->replica());
+  });
+}
+
+void PeerDispatcher::AnswerRepairCall(const PeerCall& call, Callback<Result<Bytes>> reply) {
+  const Result<RepairRequest> request = DecodeRepairRequest(call);
+  if (!request.ok()) return reply(request.error());
+  WithReplica(
+      request->group, [request = *request, reply = std::move(reply)](Replica* replica) mutable {
+        if (replica == nullptr)
+          return reply(Error{ErrorCode::kUnavailable, "the replica does not run here"});
+        replica->Donate(request,
+                        [reply = std::move(reply)](const Result<RepairAnswer>& answer) mutable {
+                          if (!answer.ok()) return reply(answer.error());
+                          reply(EncodeRepairAnswer(*answer));
+                        });
       });
 }
 

@@ -47,7 +47,11 @@ class PeerDispatcher final : public PeerSink {
   void OnPeerConnected(NodeId peer) override;
   void OnPeerAdmitted(const PeerIdentity& peer) override;
 
+  /// Runs `task` on the group's shard with its replica, or with nullptr if that does not run here.
+  void WithReplica(GroupId group, Callback<Replica*> task);
+
  private:
+  void AnswerRepairCall(const PeerCall& call, Callback<Result<Bytes>> reply);
   /// Runs `task` with the controller's services on their shard; drops it while there are none.
   template <class Task>
   void WithControllerServices(Task task);

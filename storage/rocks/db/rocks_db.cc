@@ -193,24 +193,21 @@ Status WriteStoreRows(RocksDb* db, const RocksOptions& options, bool lost_groups
   return {};
 }
 
-/// Under a free name, so that an operator may still look at it.
+/// It may hold the only copy of some records.
 Status MoveAside(const std::string& path, const std::string& why) {
   const fs::path from = fs::path(path) / "db";
-  for (int i = 1;; ++i) {
-    const fs::path to = fs::path(path) / ("db.damaged-" + std::to_string(i));
-    if (fs::exists(to)) continue;
-    std::error_code error;
-    if (fs::exists(from)) fs::rename(from, to, error);
-    if (error) {
-      return Error{ErrorCode::kIoError,
-                   "cannot move the damaged store " + from.string() + " aside: " + error.message()};
-    }
-    log::Error(
-        "the store is damaged beyond repair and was moved aside; its groups are repaired from "
-        "their peers kept={} why=\"{}\"",
-        to.string(), why);
-    return {};
+  const std::string to = FreePlaceAside(path);
+  std::error_code error;
+  if (fs::exists(from)) fs::rename(from, to, error);
+  if (error) {
+    return Error{ErrorCode::kIoError,
+                 "cannot move the damaged store " + from.string() + " aside: " + error.message()};
   }
+  log::Error(
+      "the store is damaged beyond repair and was moved aside; its groups are repaired from "
+      "their peers kept={} why=\"{}\"",
+      to, why);
+  return {};
 }
 
 }  // namespace
@@ -328,6 +325,13 @@ Status CompleteStoreRows(RocksDb* db, const RocksOptions& options) {
   return WriteStoreRows(db, options, /*lost_groups=*/false);
 }
 
+std::string FreePlaceAside(const std::string& path) {
+  for (int i = 1;; ++i) {
+    const fs::path place = fs::path(path) / ("db.damaged-" + std::to_string(i));
+    if (!fs::exists(place)) return place;
+  }
+}
+
 Result<RocksOpened> OpenNewInstead(const RocksOptions& options, const std::string& why) {
   TRY(MoveAside(options.path, why));
   ClearSuspect(options.path);
@@ -347,6 +351,8 @@ Result<RocksOpened> OpenRocksDb(const RocksOptions& options, bool is_new) {
   if (status.ok() && opened.suspect) {
     log::Warn("checking all of the store, since damage was found before the last stop");
     status = opened.db.db->VerifyChecksum();
+    opened.has_damaged_table = status.IsCorruption();
+    if (opened.has_damaged_table) status = rocksdb::Status::OK();
   }
   Status checked =
       status.ok() ? CheckStoreRows(opened.db, options) : ToError(status, "open the store");

@@ -67,6 +67,7 @@ struct RocksOpened {
   /// Damage was met before the last stop; the tables were checked, the entries' own checks were
   /// not.
   bool suspect = false;
+  bool has_damaged_table = false;  // by that check
 };
 
 /// Opens `options.path`/db to read its `meta` rows, and no others, as they are: nothing on the disk
@@ -77,6 +78,9 @@ rocksdb::Status LookInto(const RocksOptions& options, RocksDb* out);
 /// opening is moved aside, never removed, and an empty one takes its place. An error is one that a
 /// repeated start may cure (no permission, no space, the disk does not answer).
 Result<RocksOpened> OpenRocksDb(const RocksOptions& options, bool is_new);
+
+/// A name in the store's folder for a damaged database.
+std::string FreePlaceAside(const std::string& path);
 
 /// Moves the database aside and opens a new one in its place, which knows that groups were lost.
 Result<RocksOpened> OpenNewInstead(const RocksOptions& options, const std::string& why);

@@ -48,4 +48,14 @@ bool ViewTable::WasErased(GroupId group) const {
   return erased_.contains(group) || (group < erased_below_ && !views_.contains(group));
 }
 
+std::vector<GroupId> ViewTable::Groups() const {
+  std::vector<GroupId> groups;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [group, view] : views_) groups.push_back(group);
+  }
+  std::ranges::sort(groups);
+  return groups;
+}
+
 }  // namespace jangada::storage

@@ -51,7 +51,6 @@ struct GroupLog {
   std::optional<CheckpointEnd> checkpoint;
   bool damaged = false;
   bool forgot_votes = false;  // with `damaged`
-  bool needs_reload = false;  // found damaged while it ran: no write until the replica starts again
   int64_t bulk_until_us = 0;  // so long after a large write its small ones are part of a bulk load
 
   bool empty() const { return last.index < first; }
@@ -71,6 +70,8 @@ class ViewTable {
   /// So is every group below `next` that it does not hold.
   void SetErasedBelow(GroupId next);
   bool WasErased(GroupId group) const;
+  /// Ascending.
+  std::vector<GroupId> Groups() const;
 
  private:
   mutable std::mutex mutex_;

@@ -37,7 +37,8 @@ void Prefetch(SegmentFiles& files, std::span<const SegmentRange> runs) {
 
 }  // namespace
 
-Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows) {
+Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows,
+                            SegmentFiles::Source source) {
   const std::vector<SegmentRange> runs = RunsOf(rows, 0);
   if (runs.empty()) return rows.size();
   size_t total = 0;
@@ -46,7 +47,7 @@ Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows) {
   size_t filled = 0;
   for (const SegmentRange& run : runs) {
     const std::span into(buffer.get() + filled, run.end - run.offset);
-    TRY_ASSIGN(const size_t read, files.Read(run.segment, run.offset, into));
+    TRY_ASSIGN(const size_t read, files.ReadPayload(run.segment, run.offset, into, source));
     filled += read;
     if (read < into.size()) break;
   }

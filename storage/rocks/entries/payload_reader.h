@@ -11,7 +11,8 @@ namespace jangada::storage {
 
 /// Fills in the payloads. The answer is how many of `rows`, from the first on, are sound; the next
 /// one is damaged, or its space was reclaimed since its row was read.
-Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows);
+Result<size_t> ReadPayloads(SegmentFiles& files, std::span<EntryRow> rows,
+                            SegmentFiles::Source source = SegmentFiles::Source::kCache);
 
 /// Asks the disk for the payloads, all at once, without waiting for them.
 void PrefetchPayloads(SegmentFiles& files, std::span<const EntryRow> rows);

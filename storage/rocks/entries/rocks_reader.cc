@@ -34,6 +34,23 @@ GroupId NextGroup(GroupId group) { return GroupId(group.value() + 1); }
 
 }  // namespace
 
+rocksdb::Status NextRow(const RocksDb& db, GroupId group, raft::Index index, rocksdb::Iterator& row,
+                        rocksdb::PinnableSlice* value) {
+  const auto is_there = [&] { return row.Valid() && IndexOfKey(View(row.key())) == index; };
+  if (row.Valid()) row.Next();
+  // Where an iterator goes on in the next file and can't read it, RocksDB before 8.7 ends the
+  // walk, or leaves rows out, without an error (facebook/rocksdb#11782). A fresh search tells.
+  if (!is_there()) row.Seek(EntryKey(group, index));
+  value->Reset();
+  // An iterator reads every table that may hold a key, and fails at a damaged block. Get stops at
+  // the newest table, which holds the row if it was replaced.
+  if (row.status().IsCorruption()) return db.db->Get({}, db.entries, EntryKey(group, index), value);
+  if (!row.status().ok()) return row.status();
+  if (!is_there()) return rocksdb::Status::NotFound();
+  value->PinSlice(row.value(), [](void*, void*) {}, nullptr, nullptr);
+  return rocksdb::Status::OK();
+}
+
 Result<std::optional<raft::Index>> RocksReader::VisitRows(
     GroupId group, const GroupView& view, raft::IndexRange range,
     const std::function<bool(EntryRow)>& visit) const {
@@ -43,21 +60,17 @@ Result<std::optional<raft::Index>> RocksReader::VisitRows(
   const std::string end = EntryKey(group, held.last + 1);
   const rocksdb::Slice upper(end);
   const auto row = db_.Walk(db_.entries, &upper);
-  row->Seek(EntryKey(group, held.first));
+  rocksdb::PinnableSlice value;
   std::optional<raft::Entry> before;
-  for (raft::Index index = held.first; index <= held.last; ++index, row->Next()) {
+  for (raft::Index index = held.first; index <= held.last; ++index) {
     const std::optional<raft::Index> suspect = index;
-    // Where an iterator goes on in the next file and can't read it, RocksDB before 8.7 ends the
-    // walk, or leaves rows out, without an error (facebook/rocksdb#11782). A fresh search tells.
-    if (!row->Valid() || IndexOfKey(View(row->key())) != index) {
-      row->Seek(EntryKey(group, index));
+    const rocksdb::Status status = NextRow(db_, group, index, *row, &value);
+    if (IsPassing(status)) {
+      return ToError(status, "read entry " + std::to_string(index) + " of group " +
+                                 std::to_string(group.value()));
     }
-    if (IsPassing(row->status())) {
-      return ToError(row->status(), "read entry " + std::to_string(index) + " of group " +
-                                        std::to_string(group.value()));
-    }
-    if (!row->Valid() || IndexOfKey(View(row->key())) != index) return suspect;
-    Result<EntryRow> decoded = DecodeEntry(group, index, View(row->value()));
+    if (!status.ok()) return suspect;
+    Result<EntryRow> decoded = DecodeEntry(group, index, View(value));
     if (!decoded.ok() && decoded.error().code == ErrorCode::kUnsupportedVersion) {
       return decoded.error();
     }
@@ -69,6 +82,20 @@ Result<std::optional<raft::Index>> RocksReader::VisitRows(
   return none;
 }
 
+Status RocksReader::VisitAllRows(
+    GroupId group, const GroupView& view, raft::IndexRange range,
+    const std::function<bool(raft::Index, std::optional<EntryRow>)>& visit) const {
+  const auto visit_sound = [&visit](EntryRow row) {
+    const raft::Index index = row.entry.index;
+    return visit(index, std::move(row));
+  };
+  while (true) {
+    TRY_ASSIGN(const auto suspect, VisitRows(group, view, range, visit_sound));
+    if (!suspect || !visit(*suspect, std::nullopt)) return {};
+    range.first = *suspect + 1;
+  }
+}
+
 Result<std::optional<raft::Index>> RocksReader::Visit(
     GroupId group, const GroupView& view, raft::IndexRange range,
     const std::function<bool(raft::Entry)>& visit) const {
@@ -76,7 +103,7 @@ Result<std::optional<raft::Index>> RocksReader::Visit(
   raft::Index index = 0;
   auto suspect = VisitRows(group, view, range, [&](EntryRow row) {
     index = row.entry.index;
-    sound = ReadPayloads(*db_.segments, {&row, 1});
+    sound = ReadPayloads(*db_.segments, {&row, 1}, source_);
     return sound.ok() && *sound == 1 && visit(std::move(row.entry));
   });
   if (!sound.ok()) return sound.error();
@@ -99,7 +126,7 @@ Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
   });
   if (!suspect.ok() && rows.empty()) return suspect.error();
   if (in_segments && read_ahead_ != nullptr) Prefetch(group, view, rows);
-  TRY_ASSIGN(const size_t sound, ReadPayloads(*db_.segments, rows));
+  TRY_ASSIGN(const size_t sound, ReadPayloads(*db_.segments, rows, source_));
   ReadEntries found;
   if (sound < rows.size()) {
     found.suspect = rows[sound].entry.index;

@@ -27,11 +27,17 @@ struct ReadEntries {
   std::optional<raft::Index> suspect;
 };
 
+/// Moves `row`, which is new or stands at the entry before, to entry `index`. `value` is valid
+/// until the next call.
+rocksdb::Status NextRow(const RocksDb& db, GroupId group, raft::Index index, rocksdb::Iterator& row,
+                        rocksdb::PinnableSlice* value);
+
 class RocksReader {
  public:
   /// `read_ahead` null: Read prefetches nothing.
-  explicit RocksReader(const RocksDb& db, ReadAhead* read_ahead = nullptr)
-      : db_(db), read_ahead_(read_ahead) {}
+  explicit RocksReader(const RocksDb& db, ReadAhead* read_ahead = nullptr,
+                       SegmentFiles::Source source = SegmentFiles::Source::kCache)
+      : db_(db), read_ahead_(read_ahead), source_(source) {}
 
   /// Entries of the range that the view holds, up to the limits but at least one. kIoError: the
   /// disk did not give the first one, which says nothing about it.
@@ -45,6 +51,11 @@ class RocksReader {
   Result<std::optional<raft::Index>> VisitRows(GroupId group, const GroupView& view,
                                                raft::IndexRange range,
                                                const std::function<bool(EntryRow)>& visit) const;
+
+  /// The same, but a row that is missing or fails a check ends nothing: `visit` gets nullopt for
+  /// it.
+  Status VisitAllRows(GroupId group, const GroupView& view, raft::IndexRange range,
+                      const std::function<bool(raft::Index, std::optional<EntryRow>)>& visit) const;
 
   /// The index where a search for `offset` starts: at or before the entry that holds it.
   Result<raft::Index> StartForOffset(GroupId group, const GroupView& view, int64_t offset) const;
@@ -79,6 +90,7 @@ class RocksReader {
 
   const RocksDb& db_;
   ReadAhead* const read_ahead_;
+  const SegmentFiles::Source source_;  // of payloads
 };
 
 }  // namespace jangada::storage

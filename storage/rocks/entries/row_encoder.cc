@@ -45,11 +45,12 @@ void RowEncoder::Erase() {
 void RowEncoder::NoteErased() { Require(batch_->Put(db_.meta, ErasedKey(id_), "")); }
 
 Status RowEncoder::Apply(const GroupWrite& write, const Placement& placement) {
-  // First what may fail, then the rows.
+  if (write.marks_damaged) MarkDamaged(/*forgot_votes=*/false);
   if (Truncates(write, *log_)) {
     const raft::Index first = write.entries.front().index;
-    TRY_ASSIGN(const Stretch open, OpenStretchBefore(first));
-    TruncateFrom(first, open);
+    TRY_ASSIGN(EntryChecker::Sum open, OpenStretchBefore(first));
+    open.stretch.end_offset = write.entries.front().base_offset;  // the row before may be damaged
+    TruncateFrom(first, open.stretch);
   }
   if (write.hard_state) {
     Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kHardState),
@@ -118,8 +119,7 @@ void RowEncoder::CloseStretch() {
   log_->open = open.Next();
 }
 
-Result<Stretch> RowEncoder::OpenStretchBefore(raft::Index index) const {
-  if (index >= log_->open.next) return log_->open;
+Result<EntryChecker::Sum> RowEncoder::OpenStretchBefore(raft::Index index) const {
   const RocksReader reader(db_);
   TRY_ASSIGN(const RocksReader::Border border, reader.FindByIndex(id_, index));
   Stretch open;
@@ -132,18 +132,10 @@ Result<Stretch> RowEncoder::OpenStretchBefore(raft::Index index) const {
     open.bytes = 0;
     open.max_timestamp_ms = log_->start.max_timestamp_ms;
   }
-  const auto add = [&open](const raft::Entry& entry) {
-    open.Add(entry, MaxTimestampMs(entry));
-    return true;
-  };
+  TRY_ASSIGN(EntryChecker::Sum sum, EntryChecker(db_, id_, *log_->View()).AddUp(open, index - 1));
   // Its first entries may be gone with the log's beginning; its row is found by the first of all.
-  const int64_t base_offset = open.base_offset;
-  TRY_ASSIGN(const auto suspect, reader.Visit(id_, *log_->View(), {open.first, index - 1}, add));
-  open.base_offset = base_offset;
-  if (suspect) {
-    return Error{ErrorCode::kDataCorrupt, "entry " + std::to_string(*suspect) + " is damaged"};
-  }
-  return open;
+  sum.stretch.base_offset = open.base_offset;
+  return sum;
 }
 
 void RowEncoder::TruncateFrom(raft::Index index, const Stretch& open) {
@@ -252,33 +244,32 @@ void RowEncoder::MarkDamaged(bool forgot_votes) {
   Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kDamaged), EncodeDamage(log_->forgot_votes)));
 }
 
+bool RowEncoder::Holds(const raft::Position& position) const {
+  return position.index >= log_->first && position.index <= log_->last.index &&
+         log_->View()->TermOf(position.index) == position.term;
+}
+
+void RowEncoder::Replace(const raft::Entry& entry) {
+  PutEntry(entry, {});
+  // The open stretch was added up without the time of a damaged batch.
+  Stretch& open = log_->open;
+  open.max_timestamp_ms = std::max(open.max_timestamp_ms, MaxTimestampMs(entry));
+}
+
 Status RowEncoder::CutDamage(raft::Index first_bad) {
-  const Result<Stretch> open = OpenStretchBefore(first_bad);
-  if (!open.ok() && open.error().code == ErrorCode::kIoError) return open.error();
+  const raft::Index covered = log_->checkpoint ? log_->checkpoint->last.index : 0;
+  first_bad = std::max(first_bad, covered + 1);
+  TRY_ASSIGN(EntryChecker::Sum open, OpenStretchBefore(first_bad));
+  // The end of a log must have a known offset.
+  if (const raft::Index known = std::max(open.exact_to, covered); known + 1 < first_bad) {
+    first_bad = known + 1;
+    TRY_ASSIGN(open, OpenStretchBefore(first_bad));
+  }
+  if (log_->checkpoint && first_bad == covered + 1) {
+    open.stretch.end_offset = log_->checkpoint->next_offset;
+  }
   MarkDamaged(/*forgot_votes=*/false);
-  const bool folds =
-      log_->first == 1 || (log_->checkpoint && log_->checkpoint->last.index < first_bad);
-  if (log_->checkpoint && log_->checkpoint->last.index >= first_bad) {
-    log_->checkpoint.reset();
-    Require(batch_->Delete(db_.meta, MetaKey(id_, MetaTag::kCheckpoint)));
-  }
-  if (folds && open.ok()) {
-    TruncateFrom(first_bad, *open);
-    return {};
-  }
-  // What is left ends before the checkpoint and does not begin at the start: it yields no state.
-  EraseLog();
-  log_->first = 1;
-  log_->last = {};
-  log_->end_offset = 0;
-  log_->open = {};
-  log_->start = {};
-  log_->bytes_gone = 0;
-  if (log_->checkpoint) {
-    log_->checkpoint.reset();
-    Require(batch_->Delete(db_.meta, MetaKey(id_, MetaTag::kCheckpoint)));
-  }
-  PutLogStart();
+  TruncateFrom(first_bad, open.stretch);
   return {};
 }
 

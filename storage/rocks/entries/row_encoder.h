@@ -7,6 +7,7 @@
 
 #include "storage/log_store.h"
 #include "storage/rocks/db/rocks_db.h"
+#include "storage/rocks/entries/entry_checker.h"
 #include "storage/rocks/entries/group_log.h"
 #include "storage/segments/frame_writer.h"
 
@@ -26,22 +27,24 @@ class RowEncoder {
   void Erase();
   /// In the batch that erases it for good.
   void NoteErased();
-  /// Everything in `write` but erase. kDataCorrupt, with nothing put in the batch: a row that had
-  /// to be read is damaged; kIoError: final.
+  /// Everything in `write` but erase and replacements. An error is final.
   Status Apply(const GroupWrite& write, const Placement& placement);
 
-  /// Entry `first_bad` is damaged: marks the group and cuts the log there. Empties it where what is
-  /// left could not be applied, or where entries just before are damaged too. kIoError, with
-  /// nothing done: the disk did not give the entries just before.
+  /// Whether the log holds the position.
+  bool Holds(const raft::Position& position) const;
+  /// The payload goes into the row. REQUIRES: Holds(entry.position()).
+  void Replace(const raft::Entry& entry);
+  /// Marks the group, and truncates its log from `first_bad` on, or from the damaged rows just
+  /// before it; never what the checkpoint covers. kIoError, with nothing done: the disk did not
+  /// answer.
   Status CutDamage(raft::Index first_bad);
 
   /// `forgot_votes`: the hard state may have been lost, too. What was marked so stays so.
   void MarkDamaged(bool forgot_votes);
 
  private:
-  /// The open stretch as it was before entry `index` came. kDataCorrupt if an entry of it is
-  /// damaged.
-  Result<Stretch> OpenStretchBefore(raft::Index index) const;
+  /// The open stretch as it was before entry `index` came.
+  Result<EntryChecker::Sum> OpenStretchBefore(raft::Index index) const;
   void TruncateFrom(raft::Index index, const Stretch& open);
   void Install(const GroupWrite::Install& install);
   void Append(const raft::Entry& entry, std::span<const Extent> extents);

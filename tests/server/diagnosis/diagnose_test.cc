@@ -191,6 +191,17 @@ TEST_F(DiagnoseTest, DamageBesideADeadNodeStopsThePartition) {
   EXPECT_EQ(Causes(), "CRITICAL node_down 3, CRITICAL data_damaged 2");
 }
 
+TEST_F(DiagnoseTest, DamagedEntriesAreAWarningWhileTheyWaitAndCriticalOnceLost) {
+  Report(2).set_entries_damaged_for_ms(0);
+  Report(2).set_waiting_entries(3);
+  EXPECT_EQ(Causes(), "WARNING data_damaged 2");
+  Report(2).clear_entries_damaged_for_ms();
+  Report(2).set_repaired_ago_ms(0);
+  EXPECT_EQ(Causes(), "NOTICE data_damaged 2");
+  Report(2).add_losses()->set_topic("orders");
+  EXPECT_EQ(Causes(), "CRITICAL records_lost 2, NOTICE data_damaged 2");
+}
+
 TEST_F(DiagnoseTest, AnElectionThatLastsBecomesCriticalAndComesFirst) {
   Seen(1, 2).set_clock_wrong_for_ms(0);
   Partitions().set_leader(0);

@@ -59,6 +59,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Maintenance/CheckStop": ("describe describe:*", {}),
     "Maintenance/DescribeReplicas": ("describe", {}),
     "Maintenance/LimitCopyRate": ("alter describe:t", T),
+    "Maintenance/Scrub": ("alter", {}),
     "Recovery/Survey": ("cluster_action describe:*", {}),
     "Recovery/ContinueAlone": ("cluster_action describe:*", {"begin_at": -1}),
     "Recovery/PlaceReplicas": ("cluster_action describe:*", {}),

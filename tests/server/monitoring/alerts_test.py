@@ -25,7 +25,7 @@ HEALTHY = {
     "jangada_sync_under_way_seconds": ZERO, "jangada_sync_duration_seconds_sum": "0+1x30",
     "jangada_sync_duration_seconds_count": "0+100x30", "jangada_damage_found_total": ZERO,
     "jangada_clock_ahead_seconds": ONE, "jangada_group_lag_seconds": "5x30",
-    "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO,
+    "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO, "jangada_store_lost_entries": ZERO,
 }
 # On how many of three nodes which series differ, and the alerts that fire at the end.
 INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
@@ -50,6 +50,7 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (1, {"jangada_damage_found_total": "0x15 1x14"}, ["DataDamaged"]),
     (1, {"jangada_damage_found_total": ONE, "jangada_uptime_seconds": "0+60x30"}, ["DataDamaged"]),
     (1, {"jangada_damage_found_total": ONE}, []),  # long ago
+    (1, {"jangada_store_lost_entries": ONE}, ["RecordsLost"]),
     (1, {"jangada_clock_ahead_seconds": "-3600x30"}, ["ClockWrong"]),
     (1, {"jangada_tls_certificate_days_left": "29x30"}, ["CertificateExpiring"]),
     (1, {"jangada_tls_certificate_days_left": "6x30"}, ["CertificateAlmostExpired"]),

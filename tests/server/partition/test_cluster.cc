@@ -27,8 +27,9 @@ class TestCluster::NodeTransport final : public server::Transport {
   void SendHeartbeatBatch(NodeId to, server::HeartbeatBatch heartbeats) override {
     cluster_.DeliverHeartbeatBatch(self_, to.value(), std::move(heartbeats));
   }
-  void Call(NodeId, server::PeerCall, int64_t, Callback<Result<Bytes>>) override {
-    CHECK_MSG(false, "a partition asks no questions");
+  void Call(NodeId to, server::PeerCall call, int64_t timeout_us,
+            Callback<Result<Bytes>> done) override {
+    cluster_.DeliverRepairCall(self_, to.value(), call, timeout_us, std::move(done));
   }
 
  private:
@@ -177,6 +178,34 @@ void TestCluster::DeliverHeartbeatBatch(int from, int to, server::HeartbeatBatch
   Carry(from, to, [this, from, to, heartbeats = std::move(heartbeats)] {
     slot(to).batched_heartbeats->OnHeartbeatBatch(NodeId(from), heartbeats);
   });
+}
+
+void TestCluster::DeliverRepairCall(int from, int to, const server::PeerCall& call,
+                                    int64_t timeout_us, Callback<Result<Bytes>> done) {
+  CHECK_MSG(server::IsRepairCall(call), "a partition asks no other questions");
+  const auto answer = [waiting = std::make_shared<Callback<Result<Bytes>>>(std::move(done))](
+                          const Result<Bytes>& bytes) {
+    if (*waiting) std::exchange(*waiting, nullptr)(bytes);
+  };
+  const bool is_reached = IsUp(to) && !cut_.contains({from, to});
+  slot(from).executor->After(is_reached ? timeout_us : options_.network_us,
+                             [answer] { answer(Error{ErrorCode::kUnavailable, "no answer"}); });
+  Carry(from, to, [this, from, to, answer, request = server::DecodeRepairRequest(call).value()] {
+    partition(to).replica().Donate(
+        request, [this, from, to, answer](const Result<server::RepairAnswer>& copy) {
+          const Result<Bytes> bytes =
+              copy.ok() ? Result<Bytes>(server::EncodeRepairAnswer(*copy)) : copy.error();
+          Carry(to, from, [answer, bytes] { answer(bytes); });
+        });
+  });
+}
+
+void TestCluster::Scrub(int node) {
+  bool checked = false;
+  store(node).Verify(kGroup, {0, UINT64_MAX}, SIZE_MAX, executor(node),
+                     [&checked](const auto&) { checked = true; });
+  CHECK(RunUntil([&checked] { return checked; }));
+  partition(node).replica().OnDamage();
 }
 
 void TestCluster::Carry(int from, int to, Callback<> arrive) {

@@ -60,6 +60,8 @@ class TestCluster {
   void Crash(int node);
   /// A clean stop, to its end.
   void Stop(int node);
+  /// Finds all damage on the node, and starts its repair.
+  void Scrub(int node);
   bool IsUp(int node) const { return slot(node).partition != nullptr; }
 
   server::Partition& partition(int node) { return *slot(node).partition; }
@@ -140,6 +142,8 @@ class TestCluster {
   const Slot& slot(int node) const { return slots_.at(static_cast<size_t>(node) - 1); }
   void Deliver(GroupId group, raft::Message message);
   void DeliverHeartbeatBatch(int from, int to, server::HeartbeatBatch heartbeats);
+  void DeliverRepairCall(int from, int to, const server::PeerCall& call, int64_t timeout_us,
+                         Callback<Result<Bytes>> done);
   /// Runs `arrive` at `to` after the network's delay, if the link is up then and the node too.
   void Carry(int from, int to, Callback<> arrive);
   server::PartitionOptions OptionsOf(int node) const;

@@ -1,5 +1,5 @@
-// What a replica does when its log is damaged, or when it may have forgotten its votes: it is
-// repaired by its peers, and votes again when it is whole.
+// What a replica does when its log has lost its end, or when it may have forgotten its votes: it is
+// refilled by its leader, and votes again when it is whole.
 #include <gtest/gtest.h>
 
 #include "server/partition/partition_state.h"
@@ -11,49 +11,13 @@
 namespace jangada::testing {
 namespace {
 
-TEST(ReplicaTest, DamageFoundByAReadOnAFollowerIsRepairedWithoutAPerson) {
-  TestCluster cluster({.cache_bytes = 30'000});
-  ProduceBigs(&cluster, 0, 20);
-  AwaitConvergence(&cluster);
-  const int old_leader = cluster.Leader();
-  const int damaged = OtherThan(old_leader);
-  cluster.store(damaged).Rot(TestCluster::kGroup, 8);
-  // It learns of the damage when it leads and reads for a client or a follower.
-  (void)cluster.partition(old_leader).TransferLeadership(NodeId(damaged));
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader() == damaged; }));
-  const auto read = cluster.Read(damaged, 6);
-  ASSERT_FALSE(read.ok() && cluster.Read(damaged, 7).ok());  // never a damaged record
-  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.Leader() != 0; }));
-  EXPECT_NE(cluster.Leader(), damaged);
-  EXPECT_EQ(cluster.ReadAll(cluster.Leader()).value(), Bigs(0, 20));
-  ProduceBigs(&cluster, 20, 25);
-  AwaitConvergence(&cluster);
-  cluster.RunFor(kSecond);
-  EXPECT_FALSE(cluster.partition(damaged).replica().status().repairing);
-  EXPECT_FALSE(cluster.store(damaged).Load()->at(0).damaged);
-  EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 25));  // and it votes and leads again
-}
-
-TEST(ReplicaTest, DamageFoundByASearchByTimeIsRepairedToo) {
-  TestCluster cluster;
-  ProduceBigs(&cluster, 0, 20);
-  AwaitConvergence(&cluster);
-  const int damaged = cluster.Leader();
-  cluster.store(damaged).Rot(TestCluster::kGroup, 8);
-  EXPECT_EQ(cluster.ListOffset(damaged, INT64_MAX).error().code, ErrorCode::kNotLeader);
-  EXPECT_NE(cluster.AwaitLeader(damaged), damaged);
-  cluster.RunFor(kSecond);
-  AwaitConvergence(&cluster);
-  EXPECT_EQ(cluster.ReadAll(cluster.Leader()).value(), Bigs(0, 20));
-}
-
 TEST(ReplicaTest, DamageFoundAtStartIsRepairedAndTheReplicaVotesAgain) {
   TestCluster cluster;
   ProduceBigs(&cluster, 0, 20);
   AwaitConvergence(&cluster);
   const int damaged = OtherThan(cluster.Leader());
   cluster.Crash(damaged);
-  cluster.store(damaged).Rot(TestCluster::kGroup, 8);
+  cluster.store(damaged).LoseTail(TestCluster::kGroup, 8);
   cluster.Start(damaged, {1, 2, 3});
   EXPECT_TRUE(cluster.partition(damaged).replica().status().repairing);
   ProduceBigs(&cluster, 20, 22);
@@ -69,64 +33,13 @@ TEST(ReplicaTest, NoCheckpointIsWrittenDuringARepair) {
   AwaitConvergence(&cluster);
   const int damaged = OtherThan(cluster.Leader());
   cluster.Crash(damaged);
-  cluster.store(damaged).Rot(TestCluster::kGroup, 8);
+  cluster.store(damaged).LoseTail(TestCluster::kGroup, 8);
   cluster.Isolate(damaged);
   cluster.Start(damaged, {1, 2, 3});
   std::optional<Status> answer;
   cluster.partition(damaged).replica().TakeCheckpoint([&](const Status& s) { answer = s; });
   ASSERT_TRUE(answer.has_value());
   EXPECT_EQ(answer->error().code, ErrorCode::kUnavailable);
-}
-
-TEST(ReplicaTest, DamageBelowACheckpointOfAnUntrimmedLogLeavesAVoter) {
-  TestCluster cluster;
-  ProduceBigs(&cluster, 0, 20);
-  AwaitConvergence(&cluster);
-  const int damaged = OtherThan(cluster.Leader());
-  cluster.Stop(damaged);  // with a checkpoint, which goes with the damage below it
-  cluster.store(damaged).Rot(TestCluster::kGroup, 8);
-  cluster.Start(damaged, {1, 2, 3});
-  AwaitConvergence(&cluster);
-  cluster.RunFor(kSecond);
-  EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 20));
-  cluster.Crash(damaged);
-  cluster.Start(damaged);  // whole again: it knows the voters by itself
-  AwaitConvergence(&cluster);
-  EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 20));
-}
-
-TEST(ReplicaTest, DamageFoundWhileItRunsLeavesAVoterThatSurvivesARestart) {
-  TestCluster cluster({.cache_bytes = 30'000, .checkpoint_every_bytes = 50'000});
-  ProduceBigs(&cluster, 0, 20);
-  AwaitConvergence(&cluster);
-  const int damaged = cluster.Leader();
-  cluster.store(damaged).Rot(TestCluster::kGroup, 8);  // far below its checkpoint
-  EXPECT_EQ(cluster.Read(damaged, 6).error().code, ErrorCode::kNotLeader);
-  EXPECT_NE(cluster.AwaitLeader(damaged), damaged);
-  AwaitConvergence(&cluster);
-  cluster.RunFor(kSecond);
-  cluster.Crash(damaged);
-  cluster.Start(damaged);
-  AwaitConvergence(&cluster);
-  EXPECT_EQ(ReadAllFrom(&cluster, damaged, 0), Bigs(0, 20));
-}
-
-TEST(ReplicaTest, DamageBelowTheCheckpointIsRepairedFromTheVeryStart) {
-  TestCluster cluster({.checkpoint_every_bytes = 50'000});
-  ProduceBigs(&cluster, 0, 40);
-  cluster.DeleteRecords(cluster.Leader(), 20).value();
-  cluster.RunFor(5 * kSecond);
-  ProduceBigs(&cluster, 40, 50);
-  AwaitConvergence(&cluster);
-  const int damaged = OtherThan(cluster.Leader());
-  const raft::Index first = cluster.partition(damaged).replica().status().first_index;
-  ASSERT_GT(first, 1u);
-  cluster.Crash(damaged);
-  cluster.store(damaged).Rot(TestCluster::kGroup, first + 3);
-  cluster.Start(damaged);
-  AwaitConvergence(&cluster);
-  cluster.RunFor(kSecond);
-  EXPECT_EQ(ReadAllFrom(&cluster, damaged, 20), Bigs(20, 50));
 }
 
 TEST(ReplicaTest, DamagedReplicaHelpsElectNobodyUntilItIsRepaired) {
@@ -137,7 +50,7 @@ TEST(ReplicaTest, DamagedReplicaHelpsElectNobodyUntilItIsRepaired) {
   const int damaged = OtherThan(leader);
   const int third = 6 - leader - damaged;
   cluster.Crash(damaged);
-  cluster.store(damaged).Rot(TestCluster::kGroup, 4);
+  cluster.store(damaged).LoseTail(TestCluster::kGroup, 4);
   cluster.Crash(leader);
   cluster.Start(damaged, {1, 2, 3});
   cluster.RunFor(20 * kSecond);

@@ -225,19 +225,13 @@ TEST_F(WriteQueueTest, NothingIsWrittenBehindRecordsForWhichThereIsNoRoomButAnEr
   EXPECT_EQ(errors_.size(), 1u);
 }
 
-TEST_F(WriteQueueTest, AnErasureIsDoneAlsoWhereTheLogIsDamaged) {
-  Push({EntryAt(1, 1), EntryAt(2, 1)}, 1);
+TEST_F(WriteQueueTest, AMarkOfDamageSurvivesAMerge) {
+  Push({EntryAt(1, 1)}, 1);
+  Push({EntryAt(2, 1)}, 2);
+  queue_.Push({.entries = {EntryAt(3, 1)}, .marks_damaged = true}, [this] { done_.push_back(3); });
   world_.RunFor(5'000'000);
-  store_.Rot(GroupId(1), 1);
-  store_.Read(GroupId(1), {1, 1}, 1, executor_, [](const auto& read) { EXPECT_FALSE(read.ok()); });
-  world_.RunFor(5'000'000);
-  Push({EntryAt(3, 1)}, 2);
-  storage::GroupWrite erasure;
-  erasure.erase = true;
-  queue_.Push(std::move(erasure), [this] { done_.push_back(3); });
-  world_.RunFor(5'000'000);
-  EXPECT_EQ(done_, (std::vector{1, 3}));
-  EXPECT_TRUE(errors_.empty());
+  EXPECT_EQ(done_, (std::vector{1, 2, 3}));
+  EXPECT_TRUE(store_.Load()->at(0).damaged);
 }
 
 TEST_F(WriteQueueTest, CallbackThatOwnsTheQueueIsForgottenOnceTheQueueIsDoneWithIt) {

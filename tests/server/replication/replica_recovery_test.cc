@@ -147,7 +147,7 @@ TEST(ReplicaRecoveryTest, ADamagedCopyGoesOnWithWhatIsSound) {
   TestCluster cluster;
   const int last = LoseTwo(&cluster, 20);
   cluster.Crash(last);
-  cluster.store(last).Rot(TestCluster::kGroup, 8);
+  cluster.store(last).LoseTail(TestCluster::kGroup, 8);
   cluster.Start(last, {1, 2, 3});
   cluster.RunFor(kSecond);
   ASSERT_TRUE(cluster.partition(last).replica().status().repairing);

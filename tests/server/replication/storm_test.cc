@@ -144,14 +144,14 @@ class Storm {
     StartNode(node);
   }
 
-  /// A start checks the log, so that the damage is found at the latest now.
   void FindDamage() {
     Calm();
-    Restart(rotten_);
+    cluster_.Scrub(rotten_);
     const bool repaired = cluster_.RunUntil(
         [&] {
           return cluster_.Leader() != 0 && cluster_.Converged() &&
-                 !cluster_.partition(rotten_).replica().status().repairing;
+                 !cluster_.partition(rotten_).replica().status().repairing &&
+                 cluster_.store(rotten_).rotten(TestCluster::kGroup) == 0;
         },
         60 * kSecond);
     if (!repaired) return;

@@ -60,6 +60,8 @@ constexpr raft::HardState kWhole{9, NodeId(2)};
 
 /// How a child ends whose disk failed, if the store then refused everything.
 constexpr int kFailedForGood = 42;
+/// In place of a latch: the child replaces one entry, and is killed when that reaches the point.
+constexpr int kWhileReplacing = 1'000'000;
 
 /// Writes until it is killed or fails; each acknowledged write is told on stdout as "group
 /// index\n".
@@ -71,9 +73,9 @@ int RunChild(const std::string& folder, std::string_view point, int latch) {
   const auto states = running.store().Load().value();
   std::array<raft::Index, kGroups + 1> last{};
   for (const GroupState& state : states) last[state.group.value()] = state.last.index;
-  if (point == kCrashBeforeCut) {
-    for (raft::Index i = 1; i <= last[1]; ++i) (void)running.call().Read(GroupId(1), {i, i});
-    return 0;
+  if (latch == kWhileReplacing) {
+    crash_countdown = 1;
+    return running.call().Replace(GroupId(1), {EntryAt(30)}).ok() ? 0 : 1;
   }
   for (const GroupState& state : states) {
     if (!state.damaged) continue;
@@ -217,7 +219,7 @@ TEST_P(CrashAt, TheDamageMarkNeverGoesWithoutTheVoteThatReplacesIt) {
 INSTANTIATE_TEST_SUITE_P(Points, CrashAt,
                          ::testing::Values(kCrashBeforeSync, kCrashAfterSync, kCrashAfterMark));
 
-TEST(RocksCrash, DamageFoundJustBeforeACrashIsFoundAgain) {
+TEST(RocksCrash, AReplacementIsDoneOrNotDone) {
   TempFolder folder;
   Acked acked{};
   {
@@ -236,11 +238,14 @@ TEST(RocksCrash, DamageFoundJustBeforeACrashIsFoundAgain) {
       FlipBit(file, (at + 200) * 8);
     }
   }
-  Child child(folder.path(), kCrashBeforeCut, 1);
-  ASSERT_TRUE(child.Wait()) << "the damage was not found";
-  RunningStore running(SmallOptions(folder.path()));
-  EXPECT_EQ(running.call().Read(GroupId(1), {30, 30}).error().code, ErrorCode::kDataCorrupt);
-  EXPECT_TRUE(running.call().Reload(GroupId(1))->damaged);
+  for (const std::string_view point : {kCrashInReplace, kCrashBeforeSync, kCrashAfterSync}) {
+    SCOPED_TRACE(point);
+    Child child(folder.path(), point, kWhileReplacing);
+    ASSERT_TRUE(child.Wait()) << "it was not killed";
+    RunningStore running(SmallOptions(folder.path()));
+    EXPECT_EQ(running.call().Verify(GroupId(1))->damaged, point == kCrashAfterSync ? 0U : 1U);
+    EXPECT_FALSE(running.call().Reload(GroupId(1))->damaged);
+  }
 }
 
 TEST(RocksCrash, ALossFoundJustBeforeACrashIsFoundAgain) {

@@ -262,88 +262,67 @@ class DamagedEntry : public ::testing::Test {
   std::vector<raft::Entry> entries_;
 };
 
-TEST_F(DamagedEntry, IsNeverServedAndTheLogIsCutBeforeIt) {
-  Harm(CheckpointAt({10, kTerm}, 10), 0);
-  RunningStore running(SmallOptions(folder_.path()));
-  EXPECT_FALSE(running.store().Load().value().front().damaged);
-  EXPECT_EQ(running.call().Read(kGroup, {1, 40})->size(), kBad - 1) << "what is sound is served";
-  EXPECT_EQ(running.call().Read(kGroup, {kBad, 40}).error().code, ErrorCode::kDataCorrupt);
-
-  // Until its replica has started again, nothing is written that was meant for the uncut log.
-  EXPECT_EQ(running.call().Append(kGroup, MakeEntries(41, 41, kTerm, 40)).error().code,
-            ErrorCode::kDataCorrupt);
-  const GroupState state = *running.call().Reload(kGroup);
-  EXPECT_TRUE(state.damaged);
-  EXPECT_EQ(state.last, (raft::Position{kBad - 1, kTerm}));
-  EXPECT_EQ(state.end_offset, static_cast<int64_t>(kBad) - 1);
-  EXPECT_EQ(state.hard_state, (raft::HardState{kTerm, NodeId(1)}));
-  EXPECT_FALSE(state.forgot_votes) << "that is sound";
-  EXPECT_TRUE(state.checkpoint.has_value());
-
-  std::vector<raft::Entry> repair(entries_.begin() + kBad - 1, entries_.end());
-  GroupWrite write{kGroup};
-  write.entries = repair;
-  write.clear_damaged = true;
-  ASSERT_TRUE(running.call().Persist(std::move(write)).ok());
-  EXPECT_EQ(*running.call().Read(kGroup, {1, 40}), entries_);
-  EXPECT_FALSE(running.call().Reload(kGroup)->damaged);
-}
-
-TEST_F(DamagedEntry, StaysMarkedOverARestart) {
-  Harm(std::nullopt, 0);
-  {
-    RunningStore running(SmallOptions(folder_.path()));
-    EXPECT_EQ(running.call().ReadOffset(kGroup, kBad - 1, 40).error().code,
-              ErrorCode::kDataCorrupt);
-  }
-  RunningStore running(SmallOptions(folder_.path()));
-  const GroupState state = running.store().Load().value().front();
-  EXPECT_TRUE(state.damaged);
-  EXPECT_FALSE(state.forgot_votes);
-  EXPECT_EQ(state.last.index, kBad - 1);
-}
-
-TEST_F(DamagedEntry, LeavesVotesInDoubtThatWereSoBefore) {
-  Harm(std::nullopt, 0);
-  {
-    // The newest writes are lost first: a store that was stopped holds them in no table yet.
-    RunningStore running(SmallOptions(folder_.path()));
-    ASSERT_TRUE(running.call().Append(GroupId(8), MakeEntries(1, 3, kTerm, 0)).ok());
-  }
-  CutNewestLog(folder_.path(), 0);
+TEST_F(DamagedEntry, IsNeverServedAndCostsNothingElse) {
+  Harm(CheckpointAt({30, kTerm}, 30), 5);
   for (int life = 0; life < 2; ++life) {
     RunningStore running(SmallOptions(folder_.path()));
-    EXPECT_EQ(running.call().Read(kGroup, {kBad, kBad}).ok(), false);
+    EXPECT_EQ(running.call().Read(kGroup, {5, 40})->size(), kBad - 5);
+    EXPECT_EQ(running.call().Read(kGroup, {kBad, 40}).error().code, ErrorCode::kDataCorrupt);
+    EXPECT_EQ(running.call().ReadOffset(kGroup, kBad - 1, 40).error().code,
+              ErrorCode::kDataCorrupt);
+    EXPECT_EQ(running.call().Read(kGroup, {kBad + 1, 40})->size(), 40 - kBad);
+    EXPECT_EQ(running.call().ReadOffset(kGroup, kBad, 40)->size(), 40 - kBad);
     const GroupState state = *running.call().Reload(kGroup);
-    EXPECT_EQ(state.last.index, kBad - 1);
-    EXPECT_TRUE(state.forgot_votes);
+    EXPECT_FALSE(state.damaged);
+    EXPECT_EQ(state.last, (raft::Position{40, kTerm}));
+    EXPECT_TRUE(state.checkpoint.has_value());
   }
+}
+
+TEST_F(DamagedEntry, IsFoundAndIdentifiedByAVerification) {
+  Harm(std::nullopt, 0);
+  RunningStore running(SmallOptions(folder_.path()));
+  EXPECT_EQ(running.call().Verify(kGroup, {1, kBad - 1})->damaged, 0U);
+  EXPECT_EQ(running.call().Verify(kGroup, {1, 40}, 20'000)->next, 4U);
+  EXPECT_EQ(running.call().Verify(kGroup)->damaged, 1U);
+  const storage::DamagedEntry found = running.store().damage().FindFrom(kGroup, 0).value();
+  EXPECT_EQ(found.position, (raft::Position{kBad, kTerm}));
+  EXPECT_EQ(found.type, raft::EntryType::kRecords);
+  EXPECT_EQ(found.base_offset, kBad - 1);
+  EXPECT_EQ(found.end_offset, kBad);
+}
+
+TEST_F(DamagedEntry, IsReplacedForGoodByTheSameIndexAndTermOnly) {
+  Harm(std::nullopt, 0);
+  {
+    RunningStore running(SmallOptions(folder_.path()));
+    ASSERT_TRUE(running.call().Replace(kGroup, MakeEntries(kBad, kBad, kTerm + 1, kBad - 1)).ok());
+    ASSERT_TRUE(running.call().Replace(kGroup, MakeEntries(41, 41, kTerm, 40)).ok());
+    EXPECT_EQ(running.call().Verify(kGroup)->damaged, 1U);
+    ASSERT_TRUE(running.call().Replace(kGroup, {entries_[kBad - 1]}).ok());
+    EXPECT_TRUE(running.store().damage().empty());
+    EXPECT_EQ(*running.call().Read(kGroup, {1, 41}), entries_);
+  }
+  RunningStore running(SmallOptions(folder_.path()));
+  EXPECT_EQ(running.call().Verify(kGroup)->damaged, 0U);
+  EXPECT_EQ(*running.call().Read(kGroup, {1, 41}), entries_);
+}
+
+TEST_F(DamagedEntry, DoesNotHinderATruncationBehindItAndEndsWithOneBeforeIt) {
+  Harm(std::nullopt, 0);
+  RunningStore running(SmallOptions(folder_.path()));
+  const auto behind = MakeEntries(kBad + 1, kBad + 2, kTerm + 1, kBad);
+  ASSERT_TRUE(running.call().Append(kGroup, behind).ok());
+  EXPECT_EQ(*running.call().ReadOffset(kGroup, kBad, 40), behind);
+  EXPECT_EQ(running.call().Verify(kGroup)->damaged, 1U);
+  ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(kBad, kBad, kTerm + 2, kBad - 1)).ok());
+  EXPECT_TRUE(running.store().damage().empty());
 }
 
 TEST(DamageRow, VotesAreInDoubtWhereAnOlderVersionSaidNothing) {
   EXPECT_TRUE(MayHaveForgottenVotes(""));
   EXPECT_TRUE(MayHaveForgottenVotes(EncodeDamage(true)));
   EXPECT_FALSE(MayHaveForgottenVotes(EncodeDamage(false)));
-}
-
-TEST_F(DamagedEntry, BelowTheCheckpointOfAnUntrimmedLogTakesTheCheckpointAlong) {
-  Harm(CheckpointAt({30, kTerm}, 30), 0);
-  RunningStore running(SmallOptions(folder_.path()));
-  EXPECT_EQ(running.call().Read(kGroup, {kBad, 40}).error().code, ErrorCode::kDataCorrupt);
-  const GroupState state = *running.call().Reload(kGroup);
-  EXPECT_EQ(state.last.index, kBad - 1) << "it folds from the start again";
-  EXPECT_FALSE(state.checkpoint.has_value());
-}
-
-TEST_F(DamagedEntry, BelowTheCheckpointOfATrimmedLogEmptiesIt) {
-  Harm(CheckpointAt({30, kTerm}, 30), 5);
-  RunningStore running(SmallOptions(folder_.path()));
-  EXPECT_EQ(running.call().Read(kGroup, {kBad, 40}).error().code, ErrorCode::kDataCorrupt);
-  const GroupState state = *running.call().Reload(kGroup);
-  EXPECT_EQ(state.first_index, 1U);
-  EXPECT_EQ(state.last, raft::Position{}) << "entries 5..19 fold into nothing without a checkpoint";
-  EXPECT_FALSE(state.checkpoint.has_value());
-  EXPECT_EQ(state.hard_state.term, kTerm) << "the vote is not forgotten";
 }
 
 TEST_F(DamagedEntry, NearTheEndIsFoundAtTheStart) {
@@ -357,8 +336,9 @@ TEST_F(DamagedEntry, NearTheEndIsFoundAtTheStart) {
   FlipInEntry(folder_.path(), entries_[3]);
   RunningStore running(SmallOptions(folder_.path()));
   const GroupState state = running.store().Load().value().front();
-  EXPECT_TRUE(state.damaged);
-  EXPECT_EQ(state.last.index, 3U);
+  EXPECT_FALSE(state.damaged);
+  EXPECT_EQ(state.last.index, 5U);
+  EXPECT_TRUE(running.store().damage().Find(kGroup, 4).has_value());
 }
 
 TEST_F(DamagedEntry, DoesNotCondemnAnEmptyGroupBehindIt) {
@@ -373,7 +353,9 @@ TEST_F(DamagedEntry, DoesNotCondemnAnEmptyGroupBehindIt) {
   RunningStore running(SmallOptions(folder_.path()));
   const auto states = running.store().Load().value();
   ASSERT_EQ(states.size(), 2U);
-  EXPECT_TRUE(states[0].damaged && !states[1].damaged);
+  EXPECT_EQ(states[0].damaged, TestedFormat() == 1)
+      << "in format 2 its row tells where the log ends";
+  EXPECT_FALSE(states[1].damaged);
 }
 
 // ---- what RocksDB's own checks do not see ----
@@ -415,28 +397,27 @@ class WrongRow : public ::testing::Test {
     ASSERT_TRUE(opened->db.db->Put({}, opened->db.entries, EntryKey(kGroup, kBad), row).ok());
   }
 
-  void ExpectCutBeforeIt() {
+  void ExpectFound() {
     RunningStore running(SmallOptions(folder_.path()));
     const GroupState state = running.store().Load().value().front();
-    EXPECT_TRUE(state.damaged);
-    EXPECT_EQ(state.last.index, kBad - 1);
+    EXPECT_EQ(state.last.index, 5U);
+    EXPECT_TRUE(running.store().damage().Find(kGroup, kBad).has_value());
     EXPECT_EQ(running.call().Read(kGroup, {1, 5})->size(), kBad - 1);
   }
 
   TempFolder folder_;
 };
 
-TEST_F(WrongRow, ThatDoesNotJoinTheEntryBeforeIsCutOff) {
+TEST_F(WrongRow, ThatDoesNotJoinTheEntryBeforeIsDamaged) {
   Replace(MakeEntries(kBad, kBad, kTerm, kBad + 4).front());
-  ExpectCutBeforeIt();
+  ExpectFound();
 }
 
-TEST_F(WrongRow, OfAnotherTermThanTheLogSaysIsCutOff) {
+TEST_F(WrongRow, OfAnotherTermThanTheLogSaysIsDamaged) {
   Replace(MakeEntries(kBad, kBad, kTerm + 1, kBad - 1).front());
-  ExpectCutBeforeIt();
+  ExpectFound();
 }
 
-/// A mark's file in memory, whose bytes a test may change.
 TEST(RocksDeathTest, TrimBeyondTheCheckpointEndsTheProcess) {
   ::testing::FLAGS_gtest_death_test_style = "threadsafe";
   EXPECT_DEATH(

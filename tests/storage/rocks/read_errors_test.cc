@@ -206,7 +206,7 @@ TEST_F(ReadErrors, NothingIsLostByADiskThatNoLongerAnswers) {
   EXPECT_GT(first, 30);
 }
 
-TEST_F(ReadErrors, WhereAnEntryIsDamagedNoMoreIsCutBecauseOfThem) {
+TEST_F(ReadErrors, WhereAnEntryIsDamagedNothingElseIsLostBecauseOfThem) {
   constexpr raft::Index kBad = 13;  // one that Use reads
   FlipInEntry(master_.path(), entries_[kBad - 1]);
   for (int64_t first = 0; met_; first += 2) {
@@ -228,7 +228,8 @@ TEST_F(ReadErrors, WhereAnEntryIsDamagedNoMoreIsCutBecauseOfThem) {
         std::equal(sound->begin(), sound->end(), entries_.begin(), entries_.begin() + kBad - 1));
     const auto bad = store.call().Read(kGroup, {kBad, kLast});
     EXPECT_FALSE(bad.ok());
-    EXPECT_TRUE(store.call().Reload(kGroup)->damaged);
+    EXPECT_EQ(store.call().Verify(kGroup)->damaged, 1U);
+    EXPECT_EQ(store.call().Reload(kGroup)->last.index, kLast);
   }
 }
 

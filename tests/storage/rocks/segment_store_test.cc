@@ -190,7 +190,7 @@ TEST_F(SegmentStore, TheLossOfTheWriteThatUpgradedItIsNoticed) {
   EXPECT_TRUE(running_->store().may_have_lost_groups());
 }
 
-TEST_F(SegmentStore, AMissingOldSegmentIsFoundAtTheStartAndCostsOnlyItsGroups) {
+TEST_F(SegmentStore, AMissingOldSegmentIsFoundAtTheStartAndCostsOnlyItsEntries) {
   Start();
   Fill({kShort}, 1, 15);
   Fill({kLong}, 1, 3);
@@ -199,8 +199,10 @@ TEST_F(SegmentStore, AMissingOldSegmentIsFoundAtTheStartAndCostsOnlyItsGroups) {
   ASSERT_TRUE(fs::remove(segments() / "000000000002.seg"));
   Start();
   const GroupState state = running_->store().Load().value().front();
-  EXPECT_TRUE(state.damaged && !state.forgot_votes);
-  EXPECT_EQ(state.last.index, 5U);
+  EXPECT_FALSE(state.damaged);
+  EXPECT_EQ(state.last.index, 15U);
+  EXPECT_EQ(running_->store().damage().FindFrom(kShort, 0).value().position.index, 6U);
+  EXPECT_TRUE(call().Read(kShort, {15, 15}).ok());
   ExpectHolds(kLong, Entries(1, 3));
 }
 
@@ -212,9 +214,8 @@ TEST_F(SegmentStore, ASegmentThatCannotBeReadIsNotTakenForDamaged) {
   const fs::path first = segments() / "000000000001.seg";
   fs::rename(first, folder_.path() / "away");
   fs::create_directory(first);
-  Start();
-  EXPECT_EQ(call().Read(kLong, {1, 1}).error().code, ErrorCode::kIoError);
-  Stop();
+  ThreadExecutor writer("writer");
+  EXPECT_EQ(RocksLogStore::Open(options_, writer).error().code, ErrorCode::kIoError);
   fs::remove(first);
   fs::rename(folder_.path() / "away", first);
   Start();

@@ -1,0 +1,184 @@
+// jangada node scrub
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cli/commands/commands.h"
+#include "client/cli/context.h"
+#include "client/cli/output/sentences.h"
+#include "client/cli/output/table.h"
+#include "client/cli/parser/values.h"
+#include "client/cli/stop_signal.h"
+#include "client/grpc_maintenance.h"
+
+namespace jangada::client {
+namespace {
+
+constexpr int64_t kLookEveryUs = 100'000;
+/// Repairs that make no progress for so long wait for a node that is down.
+constexpr int64_t kRepairPatienceUs = 5'000'000;
+constexpr int64_t kBarWidth = 30;
+
+struct NodeScrub {
+  NodeView node;
+  MaintenanceCalls::Scrubbed state = {};
+  std::optional<uint64_t> repaired_before = {};  // set by the first answer
+  int64_t progressed_us = 0;
+  std::optional<Error> error = {};
+  bool ended = false;
+
+  uint64_t repaired() const { return state.repaired_entries - repaired_before.value_or(0); }
+};
+
+Result<std::vector<NodeScrub>> ChooseNodes(const Context& context,
+                                           const std::vector<int32_t>& ids) {
+  TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
+  std::vector<NodeScrub> scrubs;
+  for (const NodeView& node : cluster.nodes) {
+    const bool is_named = ids.empty() || std::ranges::find(ids, node.id) != ids.end();
+    if (is_named && !node.grpc_address.empty()) scrubs.push_back({.node = node});
+  }
+  for (const int32_t id : ids) {
+    if (std::ranges::none_of(scrubs, [id](const NodeScrub& one) { return one.node.id == id; })) {
+      return Error{
+          ErrorCode::kNotFound,
+          "no node " + std::to_string(id) + " has joined the cluster: see `jangada cluster nodes`"};
+    }
+  }
+  return scrubs;
+}
+
+/// The first look starts the pass.
+void Look(MaintenanceCalls& calls, NodeScrub& scrub) {
+  const auto state = calls.Scrub(scrub.node, /*start=*/!scrub.repaired_before);
+  if (!state.ok()) {
+    scrub.error = state.error();
+    scrub.ended = true;
+    return;
+  }
+  if (!scrub.repaired_before) scrub.repaired_before = state->repaired_entries;
+  if (state->running || state->waiting_entries != scrub.state.waiting_entries)
+    scrub.progressed_us = NowUs();
+  scrub.state = *state;
+  scrub.ended = !state->running &&
+                (state->waiting_entries == 0 || NowUs() - scrub.progressed_us > kRepairPatienceUs);
+}
+
+std::string ProgressLine(const std::vector<NodeScrub>& scrubs) {
+  int64_t checked = 0;
+  int64_t total = 0;
+  uint64_t damaged = 0;
+  for (const NodeScrub& scrub : scrubs) {
+    checked += scrub.state.checked_bytes;
+    total += scrub.state.total_bytes;
+    damaged += scrub.state.damaged_entries;
+  }
+  std::string bar(
+      std::clamp<int64_t>(kBarWidth * checked / std::max<int64_t>(total, 1), 0, kBarWidth), '#');
+  bar.resize(kBarWidth, '.');
+  return "[" + bar + "] " + BytesText(checked) + " of " + BytesText(total) + ", " +
+         std::to_string(damaged) + " damaged";
+}
+
+std::string Summary(const Output& output, const std::vector<NodeScrub>& scrubs) {
+  Table table({"NODE", "CHECKED", "DAMAGED", "REPAIRED", "WAITING", "LOST"});
+  nlohmann::ordered_json nodes = nlohmann::ordered_json::array();
+  for (const NodeScrub& scrub : scrubs) {
+    if (scrub.error) continue;
+    const MaintenanceCalls::Scrubbed& state = scrub.state;
+    table.Add({scrub.node.id, BytesText(state.checked_bytes),
+               static_cast<int64_t>(state.damaged_entries), static_cast<int64_t>(scrub.repaired()),
+               static_cast<int64_t>(state.waiting_entries),
+               static_cast<int64_t>(state.lost_entries)});
+    nodes.push_back({{"node", scrub.node.id},
+                     {"checked_bytes", state.checked_bytes},
+                     {"damaged", state.damaged_entries},
+                     {"repaired", scrub.repaired()},
+                     {"waiting", state.waiting_entries},
+                     {"lost", state.lost_entries}});
+  }
+  if (!output.json) return table.ToString(output.color);
+  return nlohmann::ordered_json{{"nodes", nodes}}.dump(2) + "\n";
+}
+
+/// OK if every node was checked and is whole now.
+Status Verdict(const std::vector<NodeScrub>& scrubs) {
+  for (const NodeScrub& scrub : scrubs) {
+    const std::string name = "node " + std::to_string(scrub.node.id);
+    const MaintenanceCalls::Scrubbed& state = scrub.state;
+    if (scrub.error)
+      return Error{scrub.error->code,
+                   name + " was not scrubbed: " + Sentence(scrub.error->message)};
+    if (state.lost_entries > 0) {
+      return Error{ErrorCode::kFailedPrecondition,
+                   name +
+                       " has damaged entries of which no replica has a sound copy; `jangada "
+                       "status` names the offsets"};
+    }
+    if (state.waiting_entries > 0) {
+      return Error{ErrorCode::kFailedPrecondition,
+                   name +
+                       " has damaged entries that wait for a sound copy; start every node that is "
+                       "down, or upgrade older ones, and the repair goes on by itself"};
+    }
+    if (state.unchecked_replicas > 0) {
+      return Error{ErrorCode::kFailedPrecondition,
+                   name +
+                       " could not read all of its replicas; see its log, and check its disk "
+                       "(dmesg, SMART)"};
+    }
+    if (state.completed_at_ms == 0 || state.total_bytes == 0) {
+      return Error{ErrorCode::kUnavailable,
+                   name + " restarted meanwhile; it goes on slowly, or run the command again"};
+    }
+  }
+  return {};
+}
+
+Status Scrub(const Context& context, const std::vector<int32_t>& ids) {
+  TRY_ASSIGN(std::vector<NodeScrub> scrubs, ChooseNodes(context, ids));
+  MaintenanceCalls calls(context.client, context.timeout_ms);
+  const StopSignal stop;
+  Progress progress(context.output);
+  while (true) {
+    for (NodeScrub& scrub : scrubs) {
+      if (!scrub.ended) Look(calls, scrub);
+    }
+    if (std::ranges::all_of(scrubs, &NodeScrub::ended)) break;
+    if (progress.Due()) progress.Show(ProgressLine(scrubs));
+    if (!stop.WaitFor(kLookEveryUs))
+      return Error{ErrorCode::kInternal, "stopped waiting; the nodes go on scrubbing"};
+  }
+  progress.Wipe();
+  TRY(context.output.Print(Summary(context.output, scrubs)));
+  return Verdict(scrubs);
+}
+
+}  // namespace
+
+Command NodeScrubRow() {
+  const auto ids = std::make_shared<std::vector<int32_t>>();
+  return {
+      .name = "scrub",
+      .about = "Check all that nodes store now, and repair what is damaged",
+      .more =
+          "The nodes read every entry from their disks at full speed, and replace damaged ones by "
+          "sound copies from other replicas. They do the same slowly by themselves "
+          "(storage.scrub_interval_hours). Exits with 5 if a damaged entry is left.",
+      .arguments = {{.names = "NODE",
+                     .target = ids.get(),
+                     .help = "The ids of the nodes",
+                     .at_least = 1,
+                     .default_text = "all nodes",
+                     .completion = Completion::kNodes}},
+      .examples = {{"After a disk of node 2 has reported errors", "jangada node scrub 2"}},
+      .json = R"({"nodes": [{"node": "integer", "checked_bytes": "integer", "damaged": "integer",
+            "repaired": "integer", "waiting": "integer", "lost": "integer"}]})",
+      .also = {"verify", "fsck", "repair"},
+      .run = [ids](const Context& context) { return Scrub(context, *ids); }};
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,81 @@
+// Scrubber: reads all that the node stores from the device, slowly, so that damage is found while
+// other replicas still have sound copies. It remembers its place across restarts. The replicas do
+// the repairs. On the controller's executor, but for state().
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "base/executor.h"
+#include "server/cluster/scrub_state.h"
+#include "storage/log_store.h"
+
+namespace jangada::server {
+
+class Scrubber {
+ public:
+  /// Where the place is kept. Without `save`, a restart begins again.
+  struct Memory {
+    std::string loaded;                     // what `save` was given last; may be empty
+    std::function<void(std::string)> save;  // must not block
+  };
+  struct Context {  // the references outlive the scrubber
+    Executor& executor;
+    storage::LogStore& store;
+    int64_t interval_ms = 0;  // from the start of one pass to the next; 0: only on request
+    std::function<void(GroupId)> on_damage;
+    Memory memory;
+  };
+
+  explicit Scrubber(Context context);
+
+  void Start();
+  /// Saves the place. No step follows.
+  void Stop();
+  /// Begins a pass at the first entry, as fast as the disk reads, unless such a pass runs.
+  void ScrubNow();
+  /// Any thread.
+  ScrubState state() const;
+
+ private:
+  struct Place {
+    int64_t began_at_ms = 0;  // the last pass
+    int64_t completed_at_ms = 0;
+    bool running = false;
+    GroupId group;
+    raft::Index index = 0;
+    static void Fields(auto& m, auto& v) {
+      v(m.began_at_ms), v(m.completed_at_ms), v(m.running), v(m.group), v(m.index);
+    }
+  };
+
+  void BeginIfDue();
+  /// From `place_` on.
+  void RunPass();
+  void NextGroup();
+  void Step();
+  void OnVerified(const Result<storage::LogStore::Verified>& verified);
+  void EndPass();
+  void Later(int64_t delay_us, void (Scrubber::*step)());
+  void Save();
+
+  const Context context_;
+
+  // Owned by the executor.
+  Place place_;
+  std::vector<GroupId> groups_;  // that the pass has yet to begin, the next one last
+  int64_t group_bytes_left_ = 0;
+  bool hurries_ = false;
+  bool stopped_ = false;
+  uint64_t pass_ = 0;  // an answer of the store to an earlier pass is dropped
+  int64_t saved_at_us_ = 0;
+  Executor::TimerId timer_ = 0;
+
+  mutable std::mutex mutex_;
+  ScrubState state_;  // written by the executor, under mutex_
+};
+
+}  // namespace jangada::server

@@ -1,0 +1,167 @@
+"""Flipped bits and missing files on real nodes: damage costs only what is damaged."""
+
+import collections
+import pathlib
+import random
+import re
+import subprocess
+import unittest
+
+from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
+
+ALL = (1, 2, 3)
+
+
+def lines(name: str, count: int, size: int) -> bytes:
+    return b"".join((b"%s-%08d-" % (name.encode(), number)).ljust(size, b"x") + b"\n" for number in range(count))
+
+
+class DamageCase(ClusterCase):
+    def fill(self, topic: str, count: int, size: int) -> bytes:
+        """Each record is a batch of its own."""
+        data = lines(topic, count, size)
+        self.do("topic", "create", topic, "--partitions", "1", "--config", "retention.ms=-1")
+        subprocess.run(self.kcat("-P", "-t", topic, "-X", "batch.num.messages=1", "-X", "enable.idempotence=true"),
+                       input=data, timeout=PATIENCE, check=True)
+        return data
+
+    def stop_with_all_in_files(self) -> None:
+        """A start writes the newest rows into tables. Damage to what it has to replay is a lost end of a log."""
+        self.do("wait", "--caught-up")
+        numbers = list(self.cluster.members)
+        self.cluster.stop(*numbers)
+        self.cluster.start(*numbers)
+        self.cluster.stop(*numbers)
+
+    def places(self, node: int, topic: str, unbroken: int = 0) -> dict[int, tuple[pathlib.Path, int]]:
+        """The file and the position of each record of which so many bytes lie together. Where RocksDB has a record,
+        its copy in a segment is never read."""
+        pattern = re.compile(topic.encode() + rb"-(\d{8})-(?=x{%d})" % unbroken)
+        return {int(found[1]): (path, found.end())
+                for suffix in ("seg", "blob", "sst")
+                for path in sorted(self.cluster.members[node].data.rglob(f"*.{suffix}"))
+                for found in pattern.finditer(path.read_bytes())}
+
+    @staticmethod
+    def flip(path: pathlib.Path, position: int, bit: int = 0) -> None:
+        with open(path, "r+b") as file:
+            file.seek(position)
+            byte = file.read(1)[0]
+            file.seek(position)
+            file.write(bytes([byte ^ (1 << bit)]))
+
+    def scrub(self) -> collections.Counter[str]:
+        total: collections.Counter[str] = collections.Counter()
+        for node in self.json("node", "scrub")["nodes"]:
+            total.update(node)
+        return total
+
+    def assert_every_node_serves(self, topic: str, data: bytes) -> None:
+        for node in ALL:
+            self.eventually(lambda node=node: self.jangada("partition", "transfer-leader", topic, "0", str(node))
+                            .returncode == 0, f"node {node} as the leader")
+            self.assertTrue(self.do("consume", topic).encode() == data, f"node {node} serves {topic}")
+
+
+class ThreeNodesTest(DamageCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(new_cluster(3))
+
+    def test_a_thousand_flipped_bits_are_repaired_by_one_scrub(self) -> None:
+        sizes = {"large": 20_000, "small": 600}
+        count = 1500
+        data = {topic: self.fill(topic, count, size) for topic, size in sizes.items()}
+        self.stop_with_all_in_files()
+        chance = random.Random(1)
+        damaged_bytes = 0
+        for topic, size in sizes.items():
+            places = {node: self.places(node, topic, 500) for node in ALL}
+            records = [record for record in range(count - 1) if all(record in places[node] for node in ALL)]
+            for record in chance.sample(records, 250):
+                for node in chance.sample(ALL, 2):
+                    path, position = places[node][record]
+                    self.flip(path, position + chance.randrange(500), chance.randrange(8))
+                    damaged_bytes += size
+        self.cluster.start(*ALL)
+        self.scrub()
+        self.assertEqual(self.scrub()["damaged"], 0)
+        self.assertEqual(self.cluster.metric("jangada_store_repaired_entries_total"), 1000)
+        self.assertLess(self.cluster.metric("jangada_store_repaired_bytes_total"), 1.1 * damaged_bytes)
+        self.assertEqual(self.cluster.metric("jangada_refills_started_total"), 0)
+        for topic in sizes:
+            self.assert_every_node_serves(topic, data[topic])
+        status = self.json("status")
+        self.assertEqual(sum(node["repaired_entries"] for node in status["nodes"]), 1000)
+        self.assertTrue(all(node["scrubbed_at_ms"] for node in status["nodes"]))
+
+    def test_a_damaged_table_on_every_node_loses_nothing(self) -> None:
+        data = self.fill("tiny", 3000, 100)
+        self.stop_with_all_in_files()
+        for node in ALL:
+            self.flip(*self.places(node, "tiny")[node * 700])
+            (self.cluster.members[node].data / "log/suspect").touch()  # as after a compaction that met the damage
+        self.cluster.start(*ALL)
+        self.scrub()
+        self.assertLess(self.cluster.metric("jangada_store_repaired_entries_total"), 3 * 40)
+        self.assertEqual(self.cluster.metric("jangada_refills_started_total"), 0)
+        self.assert_every_node_serves("tiny", data)
+
+
+class OneNodeTest(DamageCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(new_cluster(1))
+        self.data = self.fill("large", 100, 20_000)
+        self.stop_with_all_in_files()
+
+    def test_a_batch_without_a_sound_copy_is_named_and_all_others_are_served(self) -> None:
+        self.flip(*self.places(1, "large")[40])
+        self.cluster.start(1)
+        self.refused(5, "no replica has a sound copy", "node", "scrub")
+        ran = self.jangada("consume", "large")
+        records = self.data.splitlines(keepends=True)
+        self.assertTrue(ran.stdout == b"".join(records[:40]))
+        self.assertIn("offsets 40 to 40 are damaged", ran.stderr.decode())
+        self.assertIn("Invalid message", self.run_kcat("-C", "-t", "large", "-o", "40", "-e"))
+        self.assertTrue(self.do("consume", "large", "--from", "41").encode() == b"".join(records[41:]))
+        self.assertIn("1 record of large/0 (within offsets 40 to 40)", self.jangada("status").stdout.decode())
+        self.do("topic", "trim", "large", "--before", "41", "--yes")
+        self.eventually(lambda: self.jangada("node", "scrub").returncode == 0, "the end of the report")
+
+    def test_a_missing_file_refuses_the_start_and_loses_nothing(self) -> None:
+        path, _ = self.places(1, "large")[40]
+        away = path.rename(self.cluster.members[1].data.parent / "away")
+        self.cluster.start(1, wait=False)
+        self.assertNotIn(self.cluster.members[1].wait(60), (None, 0))
+        self.assertIn(path.name, self.cluster.members[1].last_lines())
+        away.rename(path)
+        self.cluster.start(1)
+        self.assertTrue(self.do("consume", "large").encode() == self.data)
+
+    def test_the_newest_writes_are_given_up_only_when_the_operator_says_so(self) -> None:
+        self.cluster.start(1)
+        self.do("produce", "large", "--value", "newest")
+        self.cluster.stop(1)
+        node = self.cluster.members[1]
+        max(node.data.rglob("*.seg")).write_bytes(b"")
+        self.cluster.start(1, wait=False)
+        self.assertNotIn(node.wait(60), (None, 0))
+        consent = pathlib.Path(node.last_lines().split("touch ")[1].split()[0].strip('."'))
+        consent.touch()
+        self.cluster.start(1)
+        self.assertFalse(consent.exists())
+        self.assertTrue(self.do("consume", "large").encode() == self.data)
+        self.do("produce", "large", "--value", "it goes on")
+
+    def test_the_last_pass_is_remembered_across_a_restart(self) -> None:
+        self.cluster.start(1)
+        self.scrub()
+        completed = self.json("status")["nodes"][0]["scrubbed_at_ms"]
+        self.assertIsNotNone(completed)
+        self.cluster.restart(1)
+        self.eventually(lambda: self.jangada("status").returncode == 0, "a healthy node")
+        self.assertEqual(self.json("status")["nodes"][0]["scrubbed_at_ms"], completed)
+        self.refused(3, "no node 7", "node", "scrub", "7")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,61 @@
+#include "tests/sim/rot.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "tests/sim/choice.h"
+#include "tests/sim/cluster.h"
+
+namespace jangada::sim {
+
+bool ScatterRot(Cluster& cluster, Random random) {
+  const RaftChecker& checker = cluster.checker();
+  const std::vector<GroupId> groups = checker.Groups();
+  const auto is_damaged = [&checker](NodeId id) { return checker.IsDamaged(id); };
+  if (groups.empty() || std::ranges::any_of(cluster.ids(), is_damaged)) return false;
+  const GroupId group = OneOf(groups, random);
+  const auto voters = cluster.VotersOf(group);
+  if (!voters || voters->size() < 3) return false;
+  raft::IndexRange common{1, checker.committed(group)};
+  for (const NodeId id : *voters) {
+    const raft::IndexRange held = checker.Held(id, group);
+    if (held.empty() || !checker.CanDoWithout(id)) return false;
+    common = {std::max(common.first, held.first), std::min(common.last, held.last - 1)};
+  }
+  if (common.empty()) return false;
+  std::set<raft::Index> indices;
+  for (uint64_t left = 1 + random.Below(8); left > 0; --left) {
+    indices.insert(random.Between(common.first, common.last));
+  }
+  for (const raft::Index index : indices) {
+    const NodeId keeper = OneOf(*voters, random);
+    for (const NodeId id : *voters) {
+      if (id != keeper && random.Chance(2, 3))
+        cluster.node(id).disk().Rot(group, index, random.Chance(1, 2));
+    }
+  }
+  cluster.reached().Count(Rare::kRotOnSeveralReplicas);
+  return true;
+}
+
+void ScrubAll(Cluster& cluster) {
+  for (const NodeId id : cluster.ids()) {
+    SimNode& node = cluster.node(id);
+    if (!node.IsUp()) continue;
+    server::NodeServices& services = node.services();
+    services.controller_shard().Post([&services] { services.scrubber().ScrubNow(); });
+  }
+}
+
+std::string WhoHoldsRot(Cluster& cluster) {
+  for (const NodeId id : cluster.ids()) {
+    SimNode& node = cluster.node(id);
+    if (node.IsUp() && node.disk().rotten() > 0) {
+      return "node " + std::to_string(id.value()) + " still holds a damaged entry after a scrub";
+    }
+  }
+  return "";
+}
+
+}  // namespace jangada::sim

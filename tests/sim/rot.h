@@ -1,0 +1,23 @@
+// Rot on several replicas at once, and the demand that comes with it: every entry that keeps a
+// sound copy is whole again on every replica after one scrub.
+#pragma once
+
+#include <string>
+
+#include "base/random.h"
+
+namespace jangada::sim {
+
+class Cluster;
+
+/// Damages committed entries of one group on all its voters, the leader too. Each entry keeps a
+/// sound copy, and no log loses its end. False: no group can bear that now.
+bool ScatterRot(Cluster& cluster, Random random);
+
+/// As `jangada node scrub` on every node that runs.
+void ScrubAll(Cluster& cluster);
+
+/// A node that runs and holds a damaged entry; empty: none does.
+std::string WhoHoldsRot(Cluster& cluster);
+
+}  // namespace jangada::sim
