@@ -2,7 +2,8 @@
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(JANGADA_CODECS REQUIRED IMPORTED_TARGET GLOBAL liblz4 libzstd zlib)
 jangada_library(jangada_record_batch
-  SOURCES record_batch/builder.cc record_batch/codec.cc record_batch/record_batch.cc record_batch/records.cc
+  SOURCES record_batch/blank.cc record_batch/builder.cc record_batch/codec.cc
+    record_batch/record_batch.cc record_batch/records.cc
   PUBLIC jangada_base
   PRIVATE PkgConfig::JANGADA_CODECS snappy)
 
@@ -14,15 +15,18 @@ endif()
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
   SOURCES checkpoint.cc damage_table.cc entry_cache.cc timestamps.cc
-    disk/ballast.cc disk/disk_space.cc disk/read_file.cc
+    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/read_file.cc disk/zero_range.cc
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
     segments/segment_files.cc
-    rocks/db/flush_pace.cc rocks/db/manifest_check.cc rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc
-    rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
+    rocks/db/claiming_env.cc rocks/db/families.cc rocks/db/flush_pace.cc rocks/db/manifest_check.cc
+    rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
     rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc
-    rocks/load.cc rocks/log_syncer.cc rocks/rocks_log_store.cc rocks/segment_log.cc rocks/segment_reclaimer.cc
-    rocks/space_reclaimer.cc rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc
+    rocks/load.cc rocks/log_syncer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
+    rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc
+    rocks/space/damaged_stores.cc rocks/space/deleted_keys.cc rocks/space/entry_mover.cc rocks/space/segment_census.cc
+    rocks/space/segment_eraser.cc rocks/space/segment_reclaimer.cc rocks/space/segment_tidier.cc
+    rocks/space/space_reclaimer.cc rocks/space/store_erasure.cc rocks/space/table_eraser.cc
   PUBLIC jangada_raft jangada_thread_executor
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)
 

@@ -76,6 +76,22 @@ std::optional<DamagedEntry> DamageTable::FindRun(GroupId group, int64_t offset) 
   return run;
 }
 
+std::vector<DamagedEntry> DamageTable::Lost(GroupId group, int64_t from_offset,
+                                            size_t max_entries) const {
+  std::vector<DamagedEntry> lost;
+  const std::lock_guard lock(mutex_);
+  for (auto at = entries_.lower_bound({group, 0});
+       at != entries_.end() && at->first.first == group && lost.size() < max_entries; ++at) {
+    if (at->second.lost && at->second.end_offset > from_offset) lost.push_back(at->second);
+  }
+  return lost;
+}
+
+size_t DamageTable::CountOf(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  return std::distance(entries_.lower_bound({group, 0}), entries_.upper_bound({group, UINT64_MAX}));
+}
+
 DamageTable::Totals DamageTable::totals() const {
   const std::lock_guard lock(mutex_);
   Totals totals = totals_;

@@ -65,6 +65,9 @@ class DamageTable {
   /// The entries that may hold `offset`, and those that follow without a gap and are as lost as the
   /// first, as one entry with the first one's position.
   std::optional<DamagedEntry> FindRun(GroupId group, int64_t offset) const;
+  /// The group's first `max_entries` lost ones that hold offsets from `from_offset` on, ascending.
+  std::vector<DamagedEntry> Lost(GroupId group, int64_t from_offset, size_t max_entries) const;
+  size_t CountOf(GroupId group) const;
   Totals totals() const;
   /// Of the `max_groups` lowest groups that have one.
   std::vector<Loss> Losses(size_t max_groups) const;

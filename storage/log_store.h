@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/callback.h"
@@ -70,8 +71,9 @@ struct GroupWrite {
   /// This write drops entries that the replica had acknowledged: it is `damaged` from then on.
   bool marks_damaged = false;
   /// A write of its own, without the fields above: each entry takes the place of the one with its
-  /// index and term, whose offsets it keeps. Where the log no longer holds that one it changes
-  /// nothing, so the write needs no order among the group's others.
+  /// index and term, whose offsets it keeps; its payload may be another. Where the log no longer
+  /// holds that one it changes nothing, so the write needs no order among the group's others.
+  /// Indices ascend.
   std::vector<raft::Entry> replacements;
 };
 
@@ -114,6 +116,12 @@ struct SparseRow {
   int64_t max_timestamp_ms = -1;  // over all records from the log's start up to the next row
   int64_t bytes_before =
       0;  // Entry::size() of all entries since the group was made, before this row's
+};
+
+/// A store that could not be read, and was moved aside. It may hold the only copy of some records.
+struct DamagedStore {
+  std::string path;
+  int64_t bytes = 0;
 };
 
 class LogStore {
@@ -180,6 +188,16 @@ class LogStore {
   virtual DamageTable& damage() = 0;
   /// The groups that the store holds, ascending. Any thread.
   virtual std::vector<GroupId> Groups() const = 0;
+  /// Any thread, and never waits for the disk.
+  virtual std::vector<DamagedStore> damaged_stores() const { return {}; }
+  /// REQUIRES: all that they may hold has verified copies.
+  virtual void RemoveDamagedStores(Executor& reply_to, Callback<Status> done) = 0;
+
+  // ---- erasure ----
+  /// Removes from the store's files every byte of the records that were trimmed, erased or replaced
+  /// before the call. After an error, which is not final, it has removed what it could.
+  /// REQUIRES: no other such call is under way.
+  virtual void EraseDeleted(Executor& reply_to, Callback<Status> done) = 0;
 
   // ---- watch ----
   struct Usage {

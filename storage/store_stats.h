@@ -33,6 +33,7 @@ struct WriterStats {
   LatencyCounts sync;           // of each synced write of the database
   uint64_t group_writes = 0;    // writes of single groups in them
   uint64_t written_bytes = 0;   // as handed to the database: entries, keys, hard states
+  uint64_t moved_bytes = 0;     // of those, entries that were copied out of old segments
   uint64_t refused_writes = 0;  // for want of space on the disk
   size_t queue = 0;             // what waits for the writer now
   int64_t writing_us = 0;       // how long the synced write under way has taken; 0: none is

@@ -14,7 +14,8 @@
 namespace jangada::storage {
 namespace {
 
-constexpr int64_t kPieces = 8;       // that it can be given up in
+constexpr int64_t kPieces = 256;  // that it can be given up in
+constexpr int64_t kLeastPiece = 64 << 10;
 constexpr int64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
 
 int64_t BlocksOf(const std::string& path) {
@@ -48,13 +49,17 @@ bool Ballast::Take() {
   // Some file systems only look whether there is space.
   if (taken ? BlocksOf(path_) < bytes_ : errno == EOPNOTSUPP) taken = Write(file, bytes_);
   ::close(file);
-  held_ = BlocksOf(path_);
-  if (!taken) GiveUp();
+  const int64_t before = std::exchange(held_, BlocksOf(path_));
+  if (!taken && (held_ > before || held_ == 0)) GiveUp(held_ - before);
   return taken;
 }
 
 void Ballast::GiveUp(int64_t bytes) {
-  const int64_t left = held_ - std::max(bytes, bytes_ / kPieces);
+  // `held_` also counts the blocks that tell where the others lie, which a cut does not free.
+  std::error_code error;
+  const auto length = static_cast<int64_t>(std::filesystem::file_size(path_, error));
+  const int64_t piece = std::max({bytes, bytes_ / kPieces, kLeastPiece});
+  const int64_t left = error ? 0 : std::min(held_, length) - piece;
   if (left <= 0 || ::truncate(path_.c_str(), left) != 0) ::unlink(path_.c_str());
   // A journal keeps freed blocks back until it has written down that they are free.
   const std::string folder = std::filesystem::path(path_).parent_path().string();

@@ -13,11 +13,11 @@ class Ballast {
   /// Finds what is there of it; takes nothing yet.
   Ballast(std::string path, int64_t bytes);
 
-  /// Takes its blocks. False, and nothing is held: the disk does not give them.
+  /// Takes its blocks. False, and no more is held than before: the disk does not give them.
   bool Take();
   /// When this returns others can have the blocks.
   void GiveUp() { GiveUp(held_); }
-  /// So much of it, and an eighth of the whole at least.
+  /// So much of it, and a 256th of the whole at least.
   void GiveUp(int64_t bytes);
 
   int64_t held() const { return held_; }

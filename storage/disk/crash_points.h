@@ -22,7 +22,7 @@ inline constexpr std::string_view kCrashInReplace = "in_replace";  // some rows 
 inline constexpr std::string_view kCrashAfterOpen =
     "after_open";  // recovered, damage not yet marked
 
-// Format 2: the upgrade, writing, opening, reclaiming.
+// With a segment log: the upgrade, writing, opening, reclaiming.
 inline constexpr std::string_view kCrashBeforeUpgrade = "before_upgrade";
 inline constexpr std::string_view kCrashAfterNewSegment = "after_new_segment";
 inline constexpr std::string_view kCrashAfterFrameWrite = "after_frame_write";  // not yet synced
@@ -33,6 +33,8 @@ inline constexpr std::string_view kCrashInRebuild = "in_rebuild";      // after 
 inline constexpr std::string_view kCrashBeforeFlush = "before_flush";
 inline constexpr std::string_view kCrashBeforeSweep = "before_sweep";
 inline constexpr std::string_view kCrashAfterPunch = "after_punch";
+inline constexpr std::string_view kCrashAfterZero = "after_zero";  // not yet noted
+inline constexpr std::string_view kCrashAfterMove = "after_move";  // the old copy is still there
 inline constexpr std::string_view kCrashAfterRetire = "after_retire";
 
 }  // namespace jangada::storage

@@ -1,10 +1,7 @@
 #include "storage/disk/disk_space.h"
 
-#include <sys/statvfs.h>
-
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
+#include <ctime>
 #include <utility>
 
 #include "base/log.h"
@@ -24,31 +21,10 @@ constexpr int64_t kCopies = 2;
 /// or this much: leaderships and clients move with each change of mind.
 constexpr int64_t kAgainDivisor = 4;
 constexpr int64_t kMostAgain = 256 << 20;
-/// The ballast goes where less is left than this part of what the store may have to write, and
-/// comes back where several times as much would remain beside it.
+/// Optional writes leave this part of what the store may have to write. The ballast comes back
+/// where several times as much would remain beside it.
 constexpr int64_t kLeastFreeDivisor = 4;
 constexpr int64_t kLeastFreeBesideBallast = 3;
-constexpr std::chrono::milliseconds kFillerTakes{50};
-/// The last inodes count as space, so that records are refused before a file cannot be made. Some
-/// are left for the files of a start.
-constexpr uint64_t kPlentyOfInodes = 4096;
-constexpr int64_t kReservedInodes = 24;
-constexpr int64_t kBytesPerInode = 8 << 20;
-
-std::optional<DiskSpace::Room> AskFileSystem(const std::string& path) {
-  struct statvfs space;
-  if (::statvfs(path.c_str(), &space) != 0) return std::nullopt;
-  auto free = static_cast<int64_t>(space.f_bavail) * static_cast<int64_t>(space.f_frsize);
-  // f_files is 0 where inodes have no limit.
-  if (space.f_files != 0 && space.f_favail < kPlentyOfInodes) {
-    const int64_t inodes =
-        std::max<int64_t>(0, static_cast<int64_t>(space.f_favail) - kReservedInodes);
-    free = std::min(free, inodes * kBytesPerInode);
-  }
-  return DiskSpace::Room{
-      .free_bytes = free,
-      .total_bytes = static_cast<int64_t>(space.f_blocks) * static_cast<int64_t>(space.f_frsize)};
-}
 
 /// Whether so much space is enough. Once it was not, it must be a good deal more.
 bool IsEnough(int64_t free, int64_t limit, std::atomic<bool>* refuses) {
@@ -61,7 +37,7 @@ bool IsEnough(int64_t free, int64_t limit, std::atomic<bool>* refuses) {
 }  // namespace
 
 DiskSpace::DiskSpace(const std::string& path, int64_t min_free_bytes, int64_t still_to_write)
-    : ask_([path] { return AskFileSystem(path); }),
+    : ask_([path] { return AskDiskRoom(path); }),
       min_free_bytes_(min_free_bytes),
       refresh_ms_(kRefreshMs),
       still_to_write_(still_to_write),
@@ -137,33 +113,38 @@ bool DiskSpace::HasRoom(int64_t bytes) const {
   return Refresh() >= bytes + least_free_;
 }
 
-void DiskSpace::BeforeWrite(size_t bytes) {
-  // Asked each time: others can fill a large disk in less than a second.
-  MakeRoom(least_free_ + static_cast<int64_t>(bytes), /*must=*/true);
+bool DiskSpace::CanWrite(int64_t bytes) const {
+  if (!ballast_) return true;
+  const std::lock_guard lock(mutex_);
+  Refresh();
+  return free_ >= bytes;
 }
 
-bool DiskSpace::MakeRoom(int64_t bytes, bool must) {
-  if (!ballast_) return true;
+bool DiskSpace::ReleaseBallast(int64_t bytes) {
+  if (!ballast_) return false;
   std::unique_lock lock(mutex_);
-  int64_t free = Refresh();
-  while (free < bytes && !taking_) {
-    const int64_t held = ballast_->held();
-    if (held == 0 || (!must && free + held < bytes)) return false;
+  taken_.wait(lock, [this] { return !taking_; });
+  if (ballast_->held() == 0) return false;
+  ballast_->GiveUp(bytes);
+  if (const uint64_t times = releases_.Note("", std::time(nullptr) * 1'000'000)) {
     log::Warn(
-        "the disk is full; the store releases part of its ballast for essential writes "
-        "free_bytes={} ballast_bytes={}",
-        free, held);
-    ballast_->GiveUp(bytes - free);
-    // Whoever is filling the disk takes that, too, and then finds it full.
-    std::condition_variable_any().wait_for(lock, kFillerTakes);
-    free = Refresh();
+        "the disk is full; the store releases part of its ballast for essential writes times={} "
+        "ballast_bytes={}",
+        times, ballast_->held());
   }
-  return free >= bytes;
+  return true;
 }
 
 Status DiskSpace::MakeRoomToStart(const std::string& path, int64_t bytes) {
   constexpr int64_t kMiB = 1 << 20;
-  if (MakeRoom(bytes)) return {};
+  if (!ballast_) return {};
+  while (CanWrite(bytes)) {
+    std::unique_lock lock(mutex_);
+    const int64_t missing = bytes - Refresh();
+    lock.unlock();
+    if (missing <= 0) return {};
+    if (!ReleaseBallast(missing)) break;
+  }
   return Error{ErrorCode::kDiskFull,
                "the disk of " + path + " has " + std::to_string(usage().disk_free_bytes / kMiB) +
                    " MiB free, and the store needs " + std::to_string(bytes / kMiB + 1) +
@@ -180,6 +161,7 @@ void DiskSpace::Tend() {
   const bool taken = ballast_->Take();
   lock.lock();
   taking_ = false;
+  taken_.notify_all();
   Refresh();
   if (taken) log::Info("the store has its ballast ballast_bytes={}", ballast_->held());
 }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -16,18 +17,17 @@
 #include <optional>
 #include <string>
 
+#include "base/log_rate_limiter.h"
 #include "base/thread_executor.h"
 #include "storage/disk/ballast.h"
+#include "storage/disk/disk_room.h"
 #include "storage/log_store.h"
 
 namespace jangada::storage {
 
 class DiskSpace {
  public:
-  struct Room {
-    int64_t free_bytes = 0;
-    int64_t total_bytes = 0;
-  };
+  using Room = DiskRoom;
   /// nullopt: it cannot be told now; what is known stays, and a write will tell.
   using AskRoom = std::function<std::optional<Room>()>;
 
@@ -46,19 +46,21 @@ class DiskSpace {
 
   /// Whether `bytes` are free beside the ballast, and a little more.
   bool HasRoom(int64_t bytes) const;
-  /// Whether the store can write `bytes` now; gives up the ballast where only that makes it so.
-  /// `must`: it is given up even if that is too little.
-  bool MakeRoom(int64_t bytes, bool must = false);
-  /// MakeRoom for the store in `path` to open, or kDiskFull with a sentence for the operator. A
-  /// start writes out what it replays, and a RocksDB that meets a full disk then ends the process.
+  /// Whether the store can write `bytes` now, if need be into the ballast's blocks.
+  bool CanWrite(int64_t bytes) const;
+  /// Frees `bytes` for the store in `path` to open, or answers kDiskFull with a sentence for the
+  /// operator. A start writes out what it replays, and a RocksDB that meets a full disk then ends
+  /// the process.
   Status MakeRoomToStart(const std::string& path, int64_t bytes);
-  /// Before each write of the store: `bytes` are written now, and a buffer may be at any time.
-  void BeforeWrite(size_t bytes);
+  /// For a write that found the disk full: frees about `bytes`, which the caller must take at once,
+  /// before whoever fills the disk does. False: there is no ballast left.
+  bool ReleaseBallast(int64_t bytes);
   /// Once a second or so: takes the ballast again where there is space. It is given up only for a
   /// write of the store's own, or else whoever fills the disk would have that space, too.
   void Tend();
   /// What compactions need for a while, beside what the store has to write anyway.
   void SetToCompact(int64_t bytes) { to_compact_ = bytes; }
+  int64_t to_compact() const { return to_compact_; }
   void SetMinFreeBytes(int64_t bytes) { min_free_bytes_ = bytes; }
   /// As it applies to this disk now: with less free, clients may add no records.
   int64_t min_free_bytes() const { return limits().from_clients; }
@@ -79,11 +81,13 @@ class DiskSpace {
   std::atomic<int64_t> min_free_bytes_;
   const int64_t refresh_ms_;  // 0: always
   const int64_t still_to_write_;
-  const int64_t least_free_;  // the ballast goes below this
+  const int64_t least_free_;  // optional writes leave this much
 
   mutable std::mutex mutex_;  // one asks, or moves the ballast, so that both count as one moment
+  LogRateLimiter releases_;
   std::optional<Ballast> ballast_;  // guarded by mutex_, unless it is being taken
   bool taking_ = false;             // guarded by mutex_
+  std::condition_variable taken_;
 
   mutable std::atomic<int64_t> free_ = 0;  // with the ballast
   mutable std::atomic<int64_t> total_ = 0;

@@ -210,6 +210,7 @@ Result<std::vector<Record>> DecodeRecords(std::string_view batch, int64_t base_o
     return Corrupt("its records cannot begin at offset " + std::to_string(base_offset));
   }
   std::string_view bytes = batch.substr(kBatchHeaderSize);
+  if (header.record_count == 0 && bytes.empty()) return std::vector<Record>();  // see EmptyBatch
   std::string plain;
   if (header.compression() != Compression::kNone) {
     TRY_ASSIGN(plain, Decompress(header.compression(), bytes, max_decompressed));

@@ -31,6 +31,8 @@ class RecordWalker {
   /// The next record; nullopt after the last. kCorruptRecord at the first thing that is not so:
   /// also when bytes are left after the declared count, or offset deltas are not 0, 1, 2...
   Result<std::optional<RecordView>> Next();
+  /// The records after the last one that Next gave, still encoded.
+  std::string_view rest() const { return ByteReader(in_).Take(in_.remaining()); }
 
  private:
   ByteReader in_;

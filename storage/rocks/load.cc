@@ -345,7 +345,8 @@ Status CheckSegments(const RocksDb& db, const Replayed& replayed, LoadedLogs* lo
   }
   TRY_ASSIGN(const auto shortened, FindShortSegments(db));
   for (const auto& [segment, directory] : shortened) {
-    for (const auto& [group, use] : directory) {
+    for (const SegmentUse& use : directory) {
+      const GroupId group = use.group;
       const size_t known = loaded->suspects[group].size();
       TRY(Inspect(db, group, use.indices, loaded));
       const bool has_lost = loaded->suspects[group].size() > known;
@@ -366,6 +367,7 @@ Result<LoadedLogs> LoadSegmentFormat(const RocksOpened& opened, uint64_t synced,
                replayed.end.offset);
   }
   TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, opened.suspect));
+  TRY_ASSIGN(loaded.format, db.Format());  // a frame may have raised it
   const std::string consent = db.path + "/give-up-newest-writes";
   std::error_code ignored;
   if (replayed.lost_frames && loaded.only_copies.contains(kControllerGroup)) {
@@ -403,7 +405,7 @@ Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, Di
     TRY(mark->Note(db.db->GetLatestSequenceNumber(), db.Manifest()));
   }
   TRY_ASSIGN(const uint32_t format, db.Format());
-  Result<LoadedLogs> loaded = format == kSegmentStoreFormat
+  Result<LoadedLogs> loaded = format >= kSegmentStoreFormat
                                   ? LoadSegmentFormat(opened, mark->noted(), space)
                                   : LoadFirstFormat(opened, mark);
   if (!loaded.ok()) return loaded;

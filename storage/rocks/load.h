@@ -21,6 +21,7 @@ struct LoadedLogs {
   GroupId erased_below;           // so are those below it that are not among `groups`
   bool lost_groups = false;
   std::optional<LogPosition> position;  // where the segment log goes on; nullopt: format 1
+  uint32_t format = kFirstStoreFormat;
 };
 
 /// Whether the `meta` rows of all groups can be understood. kUnsupportedVersion: something newer
@@ -33,8 +34,8 @@ Status CheckRows(const RocksDb& db);
 /// kFailedPrecondition: segment files are missing that may hold an only copy.
 Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, DiskSpace& space);
 
-/// The logs of a store in format 2, as a start would find them. No row on the disk changes. Of a
-/// log whose end is hidden by damage, the last entry is the first damaged one.
+/// The logs of a store with a segment log, as a start would find them. No row on the disk changes.
+/// Of a log whose end is hidden by damage, the last entry is the first damaged one.
 Result<LogSyncer::Groups> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space);
 
 /// The state that a replica starts from: the rows of the group, and its log as the writer knows it.

@@ -1,6 +1,7 @@
 #include "storage/rocks/log_syncer.h"
 
 #include <algorithm>
+#include <set>
 #include <unordered_set>
 
 #include "base/coding.h"
@@ -33,12 +34,13 @@ size_t RecordBytes(const GroupWrite& write) {
 }  // namespace
 
 LogSyncer::LogSyncer(const Context& context, Groups groups, const std::vector<GroupId>& erased,
-                     bool lost_groups, const std::optional<LogPosition>& position)
+                     bool lost_groups, const std::optional<LogPosition>& position, uint32_t format)
     : context_(context),
       small_bytes_(context.db.segment_options.min_sync_bytes / 4),
       groups_(std::move(groups)),
       budget_(context.db.segment_options.min_sync_bytes),
-      lost_groups_(lost_groups) {
+      lost_groups_(lost_groups),
+      format_(format) {
   for (const GroupId id : erased) context_.views.SetErased(id);
   for (const auto& [id, log] : groups_) context_.views.Set(id, log.View());
   if (position) segments_.emplace(context_.db, *position);
@@ -48,6 +50,16 @@ LogSyncer::LogSyncer(const Context& context, Groups groups, const std::vector<Gr
 void LogSyncer::Submit(GroupWrite write, Executor& reply_to, Callback<Status> done) {
   const size_t bytes = RecordBytes(write);
   Enqueue(Write{std::move(write), &reply_to, std::move(done), bytes});
+}
+
+void LogSyncer::Move(GroupWrite write, uint64_t revision, Executor& reply_to,
+                     Callback<Status> done) {
+  const size_t bytes = RecordBytes(write);
+  Enqueue(Write{.write = std::move(write),
+                .reply_to = &reply_to,
+                .done = std::move(done),
+                .bytes = bytes,
+                .moved_at_revision = revision});
 }
 
 void LogSyncer::Run(Callback<> task) { Enqueue(std::move(task)); }
@@ -114,8 +126,9 @@ bool LogSyncer::TakeUpTo(size_t largest, size_t* bytes) {
     auto* const write = std::get_if<Write>(&item);
     if (write == nullptr) break;
     if (write->taken) continue;
-    if (write->bytes > largest) held_up.insert(write->write.group);
-    if (held_up.contains(write->write.group)) continue;
+    const bool is_ordered = write->write.replacements.empty();
+    if (write->bytes > largest && is_ordered) held_up.insert(write->write.group);
+    if (write->bytes > largest || held_up.contains(write->write.group)) continue;
     const size_t left = write->bytes - write->placement.bytes();
     // None behind it either: they may be of its group.
     if (took && *bytes + std::min(left, room) > kMaxBatchBytes) break;
@@ -130,11 +143,21 @@ bool LogSyncer::TakeUpTo(size_t largest, size_t* bytes) {
 }
 
 bool LogSyncer::TakePart(Write* write, size_t bytes) {
-  if (failed_ || !AdmitsRecords(write->bytes - write->placement.bytes())) return false;
-  return !write->placement.Place(write->write.entries, bytes, &segments_->frames());
+  if (failed_ || !Admits(*write)) return false;
+  return !write->placement.Place(EntriesToPlace(write->write), bytes, &segments_->frames());
 }
 
-bool LogSyncer::AdmitsRecords(size_t bytes) {
+const std::vector<raft::Entry>& LogSyncer::EntriesToPlace(const GroupWrite& write) const {
+  const bool places_replacements = format_ >= kRewriteStoreFormat && !write.replacements.empty();
+  return places_replacements ? write.replacements : write.entries;
+}
+
+bool LogSyncer::Admits(const Write& write) {
+  const size_t bytes = write.bytes - write.placement.bytes();
+  // A move frees more than it takes, so it may use the space that new records leave alone.
+  if (write.moved_at_revision) {
+    return context_.space.HasRoom(static_cast<int64_t>(bytes + kMaxBatchBytes));
+  }
   if (bytes > admitted_bytes_) {
     // The file system is asked once a round, unless space is short.
     if (!context_.space.AdmitsRecords(bytes + kMaxBatchBytes)) {
@@ -180,7 +203,7 @@ void LogSyncer::Take(Write* write) {
 
 Status LogSyncer::AddToBatch(Write* pending) {
   const GroupWrite& write = pending->write;
-  if (!AdmitsRecords(pending->bytes - pending->placement.bytes())) {
+  if (!Admits(*pending)) {
     ++refused_writes_;
     return Error{ErrorCode::kDiskFull,
                  "the disk has no space for more records; free some space or shorten retention"};
@@ -197,7 +220,7 @@ Status LogSyncer::AddToBatch(Write* pending) {
   batch_erases_ |= write.erase;
 
   if (!write.replacements.empty()) {
-    if (known != groups_.end()) AddReplacements(write, &known->second);
+    if (known != groups_.end()) AddReplacements(pending, &known->second);
     return {};
   }
 
@@ -236,15 +259,47 @@ Status LogSyncer::AddToBatch(Write* pending) {
   return applied;
 }
 
-void LogSyncer::AddReplacements(const GroupWrite& write, GroupLog* log) {
+void LogSyncer::AddReplacements(Write* pending, GroupLog* log) {
+  const GroupWrite& write = pending->write;
+  if (pending->moved_at_revision.value_or(log->revision) != log->revision) return;
+  if (pending->moved_at_revision) {
+    moved_bytes_ += pending->bytes;
+  } else {
+    ++log->revision;
+    if (format_ >= kRewriteStoreFormat) NoteReplaced(write, *log);
+  }
+  if (segments_) {
+    pending->placement.Place(EntriesToPlace(write), SIZE_MAX, &segments_->frames());
+    segments_->AddToDirectories(write, pending->placement, &batch_);
+  }
   RowEncoder encoder(context_.db, &batch_, write.group, log);
-  for (const raft::Entry& entry : write.replacements) {
+  for (size_t i = 0; i < write.replacements.size(); ++i) {
+    const raft::Entry& entry = write.replacements[i];
     if (!encoder.Holds(entry.position())) continue;
     ReachCrashPoint(kCrashInReplace);
-    encoder.Replace(entry);
+    encoder.Replace(entry, pending->placement.ExtentsOf(i));
     NoteOverwritten(write.group, {entry.index, entry.index});
   }
   touched_.push_back(write.group);
+}
+
+void LogSyncer::NoteReplaced(const GroupWrite& write, const GroupLog& log) {
+  std::set<uint64_t> segments;
+  const auto add = [&segments](const EntryRow& row) {
+    for (const Extent& extent : row.extents) segments.insert(extent.segment);
+    return true;
+  };
+  const auto view = log.View();
+  for (const raft::Entry& entry : write.replacements) {
+    // What a row that cannot be read points to is erased when the entry is trimmed.
+    (void)RocksReader(context_.db).VisitRows(write.group, *view, {entry.index, entry.index}, add);
+  }
+  PutReplaced(context_.db,
+              {.group = write.group,
+               .indices = {write.replacements.front().index, write.replacements.back().index},
+               .frame = segments_->frames().position().frame,
+               .segments = {segments.begin(), segments.end()}},
+              &batch_);
 }
 
 void LogSyncer::NoteOverwritten(GroupId group, raft::IndexRange range) {
@@ -268,7 +323,6 @@ Status LogSyncer::WriteAndSync() {
   ReachCrashPoint(kCrashBeforeSync);
   NoteWriting(true);
   const size_t bytes = batch_.GetDataSize() + payload_bytes;
-  context_.space.BeforeWrite(bytes);
   written_bytes_ += bytes;
   group_writes_ += touched_.size();
   const int64_t began_us = context_.executor.NowUs();
@@ -371,6 +425,7 @@ WriterStats LogSyncer::stats() const {
   WriterStats stats{.sync = sync_latency_.Snapshot(),
                     .group_writes = group_writes_,
                     .written_bytes = written_bytes_,
+                    .moved_bytes = moved_bytes_,
                     .refused_writes = refused_writes_,
                     .writing_us = writing_us(),
                     .damage_found = context_.damage.totals().found,
@@ -381,29 +436,48 @@ WriterStats LogSyncer::stats() const {
   return stats;
 }
 
-Status LogSyncer::UpgradeToSegments() {
+Status LogSyncer::UpgradeTo(uint32_t format) {
   if (failed_) return *failed_;
-  if (segments_) return {};
+  if (format <= format_) return {};
   ReachCrashPoint(kCrashBeforeUpgrade);
   const RocksDb& db = context_.db;
-  // Frame numbers go on from the sequence number after this write, so the mark keeps its meaning.
-  constexpr uint32_t kRows = 4;
-  const uint64_t frame = db.db->GetLatestSequenceNumber() + kRows;
-  context_.space.BeforeWrite(0);
-  const Result<LogPosition> start = StartNewSegment(*db.segments, {.frame = frame});
-  if (!start.ok()) {
-    log::Warn("the store keeps format 1 until its next start reason=\"{}\"", start.error().message);
-    return {};
+  std::optional<LogPosition> start;
+  if (!segments_) {
+    // Frame numbers go on from the sequence number after this write, so the mark keeps its meaning.
+    constexpr uint32_t kRows = 4;  // the format, and a position in each family
+    const uint64_t frame = db.db->GetLatestSequenceNumber() + kRows;
+    const Result<LogPosition> made = StartNewSegment(*db.segments, {.frame = frame});
+    if (!made.ok()) {
+      log::Warn("the store keeps format 1 until its next start reason=\"{}\"",
+                made.error().message);
+      return {};
+    }
+    start = *made;
+    PutPosition(db, *start, &batch_);
+    CHECK_EQ(batch_.Count() + 1, kRows);
   }
-  db.PutFormat(kSegmentStoreFormat, &batch_);
-  PutPosition(db, *start, &batch_);
-  CHECK_EQ(batch_.Count(), kRows);
+  db.PutFormat(format, &batch_);
   TRY(WriteAndSync());
-  segments_.emplace(db, *start);
+  if (start) segments_.emplace(db, *start);
+  format_ = format;
   SealSegments();
   NoteWriting(false);
-  log::Info("upgraded the store format={}", kSegmentStoreFormat);
+  log::Info("upgraded the store format={}", format);
   return {};
+}
+
+Result<uint64_t> LogSyncer::SealNewestSegment() {
+  if (failed_) return *failed_;
+  if (!segments_) return uint64_t{0};
+  // It gives up the blocks that it keeps for votes.
+  if (!context_.space.HasRoom(2 * static_cast<int64_t>(segments_->frames().reserve_bytes()))) {
+    return Error{ErrorCode::kDiskFull, "the disk has no space for a new segment"};
+  }
+  segments_->frames().EndSegment();
+  context_.db.PutFormat(format_, &batch_);  // a frame needs a row
+  TRY(WriteAndSync());
+  SealSegments();
+  return sealed_below_.load();
 }
 
 Status LogSyncer::ForgetLostGroups(GroupId next) {

@@ -1,6 +1,6 @@
 // LogSyncer: the one place where the store is written. It takes what all groups and shards have
-// queued, merges it into one synced write (in format 2, a frame), notes how far it got, shows the
-// result to the readers and only then answers.
+// queued, merges it into one synced write (from format 2 on, a frame), notes how far it got, shows
+// the result to the readers and only then answers.
 //
 // Threads: Submit and Run from any; all else on the writer's executor. The queue is one of the two
 // places of the store where threads meet under a mutex. After a failed write or sync nothing more
@@ -49,9 +49,12 @@ class LogSyncer {
   /// `erased`: groups that the store held once; some of them may be among `groups` again.
   /// `position`: where the segment log goes on; nullopt: the store has format 1.
   LogSyncer(const Context& context, Groups groups, const std::vector<GroupId>& erased,
-            bool lost_groups, const std::optional<LogPosition>& position);
+            bool lost_groups, const std::optional<LogPosition>& position, uint32_t format);
 
   void Submit(GroupWrite write, Executor& reply_to, Callback<Status> done);
+  /// Submit for replacements with the same payloads, which were read at `revision` of the group's
+  /// view. Nothing is replaced if the group has another by then. REQUIRES: format 3.
+  void Move(GroupWrite write, uint64_t revision, Executor& reply_to, Callback<Status> done);
   /// Runs `task` on the writer's executor after everything submitted before it is durable.
   void Run(Callback<> task);
 
@@ -61,14 +64,17 @@ class LogSyncer {
   /// are. Also before the first write, from any thread.
   Result<size_t> ConfirmDamage(GroupId group, const std::vector<Suspect>& suspects);
   Status ForgetLostGroups(GroupId next);
-  /// Changes format 1 to 2 by one synced write; entries stay where they are. An error is final.
-  /// Also before the first write, from any thread.
-  Status UpgradeToSegments();
+  /// Raises the format by one synced write; entries stay where they are. An error is final. Also
+  /// before the first write, from any thread.
+  Status UpgradeTo(uint32_t format);
+  /// Seals the newest segment, and answers sealed_below(). An error but kDiskFull is final.
+  Result<uint64_t> SealNewestSegment();
 
   /// REQUIRES: on the writer's executor, or after it stopped.
   bool met_io_error() const { return met_io_error_; }
 
   bool lost_groups() const { return lost_groups_; }
+  uint32_t format() const { return format_; }
   /// Bytes of entries that were trimmed or erased so far: their space returns when tables are
   /// compacted.
   int64_t bytes_dropped() const { return bytes_dropped_; }
@@ -91,6 +97,7 @@ class LogSyncer {
     size_t bytes;        // of its records
     bool taken = false;  // by this round
     Placement placement{};
+    std::optional<uint64_t> moved_at_revision = {};
   };
   using Item = std::variant<Write, Callback<>>;
   struct Waiting {
@@ -113,9 +120,14 @@ class LogSyncer {
   /// Adds `bytes` of a write's payloads to the frame. False: the write can be taken now.
   bool TakePart(Write* write, size_t bytes);
   void Take(Write* write);
-  bool AdmitsRecords(size_t bytes);
+  /// Those of the write whose payloads may go into a segment.
+  const std::vector<raft::Entry>& EntriesToPlace(const GroupWrite& write) const;
+  /// Whether there is space for what the write has not placed yet.
+  bool Admits(const Write& write);
   Status AddToBatch(Write* pending);
-  void AddReplacements(const GroupWrite& write, GroupLog* log);
+  void AddReplacements(Write* pending, GroupLog* log);
+  /// Tells the eraser where the former payloads lie.
+  void NoteReplaced(const GroupWrite& write, const GroupLog& log);
   /// Damage in the range ends with the batch.
   void NoteOverwritten(GroupId group, raft::IndexRange range);
   /// Tells the budget whether somebody would suffer from large syncs.
@@ -148,7 +160,7 @@ class LogSyncer {
   bool batch_removes_ = false;                                     // entries
   bool batch_erases_ = false;                                      // a group
   size_t admitted_bytes_ = 0;           // of records that this round still has space for
-  std::optional<SegmentLog> segments_;  // in format 2
+  std::optional<SegmentLog> segments_;  // from format 2 on
   SyncBudget budget_;
   std::vector<Waiting> waiting_;
   std::optional<Error> failed_;
@@ -156,6 +168,7 @@ class LogSyncer {
 
   // Written by the writer's executor, read by any.
   std::atomic<bool> lost_groups_;
+  std::atomic<uint32_t> format_;
   std::atomic<int64_t> bytes_dropped_ = 0;
   std::atomic<uint64_t> removals_ = 0;
   std::atomic<uint64_t> sealed_below_ = 0;
@@ -163,6 +176,7 @@ class LogSyncer {
   LatencyHistogram sync_latency_;
   std::atomic<uint64_t> group_writes_ = 0;
   std::atomic<uint64_t> written_bytes_ = 0;
+  std::atomic<uint64_t> moved_bytes_ = 0;
   std::atomic<uint64_t> refused_writes_ = 0;
 };
 

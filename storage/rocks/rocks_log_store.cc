@@ -7,13 +7,13 @@
 #include "storage/disk/crash_points.h"
 #include "storage/disk/disk_space.h"
 #include "storage/disk/sync_folder.h"
-#include "storage/rocks/db/flush_pace.h"
 #include "storage/rocks/db/sizes.h"
 #include "storage/rocks/db/synced_mark.h"
 #include "storage/rocks/load.h"
 #include "storage/rocks/log_syncer.h"
 #include "storage/rocks/reply.h"
-#include "storage/rocks/space_reclaimer.h"
+#include "storage/rocks/space/damaged_stores.h"
+#include "storage/rocks/space/store_erasure.h"
 #include "storage/rocks/store_parts.h"
 #include "storage/rocks/store_reads.h"
 #include "storage/rocks/table_rebuild.h"
@@ -35,6 +35,12 @@ Status RemoveSpareFilesIfShort(const RocksOptions& options, int64_t free_bytes_b
   return segments->RemoveSpares();
 }
 
+Callback<Status> ReplyingOn(Executor& reply_to, Callback<Status> done) {
+  return [&reply_to, done = std::move(done)](Status status) mutable {
+    Reply(reply_to, std::move(done), std::move(status));
+  };
+}
+
 /// `mark` null: the store is new.
 Result<RocksOpened> OpenOrRebuild(const RocksOptions& options, SyncedMark* mark, DiskSpace& space) {
   TRY_ASSIGN(RocksOpened opened, OpenRocksDb(options, /*is_new=*/mark == nullptr));
@@ -53,20 +59,24 @@ struct RocksLogStore::Impl {
         space(std::move(parts.space)),
         mark(std::move(parts.mark)),
         writer({db, *space, views, damage, mark, writer_executor}, std::move(loaded.groups),
-               loaded.erased, loaded.lost_groups, loaded.position),
+               loaded.erased, loaded.lost_groups, loaded.position, loaded.format),
         reads({db, views, damage, writer}, std::move(parts.readers), parts.prefetcher) {
     views.SetErasedBelow(loaded.erased_below);
   }
 
   ~Impl() {
     if (segment_reclaimer) segment_reclaimer->Cancel();
-    segment_thread.reset();
-    if (reclaimer) FlushPace::MakeRoomBy(*db.db->GetDBOptions().rate_limiter, nullptr);
+    if (reclaimer) reclaimer->Cancel();
+    // Each posts to the other.
+    if (segment_thread) segment_thread->Stop();
+    if (space_thread) space_thread->Stop();
     db.abandoned = writer.met_io_error();
   }
 
+  SpaceContext SpaceOn(Executor& executor) { return {db, *space, views, writer, executor}; }
+
   RocksDb db;
-  std::unique_ptr<DiskSpace> space;
+  std::shared_ptr<DiskSpace> space;
   ViewTable views;
   SyncedMark mark;
   DamageTable damage;
@@ -77,7 +87,9 @@ struct RocksLogStore::Impl {
   std::unique_ptr<ThreadExecutor> prefetch_thread;
   std::vector<std::unique_ptr<ThreadExecutor>> reader_threads;
   std::optional<ThreadExecutor> segment_thread;
-  std::unique_ptr<SpaceReclaimer> reclaimer;
+  std::optional<ThreadExecutor> space_thread;
+  std::optional<SpaceReclaimer> reclaimer;
+  std::optional<DamagedStores> damaged_stores;
 };
 
 bool RocksLogStore::IsIn(const std::string& path) {
@@ -100,7 +112,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
                  "cannot create the folder " + wanted.path + ": " + error.message()};
   }
   const auto disk = fs::space(wanted.path, error);
-  const RocksOptions options = FitToDisk(wanted, error ? 0 : static_cast<int64_t>(disk.capacity));
+  RocksOptions options = FitToDisk(wanted, error ? 0 : static_cast<int64_t>(disk.capacity));
   const std::string mark_path = options.path + "/synced";
   const bool is_new = !fs::exists(mark_path, error);
   if (error) {
@@ -118,7 +130,11 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   }
   TRY(CheckKnown(options, {is_new ? 0 : mark->noted(), whole}));
   auto space =
-      std::make_unique<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
+      std::make_shared<DiskSpace>(options.path, options.min_free_bytes, StillToWrite(options));
+  options.release_space = [weak = std::weak_ptr(space)](int64_t bytes) {
+    const std::shared_ptr<DiskSpace> alive = weak.lock();
+    return alive && alive->ReleaseBallast(bytes);
+  };
   TRY(RemoveSpareFilesIfShort(options, space->usage().disk_free_bytes - RoomToStart(options)));
   TRY(space->MakeRoomToStart(options.path, RoomToStart(options)));
   TRY_ASSIGN(RocksOpened opened, whole ? OpenOrRebuild(options, is_new ? nullptr : &*mark, *space)
@@ -150,14 +166,12 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   impl.prefetch_thread = std::move(prefetch_thread);
   impl.reader_threads = std::move(threads);
   TRY(CompleteStoreRows(&impl.db, options));
-  if (options.format >= kSegmentStoreFormat) TRY(impl.writer.UpgradeToSegments());
+  TRY(impl.writer.UpgradeTo(options.format));
   impl.space->Tend();
-  // A buffer that could not be written out would end the node.
-  FlushPace::MakeRoomBy(*impl.db.db->GetDBOptions().rate_limiter,
-                        [space = impl.space.get()](size_t bytes) { space->BeforeWrite(bytes); });
   store->ReclaimSegmentsOn(impl.segment_thread.emplace("store-segments"));
-  impl.reclaimer =
-      std::make_unique<SpaceReclaimer>(impl.db, *impl.space, impl.writer, *impl.segment_reclaimer);
+  impl.reclaimer.emplace(impl.SpaceOn(impl.space_thread.emplace("store-space")),
+                         *impl.segment_reclaimer);
+  impl.damaged_stores.emplace(options.path, *impl.space_thread);
   return store;
 }
 
@@ -192,15 +206,14 @@ RocksLogStore::~RocksLogStore() = default;
 
 void RocksLogStore::ReclaimSegmentsOn(Executor& executor) {
   CHECK(!impl_->segment_reclaimer);
-  impl_->segment_reclaimer.emplace(
-      SegmentReclaimer::Context{impl_->db, *impl_->space, impl_->views, impl_->writer, executor});
+  impl_->segment_reclaimer.emplace(impl_->SpaceOn(executor));
 }
 
 void RocksLogStore::UpgradeFormat(uint32_t format) {
-  CHECK_LE(format, kSegmentStoreFormat);
+  CHECK_LE(format, kNewestStoreFormat);
   if (format < kSegmentStoreFormat) return;
   // An error is final, so the next write reports it.
-  impl_->writer.Run([impl = impl_.get()] { (void)impl->writer.UpgradeToSegments(); });
+  impl_->writer.Run([impl = impl_.get(), format] { (void)impl->writer.UpgradeTo(format); });
 }
 
 Result<std::vector<GroupState>> RocksLogStore::Load() {
@@ -272,6 +285,21 @@ void RocksLogStore::Verify(GroupId group, raft::IndexRange range, size_t max_byt
 DamageTable& RocksLogStore::damage() { return impl_->damage; }
 
 std::vector<GroupId> RocksLogStore::Groups() const { return impl_->views.Groups(); }
+
+std::vector<DamagedStore> RocksLogStore::damaged_stores() const {
+  return impl_->damaged_stores ? impl_->damaged_stores->List() : std::vector<DamagedStore>();
+}
+
+void RocksLogStore::RemoveDamagedStores(Executor& reply_to, Callback<Status> done) {
+  if (!impl_->damaged_stores) return Reply(reply_to, std::move(done), Status());
+  impl_->damaged_stores->Remove(ReplyingOn(reply_to, std::move(done)));
+}
+
+void RocksLogStore::EraseDeleted(Executor& reply_to, Callback<Status> done) {
+  EraseDeletedRecords(impl_->db, impl_->segment_reclaimer.value(),
+                      impl_->reclaimer ? &*impl_->reclaimer : nullptr,
+                      ReplyingOn(reply_to, std::move(done)));
+}
 
 void RocksLogStore::SetMinFreeBytes(int64_t bytes) { impl_->space->SetMinFreeBytes(bytes); }
 

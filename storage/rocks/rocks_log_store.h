@@ -1,6 +1,6 @@
-// RocksLogStore: the real LogStore, one RocksDB and (in format 2) one segment log per node. All
-// writes of all groups go through one writer, which merges what is queued into one synced write;
-// cold reads are served by a small pool of its own. What it promises about damage is in
+// RocksLogStore: the real LogStore, one RocksDB and (from format 2 on) one segment log per node.
+// All writes of all groups go through one writer, which merges what is queued into one synced
+// write; cold reads are served by a small pool of its own. What it promises about damage is in
 // docs/storage-format.md.
 //
 // Threads: as LogStore says. Open blocks. The destructor waits for the calls that are being carried
@@ -60,6 +60,10 @@ class RocksLogStore final : public LogStore {
               Callback<Result<Verified>> done) override;
   DamageTable& damage() override;
   std::vector<GroupId> Groups() const override;
+  std::vector<DamagedStore> damaged_stores() const override;
+  void RemoveDamagedStores(Executor& reply_to, Callback<Status> done) override;
+  /// REQUIRES: segments are reclaimed.
+  void EraseDeleted(Executor& reply_to, Callback<Status> done) override;
   Usage usage() const override;
   std::optional<int64_t> LogBytes(GroupId group) const override;
   /// Any thread.

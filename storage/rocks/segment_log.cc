@@ -1,29 +1,51 @@
 #include "storage/rocks/segment_log.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "storage/disk/crash_points.h"
 
 namespace jangada::storage {
 
+size_t SegmentLog::OpenDirectory::Cover(GroupId group, bool replaces, raft::Index index) {
+  // Whoever looks for what is live in a segment reads all rows that its uses cover.
+  constexpr raft::Index kMaxGapInRun = 1024;
+  const auto [known, is_first] = newest.try_emplace({group, replaces}, uses.size());
+  if (!is_first && replaces) {
+    const raft::IndexRange& run = uses[known->second].indices;
+    if (index < run.first || index > run.last + kMaxGapInRun) known->second = uses.size();
+  }
+  if (known->second == uses.size()) {
+    uses.push_back({.group = group, .indices = {index, index}, .replaces = replaces});
+  }
+  raft::IndexRange& indices = uses[known->second].indices;
+  indices = {std::min(indices.first, index), std::max(indices.last, index)};
+  return known->second;
+}
+
 void SegmentLog::AddToDirectories(const GroupWrite& write, const Placement& placement,
                                   rocksdb::WriteBatch* batch) {
-  const std::vector<Extent>& all = placement.extents();
-  size_t done = 0;
-  for (size_t i = 0; done < all.size(); ++i) {
-    const raft::Index index = write.entries[i].index;
+  const bool replaces = !write.replacements.empty();
+  const std::vector<raft::Entry>& entries = replaces ? write.replacements : write.entries;
+  std::optional<std::pair<uint64_t, size_t>> changed;  // the segment, and its use
+  const auto put_changed = [&] {
+    if (!changed) return;
+    const auto [segment, number] = *changed;
+    PutSegmentUse(db_, segment, number, directories_.at(segment).uses[number], batch);
+  };
+  for (size_t i = 0; i < entries.size(); ++i) {
     for (const Extent& extent : placement.ExtentsOf(i)) {
-      SegmentDirectory& directory = directories_[extent.segment];
-      const auto [row, is_new] = directory.try_emplace(write.group, SegmentUse{{index, index}});
-      if (is_new) PutDirectorySize(db_, extent.segment, directory.size(), batch);
-      SegmentUse& use = row->second;
-      use.indices = {std::min(use.indices.first, index), std::max(use.indices.last, index)};
-      use.bytes += extent.length;
-      const bool is_last_there = ++done == all.size() || all[done].segment != extent.segment;
-      if (is_last_there) PutSegmentUse(db_, extent.segment, write.group, use, batch);
+      OpenDirectory& directory = directories_[extent.segment];
+      const size_t size_before = directory.uses.size();
+      const size_t number = directory.Cover(write.group, replaces, entries[i].index);
+      if (number == size_before) PutDirectorySize(db_, extent.segment, number + 1, batch);
+      directory.uses[number].bytes += extent.length;
+      if (changed != std::pair(extent.segment, number)) put_changed();
+      changed = {extent.segment, number};
     }
   }
+  put_changed();
 }
 
 void SegmentLog::SealBelow(uint64_t segment) {
@@ -31,15 +53,15 @@ void SegmentLog::SealBelow(uint64_t segment) {
 }
 
 rocksdb::Status SegmentLog::WriteAndSync(rocksdb::WriteBatch* batch, DiskSpace& space) {
-  constexpr int kMaxAttempts = 10;  // the ballast goes in eighths
-  for (int attempt = 1;; ++attempt) {
+  const size_t bytes = frames_.payload_bytes() + batch->GetDataSize() + frames_.reserve_bytes();
+  while (true) {
     const Status synced = frames_.WriteAndSync(batch->Data());
     if (synced.ok()) break;
-    if (synced.error().code != ErrorCode::kDiskFull || attempt == kMaxAttempts) {
+    // Another program took the space. The same bytes go to the same place again.
+    if (synced.error().code != ErrorCode::kDiskFull ||
+        !space.ReleaseBallast(static_cast<int64_t>(bytes))) {
       return rocksdb::Status::IOError(synced.error().message);
     }
-    // Another program took the space just now. The same bytes go to the same place again.
-    space.BeforeWrite(frames_.payload_bytes() + batch->GetDataSize());
   }
   ReachCrashPoint(kCrashAfterFrameSync);
   return ApplyRows(db_, frames_.position(), batch);
@@ -74,7 +96,7 @@ Result<std::map<uint64_t, SegmentDirectory>> FindShortSegments(const RocksDb& db
     if (size.length >= db.segment_options.segment_bytes) continue;
     TRY_ASSIGN(SegmentDirectory directory, ReadDirectory(db, segment));
     uint64_t payload_bytes = 0;
-    for (const auto& [group, use] : directory) payload_bytes += use.bytes;
+    for (const SegmentUse& use : directory) payload_bytes += use.bytes;
     if (size.length < payload_bytes) found.emplace(segment, std::move(directory));
   }
   return found;

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <map>
+#include <utility>
+#include <vector>
 
 #include "storage/disk/disk_space.h"
 #include "storage/rocks/db/segment_rows.h"
@@ -20,7 +22,7 @@ class SegmentLog {
 
   FrameWriter& frames() { return frames_; }
 
-  /// Enters the payloads of `write` in the directories of their segments.
+  /// Enters the payloads of `write`, appended or replacing, in the directories of their segments.
   void AddToDirectories(const GroupWrite& write, const Placement& placement,
                         rocksdb::WriteBatch* batch);
   /// No row that is written from now on refers to a segment below this one.
@@ -28,9 +30,17 @@ class SegmentLog {
   rocksdb::Status WriteAndSync(rocksdb::WriteBatch* batch, DiskSpace& space);
 
  private:
+  struct OpenDirectory {
+    std::vector<SegmentUse> uses;
+    std::map<std::pair<GroupId, bool>, size_t> newest;  // in `uses`, by group and `replaces`
+
+    /// The use that covers the entry from now on.
+    size_t Cover(GroupId group, bool replaces, raft::Index index);
+  };
+
   const RocksDb& db_;
   FrameWriter frames_;
-  std::map<uint64_t, SegmentDirectory> directories_;  // of the segments that are not sealed
+  std::map<uint64_t, OpenDirectory> directories_;  // of the segments that are not sealed
 };
 
 // ---- opening; a crash at any step leaves what the next start needs to do the same again ----

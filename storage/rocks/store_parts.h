@@ -18,7 +18,7 @@ namespace jangada::storage {
 struct StoreParts {
   RocksOpened opened;
   SyncedMark mark;
-  std::unique_ptr<DiskSpace> space;
+  std::shared_ptr<DiskSpace> space;
   std::vector<Executor*> readers;  // not empty; outlive the store
   /// Moves the database aside, which cannot be understood, and opens a new one in its place
   /// (OpenNewInstead). The argument says why.

@@ -109,9 +109,9 @@ int64_t BytesOfFilesIn(const fs::path& folder) {
 Result<uint64_t> CopyInto(const RocksOptions& target, const RocksDb& damaged, uint64_t synced,
                           DiskSpace& space) {
   TRY_ASSIGN(const uint32_t format, damaged.Format());
-  if (format != kSegmentStoreFormat) return Error{ErrorCode::kDataCorrupt, "a table is damaged"};
+  if (format < kSegmentStoreFormat) return Error{ErrorCode::kDataCorrupt, "a table is damaged"};
   TRY_ASSIGN(const LogSyncer::Groups groups, ReplayAndLoad(damaged, synced, space));
-  if (!space.MakeRoom(BytesOfFilesIn(fs::path(damaged.path) / "db") +
+  if (!space.CanWrite(BytesOfFilesIn(fs::path(damaged.path) / "db") +
                       2 * damaged.BufferedBytes())) {
     return Error{ErrorCode::kDataCorrupt, "a table is damaged, and there is no room to rebuild it"};
   }

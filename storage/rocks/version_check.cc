@@ -138,9 +138,9 @@ Status CheckKnown(const RocksOptions& options, const StoreMark& mark) {
     if (!rows.ok() && !is_new && rows.error().code != ErrorCode::kDataCorrupt) return rows;
     const Status read = CheckRows(store);
     if (!read.ok() && read.error().code != ErrorCode::kDataCorrupt) return read;
-    // In format 2 the mark counts frames, which no version of RocksDB changes.
+    // From format 2 on the mark counts frames, which no version of RocksDB changes.
     const Result<uint32_t> format = store.Format();
-    const bool reaches_mark = (format.ok() && *format == kSegmentStoreFormat) ||
+    const bool reaches_mark = (format.ok() && *format >= kSegmentStoreFormat) ||
                               store.db->GetLatestSequenceNumber() >= mark.sequence;
     is_sound = is_sound && read.ok() && reaches_mark;
   }

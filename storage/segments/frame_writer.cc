@@ -44,7 +44,7 @@ FrameWriter::FrameWriter(SegmentFiles& files, const SegmentOptions& options,
     : files_(files), options_(options), zeros_(PaddingStep(options), '\0'), position_(start) {}
 
 FrameHeader FrameWriter::NextHeader() const {
-  const bool is_full = position_.offset >= options_.segment_bytes;
+  const bool is_full = ends_segment_ || position_.offset >= options_.segment_bytes;
   return {.salt = position_.salt,
           .number = position_.frame + 1,
           .segment = position_.segment + (is_full ? 1 : 0),
@@ -73,6 +73,19 @@ std::string_view FrameWriter::Padding(const FrameHeader& header) {
   return std::string_view(zeros_).substr(0, padded_to_ - end);
 }
 
+void FrameWriter::EndSegment() {
+  CHECK(payloads_.empty());
+  ends_segment_ = true;
+}
+
+void FrameWriter::RenewReserve(const FrameHeader& header) {
+  constexpr size_t kTriesInReserve = 16;
+  const uint64_t end = header.end().offset;
+  if (end < renew_reserve_at_) return;
+  const bool taken = files_.Reserve({header.segment, header.offset, end + reserve_bytes()});
+  renew_reserve_at_ = end + reserve_bytes() / (taken ? 2 : kTriesInReserve);
+}
+
 Status FrameWriter::WriteAndSync(std::string_view rows) {
   FrameHeader header = NextHeader();
   header.payload_bytes = Narrow(payload_bytes_);
@@ -82,15 +95,20 @@ Status FrameWriter::WriteAndSync(std::string_view rows) {
   if (header.segment != position_.segment) {
     TRY(files_.Create(header.segment));
     position_.segment = header.segment;
-    position_.offset = padded_to_ = 0;
+    position_.offset = padded_to_ = renew_reserve_at_ = 0;
+    ends_segment_ = false;
   }
+  RenewReserve(header);
   const std::string encoded = EncodeFrameHeader(header);
   std::vector<std::string_view> parts;
   parts.reserve(payloads_.size() + 4);
   parts.push_back(encoded);
   for (const Bytes& payload : payloads_) parts.push_back(payload.view());
   parts.insert(parts.end(), {table_, rows, Padding(header)});
-  TRY(files_.WriteAndSync(header.segment, header.offset, parts));
+  if (Status written = files_.WriteAndSync(header.segment, header.offset, parts); !written.ok()) {
+    renew_reserve_at_ = 0;  // the caller frees blocks and repeats: they must be taken at once
+    return written;
+  }
   position_ = header.end();
   payloads_.clear();
   payload_bytes_ = 0;

@@ -30,6 +30,12 @@ class FrameWriter {
   /// kDiskFull: the call may be repeated. After any other error nothing may be written.
   Status WriteAndSync(std::string_view rows);
 
+  /// The next frame begins a new segment. REQUIRES: nothing was added since the last WriteAndSync.
+  void EndSegment();
+
+  /// The blocks that the newest segment owns behind its last frame, or half as many: votes
+  /// are written there when others have filled the disk.
+  size_t reserve_bytes() const { return options_.segment_bytes / kReservesInSegment; }
   /// Added since the last WriteAndSync.
   size_t payload_bytes() const { return payload_bytes_; }
   /// The end of the last frame that is synced.
@@ -37,17 +43,22 @@ class FrameWriter {
   const SegmentOptions& options() const { return options_; }
 
  private:
+  static constexpr size_t kReservesInSegment = 8;
+
   /// The header of the next frame, as far as its place.
   FrameHeader NextHeader() const;
   /// The zeros to write behind a frame. They are no part of it: the next frame overwrites them.
   std::string_view Padding(const FrameHeader& header);
+  void RenewReserve(const FrameHeader& header);
 
   SegmentFiles& files_;
   const SegmentOptions options_;
   const std::string zeros_;
 
   LogPosition position_;
-  uint64_t padded_to_ = 0;  // in the newest segment
+  bool ends_segment_ = false;
+  uint64_t padded_to_ = 0;         // in the newest segment
+  uint64_t renew_reserve_at_ = 0;  // likewise
   std::vector<Bytes> payloads_;
   size_t payload_bytes_ = 0;
   std::string table_;  // of the trailer

@@ -24,6 +24,7 @@
 #include "storage/disk/crash_points.h"
 #include "storage/disk/read_file.h"
 #include "storage/disk/sync_folder.h"
+#include "storage/disk/zero_range.h"
 #include "storage/segments/direct_read_buffer.h"
 
 namespace jangada::storage {
@@ -138,7 +139,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     if (::fsync(descriptor) != 0) return Failed("sync", segment);
     TRY(SyncFolder(folder_));
     ReachCrashPoint(kCrashAfterNewSegment);
-    FreeBlocksBehindEnd(newest_);
+    if (const std::optional<uint64_t> before = SegmentBefore(segment)) FreeBlocksBehindEnd(*before);
     const std::lock_guard lock(mutex_);
     // The newest file stays open, however many others are read.
     if (segments_.contains(newest_)) NoteOpen(newest_);
@@ -155,6 +156,13 @@ class PosixSegmentFiles final : public SegmentFiles {
     ReachCrashPoint(kCrashAfterFrameWrite);
     if (::fdatasync(file->descriptor()) != 0) return Failed("sync", segment);
     return {};
+  }
+
+  bool Reserve(const SegmentRange& range) override {
+    const Result<FilePtr> file = Find(range.segment);
+    return file.ok() && *file &&
+           ::fallocate((*file)->descriptor(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(range.offset),
+                       static_cast<off_t>(range.end - range.offset)) == 0;
   }
 
   Result<size_t> Read(uint64_t segment, uint64_t offset, std::span<char> into) override {
@@ -223,6 +231,17 @@ class PosixSegmentFiles final : public SegmentFiles {
     return {};
   }
 
+  Status Zero(std::span<const SegmentRange> ranges) override {
+    const uint64_t segment = ranges.front().segment;
+    TRY_ASSIGN(const FilePtr file, Find(segment));
+    if (!file) return {};
+    for (const SegmentRange& range : ranges) {
+      if (!ZeroRange(file->descriptor(), range.offset, range.end)) return Failed("zero", segment);
+    }
+    if (::fsync(file->descriptor()) != 0) return Failed("sync", segment);
+    return {};
+  }
+
   Status Retire(uint64_t segment, bool keep_as_spare) override {
     {
       const std::lock_guard lock(mutex_);
@@ -253,11 +272,16 @@ class PosixSegmentFiles final : public SegmentFiles {
   }
 
  private:
-  /// XFS allocates up to a growing file's size behind its end, and keeps that for minutes.
+  std::optional<uint64_t> SegmentBefore(uint64_t segment) const {
+    const std::lock_guard lock(mutex_);
+    const auto next = segments_.lower_bound(segment);
+    return next == segments_.begin() ? std::nullopt : std::optional(std::prev(next)->first);
+  }
+
+  /// The reserve; and XFS allocates up to a growing file's size there, and keeps that for minutes.
   void FreeBlocksBehindEnd(uint64_t segment) {
-    constexpr uint64_t kWorthFreeing = 1 << 20;
     const Result<Size> size = SizeOf(segment);
-    if (!size.ok() || size->allocated < size->length + kWorthFreeing) return;
+    if (!size.ok() || size->allocated <= size->length) return;
     std::error_code ignored;  // it costs only space
     fs::resize_file(PathOf(segment), size->length, ignored);
   }
@@ -286,7 +310,8 @@ class PosixSegmentFiles final : public SegmentFiles {
   /// kDiskFull only for a call that may be repeated: after a failed sync nothing is known.
   Error Failed(std::string_view doing, uint64_t segment) const {
     const int error = errno;
-    const bool may_repeat = error == ENOSPC && (doing == "create" || doing == "write");
+    const bool is_full = error == ENOSPC || error == EDQUOT;
+    const bool may_repeat = is_full && (doing == "create" || doing == "write");
     return {may_repeat ? ErrorCode::kDiskFull : ErrorCode::kIoError,
             "cannot " + std::string(doing) + " " + PathOf(segment) + ": " + std::strerror(error)};
   }

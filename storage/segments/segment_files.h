@@ -46,6 +46,9 @@ class SegmentFiles {
   virtual Status Create(uint64_t segment) = 0;
   virtual Status WriteAndSync(uint64_t segment, uint64_t offset,
                               std::span<const std::string_view> parts) = 0;
+  /// Takes the blocks of the range, and leaves the file's length. False: the disk does not give
+  /// them. What lies behind the end of a segment is freed when the next one is created.
+  virtual bool Reserve(const SegmentRange&) { return true; }
 
   /// How many bytes were read: fewer at the end of the file, none if the segment does not exist or
   /// was retired meanwhile. kIoError says nothing about what the file holds.
@@ -69,6 +72,9 @@ class SegmentFiles {
 
   /// Frees the blocks of the range. Does nothing on a file system without holes.
   virtual Status Punch(uint64_t segment, uint64_t offset, uint64_t length) = 0;
+  /// Makes exactly these bytes of one segment zero, durably, and frees their blocks where it can.
+  /// REQUIRES: `ranges` is not empty.
+  virtual Status Zero(std::span<const SegmentRange> ranges) = 0;
   /// Removes the segment; with `keep_as_spare` its file stays for Create. A crash may undo it.
   virtual Status Retire(uint64_t segment, bool keep_as_spare) = 0;
   virtual size_t spares() const = 0;

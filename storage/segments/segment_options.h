@@ -18,8 +18,11 @@ struct SegmentOptions {
   size_t min_payload_bytes = 256;
   /// What a sync carries of large writes at least, however many small appends there are.
   size_t min_sync_bytes = 256 << 10;
-  /// A segment with garbage gets this long to die whole, and be recycled, before holes are punched.
+  /// A segment with garbage gets this long to die whole, and be recycled, before holes are punched
+  /// or what is left of it is moved.
   int64_t punch_after_us = 30'000'000;
+  /// At most so much is moved out of old segments, on average.
+  int64_t move_bytes_per_second = 32 << 20;
   /// Between the reclaimer's rounds while there is work; five times as long while there is none.
   int64_t reclaim_every_us = 200'000;
 };

@@ -1,7 +1,7 @@
 # A store in memory that can crash, for the tests of everything above the store.
 jangada_library(jangada_mem_log_store SOURCES mem_log_store.cc PUBLIC jangada_storage PRIVATE jangada_record_batch)
 
-jangada_test(record_batch_test SOURCES record_batch/record_batch_test.cc LIBS jangada_record_batch)
+jangada_test(record_batch_test SOURCES record_batch/blank_test.cc record_batch/record_batch_test.cc LIBS jangada_record_batch)
 
 jangada_test(data_folder_test SOURCES data_folder_test.cc LIBS jangada_data_folder)
 jangada_test(entry_cache_test SOURCES entry_cache_test.cc LIBS jangada_storage)
@@ -19,6 +19,7 @@ jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_mem_l
 jangada_test(rocks_log_store_test SOURCES rocks/rocks_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(read_errors_test SOURCES rocks/read_errors_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(segments_test SOURCES segments/direct_read_buffer_test.cc segments/frames_test.cc segments/read_ahead_test.cc rocks/segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
+jangada_test(rocks_space_test SOURCES rocks/erasure_test.cc rocks/tidying_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(store_crash_loop_test SOURCES rocks/store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 
 # Once more in format 1, which a cluster writes until its upgrade is finalized.
@@ -31,4 +32,4 @@ endforeach()
 
 # They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
 set_tests_properties(rocks_log_store_test rocks_damage_test rocks_crash_test read_errors_test segments_test store_crash_loop_test
-  log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)
+  rocks_space_test log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)

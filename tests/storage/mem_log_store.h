@@ -44,6 +44,13 @@ class MemLogStore final : public LogStore {
               Callback<Result<Verified>> done) override;
   DamageTable& damage() override { return damage_; }
   std::vector<GroupId> Groups() const override;
+  void RemoveDamagedStores(Executor& reply_to, Callback<Status> done) override {
+    reply_to.Post([done = std::move(done)]() mutable { done({}); });
+  }
+  /// Memory keeps nothing that was deleted.
+  void EraseDeleted(Executor& reply_to, Callback<Status> done) override {
+    reply_to.Post([done = std::move(done)]() mutable { done({}); });
+  }
   Usage usage() const override;
   std::optional<int64_t> LogBytes(GroupId group) const override;
 

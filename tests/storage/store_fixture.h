@@ -19,7 +19,7 @@ namespace jangada::storage {
 /// The format of the real store in this run of a test: the newest, or JANGADA_STORE_FORMAT.
 inline uint32_t TestedFormat() {
   const char* const format = std::getenv("JANGADA_STORE_FORMAT");
-  return format == nullptr ? 2 : static_cast<uint32_t>(std::atoi(format));
+  return format == nullptr ? 3 : static_cast<uint32_t>(std::atoi(format));
 }
 
 /// A batch of `count` records of `value_bytes` each, at timestamps first_ms, first_ms + 1, ...
@@ -132,6 +132,9 @@ class Caller {
   Result<GroupState> Reload(GroupId group) {
     return Wait<Result<GroupState>>(
         [&](auto done) { store_.Reload(group, reply_to_, std::move(done)); });
+  }
+  Status EraseDeleted() {
+    return Wait<Status>([&](auto done) { store_.EraseDeleted(reply_to_, std::move(done)); });
   }
   Status ForgetLostGroups(GroupId next = {}) {
     return Wait<Status>(

@@ -1,7 +1,6 @@
 #include "storage/rocks/db/flush_pace.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "storage/rocks/db/pace_limiter.h"
 
@@ -19,11 +18,6 @@ FlushPace::FlushPace(size_t buffer_bytes)
     : buffer_bytes_(buffer_bytes), limiter_(std::make_shared<PaceLimiter>(kUnhindered)) {}
 
 void FlushPace::Lift(rocksdb::RateLimiter& limiter) { limiter.SetBytesPerSecond(kUnhindered); }
-
-void FlushPace::MakeRoomBy(rocksdb::RateLimiter& limiter,
-                           std::function<void(size_t)> before_write) {
-  dynamic_cast<PaceLimiter&>(limiter).SetBeforeWrite(std::move(before_write));
-}
 
 void FlushPace::OnBufferFull(int64_t now_us) {
   if (began_us_ != 0) {

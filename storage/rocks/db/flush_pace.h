@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 
 namespace jangada::storage {
@@ -19,10 +18,6 @@ class FlushPace {
   /// As fast as the disk takes it, until the next buffer is full: what is written then gives room
   /// back.
   static void Lift(rocksdb::RateLimiter& limiter);
-
-  /// `before_write` sees to it that there is room for each background write; null: nobody does,
-  /// from then on.
-  static void MakeRoomBy(rocksdb::RateLimiter& limiter, std::function<void(size_t)> before_write);
 
   /// For the database, whose background writes share it.
   const std::shared_ptr<rocksdb::RateLimiter>& limiter() const { return limiter_; }

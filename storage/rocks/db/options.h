@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/uuid.h"
@@ -21,7 +22,7 @@ inline constexpr uint32_t kTableFormatVersion = 5;
 struct RocksOptions {
   std::string path;  // a folder of the store's own; made if absent
   /// A store of an older format is upgraded to this one; one of a newer format keeps its own.
-  uint32_t format = 2;
+  uint32_t format = 3;
   SegmentOptions segments;
   /// Below this much free space no produce is accepted. 0: the smaller of 1 GiB and 5 % of the
   /// disk.
@@ -39,6 +40,8 @@ struct RocksOptions {
   /// The files of the database; null: the machine's. A test puts one with faults there. Outlives
   /// the store.
   rocksdb::Env* env = nullptr;
+  /// For a write of the database that finds the disk full (claiming_env.h); may be empty.
+  std::function<bool(int64_t)> release_space = {};
 };
 
 }  // namespace jangada::storage

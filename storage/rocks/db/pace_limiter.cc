@@ -3,7 +3,6 @@
 #include <rocksdb/env.h>
 
 #include <algorithm>
-#include <utility>
 
 namespace jangada::storage {
 namespace {
@@ -34,11 +33,6 @@ int64_t PaceLimiter::GetSingleBurstBytes() const {
   return std::clamp<int64_t>(portion, 1, kMostBytes);
 }
 
-void PaceLimiter::SetBeforeWrite(std::function<void(size_t)> before_write) {
-  const std::lock_guard lock(before_write_mutex_);
-  before_write_ = std::move(before_write);
-}
-
 int64_t PaceLimiter::TakeTurn(int64_t bytes, rocksdb::Env::IOPriority priority, int64_t now_ns) {
   const std::lock_guard lock(mutex_);
   Line& line = lines_.at(priority);
@@ -56,10 +50,6 @@ int64_t PaceLimiter::TakeTurn(int64_t bytes, rocksdb::Env::IOPriority priority, 
 
 void PaceLimiter::Request(int64_t bytes, rocksdb::Env::IOPriority priority,
                           rocksdb::Statistics* /*statistics*/) {
-  {
-    const std::lock_guard lock(before_write_mutex_);
-    if (before_write_) before_write_(static_cast<size_t>(bytes));
-  }
   rocksdb::Env& env = *rocksdb::Env::Default();
   const int64_t wait_ns = TakeTurn(bytes, priority, static_cast<int64_t>(env.NowNanos()));
   if (wait_ns >= kLeastWaitNs) env.SleepForMicroseconds(static_cast<int>(wait_ns / 1000));

@@ -9,7 +9,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <mutex>
 
 namespace jangada::storage {
@@ -29,10 +28,6 @@ class PaceLimiter final : public rocksdb::RateLimiter {
   void Request(int64_t bytes, rocksdb::Env::IOPriority priority,
                rocksdb::Statistics* statistics) override;
 
-  /// Called with the size of each write before it may begin; null: nothing is. When this returns
-  /// the one before runs no more.
-  void SetBeforeWrite(std::function<void(size_t)> before_write);
-
   /// What Request does but for the sleep: takes a turn and says how long it lasts from `now_ns` on.
   int64_t TakeTurn(int64_t bytes, rocksdb::Env::IOPriority priority, int64_t now_ns);
 
@@ -45,9 +40,6 @@ class PaceLimiter final : public rocksdb::RateLimiter {
     int64_t bytes = 0;
     int64_t requests = 0;
   };
-
-  std::mutex before_write_mutex_;
-  std::function<void(size_t)> before_write_;  // guarded by before_write_mutex_
 
   mutable std::mutex mutex_;
   int64_t bytes_per_second_;                             // guarded by mutex_

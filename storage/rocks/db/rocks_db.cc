@@ -1,11 +1,8 @@
 #include "storage/rocks/db/rocks_db.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/env.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
-#include <rocksdb/table.h>
 #include <unistd.h>
 
 #include <array>
@@ -19,6 +16,8 @@
 
 #include "base/coding.h"
 #include "base/log.h"
+#include "storage/rocks/db/claiming_env.h"
+#include "storage/rocks/db/families.h"
 #include "storage/rocks/db/flush_pace.h"
 #include "storage/rocks/db/rows.h"
 #include "storage/rocks/db/sizes.h"
@@ -28,11 +27,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Values from this size on live in blob files: compaction moves their keys only, and trimmed ones
-// cost nothing more than a range tombstone. RocksDB's default, which writes each value three times
-// and more, took six times the CPU of a plain file.
-constexpr uint64_t kMinBlobSize = 512;
-constexpr int kWaitingTables = 8;  // on a small disk
 /// Every flush adds a table to each family, and RocksDB stops all writes when some dozens wait. So
 /// a compaction that copies for minutes must not be the only one: the second merges those tables.
 /// A small disk has room for one only.
@@ -40,8 +34,8 @@ constexpr int kCompactions = 2;
 constexpr int kOpenFiles = 1024;
 constexpr uint64_t kBytesUnderWay = 512 << 10;
 constexpr size_t kManifestAhead = 256 << 10;  // in place of 4 MiB, which a small disk must spare
-constexpr char kEntries[] = "entries";
-constexpr char kMeta[] = "meta";
+/// A MANIFEST is begun anew at this part of a step of a compaction: 16 MiB, less on a small disk.
+constexpr uint64_t kManifestsInStep = 16;
 
 /// A file beside the database that says: some of its files were found unreadable while it ran.
 fs::path SuspectFile(const std::string& path) { return fs::path(path) / "suspect"; }
@@ -53,7 +47,7 @@ class Listener final : public rocksdb::EventListener {
       : path_(std::move(path)), manifest_grew_(std::move(manifest_grew)), pace_(std::move(pace)) {}
 
   void OnMemTableSealed(const rocksdb::MemTableInfo& buffer) override {
-    if (buffer.cf_name != kEntries) return;
+    if (buffer.cf_name != kEntriesFamily) return;
     pace_.OnBufferFull(static_cast<int64_t>(rocksdb::Env::Default()->NowNanos() / 1000));
   }
 
@@ -75,10 +69,6 @@ class Listener final : public rocksdb::EventListener {
   FlushPace pace_;
 };
 
-bool IsOnSmallDisk(const RocksOptions& options) {
-  return options.compaction_step_bytes < RocksOptions().compaction_step_bytes;
-}
-
 rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
                                    std::shared_ptr<std::atomic<bool>> manifest_grew) {
   rocksdb::DBOptions db;
@@ -97,6 +87,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
   db.max_background_compactions = IsOnSmallDisk(options) ? 1 : kCompactions;
   db.max_open_files = kOpenFiles;
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
+  db.max_manifest_file_size = options.compaction_step_bytes / kManifestsInStep;
   db.manifest_preallocation_size = kManifestAhead;
   db.keep_log_file_num = 3;
   db.max_log_file_size = 4 << 20;
@@ -112,43 +103,6 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
   db.listeners.push_back(
       std::make_shared<Listener>(options.path, std::move(manifest_grew), std::move(pace)));
   return db;
-}
-
-std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options) {
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
-  table.cache_index_and_filter_blocks = true;
-  table.checksum = rocksdb::kCRC32c;
-  table.format_version = kTableFormatVersion;
-
-  rocksdb::ColumnFamilyOptions small;
-  small.compression = rocksdb::kNoCompression;
-  small.write_buffer_size = SmallBufferBytes(options);
-  small.max_write_buffer_number = kWriteBuffers;
-  small.ttl = 0;
-  small.periodic_compaction_seconds = 0;
-  small.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-
-  rocksdb::ColumnFamilyOptions entries = small;
-  entries.write_buffer_size = options.write_buffer_bytes;
-  entries.max_compaction_bytes = options.compaction_step_bytes;
-  entries.max_bytes_for_level_base = options.compaction_step_bytes;
-  entries.target_file_size_base = options.compaction_step_bytes / 4;
-  // Tables that wait are compacted together, whatever a step is: a small disk has no room for many.
-  if (IsOnSmallDisk(options)) {
-    entries.level0_slowdown_writes_trigger = kWaitingTables;
-    entries.level0_stop_writes_trigger = 2 * kWaitingTables;
-  }
-  entries.disable_auto_compactions = true;  // SpaceReclaimer allows them where there is room
-  entries.enable_blob_files = true;
-  entries.min_blob_size = kMinBlobSize;
-  entries.enable_blob_garbage_collection =
-      false;  // it copies by age; SpaceReclaimer asks by garbage
-
-  return {{rocksdb::kDefaultColumnFamilyName, small},
-          {kEntries, entries},
-          {"sparse", small},
-          {kMeta, small}};
 }
 
 void Fill(RocksDb* out, const RocksOptions& options, rocksdb::DB* db,
@@ -173,9 +127,14 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
   out->segments = *std::move(segments);
   rocksdb::DB* raw = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  const rocksdb::Status status =
-      rocksdb::DB::Open(rocksdb::Options(DatabaseOptions(options, is_new, out->manifest_grew), {}),
-                        DatabaseIn(options), Families(options), &handles, &raw);
+  rocksdb::DBOptions database = DatabaseOptions(options, is_new, out->manifest_grew);
+  if (options.release_space) {
+    out->env = NewClaimingEnv(*database.env, options.release_space);
+    database.env = out->env.get();
+  }
+  const bool has_segments = !out->segments->List().empty();
+  const rocksdb::Status status = rocksdb::DB::Open(database, DatabaseIn(options),
+                                                   Families(options, has_segments), &handles, &raw);
   if (status.ok()) Fill(out, options, raw, handles);
   return status;
 }
@@ -216,11 +175,12 @@ RocksDb::~RocksDb() {
   if (db == nullptr) return;
   if (abandoned) {
     struct LeftOpen {
+      rocksdb::Env* env;
       rocksdb::DB* db;
       std::array<rocksdb::ColumnFamilyHandle*, 3> families;
     };
     static auto* const left_open = new std::vector<LeftOpen>;  // still reachable, so no leak
-    left_open->push_back({db.release(), {entries, sparse, meta}});
+    left_open->push_back({env.release(), db.release(), {entries, sparse, meta}});
     return;
   }
   for (rocksdb::ColumnFamilyHandle* family : {entries, sparse, meta}) {
@@ -255,7 +215,7 @@ Result<uint32_t> RocksDb::Format() const {
   if (!status.ok()) return ToError(status, "read the format of the store");
   ByteReader in(value);
   const auto format = in.Big<uint32_t>();
-  if (in.AtEnd() && format >= kFirstStoreFormat && format <= kSegmentStoreFormat) return format;
+  if (in.AtEnd() && format >= kFirstStoreFormat && format <= kNewestStoreFormat) return format;
   return Error{
       ErrorCode::kUnsupportedVersion,
       "the store has a format that this program does not know; run the version that wrote it"};
@@ -285,9 +245,9 @@ std::unique_ptr<rocksdb::Iterator> RocksDb::Walk(rocksdb::ColumnFamilyHandle* fa
 rocksdb::Status LookInto(const RocksOptions& options, RocksDb* out) {
   rocksdb::DBOptions to_look = DatabaseOptions(options, false, out->manifest_grew);
   to_look.listeners.clear();  // what it meets is for the real start to judge
-  std::vector<rocksdb::ColumnFamilyDescriptor> families = Families(options);
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = Families(options, false);
   std::erase_if(families, [](const rocksdb::ColumnFamilyDescriptor& family) {
-    return family.name != rocksdb::kDefaultColumnFamilyName && family.name != kMeta;
+    return family.name != rocksdb::kDefaultColumnFamilyName && family.name != kMetaFamily;
   });
   rocksdb::DB* raw = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/env.h>
 
 #include <atomic>
 #include <memory>
@@ -19,6 +20,7 @@ namespace jangada::storage {
 struct RocksDb {
   std::string path;  // the store's folder
   int64_t compaction_step_bytes = 0;
+  std::unique_ptr<rocksdb::Env> env;  // of `db`; may be null
   std::unique_ptr<rocksdb::DB> db;
   // Owned by `db`, which destroys them.
   rocksdb::ColumnFamilyHandle* entries = nullptr;

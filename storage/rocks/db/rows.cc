@@ -110,6 +110,12 @@ std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
   return row;
 }
 
+bool HoldsRecords(std::string_view key, std::string_view value) {
+  constexpr size_t kTypeAt = sizeof(uint32_t);
+  return GroupOfKey(key) != kStoreRows && value.size() > kEntryHeaderSize &&
+         value[kTypeAt] == static_cast<char>(raft::EntryType::kRecords);
+}
+
 size_t EntryRow::size() const {
   if (extents.empty()) return entry.size();
   size_t bytes = raft::Entry::kOverhead;

@@ -26,6 +26,9 @@ namespace jangada::storage {
 inline constexpr uint32_t kFirstStoreFormat = 1;
 /// The segment log holds the payloads and takes the place of RocksDB's write-ahead log.
 inline constexpr uint32_t kSegmentStoreFormat = 2;
+/// An entry that replaces another may lie in a segment too, so old segments can be emptied.
+inline constexpr uint32_t kRewriteStoreFormat = 3;
+inline constexpr uint32_t kNewestStoreFormat = kRewriteStoreFormat;
 
 /// Rows of the store itself stand behind every group's.
 inline constexpr GroupId kStoreRows{~uint64_t{0}};
@@ -43,9 +46,11 @@ enum class MetaTag : char {
   kLostGroups = 'L',  // kStoreRows only
   kMembership = 'M',  // ‖ index
   kPosition = 'P',    // kStoreRows only, in every family
+  kReplaced = 'R',    // ‖ group ‖ first index ‖ frame; kStoreRows only
   kSegment = 'S',     // ‖ segment; kStoreRows only
   kTermRun = 'T',     // ‖ first index
-  kSegmentUse = 'U',  // ‖ segment ‖ group; kStoreRows only
+  kSegmentUse = 'U',  // ‖ segment ‖ group [‖ number]; kStoreRows only
+  kZeroed = 'Z',      // ‖ segment; kStoreRows only
 };
 
 // ---- keys ----
@@ -71,6 +76,9 @@ std::array<char, kEntryHeaderSize> EntryHeader(GroupId group, const raft::Entry&
 /// The row of an entry whose payload lies in `extents`: their list takes the payload's place.
 std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
                                  std::span<const Extent> extents);
+
+/// Whether a row of `entries` holds a record batch itself, and not its extents. Checks nothing.
+bool HoldsRecords(std::string_view key, std::string_view value);
 
 struct EntryRow {
   raft::Entry entry;

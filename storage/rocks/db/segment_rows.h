@@ -5,8 +5,8 @@
 
 #include <rocksdb/write_batch.h>
 
-#include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/ids.h"
@@ -38,17 +38,21 @@ Status FlushRows(const RocksDb& db);
 
 // ---- the directory of a segment ----
 
-/// What a group has written to a segment. Its entries outside `indices` have nothing there.
+/// Payloads that a group has written to a segment: all that it appended, or one run of
+/// replacements. Entries that no use of the segment covers have nothing there.
 struct SegmentUse {
+  GroupId group;
   raft::IndexRange indices;
   uint64_t bytes = 0;
+  bool replaces = false;
 };
-using SegmentDirectory = std::map<GroupId, SegmentUse>;
+/// By group; what a group appended comes before its replacements.
+using SegmentDirectory = std::vector<SegmentUse>;
 
-void PutSegmentUse(const RocksDb& db, uint64_t segment, GroupId group, const SegmentUse& use,
+/// `number` tells the runs of replacements in one segment apart.
+void PutSegmentUse(const RocksDb& db, uint64_t segment, size_t number, const SegmentUse& use,
                    rocksdb::WriteBatch* batch);
-void PutDirectorySize(const RocksDb& db, uint64_t segment, size_t groups,
-                      rocksdb::WriteBatch* batch);
+void PutDirectorySize(const RocksDb& db, uint64_t segment, size_t uses, rocksdb::WriteBatch* batch);
 /// Durable with the next flush.
 Status DeleteDirectory(const RocksDb& db, uint64_t segment);
 
@@ -56,5 +60,24 @@ Status DeleteDirectory(const RocksDb& db, uint64_t segment);
 Result<SegmentDirectory> ReadDirectory(const RocksDb& db, uint64_t segment);
 /// The segments that have a directory, ascending.
 Result<std::vector<uint64_t>> ListDirectories(const RocksDb& db);
+
+// ---- what the erasure of deleted records remembers; format 3 ----
+
+/// How many entries of its directory were held when all else in the segment was last zeroed.
+Result<std::optional<uint64_t>> ReadZeroed(const RocksDb& db, uint64_t segment);
+/// Durable with the next flush.
+Status NoteZeroed(const RocksDb& db, uint64_t segment, uint64_t held_entries);
+
+/// Entries that were given other payloads. Their former ones are still in the files.
+struct Replaced {
+  GroupId group;
+  raft::IndexRange indices;
+  uint64_t frame = 0;                   // the last one before
+  std::vector<uint64_t> segments = {};  // that held former payloads
+};
+void PutReplaced(const RocksDb& db, const Replaced& replaced, rocksdb::WriteBatch* batch);
+Result<std::vector<Replaced>> ListReplaced(const RocksDb& db);
+/// Durable with the next flush.
+Status DeleteReplaced(const RocksDb& db, std::span<const Replaced> all);
 
 }  // namespace jangada::storage

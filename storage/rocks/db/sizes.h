@@ -16,6 +16,11 @@ inline constexpr int kWriteBuffers = 3;
 /// The options, with buffers and steps that fit a disk of `disk_bytes`.
 RocksOptions FitToDisk(RocksOptions options, int64_t disk_bytes);
 
+/// Whether FitToDisk has made the steps smaller.
+inline bool IsOnSmallDisk(const RocksOptions& options) {
+  return options.compaction_step_bytes < RocksOptions().compaction_step_bytes;
+}
+
 /// Of the families without payloads.
 size_t SmallBufferBytes(const RocksOptions& options);
 

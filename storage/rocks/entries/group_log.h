@@ -24,6 +24,7 @@ struct GroupView {
   std::vector<raft::TermRun> terms;  // the first run may begin below `first`
   Stretch open;
   int64_t bytes = 0;  // of the entries in the stretches that are kept
+  uint64_t revision = 0;
 
   /// The term that the entry must have. REQUIRES: first <= index <= last.
   raft::Term TermOf(raft::Index index) const;
@@ -49,6 +50,8 @@ struct GroupLog {
     int64_t next_offset = 0;
   };
   std::optional<CheckpointEnd> checkpoint;
+  /// Counts the writes of this process that gave entries other payloads.
+  uint64_t revision = 0;
   bool damaged = false;
   bool forgot_votes = false;  // with `damaged`
   int64_t bulk_until_us = 0;  // so long after a large write its small ones are part of a bulk load

@@ -239,6 +239,16 @@ Result<RocksReader::Border> RocksReader::FindByIndex(GroupId group, raft::Index 
   return Find(group, [index](const Stretch& stretch) { return stretch.next > index; });
 }
 
+Result<std::optional<Stretch>> RocksReader::FirstStretch(GroupId group) const {
+  const std::string end = GroupKey(NextGroup(group));
+  const rocksdb::Slice upper(end);
+  const auto row = db_.Walk(db_.sparse, &upper);
+  row->Seek(GroupKey(group));
+  if (!row->status().ok()) return SparseFailed(db_, group, *row);
+  if (!row->Valid()) return std::optional<Stretch>();
+  return DecodeStretch(View(row->key()), View(row->value()));
+}
+
 Result<raft::Index> RocksReader::StartForOffset(GroupId group, const GroupView& view,
                                                 int64_t offset) const {
   if (const auto expected = ExpectedStart(group, view, offset)) return *expected;

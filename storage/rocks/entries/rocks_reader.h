@@ -72,6 +72,8 @@ class RocksReader {
   };
   /// `after` ends after entry `index`: it holds it or lies beyond.
   Result<Border> FindByIndex(GroupId group, raft::Index index) const;
+  /// Of the closed stretches.
+  Result<std::optional<Stretch>> FirstStretch(GroupId group) const;
 
   Result<Checkpoint> ReadCheckpoint(GroupId group) const;
 

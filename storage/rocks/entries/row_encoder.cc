@@ -216,8 +216,12 @@ Status RowEncoder::TrimBelow(raft::Index index) {
   if (!keep) keep = border.before;
   if (keep) {
     log_->bytes_gone = keep->bytes_before;
-    Require(batch_->DeleteRange(db_.sparse, GroupKey(id_),
-                                SparseKey(id_, keep->base_offset, keep->first)));
+    // From the last trim's end on: RocksDB keeps n nested range deletions as n² fragments.
+    const std::string end = SparseKey(id_, keep->base_offset, keep->first);
+    TRY_ASSIGN(const std::optional<Stretch> oldest, RocksReader(db_).FirstStretch(id_));
+    const std::string begin =
+        oldest ? SparseKey(id_, oldest->base_offset, oldest->first) : GroupKey(id_);
+    if (begin < end) Require(batch_->DeleteRange(db_.sparse, begin, end));
   }
   while (log_->terms.size() > 1 && log_->terms[1].first_index <= index) {
     Require(
@@ -249,8 +253,8 @@ bool RowEncoder::Holds(const raft::Position& position) const {
          log_->View()->TermOf(position.index) == position.term;
 }
 
-void RowEncoder::Replace(const raft::Entry& entry) {
-  PutEntry(entry, {});
+void RowEncoder::Replace(const raft::Entry& entry, std::span<const Extent> extents) {
+  PutEntry(entry, extents);
   // The open stretch was added up without the time of a damaged batch.
   Stretch& open = log_->open;
   open.max_timestamp_ms = std::max(open.max_timestamp_ms, MaxTimestampMs(entry));

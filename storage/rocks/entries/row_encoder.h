@@ -32,8 +32,8 @@ class RowEncoder {
 
   /// Whether the log holds the position.
   bool Holds(const raft::Position& position) const;
-  /// The payload goes into the row. REQUIRES: Holds(entry.position()).
-  void Replace(const raft::Entry& entry);
+  /// Without `extents` the payload goes into the row. REQUIRES: Holds(entry.position()).
+  void Replace(const raft::Entry& entry, std::span<const Extent> extents);
   /// Marks the group, and truncates its log from `first_bad` on, or from the damaged rows just
   /// before it; never what the checkpoint covers. kIoError, with nothing done: the disk did not
   /// answer.

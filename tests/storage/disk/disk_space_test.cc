@@ -63,6 +63,17 @@ TEST(DiskSpaceTest, RecordsAreRefusedBeforeTheLastInodeIsTaken) {
   for (int more = 0; more < 20; ++more) EXPECT_TRUE(make_file());
 }
 
+TEST(DiskSpaceTest, TheLowerLimitOfAQuotaCountsInBytesAndInodes) {
+  const DiskRoom disk{.free_bytes = 500 * kGiB, .total_bytes = 1000 * kGiB};
+  EXPECT_EQ(WithinQuota(disk, {.used_bytes = kGiB, .used_inodes = 9}).free_bytes, 500 * kGiB);
+  const DiskRoom soft =
+      WithinQuota(disk, {.used_bytes = 7 * kGiB, .soft_bytes = 8 * kGiB, .hard_bytes = 10 * kGiB});
+  EXPECT_EQ(soft.free_bytes, kGiB);
+  EXPECT_EQ(soft.total_bytes, 8 * kGiB);
+  EXPECT_EQ(WithinQuota(disk, {.used_bytes = 11 * kGiB, .hard_bytes = 10 * kGiB}).free_bytes, 0);
+  EXPECT_EQ(WithinQuota(disk, {.used_inodes = 990, .hard_inodes = 1000}).free_bytes, 0);
+}
+
 TEST(DiskSpaceTest, TheBallastHasRealBlocksAndGoesWhereThereIsNoOtherRoom) {
   TempFolder folder;
   const std::string file = folder.path() / "ballast";

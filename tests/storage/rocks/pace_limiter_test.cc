@@ -32,17 +32,6 @@ TEST(PaceLimiterTest, ARequestLastsAsLongAsItsTurn) {
   EXPECT_GE(steady_clock::now() - began, std::chrono::milliseconds(9));
 }
 
-TEST(PaceLimiterTest, RoomIsMadeBeforeEachWrite) {
-  PaceLimiter limiter(100 * kMiB);
-  std::vector<size_t> made;
-  limiter.SetBeforeWrite([&made](size_t bytes) { made.push_back(bytes); });
-  limiter.Request(10, Env::IO_HIGH, nullptr, rocksdb::RateLimiter::OpType::kWrite);
-  limiter.Request(20, Env::IO_USER, nullptr, rocksdb::RateLimiter::OpType::kWrite);
-  limiter.SetBeforeWrite(nullptr);
-  limiter.Request(30, Env::IO_LOW, nullptr, rocksdb::RateLimiter::OpType::kWrite);
-  EXPECT_EQ(made, (std::vector<size_t>{10, 20}));
-}
-
 TEST(PaceLimiterTest, APortionIsAHundredthOfASecondsWorth) {
   EXPECT_EQ(PaceLimiter(50 * kMiB).GetSingleBurstBytes(), 50 * kMiB / 100);
   EXPECT_EQ(PaceLimiter(1).GetSingleBurstBytes(), 1);

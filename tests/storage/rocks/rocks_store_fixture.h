@@ -7,9 +7,11 @@
 
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -61,6 +63,14 @@ inline RocksOptions SmallOptions(const std::filesystem::path& folder) {
   options.segments.reclaim_every_us =
       3'600'000'000;  // no flush at a moment that a test cannot know
   return options;
+}
+
+inline bool Eventually(const std::function<bool()>& holds) {
+  for (int tries = 0; tries < 6000; ++tries) {
+    if (holds()) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  return false;
 }
 
 /// All files under the folder, sorted, so that a seed picks the same ones.

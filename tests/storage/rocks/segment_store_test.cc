@@ -29,14 +29,6 @@ std::vector<raft::Entry> Entries(raft::Index first, raft::Index last, raft::Term
   return MakeEntries(first, last, term, static_cast<int64_t>(first) - 1, 1, bytes);
 }
 
-bool Eventually(const std::function<bool()>& holds) {
-  for (int tries = 0; tries < 6000; ++tries) {
-    if (holds()) return true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  }
-  return false;
-}
-
 class SegmentStore : public ::testing::Test {
  protected:
   SegmentStore() {
@@ -72,9 +64,10 @@ class SegmentStore : public ::testing::Test {
     }
     return bytes;
   }
-  /// Beside the entries there are the blocks at their edges, and the newest segment.
+  /// Beside the entries there are the blocks at their edges, and the newest segment with its
+  /// reserve.
   void ExpectShrinksTo(int64_t entries) {
-    const int64_t most = entries * (kEntryBytes + 10'000) + kSegmentBytes + kEntryBytes;
+    const int64_t most = entries * (kEntryBytes + 10'000) + kSegmentBytes * 9 / 8 + kEntryBytes;
     EXPECT_TRUE(Eventually([&] { return Allocated() <= most; })) << Allocated() << " > " << most;
   }
   void ExpectHolds(GroupId group, const std::vector<raft::Entry>& entries) {
@@ -238,6 +231,29 @@ TEST_F(SegmentStore, ADiskThatOthersFillJustBeforeAFrameIsWrittenCostsOnlyBallas
   ExpectHolds(kLong, Entries(1, 6));
   Stop();
   crash_hook = nullptr;
+}
+
+TEST_F(SegmentStore, VotesAndDeletionsGoOnWhileAnotherProgramTakesEveryFreeBlock) {
+  OwnFileSystem disk(256);
+  SKIP_WITHOUT_OWN_FILE_SYSTEM(disk);
+  options_ = {.path = disk.path() / "store"};
+  Start();
+  Fill({kShort, kLong}, 1, 50);
+  disk.FillTo(0);
+  constexpr raft::Term kVotes = 5000;  // more than the reserve and a buffer of RocksDB hold
+  for (raft::Term term = 1; term <= kVotes; ++term) {
+    GroupWrite vote{.group = kLong, .hard_state = raft::HardState{term, NodeId(1)}};
+    ASSERT_TRUE(call().Persist(std::move(vote)).ok()) << term;
+    if (term == kVotes / 2) call().Persist({.group = kShort, .erase = true}).value();
+    if (fs::space(disk.path()).available > 0) disk.FillTo(0);
+  }
+  EXPECT_EQ(call().Append(kLong, Entries(51, 51)).error().code, ErrorCode::kDiskFull);
+  Stop();
+  disk.FreeAgain();
+  Start();
+  EXPECT_EQ(call().Reload(kLong)->hard_state.term, kVotes);
+  ExpectHolds(kLong, Entries(1, 50));
+  Stop();
 }
 
 TEST_F(SegmentStore, HasRoomForControlBatchesAndEntriesThatAreCleanedInPlace) {

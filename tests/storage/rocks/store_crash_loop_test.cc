@@ -1,6 +1,6 @@
 // The store alone, crashed again and again while it appends, truncates, trims, erases, is read,
-// reclaims, is upgraded and recovers. Each life is a child process that first checks every byte
-// against what the lives before it were told.
+// reclaims, moves, zeroes, is upgraded and recovers. Each life is a child process that first checks
+// every byte against what the lives before it were told.
 //
 //   store_crash_loop_test [--kills N] [--power-losses N] [--seed N]
 #include <sched.h>
@@ -32,7 +32,8 @@ constexpr std::array kUpgradePoints = {kCrashBeforeUpgrade, kCrashAfterNewSegmen
 constexpr std::array kRunningPoints = {
     kCrashBeforeSync, kCrashAfterFrameWrite, kCrashAfterFrameSync, kCrashAfterSync,
     kCrashAfterMark,  kCrashAfterNewSegment, kCrashBeforeFlush,    kCrashBeforeSweep,
-    kCrashAfterPunch, kCrashAfterRetire};
+    kCrashAfterPunch, kCrashAfterRetire,     kCrashInReplace,      kCrashAfterMove,
+    kCrashAfterZero};
 constexpr std::array kOpeningPoints = {kCrashAfterOpen, kCrashInReplay, kCrashAfterNewSegment,
                                        kCrashAfterResume};
 
@@ -48,7 +49,7 @@ struct Life {
   std::string_view point;  // where it kills itself
   int countdown = 1;
   int max_writes = INT32_MAX;  // then the parent ends it, wherever it is
-  bool upgrades = false;       // it begins in format 1, and `point` counts from the upgrade on
+  uint32_t upgrades_from = 3;  // below 3: it begins so, and `point` counts from the upgrade on
   bool is_last = false;        // it checks the store, and that all space returns
 };
 
@@ -75,13 +76,14 @@ class Child {
     for (size_t i = 0; i < kGroups; ++i) Check(i);
     if (life.is_last) EraseAllAndExit();
     for (size_t i = 0; i < kGroups; ++i) shard_.Post([this, i] { Write(i); });
+    shard_.Post([this] { EraseDeleted(); });
     for (;;) ::pause();
   }
 
  private:
   static RocksOptions OptionsIn(const fs::path& folder) {
     RocksOptions options = SmallOptions(folder);
-    options.format = life.upgrades ? 1 : 2;
+    options.format = life.upgrades_from;
     options.min_free_bytes = 1 << 20;
     options.segments = {.segment_bytes = 64 << 10,
                         .min_sync_bytes = 32 << 10,
@@ -121,8 +123,14 @@ class Child {
     running_.store().Persist(workloads_[i].Next(), shard_, [this, i](const Status& status) {
       if (!status.ok()) ::_exit(1);
       ledger_.acknowledged[i] = workloads_[i].step();
-      if (++ledger_.writes == 40) running_.store().UpgradeFormat(2);
+      if (++ledger_.writes == 40) running_.store().UpgradeFormat(3);
       Write(i);
+    });
+  }
+
+  void EraseDeleted() {
+    shard_.After(100'000, [this] {
+      running_.store().EraseDeleted(shard_, [this](const Status&) { EraseDeleted(); });
     });
   }
 
@@ -161,7 +169,7 @@ class CrashLoop : public ::testing::Test {
       ::alarm(kLifeSeconds);
       life = plan;
       countdown = plan.countdown;
-      armed = !plan.upgrades;
+      armed = plan.upgrades_from == 3;
       crash_hook = CrashHere;
       Child(folder, *ledger_).Run();
     }
@@ -189,7 +197,7 @@ class CrashLoop : public ::testing::Test {
   Life Draw(bool is_first) {
     const auto one_of = [this](const auto& points) { return points[random_.Below(points.size())]; };
     const auto up_to = [this](uint64_t most) { return static_cast<int>(random_.Between(1, most)); };
-    if (is_first) return {.point = one_of(kUpgradePoints), .upgrades = true};
+    if (is_first) return {.point = one_of(kUpgradePoints), .upgrades_from = 1};
     if (random_.Chance(1, 6)) return {.point = one_of(kOpeningPoints), .max_writes = 50};
     if (random_.Chance(1, 2)) return {.max_writes = up_to(300)};
     return {.point = one_of(kRunningPoints), .countdown = up_to(12), .max_writes = 400};
@@ -221,7 +229,13 @@ class CrashLoop : public ::testing::Test {
 
 TEST_F(CrashLoop, AKillAtEachStepOfTheUpgradeLosesNothing) {
   for (const std::string_view point : kUpgradePoints) {
-    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.point = point, .upgrades = true}));
+    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.point = point, .upgrades_from = 1}));
+    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.max_writes = 10}));
+    ASSERT_NO_FATAL_FAILURE(Finish(folder_.path()));
+  }
+  for (const std::string_view point :
+       {kCrashBeforeUpgrade, kCrashAfterFrameWrite, kCrashAfterFrameSync, kCrashAfterMark}) {
+    ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.point = point, .upgrades_from = 2}));
     ASSERT_NO_FATAL_FAILURE(Live(folder_.path(), {.max_writes = 10}));
     ASSERT_NO_FATAL_FAILURE(Finish(folder_.path()));
   }

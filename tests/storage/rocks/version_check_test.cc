@@ -122,7 +122,7 @@ TEST_F(RocksKnown, AnotherColumnFamilyIsRefused) {
 
 TEST_F(RocksKnown, AnotherFormatOfTheStoreIsRefused) {
   std::string version;
-  AppendBig<uint32_t>(&version, kSegmentStoreFormat + 1);
+  AppendBig<uint32_t>(&version, kNewestStoreFormat + 1);
   Put("meta", MetaKey(kStoreRows, MetaTag::kFormat), version);
   ExpectRefusedAndUnchanged();
 }

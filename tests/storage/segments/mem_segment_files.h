@@ -26,6 +26,7 @@ class MemSegmentFiles final : public SegmentFiles {
     std::function<bool()> read_fails = [] { return false; };
     std::function<void()> on_recycle = [] {};
     std::function<void()> on_punch = [] {};
+    std::function<void()> on_zero = [] {};
     std::function<void(uint64_t end)> on_prefetch = [](uint64_t) {};
   };
 
@@ -99,6 +100,13 @@ class MemSegmentFiles final : public SegmentFiles {
   Status Punch(uint64_t segment, uint64_t offset, uint64_t length) override {
     Overwrite(segment, offset, std::string(length, '\0'));
     hooks_.on_punch();
+    return {};
+  }
+  Status Zero(std::span<const SegmentRange> ranges) override {
+    for (const SegmentRange& range : ranges) {
+      Overwrite(range.segment, range.offset, std::string(range.end - range.offset, '\0'));
+    }
+    hooks_.on_zero();
     return {};
   }
   Status Retire(uint64_t segment, bool keep_as_spare) override {

@@ -1,4 +1,4 @@
-#include "storage/rocks/space_reclaimer.h"
+#include "storage/rocks/space/space_reclaimer.h"
 
 #include <rocksdb/metadata.h>
 
@@ -8,17 +8,25 @@
 #include <vector>
 
 #include "base/log.h"
+#include "storage/rocks/db/families.h"
 #include "storage/rocks/db/flush_pace.h"
+#include "storage/rocks/space/deleted_keys.h"
 
 namespace jangada::storage {
 namespace {
 
 constexpr int64_t kLookEveryUs = 1'000'000;
 constexpr int kLooksUntilSure = 5;
-/// A compaction rewrites every key of the store, and the small values that stand beside them, so it
-/// waits until enough was dropped: this much, and this part of all there is.
+/// To look for deleted rows takes some seeks for each group, so it waits until enough was dropped:
+/// this much, and this part of all there is.
 constexpr int64_t kWorthCompacting = 256 << 20;
 constexpr int64_t kWorthCompactingPart = 16;
+constexpr int64_t kRewrittenPerFreedByte = 4;
+constexpr int64_t kBlockBytes = 4096;
+/// New tables are merged among themselves up to this part of what a compaction would rewrite, and
+/// this size.
+constexpr uint64_t kMergedPart = 16;
+constexpr uint64_t kMostMerged = 8 << 20;
 /// Copying pays where at least this much is freed, and at least this part of what is read is
 /// garbage. So a dropped byte costs at most one copied byte, and the store is at most about twice
 /// what it keeps. On a small disk a step of a compaction, which is less, is worth it.
@@ -32,20 +40,17 @@ int64_t BlobBytes(const rocksdb::ColumnFamilyMetaData& family) {
 
 }  // namespace
 
-SpaceReclaimer::SpaceReclaimer(const RocksDb& db, DiskSpace& space, const LogSyncer& writer,
-                               const SegmentReclaimer& segments)
-    : db_(db), space_(space), writer_(writer), segments_(segments) {
-  thread_.Post([this] { Look(); });
-}
-
-SpaceReclaimer::~SpaceReclaimer() {
-  canceled_ = true;
-  thread_.Stop();
+SpaceReclaimer::SpaceReclaimer(const SpaceContext& context, const SegmentReclaimer& segments)
+    : context_(context),
+      segments_(segments),
+      eraser_(context, canceled_),
+      makes_blobs_(db_.db->GetOptions(db_.entries).enable_blob_files) {
+  context_.executor.Post([this] { Look(); });
 }
 
 void SpaceReclaimer::Look() {
   space_.Tend();
-  const int64_t dropped = writer_.bytes_dropped();
+  const int64_t dropped = context_.writer.bytes_dropped();
   rocksdb::ColumnFamilyMetaData family;
   db_.db->GetColumnFamilyMetaData(db_.entries, &family);
   const LogStore::Usage usage = space_.usage();
@@ -58,6 +63,10 @@ void SpaceReclaimer::Look() {
   const int64_t needed = std::min(keys, 2 * db_.compaction_step_bytes + waiting);
   space_.SetToCompact(needed);
   AllowCompactions(needed);
+  StopMakingBlobs();
+  for (auto* handle : {db_.entries, db_.sparse, db_.meta}) {
+    if (may_compact_) MergeSmallTables(handle);
+  }
   const int64_t stored = BlobBytes(family) + keys + segments_.live_bytes();
   const int64_t worth = full ? 1 : std::max(kWorthCompacting, stored / kWorthCompactingPart);
   // Where the disk stays full nothing may be dropped any more: then what there is must do, once.
@@ -65,14 +74,14 @@ void SpaceReclaimer::Look() {
   const bool stays_full = full_looks_ >= kLooksUntilSure && !searched_;
   if (!full) searched_ = false;
   if ((dropped - dropped_seen_ >= worth || stays_full) &&
-      space_.MakeRoom(needed + db_.BufferedBytes())) {
+      space_.CanWrite(needed + db_.BufferedBytes())) {
     dropped_seen_ = dropped;
     if (full) FlushPace::Lift(*db_.db->GetDBOptions().rate_limiter);
-    DropKeys(needed);
+    DropKeys(needed, full ? 0 : 1 + BlobBytes(family) / std::max<int64_t>(keys, 1));
     const bool gave_back = CopyOutOfGarbage();
     searched_ = full && !gave_back;  // else there may be space for more now
   }
-  thread_.After(kLookEveryUs, [this] { Look(); });
+  context_.executor.After(kLookEveryUs, [this] { Look(); });
 }
 
 void SpaceReclaimer::AllowCompactions(int64_t needed) {
@@ -84,47 +93,46 @@ void SpaceReclaimer::AllowCompactions(int64_t needed) {
   if (status.ok()) may_compact_ = may;
 }
 
-std::vector<std::string> SpaceReclaimer::StepBorders() const {
-  rocksdb::ColumnFamilyMetaData family;
-  db_.db->GetColumnFamilyMetaData(db_.entries, &family);
-  std::vector<std::pair<std::string, int64_t>> tables;
-  for (const rocksdb::LevelMetaData& level : family.levels) {
-    if (level.level == 0) continue;  // those are compacted together in any case
-    for (const rocksdb::SstFileMetaData& table : level.files) {
-      tables.emplace_back(table.smallestkey, static_cast<int64_t>(table.size));
-    }
-  }
-  std::sort(tables.begin(), tables.end());
-  std::vector<std::string> borders;
-  int64_t bytes = 0;
-  for (const auto& [first_key, size] : tables) {
-    if (bytes >= db_.compaction_step_bytes) {
-      borders.push_back(first_key);
-      bytes = 0;
-    }
-    bytes += size;
-  }
-  return borders;
+void SpaceReclaimer::StopMakingBlobs() {
+  if (!makes_blobs_ || context_.writer.format() < kSegmentStoreFormat) return;
+  makes_blobs_ = !db_.db->SetOptions(db_.entries, {{"enable_blob_files", "false"}}).ok();
 }
 
-void SpaceReclaimer::DropKeys(int64_t room_for_a_step) {
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kDisable;
-  options.canceled = &canceled_;
-  // RocksDB rewrites the last level as a whole, so it is given one range of keys after the other.
-  const std::vector<std::string> borders = StepBorders();
-  for (size_t step = 0; step <= borders.size() && !canceled_; ++step) {
-    if (!space_.MakeRoom(room_for_a_step + db_.BufferedBytes())) return;
-    const rocksdb::Slice begin = step == 0 ? rocksdb::Slice() : rocksdb::Slice(borders[step - 1]);
-    const rocksdb::Slice end = step == borders.size() ? rocksdb::Slice() : borders[step];
-    const rocksdb::Status status =
-        db_.db->CompactRange(options, db_.entries, step == 0 ? nullptr : &begin,
-                             step == borders.size() ? nullptr : &end);
-    if (status.ok() || canceled_) continue;
-    log::Warn("the space of trimmed entries was not reclaimed error=\"{}\"", status.ToString());
-    return;
+void SpaceReclaimer::MergeSmallTables(rocksdb::ColumnFamilyHandle* handle) {
+  rocksdb::ColumnFamilyMetaData family;
+  db_.db->GetColumnFamilyMetaData(handle, &family);
+  const std::vector<rocksdb::SstFileMetaData>& newest_first = family.levels.at(0).files;
+  const uint64_t rewritten = family.levels.at(0).size + family.levels.at(1).size;
+  std::vector<std::string> names;
+  uint64_t bytes = 0;
+  for (const rocksdb::SstFileMetaData& table : newest_first) {
+    bytes += table.size;
+    if (bytes > std::min(kMostMerged, rewritten / kMergedPart)) break;
+    names.push_back(table.name);
+  }
+  if (newest_first.size() < kTablesToMerge || names.size() < 2) return;
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kNoCompression;
+  // It is refused where RocksDB has taken the tables meanwhile.
+  db_.db->CompactFiles(options, handle, names, /*output_level=*/0).PermitUncheckedError();
+}
+
+void SpaceReclaimer::DropKeys(int64_t room_for_a_step, int64_t weight) {
+  const auto drop = [&]() -> Status {
+    TRY_ASSIGN(std::vector<KeyRange> ranges, FindDeletedKeys(db_, context_.views));
+    const int64_t beside = std::min(room_for_a_step, db_.compaction_step_bytes / 2);
+    for (const KeyRange& step : JoinIntoSteps(db_, std::move(ranges))) {
+      // Sizes are exact to a block, and the tables at both ends are rewritten whole.
+      const int64_t freed = weight * (step.deleted_bytes + kBlockBytes);
+      if (weight != 0 && kRewrittenPerFreedByte * freed < step.live_bytes + beside) continue;
+      if (!space_.CanWrite(room_for_a_step + db_.BufferedBytes())) break;
+      TRY(DropDeletedKeys(db_, step, &canceled_));
+    }
+    return {};
+  };
+  if (const Status status = drop(); !status.ok() && !canceled_) {
+    log::Warn("the space of trimmed entries was not reclaimed error=\"{}\"",
+              status.error().message);
   }
 }
 
@@ -148,8 +156,7 @@ SpaceReclaimer::Copies SpaceReclaimer::WorthCopying() const {
     garbage += files[i].garbage_blob_bytes;
     if (total - garbage <= room && garbage >= static_cast<uint64_t>(worth_it) &&
         static_cast<double>(garbage) >= wanted * static_cast<double>(total)) {
-      worth = {static_cast<double>(i + 1) / static_cast<double>(files.size()),
-               static_cast<int64_t>(total - garbage + family.size)};
+      worth = {i + 1, files.size(), static_cast<int64_t>(total - garbage + family.size)};
     }
   }
   return worth;
@@ -157,16 +164,10 @@ SpaceReclaimer::Copies SpaceReclaimer::WorthCopying() const {
 
 bool SpaceReclaimer::CopyOutOfGarbage() {
   const Copies copies = WorthCopying();
-  if (copies.part == 0 || canceled_ || !space_.MakeRoom(copies.bytes)) return false;
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
-  options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
-  options.blob_garbage_collection_age_cutoff = copies.part;
-  options.canceled = &canceled_;
-  const rocksdb::Status status = db_.db->CompactRange(options, db_.entries, nullptr, nullptr);
+  if (copies.oldest == 0 || canceled_ || !space_.CanWrite(copies.bytes)) return false;
+  const Status status = EmptyBlobFiles(db_, copies.oldest, copies.files, &canceled_);
   if (!status.ok() && !canceled_) {
-    log::Warn("kept values were not copied out of garbage error=\"{}\"", status.ToString());
+    log::Warn("kept values were not copied out of garbage error=\"{}\"", status.error().message);
   }
   return status.ok();
 }

@@ -1,0 +1,98 @@
+#include "storage/rocks/db/families.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/flush_block_policy.h>
+#include <rocksdb/table.h>
+
+#include <memory>
+#include <utility>
+
+#include "storage/rocks/db/rows.h"
+#include "storage/rocks/db/sizes.h"
+
+namespace jangada::storage {
+namespace {
+
+// In format 1, values from this size on live in blob files: compaction moves their keys only.
+// RocksDB's default, which writes each value three times and more, took six times the CPU of a
+// plain file. Beside a segment log only small values are left, and blob files would cost more than
+// they save: each flush adds one, and none can be erased in part.
+constexpr uint64_t kMinBlobSize = 512;
+constexpr int kWaitingTables = 8;
+constexpr uint64_t kSmallLevelsInStep = 8;
+
+/// Gives the store's own rows a block of their own, so that a flipped bit in an entry does not take
+/// the position of the log with it.
+class StoreRowsApart final : public rocksdb::FlushBlockPolicy {
+ public:
+  explicit StoreRowsApart(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const bool is_of_group = !key.starts_with(store_key_);
+    const bool follows_group = std::exchange(last_was_of_group_, is_of_group);
+    return by_size_->Update(key, value) || (follows_group && !is_of_group);
+  }
+
+ private:
+  const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+  const std::string store_key_ = GroupKey(kStoreRows);
+  bool last_was_of_group_ = false;
+};
+
+class StoreRowsApartFactory final : public rocksdb::FlushBlockBySizePolicyFactory {
+ public:
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(
+      const rocksdb::BlockBasedTableOptions& options,
+      const rocksdb::BlockBuilder& block) const override {
+    return std::make_unique<StoreRowsApart>(
+               FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(options, block))
+        .release();
+  }
+};
+
+}  // namespace
+
+std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options,
+                                                      bool has_segments) {
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  table.cache_index_and_filter_blocks = true;
+  table.checksum = rocksdb::kCRC32c;
+  table.format_version = kTableFormatVersion;
+  table.flush_block_policy_factory = std::make_shared<StoreRowsApartFactory>();
+
+  rocksdb::ColumnFamilyOptions small;
+  small.compression = rocksdb::kNoCompression;
+  small.write_buffer_size = SmallBufferBytes(options);
+  small.max_write_buffer_number = kWriteBuffers;
+  small.level0_file_num_compaction_trigger =
+      IsOnSmallDisk(options) ? kWaitingTables - 2 : kWaitingTables;
+  small.max_bytes_for_level_base = options.compaction_step_bytes / kSmallLevelsInStep;
+  small.target_file_size_base = small.max_bytes_for_level_base / 4;
+  small.ttl = 0;
+  small.periodic_compaction_seconds = 0;
+  small.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+
+  rocksdb::ColumnFamilyOptions entries = small;
+  entries.write_buffer_size = options.write_buffer_bytes;
+  entries.max_compaction_bytes = options.compaction_step_bytes;
+  entries.max_bytes_for_level_base = options.compaction_step_bytes;
+  entries.target_file_size_base = options.compaction_step_bytes / 4;
+  // Tables that wait are compacted together, whatever a step is: a small disk has no room for many.
+  if (IsOnSmallDisk(options)) {
+    entries.level0_slowdown_writes_trigger = kWaitingTables;
+    entries.level0_stop_writes_trigger = 2 * kWaitingTables;
+  }
+  entries.disable_auto_compactions = true;  // SpaceReclaimer allows them where there is room
+  entries.enable_blob_files = !has_segments;
+  entries.min_blob_size = kMinBlobSize;
+  entries.enable_blob_garbage_collection =
+      false;  // it copies by age; SpaceReclaimer asks by garbage
+
+  return {{rocksdb::kDefaultColumnFamilyName, small},
+          {kEntriesFamily, entries},
+          {"sparse", small},
+          {kMetaFamily, small}};
+}
+
+}  // namespace jangada::storage

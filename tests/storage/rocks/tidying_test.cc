@@ -1,0 +1,249 @@
+// What a store costs follows what it holds, not how much has passed through it.
+#include <malloc.h>
+
+#include <future>
+#include <iostream>
+#include <map>
+
+#include "storage/disk/crash_points.h"
+#include "storage/rocks/db/rocks_db.h"
+#include "storage/rocks/entries/row_encoder.h"
+#include "tests/storage/rocks/busy_store_fixture.h"
+
+namespace jangada::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr GroupId kFirehose{1};
+constexpr GroupId kKept{2};
+constexpr size_t kKeptBytes = 8000;
+constexpr size_t kFirehoseBytes = 120'000;
+
+/// Each kept entry is followed by so many of the firehose, which expire soon. Answers the traffic.
+uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept) {
+  raft::Entry firehose = BusyStore::EntryOf(1, kFirehoseBytes);
+  for (raft::Index index = 1; index <= kept; ++index) {
+    store.Append(kKept, BusyStore::EntryOf(index, kKeptBytes));
+    for (raft::Index i = 0; i < firehose_per_kept; ++i, ++firehose.index, ++firehose.base_offset) {
+      store.Append(kFirehose, firehose);
+    }
+    if (index % 4 == 0 || index == kept) store.TrimTo(kFirehose, firehose.index - 1);
+  }
+  return kept * (kKeptBytes + firehose_per_kept * kFirehoseBytes);
+}
+
+void ExpectKept(BusyStore& store, raft::Index first, raft::Index last) {
+  const auto read = store.call().Read(kKept, {first, last}).value();
+  ASSERT_EQ(read.size(), last - first + 1);
+  for (const raft::Entry& entry : read) {
+    ASSERT_TRUE(entry == BusyStore::EntryOf(entry.index, kKeptBytes)) << entry.index;
+  }
+}
+
+/// All but the newest are more than half full.
+bool IsTidy(BusyStore& store, raft::Index kept) {
+  return store.Files(".seg").size() <= 2 * kept * kKeptBytes / BusyStore::kSegmentBytes + 2;
+}
+
+int64_t ReadCalls() {
+  std::ifstream in("/proc/self/io");
+  std::string name;
+  int64_t count = 0;
+  while (in >> name >> count && name != "syscr:") continue;
+  return count;
+}
+
+std::map<std::string, int64_t> CostsAfterAgeing(raft::Index firehose_per_kept) {
+  constexpr raft::Index kEntries = 256;
+  BusyStore store;
+  store.options.compaction_step_bytes = 256 << 10;  // and with it the MANIFEST's limit
+  store.options.segments.punch_after_us = 300'000;
+  store.Start();
+  const uint64_t traffic = Age(store, kEntries, firehose_per_kept);
+  EXPECT_TRUE(Eventually([&] { return IsTidy(store, kEntries); })) << store.Files(".seg").size();
+  EXPECT_LT(store.moved_bytes(), traffic / 5);
+  std::cout << "traffic " << traffic << ", moved " << store.moved_bytes() << "\n";
+  EXPECT_TRUE(store.call().EraseDeleted().ok());  // as twice a day; it also removes spare files
+  store.Stop();
+
+  std::map<std::string, int64_t> costs;
+  for (const fs::path& file : store.Files()) {
+    struct stat about{};
+    ::stat(file.c_str(), &about);
+    ++costs["files"];
+    costs["bytes on the disk"] += about.st_blocks * 512;
+    costs["length of the files"] += about.st_size;
+  }
+  store.options.segments.reclaim_every_us = 3'600'000'000;
+  const int64_t calls = ReadCalls();
+  const size_t heap = ::mallinfo2().uordblks;
+  store.Start();
+  costs["memory"] = static_cast<int64_t>(::mallinfo2().uordblks - heap);
+  costs["reads of a start"] = ReadCalls() - calls;
+  ExpectKept(store, 1, kEntries);
+  return costs;
+}
+
+TEST(Tidying, TenTimesTheTrafficCostsNoMoreAtTheSameRetainedSize) {
+  const auto young = CostsAfterAgeing(1);
+  for (const auto& [name, cost] : CostsAfterAgeing(10)) {
+    std::cout << name << ": " << young.at(name) << ", aged " << cost << "\n";
+    EXPECT_LE(2 * cost, 3 * young.at(name)) << name;
+  }
+}
+
+TEST(Tidying, WhatWasLeftBeforeARestartOrAnUpgradeIsTidiedAfterIt) {
+  BusyStore store(/*format=*/2);
+  store.Start();
+  Age(store, 64, 2);
+  store.Start();
+  ASSERT_TRUE(store.call().EraseDeleted().ok());
+  EXPECT_EQ(store.moved_bytes(), 0U) << "older programs would free what was moved";
+  EXPECT_GE(store.Files(".seg").size(), 32U);
+  store.store().UpgradeFormat(3);
+  EXPECT_TRUE(Eventually([&] { return IsTidy(store, 64); }));
+  store.Start();
+  ExpectKept(store, 1, 64);
+}
+
+TEST(Tidying, MovedEntriesDoNotMakeTheirOlderNeighboursGarbageAndGoWithATrim) {
+  BusyStore store;
+  store.Start();
+  Age(store, 32, 2);
+  ASSERT_TRUE(Eventually([&] { return IsTidy(store, 32); }));
+  store.TrimTo(kKept, 10);
+  ASSERT_TRUE(store.call().EraseDeleted().ok());
+  ExpectKept(store, 11, 32);
+  store.TrimTo(kKept, 32);
+  EXPECT_TRUE(Eventually([&] { return store.Files(".seg").size() == 1; }));
+}
+
+TEST(Tidying, SegmentsThatAreAThirdLiveAreCopiedOnlyAsFarAsTheCreditGoes) {
+  BusyStore store;
+  store.Start();
+  constexpr raft::Index kEntries = 100;
+  for (raft::Index index = 1; index <= kEntries; ++index) {
+    store.Append(kKept, BusyStore::EntryOf(index, 40'000));
+    store.Append(kFirehose, BusyStore::EntryOf(index, 80'000));
+    store.Append(GroupId(3), BusyStore::EntryOf(index, 10));
+  }
+  for (raft::Index index = kEntries + 1; index <= 2 * kEntries; ++index) {
+    store.Append(kFirehose, BusyStore::EntryOf(index, 80'000));
+  }
+  store.TrimTo(kFirehose, 2 * kEntries);
+  ASSERT_TRUE(Eventually([&] { return store.moved_bytes() > 0; }));
+  ASSERT_TRUE(store.call().EraseDeleted().ok());
+  EXPECT_LE(store.moved_bytes(), kEntries * 200'000 / 8);
+}
+
+TEST(Tidying, ADamagedEntryStaysWhereItIsAndItsNeighboursMove) {
+  BusyStore store(/*format=*/2);
+  store.Start();
+  Age(store, 32, 1);
+  store.Start();
+  store.Stop();
+  const raft::Entry damaged = BusyStore::EntryOf(5, kKeptBytes);
+  FlipInEntry(store.options.path, damaged);
+  store.options.format = 3;
+  store.Start();
+  EXPECT_TRUE(Eventually([&] { return store.Files(".seg").size() <= 5; }));
+  EXPECT_EQ(store.call().Read(kKept, {5, 5}).error().code, ErrorCode::kDataCorrupt);
+  ASSERT_TRUE(store.call().Replace(kKept, {damaged}).ok());
+  store.Start();
+  ExpectKept(store, 1, 32);
+}
+
+TEST(Tidying, AMoveNeverBringsBackAPayloadThatWasReplacedMeanwhile) {
+  BusyStore store(/*format=*/2);
+  store.Start();
+  Age(store, 8, 2);
+  store.Stop();
+  ThreadExecutor writer("writer");
+  ThreadExecutor shard("shard");
+  store.options.format = 3;
+  store.options.segments.punch_after_us = 500'000;
+  const auto real = RocksLogStore::Open(store.options, writer).value();
+  const raft::Entry replacement = BusyStore::EntryOf(3, kKeptBytes, "new");
+  std::promise<void> released;
+  writer.Post([&released] { released.get_future().wait(); });
+  real->Persist({.group = kKept, .replacements = {replacement}}, shard, [](const Status&) {});
+  EXPECT_TRUE(Eventually([&] { return real->stats().writer.queue > 1; })) << "a move is behind it";
+  released.set_value();
+  EXPECT_TRUE(Eventually([&] { return real->stats().writer.queue == 0; }));
+  Caller call(*real, shard);
+  EXPECT_TRUE(call.Reload(kKept).ok());
+  EXPECT_TRUE(call.Read(kKept, {3, 3}).value().front() == replacement);
+  writer.Stop();
+}
+
+TEST(Tidying, SmallRecordsBesideAFirehoseMakeNoBlobFiles) {
+  BusyStore store;
+  store.Start();
+  store.Start();
+  for (raft::Index index = 1; index <= 40; ++index) {
+    store.Append(kKept, BusyStore::EntryOf(index, 1000));
+    store.Append(kFirehose, BusyStore::EntryOf(index, kFirehoseBytes));
+  }
+  store.Start();
+  EXPECT_EQ(store.Files(".blob").size(), 0U);
+}
+
+TEST(Tidying, ErasingOneGroupLeavesMostTablesOfAnotherAlone) {
+  BusyStore store;
+  store.options.compaction_step_bytes = 1 << 20;
+  store.options.segments.min_run_bytes = SIZE_MAX;  // all payloads are rows
+  store.Start();
+  store.Append(kFirehose, BusyStore::EntryOf(1, 1000));
+  for (raft::Index index = 1; index <= 400; ++index) {
+    store.Append(kKept, BusyStore::EntryOf(index, 20'000));
+  }
+  store.TrimTo(kFirehose, 1);
+  ASSERT_TRUE(store.call().EraseDeleted().ok());
+  const std::vector<fs::path> before = store.Files(".sst");
+  store.Append(kFirehose, BusyStore::EntryOf(2, 1000));
+  store.Start();
+  store.TrimTo(kFirehose, 2);
+  ASSERT_TRUE(store.call().EraseDeleted().ok());
+  const auto stayed =
+      std::ranges::count_if(before, [](const auto& path) { return fs::exists(path); });
+  EXPECT_GT(2 * stayed, std::ssize(before));
+}
+
+class SparseDeletions final : public rocksdb::WriteBatch::Handler {
+ public:
+  rocksdb::Status PutCF(uint32_t, const rocksdb::Slice&, const rocksdb::Slice&) override {
+    return {};
+  }
+  rocksdb::Status DeleteRangeCF(uint32_t family, const rocksdb::Slice& begin,
+                                const rocksdb::Slice& end) override {
+    EXPECT_GE(begin.ToString(), ends[family]) << "family " << family;
+    ends[family] = end.ToString();
+    return {};
+  }
+  std::map<uint32_t, std::string> ends;
+};
+
+TEST(Tidying, TheRangeDeletionsOfTrimsDoNotNest) {
+  const TempFolder folder;
+  const RocksOptions options = SmallOptions(folder.path());
+  fs::create_directories(options.path);
+  const RocksDb db = OpenRocksDb(options, true).value().db;
+  GroupLog log;
+  SparseDeletions deletions;
+  for (raft::Index index = 1; index <= 10; ++index) {
+    GroupWrite write{.group = kKept, .entries = {BusyStore::EntryOf(index, 70'000)}};
+    if (index > 3) {
+      write.checkpoint = CheckpointAt({index - 3, 1}, static_cast<int64_t>(index) - 3);
+      write.trim_below = index - 2;
+    }
+    rocksdb::WriteBatch batch;
+    ASSERT_TRUE(RowEncoder(db, &batch, kKept, &log).Apply(write, {}).ok());
+    ASSERT_TRUE(batch.Iterate(&deletions).ok());
+    ASSERT_TRUE(db.db->Write({}, &batch).ok());
+  }
+  EXPECT_EQ(deletions.ends.size(), 2U);
+}
+
+}  // namespace
+}  // namespace jangada::storage
