@@ -31,7 +31,7 @@ jangada_library(jangada_cli
     cli/commands/bench_produce_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
     cli/commands/config_command.cc cli/commands/consume_command.cc cli/commands/group_command.cc
     cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
-    cli/commands/scrub_command.cc
+    cli/commands/scrub_command.cc cli/commands/erase_command.cc
     cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/produce_command.cc
     cli/commands/producing.cc cli/commands/profile_command.cc cli/commands/recover_command.cc
     cli/commands/topic_command.cc cli/commands/trash_command.cc cli/commands/user_command.cc
@@ -44,7 +44,7 @@ jangada_library(jangada_cli
     cli/output/sentences.cc cli/output/table.cc
     cli/parser/arguments.cc cli/parser/command.cc cli/parser/completion.cc cli/parser/help.cc cli/parser/manual.cc
     cli/parser/suggest.cc cli/parser/values.cc
-    cli/recover/recover_act.cc cli/recover/recover_file.cc cli/recover/recover_plan.cc
+    cli/recover/recover_act.cc cli/recover/recover_check.cc cli/recover/recover_file.cc cli/recover/recover_plan.cc
     cli/settings/password.cc cli/settings/profile.cc cli/settings/security_settings.cc
     cli/status/catch_up_watch.cc
   PUBLIC jangada_client

@@ -44,6 +44,9 @@ Result<std::vector<Record>> Decode(const ReadAhead::Piece& piece) {
                        piece.where.topic + "' partition " + std::to_string(piece.where.partition) +
                        " is damaged: " + decoded.error().message};
     }
+    if (decoded->empty()) {  // its records were lost, and an operator has given them up
+      next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
+    }
     for (Record& record : *decoded) {
       if (record.offset < next_offset) continue;  // the batch begins before what was asked for
       if (record.offset > next_offset) return Missing(piece.where, next_offset, record.offset);

@@ -68,6 +68,16 @@ Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartitio
   return {};
 }
 
+Result<MaintenanceCalls::Erased> MaintenanceCalls::Erase(const NodeView& node, bool start) {
+  v1::EraseRequest request;
+  request.set_start(start);
+  TRY_ASSIGN(const auto answer, Call(channels_, node, &Stub::Erase, request, timeout_ms_));
+  return Erased{.running = answer.running(),
+                .erased_before_ms = answer.erased_before_ms(),
+                .error = answer.error(),
+                .damaged_stores = {answer.damaged_stores().begin(), answer.damaged_stores().end()}};
+}
+
 Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node, bool start) {
   v1::ScrubRequest request;
   request.set_start(start);

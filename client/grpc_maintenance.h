@@ -25,6 +25,12 @@ class MaintenanceCalls {
     std::map<TopicPartition, int64_t> bytes;
     bool removing = false;
   };
+  struct Erased {
+    bool running = false;
+    int64_t erased_before_ms = 0;
+    std::string error = {};
+    std::vector<std::string> damaged_stores = {};
+  };
   struct Scrubbed {
     bool running = false;
     int64_t checked_bytes = 0;
@@ -45,6 +51,7 @@ class MaintenanceCalls {
   Result<Replicas> DescribeReplicas(const NodeView& node);
   Status LimitCopyRate(const NodeView& node, const TopicPartition& where, int64_t bytes_per_second);
   Result<Scrubbed> Scrub(const NodeView& node, bool start);
+  Result<Erased> Erase(const NodeView& node, bool start);
 
  private:
   const int64_t timeout_ms_;

@@ -38,6 +38,19 @@ Status RecoveryCalls::ContinueAlone(const std::string& address,
   return WithoutAnswer(Call(channels_, address, &Stub::ContinueAlone, request, timeout_ms));
 }
 
+Result<uint64_t> RecoveryCalls::CheckReplica(const std::string& address,
+                                             const v1::CheckReplicaRequest& request,
+                                             int64_t timeout_ms) {
+  TRY_ASSIGN(const v1::CheckReplicaResponse response,
+             Call(channels_, address, &Stub::CheckReplica, request, timeout_ms));
+  return response.next_index();
+}
+
+Status RecoveryCalls::GiveUpLost(const std::string& address, const v1::GiveUpLostRequest& request,
+                                 int64_t timeout_ms) {
+  return WithoutAnswer(Call(channels_, address, &Stub::GiveUpLost, request, timeout_ms));
+}
+
 Status RecoveryCalls::PlaceReplicas(const std::string& address,
                                     const v1::PlaceReplicasRequest& request, int64_t timeout_ms) {
   return WithoutAnswer(Call(channels_, address, &Stub::PlaceReplicas, request, timeout_ms));

@@ -280,6 +280,11 @@ storage:
   # Unit: hours; default: 168
   scrub_interval_hours: 168
 
+  # How soon the bytes of purged, trimmed and expired records are gone from every file of the node.
+  # `jangada node erase` does it now.
+  # Unit: hours; default: 24
+  erase_within_hours: 24
+
 trash:
   # How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics at
   # once. The same on all nodes.

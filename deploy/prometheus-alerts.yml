@@ -117,7 +117,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} holds damaged data of which no replica has a sound copy."
-          description: "`jangada status` names the offsets. Move consumers past them, and check the disks."
+          description: "`jangada status` names the offsets, and `jangada recover` gives them up. Check the disks."
 
       - alert: JangadaClockWrong
         expr: abs(jangada_clock_ahead_seconds) > 120

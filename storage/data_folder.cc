@@ -21,7 +21,6 @@ namespace {
 
 constexpr std::string_view kMagic = "jangada\n";  // so that `file` and people can tell
 constexpr char kGenerationsFile[] = "generations";
-constexpr char kScrubFile[] = "scrub";
 
 std::string Reason() { return std::strerror(errno); }
 
@@ -199,13 +198,13 @@ Status DataFolder::SaveGenerations(std::string_view bytes) const {
   return ReplaceFile(path_, kGenerationsFile, Seal(bytes));
 }
 
-std::string DataFolder::LoadScrubPlace() const {
-  const std::string bytes = ReadFile(path_ + "/" + kScrubFile).value_or("");
+std::string DataFolder::LoadNote(const char* file) const {
+  const std::string bytes = ReadFile(path_ + "/" + file).value_or("");
   return std::string(Unseal(bytes).value_or(""));
 }
 
-Status DataFolder::SaveScrubPlace(std::string_view bytes) const {
-  return ReplaceFile(path_, kScrubFile, Seal(bytes));
+Status DataFolder::SaveNote(const char* file, std::string_view bytes) const {
+  return ReplaceFile(path_, file, Seal(bytes));
 }
 
 }  // namespace jangada::storage

@@ -61,9 +61,11 @@ class DataFolder {
   std::string LoadGenerations() const;
   /// Replaces the file `generations` in one step, synced before it returns. May run beside Save.
   Status SaveGenerations(std::string_view bytes) const;
-  /// The same for the file `scrub`.
-  std::string LoadScrubPlace() const;
-  Status SaveScrubPlace(std::string_view bytes) const;
+  /// The same for the files in which background work remembers how far it has come.
+  std::string LoadNote(const char* file) const;
+  Status SaveNote(const char* file, std::string_view bytes) const;
+  static constexpr char kScrubFile[] = "scrub";
+  static constexpr char kErasedFile[] = "erased";
 
  private:
   DataFolder(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}

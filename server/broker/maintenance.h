@@ -10,6 +10,7 @@
 #include "base/callback.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "server/cluster/erase_state.h"
 #include "server/cluster/scrub_state.h"
 
 namespace jangada::server {
@@ -33,6 +34,7 @@ class Maintenance {
   virtual void CheckStop(Callback<Result<StopVerdict>> done) = 0;
   virtual void LimitCopyRate(GroupId group, int64_t bytes_per_second, Callback<> done) = 0;
   virtual void Scrub(bool start, Callback<ScrubView> done) = 0;
+  virtual void Erase(bool start, Callback<EraseState> done) = 0;
 };
 
 }  // namespace jangada::server

@@ -23,6 +23,13 @@ struct LogPlace {
   uint64_t term = 0;
 };
 
+/// Neighbouring entries of which no replica has a sound copy.
+struct LostRange {
+  int64_t base_offset = 0;
+  int64_t end_offset = 0;
+  bool only_batches = true;  // else commands may be among them
+};
+
 /// One replica of this node as it stands, whether it runs or waits for metadata that names it.
 struct SurveyedReplica {
   GroupId group;
@@ -37,6 +44,8 @@ struct SurveyedReplica {
   std::vector<NodeId> voters;
   std::vector<NodeId> outgoing;
   std::vector<NodeId> learners;
+  uint64_t damaged_entries = 0;      // that are known
+  std::vector<LostRange> lost = {};  // the first of them
 };
 
 /// (topic, partition) -> the highest offset that a consumer group committed for it.
@@ -66,6 +75,12 @@ class Recovery {
   virtual ~Recovery() = default;
   virtual void Survey(Callback<Result<NodeSurvey>> done) = 0;
   virtual void ContinueAlone(const server::ContinueAlone& order, Callback<Status> done) = 0;
+  /// Reads a part of a log from the device, from entry `first` on, and has its damage repaired.
+  /// Answers where to go on; 0: at `last`, or the log's end, it is done.
+  virtual void CheckReplica(GroupId group, uint64_t first, uint64_t last,
+                            Callback<Result<uint64_t>> done) = 0;
+  /// See Partition::GiveUpLost; only where the partition is led.
+  virtual void GiveUpLost(GroupId group, const LostRange& range, Callback<Status> done) = 0;
   /// The replicas that a partition is to have, where the controller is led here; how many it should
   /// have stays as it was. Done before, it changes nothing.
   virtual void PlaceReplicas(GroupId group, uint64_t revision, std::vector<NodeId> replicas,

@@ -30,6 +30,7 @@ class ReplicaManager final : public LocalReplicas {
     /// What a partition starts with beyond what the configuration, its topic and its place say: the
     /// simulator makes windows small with it.
     PartitionOptions base;
+    const PeerLevels* peer_levels = nullptr;  // see ReplicaContext
   };
 
   /// `loaded`: what the store found at start.

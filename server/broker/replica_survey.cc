@@ -64,4 +64,19 @@ SurveyedReplica SurveyOf(const storage::GroupState& state) {
   return survey;
 }
 
+void AddDamage(const storage::DamageTable& damage, SurveyedReplica* replica) {
+  constexpr size_t kMaxEntries = 10'000;
+  if (damage.empty()) return;
+  replica->damaged_entries = damage.CountOf(replica->group);
+  raft::Index last = 0;
+  for (const storage::DamagedEntry& entry :
+       damage.Lost(replica->group, replica->log_start_offset, kMaxEntries)) {
+    const bool is_batch = entry.type == raft::EntryType::kRecords;
+    const bool joins = std::exchange(last, entry.position.index) + 1 == entry.position.index &&
+                       !replica->lost.empty() && replica->lost.back().only_batches == is_batch;
+    if (!joins) replica->lost.push_back({entry.base_offset, entry.end_offset, is_batch});
+    replica->lost.back().end_offset = entry.end_offset;
+  }
+}
+
 }  // namespace jangada::server

@@ -25,5 +25,6 @@ struct ReplicaSurvey {
 /// Its offsets but the end are its partition's to fill in.
 SurveyedReplica SurveyOf(GroupId group, const Replica& replica);
 SurveyedReplica SurveyOf(const storage::GroupState& state);
+void AddDamage(const storage::DamageTable& damage, SurveyedReplica* replica);
 
 }  // namespace jangada::server

@@ -66,7 +66,8 @@ ReplicaContext ShardReplicas::context() {
           .backlog = backlog_,
           .batched_heartbeats = &batched_heartbeats_,
           .date = options_.date,
-          .elections = &elections_};
+          .elections = &elections_,
+          .peer_levels = options_.peer_levels};
 }
 
 void ShardReplicas::StartPartition(const PartitionOptions& options,

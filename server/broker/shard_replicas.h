@@ -59,7 +59,8 @@ class ShardReplicas final : public ReplicaObserver {
     size_t max_backlog_bytes = 128 << 20;  // see WriteBacklog
     int64_t checkpoint_check_us = 1'000'000;
     BatchedHeartbeats::Options batched_heartbeats;
-    const ClusterClock* date = nullptr;  // the node's; see ReplicaContext
+    const ClusterClock* date = nullptr;       // the node's; see ReplicaContext
+    const PeerLevels* peer_levels = nullptr;  // likewise
     /// Elections at a time, and handovers of a drain; nullopt: the default.
     std::optional<size_t> max_elections = {};
   };

@@ -30,12 +30,18 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 1},  // 4: users, ACLs, several Kafka listeners
     {.peer_protocol = 1, .store_format = 2},  // 5: each record is written once
     {.peer_protocol = 1, .store_format = 2},  // 6: a replication factor is set without a move
+    {.peer_protocol = 1,
+     .store_format = 3},  // 7: entries are repaired, moved and given up in place
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 inline constexpr uint32_t kTrashFeatureLevel = 3;
 inline constexpr uint32_t kClusterConfigFeatureLevel = 3;
 inline constexpr uint32_t kSecurityFeatureLevel = 4;
+/// Stored batches may be blanked, or given up by a command of their partition. The calls
+/// "replica.entries" and "replica.check" change nothing that an older program reads, so they do not
+/// wait for the cluster: they are sent to each node whose program knows the level (PeerLevels).
+inline constexpr uint32_t kRepairFeatureLevel = 7;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

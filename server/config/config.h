@@ -112,6 +112,7 @@ struct Config {
     int64_t checkpoint_bytes = 64 << 20;
     int64_t cache_bytes = 64 << 20;
     int64_t scrub_interval_hours = 168;
+    int64_t erase_within_hours = 24;
   } storage;
 
   struct Trash {

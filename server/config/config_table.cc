@@ -269,6 +269,10 @@ std::vector<Option> StorageRows() {
        "How often the node reads all that it stores, slowly, to find and repair damage. 0: only "
        "on `jangada node scrub`.",
        FIELD(storage.scrub_interval_hours), 0, 8'760},
+      {"storage.erase_within_hours", "hours",
+       "How soon the bytes of purged, trimmed and expired records are gone from every file of the "
+       "node. `jangada node erase` does it now.",
+       FIELD(storage.erase_within_hours), 1, 8'760},
       {"trash.retention_ms", "ms",
        "How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics "
        "at once. The same on all nodes.",

@@ -59,6 +59,7 @@ void AddNodes(const Assessment& all, v1::GetStatusResponse& status) {
     if (!summary.reported()) continue;
     if (node.report->has_traffic()) *summary.mutable_traffic() = node.report->traffic();
     summary.set_scrubbed_at_ms(node.report->scrubbed_at_ms());
+    summary.set_erased_before_ms(node.report->erased_before_ms());
     summary.set_repaired_entries(node.report->repaired_entries());
   }
 }

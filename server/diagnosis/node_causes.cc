@@ -292,7 +292,38 @@ void FindDamage(const Assessment& all, CauseList& causes) {
   waiting.impact =
       Counted(static_cast<int64_t>(entries), "{entry waits|entries wait} for a sound copy");
   Report(waiting, causes);
+  if (all.nodes.size() == 1) repaired.impact = "it was set right";
   Report(repaired, causes);
+}
+
+void FindDamagedStores(const Assessment& all, CauseList& causes) {
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node) || node.report == nullptr || node.report->damaged_stores().empty()) continue;
+    const auto& paths = node.report->damaged_stores();
+    causes.Add({.kind = "store_moved_aside",
+                .nodes = {id},
+                .what = "{nodes} keeps a damaged store of " +
+                        Counted(node.report->damaged_store_bytes() >> 20, "MiB"),
+                .impact = Listed({paths.begin(), paths.end()}) +
+                          " may hold the only copy of some records, and deleted ones stay there",
+                .next =
+                    "start every node that is down: the node removes it once most replicas of "
+                    "each of its partitions are verified; where one has no other, move it away"});
+  }
+}
+
+void FindLateErasure(const Assessment& all, CauseList& causes) {
+  for (const auto& [id, node] : all.nodes) {
+    if (!Runs(node) || node.report == nullptr || !node.report->has_erasure_overdue_for_ms())
+      continue;
+    const std::string& error = node.report->erasure_error();
+    causes.Add({.kind = "erasure_overdue",
+                .nodes = {id},
+                .what = "{nodes} has kept deleted records beyond storage.erase_within_hours",
+                .for_ms = node.report->erasure_overdue_for_ms(),
+                .impact = error.empty() ? "a pass takes too long" : error,
+                .next = "mend that, then: jangada node erase {id}"});
+  }
 }
 
 /// Several replicas report the same loss, each as far as it has read.
@@ -301,8 +332,8 @@ void FindLostRecords(const Assessment& all, CauseList& causes) {
                .severity = v1::Cause::CRITICAL,
                .what = "{nodes} {has|have} held damaged data of which no replica has a sound copy",
                .next =
-                   "move consumers past these offsets (jangada group reset-offsets), and check the "
-                   "disks (dmesg, SMART)"};
+                   "check the disks (dmesg, SMART); readers and new replicas stop there until the "
+                   "records are given up: jangada recover"};
   std::map<std::pair<std::string, int32_t>, const v1::NodeReport::Loss*> losses;
   for (const auto& [id, node] : all.nodes) {
     if (!Runs(node) || node.report == nullptr || node.report->losses().empty()) continue;
@@ -422,6 +453,8 @@ void FindNodeCauses(const Assessment& all, CauseList& causes) {
   FindCuts(all, causes);
   FindLostRecords(all, causes);
   FindDamage(all, causes);
+  FindDamagedStores(all, causes);
+  FindLateErasure(all, causes);
   FindFullDisks(all, causes);
   FindSlowDisks(all, causes);
   FindBadConnections(all, causes);

@@ -175,6 +175,14 @@ void AddDamage(const NodeStats& stats, Families& out) {
       .Add(Number(stats.scrub.completed_at_ms / 1000));
   Gauge(out, "jangada_scrub_remaining_bytes", "What the running check has yet to read.")
       .Add(Number(stats.scrub.total_bytes - stats.scrub.checked_bytes));
+  Gauge(out, "jangada_store_moved_aside_bytes", "Of damaged stores that are kept beside the store.")
+      .Add(Number(stats.damaged_store_bytes));
+  Gauge(out, "jangada_erased_before_timestamp_seconds",
+        "Records that were deleted before this time are in no file of the node.")
+      .Add(Number(stats.erased_before_ms / 1000));
+  Counter(out, "jangada_store_tidied_bytes_total",
+          "Bytes of entries that were copied out of nearly dead segments.")
+      .Add(Number(stats.store.writer.moved_bytes));
 }
 
 void AddPeerLag(const std::map<NodeId, PeerLag>& peers, Families& out) {

@@ -61,6 +61,8 @@ struct NodeStats {
   RepairSample repairs;
   storage::DamageTable::Totals damage;
   ScrubState scrub;
+  int64_t erased_before_ms = 0;
+  int64_t damaged_store_bytes = 0;
   std::vector<ShardSample> shards;
   ReplicaTotals replicas;  // of the shards that answered, and of group 0
   storage::StoreStats store;

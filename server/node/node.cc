@@ -84,7 +84,7 @@ struct Node::Impl {
   Status Start();
   Status OpenDisk();
   Status OpenListeners();
-  Scrubber::Memory ScrubMemory();
+  SavedNote NoteIn(const char* file);
   void BuildServices(std::vector<storage::GroupState> loaded);
   /// Hands dynamic options to the parts that keep a copy. On the controller's shard.
   void Reconfigure(const Config& before, const Config& now);
@@ -170,15 +170,15 @@ Status Node::Impl::OpenDisk() {
   return {};
 }
 
-Scrubber::Memory Node::Impl::ScrubMemory() {
-  const auto save = [this](std::string bytes) {
-    generations_thread.Post([this, bytes = std::move(bytes)] {
-      const Status saved = folder->SaveScrubPlace(bytes);
+SavedNote Node::Impl::NoteIn(const char* file) {
+  const auto save = [this, file](std::string bytes) {
+    generations_thread.Post([this, file, bytes = std::move(bytes)] {
+      const Status saved = folder->SaveNote(file, bytes);
       if (!saved.ok())
-        log::Warn("cannot save the scrub's place error=\"{}\"", saved.error().message);
+        log::Warn("cannot save a file name={} error=\"{}\"", file, saved.error().message);
     });
   };
-  return {.loaded = folder->LoadScrubPlace(), .save = save};
+  return {.loaded = folder->LoadNote(file), .save = save};
 }
 
 void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
@@ -198,7 +198,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
       .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); },
       .commit = Commit(),
-      .scrub_memory = ScrubMemory()};
+      .upkeep_memory = {.scrub = NoteIn(storage::DataFolder::kScrubFile),
+                        .erased = NoteIn(storage::DataFolder::kErasedFile)}};
   for (size_t i = 0; i < ShardCount(config); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
@@ -213,7 +214,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                                                            .transport = *transport,
                                                            .replicas = services->replicas(),
                                                            .damage = store->damage(),
-                                                           .scrubber = services->scrubber(),
+                                                           .upkeep = services->upkeep(),
                                                            .tls = tls.get()}));
 }
 
@@ -277,6 +278,9 @@ Status Node::Impl::OpenListeners() {
       .self = config.self(),
       .identity = *identity,
       .replicas = services->replicas(),
+      .metadata = [this] { return services->broker().metadata(); },
+      .damage = store->damage(),
+      .checker = services->upkeep().checker,
       .controller_services = [this] { return services->controller_services(); }});
   grpc_options.recovery = recovery.get();
   grpc = std::make_unique<GrpcServer>(services->broker(), grpc_options);

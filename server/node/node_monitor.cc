@@ -275,7 +275,11 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   }
   stats.store = context_.store.stats();
   stats.damage = context_.store.damage().totals();
-  stats.scrub = context_.services.scrubber().state();
+  stats.scrub = context_.services.upkeep().scrubber.state();
+  stats.erased_before_ms = context_.services.upkeep().eraser.state().erased_before_ms;
+  for (const storage::DamagedStore& store : context_.store.damaged_stores()) {
+    stats.damaged_store_bytes += store.bytes;
+  }
   stats.transport = context_.transport.stats();
   stats.grpc = context_.grpc.stats();
   stats.names_groups = stats.per_partition || MayNameGroups(config);

@@ -12,7 +12,6 @@ namespace {
 /// Of group 0's log in one read.
 constexpr size_t kReadBytes = 1 << 20;
 constexpr int64_t kMinuteUs = 60'000'000;
-constexpr int64_t kHourMs = 3'600'000;
 
 Endpoint Advertised(const Config::Listener& listener) {
   return listener.advertised.value_or(listener.listen);
@@ -28,7 +27,7 @@ NodeServices::NodeServices(const Config& config, SavedIdentity& identity, uint64
       seed_(seed),
       on_fatal_(std::move(on_fatal)),
       rollback_guard_(rollback_guard),
-      dispatcher_(config, identity, metadata_, leaders_),
+      dispatcher_(config, identity, metadata_, leaders_, peer_levels_),
       peers_(config.cluster.seed_nodes) {}
 
 NodeServices::~NodeServices() = default;
@@ -50,7 +49,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                                                                .date = date_,
                                                                .seed = seed_,
                                                                .shards = surroundings.shards,
-                                                               .base = surroundings.base},
+                                                               .base = surroundings.base,
+                                                               .peer_levels = &peer_levels_},
                                        std::move(loaded));
   broker_ = std::make_unique<LocalBroker>(LocalBroker::Context{.config = config_,
                                                                .replicas = *replicas_,
@@ -76,19 +76,17 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                              .broker = *broker_,
                              .publisher = *publisher_,
                              .controller_services = [this] { return controller_services(); }});
-  scrubber_ = std::make_unique<Scrubber>(
-      Scrubber::Context{.executor = controller_shard(),
-                        .store = *store_,
-                        .interval_ms = config_.storage.scrub_interval_hours * kHourMs,
-                        .on_damage =
-                            [this](GroupId group) {
-                              dispatcher_.WithReplica(group, [](Replica* replica) {
-                                if (replica != nullptr) replica->OnDamage();
-                              });
-                            },
-                        .memory = surroundings.scrub_memory});
+  upkeep_ = std::make_unique<Upkeep>(
+      Upkeep::Context{.config = config_,
+                      .executor = controller_shard(),
+                      .store = *store_,
+                      .transport = *network_,
+                      .metadata = metadata_,
+                      .peer_levels = peer_levels_,
+                      .with_replica = std::bind_front(&PeerDispatcher::WithReplica, &dispatcher_),
+                      .memory = surroundings.upkeep_memory});
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
-  dispatcher_.Attach(*replicas_, *publisher_, *broker_,
+  dispatcher_.Attach(*replicas_, *publisher_, *broker_, upkeep_->checker,
                      {.check = [this](const PeerIdentity& peer) { return CheckRollback(peer); },
                       .on_admitted = [this](const PeerIdentity& peer) { OnPeerAdmitted(peer); },
                       .on_status = [this](const NodeStatus& status) { OnPeerStatus(status); }});
@@ -116,7 +114,7 @@ std::map<NodeId, NodeView> NodeServices::LookAtNodes() {
 void NodeServices::Open() {
   network_->SetPeers(peers_.Addresses());
   publisher_->Start();
-  scrubber_->Start();
+  upkeep_->Start();
   FindCluster();
 }
 
@@ -187,7 +185,7 @@ void NodeServices::CheckIfInSyncAgain() {
 void NodeServices::Close(Callback<> done) {
   closed_ = true;
   publisher_->Stop();
-  scrubber_->Stop();
+  upkeep_->Stop();
   dispatcher_.SetControllerServices(nullptr);
   broker_->SetController(nullptr);
   broker_->handovers().Release();
@@ -390,6 +388,7 @@ void NodeServices::OnCurrent() {
   if (rollback_guard_ != nullptr) rollback_guard_->StartAdvancing();
   FollowClusterConfig();
   if (on_current_metadata_) on_current_metadata_(*metadata_.Get());
+  upkeep_->remover.Start();
   if (on_current_) on_current_();
 }
 

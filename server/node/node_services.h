@@ -29,7 +29,7 @@
 #include "server/node/peers/peer_directory.h"
 #include "server/node/peers/peer_dispatcher.h"
 #include "server/node/peers/status_publisher.h"
-#include "server/node/scrubber.h"
+#include "server/node/upkeep/upkeep.h"
 
 namespace jangada::server {
 
@@ -53,7 +53,7 @@ class NodeServices final : public ReplicasObserver,
     /// after it; may be empty.
     std::function<void(const ClusterMetadata&)> on_current_metadata = {};
     std::string_view commit = {};  // of the program, for the other nodes
-    Scrubber::Memory scrub_memory = {};
+    Upkeep::Memory upkeep_memory = {};
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -76,7 +76,7 @@ class NodeServices final : public ReplicasObserver,
   std::shared_ptr<const RunningConfig> running_config() const { return running_config_.load(); }
   LocalBroker& broker() { return *broker_; }
   ReplicaManager& replicas() { return *replicas_; }
-  Scrubber& scrubber() { return *scrubber_; }
+  Upkeep& upkeep() { return *upkeep_; }
   const StatusPublisher& publisher() const { return *publisher_; }
   /// nullptr: this node has not found its cluster yet, or is closed. On the controller's executor.
   ControllerServices* controller_services() {
@@ -161,12 +161,13 @@ class NodeServices final : public ReplicasObserver,
   MetadataCache metadata_;
   PartitionLeaders leaders_;
   ClusterClock date_;
+  PeerLevels peer_levels_;
   PeerDispatcher dispatcher_;
   std::unique_ptr<ReplicaManager> replicas_;
   std::unique_ptr<LocalBroker> broker_;
   std::unique_ptr<StatusPublisher> publisher_;
   std::unique_ptr<server::Drain> drain_;                     // owned by the controller's executor
-  std::unique_ptr<Scrubber> scrubber_;                       // owned by the controller's executor
+  std::unique_ptr<Upkeep> upkeep_;                           // owned by the controller's executor
   std::unique_ptr<ClockWatch> clocks_;                       // owned by the controller's executor
   std::unique_ptr<BootstrapDriver> bootstrap_;               // owned by the controller's executor
   std::unique_ptr<ControllerServices> controller_services_;  // owned by the controller's executor

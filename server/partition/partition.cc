@@ -13,7 +13,9 @@ class Partition::Machine final : public StateMachine {
 
   void Apply(const raft::Entry& entry) override {
     if (stuck_) return;
-    if (entry.type == raft::EntryType::kCommand && !DecodeCommand(entry.payload.view())) {
+    const bool is_command = entry.type == raft::EntryType::kCommand;
+    const auto command = is_command ? DecodeCommand(entry.payload.view()) : std::nullopt;
+    if (is_command && !command) {
       stuck_ = true;
       return observer_.OnFatal(partition_.options_.replica.group,
                                {ErrorCode::kUnsupportedVersion,
@@ -22,6 +24,9 @@ class Partition::Machine final : public StateMachine {
     }
     const int64_t old_log_start = partition_.state_.log_start_offset();
     partition_.state_.Apply(entry);
+    if (const auto* give_up = command ? std::get_if<GiveUpCommand>(&*command) : nullptr) {
+      partition_.OnGivenUp(*give_up);
+    }
     partition_.OnApplied(entry, old_log_start);
   }
   Bytes EncodeState() const override { return partition_.state_.Encode(); }

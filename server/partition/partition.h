@@ -9,7 +9,8 @@
 //
 // Its functions stand in partition.cc (life, the state machine's events), partition_append.cc
 // (records in), partition_waiting.cc (those that must wait for it), partition_read.cc (records and
-// offsets out) and partition_retention.cc (what is removed).
+// offsets out), partition_retention.cc (what is removed) and partition_losses.cc (what is given
+// up).
 #pragma once
 
 #include <cstdint>
@@ -107,6 +108,11 @@ class Partition final : public ReplicatedLog {
   /// kOffsetOutOfRange above the high watermark; kTimeout.
   void DeleteRecords(int64_t offset, Callback<Result<int64_t>> done);
 
+  /// Gives up the batches within these offsets of which no replica has a sound copy; answers once
+  /// that is committed. Others stay as they are. kUnavailable: a member has yet to say whether it
+  /// has a copy. REQUIRES: the cluster has kRepairFeatureLevel.
+  void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+
   /// The topic was deleted or undeleted, perhaps under another name. In the trash the partition
   /// replicates as before, but fetches end, those that wait included.
   void UpdateTopic(const std::string& name, bool in_trash);
@@ -198,6 +204,12 @@ class Partition final : public ReplicatedLog {
   void EndRetention(int64_t offset, int64_t due_ms);
   void ArmExpiry();
   void CheckProducers();
+
+  // ---- partition_losses.cc ----
+  /// GiveUpLost, once the store has done the writes before: the answer promises readable offsets.
+  void GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+  void ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+  void OnGivenUp(const GiveUpCommand& command);
 
   /// A completion that is dropped if the partition is gone.
   template <class F>

@@ -15,6 +15,21 @@ constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
 constexpr uint8_t kExpireProducers = 2;
+constexpr uint8_t kGiveUp = 3;
+
+std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
+  GiveUpCommand command;
+  const uint64_t count = in.UnsignedVarint();
+  for (uint64_t i = 0; i < count && in.ok(); ++i) {
+    const GiveUpCommand::Batch batch{.position = {in.UnsignedVarint(), in.UnsignedVarint()},
+                                     .base_offset = in.Varint(),
+                                     .record_count = static_cast<int32_t>(in.Varint())};
+    if (batch.base_offset < 0 || batch.record_count <= 0) return std::nullopt;
+    command.batches.push_back(batch);
+  }
+  if (!in.AtEnd() || count == 0) return std::nullopt;
+  return command;
+}
 
 Error Damaged() {
   return {ErrorCode::kDataCorrupt,
@@ -31,6 +46,15 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   if (const auto* trim = std::get_if<TrimCommand>(&command)) {
     AppendBig<uint8_t>(&out, kTrim);
     AppendVarint(&out, trim->offset);
+  } else if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) {
+    AppendBig<uint8_t>(&out, kGiveUp);
+    AppendUnsignedVarint(&out, give_up->batches.size());
+    for (const GiveUpCommand::Batch& batch : give_up->batches) {
+      AppendUnsignedVarint(&out, batch.position.index);
+      AppendUnsignedVarint(&out, batch.position.term);
+      AppendVarint(&out, batch.base_offset);
+      AppendVarint(&out, batch.record_count);
+    }
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -52,6 +76,7 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
     if (!in.AtEnd()) return std::nullopt;
     return trim;
   }
+  if (kind == kGiveUp) return DecodeGiveUp(in);
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();
@@ -100,8 +125,8 @@ void PartitionState::ApplyRecords(const raft::Entry& entry) {
 void PartitionState::ApplyCommand(const PartitionCommand& command) {
   if (const auto* trim = std::get_if<TrimCommand>(&command)) {
     Trim(trim->offset);
-  } else {
-    for (const auto& idle : std::get<ExpireProducersCommand>(command).idle) producers_.Expire(idle);
+  } else if (const auto* expire = std::get_if<ExpireProducersCommand>(&command)) {
+    for (const auto& idle : expire->idle) producers_.Expire(idle);
   }
 }
 

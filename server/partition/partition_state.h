@@ -30,8 +30,20 @@ struct ExpireProducersCommand {
   std::vector<Producers::Idle> idle;
   friend bool operator==(const ExpireProducersCommand&, const ExpireProducersCommand&) = default;
 };
-using PartitionCommand = std::variant<TrimCommand, ExpireProducersCommand>;
-static_assert(std::variant_size_v<PartitionCommand> == 2,
+/// No replica has a sound copy of these batches, and an operator has given them up: each replica
+/// puts an empty batch in their place. From kRepairFeatureLevel on.
+struct GiveUpCommand {
+  struct Batch {
+    raft::Position position;
+    int64_t base_offset = 0;
+    int32_t record_count = 0;
+    friend bool operator==(const Batch&, const Batch&) = default;
+  };
+  std::vector<Batch> batches;  // ascending
+  friend bool operator==(const GiveUpCommand&, const GiveUpCommand&) = default;
+};
+using PartitionCommand = std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand>;
+static_assert(std::variant_size_v<PartitionCommand> == 3,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 

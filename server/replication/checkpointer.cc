@@ -40,9 +40,14 @@ void Checkpointer::OnStart() {
   ArmTrim(core_.options().trim_interval_us * (kTrimTurns + turn) / kTrimTurns);
 }
 
-void Checkpointer::TrimTo(const TrimPoint& point) {
-  if (!MayCheckpoint() || point.first_index <= state().base.meta.last.index + 1) return;
+void Checkpointer::TrimTo(const TrimPoint& point, Callback<Status> done) {
+  if (!done) done = [](const Status&) {};
+  if (point.first_index <= state().base.meta.last.index + 1) return done({});
+  if (!MayCheckpoint()) {
+    return done(Error{ErrorCode::kUnavailable, "the replica is being refilled, or is busy"});
+  }
   checkpointing_ = true;
+  waiting_.push_back(std::move(done));
   WriteCheckpoint(point);
 }
 

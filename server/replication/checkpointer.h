@@ -42,9 +42,9 @@ class Checkpointer {
   /// Trims a while later, so that one checkpoint serves many moves of the log start offset.
   void OnLogStartMoved() { ArmTrim(core_.options().trim_interval_us); }
   void CancelTrim();
-  /// Trims to exactly this point, unless no checkpoint may be written now. REQUIRES: no readable
-  /// record and no unapplied entry lies before it.
-  void TrimTo(const TrimPoint& point);
+  /// Trims to exactly this point, unless no checkpoint may be written now (kUnavailable). `done` is
+  /// optional. REQUIRES: no readable record and no unapplied entry lies before the point.
+  void TrimTo(const TrimPoint& point, Callback<Status> done = {});
 
  private:
   const AppliedState& state() const { return applier_.state(); }

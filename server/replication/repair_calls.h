@@ -1,6 +1,6 @@
 // Repair calls: how a replica asks another for sound copies of its damaged entries (PeerCall
-// "replica.entries"). Any member answers, whatever its role. A node of an older release refuses the
-// call as unknown, which counts as no answer. Pure; any thread.
+// "replica.entries"). Any member answers, whatever its role, if its program knows
+// kRepairFeatureLevel; the others are not asked. Pure; any thread.
 #pragma once
 
 #include <cstdint>

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "raft/quorum.h"
+#include "server/cluster/feature_level.h"
 
 namespace jangada::server {
 namespace {
@@ -120,6 +121,11 @@ void Repairer::AskNext(Search search) {
     ++request.last;
   }
   const NodeId peer = search.peers[search.asked];
+  if (const PeerLevels* levels = core_.context().peer_levels;
+      levels != nullptr && levels->IsBelow(peer, kRepairFeatureLevel)) {
+    return OnAnswer(std::move(search),
+                    Error{ErrorCode::kUnsupportedVersion, "the node runs an older release"});
+  }
   auto on_shard = core_.InSession([this, search = std::move(search)](const auto& bytes) mutable {
     if (core_.running()) OnAnswer(std::move(search), bytes);
   });
@@ -202,7 +208,11 @@ void Repairer::OnNoCopy(const Search& search) {
   driver_.Touch();
   if (index > core_->commit() &&
       raft::CountVotes(core_->membership(), vouches) == raft::VoteOutcome::kLost) {
-    return driver_.Withhold(entry);  // no majority holds it, so nothing from here on is committed
+    // No majority holds it, so nothing from here on is committed. A leader counts this copy only
+    // while it holds the entry itself, and every possible leader has been asked.
+    const bool is_only_copy = vouches.size() == search.peers.size() && entry.type &&
+                              core_->status().membership.index <= core_->commit();
+    return is_only_copy ? driver_.DropUncommitted(entry) : driver_.Withhold(entry);
   }
   if (is_deleted && (all_answered || has_trimmed)) {
     checkpointer_.TrimTo({index + 1, entry.end_offset});

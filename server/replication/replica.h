@@ -131,6 +131,12 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
     repairer_.OnLogStartMoved();
   }
 
+  /// Drops from the store exactly what lies below the log start offset. With `may_blank` that
+  /// includes the deleted records of the first batch. kUnavailable: not now.
+  void DropDeleted(bool may_blank, Callback<Status> done);
+  /// Gives committed entries other payloads, in the store and for all later reads.
+  void ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done);
+
   /// The store has found damaged entries of this group.
   void OnDamage() { repairer_.OnDamage(); }
   /// Another member asks for sound copies of its damaged entries.
@@ -196,12 +202,16 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void StopWork();
   void OnStoreError(const Error& error) override;
   void Withhold(const storage::DamagedEntry& entry) override;
-  /// Takes what is withheld out of a state that the store has loaded.
-  void LeaveOutWithheld(storage::GroupState* state) const;
+  void DropUncommitted(const storage::DamagedEntry& entry) override;
+  /// Takes what is withheld out of a state that the store has loaded. False: it is not in there.
+  bool LeaveOutWithheld(storage::GroupState* state) const;
   void OnDiskFull(const Error& error);
   void Pause(const Error& error);
   void StartAgain(const Error& error);
   void Reopen(Result<storage::GroupState> state, bool keep_machine = true);
+
+  // ---- deleted records: replica_erasure.cc ----
+  void BlankDeleted(raft::Entry first, int64_t log_start_offset, Callback<Status> done);
 
   // ---- without a majority: replica_recovery.cc ----
   struct Recovery;
@@ -237,7 +247,11 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   LogReader log_;
   int64_t log_end_offset_ = 0;
   int64_t next_offset_ = 0;
-  std::optional<TrimPoint> withheld_;  // the first entry that the store has and the core has not
+  struct Withheld {
+    TrimPoint from;  // the first entry that the store has and the core has not
+    bool needs_refill = true;
+  };
+  std::optional<Withheld> withheld_;
 
   Applier applier_;
   Checkpointer checkpointer_;

@@ -28,6 +28,9 @@ class ReplicaDriver {
   /// that has lost its log from there on. The store keeps all until a leader or an operator
   /// overwrites it. REQUIRES: the entry is not applied.
   virtual void Withhold(const storage::DamagedEntry& entry) = 0;
+  /// The same for an entry that no other member holds: nothing that was promised is lost with it,
+  /// so the replica goes on voting. REQUIRES: the entry's type is known.
+  virtual void DropUncommitted(const storage::DamagedEntry& entry) = 0;
 };
 
 class ReplicaCore {

@@ -165,26 +165,36 @@ void Replica::OnStoreError(const Error& error) {
 
 void Replica::Withhold(const storage::DamagedEntry& entry) {
   const AppliedState& applied = applier_.state();
-  withheld_ = entry.type ? TrimPoint{entry.position.index, entry.base_offset}
-                         : TrimPoint{applied.applied + 1, applied.next_offset};
+  withheld_ = Withheld{entry.type ? TrimPoint{entry.position.index, entry.base_offset}
+                                  : TrimPoint{applied.applied + 1, applied.next_offset}};
   log::Error(
       "a damaged entry cannot be repaired in place; this replica stops voting until it is refilled "
       "group={} index={} withheld_from={}",
-      core_.group().value(), entry.position.index, withheld_->first_index);
+      core_.group().value(), entry.position.index, withheld_->from.first_index);
   StartAgain(Error{ErrorCode::kUnavailable, "this replica is damaged and is being refilled"});
 }
 
-void Replica::LeaveOutWithheld(storage::GroupState* state) const {
-  if (!withheld_) return;
-  const raft::Index index = withheld_->first_index;
+void Replica::DropUncommitted(const storage::DamagedEntry& entry) {
+  const bool needs_refill = withheld_ && withheld_->needs_refill;
+  withheld_ = Withheld{{entry.position.index, entry.base_offset}, needs_refill};
+  log::Warn(
+      "a damaged entry was never committed; this replica goes on without it group={} index={}",
+      core_.group().value(), entry.position.index);
+  StartAgain(Error{ErrorCode::kUnavailable, "this replica is just starting again"});
+}
+
+bool Replica::LeaveOutWithheld(storage::GroupState* state) const {
+  if (!withheld_) return false;
+  const raft::Index index = withheld_->from.first_index;
   // A write that was under way may have truncated or replaced the log.
-  if (index < state->first_index || index > state->last.index) return;
+  if (index < state->first_index || index > state->last.index) return false;
   std::erase_if(state->terms, [index](const auto& run) { return run.first_index >= index; });
   std::erase_if(state->memberships, [index](const auto& at) { return at.index >= index; });
   const raft::Position base = state->checkpoint ? state->checkpoint->meta.last : raft::Position();
   state->last = state->terms.empty() ? base : raft::Position{index - 1, state->terms.back().term};
-  state->end_offset = withheld_->next_offset;
-  state->damaged = true;
+  state->end_offset = withheld_->from.next_offset;
+  state->damaged |= withheld_->needs_refill;
+  return true;
 }
 
 /// Records that this replica had taken, but nobody was told of, are not written. It forgets them,
@@ -229,8 +239,7 @@ void Replica::Reopen(Result<storage::GroupState> state, bool keep_machine) {
     state = storage::GroupState{.group = core_.group()};  // its very first write was refused
   }
   if (!state.ok()) return OnStoreError(Error{ErrorCode::kIoError, state.error().message});
-  LeaveOutWithheld(&*state);
-  if (!state->damaged) withheld_.reset();
+  if (!LeaveOutWithheld(&*state) && !state->damaged) withheld_.reset();
   // Where the log must be replayed from its beginning, the voters that the group began with may be
   // nowhere else than in what this replica still remembers.
   raft::Membership bootstrap;

@@ -118,8 +118,7 @@ void Replica::Persist(raft::Ready* ready, storage::GroupWrite write) {
   write.hard_state = ready->hard_state;
   write.entries = std::move(ready->entries);
   if (withheld_ && (write.install || !write.entries.empty())) {
-    withheld_.reset();
-    write.marks_damaged = true;
+    write.marks_damaged = std::exchange(withheld_, std::nullopt)->needs_refill;
   }
   writes_.Push(std::move(write),
                core_.InSession([this, number = ready->number,

@@ -227,6 +227,11 @@ void NodeReporter::Impl::AddDamage(const ClusterMetadata& metadata,
   if (repairs + repaired_entries > 0) report.set_repaired_ago_ms(sample.uptime_ms - repaired_at_ms);
   report.set_scrubbed_at_ms(sample.scrubbed_at_ms);
   report.set_repaired_entries(repaired_entries);
+  report.set_erased_before_ms(sample.erase.erased_before_ms);
+  if (sample.erase.is_overdue) report.set_erasure_overdue_for_ms(onsets.Age("erasure overdue"));
+  report.set_erasure_error(sample.erase.error);
+  for (const std::string& path : sample.erase.damaged_stores) report.add_damaged_stores(path);
+  report.set_damaged_store_bytes(sample.damaged_store_bytes);
   report.set_waiting_entries(sample.waiting_entries);
   if (sample.waiting_entries > 0) report.set_entries_damaged_for_ms(onsets.Age("entries damaged"));
   if (!sample.losses.empty()) report.set_entries_lost_for_ms(onsets.Age("entries lost"));

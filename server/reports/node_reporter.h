@@ -13,6 +13,7 @@
 
 #include "base/callback.h"
 #include "base/ids.h"
+#include "server/cluster/erase_state.h"
 
 namespace jangada::v1 {
 class NodeReport;
@@ -50,6 +51,8 @@ class NodeSampler {
     uint64_t repaired_entries = 0;
     std::vector<Loss> losses = {};
     int64_t scrubbed_at_ms = 0;
+    EraseState erase = {};
+    int64_t damaged_store_bytes = 0;
   };
   struct Traffic {
     uint64_t produced_records = 0;

@@ -267,7 +267,6 @@ def rot(lab, chance):
             lab.kill(number)
             sealed = sorted(lab.nodes[number].disk.data.glob("log/db/segments/*.seg"))
             lab.start(number)  # after which no start replays those
-            lab.wait_whole()   # and what only this node held of them is overwritten or copied
             lab.kill(number)
             for path in sealed:
                 if path.exists() and path.stat().st_size > 0:

@@ -57,8 +57,8 @@ foreach(test closing_test renewal_test strangers_test)
     ENVIRONMENT "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
 endforeach()
 
-# Disks that are damaged or lost for good, and folders that are put back from copies.
-foreach(test damage_test recover_test restore_test)
+# Disks that are damaged or lost for good, and folders that are put back from copies, and records that must be gone.
+foreach(test damage_test erase_test last_copy_test recover_test restore_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
 

@@ -29,6 +29,7 @@ class ThreeNodesTest(CliTest):
         self.both("node undrain", "2")
         self.refused(3, "no node 7", "node", "drain", "7")
         self.assertEqual([node["damaged"] for node in self.both("node scrub")[1]["nodes"]], [0, 0, 0])
+        self.assertEqual([node["erased"] for node in self.both("node erase")[1]["nodes"]], [True] * 3)
         self.table("topic delete", "skewed")
         self.table("wait", "--ready")
 

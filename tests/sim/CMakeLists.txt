@@ -6,7 +6,7 @@ find_package(RocksDB REQUIRED)
 jangada_library(jangada_sim
   SOURCES cluster.cc consumer.cc disk.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc group_member.cc group_member_commits.cc
     group_member_reads.cc group_watch.cc growth.cc leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc
-    network.cc node.cc node_dialing.cc node_network.cc operators.cc partition_producer.cc partition_producer_kafka.cc raft_checker.cc raft_observer.cc
+    network.cc node.cc node_dialing.cc node_network.cc operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc raft_checker.cc raft_observer.cc
     raft_promises.cc rot.cc rule_checker.cc run.cc swarm.cc world.cc
   PUBLIC jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
   PRIVATE jangada_proto RocksDB::rocksdb-shared jangada_log)

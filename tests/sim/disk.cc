@@ -319,6 +319,8 @@ void SimDisk::Put(Family family, std::string_view key, std::string_view value) {
   Table& rows = table(family);
   auto row = rows.lower_bound(key);
   if (row != rows.end() && row->first == key) {
+    const bool is_sound = family == Family::kEntries && !store_.rotten.contains(row->first);
+    if (is_sound && row->second == value) reached_.Count(Rare::kEntryMoved);
     undoing_->rows.push_back({family, row->first, std::move(row->second)});
     row->second = value;
   } else {

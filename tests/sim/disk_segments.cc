@@ -42,7 +42,8 @@ void SimDisk::AttachSegments(storage::RocksDb* db) {
     store_.segments->hooks() = {.on_write = [this] { return FateOfFrame(); },
                                 .read_fails = [this] { return TakeReadError(); },
                                 .on_recycle = [this] { reached_.Count(Rare::kSegmentRecycled); },
-                                .on_punch = [this] { reached_.Count(Rare::kHolePunched); }};
+                                .on_punch = [this] { reached_.Count(Rare::kHolePunched); },
+                                .on_zero = [this] { reached_.Count(Rare::kSegmentZeroed); }};
   }
   db->segments = store_.segments;
   db->segment_options = {.segment_bytes = size_t{4096} << random_.Below(6),

@@ -7,6 +7,7 @@
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/rot.h"
 
 namespace jangada::sim {
 namespace {
@@ -74,6 +75,10 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
         broker.DeleteRecords(where, offset, std::move(reply));
       },
       [](const Result<int64_t>&) {});
+  if (random.Chance(1, 2)) {
+    cluster_.world().After(static_cast<int64_t>(random.Below(kPatienceUs)),
+                           [this] { EraseAll(cluster_); });
+  }
   return true;
 }
 

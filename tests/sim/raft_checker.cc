@@ -212,6 +212,7 @@ void RaftChecker::OnEntry(Watched& watched, GroupId group, raft::Index index,
   Replica& replica = watched.replicas[group];
   Ghost& ghost = GhostOf(group);
   const NodeId node = watched.node->id();
+  value = Unblanked(group, index, value);
   if (const EntryId* const held = replica.At(index)) {
     const uint64_t prior = index == replica.base + 1 ? replica.base_chain : held[-1].chain;
     if (Chain(prior, index, value) == held->chain) return reached_.Count(Rare::kEntryReplaced);

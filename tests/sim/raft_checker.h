@@ -25,6 +25,7 @@
 #include "server/groups/records.h"
 #include "server/replication/state_machine.h"
 #include "tests/sim/node.h"
+#include "tests/sim/original_entries.h"
 #include "tests/sim/reached.h"
 
 namespace jangada::sim {
@@ -189,6 +190,8 @@ class RaftChecker final : public SimNode::Observer {
   void Fail(const std::string& checker, NodeId node, GroupId group, const std::string& what);
 
   // ---- rows ----
+  /// The row as it was before deleted records in it were blanked.
+  std::string_view Unblanked(GroupId group, raft::Index index, std::string_view row);
   void OnEntry(Watched& watched, GroupId group, raft::Index index, std::string_view value);
   void OnEntriesGone(Watched& watched, std::string_view begin, std::string_view end);
   void OnTruncated(Watched& watched, GroupId group, raft::Index first);
@@ -223,6 +226,7 @@ class RaftChecker final : public SimNode::Observer {
 
   Judge& judge_;
   Reached& reached_;
+  OriginalEntries originals_;
   const size_t max_producers_;
   OnChange on_membership_;
   OnInstalled on_installed_;

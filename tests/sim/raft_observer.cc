@@ -27,6 +27,14 @@ void RaftChecker::OnEnding(SimNode& node) {
   }
 }
 
+std::string_view RaftChecker::Unblanked(GroupId group, raft::Index index, std::string_view row) {
+  const Ghost& ghost = GhostOf(group);
+  const std::string_view original =
+      originals_.Of(group, index, row, ghost.machine ? ghost.machine->log_start_offset() : 0);
+  if (original.data() != row.data()) reached_.Count(Rare::kBatchBlanked);
+  return original;
+}
+
 void RaftChecker::AfterTurn(SimNode& node) {
   Watched& watched = nodes_.at(node.id());
   for (const auto& [group, ghost] : ghosts_) Observe(watched, group);

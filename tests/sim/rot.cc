@@ -44,7 +44,16 @@ void ScrubAll(Cluster& cluster) {
     SimNode& node = cluster.node(id);
     if (!node.IsUp()) continue;
     server::NodeServices& services = node.services();
-    services.controller_shard().Post([&services] { services.scrubber().ScrubNow(); });
+    services.controller_shard().Post([&services] { services.upkeep().scrubber.ScrubNow(); });
+  }
+}
+
+void EraseAll(Cluster& cluster) {
+  for (const NodeId id : cluster.ids()) {
+    SimNode& node = cluster.node(id);
+    if (!node.IsUp()) continue;
+    server::NodeServices& services = node.services();
+    services.controller_shard().Post([&services] { services.upkeep().eraser.EraseNow(); });
   }
 }
 

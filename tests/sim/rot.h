@@ -16,6 +16,8 @@ bool ScatterRot(Cluster& cluster, Random random);
 
 /// As `jangada node scrub` on every node that runs.
 void ScrubAll(Cluster& cluster);
+/// As `jangada node erase`, which destroys bytes beside those that a repair may need.
+void EraseAll(Cluster& cluster);
 
 /// A node that runs and holds a damaged entry; empty: none does.
 std::string WhoHoldsRot(Cluster& cluster);

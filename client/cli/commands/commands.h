@@ -19,6 +19,7 @@ Command AclCommands();
 Command PartitionCommands();
 Command GroupCommands();
 Command NodeCommands();
+Command NodeEraseRow();
 Command NodeScrubRow();
 Command LogLevelRow();
 Command WaitRow();

@@ -254,7 +254,7 @@ Command NodeCommands() {
           .examples = {{"A fourth node", "jangada node add 4"}},
           .also = {"nodes", "broker", "member"},
           .commands = {NodeListenRow(), NodeJoinRow(), AddRow(), RemoveRow(), DrainRow(),
-                       UndrainRow(), NodeScrubRow()}};
+                       UndrainRow(), NodeScrubRow(), NodeEraseRow()}};
 }
 
 Command LogLevelRow() {

@@ -9,6 +9,7 @@
 #include "client/cli/parser/help.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/recover/recover_act.h"
+#include "client/cli/recover/recover_check.h"
 #include "client/cli/recover/recover_file.h"
 #include "client/cli/recover/recover_plan.h"
 #include "client/cli/stop_signal.h"
@@ -47,6 +48,11 @@ std::string RiskOf(const v1::PlannedGroup& group) {
   if (group.fate() == v1::GROUP_BEGINS_ANEW) return "every record: nothing is left of it";
   if (group.fate() == v1::GROUP_LOST) return "every record: no node that answers holds any";
   if (group.damaged()) return "what this disk lost, for the copy is damaged";
+  if (group.damaged_entries() > 0) {
+    return Grouped(static_cast<int64_t>(group.damaged_entries())) + " damaged entries" +
+           (group.may_lack_records() ? ", and what the lost nodes alone may have acknowledged"
+                                     : "");
+  }
   if (group.may_lack_records()) return "what the lost nodes alone may have acknowledged";
   return "nothing: all that was acknowledged is here";
 }
@@ -69,6 +75,18 @@ std::string GroupTable(const v1::RecoveryPlan& plan, bool color) {
          offset(group.committed_offset()), offset(group.end_offset()), RiskOf(group)});
   }
   return table.ToString(color);
+}
+
+std::string LossTable(const v1::RecoveryPlan& plan, bool color) {
+  Table table({"PARTITION", "FIRST", "LAST", "FATE"});
+  for (const v1::PlannedLoss& loss : plan.losses()) {
+    const char* fate = loss.give_up()                ? "given up"
+                       : loss.range().only_batches() ? "stays unreadable"
+                                                     : "cannot be given up";
+    table.Add({loss.topic() + "/" + std::to_string(loss.partition()), loss.range().base_offset(),
+               loss.range().end_offset() - 1, Table::Cell(fate, Tone::kBad)});
+  }
+  return "No replica has a sound copy of these offsets:\n\n" + table.ToString(color);
 }
 
 bool Has(const v1::RecoveryPlan& plan, v1::GroupFate fate) {
@@ -97,6 +115,20 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
         "What is lost stays as it is, and holds up the removal of its node, until it is given up "
         "by name: --give-up TOPIC/PARTITION.");
   }
+  if (std::ranges::any_of(plan.losses(), [](const auto& loss) {
+        return loss.range().only_batches() && !loss.give_up();
+      })) {
+    advice += Paragraph(
+        "Readers and new replicas stop at such offsets. To give up just those, and keep all "
+        "others: --give-up TOPIC/PARTITION. Run `jangada node scrub` first, which finds them all.");
+  }
+  if (std::ranges::any_of(plan.losses(),
+                          [](const auto& loss) { return !loss.range().only_batches(); })) {
+    advice += Paragraph(
+        "Where the damage hides what an entry was, it may have been a command, which is never "
+        "given up. Move consumers past it (`jangada group reset-offsets`); retention or `jangada "
+        "topic trim` ends it.");
+  }
   if (!ChangesAnything(plan)) return advice;
   if (options.save.empty()) {
     return advice + Paragraph(
@@ -109,6 +141,8 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
 
 std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, bool color) {
   const std::string untouched = Grouped(plan.untouched_partitions());
+  const std::string losses = plan.losses().empty() ? "" : LossTable(plan, color);
+  if (plan.groups().empty() && !losses.empty()) return losses + Advice(plan, options);
   if (plan.groups().empty()) {
     return "nothing needs to be recovered: a majority of every partition's replicas answers, " +
            untouched + " of " + untouched + "\n";
@@ -120,7 +154,7 @@ std::string Shown(const v1::RecoveryPlan& plan, const RecoverOptions& options, b
          "\nto be removed        " +
          NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); }) +
          "\nneed nothing         " + untouched + " partitions\n\n" + GroupTable(plan, color) +
-         Advice(plan, options);
+         (losses.empty() ? "" : "\n" + losses) + Advice(plan, options);
 }
 
 /// Nodes need some seconds to notice that others have just gone.
@@ -133,6 +167,14 @@ Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOption
   for (;;) {
     TRY_ASSIGN(const auto surveys, SurveyNodes(&calls, context.connection.bootstrap));
     Result<v1::RecoveryPlan> plan = MakePlan(surveys, wishes);
+    if (plan.ok()) {
+      Progress progress(context.output);
+      const auto checked = CheckCopies(&calls, *plan, surveys, stop, [&progress](const auto& line) {
+        if (progress.Due()) progress.Show(line);
+      });
+      progress.Wipe();
+      plan = checked.ok() ? MakePlan(*checked, wishes) : checked.error();
+    }
     if (plan.ok() || plan.error().code != ErrorCode::kUnavailable || NowUs() >= give_up_us ||
         !stop.WaitFor(kLookEveryUs)) {
       return plan;
@@ -155,8 +197,11 @@ Status Apply(const Context& context, const RecoverOptions& options) {
   }
   TRY_ASSIGN(const v1::RecoveryPlan plan, ReadPlan(options.apply));
   const std::string gone = NodesText(plan, [](const v1::PlannedNode& node) { return node.gone(); });
-  TRY(Confirm(context, "carry out " + options.apply + ", and never start the old disks of nodes " +
-                           gone + " again?"));
+  const bool only_losses = plan.groups().empty() && !plan.losses().empty();
+  TRY(Confirm(context,
+              "carry out " + options.apply +
+                  (only_losses ? ", and give up its records for good?"
+                               : ", and never start the old disks of nodes " + gone + " again?")));
   RecoveryCalls calls(context.client);
   const int64_t patience_ms = context.timeout_given ? context.timeout_ms : kUsualPatienceMs;
   Status said;
@@ -171,6 +216,7 @@ Status Apply(const Context& context, const RecoverOptions& options) {
                              .patience_us = patience_ms * 1000});
   TRY(recoverer.Run());
   TRY(said);
+  if (only_losses) return Answer(context, PlanText(plan), "recovered");
   const std::string removed =
       NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); });
   return Answer(context, PlanText(plan),
@@ -185,8 +231,11 @@ constexpr const char* kShape = R"({
   "groups": [{"group_id": "integer", "topic": "string", "partition": "integer", "fate": "string", "node_id": "integer",
               "last?": {"index": "integer", "term": "integer"}, "term": "integer", "revision": "integer",
               "replicas": ["integer"], "log_start_offset": "integer", "committed_offset": "integer",
-              "end_offset": "integer", "may_lack_records": "boolean", "damaged": "boolean"}],
-  "untouched_partitions": "integer"
+              "end_offset": "integer", "may_lack_records": "boolean", "damaged": "boolean",
+              "damaged_entries": "integer"}],
+  "untouched_partitions": "integer",
+  "losses": [{"group_id": "integer", "topic": "string", "partition": "integer", "give_up": "boolean",
+              "range": {"base_offset": "integer", "end_offset": "integer", "only_batches": "boolean"}}]
 })";
 
 }  // namespace
@@ -201,16 +250,19 @@ Command RecoverRow() {
           "replicas cannot know what the lost ones acknowledged. This overrules that: for each "
           "such partition, and for the controller, the most up-to-date replica continues alone; "
           "then the lost nodes are removed, new ones can be admitted, and replicas are restored. "
-          "Without --apply it changes nothing and prints what is left, up to where that is known "
-          "to be committed, and what is at risk. Name every node that still runs with -b, or one "
+          "Without --apply it decides nothing: it reads those copies whole and prints what is "
+          "left, up to where that is known "
+          "to be committed, and what is at risk. It also lists the damaged batches of which no "
+          "replica has a sound copy. Name every node that still runs with -b, or one "
           "that knows the others. Never start a lost disk again afterwards: together they may "
           "still form their own majority, and would serve clients a divergent history.",
       .options =
           {{.names = "--give-up",
             .value = "TOPIC/PARTITION",
             .target = &options->give_up,
-            .help = "Let a partition of which nothing is left restart empty; a topic without a "
-                    "number: all of its partitions that are lost. May be repeated",
+            .help = "Let a partition of which nothing is left restart empty, or give up the "
+                    "batches of one that have no sound copy; a topic without a "
+                    "number: all of its partitions. May be repeated",
             .comma_separated = true},
            {.names = "--save",
             .value = "FILE",

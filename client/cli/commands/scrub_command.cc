@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/commands/choose_nodes.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/sentences.h"
@@ -32,24 +33,6 @@ struct NodeScrub {
 
   uint64_t repaired() const { return state.repaired_entries - repaired_before.value_or(0); }
 };
-
-Result<std::vector<NodeScrub>> ChooseNodes(const Context& context,
-                                           const std::vector<int32_t>& ids) {
-  TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
-  std::vector<NodeScrub> scrubs;
-  for (const NodeView& node : cluster.nodes) {
-    const bool is_named = ids.empty() || std::ranges::find(ids, node.id) != ids.end();
-    if (is_named && !node.grpc_address.empty()) scrubs.push_back({.node = node});
-  }
-  for (const int32_t id : ids) {
-    if (std::ranges::none_of(scrubs, [id](const NodeScrub& one) { return one.node.id == id; })) {
-      return Error{
-          ErrorCode::kNotFound,
-          "no node " + std::to_string(id) + " has joined the cluster: see `jangada cluster nodes`"};
-    }
-  }
-  return scrubs;
-}
 
 /// The first look starts the pass.
 void Look(MaintenanceCalls& calls, NodeScrub& scrub) {
@@ -139,7 +122,9 @@ Status Verdict(const std::vector<NodeScrub>& scrubs) {
 }
 
 Status Scrub(const Context& context, const std::vector<int32_t>& ids) {
-  TRY_ASSIGN(std::vector<NodeScrub> scrubs, ChooseNodes(context, ids));
+  TRY_ASSIGN(const std::vector<NodeView> nodes, ChooseNodes(context, ids));
+  std::vector<NodeScrub> scrubs;
+  for (const NodeView& node : nodes) scrubs.push_back({.node = node});
   MaintenanceCalls calls(context.client, context.timeout_ms);
   const StopSignal stop;
   Progress progress(context.output);

@@ -59,6 +59,7 @@ std::string AsJson(const v1::GetStatusResponse& status) {
          {"leads", node.leaders()},
          {"replicas", node.replicas()},
          {"scrubbed_at_ms", node.scrubbed_at_ms() > 0 ? Json(node.scrubbed_at_ms()) : Json()},
+         {"erased_before_ms", node.erased_before_ms() > 0 ? Json(node.erased_before_ms()) : Json()},
          {"repaired_entries", node.repaired_entries()}});
   }
   if (status.has_partitions()) {
@@ -99,7 +100,8 @@ Command CausesRow() {
              "nodes": ["integer"], "partitions": "integer"}],
  "cluster_id": "string|null", "answered_by": "integer|null", "controller": "integer|null",
  "nodes": [{"node": "integer", "up": "boolean", "leads": "integer", "replicas": "integer",
-            "scrubbed_at_ms": "integer|null", "repaired_entries": "integer"}],
+            "scrubbed_at_ms": "integer|null", "erased_before_ms": "integer|null",
+            "repaired_entries": "integer"}],
  "partitions?": {"total": "integer", "without_leader": "integer", "read_only": "integer",
                  "short_of_replicas": "integer", "at_risk": "integer", "moving": "integer"}})",
           .also = {"health", "doctor", "diagnose"},

@@ -234,6 +234,28 @@ Result<int64_t> Recoverer::BeginOf(const v1::PlannedGroup& group) {
   return begin;
 }
 
+Status Recoverer::GiveUp(const v1::PlannedLoss& loss) {
+  v1::GiveUpLostRequest request;
+  request.set_group_id(loss.group_id());
+  request.set_base_offset(loss.range().base_offset());
+  request.set_end_offset(loss.range().end_offset());
+  TRY(Persist([&]() -> Status {
+    for (const v1::SurveyResponse& survey : seen_) {
+      const v1::SurveyedReplica* replica = ReplicaOf(survey, loss.group_id());
+      if (replica == nullptr || !replica->leads()) continue;
+      const Status status = to_.calls.GiveUpLost(AddressOf(survey.node_id()), request, kStepMs);
+      if (!MayPass(status)) return status;
+    }
+    TRY_ASSIGN(seen_, Look());
+    return Error{ErrorCode::kUnavailable,
+                 NameOf(loss) +
+                     " are not given up yet: start every node that is down, and give "
+                     "the same plan again"};
+  }));
+  to_.say(NameOf(loss) + " are given up");
+  return {};
+}
+
 /// By the ordinary request, which also says why it is not possible. A node that holds what is lost
 /// and was not given up can't go yet.
 Status Recoverer::RemoveNodes() {
@@ -289,6 +311,10 @@ Status Recoverer::Run() {
     TRY(Continue(group, begin_at));
   }
   TRY(AwaitLeaders(v1::GROUP_BEGINS_ANEW, /*controller=*/false));
+  seen_ = surveys;
+  for (const v1::PlannedLoss& loss : plan_.losses()) {
+    if (loss.give_up()) TRY(GiveUp(loss));
+  }
   return RemoveNodes();
 }
 

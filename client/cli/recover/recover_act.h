@@ -43,6 +43,7 @@ class Recoverer {
   bool HasNobodyLost(const v1::PlannedGroup& group);
   Status AwaitLeaders(v1::GroupFate fate, bool controller);
   Result<int64_t> BeginOf(const v1::PlannedGroup& group);
+  Status GiveUp(const v1::PlannedLoss& loss);
   Status RemoveNodes();
   const std::string& AddressOf(int32_t node) const;
   bool IsGone(int32_t node) const;
@@ -52,6 +53,7 @@ class Recoverer {
   const v1::RecoveryPlan& plan_;
   const Surroundings to_;
   std::string controller_;  // the address of its leader; empty: not known
+  Surveys seen_;            // by the last look
 };
 
 }  // namespace jangada::client

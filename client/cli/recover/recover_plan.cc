@@ -43,7 +43,8 @@ auto OrderOf(const Copy& copy) {
   const auto& voters = copy.replica->members().voters();
   const bool votes = std::find(voters.begin(), voters.end(), copy.node) != voters.end();
   return std::make_tuple(!copy.replica->damaged(), copy.replica->last().term(),
-                         copy.replica->last().index(), votes, -copy.node);
+                         copy.replica->last().index(),
+                         -static_cast<int64_t>(copy.replica->damaged_entries()), votes, -copy.node);
 }
 
 /// Nothing can be continued from a damaged copy that holds nothing, and the controller knows the
@@ -206,6 +207,7 @@ class Planner {
       if (LivesOn(one, best, cluster_)) {
         if (one.partition != nullptr) {
           plan_.set_untouched_partitions(plan_.untouched_partitions() + 1);
+          AddLosses(one);
         }
       } else if (best) {
         TRY(CheckNotLed(one));
@@ -256,6 +258,7 @@ class Planner {
     group->set_log_start_offset(replica.log_start_offset());
     group->set_end_offset(replica.end_offset());
     group->set_damaged(replica.damaged());
+    group->set_damaged_entries(replica.damaged_entries());
     int64_t committed = 0;
     Nodes others;  // that could have been a majority without any whole copy that is left
     const v1::GroupMembers members = MembersOf(one, best);
@@ -277,7 +280,7 @@ class Planner {
     if (placed.insert(best.node).second) group->add_replicas(best.node);
   }
 
-  void BeginAnewOrLose(const Case& one) {
+  bool IsGivenUp(const Case& one) {
     const std::string& topic = one.partition->topic();
     const std::string name = topic + "/" + std::to_string(one.partition->partition());
     const auto named = [&](const std::string& what) { return what == name || what == topic; };
@@ -287,6 +290,26 @@ class Planner {
       given_up = true;
       used_.insert(what);
     }
+    return given_up;
+  }
+
+  /// As the leader knows them, which is the one to decide.
+  void AddLosses(const Case& one) {
+    for (const Copy& copy : one.copies) {
+      if (!copy.replica->leads()) continue;
+      for (const v1::LostRange& range : copy.replica->lost()) {
+        v1::PlannedLoss* loss = plan_.add_losses();
+        loss->set_group_id(one.group());
+        loss->set_topic(one.partition->topic());
+        loss->set_partition(one.partition->partition());
+        *loss->mutable_range() = range;
+        loss->set_give_up(IsGivenUp(one) && range.only_batches());
+      }
+    }
+  }
+
+  void BeginAnewOrLose(const Case& one) {
+    const bool given_up = IsGivenUp(one);
     v1::PlannedGroup* group = Add(one, given_up ? v1::GROUP_BEGINS_ANEW : v1::GROUP_LOST);
     group->set_may_lack_records(true);
     if (!given_up) {
@@ -369,12 +392,19 @@ Result<v1::RecoveryPlan> MakePlan(const std::vector<v1::SurveyResponse>& surveys
 
 bool ChangesAnything(const v1::RecoveryPlan& plan) {
   return std::any_of(plan.groups().begin(), plan.groups().end(),
-                     [](const auto& group) { return group.fate() != v1::GROUP_LOST; });
+                     [](const auto& group) { return group.fate() != v1::GROUP_LOST; }) ||
+         std::ranges::any_of(plan.losses(), &v1::PlannedLoss::give_up);
 }
 
 std::string NameOf(const v1::PlannedGroup& group) {
   if (group.group_id() == 0) return "the controller";
   return "partition " + std::to_string(group.partition()) + " of " + group.topic();
+}
+
+std::string NameOf(const v1::PlannedLoss& loss) {
+  return "offsets " + std::to_string(loss.range().base_offset()) + " to " +
+         std::to_string(loss.range().end_offset() - 1) + " of " + loss.topic() + "/" +
+         std::to_string(loss.partition());
 }
 
 }  // namespace jangada::client

@@ -14,7 +14,8 @@ namespace jangada::client {
 inline constexpr int32_t kPlanFormat = 1;
 
 struct PlanOptions {
-  /// "topic/3", or "topic" for all of its partitions that are lost: to begin anew, empty.
+  /// "topic/3", or "topic" for all of its partitions: one that is lost begins anew, empty; of one
+  /// that has a leader, the batches without a sound copy are given up.
   std::vector<std::string> give_up;
   /// The terms that the plan gives are not below it. Those of the lost nodes are known to nobody,
   /// and clients ignore what an older term than they have met says: take LowestTerm.
@@ -36,5 +37,7 @@ bool ChangesAnything(const v1::RecoveryPlan& plan);
 
 /// "the controller", "partition 3 of events"
 std::string NameOf(const v1::PlannedGroup& group);
+/// "offsets 100 to 199 of events/3"
+std::string NameOf(const v1::PlannedLoss& loss);
 
 }  // namespace jangada::client

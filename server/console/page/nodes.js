@@ -20,8 +20,7 @@ function stateOf(node) {
   return badge("good", "up");
 }
 
-function scrubbedText(node) {
-  const at = summaryOf(node)?.scrubbed_at_ms;
+function agoText(at) {
   return at > 0 ? `${duration(Math.max(0, status.time_ms - at))} ago` : UNKNOWN;
 }
 
@@ -51,7 +50,8 @@ export function nodesView() {
     label: "nodes",
     columns: [
       ...NODE_COLUMNS,
-      { title: "Scrubbed", cell: scrubbedText },
+      { title: "Scrubbed", cell: (node) => agoText(summaryOf(node)?.scrubbed_at_ms) },
+      { title: "Erased", cell: (node) => agoText(summaryOf(node)?.erased_before_ms) },
       { title: "Repaired", number: true, cell: (node) => ifKnown(summaryOf(node)?.repaired_entries, count) },
       ...Object.entries(details).map(([title, field]) => ({ title, cell: (node) => node[field] || UNKNOWN })),
     ],

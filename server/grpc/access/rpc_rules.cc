@@ -102,9 +102,12 @@ const RpcRule kRules[] = {
   {"Maintenance.DescribeReplicas", {Cluster(kDescribe)}, {Topics("replicas.topic")}},
   {"Maintenance.LimitCopyRate", {Cluster(kAlter), Topic(kDescribe, "topic")}},
   {"Maintenance.Scrub", {Cluster(kAlter)}},
+  {"Maintenance.Erase", {Cluster(kAlter), EveryTopic(kDescribe)}},
 
   {"Recovery.Survey", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
   {"Recovery.ContinueAlone", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
+  {"Recovery.CheckReplica", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
+  {"Recovery.GiveUpLost", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
   {"Recovery.PlaceReplicas", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
 
   // SecurityAdmin audits these changes itself, and leaves out the passwords.

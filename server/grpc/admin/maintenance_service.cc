@@ -26,6 +26,13 @@ Result<GroupId> GroupToLimit(const v1::LimitCopyRateRequest& request,
                                              " of a topic \"" + request.topic() + "\"."};
 }
 
+void ToProto(const EraseState& state, v1::EraseResponse* out) {
+  out->set_running(state.running);
+  out->set_erased_before_ms(state.erased_before_ms);
+  out->set_error(state.error);
+  for (const std::string& path : state.damaged_stores) out->add_damaged_stores(path);
+}
+
 void ToProto(const ScrubView& view, v1::ScrubResponse* out) {
   out->set_running(view.pass.running);
   out->set_checked_bytes(view.pass.checked_bytes);
@@ -103,6 +110,18 @@ class MaintenanceService final : public v1::Maintenance::CallbackService {
       maintenance_.Scrub(request->start(),
                          [response, answer = std::move(answer)](const ScrubView& view) mutable {
                            ToProto(view, response);
+                           answer(Status());
+                         });
+    });
+  }
+
+  grpc::ServerUnaryReactor* Erase(grpc::CallbackServerContext* context,
+                                  const v1::EraseRequest* request,
+                                  v1::EraseResponse* response) override {
+    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+      maintenance_.Erase(request->start(),
+                         [response, answer = std::move(answer)](const EraseState& state) mutable {
+                           ToProto(state, response);
                            answer(Status());
                          });
     });

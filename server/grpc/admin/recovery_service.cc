@@ -48,6 +48,13 @@ void ToProto(const SurveyedReplica& replica, v1::SurveyedReplica* out) {
   AddAll(replica.voters, out->mutable_members()->mutable_voters());
   AddAll(replica.outgoing, out->mutable_members()->mutable_outgoing());
   AddAll(replica.learners, out->mutable_members()->mutable_learners());
+  out->set_damaged_entries(replica.damaged_entries);
+  for (const LostRange& range : replica.lost) {
+    v1::LostRange* to = out->add_lost();
+    to->set_base_offset(range.base_offset);
+    to->set_end_offset(range.end_offset);
+    to->set_only_batches(range.only_batches);
+  }
 }
 
 void ToProto(const NodeSurvey& survey, v1::SurveyResponse* out) {
@@ -95,6 +102,33 @@ grpc::ServerUnaryReactor* RecoveryService::ContinueAlone(grpc::CallbackServerCon
                 "begin_at must be an offset of a partition: 0 or more; the controller has none."});
     }
     recovery_.ContinueAlone(order, std::move(answer));
+  });
+}
+
+grpc::ServerUnaryReactor* RecoveryService::CheckReplica(grpc::CallbackServerContext* context,
+                                                        const v1::CheckReplicaRequest* request,
+                                                        v1::CheckReplicaResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+    recovery_.CheckReplica(
+        GroupId(request->group_id()), request->first_index(), request->last_index(),
+        [response, answer = std::move(answer)](const Result<uint64_t>& next) mutable {
+          if (!next.ok()) return answer(next.error());
+          response->set_next_index(*next);
+          answer({});
+        });
+  });
+}
+
+grpc::ServerUnaryReactor* RecoveryService::GiveUpLost(grpc::CallbackServerContext* context,
+                                                      const v1::GiveUpLostRequest* request,
+                                                      v1::GiveUpLostResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+    if (request->base_offset() < 0 || request->end_offset() <= request->base_offset()) {
+      return answer(Error{ErrorCode::kInvalidArgument,
+                          "base_offset must be 0 or more, and end_offset greater than it."});
+    }
+    recovery_.GiveUpLost(GroupId(request->group_id()),
+                         {request->base_offset(), request->end_offset()}, std::move(answer));
   });
 }
 

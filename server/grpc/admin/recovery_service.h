@@ -20,6 +20,12 @@ class RecoveryService final : public v1::Recovery::CallbackService {
   grpc::ServerUnaryReactor* ContinueAlone(grpc::CallbackServerContext* context,
                                           const v1::ContinueAloneRequest* request,
                                           v1::ContinueAloneResponse* response) override;
+  grpc::ServerUnaryReactor* CheckReplica(grpc::CallbackServerContext* context,
+                                         const v1::CheckReplicaRequest* request,
+                                         v1::CheckReplicaResponse* response) override;
+  grpc::ServerUnaryReactor* GiveUpLost(grpc::CallbackServerContext* context,
+                                       const v1::GiveUpLostRequest* request,
+                                       v1::GiveUpLostResponse* response) override;
   grpc::ServerUnaryReactor* PlaceReplicas(grpc::CallbackServerContext* context,
                                           const v1::PlaceReplicasRequest* request,
                                           v1::PlaceReplicasResponse* response) override;

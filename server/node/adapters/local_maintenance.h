@@ -40,12 +40,19 @@ class LocalMaintenance final : public Maintenance {
 
   void Scrub(bool start, Callback<ScrubView> done) override {
     services_.controller_shard().Post([this, start, done = std::move(done)]() mutable {
-      if (start) services_.scrubber().ScrubNow();
+      if (start) services_.upkeep().scrubber.ScrubNow();
       const storage::DamageTable::Totals totals = damage_.totals();
-      done(ScrubView{.pass = services_.scrubber().state(),
+      done(ScrubView{.pass = services_.upkeep().scrubber.state(),
                      .waiting_entries = totals.damaged - totals.lost,
                      .lost_entries = totals.lost,
                      .repaired_entries = totals.repaired});
+    });
+  }
+
+  void Erase(bool start, Callback<EraseState> done) override {
+    services_.controller_shard().Post([this, start, done = std::move(done)]() mutable {
+      if (start) services_.upkeep().eraser.EraseNow();
+      done(services_.upkeep().eraser.state());
     });
   }
 

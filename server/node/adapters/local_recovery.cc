@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/broker/replica_survey.h"
+#include "server/cluster/feature_level.h"
 
 namespace jangada::server {
 namespace {
@@ -27,9 +28,10 @@ void LocalRecovery::Survey(Callback<Result<NodeSurvey>> done) {
       if (!metadata.ok()) return done(metadata.error());
       survey.metadata = *std::move(metadata);
       context_.replicas.Survey(
-          [survey = std::move(survey), done = std::move(done)](ReplicaSurvey found) mutable {
+          [this, survey = std::move(survey), done = std::move(done)](ReplicaSurvey found) mutable {
             std::move(found.replicas.begin(), found.replicas.end(),
                       std::back_inserter(survey.replicas));
+            for (SurveyedReplica& replica : survey.replicas) AddDamage(context_.damage, &replica);
             survey.committed = std::move(found.committed);
             done(std::move(survey));
           });
@@ -55,6 +57,34 @@ void LocalRecovery::ContinueAlone(const server::ContinueAlone& order, Callback<S
         }
         hosted->replica().ContinueAlone(continuation, std::move(done));
       });
+}
+
+void LocalRecovery::CheckReplica(GroupId group, uint64_t first, uint64_t last,
+                                 Callback<Result<uint64_t>> done) {
+  executor().Post(
+      [this, question = CopyQuestion{group, first, last}, done = std::move(done)]() mutable {
+        context_.checker.Check(context_.self, question,
+                               [done = std::move(done)](const Result<CopyAnswer>& answer) mutable {
+                                 if (!answer.ok()) return done(answer.error());
+                                 done(answer->next);
+                               });
+      });
+}
+
+void LocalRecovery::GiveUpLost(GroupId group, const LostRange& range, Callback<Status> done) {
+  if (context_.metadata()->feature_level < kRepairFeatureLevel) {
+    return done(Error{ErrorCode::kFailedPrecondition,
+                      "older programs do not know batches that were given up: upgrade all nodes, "
+                      "then run `jangada cluster finalize-upgrade`"});
+  }
+  ShardReplicas& host = context_.replicas.HostOf(group);
+  host.shard().Post([&host, group, range, done = std::move(done)]() mutable {
+    Partition* const partition = host.FindPartition(group);
+    if (partition == nullptr) {
+      return done(Error{ErrorCode::kNotLeader, "no replica of this partition runs here"});
+    }
+    partition->GiveUpLost(range.base_offset, range.end_offset, std::move(done));
+  });
 }
 
 void LocalRecovery::PlaceReplicas(GroupId group, uint64_t revision, std::vector<NodeId> replicas,

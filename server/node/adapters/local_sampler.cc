@@ -26,7 +26,11 @@ NodeSampler::Sample LocalSampler::Take() const {
                 .sync_us = syncs.sum_us,
                 .waiting_entries = damage.damaged - damage.lost,
                 .repaired_entries = damage.repaired,
-                .scrubbed_at_ms = context_.scrubber.state().completed_at_ms};
+                .scrubbed_at_ms = context_.upkeep.scrubber.state().completed_at_ms,
+                .erase = context_.upkeep.eraser.state()};
+  for (const storage::DamagedStore& store : context_.store.damaged_stores()) {
+    sample.damaged_store_bytes += store.bytes;
+  }
   for (const storage::DamageTable::Loss& loss : context_.damage.Losses(kMaxLosses)) {
     sample.losses.push_back({loss.group, loss.base_offset, loss.end_offset, loss.records});
   }

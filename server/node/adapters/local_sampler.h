@@ -6,7 +6,7 @@
 #include "server/broker/replica_manager.h"
 #include "server/net/tls_context.h"
 #include "server/node/identity/saved_identity.h"
-#include "server/node/scrubber.h"
+#include "server/node/upkeep/upkeep.h"
 #include "server/peer/peer_transport.h"
 #include "server/reports/node_reporter.h"
 #include "storage/rocks/rocks_log_store.h"
@@ -21,7 +21,7 @@ class LocalSampler final : public NodeSampler {
     const PeerTransport& transport;
     ReplicaManager& replicas;
     const storage::DamageTable& damage;
-    const Scrubber& scrubber;
+    const Upkeep& upkeep;
     const TlsContext* tls;  // null without TLS
   };
 

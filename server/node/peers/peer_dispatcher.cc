@@ -7,14 +7,20 @@
 namespace jangada::server {
 
 PeerDispatcher::PeerDispatcher(const Config& config, const SavedIdentity& identity,
-                               const MetadataCache& metadata, PartitionLeaders& leaders)
-    : config_(config), identity_(identity), metadata_(metadata), leaders_(leaders) {}
+                               const MetadataCache& metadata, PartitionLeaders& leaders,
+                               PeerLevels& peer_levels)
+    : config_(config),
+      identity_(identity),
+      metadata_(metadata),
+      leaders_(leaders),
+      peer_levels_(peer_levels) {}
 
 void PeerDispatcher::Attach(ReplicaManager& replicas, StatusPublisher& publisher,
-                            LocalBroker& broker, Hooks hooks) {
+                            LocalBroker& broker, CopyChecker& copy_checker, Hooks hooks) {
   replicas_ = &replicas;
   publisher_ = &publisher;
   broker_ = &broker;
+  copy_checker_ = &copy_checker;
   hooks_ = std::move(hooks);
 }
 
@@ -38,6 +44,7 @@ ClusterMetadataPtr PeerDispatcher::KnownMetadata() const {
 Status PeerDispatcher::CheckPeer(const PeerIdentity& peer) {
   const ClusterMetadataPtr metadata = KnownMetadata();
   TRY(AdmitPeer(identity_.Get(), metadata.get(), peer));
+  peer_levels_.Set(peer.node, peer.feature_level);
   return hooks_.check ? hooks_.check(peer) : Status();
 }
 
@@ -85,6 +92,7 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
     return;
   }
   if (IsRepairCall(call)) return AnswerRepairCall(call, std::move(reply));
+  if (CopyChecker::IsCall(call)) return copy_checker_->Answer(call, std::move(reply));
   if (peer_calls::IsOne(call)) return broker_->AnswerPeer(call, std::move(reply));
   replicas_->controller_host().shard().Post(
       [this, from, call = std::move(call), reply = std::move(reply)]() mutable {

@@ -11,6 +11,7 @@
 #include "server/node/controller_services.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/peers/status_publisher.h"
+#include "server/node/upkeep/copy_checker.h"
 #include "server/replication/transport.h"
 
 namespace jangada::server {
@@ -18,7 +19,7 @@ namespace jangada::server {
 class PeerDispatcher final : public PeerSink {
  public:
   PeerDispatcher(const Config& config, const SavedIdentity& identity, const MetadataCache& metadata,
-                 PartitionLeaders& leaders);
+                 PartitionLeaders& leaders, PeerLevels& peer_levels);
 
   struct Hooks {
     /// Any thread, for each member that connects or is connected to; an error refuses it.
@@ -31,7 +32,7 @@ class PeerDispatcher final : public PeerSink {
 
   /// REQUIRES: before the transport starts. All outlive the transport.
   void Attach(ReplicaManager& replicas, StatusPublisher& publisher, LocalBroker& broker,
-              Hooks hooks);
+              CopyChecker& copy_checker, Hooks hooks);
   /// Group 0 runs here (or, nullptr, no longer). On group 0's shard.
   void SetControllerServices(ControllerServices* controller_services);
 
@@ -63,9 +64,11 @@ class PeerDispatcher final : public PeerSink {
   const SavedIdentity& identity_;
   const MetadataCache& metadata_;
   PartitionLeaders& leaders_;
+  PeerLevels& peer_levels_;
   ReplicaManager* replicas_ = nullptr;
   StatusPublisher* publisher_ = nullptr;
   LocalBroker* broker_ = nullptr;
+  CopyChecker* copy_checker_ = nullptr;
   Hooks hooks_;
   ControllerServices* controller_services_ = nullptr;  // owned by group 0's shard
 };

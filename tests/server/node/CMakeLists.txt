@@ -7,6 +7,7 @@ jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_mem
 
 jangada_test(node_parts_test SOURCES peers/catch_up_notice_test.cc process/memory_trimmer_test.cc identity/saved_identity_test.cc LIBS jangada_node)
 jangada_test(clock_watch_test SOURCES peers/clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
+jangada_test(eraser_test SOURCES upkeep/eraser_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(rollback_guard_test SOURCES identity/rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(stop_obstacle_test SOURCES drain/stop_obstacle_test.cc LIBS jangada_node_services)
 jangada_test(async_logger_test SOURCES process/async_logger_test.cc LIBS jangada_async_logger)

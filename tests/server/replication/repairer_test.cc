@@ -4,6 +4,7 @@
 
 #include "server/replication/repair_calls.h"
 #include "server/replication/replica.h"
+#include "storage/record_batch/record_batch.h"
 #include "tests/server/partition/test_cluster.h"
 #include "tests/server/replication/big_records.h"
 
@@ -137,6 +138,64 @@ TEST_F(RepairerTest, AnUncommittedEntryThatNobodyElseHoldsIsGivenUp) {
   AwaitConvergence(&cluster_);
   AwaitWhole(&cluster_, leader_);
   EXPECT_EQ(ReadAllFrom(&cluster_, leader_, 0), Bigs(0, 21));
+}
+
+TEST_F(RepairerTest, DamagedUncommittedEntriesOnTwoReplicasCostNeitherItsVote) {
+  const auto leave_damaged_entry = [this](int node) {
+    cluster_.Isolate(node);
+    const raft::Index index = Status(node).last.index + 1;
+    const auto append = cluster_.Append(node, BatchOf({"never acknowledged"}));
+    ASSERT_TRUE(cluster_.RunUntil([&] { return Status(node).durable == index; }));
+    cluster_.Crash(node);
+    cluster_.store(node).Rot(kGroup, index);
+  };
+  leave_damaged_entry(leader_);
+  const int second = cluster_.AwaitLeader(leader_);
+  leave_damaged_entry(second);
+  cluster_.Heal();
+  for (const int node : {leader_, second}) {
+    cluster_.Start(node, {1, 2, 3});
+    cluster_.Scrub(node);
+  }
+  ASSERT_TRUE(cluster_.RunUntil([&] {
+    EXPECT_FALSE(Status(leader_).repairing || Status(second).repairing);
+    return cluster_.Leader() != 0 && cluster_.Converged();
+  }));
+  EXPECT_EQ(cluster_.Produce(BatchOf({Big(20)})).value().base_offset, 20);
+  AwaitConvergence(&cluster_);
+  for (int node = 1; node <= 3; ++node) EXPECT_EQ(ReadAllFrom(&cluster_, node, 0), Bigs(0, 21));
+}
+
+TEST_F(RepairerTest, OnlyLostBatchesAreGivenUpAndEveryReplicaThenGetsPastThem) {
+  const auto give_up = [this] {
+    std::optional<jangada::Status> answer;
+    cluster_.executor(leader_).Post([&] {
+      cluster_.partition(leader_).GiveUpLost(0, 20,
+                                             [&](jangada::Status status) { answer = status; });
+    });
+    cluster_.RunUntil([&] { return answer.has_value(); });
+    return answer.value_or(Error{ErrorCode::kTimeout, "no answer"});
+  };
+  for (int node = 1; node <= 3; ++node) {
+    for (const int offset : {6, 7, 12}) Rot(node, offset);
+  }
+  Rot(leader_, 9);
+  cluster_.Crash(third_);
+  for (int tries = 0; tries < 3; ++tries, cluster_.RunFor(5 * kSecond)) {
+    EXPECT_EQ(give_up().error().code, ErrorCode::kUnavailable) << "one member may have copies";
+  }
+  cluster_.Start(third_, {1, 2, 3});
+  for (int tries = 0; tries < 20 && !give_up().ok(); ++tries) cluster_.RunFor(kSecond);
+  for (int node = 1; node <= 3; ++node) ASSERT_TRUE(BecomesSound(node)) << node;
+  for (int offset = 0; offset < 20; ++offset) {
+    const Bytes batch = Fetch(offset).value().batches.at(0).bytes;
+    const bool was_lost = offset == 6 || offset == 7 || offset == 12;
+    EXPECT_EQ(storage::DecodeRecords(batch.view(), offset)->size(), was_lost ? 0U : 1U) << offset;
+  }
+  cluster_.Crash(follower_);
+  cluster_.store(follower_).LoseTail(kGroup, first_record_ + 2);
+  cluster_.Start(follower_, {1, 2, 3});
+  AwaitWhole(&cluster_, follower_);
 }
 
 TEST_F(RepairerTest, ALeaderRepairsWhatItMustSendToAFollower) {

@@ -15,6 +15,10 @@ class FakeRecovery final : public Recovery {
     orders.push_back(order);
     done(answer);
   }
+  void CheckReplica(GroupId, uint64_t, uint64_t, Callback<Result<uint64_t>> done) override {
+    done(uint64_t{0});
+  }
+  void GiveUpLost(GroupId, const LostRange&, Callback<Status> done) override { done({}); }
   void PlaceReplicas(GroupId group, uint64_t revision, std::vector<NodeId> replicas,
                      Callback<Status> done) override {
     placed[group] = std::move(replicas);

@@ -1,4 +1,4 @@
-#include "server/node/scrubber.h"
+#include "server/node/upkeep/scrubber.h"
 
 #include <algorithm>
 #include <utility>

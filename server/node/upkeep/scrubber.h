@@ -6,28 +6,23 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
-#include <string>
 #include <vector>
 
 #include "base/executor.h"
 #include "server/cluster/scrub_state.h"
+#include "server/node/upkeep/saved_note.h"
 #include "storage/log_store.h"
 
 namespace jangada::server {
 
 class Scrubber {
  public:
-  /// Where the place is kept. Without `save`, a restart begins again.
-  struct Memory {
-    std::string loaded;                     // what `save` was given last; may be empty
-    std::function<void(std::string)> save;  // must not block
-  };
   struct Context {  // the references outlive the scrubber
     Executor& executor;
     storage::LogStore& store;
     int64_t interval_ms = 0;  // from the start of one pass to the next; 0: only on request
     std::function<void(GroupId)> on_damage;
-    Memory memory;
+    SavedNote memory;
   };
 
   explicit Scrubber(Context context);

@@ -1,0 +1,40 @@
+// Upkeep: the work that keeps a node's store sound and free of deleted records, composed. On the
+// controller's executor.
+#pragma once
+
+#include "server/config/config.h"
+#include "server/node/upkeep/copy_checker.h"
+#include "server/node/upkeep/damaged_store_remover.h"
+#include "server/node/upkeep/eraser.h"
+#include "server/node/upkeep/scrubber.h"
+
+namespace jangada::server {
+
+struct Upkeep {
+  struct Memory {
+    SavedNote scrub;
+    SavedNote erased;
+  };
+  struct Context {  // the references outlive the upkeep
+    const Config& config;
+    Executor& executor;
+    storage::LogStore& store;
+    Transport& transport;
+    const MetadataCache& metadata;
+    const PeerLevels& peer_levels;
+    WithReplica with_replica;
+    Memory memory;
+  };
+
+  explicit Upkeep(const Context& context);
+
+  void Start();
+  void Stop();
+
+  Scrubber scrubber;
+  Eraser eraser;
+  CopyChecker checker;
+  DamagedStoreRemover remover;
+};
+
+}  // namespace jangada::server

@@ -1,0 +1,98 @@
+"""What has one copy left, or none: the program never destroys it, and an operator gives up no more than is lost."""
+
+import unittest
+
+from tests.integration.cluster_case import new_cluster
+from tests.integration.damage_case import ALL, DamageCase
+
+
+class LastCopyTest(DamageCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(new_cluster(3))
+        self.data = self.fill("large", 100, 20_000)
+        self.plan = str(self.cluster.members[1].data.parent / "plan.json")
+
+    def without(self, *offsets: int) -> bytes:
+        return b"".join(line for at, line in enumerate(self.data.splitlines(keepends=True)) if at not in offsets)
+
+    def damage(self, node: int, *offsets: int) -> None:
+        places = self.places(node, "large")
+        for offset in offsets:
+            self.flip(*places[offset])
+
+    def lose_a_table(self, node: int) -> None:
+        next(self.cluster.members[node].data.glob("log/db/*.sst")).unlink()
+
+    def causes(self) -> str:
+        return self.jangada("status", "-o", "json").stdout.decode()
+
+    def test_batches_without_a_sound_copy_are_given_up_and_no_others(self) -> None:
+        lost = (40, 41, 70, 99)
+        self.stop_with_all_in_files()
+        for node in ALL:
+            self.damage(node, *lost, 50 + node)
+        self.cluster.start(*ALL)
+        self.refused(5, "no replica has a sound copy", "node", "scrub")
+        self.assertIn("jangada recover", self.causes())
+        self.assertIn("--give-up TOPIC/PARTITION", self.do("recover").replace("\n", " "))
+        plan = self.json("recover", "--give-up", "large/0", "--save", self.plan)
+        self.assertEqual([(loss["range"]["base_offset"], loss["range"]["end_offset"], loss["give_up"])
+                          for loss in plan["losses"]], [(40, 42, True), (70, 71, True), (99, 100, True)])
+        self.cluster.stop(*ALL)  # after which no node knows of damage
+        self.cluster.start(*ALL)
+        self.assertIn("offsets 40 to 41 of large/0 are given up", self.do("recover", "--apply", self.plan, "--yes"))
+        self.do("recover", "--apply", self.plan, "--yes")
+        self.scrub()
+        self.assert_every_node_serves("large", self.without(*lost))
+        self.assertTrue(self.run_kcat("-C", "-t", "large", "-e", "-q").encode() == self.without(*lost))
+        self.do("consume", "large", "--group", "readers")
+        self.assertEqual(self.do("consume", "large", "--group", "readers"), "")
+
+        self.cluster.stop(3)
+        self.lose_a_table(3)
+        self.cluster.start(3)
+        self.assert_every_node_serves("large", self.without(*lost))
+
+    def test_recover_reads_the_copy_that_it_chooses(self) -> None:
+        self.stop_with_all_in_files()
+        self.damage(1, 40)
+        self.cluster.wipe(2, 3)
+        self.cluster.start(1, wait=False)
+        self.eventually(lambda: self.jangada("recover", "--save", self.plan).returncode == 0, "a plan")
+        groups = self.json("recover")["groups"]
+        self.assertEqual([group["damaged_entries"] for group in groups if group["topic"] == "large"], [1])
+        self.do("recover", "--apply", self.plan, "--yes")
+        self.eventually(lambda: self.jangada("recover", "--give-up", "large", "--save", self.plan).returncode == 0,
+                        "the loss")
+        self.do("recover", "--apply", self.plan, "--yes")
+        self.assertTrue(self.do("consume", "large").encode() == self.without(40))
+
+    def test_a_store_that_was_moved_aside_goes_only_when_the_other_copies_are_verified(self) -> None:
+        self.stop_with_all_in_files()
+        self.lose_a_table(3)
+        for node in (1, 2):
+            self.damage(node, 40)
+        aside = self.cluster.members[3].data / "log/db.damaged-1"
+        self.cluster.start(*ALL, wait=False)
+        self.eventually(lambda: self.cluster.metric("jangada_store_lost_entries") > 0, "the verdict")
+        self.eventually(lambda: "may hold the only copy" in self.causes(), "its line in the status")
+        self.refused(5, "node 3", "node", "erase")
+        self.assertTrue(aside.exists())
+        self.do("topic", "delete", "large", "--purge", "--yes")
+        self.eventually(lambda: not aside.exists(), "its removal")
+
+    def test_a_store_that_was_moved_aside_stays_beside_a_partition_without_other_replicas(self) -> None:
+        self.do("topic", "create", "alone", "--assignment", "3")
+        self.stop_with_all_in_files()
+        self.lose_a_table(3)
+        self.cluster.start(*ALL, wait=False)
+        self.assert_every_node_serves("large", self.data)
+        aside = self.cluster.members[3].data / "log/db.damaged-1"
+        self.assertTrue(aside.exists())
+        self.assertIn("store_moved_aside", self.causes())
+        self.do("topic", "delete", "alone", "--purge", "--yes")
+        self.eventually(lambda: not aside.exists(), "its removal")
+
+
+if __name__ == "__main__":
+    unittest.main()
