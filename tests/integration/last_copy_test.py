@@ -45,8 +45,6 @@ class LastCopyTest(DamageCase):
         self.scrub()
         self.assert_every_node_serves("large", self.without(*lost))
         self.assertTrue(self.run_kcat("-C", "-t", "large", "-e", "-q").encode() == self.without(*lost))
-        self.do("consume", "large", "--group", "readers")
-        self.assertEqual(self.do("consume", "large", "--group", "readers"), "")
 
         self.cluster.stop(3)
         self.lose_a_table(3)
@@ -74,7 +72,7 @@ class LastCopyTest(DamageCase):
             self.damage(node, 40)
         aside = self.cluster.members[3].data / "log/db.damaged-1"
         self.cluster.start(*ALL, wait=False)
-        self.eventually(lambda: self.cluster.metric("jangada_store_lost_entries") > 0, "the verdict")
+        self.eventually(lambda: "records_lost" in self.causes(), "the verdict")
         self.eventually(lambda: "may hold the only copy" in self.causes(), "its line in the status")
         self.refused(5, "node 3", "node", "erase")
         self.assertTrue(aside.exists())

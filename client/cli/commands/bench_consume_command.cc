@@ -68,7 +68,7 @@ class Worker {
         error_ = polled.error();
         return;
       }
-      if (polled->records.empty()) continue;
+      if (polled->where.topic.empty()) continue;
       Take(*polled, asked_us, &consumer);
       asked_us = NowUs();
     }
@@ -102,7 +102,7 @@ class Worker {
     }
     const auto range = ranges_.find(polled.where);
     if (plan_.options.follow || range == ranges_.end()) return;
-    if (polled.records.back().offset + 1 < range->second.end) return;
+    if (consumer->Position(polled.where).value_or(-1) < range->second.end) return;
     consumer->Unassign(polled.where);
     ranges_.erase(range);
   }

@@ -117,6 +117,7 @@ class Printer {
       } else if (LetGoOfDeleted()) {
         continue;
       }
+      LetGoAtEnd(polled.where);
       if (NowUs() >= give_up_us && !Done() && !EndsOnlyByStop()) return GiveUp();
     }
     if (!Done() && !EndsOnlyByStop()) {
@@ -154,10 +155,16 @@ class Printer {
       }
       ++printed_;
     }
-    if (StopsAtEnd() && polled.records.back().offset + 1 >= end->second) LetGo(polled.where);
     quiet_since_us_ = NowUs();
     if (progress_.Due()) progress_.Show(Grouped(printed_) + " records read");
     return context_.output.Print(out);
+  }
+
+  /// By the position, not by the last record: the last offsets may have been given up.
+  void LetGoAtEnd(const TopicPartition& where) {
+    const auto end = ends_.find(where);
+    if (!StopsAtEnd() || end == ends_.end()) return;
+    if (consumer_.Position(where).value_or(-1) >= end->second) LetGo(where);
   }
 
   void LetGo(const TopicPartition& where) {

@@ -27,6 +27,7 @@ constexpr int64_t kBlockBytes = 4096;
 /// this size.
 constexpr uint64_t kMergedPart = 16;
 constexpr uint64_t kMostMerged = 8 << 20;
+constexpr int kLooksUntilAtRest = 10;
 /// Copying pays where at least this much is freed, and at least this part of what is read is
 /// garbage. So a dropped byte costs at most one copied byte, and the store is at most about twice
 /// what it keeps. On a small disk a step of a compaction, which is less, is worth it.
@@ -67,6 +68,7 @@ void SpaceReclaimer::Look() {
   for (auto* handle : {db_.entries, db_.sparse, db_.meta}) {
     if (may_compact_) MergeSmallTables(handle);
   }
+  if (may_compact_) CompactAtRest(family.levels.at(0));
   const int64_t stored = BlobBytes(family) + keys + segments_.live_bytes();
   const int64_t worth = full ? 1 : std::max(kWorthCompacting, stored / kWorthCompactingPart);
   // Where the disk stays full nothing may be dropped any more: then what there is must do, once.
@@ -115,6 +117,23 @@ void SpaceReclaimer::MergeSmallTables(rocksdb::ColumnFamilyHandle* handle) {
   options.compression = rocksdb::kNoCompression;
   // It is refused where RocksDB has taken the tables meanwhile.
   db_.db->CompactFiles(options, handle, names, /*output_level=*/0).PermitUncheckedError();
+}
+
+void SpaceReclaimer::CompactAtRest(const rocksdb::LevelMetaData& waiting) {
+  if (std::exchange(waiting_bytes_, waiting.size) != waiting.size) resting_looks_ = 0;
+  if (++resting_looks_ != kLooksUntilAtRest) return;
+  const auto is_large = [](const auto& table) { return table.size > kMostMerged; };
+  const bool is_nearly_due =
+      std::cmp_greater(std::ranges::count_if(waiting.files, is_large), kTablesToMerge) ||
+      std::cmp_greater(waiting.size, db_.compaction_step_bytes / 2);
+  if (!is_nearly_due) return;
+  std::vector<std::string> names;
+  names.reserve(waiting.files.size());
+  for (const rocksdb::SstFileMetaData& table : waiting.files) names.push_back(table.name);
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kNoCompression;
+  options.output_file_size_limit = db_.db->GetOptions(db_.entries).target_file_size_base;
+  db_.db->CompactFiles(options, db_.entries, names, /*output_level=*/1).PermitUncheckedError();
 }
 
 void SpaceReclaimer::DropKeys(int64_t room_for_a_step, int64_t weight) {

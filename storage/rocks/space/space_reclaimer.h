@@ -33,6 +33,9 @@ class SpaceReclaimer {
   void StopMakingBlobs();
   /// Merges the newest tables among themselves while they are small beside the older ones.
   void MergeSmallTables(rocksdb::ColumnFamilyHandle* handle);
+  /// Does a compaction that is nearly due once writes have paused. Else the few rows of another
+  /// topic would set it off, at any later time.
+  void CompactAtRest(const rocksdb::LevelMetaData& waiting);
   /// Drops the keys of what was trimmed, and with them the blob files that hold nothing else; a
   /// step at a time, as long as there is space for one. `weight`: what a byte of keys stands for,
   /// with the values in blob files; 0: every step is worth it.
@@ -55,6 +58,8 @@ class SpaceReclaimer {
 
   // Owned by the executor.
   TableEraser eraser_;
+  uint64_t waiting_bytes_ = 0;  // in the first level, at the last look
+  int64_t resting_looks_ = 0;   // since they changed
   bool makes_blobs_;
   bool may_compact_ = false;  // RocksDB by itself; not when the store opens
   int full_looks_ = 0;        // in a row that found the disk full
