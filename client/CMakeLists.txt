@@ -5,7 +5,7 @@ target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
-  SOURCES client.cc consumer.cc consumer_impl.cc
+  SOURCES batch_fit.cc client.cc consumer.cc consumer_impl.cc
     identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc node_streams.cc producer.cc producer_impl.cc read_ahead.cc
     port_probe.cc tls_settings.cc token_cache.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
@@ -31,13 +31,13 @@ jangada_library(jangada_cli
     cli/commands/bench_produce_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
     cli/commands/config_command.cc cli/commands/consume_command.cc cli/commands/group_command.cc
     cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
-    cli/commands/scrub_command.cc cli/commands/erase_command.cc
+    cli/commands/scrub_command.cc cli/commands/erase_command.cc cli/commands/erasing_changes.cc
     cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/produce_command.cc
     cli/commands/producing.cc cli/commands/profile_command.cc cli/commands/recover_command.cc
     cli/commands/topic_command.cc cli/commands/trash_command.cc cli/commands/user_command.cc
     cli/commands/wait_command.cc cli/commands/whoami_command.cc
     cli/input/acl_arguments.cc cli/input/json_records.cc cli/input/line_source.cc cli/input/record_source.cc
-    cli/input/start_position.cc
+    cli/input/retention.cc cli/input/setting_units.cc cli/input/start_position.cc
     cli/machine/config_file.cc cli/machine/local_node.cc cli/machine/system.cc
     cli/output/exit_code.cc cli/output/json.cc cli/output/maintenance_json.cc cli/output/output.cc
     cli/output/partition_report.cc cli/output/partition_table.cc cli/output/record_format.cc cli/output/security_json.cc

@@ -10,6 +10,8 @@ namespace {
 
 /// What a record costs beside its bytes: its callback, its place in the batch.
 constexpr size_t kRecordOverhead = 96;
+/// The two lengths of a header take at most so much in a batch.
+constexpr size_t kHeaderOverhead = 10;
 
 }  // namespace
 
@@ -17,7 +19,7 @@ size_t Intake::ChargeFor(const Record& record) {
   size_t bytes = kRecordOverhead + record.key.value_or("").size();
   if (record.value.has_value()) bytes += record.value->size();
   for (const RecordHeader& header : record.headers) {
-    bytes += header.key.size() + header.value.value_or("").size();
+    bytes += kHeaderOverhead + header.key.size() + header.value.value_or("").size();
   }
   return bytes;
 }

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "client/batch_fit.h"
+
 namespace jangada::client {
 namespace {
 
@@ -18,10 +20,15 @@ int32_t AdvanceSequence(int32_t sequence, int32_t count) {
 
 }  // namespace
 
+size_t PartitionQueue::RecordsLimit() const {
+  if (options_.max_batch_bytes <= storage::kBatchHeaderSize) return options_.batch_bytes;
+  return std::min(options_.batch_bytes, options_.max_batch_bytes - storage::kBatchHeaderSize);
+}
+
 /// One large record must not make a batch larger than a topic takes.
 bool PartitionQueue::HasRoomFor(size_t charged_bytes) const {
   return has_open_batch() &&
-         batches_.back().builder.records_bytes() + charged_bytes <= options_.batch_bytes;
+         batches_.back().builder.records_bytes() + charged_bytes <= RecordsLimit();
 }
 
 void PartitionQueue::Add(const storage::Record& record, size_t charged_bytes, DeliveryCallback done,
@@ -37,7 +44,7 @@ void PartitionQueue::Add(const storage::Record& record, size_t charged_bytes, De
   ++batch.count;
   batch.charged_bytes += charged_bytes;
   batch.callbacks.push_back(std::move(done));
-  if (batch.builder.records_bytes() >= options_.batch_bytes) {
+  if (batch.builder.records_bytes() >= RecordsLimit()) {
     Encode(&batch);
     Settle();
   }
@@ -63,6 +70,12 @@ bool PartitionQueue::Encode(Batch* batch) {
     return false;
   }
   batch->encoded = std::move(built).value();
+  const size_t limit = options_.max_batch_bytes;
+  if (limit == 0 || batch->encoded.size() <= limit) return true;
+  // What fits in no form goes as it is: the limit may have been raised, and else the node says so.
+  const auto records = storage::DecodeRecords(batch->encoded.view(), 0, limit * kMostExpansion);
+  if (!records.ok()) return true;
+  if (auto fitted = BatchWithin(limit, *records)) batch->encoded = *std::move(fitted);
   return true;
 }
 
@@ -86,6 +99,7 @@ std::optional<PartitionQueue::Try> PartitionQueue::Next(int64_t now_us) {
     return std::nullopt;
   }
   for (Batch& batch : batches_) {
+    if (stopped_ || (options_.stop_at_failure && !batch.outcome.ok())) return std::nullopt;
     if (batch.state == State::kInFlight || batch.state == State::kDone) continue;
     if (!ReadyToSend(batch, now_us)) return std::nullopt;
     if (batch.state == State::kOpen && !Encode(&batch)) {
@@ -225,13 +239,24 @@ void PartitionQueue::Settle() {
     draining_ = false;
     if (renumber_) Renumber();
   }
-  while (!batches_.empty() && batches_.front().state == State::kDone) {
+  while (!batches_.empty()) {
     Batch& batch = batches_.front();
-    finished_.push_back({.callbacks = std::move(batch.callbacks),
-                         .base_offset = std::move(batch.outcome),
-                         .charged_bytes = batch.charged_bytes});
-    batches_.pop_front();
+    if (batch.state == State::kInFlight || (batch.state != State::kDone && !stopped_)) return;
+    if (batch.state != State::kDone) {
+      const Error why{ErrorCode::kFailedPrecondition, "an earlier record of the partition failed"};
+      GiveUp(&batch, batch.maybe_written ? FateUnknown(why) : why);
+    }
+    FinishOldest();
   }
+}
+
+void PartitionQueue::FinishOldest() {
+  Batch& batch = batches_.front();
+  stopped_ = stopped_ || (options_.stop_at_failure && !batch.outcome.ok());
+  finished_.push_back({.callbacks = std::move(batch.callbacks),
+                       .base_offset = std::move(batch.outcome),
+                       .charged_bytes = batch.charged_bytes});
+  batches_.pop_front();
 }
 
 void PartitionQueue::Renumber() {

@@ -109,6 +109,8 @@ class PartitionQueue {
   };
 
   bool has_open_batch() const { return !batches_.empty() && batches_.back().state == State::kOpen; }
+  /// The records of a batch take at most so much, unless it has only one.
+  size_t RecordsLimit() const;
   bool ReadyToSend(const Batch& batch, int64_t now_us) const;
   /// False: it could not be encoded, and was given up.
   bool Encode(Batch* batch);
@@ -122,6 +124,7 @@ class PartitionQueue {
   void GiveUp(Batch* batch, Error error);
   /// Ends batches in their order, and a failure once all that was under way is answered.
   void Settle();
+  void FinishOldest();
   /// Once nothing is under way: makes good for the hole in the sequences that GiveUp left.
   void Renumber();
 
@@ -140,6 +143,7 @@ class PartitionQueue {
   bool draining_ = false;  // a try failed: nothing is sent until in_flight_ is 0
   bool renumber_ = false;  // a numbered batch was given up
   bool flushing_ = false;  // until the open batch is sent
+  bool stopped_ = false;   // a batch has failed under stop_at_failure
   std::string leader_;
   int64_t retry_at_us_ = 0;
   int64_t backoff_us_ = 0;  // 0: the last try went well

@@ -156,3 +156,10 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind."
           description: "Its consumers are slow or have stopped; `jangada group describe` shows where."
+
+      - alert: JangadaGroupMissedRecords
+        expr: max by (job) (jangada_groups_missed_records) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Records were deleted before a consumer group read them."
+          description: "`jangada status` names the group. Keep records for longer, or read faster."

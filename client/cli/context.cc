@@ -3,13 +3,18 @@
 #include <fstream>
 #include <iostream>
 
+#include "client/cli/output/table.h"
+
 namespace jangada::client {
 
+bool MayAsk(const Context& context) { return !context.assume_yes && StdinIsTerminal(); }
+
 Status Confirm(const Context& context, const std::string& question) {
-  if (context.assume_yes || !StdinIsTerminal()) return {};
+  if (!MayAsk(context)) return {};
   std::ofstream terminal;
   if (!StderrIsTerminal()) terminal.open("/dev/tty");  // somebody sits there, and reads no file
-  (terminal.is_open() ? terminal : std::cerr) << question << " [y/N] " << std::flush;
+  (terminal.is_open() ? terminal : std::cerr)
+      << PrintableWithColors(question) << " [y/N] " << std::flush;
   std::string answer;
   std::getline(std::cin, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return {};

@@ -23,6 +23,9 @@ struct Context {
   SecurityOptions security = {};  // of `client`, for commands that make further clients
 };
 
+/// Whether somebody sits at a terminal, and has not answered beforehand.
+bool MayAsk(const Context& context);
+
 /// Asks on the terminal whether to go on; where nobody can answer, or --yes was given: yes.
 /// kFailedPrecondition: the answer was no.
 Status Confirm(const Context& context, const std::string& question);

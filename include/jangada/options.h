@@ -71,6 +71,11 @@ struct ProducerOptions {
   int64_t try_timeout_ms = 2500;
   int64_t retry_backoff_ms = 20;  // between tries; doubles up to the maximum
   int64_t max_retry_backoff_ms = 100;
+  /// The topic's max.message.bytes; 0: not known. Batches stay within it, and a record that is
+  /// larger by itself is compressed if that makes it fit.
+  size_t max_batch_bytes = 0;
+  /// Once a batch has failed, all later records of its partition fail unsent: none overtakes it.
+  bool stop_at_failure = false;
 };
 
 /// What to do when the offset to read from was deleted, or does not exist yet.

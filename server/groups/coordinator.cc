@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "server/groups/group_troubles.h"
 
 namespace jangada::server::groups {
 namespace {
@@ -53,6 +54,7 @@ Coordinator::~Coordinator() {
 
 Status Coordinator::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
   replayed_until_ = state.last.index;
+  ArmHousekeeping();
   return replica_.Start(state, bootstrap);
 }
 
@@ -101,12 +103,12 @@ void Coordinator::OnLeaderReady() {
               members);
   }
   metadata_looked_at_ = 0;
+  in_service_.NoteServing(context_.executor.NowUs(), context_.DateMs());
   ArmHousekeeping();
 }
 
 void Coordinator::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(timer_, 0));
-  context_.executor.Cancel(std::exchange(housekeeping_timer_, 0));
   timer_at_us_ = kNever;
   dues_.clear();
   live_bytes_ = 0;
@@ -150,8 +152,18 @@ Group& Coordinator::Bring(const std::string& id) {
 /// Where the shard is full no group begins. One that is there goes on: its members come and go.
 bool Coordinator::HasRoomFor(const std::string& group) const {
   if (live_.contains(group)) return true;
-  const bool may_begin = state_.bytes() < kMaxShardBytes || state_.Find(group) != nullptr;
-  return may_begin && live_.size() < kMaxLiveGroups;
+  if (IsFull() && state_.Find(group) == nullptr) {
+    NoteFull();
+    return false;
+  }
+  if (live_.size() < kMaxLiveGroups) return true;
+  troubles::Note(kMembersRefused);
+  return false;
+}
+
+void Coordinator::NoteFull() const {
+  troubles::Note(kGroupsFull, "partition " + std::to_string(options_.where.partition) + ", with " +
+                                  std::to_string(state_.groups().size()) + " groups");
 }
 
 /// After every call of a group: what it wants written is proposed, and its next deadline noted. One
@@ -262,7 +274,11 @@ void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
   }
   const std::string id = request.group;
   const size_t room = kMaxLiveBytes - std::min(kMaxLiveBytes, live_bytes_);
-  Bring(id).Join(std::move(request), context_.executor.NowUs(), std::move(done), room);
+  auto noting = [done = std::move(done)](JoinedGroup joined) mutable {
+    if (joined.error == GroupError::kGroupFull) troubles::Note(kMembersRefused);
+    done(std::move(joined));
+  };
+  Bring(id).Join(std::move(request), context_.executor.NowUs(), std::move(noting), room);
   SettleMembers(id);
 }
 
@@ -272,7 +288,11 @@ void Coordinator::Sync(SyncGroup request, Callback<SyncedGroup> done) {
   if (error == GroupError::kNone && group == nullptr) error = GroupError::kUnknownMember;
   if (error != GroupError::kNone) return done({.error = error});
   const std::string id = request.group;
-  group->Sync(std::move(request), context_.executor.NowUs(), std::move(done));
+  auto noting = [done = std::move(done)](SyncedGroup synced) mutable {
+    if (synced.error == GroupError::kTooLarge) troubles::Note(kMembersRefused);
+    done(std::move(synced));
+  };
+  group->Sync(std::move(request), context_.executor.NowUs(), std::move(noting));
   SettleMembers(id);
 }
 

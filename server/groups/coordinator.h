@@ -21,6 +21,7 @@
 #include "base/random.h"
 #include "server/groups/coordinator_state.h"
 #include "server/groups/group.h"
+#include "server/groups/time_in_service.h"
 #include "server/replication/replicated_log.h"
 
 namespace jangada::server::groups {
@@ -35,6 +36,9 @@ inline constexpr size_t kMaxLiveBytes = 32 << 20;
 static_assert(kMaxLiveBytes >= 4 * kMaxGroupBytes, "a few large groups must fit");
 /// One command of the log.
 inline constexpr size_t kMaxCommandBytes = 4 << 20;
+/// After a start or a standstill no offsets expire for so long, or for their retention if that is
+/// shorter. It covers a weekend, and nodes that restart every week still forget unused groups.
+inline constexpr int64_t kTimeToReturnMs = int64_t{3} * 24 * 3600 * 1000;
 
 struct CoordinatorOptions {
   TopicPartition where;  // of __consumer_offsets
@@ -109,6 +113,8 @@ class Coordinator final : public ReplicatedLog {
   Group* FindLive(const std::string& group);
   Group& Bring(const std::string& id);
   bool HasRoomFor(const std::string& group) const;
+  bool IsFull() const { return state_.bytes() >= kMaxShardBytes; }
+  void NoteFull() const;
   void Settle(const std::string& id);
   /// The same after calls that change who the members are, or what they say.
   void SettleMembers(const std::string& id);
@@ -149,6 +155,8 @@ class Coordinator final : public ReplicatedLog {
   /// When groups of state_ were last used, by this machine's monotonic clock and as far as it saw
   /// that itself: the date may have been wrong then, also on most nodes.
   std::map<std::string, int64_t> used_us_;
+  TimeInService in_service_;
+  Executor::TimerId housekeeping_timer_ = 0;
 
   // Where it leads; else empty.
   // 1. Every group with members in state_ is live. 2. dues_ holds each live group that is ever due.
@@ -159,7 +167,6 @@ class Coordinator final : public ReplicatedLog {
   size_t live_bytes_ = 0;  // of all groups in live_
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = kNever;
-  Executor::TimerId housekeeping_timer_ = 0;
   uint64_t metadata_looked_at_ = 0;  // version of the metadata whose topics were compared last
 
   std::shared_ptr<bool> life_ = std::make_shared<bool>(true);

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "server/groups/consumer_protocol.h"
 #include "server/groups/coordinator.h"
+#include "server/groups/group_troubles.h"
 
 namespace jangada::server::groups {
 namespace {
@@ -54,7 +55,7 @@ GroupError Coordinator::CheckOffset(const ClusterMetadata& metadata, const std::
   const TopicInfo* const topic = TopicOf(metadata, offset.where);
   if (topic == nullptr) return GroupError::kUnknownTopic;
   if (offset.metadata.size() > kMaxOffsetMetadataBytes) return GroupError::kMetadataTooLarge;
-  if (state_.bytes() < kMaxShardBytes) return GroupError::kNone;
+  if (!IsFull()) return GroupError::kNone;
   const OffsetRecord* const kept = state_.FindOffset(group, offset.where, topic->id);
   const bool grows = kept == nullptr || offset.metadata.size() > kept->metadata.size();
   return grows ? GroupError::kTooLarge : GroupError::kNone;
@@ -85,6 +86,11 @@ void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
                                                 .leader_epoch = offset.leader_epoch,
                                                 .metadata = std::move(offset.metadata),
                                                 .commit_ms = command.at_ms};
+  }
+  if (std::ranges::count(answer.each, GroupError::kTooLarge) > 0) NoteFull();
+  if (bytes > kMaxCommandBytes ||
+      std::ranges::count(answer.each, GroupError::kMetadataTooLarge) > 0) {
+    troubles::Note(kCommitsTooLarge);
   }
   if (bytes > kMaxCommandBytes) return done({.error = GroupError::kTooLarge, .each = {}});
   if (command.topics.empty()) return done(std::move(answer));
@@ -223,9 +229,15 @@ void Coordinator::ArmHousekeeping() {
   context_.executor.Cancel(housekeeping_timer_);
   housekeeping_timer_ = context_.executor.After(options_.housekeeping_us, [this] {
     housekeeping_timer_ = 0;
-    if (CheckServing() != GroupError::kNone) return;  // armed again by whoever leads
-    ExpireIdleGroups();
-    DropDeletedTopics();
+    // A follower keeps the time too: a change of leaders must not put the expiry off.
+    if (replica_.vitals().has_leader) {
+      in_service_.NoteServing(context_.executor.NowUs(), context_.DateMs());
+    }
+    if (CheckServing() == GroupError::kNone) {
+      ExpireIdleGroups();
+      DropDeletedTopics();
+      if (IsFull()) NoteFull();  // also before the next group is refused
+    }
     ArmHousekeeping();
   });
 }
@@ -239,8 +251,11 @@ bool Coordinator::WasUsedWithin(const std::string& group, int64_t ms) const {
 void Coordinator::ExpireIdleGroups() {
   if (!context_.MayDeleteByAge()) return;
   const int64_t now_ms = context_.executor.WallNowMs();
+  const bool could_return = in_service_.Ms(context_.executor.NowUs()) >=
+                            std::min(kTimeToReturnMs, options_.offsets_retention_ms);
   ExpireGroups command;
   for (const auto& [id, kept] : state_.groups()) {
+    if (!could_return && !kept.topics.empty()) continue;
     const int64_t keep_ms = kept.topics.empty()
                                 ? std::min(kKeepWithoutOffsetsMs, options_.offsets_retention_ms)
                                 : options_.offsets_retention_ms;

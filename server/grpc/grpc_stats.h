@@ -36,7 +36,9 @@ struct GroupLagStats {
   std::string group;
   bool complete = false;  // else of some partitions nothing is known, and the rest is of the others
   int64_t records = 0;
-  int64_t ms = 0;  // since the oldest record that was not read; 0: all were
+  int64_t ms = 0;                  // since the oldest record that was not read; 0: all were
+  int64_t missed_records = 0;      // deleted before it read them; they are not among `records`
+  int64_t beyond_end_records = 0;  // by which its offsets lie beyond their partitions' ends
 };
 
 struct GrpcStats {

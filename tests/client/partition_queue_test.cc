@@ -84,6 +84,42 @@ class PartitionQueueTest : public testing::Test {
 
 using Sequences = std::vector<int>;
 
+TEST_F(PartitionQueueTest, WhenToldToStopAtAFailureNoLaterRecordIsSentAgain) {
+  ProducerOptions options = OneRecordPerBatch();
+  options.stop_at_failure = true;
+  Start(options);
+  Add(8);
+  const auto tries = Tries();
+  queue_->OnAck(tries[0].number, {.base_offset = 0});
+  Fail(tries[1].number, ErrorCode::kInvalidArgument, /*fate_unknown=*/false, /*retriable=*/false);
+  for (size_t i = 2; i < tries.size(); ++i) {
+    Fail(tries[i].number, ErrorCode::kOutOfOrderSequence, /*fate_unknown=*/false);
+  }
+  Add(1);
+  EXPECT_TRUE(queue_->empty());
+  Deliver();
+  EXPECT_TRUE(results_.at(0).ok());
+  EXPECT_EQ(results_.at(1).error().code, ErrorCode::kInvalidArgument);
+  for (int i = 2; i < 9; ++i)
+    EXPECT_EQ(results_.at(i).error().code, ErrorCode::kFailedPrecondition);
+}
+
+TEST_F(PartitionQueueTest, BatchesFitTheTopicAndALargeRecordIsCompressed) {
+  Start({.linger_ms = 0, .max_batch_bytes = 200});
+  Add(30);
+  queue_->Add(
+      {.timestamp_ms = 1, .value = std::string(2'000, 'x')}, 2'100, [](const Result<int64_t>&) {},
+      now_us_, now_us_ + delivery_timeout_us_);
+  const auto tries = Tries();
+  int records = 0;
+  for (const auto& what : tries) {
+    EXPECT_TRUE(storage::ValidateBatch(what.batch.view(), {.max_batch_bytes = 200}, true).ok());
+    EXPECT_EQ(HeaderOf(what).compression() == Compression::kGzip, &what == &tries.back());
+    records += HeaderOf(what).record_count;
+  }
+  EXPECT_EQ(records, 31);
+}
+
 TEST_F(PartitionQueueTest, AtMostFiveBatchesAreUnderWayInOrder) {
   Start(OneRecordPerBatch());
   Add(8);

@@ -155,7 +155,8 @@ class OneNodeTest(CliTest):
         self.assertRegex(table, r"GROUP +STATE +DOOR +COORDINATOR +LAG +LAG-SECONDS\n(.*\n)*readers +empty +- +1 +6 +\d+\.\d\n")
         readers = next(group for group in listed["groups"] if group["group"] == "readers")
         self.assertGreaterEqual(readers.pop("lag_seconds"), described["lag_seconds"])
-        self.assertEqual(readers, {"group": "readers", "state": "empty", "door": None, "coordinator": 1, "lag_records": 6})
+        self.assertEqual(readers, {"group": "readers", "state": "empty", "door": None, "coordinator": 1, "lag_records": 6,
+                                   "missed_records": 0})
         self.table("group reset-offsets", "readers", name, "--to", "2000-01-01T00:00:00Z")
         self.assertEqual(self.json("group describe", "readers")[0]["lag_records"], 10)
         self.json("group reset-offsets", "readers", name, "--to", "end")

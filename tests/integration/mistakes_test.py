@@ -99,9 +99,9 @@ class MistakesTest(CliTest):
                      "consume", "alive", "--from", str(end + 1))
 
     def test_a_record_too_large(self):
-        for size, text in ((1 << 20, "raise the topic's max.message.bytes"), (17 << 20, "more than a request of")):
-            error = self.refused(5, text, "produce", "alive", data="x" * (size + 1000))
-            self.assertIn("0 of the 1 records sent were acknowledged", error["message"])
+        for line in (os.urandom(2 << 20).hex(), "x" * (17 << 20)):
+            error = self.refused(5, "raise the topic's max.message.bytes", "produce", "alive", data=line)
+            self.assertRegex(error["message"], r"^line 1: .*\(nothing was produced\)")
 
     def test_an_unknown_or_impossible_setting_of_a_topic(self):
         self.refused(2, "there are: cleanup.policy,", "topic", "alter", "alive", "--set", "retention.mss=5")

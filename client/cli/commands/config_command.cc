@@ -2,7 +2,9 @@
 #include <memory>
 
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/erasing_changes.h"
 #include "client/cli/context.h"
+#include "client/cli/input/setting_units.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
@@ -34,12 +36,15 @@ Status SetOptions(const Context& context, Words words) {
     words = {words[0] + "=" + words[1]};  // as git and rpk take it
   }
   TRY_ASSIGN(const auto values, ParsePairs(words, "`config set`"));
-  TRY(Calls(context).Alter(values, {}));
+  TRY_ASSIGN(const Settings plain, WithoutUnits(values));
+  TRY(ConfirmOptionChanges(context, {.set = plain, .reset = {}}));
+  TRY(Calls(context).Alter(plain, {}));
   return Answer(context, json::AlteredOptions({.set = values, .reset = {}}),
                 "set for all nodes: " + Joined(words, ", "));
 }
 
 Status UnsetOptions(const Context& context, const Words& keys) {
+  TRY(ConfirmOptionChanges(context, {.set = {}, .reset = keys}));
   TRY(Calls(context).Alter({}, keys));
   return Answer(context, json::AlteredOptions({.set = {}, .reset = keys}),
                 "each node uses its own value of " + Joined(keys, ", "));
@@ -61,21 +66,23 @@ Command ListRow() {
 
 Command SetRow() {
   const auto words = std::make_shared<Words>();
-  return {.name = "set",
-          .about = "Set options for all nodes, without a restart",
-          .more =
-              "The cluster stores the values. They override each node's file and command line, "
-              "also after restarts and on nodes that join later. Several options change all "
-              "together or not at all.",
-          .arguments = {{.names = "SETTING",
-                         .target = words.get(),
-                         .help = "KEY=VALUE; a single one also as KEY VALUE",
-                         .required = true}},
-          .examples = {{"Kafka clients no longer create topics by using them",
-                        "jangada config set kafka.auto_create_topics=false"}},
-          .json = kChangedShape,
-          .also = {"alter", "edit", "update"},
-          .run = [words](const Context& context) { return SetOptions(context, *words); }};
+  return {
+      .name = "set",
+      .about = "Set options for all nodes, without a restart",
+      .more =
+          "The cluster stores the values. They override each node's file and command line, "
+          "also after restarts and on nodes that join later. Several options change all "
+          "together or not at all. Times and sizes take units, such as 7d or 1GiB. On a terminal "
+          "it asks before an option erases topics in the trash or the offsets of groups.",
+      .arguments = {{.names = "SETTING",
+                     .target = words.get(),
+                     .help = "KEY=VALUE; a single one also as KEY VALUE",
+                     .required = true}},
+      .examples = {{"Kafka clients no longer create topics by using them",
+                    "jangada config set kafka.auto_create_topics=false"}},
+      .json = kChangedShape,
+      .also = {"alter", "edit", "update"},
+      .run = [words](const Context& context) { return SetOptions(context, *words); }};
 }
 
 Command UnsetRow() {

@@ -1,6 +1,7 @@
 // jangada group list | describe | reset-offsets | delete
 #include <algorithm>
 #include <atomic>
+#include <iostream>
 #include <map>
 #include <memory>
 #include <thread>
@@ -30,31 +31,28 @@ std::string SecondsOrNothing(int64_t ms) {
   return ms < 0 ? "" : Fixed(static_cast<double>(ms) / 1000, 1);
 }
 
-// ---- list ----
-
-/// Over the partitions in which the group has committed; not known if one of them is not.
-json::GroupLag LagOf(const GroupView& group) {
-  json::GroupLag lag;
-  for (const GroupPartitionView& partition : group.partitions) {
-    if (partition.committed_offset < 0) continue;
-    if (partition.lag_records < 0 || partition.lag_ms < 0) return {};
-    lag.records = std::max<int64_t>(lag.records, 0) + partition.lag_records;
-    lag.ms = std::max(lag.ms, partition.lag_ms);
-  }
-  return lag;
+Table::Cell MissedCell(int64_t records) {
+  return {NumberOrNothing(records), records > 0 ? Tone::kBad : Tone::kPlain};
 }
 
+void ExplainMissed() {
+  std::cerr << "jangada: warning: MISSED records were deleted before the group read them; keep "
+               "records for longer, and accept the loss with `jangada group reset-offsets`\n";
+}
+
+// ---- list ----
+
 /// Describes some groups at a time, until `end_us`.
-std::vector<json::GroupLag> LagsOf(Client& client, const GroupListView& view, int64_t end_us) {
+std::vector<GroupLag> LagsOf(Client& client, const GroupListView& view, int64_t end_us) {
   constexpr size_t kSideBySide = 8;
-  std::vector<json::GroupLag> lags(view.groups.size());
+  std::vector<GroupLag> lags(view.groups.size());
   std::atomic<size_t> next = 0;
   const auto describe = [&] {
     for (size_t i = next++; i < lags.size(); i = next++) {
       const int64_t left_ms = (end_us - NowUs()) / 1000;
       if (left_ms <= 0) return;
       const Result<GroupView> group = client.DescribeGroup(view.groups[i].group, left_ms);
-      if (group.ok()) lags[i] = LagOf(*group);
+      if (group.ok()) lags[i] = LagWhereCommitted(*group);
     }
   };
   std::vector<std::thread> threads;
@@ -63,21 +61,33 @@ std::vector<json::GroupLag> LagsOf(Client& client, const GroupListView& view, in
   return lags;
 }
 
+Table GroupsTable(const GroupListView& view, const std::vector<GroupLag>& lags, bool with_missed) {
+  std::vector<std::string> header = {"GROUP", "STATE", "DOOR", "COORDINATOR", "LAG", "LAG-SECONDS"};
+  if (with_missed) header.emplace_back("MISSED");
+  Table table(header);
+  for (const GroupEntry& group : view.groups) {
+    const GroupLag& lag = lags[table.rows()];
+    std::vector<Table::Cell> row = {
+        group.group,       NameOf(group.state),          NameOf(group.door),
+        group.coordinator, NumberOrNothing(lag.records), SecondsOrNothing(lag.ms)};
+    if (with_missed) row.push_back(MissedCell(lag.missed_records));
+    table.Add(std::move(row));
+  }
+  return table;
+}
+
 Status ListGroups(const Context& context) {
   TRY_ASSIGN(const GroupListView view, context.client.ListGroups(context.timeout_ms));
   // Partitions without a leader must not hold up the list for the whole timeout.
-  const std::vector<json::GroupLag> lags =
+  const std::vector<GroupLag> lags =
       LagsOf(context.client, view, NowUs() + BoundedMs(context.timeout_ms) / 2 * 1000);
   if (context.output.json) {
     TRY(context.output.Print(json::Groups(view, lags)));
   } else {
-    Table table({"GROUP", "STATE", "DOOR", "COORDINATOR", "LAG", "LAG-SECONDS"});
-    for (const GroupEntry& group : view.groups) {
-      const json::GroupLag& lag = lags[table.rows()];
-      table.Add({group.group, NameOf(group.state), NameOf(group.door), group.coordinator,
-                 NumberOrNothing(lag.records), SecondsOrNothing(lag.ms)});
-    }
-    TRY(context.output.Print(table.ToString(context.output.color)));
+    const bool missed =
+        std::ranges::any_of(lags, [](const GroupLag& lag) { return lag.missed_records > 0; });
+    TRY(context.output.Print(GroupsTable(view, lags, missed).ToString(context.output.color)));
+    if (missed) ExplainMissed();
   }
   if (view.unanswered.empty()) return {};
   return Error{
@@ -93,10 +103,12 @@ Command ListRow() {
               "and completing-rebalance (partitions are being assigned). DOOR: kafka or grpc, the "
               "API that its members use. LAG: records that it has not read. LAG-SECONDS: the age "
               "of the oldest of them. Both are left out where it has committed nothing, or a "
-              "partition does not answer.",
+              "partition does not answer. MISSED, shown only if there are any: records that were "
+              "deleted before it read them.",
           .examples = {{"All groups", "jangada group list"}},
           .json = R"({"groups": [{"group": "string", "state": "string", "door": "string|null",
- "coordinator": "integer", "lag_records": "integer|null", "lag_seconds": "number|null"}],
+ "coordinator": "integer", "lag_records": "integer|null", "lag_seconds": "number|null",
+ "missed_records": "integer|null"}],
  "unanswered": ["integer"]})",
           .also = {"ls", "show"},
           .run = ListGroups};
@@ -126,14 +138,22 @@ std::string MembersTable(const GroupView& group, bool color) {
 }
 
 std::string LagTable(const GroupView& group, bool color) {
-  Table table({"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "LAG-SECONDS", "MEMBER"});
+  const bool missed = MissedRecords(group) > 0;
+  std::vector<std::string> header = {"TOPIC", "PARTITION",   "COMMITTED", "END",
+                                     "LAG",   "LAG-SECONDS", "MEMBER"};
+  if (missed) header.emplace_back("MISSED");
+  Table table(header);
   for (const GroupPartitionView& partition : group.partitions) {
     const bool answered = partition.error.empty();
-    table.Add({partition.where.topic, partition.where.partition,
-               NumberOrNothing(partition.committed_offset),
-               answered ? std::to_string(partition.log_end_offset) : "",
-               NumberOrNothing(partition.lag_records), SecondsOrNothing(partition.lag_ms),
-               partition.member_id});
+    std::vector<Table::Cell> row = {partition.where.topic,
+                                    partition.where.partition,
+                                    NumberOrNothing(partition.committed_offset),
+                                    answered ? std::to_string(partition.log_end_offset) : "",
+                                    NumberOrNothing(partition.lag_records),
+                                    SecondsOrNothing(partition.lag_ms),
+                                    partition.member_id};
+    if (missed) row.push_back(MissedCell(MissedRecords(partition)));
+    table.Add(std::move(row));
   }
   return table.ToString(color);
 }
@@ -145,6 +165,7 @@ Status DescribeGroup(const Context& context, const DescribeOptions& options) {
   TRY(context.output.Print(context.output.json ? json::Group(group)
                            : options.members   ? MembersTable(group, color)
                                                : LagTable(group, color)));
+  if (!context.output.json && !options.members && MissedRecords(group) > 0) ExplainMissed();
   for (const GroupPartitionView& partition : group.partitions) {
     if (partition.error.empty()) continue;
     return Error{ErrorCode::kUnavailable,
@@ -162,7 +183,9 @@ Command DescribeRow() {
       .more =
           "LAG: records from the committed offset to the partition's end. LAG-SECONDS: how long "
           "ago "
-          "the first of them happened. A partition in which nothing is committed shows neither.",
+          "the first of them happened. A partition in which nothing is committed shows neither. "
+          "MISSED, shown only if there are any: records that were deleted before the group read "
+          "them.",
       .arguments = {GroupArgument(&options->group)},
       .options = {{.names = "--members",
                    .target = &options->members,
@@ -171,13 +194,14 @@ Command DescribeRow() {
                    {"Its members", "jangada group describe payments --members"}},
       .json = R"({"group": "string", "state": "string", "door": "string|null",
  "coordinator": "integer", "assignor": "string|null",
- "lag_records": "integer|null", "lag_seconds": "number|null",
+ "lag_records": "integer|null", "lag_seconds": "number|null", "missed_records": "integer|null",
  "members": [{"member": "string", "instance": "string|null", "client": "string", "host": "string",
               "partitions": [{"topic": "string", "partition": "integer"}]}],
  "partitions": [{"topic": "string", "partition": "integer",
                  "committed": "integer|null", "metadata": "string|null",
                  "start": "integer|null", "end": "integer|null",
                  "lag_records": "integer|null", "lag_seconds": "number|null",
+                 "missed_records": "integer|null",
                  "member": "string|null", "error": "string|null"}]})",
       .also = {"lag", "status", "info"},
       .run = [options](const Context& context) { return DescribeGroup(context, *options); }};

@@ -17,6 +17,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/batch_fit.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/producing.h"
 #include "client/cli/input/record_source.h"
@@ -31,6 +32,8 @@ namespace {
 
 /// A record's time runs from when it was handed over: more would wait too long behind a slow line.
 constexpr size_t kBufferBytes = 4 << 20;
+/// The same holds behind many small batches.
+constexpr size_t kBufferedBatches = 64;
 /// Words are separated as awk separates them.
 constexpr std::string_view kBlanks = " \t";
 
@@ -123,10 +126,13 @@ class Outcome {
   Outcome(const StopSignal& stop, const ProduceOptions& options, const Output& output)
       : stop_(stop), print_offsets_(options.print_offsets), json_(output.json) {}
 
-  void OnDelivery(int64_t line_number, const Result<Delivery>& delivery) {
+  /// `before`: how many records were sent before this one.
+  void OnDelivery(int64_t line_number, int64_t before, const Result<Delivery>& delivery) {
     if (!delivery.ok()) {
       const std::lock_guard lock(mutex_);
-      if (failed_++ == 0) first_error_ = delivery.error();
+      if (failed_++ == 0 || line_number < first_.line_number) {
+        first_ = {line_number, before, delivery.error()};
+      }
       stop_.Request();  // the rest would hardly fare better, and would come out of order
       return;
     }
@@ -154,10 +160,25 @@ class Outcome {
       return Error{ErrorCode::kIoError, counts + ", but stdout can't be written to"};
     if (failed_ == 0)
       return Error{ErrorCode::kInternal, counts + "; stopped before the input's end"};
-    return Error{first_error_.code, counts + ": " + first_error_.message};
+    return Error{first_.error.code, "stopped at line " + std::to_string(first_.line_number) + "; " +
+                                        counts + WhichOnes(sent) + ": " + first_.error.message};
   }
 
  private:
+  struct FailedLine {
+    int64_t line_number = 0;
+    int64_t records_before = 0;
+    Error error;
+  };
+
+  /// Other partitions may have taken later lines before the failure was known.
+  std::string WhichOnes(int64_t sent) const {
+    if (acknowledged_ == 0 || acknowledged_ + failed_ != sent) return "";
+    const int64_t later = acknowledged_ - first_.records_before;
+    return ", all before that line and " + (later == 0 ? "none" : std::to_string(later)) +
+           " after it";
+  }
+
   /// The records are safe, but whoever wants their offsets does not get them.
   void OnStdoutGone() {
     stdout_gone_ = true;
@@ -171,7 +192,7 @@ class Outcome {
   std::atomic<bool> stdout_gone_ = false;
   std::mutex mutex_;
   int64_t failed_ = 0;
-  Error first_error_;
+  FailedLine first_;  // in the order of the input
   Lines lines_{[this] { OnStdoutGone(); }};
 };
 
@@ -214,6 +235,21 @@ Status CheckOptions(const ProduceOptions& options) {
                  "--value and a file exclude each other; give one of them"};
   }
   return {};
+}
+
+ProducerOptions ProducerOptionsFor(const Context& context, const TopicView& topic,
+                                   Compression compression) {
+  const size_t max_batch_bytes = MaxBatchBytes(topic);
+  ProducerOptions options{.compression = compression,
+                          .delivery_timeout_ms = context.timeout_ms,
+                          .max_block_ms = context.timeout_ms,
+                          .max_batch_bytes = max_batch_bytes,
+                          .stop_at_failure = true};
+  options.batch_bytes = std::min(options.batch_bytes, max_batch_bytes);
+  options.buffer_bytes = std::min(kBufferBytes, kBufferedBatches * options.batch_bytes);
+  // RecordSource lets through only what fits a request once it is compressed.
+  options.max_request_bytes *= kMostExpansion;
+  return options;
 }
 
 Status CreateMissingTopic(const Context& context, const std::string& topic) {
@@ -303,10 +339,7 @@ Record RecordOfLine(std::string line, const ProduceOptions& options) {
 
 Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   TRY(CheckOptions(options));
-  ProducerOptions producer_options{.delivery_timeout_ms = context.timeout_ms,
-                                   .buffer_bytes = kBufferBytes,
-                                   .max_block_ms = context.timeout_ms};
-  TRY_ASSIGN(producer_options.compression, CompressionByName(options.compression));
+  TRY_ASSIGN(const Compression compression, CompressionByName(options.compression));
   TRY_ASSIGN(const auto header_map, ParsePairs(options.headers, "--header"));
   TRY_ASSIGN(const Input input, Input::Open(options.file));
   if (options.create) TRY(CreateMissingTopic(context, options.topic));
@@ -317,7 +350,7 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   // Not where it would stand among the offsets.
   const bool shares_terminal = options.print_offsets && StdoutIsTerminal();
   Progress progress({.progress = context.output.progress && !shares_terminal});
-  Producer producer(context.client, producer_options);
+  Producer producer(context.client, ProducerOptionsFor(context, topic, compression));
   Pace pace(options.rate);
   const int64_t started_us = NowUs();
   int64_t sent = 0;
@@ -333,11 +366,11 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
     if (!stop.WaitFor(pace.UntilNextUs())) break;
     PlacedRecord& placed = **next;
     const int64_t line_number = records.line_number();
-    ++sent;
+    const int64_t before = sent++;
     producer.Send(
         options.topic, std::move(placed.record),
-        [&outcome, line_number](const Result<Delivery>& delivery) {
-          outcome.OnDelivery(line_number, delivery);
+        [&outcome, line_number, before](const Result<Delivery>& delivery) {
+          outcome.OnDelivery(line_number, before, delivery);
         },
         placed.partition);
     if (progress.Due()) progress.Show(Grouped(outcome.acknowledged()) + " records acknowledged");
@@ -364,8 +397,10 @@ Command ProduceRow() {
       .more =
           "An acknowledged record is synced to the disks of a majority of its partition's "
           "replicas. Records with one key go to one partition, where Kafka's clients would put "
-          "them, and keep their order. A record that is not acknowledged within --timeout ends "
-          "the command.",
+          "them, and keep their order. Batches fit the topic's max.message.bytes; a record that is "
+          "larger is compressed. The first record that is refused, or not acknowledged within "
+          "--timeout, ends "
+          "the command, which names its line.",
       .arguments = {TopicArgument(&options->topic),
                     {.names = "FILE",
                      .target = &options->file,

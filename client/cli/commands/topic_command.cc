@@ -7,8 +7,10 @@
 #include "client/cli/balance/moves.h"
 #include "client/cli/commands/balance_command.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/erasing_changes.h"
 #include "client/cli/commands/trash_command.h"
 #include "client/cli/context.h"
+#include "client/cli/input/setting_units.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/maintenance_json.h"
@@ -35,7 +37,7 @@ Result<std::map<std::string, std::string>> ParseConfigs(const std::vector<std::s
                                                         const std::string& option) {
   TRY_ASSIGN(auto configs, ParsePairs(pairs, option));
   for (auto& [key, value] : configs) value = Trimmed(value);
-  return configs;
+  return WithoutUnits(std::move(configs));
 }
 
 Result<std::vector<std::vector<int32_t>>> ParseAssignment(const std::vector<std::string>& lists) {
@@ -84,7 +86,9 @@ Command CreateRow() {
       .about = "Create a topic; returns once all of its partitions serve",
       .more =
           "Settings have Kafka's names: retention.ms, retention.bytes, max.message.bytes, "
-          "message.timestamp.type and their like. An unknown one is refused with the list.",
+          "message.timestamp.type and their like. An unknown one is refused with the list. Times "
+          "and sizes take units, such as 7d, 12h, 30min or 1GiB; a plain number counts "
+          "milliseconds or bytes.",
       .arguments = {{.names = "TOPIC",
                      .target = &options->name,
                      .help = "Letters, digits, '.', '_' and '-'; at most 249",
@@ -116,8 +120,8 @@ Command CreateRow() {
       .examples = {{"Six partitions, three copies of each",
                     "jangada topic create events --partitions 6 --replicas 3"},
                    {"Keep a day, or 1 GiB a partition, whichever is less",
-                    "jangada topic create logs --config retention.ms=86400000 --config "
-                    "retention.bytes=1073741824"}},
+                    "jangada topic create logs --config retention.ms=1d --config "
+                    "retention.bytes=1GiB"}},
       .json = R"({"topic": "string", "id": "string|null", "created": "boolean"})",
       .also = {"new", "add", "make"},
       .run = [options](const Context& context) { return CreateTopic(context, *options); }};
@@ -224,6 +228,7 @@ Status AlterTopic(const Context& context, const AlterOptions& options) {
   }
   std::vector<std::string> done;
   if (alters_configs) {
+    TRY(ConfirmTopicChanges(context, options.name, changes));
     TRY(context.client.AlterTopicConfigs(options.name, changes, context.timeout_ms));
     for (const auto& [key, value] : changes.set) done.push_back(key + "=" + value);
     for (const std::string& key : changes.reset) done.push_back(key + " back to its default");
@@ -260,7 +265,8 @@ Command AlterRow() {
           "Settings change all together or not at all. The number of partitions cannot be "
           "reduced; when it rises, keys may belong to other partitions than before. With "
           "--replicas the command returns when every partition has so many, spread over racks and "
-          "nodes; the topic serves throughout. Before it drops replicas it asks on a terminal.",
+          "nodes; the topic serves throughout. Times and sizes take units, such as 7d or 1GiB. On "
+          "a terminal it asks before it drops replicas, and before a setting deletes records.",
       .arguments = {TopicArgument(&options->name)},
       .options = {{.names = "--set",
                    .value = "KEY=VALUE",
@@ -282,7 +288,7 @@ Command AlterRow() {
                    .at_least = 1},
                   RateOption(&options->limits)},
       .examples = {{"Keep a week, and reset the size limit",
-                    "jangada topic alter events --set retention.ms=604800000 --reset "
+                    "jangada topic alter events --set retention.ms=7d --reset "
                     "retention.bytes"},
                    {"More partitions", "jangada topic alter events --partitions 12"},
                    {"Three copies of each", "jangada topic alter events --replicas 3"}},
@@ -337,13 +343,31 @@ Result<std::map<int32_t, int64_t>> FindCuts(const Context& context, const TrimOp
   return cuts;
 }
 
+/// "600 records", or "the records" where some leader does not answer.
+std::string RecordsBefore(const Context& context, const std::string& topic,
+                          const std::map<int32_t, int64_t>& cuts) {
+  std::vector<OffsetQuery> queries;
+  for (const auto& [partition, cut] : cuts) {
+    queries.push_back({.where = {topic, partition}, .at = OffsetQuery::At::kEarliest});
+  }
+  const auto starts = context.client.ListOffsets(queries, context.timeout_ms);
+  if (!starts.ok()) return "the records";
+  int64_t records = 0;
+  auto start = starts->begin();
+  for (const auto& [partition, cut] : cuts) records += std::max<int64_t>(cut - start++->offset, 0);
+  return Counted(records, "record");
+}
+
 Status TrimTopic(const Context& context, const TrimOptions& options) {
   TRY_ASSIGN(const std::vector<int32_t> partitions,
              PartitionsOf(context, options.name, options.partitions));
   TRY_ASSIGN(const auto cuts, FindCuts(context, options, partitions));
-  TRY(Confirm(context, "delete the records of " + options.name + " before " + options.before +
-                           " (" + Counted(static_cast<int64_t>(cuts.size()), "partition") +
-                           ") permanently?"));
+  if (MayAsk(context)) {
+    TRY(Confirm(context, "delete " + RecordsBefore(context, options.name, cuts) + " of " +
+                             options.name + " before " + options.before + " (" +
+                             Counted(static_cast<int64_t>(cuts.size()), "partition") +
+                             ") permanently?"));
+  }
   std::map<int32_t, int64_t> starts;
   for (const auto& [partition, cut] : cuts) {
     const auto start =

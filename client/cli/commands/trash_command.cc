@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/erasing_changes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
@@ -27,10 +28,11 @@ Option DeletedTopicArgument(std::string* name) {
 
 /// The question says whether the deletion can be undone, which only the cluster knows.
 Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
-  if (context.assume_yes || !StdinIsTerminal()) return {};
+  if (!MayAsk(context)) return {};
   const Result<TrashView> trash = options.purge ? TrashView() : Calls(context).List();
   if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
-  const std::string question = "delete topic " + options.name + " with all its records";
+  const std::string question =
+      "delete topic " + options.name + " with " + ItsRecords(context, options.name);
   if (!trash.ok() || trash->retention_ms == 0) return Confirm(context, question + " permanently?");
   return Confirm(context, question + " (`jangada topic undelete` works for " +
                               DurationText(trash->retention_ms) + ", while the disks have space)?");

@@ -3,31 +3,61 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/batch_fit.h"
+#include "client/cli/input/retention.h"
 #include "client/cli/parser/values.h"
+#include "client/intake.h"
+#include "storage/record_batch/record_batch.h"
 
 namespace jangada::client {
 namespace {
 
 /// Nodes describe only the settings that a topic has set. This default is Kafka's, and fixed.
-constexpr int64_t kDefaultRetentionMs = 604'800'000;
+constexpr int64_t kDefaultMaxMessageBytes = 1'048'588;
+/// A request of 16 MiB has room for so much beside its names and numbers.
+constexpr size_t kLargestBatchBytes = (16 << 20) - (4 << 10);
 
 std::string SettingOf(const TopicView& topic, const std::string& key) {
   const auto found = topic.configs.find(key);
   return found == topic.configs.end() ? "" : found->second;
 }
 
+/// A record that the topic would refuse is found before any later one is sent.
+Status CheckFits(const Record& record, size_t max_batch_bytes) {
+  if (storage::kBatchHeaderSize + Intake::ChargeFor(record) <= max_batch_bytes) return {};
+  if (BatchWithin(max_batch_bytes, {&record, 1})) return {};
+  return Error{ErrorCode::kRecordTooLarge,
+               "the record does not fit a batch of " +
+                   Counted(static_cast<int64_t>(max_batch_bytes), "byte") + ", even compressed; " +
+                   (max_batch_bytes < kLargestBatchBytes ? "raise the topic's max.message.bytes"
+                                                         : "split it")};
+}
+
 }  // namespace
+
+size_t MaxBatchBytes(const TopicView& topic) {
+  if (topic.configs_hidden) return kLargestBatchBytes;
+  const int64_t limit = ParseInteger(Trimmed(SettingOf(topic, "max.message.bytes")))
+                            .value_or(kDefaultMaxMessageBytes);
+  return std::min(static_cast<size_t>(limit), kLargestBatchBytes);
+}
 
 RecordSource::RecordSource(const ProduceOptions& options, const TopicView& topic,
                            std::vector<RecordHeader> headers, int fd, const StopSignal& stop)
     : options_(options),
       topic_(topic),
       headers_(std::move(headers)),
+      max_batch_bytes_(MaxBatchBytes(topic)),
       lines_(fd, stop, options.raw ? LineSource::Form::kRaw : LineSource::Form::kText) {}
 
 Result<std::optional<std::string>> RecordSource::NextLine() {
   const auto index = static_cast<size_t>(line_number_++);
-  if (options_.values.empty()) return lines_.Next();
+  if (options_.values.empty()) {
+    Result<std::optional<std::string>> line = lines_.Next();
+    const bool too_long = !line.ok() && line.error().code == ErrorCode::kRecordTooLarge;
+    if (too_long) return AtThisLine(line.error());
+    return line;
+  }
   if (index >= options_.values.size()) return std::optional<std::string>();
   return std::optional(options_.values[index]);
 }
@@ -38,15 +68,23 @@ Result<std::optional<PlacedRecord>> RecordSource::Next() {
     TRY_ASSIGN(line, NextLine());
     if (!line) return std::optional<PlacedRecord>();
   } while (options_.json && line->find_first_not_of(" \t\r") == line->npos);
+  Result<PlacedRecord> placed = FromLine(*std::move(line));
+  if (!placed.ok()) return AtThisLine(placed.error());
+  return std::optional(*std::move(placed));
+}
+
+Error RecordSource::AtThisLine(const Error& error) const {
+  return {error.code, "line " + std::to_string(line_number_) + ": " + error.message};
+}
+
+Result<PlacedRecord> RecordSource::FromLine(std::string line) {
   Result<PlacedRecord> placed =
-      options_.json ? FromJson(*line) : PlacedRecord{RecordOfLine(*std::move(line), options_)};
-  if (!placed.ok()) {
-    return Error{placed.error().code,
-                 "line " + std::to_string(line_number_) + ": " + placed.error().message};
-  }
+      options_.json ? FromJson(line) : PlacedRecord{RecordOfLine(std::move(line), options_)};
+  if (!placed.ok()) return placed;
   if (options_.partition >= 0) placed->partition = options_.partition;
   placed->record.headers.insert(placed->record.headers.end(), headers_.begin(), headers_.end());
-  return std::optional(*std::move(placed));
+  TRY(CheckFits(placed->record, max_batch_bytes_));
+  return placed;
 }
 
 Result<PlacedRecord> RecordSource::FromJson(const std::string& line) {
@@ -70,9 +108,8 @@ std::string RecordSource::TimestampWarning() const {
            "' has replaced the records' timestamps; only a topic with "
            "message.timestamp.type=CreateTime keeps them";
   }
-  const int64_t retention_ms =
-      ParseInteger(SettingOf(topic_, "retention.ms")).value_or(kDefaultRetentionMs);
-  if (retention_ms < 0 || SettingOf(topic_, "cleanup.policy") == "compact") return "";
+  const int64_t retention_ms = RetentionOf(topic_.configs).ms;
+  if (retention_ms < 0) return "";
   if (WallNowUs() / 1000 - *oldest_ms_ <= retention_ms) return "";
   return "the records go back to " + TimeText(*oldest_ms_) + ", but topic '" + options_.topic +
          "' deletes those older than " + DurationText(retention_ms) +

@@ -13,13 +13,17 @@
 
 namespace jangada::client {
 
+/// The largest batch that the topic takes through the gRPC API, as far as its settings are visible.
+size_t MaxBatchBytes(const TopicView& topic);
+
 class RecordSource {
  public:
   /// `options`, `topic` and `stop` outlive it. `headers` are added to every record.
   RecordSource(const ProduceOptions& options, const TopicView& topic,
                std::vector<RecordHeader> headers, int fd, const StopSignal& stop);
 
-  /// nullopt at the end, or when a stop was asked for. The error of a wrong line names it.
+  /// nullopt at the end, or when a stop was asked for. The error of a line that is wrong, or too
+  /// large for the topic, names it.
   Result<std::optional<PlacedRecord>> Next();
 
   /// Of the last record, counted from 1.
@@ -29,11 +33,14 @@ class RecordSource {
 
  private:
   Result<std::optional<std::string>> NextLine();
+  Result<PlacedRecord> FromLine(std::string line);
   Result<PlacedRecord> FromJson(const std::string& line);
+  Error AtThisLine(const Error& error) const;
 
   const ProduceOptions& options_;
   const TopicView& topic_;
   const std::vector<RecordHeader> headers_;
+  const size_t max_batch_bytes_;
   LineSource lines_;
   int64_t line_number_ = 0;
   std::optional<int64_t> oldest_ms_;  // of the timestamps that were read

@@ -190,7 +190,8 @@ std::string Groups(const GroupListView& view, const std::vector<GroupLag>& lags)
                     {"door", TextOrNull(NameOf(group.door))},
                     {"coordinator", group.coordinator},
                     {"lag_records", OrNull(lag.records)},
-                    {"lag_seconds", SecondsOrNull(lag.ms)}});
+                    {"lag_seconds", SecondsOrNull(lag.ms)},
+                    {"missed_records", OrNull(lag.missed_records)}});
   }
   return Document({{"groups", std::move(list)}, {"unanswered", view.unanswered}});
 }
@@ -209,7 +210,6 @@ std::string Group(const GroupView& group) {
                        {"partitions", std::move(partitions)}});
   }
   Json partitions = Json::array();
-  int64_t records = 0, behind_ms = 0;
   for (const GroupPartitionView& partition : group.partitions) {
     const bool answered = partition.error.empty();
     partitions.push_back({{"topic", partition.where.topic},
@@ -220,19 +220,19 @@ std::string Group(const GroupView& group) {
                           {"end", answered ? Json(partition.log_end_offset) : Json()},
                           {"lag_records", OrNull(partition.lag_records)},
                           {"lag_seconds", SecondsOrNull(partition.lag_ms)},
+                          {"missed_records", OrNull(MissedRecords(partition))},
                           {"member", TextOrNull(partition.member_id)},
                           {"error", TextOrNull(partition.error)}});
-    // One that is not known makes the whole unknown.
-    records = records < 0 || partition.lag_records < 0 ? -1 : records + partition.lag_records;
-    behind_ms = behind_ms < 0 || partition.lag_ms < 0 ? -1 : std::max(behind_ms, partition.lag_ms);
   }
+  const GroupLag lag = LagOfAll(group);
   return Document({{"group", group.group},
                    {"state", NameOf(group.state)},
                    {"door", TextOrNull(NameOf(group.door))},
                    {"coordinator", group.coordinator},
                    {"assignor", TextOrNull(group.assignor)},
-                   {"lag_records", OrNull(records)},
-                   {"lag_seconds", SecondsOrNull(behind_ms)},
+                   {"lag_records", OrNull(lag.records)},
+                   {"lag_seconds", SecondsOrNull(lag.ms)},
+                   {"missed_records", OrNull(lag.missed_records)},
                    {"members", std::move(members)},
                    {"partitions", std::move(partitions)}});
 }

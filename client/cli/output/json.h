@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/cli/bench/bench.h"
+#include "client/cli/output/group_lag.h"
 #include "client/cli/output/partition_report.h"
 #include "client/cli/settings/profile.h"
 #include "client/grpc_auth.h"
@@ -41,10 +42,6 @@ std::string Partitions(const std::vector<PartitionReport>& partitions);
 std::string Moved(const TopicPartition& where, const std::vector<int32_t>& replicas, bool done);
 std::string Transferred(const TopicPartition& where, int32_t leader);
 
-struct GroupLag {
-  int64_t records = -1;  // -1: not known
-  int64_t ms = -1;
-};
 /// `lags`: one for each group.
 std::string Groups(const GroupListView& view, const std::vector<GroupLag>& lags);
 std::string Group(const GroupView& group);

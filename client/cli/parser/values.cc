@@ -49,7 +49,7 @@ std::optional<double> ParseNumber(std::string_view text) {
 }
 
 std::optional<int64_t> ParseBytes(std::string_view text) {
-  constexpr double kKi = 1024, kMi = kKi * 1024, kGi = kMi * 1024;
+  constexpr double kKi = 1024, kMi = kKi * 1024, kGi = kMi * 1024, kTi = kGi * 1024;
   return ParseWithUnit(text, {{"", 1},
                               {"B", 1},
                               {"K", kKi},
@@ -62,11 +62,20 @@ std::optional<int64_t> ParseBytes(std::string_view text) {
                               {"MB", 1e6},
                               {"G", kGi},
                               {"GiB", kGi},
-                              {"GB", 1e9}});
+                              {"GB", 1e9},
+                              {"T", kTi},
+                              {"TiB", kTi},
+                              {"TB", 1e12}});
 }
 
 std::optional<int64_t> ParseDuration(std::string_view text) {
-  return ParseWithUnit(text, {{"", 1e3}, {"s", 1e3}, {"ms", 1}, {"m", 60e3}, {"h", 3600e3}});
+  return ParseWithUnit(text, {{"", 1e3},
+                              {"s", 1e3},
+                              {"ms", 1},
+                              {"m", 60e3},
+                              {"min", 60e3},
+                              {"h", 3600e3},
+                              {"d", 86'400e3}});
 }
 
 std::string BytesText(int64_t bytes) {
@@ -82,6 +91,8 @@ std::string DurationText(int64_t ms) {
   if (ms % 1000 != 0) return std::to_string(ms) + "ms";
   const int64_t seconds = ms / 1000;
   if (seconds < 60) return std::to_string(seconds) + "s";
+  constexpr int64_t kDay = 86'400;
+  if (seconds > kDay && seconds % kDay == 0) return std::to_string(seconds / kDay) + "d";
   std::string text;
   if (seconds >= 3600) text += std::to_string(seconds / 3600) + "h";
   if (seconds / 60 % 60 != 0) text += std::to_string(seconds / 60 % 60) + "m";

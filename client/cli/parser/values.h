@@ -17,12 +17,12 @@ std::optional<int64_t> ParseInteger(std::string_view text);
 std::optional<double> ParseNumber(std::string_view text);
 /// 4096, 64KiB, 64K (the same), 1MB (a million), 2G, ...; not negative.
 std::optional<int64_t> ParseBytes(std::string_view text);
-/// 10 or 10s, 500ms, 2m, 1h, 1.5; in milliseconds, not negative.
+/// 10 or 10s, 500ms, 2m or 2min, 1h, 7d, 1.5; in milliseconds, not negative.
 std::optional<int64_t> ParseDuration(std::string_view text);
 
 /// "64 KiB", "1.5 MiB"; whole numbers of bytes below 1 KiB.
 std::string BytesText(int64_t bytes);
-/// "500ms", "10s", "2m", "1h30m".
+/// "500ms", "10s", "2m", "1h30m", "24h", "7d".
 std::string DurationText(int64_t ms);
 /// "1,234,567"
 std::string Grouped(int64_t number);

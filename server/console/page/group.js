@@ -86,6 +86,9 @@ function committedOffset({ topic, partition, committed_offset: offset }) {
   return ifKnown(offset, () => h("a", { href, title: "Show the records from here" }, offset));
 }
 
+/** Those that were deleted before the group read them. */
+const missedRecords = (row) => (row.committed_offset < 0 ? 0 : row.log_start_offset - row.committed_offset);
+
 const PARTITION_COLUMNS = [
   {
     title: "Topic",
@@ -149,7 +152,7 @@ export function groupView(name) {
         chart(`Lag in time${qualifier}`, lagMs, duration),
         chart("Records committed", committed, (value) => `${count(value)}/s`),
       );
-      partitions.update(group.partitions);
+      partitions.update(group.partitions.map((row) => ({ ...row, missed_records: missedRecords(row) })));
       members.update(group.members);
     },
   };

@@ -13,16 +13,19 @@ export function groupState({ state }) {
   return state === "GROUP_STATE_EMPTY" ? badge("muted", "no members") : badge("warning", "rebalancing");
 }
 
-const lagColumn = (title, field, format) => ({
+const missedBadge = ({ missed_records: missed }) =>
+  missed > 0 && [badge("warning", `${count(missed)} deleted unread`), " "];
+
+const lagColumn = (title, field, format, note) => ({
   title,
   number: true,
-  cell: (row) => [row.complete === false && "at least ", ifKnown(row[field], format)],
+  cell: (row) => [note?.(row), row.complete === false && "at least ", ifKnown(row[field], format)],
   sort: (row) => row[field] ?? -1,
 });
 
 /** For rows that are groups, or partitions of a group. */
 export const LAG_COLUMNS = [
-  lagColumn("Lag in records", "lag_records", count),
+  lagColumn("Lag in records", "lag_records", count, missedBadge),
   lagColumn("Lag in time", "lag_ms", duration),
 ];
 

@@ -9,6 +9,7 @@ import { status, totalLag, traffic } from "./status.js";
 import { Table } from "./table.js";
 
 const SHOWN_GROUPS = 5;
+const worstFirst = (a, b) => b.missed_records - a.missed_records || b.lag_ms - a.lag_ms;
 
 /** The sentences are the node's, the same that `jangada status` prints. */
 function causeLines() {
@@ -63,7 +64,7 @@ export function overview() {
         ),
       );
       nodes.update();
-      groups.update([...status.groups].sort((a, b) => b.lag_ms - a.lag_ms).slice(0, SHOWN_GROUPS));
+      groups.update([...status.groups].sort(worstFirst).slice(0, SHOWN_GROUPS));
     },
   };
 }

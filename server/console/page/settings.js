@@ -4,8 +4,11 @@ import { call } from "./api.js";
 import { button, h, muted, show } from "./dom.js";
 import { input, numberInput, openDialog } from "./form.js";
 import { duration, plural, size } from "./format.js";
+import { recordCount } from "./partitions.js";
+import { lossBy } from "./retention.js";
 import { Table } from "./table.js";
 import { deleteTopic } from "./trash.js";
+import { withoutUnit } from "./units.js";
 
 /** Listed even when they are not set. A test compares the defaults with the server's. */
 const COMMON = [
@@ -31,22 +34,44 @@ function valueCell({ key, value, byDefault, hidden }) {
   return [h("code", {}, inForce), notes.length > 0 && muted(` (${notes.join(", ")})`)];
 }
 
+async function save(topic, key, value) {
+  await call("Admin/AlterTopicConfigs", value ? { topic, set: { [key]: value } } : { topic, reset: [key] });
+  return `${key} is now ${value || "at its default"}.`;
+}
+
+function confirmLoss(topic, key, value, loss) {
+  openDialog({
+    title: `Delete records of ${topic}`,
+    text: loss,
+    fields: [input("Type the topic's name to confirm", "name", { required: true })],
+    action: "Delete records",
+    danger: true,
+    async submit({ name }) {
+      if (name !== topic) throw new Error(`Type ${topic} to change ${key}.`);
+      return save(topic, key, value);
+    },
+  });
+}
+
 function changeSetting(topic, setting = {}) {
   openDialog({
     title: `Change ${setting.key ?? "a setting"} of ${topic}`,
     text: setting.help,
     fields: [
-      !setting.key && input("Setting", "key", { required: true, hint: "The names and units are Kafka's." }),
+      !setting.key && input("Setting", "key", { required: true, hint: "The names are Kafka's." }),
       input("Value", "value", {
         value: setting.value,
         placeholder: setting.byDefault,
-        hint: "Leave it empty for the default.",
+        hint: "Times and sizes take units, such as 7d or 1GiB. Leave it empty for the default.",
       }),
     ],
     action: "Save",
-    async submit({ key = setting.key, value }) {
-      await call("Admin/AlterTopicConfigs", value ? { topic, set: { [key]: value } } : { topic, reset: [key] });
-      return `${key} is now ${value || "at its default"}.`;
+    async submit({ key = setting.key, value: written }) {
+      const value = withoutUnit(key, written);
+      const loss = await lossBy(topic, key, value);
+      if (!loss) return save(topic, key, value);
+      confirmLoss(topic, key, value, loss);
+      return "";
     },
   });
 }
@@ -79,7 +104,7 @@ export function settingsTab(name) {
   });
   return {
     content: [table.element, actions],
-    update(topic) {
+    update(topic, partitions) {
       const keys = new Set([...COMMON.map(({ key }) => key), ...Object.keys(topic.configs).sort()]);
       const hidden = topic.configs_hidden;
       table.update(
@@ -90,7 +115,7 @@ export function settingsTab(name) {
         button("Change another setting", () => changeSetting(name)),
         button("Add partitions", () => addPartitions(topic)),
         h("span", { class: "grow" }),
-        button("Delete topic", () => deleteTopic(name), { class: "danger" }),
+        button("Delete topic", () => deleteTopic(name, recordCount(partitions)), { class: "danger" }),
       );
     },
   };

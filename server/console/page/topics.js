@@ -10,6 +10,7 @@ import { endOffsets, healthOf, recordCount } from "./partitions.js";
 import { refreshNow } from "./refresh.js";
 import { Table } from "./table.js";
 import { trashSection } from "./trash.js";
+import { withoutUnit } from "./units.js";
 
 export const isInternal = (name) => name === "__consumer_offsets";
 
@@ -21,7 +22,7 @@ function createTopic() {
       numberInput("Partitions", "partitions", { min: 1, value: 1, hint: "Can be raised later, but not reduced." }),
       numberInput("Replicas", "replicas", { min: 1, required: false, placeholder: "3, or as many as there are nodes" }),
       textArea("Settings", "configs", {
-        placeholder: "retention.ms=86400000",
+        placeholder: "retention.ms=7d",
         hint: "Optional; one name=value a line.",
       }),
     ],
@@ -32,7 +33,7 @@ function createTopic() {
         name,
         partitions: Number(values.partitions),
         replication_factor: Number(values.replicas),
-        configs: Object.fromEntries(parsePairs(values.configs)),
+        configs: Object.fromEntries(parsePairs(values.configs).map(([key, value]) => [key, withoutUnit(key, value)])),
       });
       location.hash = route("topics", name);
       return `Created topic ${name}.`;

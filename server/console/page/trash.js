@@ -3,10 +3,11 @@
 import { call } from "./api.js";
 import { button, h, route } from "./dom.js";
 import { input, openDialog } from "./form.js";
-import { count, dateTime, duration } from "./format.js";
+import { count, dateTime, duration, plural } from "./format.js";
 import { Table } from "./table.js";
 
-export async function deleteTopic(name) {
+/** `records`: how many it holds, if that is known. */
+export async function deleteTopic(name, records) {
   // Without an answer the dialog promises no way back.
   const keptMs = await call("Trash/ListTrash").then(
     (trash) => trash.retention_ms,
@@ -14,10 +15,12 @@ export async function deleteTopic(name) {
   );
   openDialog({
     title: `Delete topic ${name}`,
-    text:
+    text: [
+      records !== undefined && `It holds ${plural(records, "record")}. `,
       keptMs > 0
         ? `Its clients fail at once. It can be undeleted for up to ${duration(keptMs)}, while the disks have space.`
         : "Its clients fail at once, and its records are lost for good.",
+    ],
     fields: [input("Type the topic's name to confirm", "name", { required: true })],
     action: "Delete",
     danger: true,

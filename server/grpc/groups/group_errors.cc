@@ -50,13 +50,17 @@ Error ErrorOf(GroupError error, const std::string& group) {
       return {ErrorCode::kInvalidArgument,
               "session_timeout_ms lies outside the bounds of this cluster."};
     case GroupError::kGroupFull:
-      return {ErrorCode::kFailedPrecondition, the_group + " has reached its member limit."};
+      return {ErrorCode::kFailedPrecondition,
+              the_group +
+                  " has reached its member limit, or its coordinator is full: `jangada status` "
+                  "says more."};
     case GroupError::kMetadataTooLarge:
       return {ErrorCode::kInvalidArgument, "The metadata of an offset may have at most " +
                                                std::to_string(kMaxOffsetMetadataBytes) + " bytes."};
     case GroupError::kTooLarge:
-      return {ErrorCode::kFailedPrecondition, "The state of the consumer group " + Quoted(group) +
-                                                  " exceeds the size limit of its coordinator."};
+      return {ErrorCode::kFailedPrecondition,
+              "The state of the consumer group " + Quoted(group) +
+                  " exceeds the size limit of its coordinator: `jangada status` says more."};
     case GroupError::kUnknownTopic:
       return {ErrorCode::kUnknownTopic, "There is no such partition."};
     case GroupError::kGroupNotFound:

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/latch.h"
+#include "base/log.h"
+#include "base/printable.h"
 #include "server/broker/group_broker.h"
 #include "server/grpc/call/service_context.h"
 #include "server/grpc/groups/group_lag.h"
@@ -24,8 +26,28 @@ GroupLagStats SumOf(const std::string& group, const v1::DescribeGroupResponse& d
     sum.complete = sum.complete && partition.lag_records() >= 0 && partition.lag_ms() >= 0;
     sum.records += std::max<int64_t>(partition.lag_records(), 0);
     sum.ms = std::max(sum.ms, partition.lag_ms());
+    if (partition.committed_offset() < 0) continue;
+    if (!partition.has_error()) {
+      // A client may commit any number.
+      sum.beyond_end_records += std::clamp<int64_t>(
+          partition.committed_offset() - partition.log_end_offset(), 0, int64_t{1} << 40);
+    }
+    sum.missed_records +=
+        std::max<int64_t>(partition.log_start_offset() - partition.committed_offset(), 0);
   }
   return sum;
+}
+
+/// The log keeps what a group's next commit hides. Both lists are sorted by name.
+void LogNewlyMissed(const std::vector<GroupLagStats>& before,
+                    const std::vector<GroupLagStats>& now) {
+  for (const GroupLagStats& group : now) {
+    if (group.missed_records == 0) continue;
+    const auto was = std::ranges::lower_bound(before, group.group, {}, &GroupLagStats::group);
+    if (was != before.end() && was->group == group.group && was->missed_records > 0) continue;
+    log::Warn("records were deleted before a consumer group read them id=\"{}\" records={}",
+              Printable(group.group), group.missed_records);
+  }
 }
 
 }  // namespace
@@ -111,6 +133,7 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   void End() {
     const std::lock_guard lock(mutex_);
+    LogNewlyMissed(stats_, found_);
     stats_ = std::exchange(found_, {});
     running_ = false;
     if (!stopped_) WaitForNext();

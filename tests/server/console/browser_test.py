@@ -162,7 +162,7 @@ class ConsoleTest(unittest.TestCase):
         page.expect("main", "2 partitions · 3 replicas")
         page.press("Settings")
         page.press("Change retention.ms")
-        page.fill("Value", "7200000")
+        page.fill("Value", "2h")
         self.confirm("Save", "retention.ms is now 7200000")
         page.expect("td", "7200000 (2 h)")
         page.press("Add partitions")
@@ -229,6 +229,32 @@ class ConsoleTest(unittest.TestCase):
         page.type("/", "999")
         page.expect_all("td a", ["t999"])
         page.expect("tr", "t999 healthy 1 1 7")
+
+    def test_a_setting_that_deletes_records_asks_and_the_group_that_misses_them_is_marked(self) -> None:
+        page = self.page
+        self.topic("slip", [{"value": encoded("x" * 1000)}] * 9)
+        self.api.call("ConsumerGroup/CommitOffsets", group="slow", offsets=[{"topic": "slip", "offset": 2}])
+        self.open("topics/slip/settings", "slip")
+        page.press("Change retention.bytes")
+        page.fill("Value", "7d")
+        page.press("Save")
+        page.expect("dialog .error", "a size such as")
+        page.fill("Value", "3.5KiB")
+        page.press("Save")
+        page.expect("dialog", "only 3.5 KiB a partition. This deletes about 6 of its 9 records")
+        page.type(Keys.ESCAPE)
+        page.expect_all("dialog", [])
+        page.press("Change retention.ms")
+        page.fill("Value", "7")
+        page.press("Save")
+        page.expect("dialog", "only the last 7 ms. This deletes about 9 of its 9 records")
+        self.assertEqual(self.api.call("Admin/DescribeTopics", names=["slip"])["topics"][0]["configs"], {})
+        page.type("slip")
+        self.confirm("Delete records", "retention.ms is now 7")
+        self.open("groups/slow", "slow")
+        page.expect("tr", "7 deleted unread")
+        page.press("Groups")
+        page.expect("tr", "7 deleted unread")
 
     def test_offsets_are_reset_and_a_group_is_deleted(self) -> None:
         page = self.page

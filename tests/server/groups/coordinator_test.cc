@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "base/troubles.h"
 #include "server/groups/consumer_protocol.h"
 #include "tests/server/groups/groups_cluster.h"
 
@@ -288,7 +289,9 @@ TEST(Coordinator, AFullShardTakesNoNewcomersAndServesThoseThatAreThere) {
     });
     ASSERT_LT(i, 100);
   }
+  const uint64_t noted = troubles::Counts()["groups_full"];
   EXPECT_EQ(cluster.CommitSimply(leader, "late", "t", 0, 1), GroupError::kTooLarge);
+  EXPECT_EQ(troubles::Counts()["groups_full"], noted + 1) << "status says why";
   const auto late = cluster.Await<JoinedGroup>([&](Callback<JoinedGroup> done) {
     cluster.at(leader).Join(GroupsCluster::Asks("late"), std::move(done));
   });
@@ -305,6 +308,7 @@ TEST(Coordinator, BeyondAllGroupsThatMayLiveNoneBeginsAndThoseThatAreThereGoOn) 
   GroupsCluster cluster;
   const int leader = cluster.AwaitLeader();
   const JoinedGroup joined = cluster.JoinAlone(leader, "g");
+  const uint64_t noted = troubles::Counts()["group_members_refused"];
   size_t refused = 0;
   for (size_t i = 0; i < kMaxLiveGroups; ++i) {
     // Their first step only: they are live, and wait for their members to come back.
@@ -314,6 +318,7 @@ TEST(Coordinator, BeyondAllGroupsThatMayLiveNoneBeginsAndThoseThatAreThereGoOn) 
                             });
   }
   EXPECT_EQ(refused, 1u);
+  EXPECT_EQ(troubles::Counts()["group_members_refused"], noted + 1);
   EXPECT_EQ(cluster.Heartbeat(leader, "g", joined), GroupError::kNone);
 }
 

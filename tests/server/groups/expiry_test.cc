@@ -82,7 +82,47 @@ TEST(GroupExpiry, WhatWasCommittedAtAWrongDateIsAsYoungAsItIs) {
   const int second = cluster.AwaitLeader(first);
   cluster.RunFor(11 * kSecond);
   EXPECT_EQ(cluster.Fetch(second, "g", "t", 0), 5) << "whoever leads next knows it, too";
-  cluster.RunFor(30 * kSecond);
+  cluster.RunFor(50 * kSecond);
+  EXPECT_EQ(cluster.Fetch(second, "g", "t", 0), -1);
+}
+
+constexpr int64_t kShortRetentionMs = 300'000;
+
+/// The offset of "g" is there for almost its retention from now on, and then goes.
+void ExpectTimeToReturn(GroupsCluster& cluster) {
+  const int leader = cluster.AwaitLeader();
+  cluster.RunFor(kShortRetentionMs * 1000 - 20 * kSecond);
+  EXPECT_EQ(cluster.Fetch(leader, "g", "t", 0), 5);
+  cluster.RunFor(60 * kSecond);
+  EXPECT_EQ(cluster.Fetch(leader, "g", "t", 0), -1);
+}
+
+TEST(GroupExpiry, AfterAllNodesStoodStillConsumersHaveTimeToReturn) {
+  GroupsCluster cluster({.offsets_retention_ms = kShortRetentionMs});
+  EXPECT_EQ(cluster.CommitSimply(cluster.AwaitLeader(), "g", "t", 0, 5), GroupError::kNone);
+  for (const int node : {1, 2, 3}) cluster.Crash(node);
+  cluster.RunFor(1'000 * kSecond);
+  for (const int node : {1, 2, 3}) cluster.Start(node);
+  ExpectTimeToReturn(cluster);
+}
+
+TEST(GroupExpiry, NodesThatRanWithoutAMajorityGiveThatTimeToo) {
+  GroupsCluster cluster({.offsets_retention_ms = kShortRetentionMs});
+  EXPECT_EQ(cluster.CommitSimply(cluster.AwaitLeader(), "g", "t", 0, 5), GroupError::kNone);
+  for (const int node : {1, 2, 3}) cluster.Isolate(node);
+  cluster.RunFor(1'000 * kSecond);
+  cluster.Heal();
+  ExpectTimeToReturn(cluster);
+}
+
+TEST(GroupExpiry, AChangeOfLeadersDoesNotPutItOff) {
+  GroupsCluster cluster({.offsets_retention_ms = kShortRetentionMs});
+  const int first = cluster.AwaitLeader();
+  EXPECT_EQ(cluster.CommitSimply(first, "g", "t", 0, 5), GroupError::kNone);
+  cluster.RunFor(kShortRetentionMs * 1000 - 20 * kSecond);
+  cluster.Crash(first);
+  const int second = cluster.AwaitLeader(first);
+  cluster.RunFor(60 * kSecond);
   EXPECT_EQ(cluster.Fetch(second, "g", "t", 0), -1);
 }
 

@@ -24,7 +24,7 @@ HEALTHY = {
     "jangada_disk_free_bytes": "900-5x30", "jangada_disk_total_bytes": "1000x30",
     "jangada_sync_under_way_seconds": ZERO, "jangada_sync_duration_seconds_sum": "0+1x30",
     "jangada_sync_duration_seconds_count": "0+100x30", "jangada_damage_found_total": ZERO,
-    "jangada_clock_ahead_seconds": ONE, "jangada_group_lag_seconds": "5x30",
+    "jangada_clock_ahead_seconds": ONE, "jangada_group_lag_seconds": "5x30", "jangada_groups_missed_records": ZERO,
     "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO, "jangada_store_lost_entries": ZERO,
 }
 # On how many of three nodes which series differ, and the alerts that fire at the end.
@@ -56,6 +56,7 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (1, {"jangada_tls_certificate_days_left": "6x30"}, ["CertificateAlmostExpired"]),
     (1, {"jangada_tls_files_refused": ONE}, ["CertificateFilesRefused"]),
     (1, {"jangada_group_lag_seconds": "600+60x30"}, ["GroupLagging"]),
+    (1, {"jangada_groups_missed_records": "0x29 600"}, ["GroupMissedRecords"]),
 ]
 
 

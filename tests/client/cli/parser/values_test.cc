@@ -30,7 +30,8 @@ TEST(Values, LengthsOfTimeAreSecondsUnlessTheySayOtherwise) {
   EXPECT_EQ(ParseDuration("500ms"), 500);
   EXPECT_EQ(ParseDuration("2m"), 120'000);
   EXPECT_EQ(ParseDuration("1h"), 3'600'000);
-  for (const char* bad : {"", "-1", "s", "1d", "1 s", "1m30"}) {
+  EXPECT_EQ(ParseDuration("7d"), 604'800'000);
+  for (const char* bad : {"", "-1", "s", "1y", "1 s", "1m30"}) {
     EXPECT_EQ(ParseDuration(bad), std::nullopt) << bad;
   }
 }

@@ -1,0 +1,22 @@
+// The questions before a change of settings that would delete data. They are asked only on a
+// terminal and without --yes; for a script nothing is even looked up. Where the loss cannot be
+// counted, the question says so: a cluster in trouble must still take the change.
+#pragma once
+
+#include <string>
+
+#include "client/cli/context.h"
+
+namespace jangada::client {
+
+/// Retention by age or size that deletes records at once. kFailedPrecondition: the answer was no.
+Status ConfirmTopicChanges(const Context& context, const std::string& topic,
+                           const ConfigChanges& changes);
+
+/// Options that erase topics in the trash, or the offsets of groups. The same error.
+Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);
+
+/// "its 600 records", or "its records" where some leader does not answer.
+std::string ItsRecords(const Context& context, const std::string& topic);
+
+}  // namespace jangada::client
