@@ -1,4 +1,5 @@
-jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc murmur2.cc result.cc saved_text.cc utf8.cc uuid.cc version.cc)
+jangada_library(jangada_base SOURCES base64.cc check.cc crc32c.cc host_port.cc hosts_file.cc murmur2.cc printable.cc result.cc saved_text.cc
+  subject_spelling.cc utf8.cc uuid.cc version.cc)
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS JANGADA_VERSION="${PROJECT_VERSION}")
 
 # Threads that run tasks. The core has none, hence not in jangada_base.
@@ -22,7 +23,7 @@ jangada_library(jangada_commit SOURCES ${CMAKE_CURRENT_BINARY_DIR}/commit.cc PUB
 # Lines of the log. Only this library compiles spdlog's templates.
 find_package(fmt REQUIRED GLOBAL)
 find_package(spdlog REQUIRED GLOBAL)
-jangada_library(jangada_log SOURCES log.cc log_rate_limiter.cc PUBLIC jangada_base fmt::fmt PRIVATE spdlog::spdlog)
+jangada_library(jangada_log SOURCES descriptors.cc log.cc log_rate_limiter.cc troubles.cc PUBLIC jangada_base fmt::fmt PRIVATE spdlog::spdlog)
 
 # Threads that also serve sockets.
 find_package(Boost 1.81 CONFIG REQUIRED GLOBAL)

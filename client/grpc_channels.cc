@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "base/hosts_file.h"
 #include "client/core.h"
 #include "client/port_probe.h"
 #include "jangada/v1/auth.grpc.pb.h"
@@ -35,6 +36,7 @@ std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSetting
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are reached directly
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);     // retries are ours: only we know a call's fate
+  arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, LookupTimeoutMs(address));
   if (!tls.enabled) {
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }

@@ -56,7 +56,8 @@ NodeView ToView(const v1::Node& node) {
           .feature_level = node.feature_level(),
           .disk_stalled_ms = node.disk_stalled_ms(),
           .clock_ahead_ms = node.clock_ahead_ms(),
-          .commit = node.commit()};
+          .commit = node.commit(),
+          .replacing = node.replacing()};
 }
 
 std::vector<NodeView> ToNodes(const google::protobuf::RepeatedPtrField<v1::Node>& from) {

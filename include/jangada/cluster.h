@@ -40,6 +40,7 @@ struct NodeView {
   int64_t disk_stalled_ms = 0;  // for how long its disk has not finished a write; 0: it works
   int64_t clock_ahead_ms = 0;   // of most nodes' clocks; negative: behind; 0 also: not known
   std::string commit;           // that its program was built from; empty: not known
+  bool replacing = false;       // it still takes over the replicas that a removed node had
 };
 
 struct TopicView {

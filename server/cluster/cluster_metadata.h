@@ -56,6 +56,8 @@ struct NodeInfo {
   Endpoint http;     // 8092
   /// The advertised addresses of its Kafka listeners besides `kafka`, by name.
   std::map<std::string, Endpoint> kafka_listeners = {};
+  /// It is new, and still takes over replicas from stand-ins (server/controller/newcomers.h).
+  bool replacing = false;
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
 
@@ -75,6 +77,8 @@ struct PartitionInfo {
   /// How many replicas it is to have, if it was given another number by hand than its topic has;
   /// else 0. There may be fewer for want of nodes.
   int32_t replication_factor = 0;
+  /// Those of `replicas` that took the place of a removed node.
+  std::vector<NodeId> stand_ins = {};
   friend bool operator==(const PartitionInfo&, const PartitionInfo&) = default;
 };
 
@@ -202,6 +206,12 @@ struct ClusterMetadata {
     return it == group_ranges.end() || group < it->second.first ? nullptr : &it->second;
   }
 };
+
+/// The nodes that are not being removed, whether they are up or not.
+inline int32_t CountStayingNodes(const ClusterMetadata& metadata) {
+  return static_cast<int32_t>(std::ranges::count_if(
+      metadata.nodes, [](const auto& node) { return !node.second.removing; }));
+}
 
 using ClusterMetadataPtr = std::shared_ptr<const ClusterMetadata>;
 

@@ -31,7 +31,8 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 2},  // 5: each record is written once
     {.peer_protocol = 1, .store_format = 2},  // 6: a replication factor is set without a move
     {.peer_protocol = 1,
-     .store_format = 3},  // 7: entries are repaired, moved and given up in place
+     .store_format =
+         3},  // 7: entries are repaired, moved, given up in place; ACL ranges; stand-ins
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -42,6 +43,10 @@ inline constexpr uint32_t kSecurityFeatureLevel = 4;
 /// "replica.entries" and "replica.check" change nothing that an older program reads, so they do not
 /// wait for the cluster: they are sent to each node whose program knows the level (PeerLevels).
 inline constexpr uint32_t kRepairFeatureLevel = 7;
+/// The host of an ACL may be a range of addresses.
+inline constexpr uint32_t kAclRangeFeatureLevel = 7;
+/// The metadata records which replicas stand in for a removed node, and which node replaces it.
+inline constexpr uint32_t kStandInFeatureLevel = 7;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -69,6 +74,10 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Command.alter_acls", .level = 4},
     {.field = "jangada.v1.controller.Image.security", .level = 4},
     {.field = "jangada.v1.controller.ReplicaChange.sets_factor", .level = 6},
+    {.field = "jangada.v1.controller.ReplicaChange.stand_in", .level = 7},
+    {.field = "jangada.v1.controller.Partition.stand_ins", .level = 7},
+    {.field = "jangada.v1.controller.NodeInfo.replacing", .level = 7},
+    {.field = "jangada.v1.controller.Acl.set_as_range", .level = 7},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -26,6 +26,7 @@
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/call/timer.h"
 #include "server/grpc/forwarding/peers.h"
+#include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
 namespace jangada::server::console {
@@ -65,6 +66,7 @@ constexpr Method kMethods[] = {
     {"Log/Fetch"},
     {"Log/ListOffsets"},
     {"Log/Produce"},
+    {"Maintenance/DescribeReplicas"},
     {"Trash/ListTrash"},
     {"Trash/UndeleteTopic", true},
 };
@@ -184,8 +186,8 @@ struct JsonApi::Impl {
 
   Impl(const std::string& address, const GrpcTls* tls, bool with_logins)
       : logs_in(with_logins),
-        stub(grpc::CreateCustomChannel(address, NodeCredentials(tls, tls != nullptr),
-                                       grpc_api::ChannelSettings(kMaxGrpcMessageBytes))) {}
+        stub(OpenChannel(address, NodeCredentials(tls, tls != nullptr),
+                         grpc_api::ChannelSettings(kMaxGrpcMessageBytes))) {}
 
   // On `thread`.
   void Start(Calls::iterator call);
@@ -309,7 +311,12 @@ void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
   const Method* const method = MethodAt(request.path);
   if (method == nullptr) return done(UnknownMethod());
   std::unique_lock lock(impl_->mutex);
-  if (impl_->calls.size() >= kMaxCalls) {
+  // An address holds no more calls than are left for the others.
+  const auto held =
+      static_cast<size_t>(std::ranges::count_if(impl_->calls, [&request](const PendingCall& one) {
+        return one.http.client == request.client;
+      }));
+  if (impl_->calls.size() + held >= kMaxCalls) {
     lock.unlock();
     return done(ErrorAnswer(ErrorCode::kThrottled,
                             "The console has too many calls under way; try again shortly."));

@@ -23,6 +23,7 @@ jangada_library(jangada_controller
     controller.cc
     controller_leader.cc
     controller_machine.cc
+    controller_registration.cc
     apply_record.cc
     bootstrap.cc
     bootstrap_driver.cc

@@ -298,8 +298,11 @@ Status CheckChange(const ClusterMetadata& metadata, const PartitionInfo& partiti
   return CheckReplicas(metadata, change.replicas, partition.replicas);
 }
 
-void ChangePartition(const std::vector<NodeId>& replicas, PartitionInfo* partition) {
+void ChangePartition(const record::ReplicaChange& change, PartitionInfo* partition) {
+  const std::vector<NodeId>& replicas = change.replicas;
   if (partition->replicas == replicas) return;
+  std::erase_if(partition->stand_ins, [&](NodeId node) { return !Contains(replicas, node); });
+  if (Contains(replicas, change.stand_in)) partition->stand_ins.push_back(change.stand_in);
   for (const NodeId node : partition->replicas) {
     if (!Contains(replicas, node)) partition->leaving.push_back(node);
   }
@@ -339,7 +342,7 @@ Result<int64_t> Apply(const record::ChangeReplicas& command, ClusterMetadata* me
       continue;
     }
     const size_t before = partition.replicas.size();
-    ChangePartition(change.replicas, &partition);
+    ChangePartition(change, &partition);
     const size_t now = change.replicas.size();
     if (change.sets_factor || (change.by_hand && now != before)) {
       KeepFactor(static_cast<int32_t>(now), &partition, topic.get());

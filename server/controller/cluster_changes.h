@@ -1,6 +1,7 @@
 // What clients ask of the cluster as a whole, for the controller to decide: plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -10,6 +11,16 @@
 #include "server/cluster/cluster_metadata.h"
 
 namespace jangada::server {
+
+/// As a replication factor: DefaultReplicasOf the cluster, once the node that is asked knows it.
+inline constexpr int32_t kDefaultReplicas = 0;
+
+/// Three, or as many as there are nodes. Seed nodes count from the beginning: a topic that is asked
+/// for while they start waits for them.
+inline int32_t DefaultReplicasOf(const ClusterMetadata& metadata) {
+  constexpr int32_t kUsualReplicas = 3;
+  return std::clamp(CountStayingNodes(metadata), 1, kUsualReplicas);
+}
 
 struct CreateTopic {
   std::string name;

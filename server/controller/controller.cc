@@ -1,15 +1,11 @@
 #include "server/controller/controller.h"
 
 #include <algorithm>
-#include <atomic>
-#include <limits>
 #include <list>
 #include <utility>
 
 #include "base/log.h"
-#include "server/controller/controller_client.h"
-#include "server/controller/controller_leader.h"
-#include "server/controller/placement.h"
+#include "server/controller/controller_impl.h"
 #include "server/controller/upgrade.h"
 
 namespace jangada::server {
@@ -18,102 +14,9 @@ namespace {
 using request::Answer;
 
 constexpr int64_t kWaitPollUs = 20'000;  // leaders' readiness is looked at this often
-constexpr int64_t kRegisterPatienceUs = 10'000'000;
-/// A node that the cluster has forgotten ends after this, once it has answered who removed it.
-constexpr int64_t kForgottenGraceUs = 5'000'000;
-constexpr int64_t kAskForgottenUs = 500'000;
-/// The others don't even talk to a node that is forgotten: that is known after so long.
-constexpr int64_t kForgottenPatienceUs = 2'000'000;
-constexpr int64_t kRegisterAgainUs = 100'000;
 constexpr int64_t kProducerIdsPerBlock = 1'000;
 
 }  // namespace
-
-struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
-  /// A done change that this node's metadata and leader table must show before it is answered.
-  struct Waiting {
-    uint64_t version = 0;
-    int64_t deadline_us = 0;
-    std::function<bool()> shows;  // beyond the version; empty: nothing
-    Callback<bool> done;          // false: the deadline passed first
-  };
-
-  Impl(Options options, const Context& context)
-      : options(std::move(options)),
-        context(context),
-        client(std::make_shared<ControllerClient>(this->options.self.id, this->options.first_peers,
-                                                  context.executor, context.transport)),
-        random(this->options.seed) {}
-
-  // Constant after construction (group, machine, leader: after Start).
-  const Options options;
-  const Context context;
-  const std::shared_ptr<ControllerClient> client;
-  ControllerGroup* group = nullptr;
-  std::unique_ptr<ControllerLeader> leader;
-
-  // Owned by the executor.
-  Random random;
-  ClusterMetadataPtr metadata = std::make_shared<const ClusterMetadata>();
-  std::list<Waiting> waiting;
-  Executor::TimerId wait_timer = 0;
-  Executor::TimerId maintenance_timer = 0;
-  bool maintenance_posted = false;
-  std::list<Callback<Result<ProducerIdentity>>> producers;  // waiting for a block of ids
-  int64_t next_producer_id = 0;
-  int64_t producer_ids_end = 0;
-  bool block_asked = false;
-  bool registered = false;
-  uint64_t current_from = 0;  // the version that this node's registration is in
-  std::atomic<bool> current = false;
-  uint64_t replay_until = std::numeric_limits<uint64_t>::max();  // until Start: nothing is current
-  bool asks_forgotten = false;  // whether it may end: removed, it holds nothing any more
-  bool forgotten = false;       // it may, as far as was said last
-  bool stopped = false;
-
-  int64_t Now() const { return context.executor.NowUs(); }
-
-  // what follows it
-  void SubmitAndShow(request::Request request, int64_t timeout_us, std::function<bool()> shows,
-                     const char* unfinished, Callback<Status> done);
-  void WaitFor(Waiting wait);
-  bool Shows(const Waiting& wait) const {
-    return metadata->version >= wait.version && (!wait.shows || wait.shows());
-  }
-  void CheckWaiting();
-  bool HasLeaders(const TopicInfo& topic) const;
-  bool ShowsTopic(const std::string& name, const Uuid& id) const;
-
-  void InitProducer(Callback<Result<ProducerIdentity>> done);
-  void OnBlock(const Answer& answer);
-  auto Registration() const {
-    return request::RegisterNode::For(metadata->feature_level, options.self);
-  }
-  void Register();
-  void RegisterIfOutdated();
-  void NoteVersion();
-  bool HoldsNothing() const;
-  void EndIfForgotten();
-  void EndForgotten();
-  void PostMaintenance();
-  void ArmMaintenance();
-  void Stop();
-
-  /// Runs `task(*this)` on the executor, unless the controller is gone.
-  template <class F>
-  void Post(F task) {
-    context.executor.Post([weak = weak_from_this(), task = std::move(task)]() mutable {
-      if (auto self = weak.lock()) task(*self);
-    });
-  }
-  template <class F>
-  Executor::TimerId After(int64_t delay_us, F task) {
-    return context.executor.After(delay_us, [weak = weak_from_this(), task = std::move(task)] {
-      auto self = weak.lock();
-      if (self && !self->stopped) task(*self);
-    });
-  }
-};
 
 // ---- what follows it ----
 
@@ -177,6 +80,53 @@ bool Controller::Impl::ShowsTopic(const std::string& name, const Uuid& id) const
   return !topic || topic->id != id || HasLeaders(*topic);
 }
 
+// ---- topics ----
+
+/// Before this node is current its metadata may know too few nodes, or none.
+void Controller::Impl::CreateWithDefaultReplicas(server::CreateTopic create,
+                                                 Callback<Result<Uuid>> done) {
+  Waiting wait;
+  wait.deadline_us = Now() + create.timeout_us;
+  wait.shows = [this] { return current.load(); };
+  wait.done = [this, deadline_us = wait.deadline_us, create = std::move(create),
+               done = std::move(done)](bool is_current) mutable {
+    if (!is_current) {
+      return done(Error{ErrorCode::kUnavailable,
+                        "this node is starting and does not know yet how many nodes the cluster "
+                        "has: nothing was changed, try again"});
+    }
+    create.replication_factor = DefaultReplicasOf(*metadata);
+    create.timeout_us = std::max<int64_t>(1, deadline_us - Now());
+    Create(std::move(create), std::move(done));
+  };
+  if (stopped) return wait.done(current);
+  WaitFor(std::move(wait));
+}
+
+void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>> done) {
+  const Uuid id = Uuid::Make(random);
+  auto shows = [this, id, name = create.name] { return ShowsTopic(name, id); };
+  request::CreateTopic asked;
+  asked.name = std::move(create.name);
+  asked.id = id;
+  asked.partitions = create.partitions;
+  asked.replication_factor = create.replication_factor;
+  asked.assignment = std::move(create.assignment);
+  asked.configs = std::move(create.configs);
+  asked.validate_only = create.validate_only;
+  request::Request request = std::move(asked);
+  if (create.kind == TopicKind::kGroups) {
+    request = request::CreateGroupsTopic{{}, id, create.partitions};
+  }
+  SubmitAndShow(std::move(request), create.timeout_us, std::move(shows),
+                "the topic was created, but not all of its partitions have a leader yet: "
+                "see `jangada topic describe`",
+                [id, done = std::move(done)](Status status) mutable {
+                  if (status.ok()) return done(id);
+                  done(status.error());
+                });
+}
+
 // ---- producers ----
 
 void Controller::Impl::InitProducer(Callback<Result<ProducerIdentity>> done) {
@@ -201,83 +151,7 @@ void Controller::Impl::OnBlock(const Answer& answer) {
   for (auto& done : waiters) InitProducer(std::move(done));
 }
 
-// ---- this node in the cluster ----
-
-/// Until the cluster has it, or refuses it for good: that ends the process.
-void Controller::Impl::Register() {
-  client->Submit(Registration(), kRegisterPatienceUs, [this](const Answer& answer) {
-    if (!answer.error) {
-      registered = true;
-      current_from = answer.version;
-      RegisterIfOutdated();
-      NoteVersion();
-      log::Info("registered node={} disk={}", options.self.id.value(),
-                options.self.disk_id.ToString());
-      return;
-    }
-    if (*answer.error == ErrorCode::kPermissionDenied) {
-      return context.host.OnRefused({*answer.error, answer.message});
-    }
-    if (*answer.error == ErrorCode::kShuttingDown) return;
-    log::Info("still registering node={} reason=\"{}\"", options.self.id.value(), answer.message);
-    // Submitted anew from a timer: a fate unknown at the end of patience must not
-    // recurse.
-    After(kRegisterAgainUs, [](Impl& self) { self.Register(); });
-  });
-}
-
-/// A node that was removed, and added again before it noticed and ended, is waited for: nothing is
-/// placed on it until it registers. Named Kafka listeners are registered once the level allows it.
-void Controller::Impl::RegisterIfOutdated() {
-  if (!registered || metadata->version < current_from) return;
-  const NodeInfo* known = metadata->FindNode(options.self.id);
-  if (known == nullptr) return;
-  const bool same_listeners = known->kafka_listeners == Registration().node.kafka_listeners;
-  if (!known->disk_id.IsZero() && (same_listeners || known->removing)) return;
-  registered = false;
-  Register();
-}
-
-/// A leader that had applied all that was committed before its term answered the registration. So
-/// metadata of that version lacks nothing of what was decided before this node started.
-void Controller::Impl::NoteVersion() {
-  if (current || !registered || metadata->version < current_from) return;
-  current = true;
-  context.host.OnCurrent();
-}
-
-/// The last metadata that a removed node sees says so: it is not in it, or holds no partition.
-bool Controller::Impl::HoldsNothing() const {
-  const NodeId self = options.self.id;
-  const NodeInfo* known = metadata->FindNode(self);
-  if (known == nullptr) return registered && metadata->version >= current_from;
-  return known->removing && known->disk_id == options.self.disk_id &&
-         metadata->version >= replay_until && !HoldsPartitions(*metadata, self);
-}
-
-/// It may end when it is no member of group 0 any more, which its own log may never tell it. The
-/// controller forgets it then and refuses to register it; before, group 0 may need its vote. It
-/// ends when that is said a second time: meanwhile it may have been added again.
-void Controller::Impl::EndIfForgotten() {
-  if (asks_forgotten || !HoldsNothing()) return;
-  asks_forgotten = true;
-  client->Submit(Registration(), kForgottenPatienceUs, [this](const Answer& answer) {
-    const bool before = std::exchange(forgotten, answer.error == ErrorCode::kPermissionDenied);
-    if (forgotten && before) return EndForgotten();
-    if (forgotten) CheckWaiting();
-    After(forgotten ? kForgottenGraceUs : kAskForgottenUs, [](Impl& self) {
-      self.asks_forgotten = false;
-      self.EndIfForgotten();
-    });
-  });
-}
-
-void Controller::Impl::EndForgotten() {
-  const std::string name = "node " + std::to_string(options.self.id.value());
-  context.host.OnRefused(
-      {ErrorCode::kPermissionDenied, name + " was removed from the cluster and holds nothing any "
-                                            "more: its data_dir can be deleted"});
-}
+// ---- maintenance ----
 
 void Controller::Impl::PostMaintenance() {
   if (!leader || std::exchange(maintenance_posted, true)) return;
@@ -335,27 +209,10 @@ void Controller::Submit(request::Request asked, Callback<Status> done) {
 
 void Controller::CreateTopic(server::CreateTopic create, Callback<Result<Uuid>> done) {
   impl_->Post([create = std::move(create), done = std::move(done)](Impl& self) mutable {
-    const Uuid id = Uuid::Make(self.random);
-    auto shows = [&self, id, name = create.name] { return self.ShowsTopic(name, id); };
-    request::CreateTopic asked;
-    asked.name = std::move(create.name);
-    asked.id = id;
-    asked.partitions = create.partitions;
-    asked.replication_factor = create.replication_factor;
-    asked.assignment = std::move(create.assignment);
-    asked.configs = std::move(create.configs);
-    asked.validate_only = create.validate_only;
-    request::Request request = std::move(asked);
-    if (create.kind == TopicKind::kGroups) {
-      request = request::CreateGroupsTopic{{}, id, create.partitions};
-    }
-    self.SubmitAndShow(std::move(request), create.timeout_us, std::move(shows),
-                       "the topic was created, but not all of its partitions have a leader yet: "
-                       "see `jangada topic describe`",
-                       [id, done = std::move(done)](Status status) mutable {
-                         if (status.ok()) return done(id);
-                         done(status.error());
-                       });
+    const bool by_default = create.kind == TopicKind::kRecords && create.assignment.empty() &&
+                            create.replication_factor == kDefaultReplicas;
+    if (by_default) return self.CreateWithDefaultReplicas(std::move(create), std::move(done));
+    self.Create(std::move(create), std::move(done));
   });
 }
 

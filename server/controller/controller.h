@@ -58,7 +58,7 @@ class ControllerHost {
   virtual void OnMetadata(ClusterMetadataPtr metadata) = 0;
   /// Once: Controller::is_current() holds from now on.
   virtual void OnCurrent() = 0;
-  /// Some node told that it is ready to lead the group.
+  /// Some live node told that it is ready to lead the group.
   virtual bool HasReadyLeader(GroupId group) const = 0;
   /// Checks config keys and values of a topic (server/cluster/topic_config.h).
   virtual Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,

@@ -9,9 +9,25 @@
 #include "server/controller/placement.h"
 #include "server/controller/removal.h"
 #include "server/controller/upgrade.h"
+#include "server/security/security_state.h"
 
 namespace jangada::server {
 namespace {
+
+/// A new cluster waits for so long for its last seed node, which answered a moment ago. With a
+/// topic that came first it would look like an upgrade, and stay at the first feature level.
+constexpr int64_t kFoundingPatienceUs = 10'000'000;
+
+/// False for what nodes ask while they start, and for what no node's absence changes.
+bool DependsOnWhoIsUp(const request::Request& request) {
+  if (const auto* create = std::get_if<request::CreateTopic>(&request)) {
+    return !create->validate_only || create->replication_factor != 1;  // else a read barrier
+  }
+  return !std::holds_alternative<request::RegisterNode>(request) &&
+         !std::holds_alternative<request::SettleReplicas>(request) &&
+         !std::holds_alternative<request::AllotProducerIds>(request) &&
+         !std::holds_alternative<request::AddNode>(request);
+}
 
 bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
@@ -50,6 +66,25 @@ std::vector<Candidate> ControllerLeader::FitCandidates() const {
   return Candidates(metadata(), fit);
 }
 
+/// Just after its own start a leader cannot tell a node that is down from one that it has not heard
+/// yet. It would refuse replicas, crowd them on few nodes, or purge topics with a removal.
+Status ControllerLeader::CheckKnowsWhoIsUp() const {
+  if (metadata().cluster_id.IsZero()) {
+    return Error{ErrorCode::kUnavailable, "the cluster is still being bootstrapped"};
+  }
+  const int64_t patience_us =
+      NeverHeldATopic(metadata()) ? kFoundingPatienceUs : Liveness::kWindowUs;
+  if (context_.executor.NowUs() - started_us_ >= patience_us) return {};
+  for (const auto& [id, node] : metadata().nodes) {
+    if (node.disk_id.IsZero() || node.removing) continue;
+    const bool has_registered = node.grpc.port != 0;  // its rack is known from then on
+    if (has_registered && context_.liveness.WasHeard(id)) continue;
+    return Error{ErrorCode::kUnavailable,
+                 "node " + std::to_string(id.value()) + " may still be starting"};
+  }
+  return {};
+}
+
 // ---- requests; those about topics are planned in topic_requests.cc ----
 
 void ControllerLeader::Handle(const request::Request& request, Callback<request::Answer> done) {
@@ -66,6 +101,10 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
     answer.leader = group_.status().leader;
     if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
     return done(std::move(answer));
+  }
+  if (DependsOnWhoIsUp(request)) {
+    const Status knows = CheckKnowsWhoIsUp();
+    if (!knows.ok()) return done(request::Refusal(knows.error()));
   }
   // The first topic may be asked for before the next round of maintenance.
   if (NeverHeldATopic(metadata())) FinalizeIfDue();
@@ -154,12 +193,18 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterClusterConfigs& 
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterUser& request) const {
   TRY(CheckNotFinalizing(kSecurityFeatureLevel));
-  return record::Body(record::AlterUser{request.change, request.token_key});
+  return record::Body(record::AlterUser{
+      OrEmpty(metadata().security).EndingOldPassword(request.change), request.token_key});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::AlterAcls& request) const {
   TRY(CheckNotFinalizing(kSecurityFeatureLevel));
-  return record::Body(record::AlterAcls{request.add, request.remove});
+  record::AlterAcls body{request.add, request.remove};
+  for (security::Acl& acl : body.add) {
+    acl.set_as_range = security::AddressRange::Parse(acl.host).has_value();
+    if (acl.set_as_range) TRY(CheckNotFinalizing(kAclRangeFeatureLevel));
+  }
+  return record::Body(std::move(body));
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {
@@ -168,6 +213,10 @@ Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request
   if (known != nullptr) {  // what the node cannot know
     body.node.removing = known->removing;
     body.node.first_group = known->first_group;
+    body.node.replacing =
+        known->disk_id.IsZero()
+            ? metadata().feature_level >= kStandInFeatureLevel && HasStandIns(metadata())
+            : known->replacing;
   }
   return record::Body(std::move(body));
 }
@@ -273,6 +322,7 @@ std::optional<record::Body> ControllerLeader::NextTask() {
     return record::FoundCluster{cluster_id, options_.seed_disks};
   }
   if (std::optional<record::Body> purge = NextPurge()) return purge;
+  if (!CheckKnowsWhoIsUp().ok()) return std::nullopt;
   const std::vector<Candidate> candidates = FitCandidates();
   const raft::RaftStatus status = group_.status();
   const raft::Membership& membership = status.membership.membership;

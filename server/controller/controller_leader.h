@@ -57,6 +57,7 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::MovePartition& request) const;
 
   // controller_leader.cc
+  Status CheckKnowsWhoIsUp() const;
   Status CheckNotFinalizing(uint32_t needed_level) const;
   Result<record::Body> Plan(const request::AllotProducerIds& request) const;
   Result<record::Body> Plan(const request::AddNode& request) const;

@@ -7,6 +7,7 @@ namespace jangada::server {
 void Liveness::OnStatus(const NodeStatus& status, int64_t now_us) {
   auto [it, is_new] = signs_.try_emplace(status.from);
   Sign& sign = it->second;
+  if (is_new) heard_.insert(status.from);
   if (is_new || now_us - sign.last_us > kWindowUs) sign.first_us = now_us;
   if (is_new || status.condition.feature_level != sign.condition.feature_level) {
     sign.level_us = now_us;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -26,6 +27,8 @@ class Liveness {
 
   /// This node itself is always live.
   bool IsLive(NodeId node, int64_t now_us) const;
+  /// It was live at some time since this node started.
+  bool WasHeard(NodeId node) const { return node == self_ || heard_.contains(node); }
   /// Live, and not being stopped: fit to get a leadership or a replica.
   bool IsFit(NodeId node, int64_t now_us) const;
   /// Fit, and with a disk that works and has room for produced records: fit to lead.
@@ -51,6 +54,7 @@ class Liveness {
 
   NodeId self_;
   std::map<NodeId, Sign> signs_;
+  std::set<NodeId> heard_;
 };
 
 }  // namespace jangada::server

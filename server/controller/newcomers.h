@@ -1,6 +1,7 @@
-// Newcomers: the nodes that joined under this leader of the controller, until they have what
-// PlanReplacement gives them. Soft state: it happens once, so it never undoes an operator's later
-// moves, and after a change of leader `jangada cluster balance` does the rest. Group 0's shard.
+// Newcomers: the nodes that have joined, until they have what PlanReplacement gives them. That
+// happens once, so it never undoes an operator's later moves. NodeInfo::replacing tells the next
+// leader of the controller, and whoever waits for the node; below kStandInFeatureLevel only the
+// leader under which it joined knows of it. Group 0's shard.
 #pragma once
 
 #include <optional>
@@ -20,14 +21,24 @@ class Newcomers {
 
   std::optional<record::Body> NextTask(const ClusterMetadata& metadata,
                                        const std::vector<Candidate>& candidates) {
+    for (const auto& [id, node] : metadata.nodes) {
+      if (node.replacing && !node.removing) nodes_.insert(id);
+    }
     for (; !nodes_.empty(); nodes_.erase(nodes_.begin())) {
       const NodeId node = *nodes_.begin();
       auto changes = PlanReplacement(metadata, candidates, node);
       if (!changes) break;
-      if (changes->empty()) continue;
-      log::Info("moving replicas to a node that replaces another node={} partitions={}",
-                node.value(), changes->size());
-      return record::ChangeReplicas{*std::move(changes)};
+      if (!changes->empty()) {
+        log::Info("moving replicas to a node that replaces another node={} partitions={}",
+                  node.value(), changes->size());
+        return record::ChangeReplicas{*std::move(changes)};
+      }
+      const NodeInfo* known = metadata.FindNode(node);
+      if (known == nullptr || !known->replacing) continue;
+      if (known->grpc.port == 0) break;  // this record must not overwrite its registration
+      record::RegisterNode done{*known};
+      done.node.replacing = false;
+      return done;
     }
     return std::nullopt;
   }

@@ -129,9 +129,14 @@ class Load {
   std::map<std::pair<NodeId, NodeId>, int> shared_;
 };
 
-/// The replicas that took the place of a removed node: older than the partition, yet not among its
-/// first voters.
+/// A partition with fewer would have no majority if a new node failed.
+constexpr size_t kLeastReplicasToReplace = 3;
+
+/// The replicas that took the place of a removed node. Where that was not recorded (below
+/// kStandInFeatureLevel), those that are older than the partition, yet not among its first voters.
 std::vector<NodeId> StandIns(const ClusterMetadata& metadata, const PartitionInfo& partition) {
+  if (partition.replicas.size() < kLeastReplicasToReplace) return {};
+  if (!partition.stand_ins.empty()) return partition.stand_ins;
   const auto was_there = [&](NodeId id) {
     const NodeInfo* node = metadata.FindNode(id);
     return node != nullptr && !node->disk_id.IsZero() && node->first_group <= partition.group;
@@ -230,6 +235,9 @@ std::vector<record::ReplicaChange> PlanRemoval(const ClusterMetadata& metadata,
       if (partition.replicas.front() == node) load.PutLeaderFirst(&replicas);
       load.Add(replicas);
       changes.push_back(ChangeTo(partition, std::move(replicas)));
+      if (instead && metadata.feature_level >= kStandInFeatureLevel) {
+        changes.back().stand_in = *instead;
+      }
     }
   }
   return changes;
@@ -279,7 +287,7 @@ std::optional<std::vector<record::ReplicaChange>> PlanReplacement(
     for (const PartitionInfo& partition : topic->partitions) {
       if (changes.size() == kReplacementsAtOnce) return changes;
       std::vector<NodeId> replicas = partition.replicas;
-      if (replicas.size() < 3 || Contains(replicas, newcomer)) continue;
+      if (Contains(replicas, newcomer)) continue;
       for (const NodeId stand_in : StandIns(metadata, partition)) {
         if (!load.IsBetter(replicas, stand_in, newcomer)) continue;
         load.Take(replicas);
@@ -292,6 +300,14 @@ std::optional<std::vector<record::ReplicaChange>> PlanReplacement(
     }
   }
   return changes;
+}
+
+bool HasStandIns(const ClusterMetadata& metadata) {
+  return std::ranges::any_of(metadata.topics, [&](const auto& topic) {
+    return std::ranges::any_of(topic.second->partitions, [&](const PartitionInfo& partition) {
+      return !StandIns(metadata, partition).empty();
+    });
+  });
 }
 
 bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node) {

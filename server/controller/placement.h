@@ -59,6 +59,9 @@ inline constexpr size_t kReplacementsAtOnce = 4;
 std::optional<std::vector<record::ReplicaChange>> PlanReplacement(
     const ClusterMetadata& metadata, const std::vector<Candidate>& candidates, NodeId newcomer);
 
+/// Whether PlanReplacement may find something for a new node.
+bool HasStandIns(const ClusterMetadata& metadata);
+
 /// Whether some partition has `node` as a replica, or as one that is leaving.
 bool HoldsPartitions(const ClusterMetadata& metadata, NodeId node);
 

@@ -58,6 +58,7 @@ void ToProto(const NodeInfo& node, pb::NodeInfo* out) {
   out->set_node(node.id.value());
   if (!node.disk_id.IsZero()) ToProto(node.disk_id, out->mutable_disk_id());
   out->set_removing(node.removing);
+  out->set_replacing(node.replacing);
   out->set_rack(node.rack);
   ToProto(node.peer, out->mutable_peer());
   ToProto(node.grpc, out->mutable_grpc());
@@ -73,6 +74,7 @@ NodeInfo FromProto(const pb::NodeInfo& in, bool* good) {
   node.id = NodeId(in.node());
   node.disk_id = ReadUuid(in.disk_id(), good);
   node.removing = in.removing();
+  node.replacing = in.replacing();
   node.rack = in.rack();
   node.peer = FromProto(in.peer());
   node.grpc = FromProto(in.grpc());
@@ -231,6 +233,7 @@ void Write(const ChangeReplicas& body, pb::Command* out) {
     to->set_may_return(change.may_return);
     to->set_by_hand(change.by_hand);
     to->set_sets_factor(change.sets_factor);
+    to->set_stand_in(change.stand_in.value());
   }
 }
 
@@ -239,7 +242,7 @@ Body Read(const pb::ChangeReplicas& in) {
   for (const pb::ReplicaChange& change : in.changes()) {
     body.changes.push_back({GroupId(change.group()), change.revision(),
                             FromProto(change.replicas()), change.may_return(), change.by_hand(),
-                            change.sets_factor()});
+                            change.sets_factor(), NodeId(change.stand_in())});
   }
   return body;
 }
@@ -327,6 +330,7 @@ void ToProto(const TopicInfo& topic, pb::Topic* out) {
     to->set_revision(partition.revision);
     ToProto(partition.leaving, to->mutable_leaving());
     to->set_replication_factor(partition.replication_factor);
+    for (const NodeId node : partition.stand_ins) to->add_stand_ins(node.value());
   }
   ToProto(topic.configs, out->mutable_configs());
   out->set_kind(static_cast<uint32_t>(topic.kind));
@@ -347,6 +351,7 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
     partition.revision = from.revision();
     partition.leaving = FromProto(from.leaving());
     partition.replication_factor = from.replication_factor();
+    for (const int32_t node : from.stand_ins()) partition.stand_ins.emplace_back(node);
     topic.partitions.push_back(std::move(partition));
   }
   topic.configs = FromProtoMap(in.configs());

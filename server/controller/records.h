@@ -55,6 +55,8 @@ struct ReplicaChange {
   bool by_hand = false;
   /// The partition is to keep this number even if it has it already.
   bool sets_factor = false;
+  /// The one of `replicas` that takes the place of a removed node; zero: none.
+  NodeId stand_in = {};
   friend bool operator==(const ReplicaChange&, const ReplicaChange&) = default;
 };
 

@@ -49,8 +49,27 @@ std::vector<NodeId> ReplicasWithout(NodeId node, const std::vector<NodeId>& repl
   return rest;
 }
 
-Status CheckPartition(NodeId node, const RemovalView& view, const std::string& which,
+/// The way out of a move to nodes that are down.
+Error MoveBackFirst(const RemovalView& view, const std::string& topic,
+                    const PartitionInfo& partition) {
+  std::vector<NodeId> nodes = partition.replicas;
+  nodes.insert(nodes.end(), partition.leaving.begin(), partition.leaving.end());
+  std::erase_if(nodes, [&](NodeId node) {
+    return !Contains(view.live, node) || view.metadata.FindNode(node)->removing;
+  });
+  nodes.resize(std::min(nodes.size(), partition.replicas.size()));
+  std::string list;
+  for (const NodeId node : nodes) list += (list.empty() ? "" : ",") + std::to_string(node.value());
+  const std::string number = std::to_string(partition.partition);
+  return NotNow("partition " + topic + "/" + number +
+                " is moving to nodes that are down: start them, or first run `jangada partition "
+                "move " +
+                topic + " " + number + " --replicas " + (list.empty() ? "NODE,..." : list) + "`");
+}
+
+Status CheckPartition(NodeId node, const RemovalView& view, const std::string& topic,
                       const PartitionInfo& partition) {
+  const std::string which = "partition " + topic + "/" + std::to_string(partition.partition);
   const std::vector<NodeId>& replicas = partition.replicas;
   const std::string before =
       ", or, if its disks are lost for good, run `jangada recover`, before " + Name(node) +
@@ -67,13 +86,20 @@ Status CheckPartition(NodeId node, const RemovalView& view, const std::string& w
         Name(node) + " holds the only replica of " + which +
         ", and no other node is up to take it: start one, or delete the topic with --purge");
   }
-  if (const Quorum now(replicas, view.live); !now.holds()) {
+  // Once they were changed, `replicas` are a wish: who is down among them may not vote yet. A
+  // leader shows that those who do have a majority.
+  const bool moves_with_leader =
+      partition.revision > kFirstRevision && view.has_leader(partition.group);
+  if (const Quorum now(replicas, view.live); !now.holds() && !moves_with_leader) {
     return NotNow(now.Of("replicas of " + which) +
                   " are up, which is no majority: start a node that holds it" + before);
   }
   const Quorum later(rest, view.live);
-  if (!later.holds()) return NoMajorityWithout(node, later.Of("replicas of " + which));
-  return {};
+  if (later.holds()) return {};
+  if (moves_with_leader && !Quorum(replicas, view.live).holds()) {
+    return MoveBackFirst(view, topic, partition);
+  }
+  return NoMajorityWithout(node, later.Of("replicas of " + which));
 }
 
 Status CheckController(NodeId node, const RemovalView& view) {
@@ -92,8 +118,7 @@ Status CheckController(NodeId node, const RemovalView& view) {
 Status CheckRemoval(NodeId node, const RemovalView& view) {
   for (const auto& [name, topic] : view.metadata.topics) {
     for (const PartitionInfo& partition : topic->partitions) {
-      const std::string which = "partition " + name + "/" + std::to_string(partition.partition);
-      TRY(CheckPartition(node, view, which, partition));
+      TRY(CheckPartition(node, view, name, partition));
     }
   }
   return CheckController(node, view);

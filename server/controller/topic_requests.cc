@@ -14,7 +14,6 @@ namespace {
 
 using TopicPtr = std::shared_ptr<const TopicInfo>;
 
-constexpr int32_t kGroupsReplicas = 3;  // of the shards of consumer groups, where there are so many
 /// Altered like a config of a topic, but not stored as one.
 constexpr const char* kReplicationFactor = "replication.factor";
 
@@ -162,10 +161,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateGroupsTopic& re
   body.name = kGroupsTopic;
   body.id = request.id;
   body.kind = TopicKind::kGroups;
-  // Seed nodes count from the beginning: whoever asks while they start must wait for them.
-  const auto nodes = std::count_if(metadata().nodes.begin(), metadata().nodes.end(),
-                                   [](const auto& node) { return !node.second.removing; });
-  body.replication_factor = std::clamp(static_cast<int32_t>(nodes), 1, kGroupsReplicas);
+  body.replication_factor = DefaultReplicasOf(metadata());
   TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
                                               body.replication_factor));
   return record::Body(std::move(body));

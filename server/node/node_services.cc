@@ -315,6 +315,13 @@ void NodeServices::OnRoleChange(GroupId, const raft::RoleChange& change, bool re
   }
 }
 
+/// Nobody takes back what a node told before it fell silent, unless another one is elected.
+bool NodeServices::HasReadyLeader(GroupId group) const {
+  const auto hint = leaders_.Find(group);
+  const int64_t now_us = replicas_->controller_host().shard().NowUs();
+  return hint && controller_services_->liveness().IsLive(hint->leader, now_us);
+}
+
 Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                                           int32_t replication_factor) const {
   TRY_ASSIGN(const TopicConfig parsed, ParseTopicConfig(configs));

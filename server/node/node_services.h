@@ -108,7 +108,7 @@ class NodeServices final : public ReplicasObserver,
   // ControllerHost, and ReplicaObserver of group 0 (the controller's executor)
   void OnMetadata(ClusterMetadataPtr metadata) override;
   void OnCurrent() override;
-  bool HasReadyLeader(GroupId group) const override { return leaders_.Find(group).has_value(); }
+  bool HasReadyLeader(GroupId group) const override;
   Status ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                               int32_t replication_factor) const override;
   TrashPolicy CurrentTrashPolicy() const override;

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
 namespace jangada::server {
@@ -32,7 +33,7 @@ PeerLink::PeerLink(PeerContext& context, NodeId peer, std::vector<Endpoint> addr
     : context_(context),
       peer_(peer),
       counters_(context.CountersOf(peer)),
-      unavailable_("node " + std::to_string(peer.value()) + " was not dialed yet"),
+      unavailable_("node " + std::to_string(peer.value()) + " has not answered yet"),
       addresses_(std::move(addresses)) {
   for (ConnectionClass kind : kConnectionClasses) {
     connections_[static_cast<size_t>(kind)] = std::make_unique<Connection>(kind);
@@ -122,12 +123,11 @@ void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
   connection.refused = false;
   connection.dialed = addresses_.current();
   connection.with_tls = context_.tls != nullptr && !plaintext;
-  auto channel = grpc::CreateCustomChannel(connection.dialed.ToString(),
-                                           NodeCredentials(context_.tls, connection.with_tls),
-                                           DialerArguments(kind));
+  auto channel =
+      OpenChannel(connection.dialed.ToString(), NodeCredentials(context_.tls, connection.with_tls),
+                  DialerArguments(kind));
   if (kind == ConnectionClass::kControl) {
     const std::lock_guard lock(stub_mutex_);
-    if (stub_ == nullptr) unavailable_.clear();  // questions wait for the connection
     stub_ = v1::Peer::NewStub(channel);
   }
   v1::PeerHello hello;
@@ -159,6 +159,11 @@ void PeerLink::OnReply(ConnectionClass kind, uint64_t attempt, const v1::PeerHel
     return;
   }
   connection.refused = true;
+  if (kind == ConnectionClass::kControl && reply.refusal().empty()) {
+    SetUnavailable(judged.error().message);
+  } else if (kind == ConnectionClass::kControl && first_dial_) {
+    SetUnavailable("");  // the peer refuses questions too, and so tells who asks why
+  }
   NoteRefusal(judged.error(), connection.dialed);
   // A peer that refused us ends the stream itself; one that we refuse is told why, and should it
   // not end the stream then, this does.
@@ -299,6 +304,7 @@ int64_t PeerLink::TakeBackoff(Connection& state) {
 }
 
 void PeerLink::SetUnavailable(std::string why) {
+  first_dial_ = false;
   const std::lock_guard lock(stub_mutex_);
   unavailable_ = std::move(why);
 }

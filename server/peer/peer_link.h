@@ -50,7 +50,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     return state(ConnectionClass::kBulk).outbox.bytes() >= kCongestedBytes;
   }
 
-  /// For a question to the peer. An error where the last dial failed, or the peer refused us.
+  /// For a question to the peer. An error where the last dial failed, where we refuse the peer,
+  /// and before its first reply to our hello, which may say that this node must not run.
   Result<std::shared_ptr<v1::Peer::Stub>> stub() const;
 
   /// Any thread.
@@ -111,7 +112,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   AddressRound addresses_;
   int live_streams_ = 0;
   bool stopped_ = false;
-  bool reached_ = true;  // as far as the log has said
+  bool first_dial_ = true;  // the control connection has had neither a reply nor a failure
+  bool reached_ = true;     // as far as the log has said
   std::string last_refusal_;
   Callback<> on_stopped_;
 };

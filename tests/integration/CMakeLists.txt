@@ -22,8 +22,14 @@ if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
   jangada_python_test(garbage_test LABELS integration)
 endif()
 
+# Names in /etc/hosts while the name server is down.
+jangada_python_test(hosts_file_test TIMEOUT 240 LABELS integration)
+
 # Several Kafka listeners, with TLS and SASL.
 jangada_python_test(kafka_listeners_test TIMEOUT 300 LABELS integration)
+
+# A rule that a closed node accepts works, and its audit log has no gaps.
+jangada_python_test(accepted_rules_test TIMEOUT 300 LABELS integration)
 
 # A follower behind a slow line, nodes that were all stopped for a while, and a storm of TLS handshakes.
 foreach(test slow_line_test stopped_nodes_test handshake_storm_test)
@@ -38,6 +44,9 @@ jangada_python_test(status_test TIMEOUT 300 LABELS integration)
 foreach(test trash_test cluster_config_test access_control_test produce_json_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
+
+# Settings that delete records, groups that miss them, and input that a topic refuses.
+jangada_python_test(slips_test TIMEOUT 300 LABELS integration)
 
 # TLS on the gRPC, peer and HTTP ports, and the files behind it.
 foreach(test tls_files_test tls_ports_test)
@@ -56,6 +65,10 @@ foreach(test closing_test renewal_test strangers_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration
     ENVIRONMENT "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
 endforeach()
+
+# What status sees of a client's troubles, and floods at all ports (Debian's own Python, which sees Debian's gRPC).
+jangada_python_test(client_side_status_test TIMEOUT 300 LABELS integration)
+jangada_python_test(floods_test PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
 
 # Disks that are damaged or lost for good, and folders that are put back from copies, and records that must be gone.
 foreach(test damage_test erase_test last_copy_test recover_test restore_test)

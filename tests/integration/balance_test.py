@@ -141,6 +141,19 @@ class ReplacementTest(ClusterTest):
         self.eventually(lambda: self.leaders("used"), {1: 2, 2: 2, 4: 2})
         self.eventually(lambda: self.leaders("idle"), {1: 5, 2: 5, 4: 5})
 
+    def test_in_a_cluster_that_grew_it_has_its_share_when_the_wait_ends(self) -> None:
+        self.begin(1)
+        self.ask("topic create t --partitions 8")
+        for number in (2, 3, 4):
+            self.join(number)
+        self.ask("topic alter t --replicas 3")
+        before = self.voters("t")
+        self.cluster.kill(3)
+        self.ask("node remove 3")
+        self.join(5)
+        self.ask("wait --caught-up")
+        self.assertEqual(self.voters("t").get(5), before[3])
+
 
 if __name__ == "__main__":
     unittest.main()

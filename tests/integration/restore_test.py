@@ -6,6 +6,7 @@ import re
 import shutil
 import unittest
 
+from tests.fixture import local_cluster
 from tests.integration.cli_harness import Cli, harness
 
 PATIENCE_S = 60
@@ -80,6 +81,19 @@ class RestoreTest(unittest.TestCase):
         self.do("node", "add", "3")
         self.cluster.start(3)
         self.expect_records("before the backup", "after the backup")
+
+    def test_a_copy_that_is_started_beside_its_node_changes_nothing(self) -> None:
+        def addresses() -> list[str]:
+            return re.findall(r"127\.0\.0\.1:\d+", self.do("cluster", "nodes"))
+        before = addresses()
+        copy = local_cluster.Node(3, self.cluster.folder / "copy", shift=3 + local_cluster.free_offset(3))
+        shutil.copytree(self.cluster.members[3].folder / "backup", copy.data)
+        copy.start([self.cluster.members[1], self.cluster.members[2], copy], within=local_cluster.ENDS_WITH_US)
+        self.addCleanup(copy.kill)
+        self.assertEqual(copy.wait(PATIENCE_S), 1)
+        self.assertIn("comes from an older copy", copy.last_lines(3))
+        self.do("topic", "create", "later")  # what the copy asked for is decided before this
+        self.assertEqual(addresses(), before)
 
     def test_a_node_that_was_killed_remembers_and_all_can_go_back_together(self) -> None:
         self.cluster.kill(1, 2, 3)

@@ -76,6 +76,7 @@ class RuleTest(unittest.TestCase):
                 ("storage/a.h", "std::cerr << 1;", "base/log.h"),
                 ("tests/a.h", "using namespace std;", "using declarations"),
                 ("raft/a.h", "assert(x);", "CHECK"),
+                ("server/peer/a.h", "grpc::CreateChannel(address, credentials);", "OpenChannel"),
                 ("client/a.h", "throw Oops();", "Result"),
                 ("raft/a.h", "std::mt19937 r;", "base/random.h"),
                 ("server/controller/a.h", "std::chrono::steady_clock::now();", "NowUs"),

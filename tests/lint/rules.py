@@ -55,7 +55,7 @@ WALLS = {
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/security/principal_mapper.cc"],
-    "openssl/": ["base/x509", "server/net/tls_", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
+    "openssl/": ["base/x509", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/settings/password.cc"],
     "absl/": ["server/node/process/monotonic_waits"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
@@ -81,7 +81,8 @@ RAFT_BANNED_HEADERS = {
 BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/",
                    "storage/"]
 # The places where threads meet.
-CROSS_THREAD = ["base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
+CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
+                "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
@@ -93,19 +94,20 @@ BANS = [
     (r"\bnew\s+[A-Za-z_:<]", "std::make_unique", OURS, ["include/jangada/callback.h", "server/grpc/", "server/peer/", "client/"]),
     (r"\bdelete\s+[A-Za-z_*(]", "std::unique_ptr", OURS, ["server/grpc/", "server/peer/", "client/"]),
     (r"\bsleep_(for|until)\b|\busleep\(|\bnanosleep\(", "Executor::After, or a condition with a deadline",
-     OURS, []),
+     OURS, ["base/descriptors.cc"]),  # the system signals no free descriptor
     (r"(?<![\w:])(std::)?f?printf\(|\bstd::(cout|cerr)\b", "base/log.h", ["server/", "storage/"],
      ["server/main.cc"]),
     (r"\busing\s+namespace\s+(?!std::chrono\b|std::(chrono_literals|string_literals|string_view_literals))",
      "using declarations of single names", EVERYWHERE, []),
     (r"(?<![\w_])assert\(", "CHECK or DCHECK of base/check.h", EVERYWHERE, []),
+    (r"\bCreate(Custom)?Channel\(", "OpenChannel of server/net/grpc_channel.h", ["server/"], ["server/net/grpc_channel.h"]),
     (r"\bthrow\b", "Result<T> of base/result.h", OURS, []),
     (r"\bstd::(random_device|mt19937)|(?<![\w:])s?rand\(", "Random of base/random.h, seeded", OURS,
      ["server/", "client/", "base/uuid.cc"]),
     (r"\bstd::chrono::(system|steady|high_resolution)_clock\b|\bclock_gettime\(",
      "Executor::NowUs or WallNowMs",
      ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "base/"],
-     ["base/shard", "base/thread_executor", "base/log_rate_limiter"]),
+     ["base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),
@@ -114,7 +116,8 @@ BANS = [
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
-                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc"]),
+                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc",
+                                                      "server/grpc/intake/intake.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

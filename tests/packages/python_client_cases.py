@@ -13,6 +13,7 @@ import jangada
 from jangada import JangadaError, Message, Record
 from jangada.v1 import admin_pb2_grpc, log_pb2_grpc
 
+from tests.fixture import silent_dns
 from tests.packages.support import ROOT, Cluster
 
 
@@ -123,6 +124,14 @@ class ClientTest(unittest.TestCase):
         self.assertRaisesRegex(ValueError, "host:port", jangada.Client, "http://127.0.0.1:1")
         self.client.produce(self.topic, "fine")
         self.assertEqual(self.values(), [b"fine"])
+
+
+class HostsFileTest(unittest.TestCase):
+    def test_a_listed_name_needs_no_name_server(self) -> None:
+        if silent_dns.entered(self):
+            cluster = self.enterContext(Cluster(nodes=1, offset=0))
+            with jangada.Client(f"{silent_dns.HOST}:{cluster.port('grpc')}", timeout=20) as client:
+                self.assertEqual(client.topics(), {})
 
 
 if __name__ == "__main__":

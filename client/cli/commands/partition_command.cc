@@ -79,7 +79,7 @@ std::string ProgressOf(const PartitionStateView& state, const std::vector<int32_
     text += "; node " + std::to_string(replica.node) +
             (replica.live ? " is " + Grouped(static_cast<int64_t>(replica.lag_entries)) +
                                 " log entries behind"
-                          : " is down");
+                          : " is down (start it, or move the partition to other nodes)");
   }
   return text;
 }

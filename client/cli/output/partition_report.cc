@@ -98,6 +98,9 @@ std::vector<std::string> WhatIsMissing(const ClusterView& cluster,
       missing.push_back(name + (node.grpc_address.empty() ? " has not started yet" : " is down"));
     }
     if (node.live && node.draining) missing.push_back(name + " is drained or being stopped");
+    if (node.live && node.replacing && all_caught_up) {
+      missing.push_back(name + " is still taking over the replicas of a removed node");
+    }
   }
   for (const PartitionReport& report : Examine(partitions)) {
     if (!CountsAsMissing(report.standing, all_caught_up)) continue;

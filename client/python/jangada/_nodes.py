@@ -20,18 +20,30 @@ _CHANNEL_OPTIONS = [
     ("grpc.max_receive_message_length", 16 << 20),  # what a node sends at most
     ("grpc.enable_http_proxy", 0),  # $http_proxy is meant for the web
 ]
+# gRPC asks the name servers for a host's other addresses even if /etc/hosts has one, and waits for them to answer.
+_LISTED_HOST_OPTIONS = [("grpc.dns_ares_query_timeout", 100)]
 
 T = TypeVar("T")
+
+
+def _is_in_hosts_file(address: str) -> bool:
+    host = address.rpartition(":")[0].lower()
+    try:
+        with open("/etc/hosts", encoding="ascii", errors="replace") as lines:
+            return any(host in line.partition("#")[0].lower().split()[1:] for line in lines)
+    except OSError:
+        return False
 
 
 class Node:
     def __init__(self, address: str, security: Security) -> None:
         self.address = address
+        options = [*_CHANNEL_OPTIONS, *(_LISTED_HOST_OPTIONS if _is_in_hosts_file(address) else [])]
         if tls := security.tls:
             override = [("grpc.ssl_target_name_override", tls.server_name)] if tls.server_name else []
-            self.channel = grpc.secure_channel(address, tls.credentials, [*_CHANNEL_OPTIONS, *override])
+            self.channel = grpc.secure_channel(address, tls.credentials, [*options, *override])
         else:
-            self.channel = grpc.insecure_channel(address, _CHANNEL_OPTIONS)
+            self.channel = grpc.insecure_channel(address, options)
         self.login = Login(address, self.channel, security.user, security.password) if security.user else None
         channel = grpc.intercept_channel(self.channel, self.login) if self.login else self.channel
         self.log = log_pb2_grpc.LogStub(channel)

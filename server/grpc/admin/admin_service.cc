@@ -14,8 +14,6 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-constexpr int32_t kDefaultReplicationFactor = 3;
-
 /// A change whose answer says nothing but that it was done.
 Callback<Status> AnswerTo(UnaryCall* call) {
   return [call](Status status) { call->AnswerWith(status); };
@@ -57,10 +55,6 @@ grpc::ServerUnaryReactor* AdminService::CreateTopic(grpc::CallbackServerContext*
   if (!create.ok()) {
     call->Fail(create.error());
     return call;
-  }
-  if (create->replication_factor == 0) {
-    const auto nodes = static_cast<int32_t>(shared_.broker.metadata()->nodes.size());
-    create->replication_factor = std::clamp(nodes, 1, kDefaultReplicationFactor);
   }
   create->timeout_us = std::clamp<int64_t>(call->scope().MicrosLeft(), 1, create->timeout_us);
   shared_.broker.CreateTopic(std::move(*create), [call, response](Result<Uuid> id) {

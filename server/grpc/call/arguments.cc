@@ -5,6 +5,7 @@
 
 #include "server/broker/limits.h"
 #include "server/cluster/topic_config.h"
+#include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -49,6 +50,13 @@ Status CheckProducer(const v1::ProduceRequest& request) {
         "it.");
   }
   return {};
+}
+
+Status CheckTimestamp(const v1::Record& record) {
+  if (!record.has_timestamp_ms() || record.timestamp_ms() >= 0) return {};
+  return Invalid(
+      Field("timestamp_ms", record.timestamp_ms()) +
+      "it must be 0 or more (milliseconds since 1970); leave it out for the current time.");
 }
 
 Status CheckFormat(v1::RecordFormat format) {
@@ -112,20 +120,14 @@ Status CheckProduce(const v1::ProduceRequest& request) {
     return Invalid(Field("partition", request.partition()) +
                    "partitions count from 0; -1, or none, lets the node choose.");
   }
-  if (request.records().empty() == request.batch().empty()) {
+  if (HasPlainRecords(request) != request.batch().empty()) {
     return Invalid(request.batch().empty() ? "Nothing to produce: set records, or batch."
                                            : "Both records and batch are set: set one of them.");
   }
   if (!request.batch().empty() && (!request.has_partition() || request.partition() < 0)) {
     return Invalid("partition is missing: with batch, the producer chooses it.");
   }
-  for (const auto& record : request.records()) {
-    if (record.has_timestamp_ms() && record.timestamp_ms() < 0) {
-      return Invalid(
-          Field("timestamp_ms", record.timestamp_ms()) +
-          "it must be 0 or more (milliseconds since 1970); leave it out for the current time.");
-    }
-  }
+  TRY(ForEachPlainRecord(request, CheckTimestamp));
   TRY(CheckProducer(request));
   TRY(WaitOf("timeout_ms", request.timeout_ms(), kDefaultCallUs, kMaxCallUs));
   return {};
@@ -209,7 +211,8 @@ Result<CreateTopic> CreateTopicFrom(const v1::CreateTopicRequest& request) {
   CreateTopic create;
   create.name = request.name();
   create.partitions = request.partitions() == 0 ? 1 : request.partitions();
-  create.replication_factor = request.replication_factor();
+  create.replication_factor =
+      request.replication_factor() == 0 ? kDefaultReplicas : request.replication_factor();
   create.configs.insert(request.configs().begin(), request.configs().end());
   create.timeout_us = timeout_us;
   create.validate_only = request.validate_only();

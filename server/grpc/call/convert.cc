@@ -5,6 +5,7 @@
 
 #include "base/murmur2.h"
 #include "server/broker/limits.h"
+#include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -44,10 +45,10 @@ Result<int32_t> PartitionByKey(const v1::ProduceRequest& request, int32_t partit
                                uint64_t turn) {
   std::optional<int32_t> chosen;
   bool keyless = false;
-  for (const auto& record : request.records()) {
+  TRY(ForEachPlainRecord(request, [&](const v1::Record& record) -> Status {
     if (!record.has_key()) {
       keyless = true;
-      continue;
+      return {};
     }
     const int32_t partition = PartitionOfKey(record.key(), partitions);
     if (chosen.value_or(partition) != partition) {
@@ -57,7 +58,8 @@ Result<int32_t> PartitionByKey(const v1::ProduceRequest& request, int32_t partit
                    "a call for each key, or choose the partition."};
     }
     chosen = partition;
-  }
+    return {};
+  }));
   if (chosen && keyless) {
     return Error{ErrorCode::kInvalidArgument,
                  "Some of these records have a key and some have none: send them in calls of their "
@@ -80,7 +82,13 @@ Result<Bytes> BatchFrom(const v1::ProduceRequest& request, int64_t now_ms) {
     builder.SetProducer(request.producer_id(), static_cast<int16_t>(request.producer_epoch()),
                         request.base_sequence());
   }
-  for (const auto& record : request.records()) builder.Add(RecordFrom(record, now_ms));
+  TRY(ForEachPlainRecord(request, [&](const v1::Record& record) -> Status {
+    builder.Add(RecordFrom(record, now_ms));
+    if (builder.records_bytes() <= 2 * kMaxGrpcMessageBytes) return {};
+    return Error{ErrorCode::kRecordTooLarge,
+                 "These records make a batch that is larger than any max.message.bytes: send fewer "
+                 "in a call."};
+  }));
   return builder.Build();
 }
 
@@ -232,6 +240,7 @@ void ToProto(const NodeInfo& node, const NodeView& view, v1::Node* out) {
   out->set_http_address(text(node.http));
   out->set_peer_address(text(node.peer));
   out->set_live(view.live);
+  out->set_replacing(node.replacing);
   const NodeCondition& condition = view.condition;
   out->set_draining(condition.draining);
   out->set_disk_full(!condition.accepts_produce);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/broker/limits.h"
+#include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
 namespace jangada::server::grpc_api {
@@ -34,8 +35,8 @@ std::shared_ptr<Peer> Peers::At(NodeId node, const std::string& address) {
   if (entry.peer == nullptr || entry.address != address || entry.with_tls != with_tls) {
     entry.with_tls = with_tls;
     entry.address = address;
-    entry.peer = std::make_shared<Peer>(grpc::CreateCustomChannel(
-        address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_)));
+    entry.peer = std::make_shared<Peer>(
+        OpenChannel(address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_)));
   }
   return entry.peer;
 }

@@ -54,11 +54,13 @@ std::optional<Refusal> ReadCounts(const HandlerContext& shared, const Topic& ask
         Code::kInvalidPartitions,
         "a topic has from 1 to " + std::to_string(kMaxPartitionsOfTopic) + " partitions"};
   }
-  const size_t live = shared.broker.LiveNodes().size();
-  if (create->replication_factor < 1 || static_cast<size_t>(create->replication_factor) > live) {
+  // Whether enough of them are up the controller decides: a node that has just started does not
+  // know.
+  const int32_t nodes = CountStayingNodes(*metadata);
+  if (create->replication_factor < 1 || create->replication_factor > nodes) {
     return Refusal{Code::kInvalidReplicationFactor,
                    "replication factor " + std::to_string(create->replication_factor) +
-                       " needs as many live nodes; there are " + std::to_string(live)};
+                       " needs as many nodes; there are " + std::to_string(nodes)};
   }
   return std::nullopt;
 }
@@ -107,6 +109,7 @@ Plan PlanFor(const Call<CreateTopicsRequest>& call, const Topic& asked) {
 Code CodeOfCreate(ErrorCode code, const Topic& asked) {
   const bool by_hand = !asked.assignments.empty();
   if (code == ErrorCode::kInvalidArgument && by_hand) return Code::kInvalidReplicaAssignment;
+  if (code == ErrorCode::kFailedPrecondition && !by_hand) return Code::kInvalidReplicationFactor;
   return AdminCodeOf(code);
 }
 

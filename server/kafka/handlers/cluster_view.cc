@@ -7,8 +7,6 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr int32_t kUsualReplicas = 3;
-
 /// nullptr: the node has not registered the connection's listener.
 const Endpoint* AddressOf(const NodeInfo* node, const Connection& connection, NodeId self) {
   if (node == nullptr) return nullptr;
@@ -138,10 +136,7 @@ Code CheckLeaderEpoch(const Broker& broker, const TopicPartition& where, int32_t
 
 int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& metadata) {
   if (const int32_t configured = shared.default_replicas; configured > 0) return configured;
-  // Seed nodes count from the beginning: a topic that is asked for while they start waits for them.
-  const auto nodes = std::count_if(metadata.nodes.begin(), metadata.nodes.end(),
-                                   [](const auto& node) { return !node.second.removing; });
-  return std::clamp(static_cast<int32_t>(nodes), 1, kUsualReplicas);
+  return DefaultReplicasOf(metadata);
 }
 
 int64_t TimeoutUs(int32_t timeout_ms) {

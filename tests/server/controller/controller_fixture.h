@@ -20,6 +20,7 @@ class SharedLog {
   FakeExecutor& executor;
   std::optional<NodeId> leader;
   raft::Index last = 0;
+  std::vector<raft::Entry> entries;
   raft::Membership membership;
   std::map<NodeId, ControllerMachine*> machines;  // of nodes that are up
   std::set<NodeId> cut_off;       // hear of nothing that comes after they left the membership
@@ -33,6 +34,7 @@ class SharedLog {
     entry.term = 1;
     entry.type = raft::EntryType::kCommand;
     entry.payload = payload;
+    entries.push_back(entry);
     for (auto& [node, machine] : machines) {
       if (cut_off.contains(node) && !membership.Contains(node)) continue;
       executor.After(node == leader ? 0 : 5'000, [this, node = node, entry] {

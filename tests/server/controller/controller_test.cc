@@ -88,7 +88,7 @@ TEST_F(ControllerTest, BadCreationsAreRefusedAndChangeNothing) {
   BootThree();
   EXPECT_EQ(CodeOfCreation(2, Topic("t", 1, 4)), ErrorCode::kInvalidArgument);
   EXPECT_EQ(CodeOfCreation(2, Topic("t", 0, 1)), ErrorCode::kInvalidArgument);
-  EXPECT_EQ(CodeOfCreation(2, Topic("t", 1, 0)), ErrorCode::kInvalidArgument);
+  EXPECT_EQ(CodeOfCreation(2, Topic("t", 1, -1)), ErrorCode::kInvalidArgument);
   EXPECT_EQ(CodeOfCreation(2, Topic("bad name", 1, 1)), ErrorCode::kInvalidArgument);
   EXPECT_EQ(CodeOfCreation(2, Topic("t", 10'001, 1)), ErrorCode::kInvalidArgument);
   server::CreateTopic bad_config = Topic("t", 1, 1);

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <thread>
 
@@ -43,6 +44,22 @@ TEST(PeerHandshakeTest, BothSidesAreAskedAboutTheOther) {
       EXPECT_EQ(identity.cluster_id, IdentityOf(peer).cluster_id);
     }
   }
+}
+
+/// So does a copy of a node learn from the reply to its hello that it must not run.
+TEST(PeerHandshakeTest, NoQuestionReachesAPeerWhoseReplyIsRefused) {
+  TestNode a(1), b(2);
+  a.sink.SetCheck(WantDisksOf({}));
+  std::atomic<int> asked = 0;
+  b.sink.SetAnswer([&asked](PeerCall, Callback<Result<Bytes>> reply) {
+    ++asked;
+    reply(Bytes());
+  });
+  a.transport->SetPeers({{b.id, {b.endpoint}}});
+  EXPECT_FALSE(a.Ask(b.id, "register", "").ok());
+  ASSERT_TRUE(WaitForRefusal(a));
+  EXPECT_THAT(a.Ask(b.id, "register", "").error().message, HasSubstr("this disk is not the one"));
+  EXPECT_EQ(asked, 0);
 }
 
 TEST(PeerHandshakeTest, WipedDiskIsRefusedWithTheSentenceAndHearsItFromBothStreams) {
