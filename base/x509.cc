@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cctype>
 #include <cerrno>
 #include <ctime>
@@ -99,37 +100,74 @@ const char* KeywordOf(int attribute) {
   }
 }
 
-std::string AttributeText(const X509_NAME_ENTRY* entry) {
+enum class Spelling : uint8_t { kJava, kFormer };
+
+/// Java writes strings of other types in hexadecimal.
+bool IsTextInJava(const ASN1_STRING* value) {
+  const int type = ASN1_STRING_type(value);
+  return type == V_ASN1_UTF8STRING || type == V_ASN1_PRINTABLESTRING || type == V_ASN1_IA5STRING ||
+         type == V_ASN1_T61STRING || type == V_ASN1_BMPSTRING || type == V_ASN1_GENERALSTRING;
+}
+
+/// Beyond what OpenSSL has escaped in `value`, Java escapes each `=` and `#`, and all blanks at
+/// either end.
+std::string EscapedAsInJava(std::string_view value) {
+  std::vector<std::string> letters;
+  for (size_t i = 0; i < value.size(); ++i) {
+    const bool escaped = value[i] == '\\' && i + 1 < value.size();
+    const char letter = value[escaped ? ++i : i];
+    const bool needs_escape = letter != ' ' && (escaped || letter == '=' || letter == '#');
+    letters.push_back(std::string(needs_escape ? "\\" : "") + letter);
+  }
+  for (auto it = letters.begin(); it != letters.end() && *it == " "; ++it) *it = "\\ ";
+  for (auto it = letters.rbegin(); it != letters.rend() && *it == " "; ++it) *it = "\\ ";
+  std::string text;
+  for (const std::string& letter : letters) text += letter;
+  return text;
+}
+
+std::string AttributeText(const X509_NAME_ENTRY* entry, Spelling spelling) {
   const ASN1_OBJECT* type = X509_NAME_ENTRY_get_object(entry);
   const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
   const Bio out = Writer();
-  if (const char* keyword = KeywordOf(OBJ_obj2nid(type))) {
+  const char* keyword = KeywordOf(OBJ_obj2nid(type));
+  if (keyword != nullptr && (spelling == Spelling::kFormer || IsTextInJava(value))) {
     ASN1_STRING_print_ex(out.get(), value, ASN1_STRFLGS_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
-    return std::string(keyword) + "=" + Written(out);
+    const std::string text = Written(out);
+    return std::string(keyword) + "=" +
+           (spelling == Spelling::kJava ? EscapedAsInJava(text) : text);
   }
   char oid[128] = {};
   OBJ_obj2txt(oid, sizeof oid, type, /*no_name=*/1);
   ASN1_STRING_print_ex(out.get(), value, ASN1_STRFLGS_DUMP_ALL | ASN1_STRFLGS_DUMP_DER);
-  std::string text = std::string(oid) + "=" + Written(out);
+  std::string text = Written(out);
   for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
+  return std::string(keyword == nullptr ? oid : keyword) + "=" + text;
 }
 
-std::string NameText(const X509_NAME* name) {
-  std::string text;
+std::string NameText(const X509_NAME* name, Spelling spelling = Spelling::kJava) {
+  std::vector<std::string> sets;
   int previous_set = -1;
   for (int i = X509_NAME_entry_count(name) - 1; i >= 0; --i) {
     const X509_NAME_ENTRY* entry = X509_NAME_get_entry(name, i);
-    const int set = X509_NAME_ENTRY_set(entry);
-    if (!text.empty()) text += set == previous_set ? '+' : ',';
-    text += AttributeText(entry);
-    previous_set = set;
+    const std::string attribute = AttributeText(entry, spelling);
+    if (std::exchange(previous_set, X509_NAME_ENTRY_set(entry)) != X509_NAME_ENTRY_set(entry)) {
+      sets.push_back(attribute);
+    } else if (spelling == Spelling::kJava) {
+      sets.back().insert(0, attribute + "+");
+    } else {
+      sets.back() += "+" + attribute;
+    }
   }
+  std::string text;
+  for (const std::string& set : sets) text += (text.empty() ? "" : ",") + set;
   return text;
 }
 
 std::string Named(const X509* certificate) {
-  return "the certificate '" + Subject(certificate) + "'";
+  const std::string subject = Subject(certificate);
+  return subject.empty() ? "the certificate with an empty subject"
+                         : "the certificate '" + subject + "'";
 }
 
 }  // namespace
@@ -198,6 +236,10 @@ std::string Subject(const X509* certificate) {
   return NameText(X509_get_subject_name(certificate));
 }
 
+std::string FormerSubject(const X509* certificate) {
+  return NameText(X509_get_subject_name(certificate), Spelling::kFormer);
+}
+
 int64_t NotAfter(const X509* certificate) { return Seconds(X509_get0_notAfter(certificate)); }
 
 std::string FormatTime(int64_t seconds) {
@@ -224,6 +266,19 @@ bool IsKeyOf(const X509* certificate, const PrivateKey& key) {
   const bool matches = X509_check_private_key(certificate, key.get()) == 1;
   ERR_clear_error();
   return matches;
+}
+
+Certificates InOrder(Certificates chain, const PrivateKey& key) {
+  auto next =
+      std::ranges::find_if(chain, [&key](const auto& one) { return IsKeyOf(one.get(), key); });
+  for (auto place = chain.begin(); next != chain.end(); ++place) {
+    std::rotate(place, next, next + 1);
+    next = std::find_if(place + 1, chain.end(), [place](const Certificate& one) {
+      return X509_check_issued(one.get(), place->get()) == X509_V_OK;
+    });
+  }
+  ERR_clear_error();
+  return chain;
 }
 
 std::string DescribeFailure(X509_STORE_CTX* verification) {

@@ -32,8 +32,12 @@ Result<PrivateKey> ParsePrivateKey(std::string_view bytes, const std::string& so
 std::string ToPem(const Certificates& certificates);
 std::string ToPem(const PrivateKey& key);  // PKCS#8
 
-/// As Kafka names it (RFC 2253): "CN=alice,OU=payments,O=Example".
+/// As Java, and so Kafka, names it (RFC 2253): "CN=alice,OU=payments,O=Example". Unlike there,
+/// control characters are written in hexadecimal, as "\0A".
 std::string Subject(const X509* certificate);
+/// The spelling that stored rules may have: `=` and `#` within a value have no backslash, and the
+/// parts around a `+` come in the opposite order.
+std::string FormerSubject(const X509* certificate);
 /// Seconds since 1970.
 int64_t NotAfter(const X509* certificate);
 /// "2027-01-31 12:00:00 UTC"
@@ -42,6 +46,9 @@ std::string FormatTime(int64_t seconds);
 /// "the certificate 'CN=alice' expired on 2027-01-31 12:00:00 UTC; renew it"
 Status CheckDates(const X509* certificate);
 bool IsKeyOf(const X509* certificate, const PrivateKey& key);
+/// In the order that TLS wants: the certificate of `key`, its issuer, and so on; then the others.
+/// Unchanged if none belongs to the key.
+Certificates InOrder(Certificates chain, const PrivateKey& key);
 
 /// Why a verification failed, with the name of the certificate at fault.
 std::string DescribeFailure(X509_STORE_CTX* verification);

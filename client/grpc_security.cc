@@ -104,7 +104,9 @@ Result<AclListView> SecurityCalls::ListAcls(const std::vector<AclView>& filters)
   WriteAcls(filters, request.mutable_filters());
   TRY_ASSIGN(const auto response,
              CallAnyNode(client, timeout_ms, CallKind::kRead, &Stub::ListAcls, request));
-  return AclListView{ReadAcls(response.acls()), response.enforced()};
+  return AclListView{ReadAcls(response.acls()),
+                     response.enforced(),
+                     {response.warnings().begin(), response.warnings().end()}};
 }
 
 Result<AclListView> SecurityCalls::CreateAcls(const std::vector<AclView>& acls) const {

@@ -37,7 +37,8 @@ struct AclView {
 
 struct AclListView {
   std::vector<AclView> acls;
-  bool enforced = false;  // by the node that answered
+  bool enforced = false;                   // by the node that answered
+  std::vector<std::string> warnings = {};  // of ACLs that match nobody
 };
 
 /// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.

@@ -23,11 +23,12 @@ Result<std::pair<x509::PrivateKey, std::string>> ReadKey(const SecurityOptions& 
 
 Status LoadIdentity(const SecurityOptions& options, TlsSettings* settings) {
   TRY_ASSIGN(const std::string bytes, x509::ReadFile(options.cert_file));
-  TRY_ASSIGN(const x509::Certificates chain, x509::ParseCertificates(bytes, options.cert_file));
+  TRY_ASSIGN(x509::Certificates chain, x509::ParseCertificates(bytes, options.cert_file));
+  TRY_ASSIGN(const auto key, ReadKey(options, bytes));
+  chain = x509::InOrder(std::move(chain), key.first);
   if (const Status dates = x509::CheckDates(chain.front().get()); !dates.ok()) {
     return Error{ErrorCode::kPermissionDenied, options.cert_file + ": " + dates.error().message};
   }
-  TRY_ASSIGN(const auto key, ReadKey(options, bytes));
   if (!x509::IsKeyOf(chain.front().get(), key.first)) {
     return Error{ErrorCode::kInvalidArgument, key.second + " is not the key of " +
                                                   options.cert_file + "; give the matching key"};

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/subject_spelling.h"
+
 namespace jangada::server {
 namespace {
 
@@ -160,6 +162,36 @@ void CheckNames(const Config& config, Problems& problems) {
   }
 }
 
+/// Whether `pattern` asks for no text in any value, as "*" and "CN=*" do.
+bool FitsEveryName(std::string_view pattern) {
+  size_t literals = 0;  // since the last separator; those before a `=` are a keyword
+  for (const char letter : pattern) {
+    if ((letter == ',' || letter == '+') && literals > 0) return false;
+    if (letter == '=') literals = 0;
+    if (std::string_view("*=,+").find(letter) == std::string_view::npos) ++literals;
+  }
+  return literals == 0 && pattern.find('*') != std::string_view::npos;
+}
+
+void WarnOfSubjects(const Config& config, std::vector<std::string>& warnings) {
+  for (const std::string& user : config.security.super_users) {
+    if (const auto mistake = MisspelledSubject(user.substr(user.find(':') + 1))) {
+      warnings.push_back("security.super_users: " + *mistake + ".");
+    }
+  }
+  if (PeerTls(config).mode == TlsMode::kOff) return;
+  for (const std::string& pattern : config.tls.node_subjects) {
+    if (const auto mistake = MisspelledSubject(pattern)) {
+      warnings.push_back("tls.node_subjects: " + *mistake + ".");
+    } else if (FitsEveryName(pattern)) {
+      warnings.push_back("tls.node_subjects: '" + pattern +
+                         "' fits clients' certificates too, and makes each of them a node that may "
+                         "do everything; name what only the nodes' subjects have, as in "
+                         "CN=*,OU=jangada-nodes.");
+    }
+  }
+}
+
 }  // namespace
 
 PortTls PeerTls(const Config& config) {
@@ -223,6 +255,7 @@ std::vector<std::string> SecurityWarnings(const Config& config) {
         "tls.mode: transition also admits nodes without a certificate; set it to required once all "
         "nodes and clients use TLS.");
   }
+  WarnOfSubjects(config, warnings);
   return warnings;
 }
 

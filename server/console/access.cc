@@ -52,6 +52,17 @@ bool IsCrossOrigin(const HttpRequest& request) {
   return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
 }
 
+bool IsSame(std::string_view given, std::string_view password) {
+  return given.size() == password.size() &&
+         CRYPTO_memcmp(given.data(), password.data(), given.size()) == 0;
+}
+
+std::string_view Trimmed(std::string_view text) {
+  while (text.starts_with(' ')) text.remove_prefix(1);
+  while (text.ends_with(' ')) text.remove_suffix(1);
+  return text;
+}
+
 HttpAnswer AskForPassword() {
   return AskForLogin(
       "The console needs the password in console.password_file, with any user name.");
@@ -121,19 +132,18 @@ std::optional<HttpAnswer> Access::RequirePassword(const HttpRequest& request, in
   const std::string address = has_own_count ? request.client : "others";
   // The right password is refused too: otherwise the answers would still tell right from wrong.
   const auto wrong = wrong_passwords_.find(address);
-  if (wrong != wrong_passwords_.end() && wrong->second >= kMaxWrongPasswords) {
+  if (wrong != wrong_passwords_.end() && std::ssize(wrong->second) >= kMaxWrongPasswords) {
     HttpAnswer answer = PlainAnswer(429, "Too many wrong passwords; try again in a minute.\n");
     answer.headers.emplace_back("Retry-After: 60");
     return answer;
   }
-  const std::string given = CredentialsOf(request).password;
-  if (given.empty()) return AskForPassword();
-  if (given.size() == password_.size() &&
-      CRYPTO_memcmp(given.data(), password_.data(), given.size()) == 0) {
+  const Credentials given = CredentialsOf(request);
+  if (given.password.empty()) return AskForPassword();
+  // Whoever reads the file does not see spaces at the ends of its line.
+  if (IsSame(given.password, password_) || IsSame(given.password, Trimmed(password_)))
     return std::nullopt;
-  }
   if (wrong_passwords_.empty()) window_end_us_ = now_us + kWindowUs;
-  ++wrong_passwords_[address];
+  wrong_passwords_[address].insert(given.Digest());
   if (const uint64_t times = log_limiter_.Note("wrong password", now_us)) {
     log::Warn("wrong console password from={} times={}", request.client, times);
   }

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -38,7 +39,8 @@ HttpAnswer AskForLogin(const std::string& sentence);
 
 class Access {
  public:
-  /// After so many wrong passwords an address is refused for the rest of the window.
+  /// After so many different wrong passwords an address is refused for the rest of the window. A
+  /// page that was left open with an old one thus locks nobody out.
   static constexpr int kMaxWrongPasswords = 10;
   static constexpr int64_t kWindowUs = 60'000'000;
   /// Addresses that are counted one by one; all further ones share one count.
@@ -60,7 +62,8 @@ class Access {
   const std::string password_;
   const bool uses_cluster_users_ = false;
   int64_t window_end_us_ = 0;
-  std::map<std::string, int> wrong_passwords_;  // in this window, by address
+  std::map<std::string, std::set<std::string>>
+      wrong_passwords_;  // digests in this window, by address
   LogRateLimiter log_limiter_;
 };
 

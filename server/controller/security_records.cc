@@ -55,14 +55,17 @@ void WriteAcls(const std::vector<Acl>& acls, RepeatedPtrField<pb::Acl>* out) {
     to->set_host(acl.host);
     to->set_operation(Number(acl.operation));
     to->set_permission(Number(acl.permission));
+    to->set_set_as_range(acl.set_as_range);
   }
 }
 
 std::vector<Acl> ReadAcls(const RepeatedPtrField<pb::Acl>& in, bool* good) {
   std::vector<Acl> acls;
   for (const pb::Acl& from : in) {
-    Acl acl{
-        .resource_name = from.resource_name(), .principal = from.principal(), .host = from.host()};
+    Acl acl{.resource_name = from.resource_name(),
+            .principal = from.principal(),
+            .host = from.host(),
+            .set_as_range = from.set_as_range()};
     ReadEnum(from.resource_type(), &acl.resource_type, good);
     ReadEnum(from.pattern_type(), &acl.pattern_type, good);
     ReadEnum(from.operation(), &acl.operation, good);

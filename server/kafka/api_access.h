@@ -37,7 +37,7 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
     case ListOffsetsRequest::kKey: return Needs{.topic = kDescribe};
     // A topic that it creates also needs what CreateTopics does.
     case MetadataRequest::kKey: return Needs{.topic = kDescribe, .checked = Checked::kByHandler};
-    case OffsetCommitRequest::kKey: return Needs{.group = kRead, .topic = kRead};
+    case OffsetCommitRequest::kKey: return Needs{.group = kRead, .topic = kRead, .audited = true};
     case OffsetFetchRequest::kKey: return Needs{.group = kDescribe, .topic = kDescribe};
     case FindCoordinatorRequest::kKey:
       return Needs{.group = kDescribe, .transactional_id = kDescribe};

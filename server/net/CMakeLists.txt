@@ -1,12 +1,12 @@
 # What all listeners ask of their sockets, and the listening end of the two gRPC ports: see connection_acceptor.h.
 jangada_library(jangada_net
-  SOURCES connection_acceptor.cc first_bytes.cc sockets.cc dead_peer_detector.cc
+  SOURCES connection_acceptor.cc connection_table.cc first_bytes.cc open_handshakes.cc sockets.cc dead_peer_detector.cc
   PUBLIC jangada_base
   PRIVATE jangada_log)
 
 # TLS: the node's certificate, and what gRPC makes of it.
 jangada_library(jangada_tls
-  SOURCES tls_context.cc
+  SOURCES listener_probe.cc tls_context.cc
   PUBLIC jangada_x509 OpenSSL::SSL
   PRIVATE jangada_log jangada_thread_executor)
 jangada_library(jangada_grpc_tls

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <map>
 #include <mutex>
@@ -18,6 +19,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
+#include "server/net/open_handshakes.h"
 
 namespace jangada::server {
 namespace {
@@ -26,6 +28,7 @@ namespace experimental = grpc::experimental;
 
 constexpr unsigned kProviderRefreshSeconds = 1;  // the least that gRPC takes
 constexpr size_t kMaxIdentifiedCertificates = 4096;
+constexpr size_t kMaxNamedAddresses = 5;
 
 /// The checked key and chain, as a file in memory. gRPC 1.51 takes a changing certificate only from
 /// files, and given the operator's own it would also take a half-written or mismatched pair.
@@ -73,10 +76,11 @@ class Verifier final : public experimental::ExternalCertificateVerifier {
     x509::Role role;   // of the other side
     bool needs_certificate;
     bool needs_node;
+    std::shared_ptr<OpenHandshakes> handshakes = nullptr;  // of the port; null for a dial
   };
 
   Verifier(std::weak_ptr<TlsContext> context, Rules rules)
-      : context_(std::move(context)), rules_(rules) {}
+      : context_(std::move(context)), rules_(std::move(rules)) {}
 
   bool Verify(experimental::TlsCustomVerificationCheckRequest* request,
               std::function<void(grpc::Status)>, grpc::Status* status) override {
@@ -84,7 +88,7 @@ class Verifier final : public experimental::ExternalCertificateVerifier {
     if (context == nullptr) {
       *status = grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node has stopped");
     } else if (const Status judged = Judge(*context, *request); !judged.ok()) {
-      context->LogRefusal(rules_.port, Text(request->target_name()), judged.error().message);
+      Report(*context, Text(request->target_name()), judged.error().message);
       *status = grpc::Status(grpc::StatusCode::UNAUTHENTICATED, judged.error().message);
     } else {
       *status = grpc::Status::OK;
@@ -96,6 +100,18 @@ class Verifier final : public experimental::ExternalCertificateVerifier {
 
  private:
   static std::string Text(grpc::string_ref text) { return {text.begin(), text.end()}; }
+
+  /// The refusal gets an address only if it can have no other.
+  void Report(const TlsContext& context, const std::string& dialed, std::string reason) const {
+    if (rules_.handshakes == nullptr) return context.LogRefusal(rules_.port, dialed, reason);
+    const std::vector<std::string> addresses = rules_.handshakes->Addresses();
+    if (addresses.size() == 1) return context.LogRefusal(rules_.port, addresses.front(), reason);
+    for (size_t i = 0; i < std::min(addresses.size(), kMaxNamedAddresses); ++i) {
+      reason += (i == 0 ? "; its address is uncertain, one of " : ", ") + addresses[i];
+    }
+    if (addresses.size() > kMaxNamedAddresses) reason += " or another";
+    context.LogRefusal(rules_.port, "", reason);
+  }
 
   Status Judge(const TlsContext& context,
                const experimental::TlsCustomVerificationCheckRequest& request) const {
@@ -207,7 +223,8 @@ TlsMode GrpcTls::mode(GrpcPortKind port) const {
   return port == GrpcPortKind::kPeer ? impl_->options.peer_mode : impl_->options.client_mode;
 }
 
-std::shared_ptr<grpc::ServerCredentials> GrpcTls::ServerCredentials(GrpcPortKind port) const {
+std::shared_ptr<grpc::ServerCredentials> GrpcTls::ServerCredentials(
+    GrpcPortKind port, std::shared_ptr<OpenHandshakes> handshakes) const {
   const bool for_peers = port == GrpcPortKind::kPeer;
   const bool required = impl_->options.client_certificates == ClientCertificates::kRequired;
   experimental::TlsServerCredentialsOptions server(impl_->provider);
@@ -216,7 +233,8 @@ std::shared_ptr<grpc::ServerCredentials> GrpcTls::ServerCredentials(GrpcPortKind
   impl_->Configure(server, {.port = for_peers ? "peer" : "grpc",
                             .role = x509::Role::kClient,
                             .needs_certificate = for_peers || required,
-                            .needs_node = for_peers});
+                            .needs_node = for_peers,
+                            .handshakes = std::move(handshakes)});
   return experimental::TlsServerCredentials(server);
 }
 

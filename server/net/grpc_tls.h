@@ -22,6 +22,8 @@ class Status;
 
 namespace jangada::server {
 
+class OpenHandshakes;
+
 enum class GrpcPortKind : uint8_t { kPeer, kClient };
 
 class GrpcTls {
@@ -38,8 +40,10 @@ class GrpcTls {
 
   const TlsContext& context() const;
   TlsMode mode(GrpcPortKind port) const;
-  /// A handshake on the peer port succeeds only with a node's certificate.
-  std::shared_ptr<grpc::ServerCredentials> ServerCredentials(GrpcPortKind port) const;
+  /// A handshake on the peer port succeeds only with a node's certificate. `handshakes` tell from
+  /// where a refused one came.
+  std::shared_ptr<grpc::ServerCredentials> ServerCredentials(
+      GrpcPortKind port, std::shared_ptr<OpenHandshakes> handshakes = nullptr) const;
 
   /// Whether a TLS dial that ended so is to be repeated in plaintext: only in transition, and only
   /// if the other side answered with something else than TLS.

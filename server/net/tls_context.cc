@@ -13,6 +13,7 @@
 #include "base/cut_text.h"
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
+#include "base/subject_spelling.h"
 #include "base/thread_executor.h"
 
 namespace jangada::server {
@@ -122,10 +123,29 @@ Result<std::shared_ptr<SSL_CTX>> MakeServer(const Credentials& credentials,
   return made;
 }
 
-bool IsNode(const TlsContext::Options& options, const std::string& subject) {
-  return std::ranges::any_of(options.node_subjects, [&subject](const std::string& pattern) {
-    return MatchesSubject(pattern, subject);
+bool IsNode(const TlsContext::Options& options, const X509* certificate) {
+  const std::string subject = x509::Subject(certificate);
+  const std::string former = x509::FormerSubject(certificate);
+  return std::ranges::any_of(options.node_subjects, [&](const std::string& pattern) {
+    return MatchesSubject(pattern, subject) || MatchesSubject(pattern, former);
   });
+}
+
+Error NotANode(const TlsContext::Options& options, const std::string& subject) {
+  if (subject.empty()) {
+    return Invalid(
+        "the certificate has an empty subject, and nodes know each other by theirs; have it issued "
+        "with a common name, and add that subject to tls.node_subjects on all nodes");
+  }
+  std::string sentence = "the certificate '" + subject +
+                         "' is not a node's; use a node's, or add its subject to tls.node_subjects "
+                         "on all nodes";
+  if (std::ranges::any_of(options.node_subjects, [](const std::string& pattern) {
+        return MisspelledSubject(pattern).has_value();
+      })) {
+    sentence += ", spelled as here and not as keytool or openssl print it";
+  }
+  return Invalid(std::move(sentence));
 }
 
 /// Judges the certificate as the other nodes will, and fills in the rest of `credentials`.
@@ -133,18 +153,14 @@ Status Complete(const TlsContext::Options& options, Credentials& credentials) {
   const X509* own = credentials.chain.front().get();
   const std::string subject = x509::Subject(own);
   if (!x509::IsKeyOf(own, credentials.key)) {
-    return Invalid("its first certificate, '" + subject + "', does not belong to the key in " +
+    return Invalid("the certificate '" + subject + "' does not belong to the key in " +
                    options.key_file + "; copy both again");
   }
   TRY(x509::CheckDates(own));
   credentials.trust.emplace(credentials.authorities);
   x509::Certificates path = credentials.chain;
   if (!options.node_subjects.empty()) {
-    if (!IsNode(options, subject)) {
-      return Invalid("the certificate '" + subject +
-                     "' is not a node's; use a node's, or add its subject to tls.node_subjects on "
-                     "all nodes");
-    }
+    if (!IsNode(options, own)) return NotANode(options, subject);
     for (const x509::Role role : {x509::Role::kServer, x509::Role::kClient}) {
       Result<x509::Certificates> verified = credentials.trust->Verify(credentials.chain, role);
       if (!verified.ok()) {
@@ -189,6 +205,7 @@ struct TlsContext::Impl {
     next->files = files;
     TRY_ASSIGN(next->chain, x509::ParseCertificates(files.certificate, options.certificate_file));
     TRY_ASSIGN(next->key, x509::ParsePrivateKey(files.key, options.key_file));
+    next->chain = x509::InOrder(std::move(next->chain), next->key);
     TRY_ASSIGN(next->authorities, x509::ParseCertificates(files.authorities, options.ca_file));
     if (const Status complete = Complete(options, *next); !complete.ok()) {
       return Invalid(options.certificate_file + ": " + complete.error().message);
@@ -224,16 +241,24 @@ struct TlsContext::Impl {
     }
   }
 
+  const std::string& FileOfFirstToExpire(const Credentials& credentials) const {
+    const bool is_authority =
+        credentials.first_to_expire != credentials.chain.front() &&
+        std::ranges::any_of(credentials.authorities, [&](const x509::Certificate& one) {
+          return X509_cmp(one.get(), credentials.first_to_expire.get()) == 0;
+        });
+    return is_authority ? options.ca_file : options.certificate_file;
+  }
+
   void WarnOfExpiry() {
     const std::shared_ptr<const Credentials> credentials = current();
     const double days = credentials->DaysLeft();
     if (days > kWarningDays) return;
     const X509* first = credentials->first_to_expire.get();
-    const std::string sentence =
-        "the certificate '" + x509::Subject(first) +
-        (days > 0 ? "' expires on " : "' expired on ") + x509::FormatTime(x509::NotAfter(first)) +
-        "; renew it file=" +
-        (first == credentials->chain.front().get() ? options.certificate_file : options.ca_file);
+    const std::string sentence = "the certificate '" + x509::Subject(first) +
+                                 (days > 0 ? "' expires on " : "' expired on ") +
+                                 x509::FormatTime(x509::NotAfter(first)) +
+                                 "; renew it file=" + FileOfFirstToExpire(*credentials);
     if (days > kErrorDays) {
       if (daily.Note(sentence, thread.NowUs()) > 0) log::Warn("{}", sentence);
     } else if (hourly.Note(sentence, thread.NowUs()) > 0) {
@@ -251,6 +276,8 @@ struct TlsContext::Impl {
 
   std::mutex watcher_mutex;  // taken before `mutex`
   IdentityWatcher watcher;
+  std::mutex refusal_mutex;
+  RefusalWatcher refusal_watcher;
 
   mutable std::mutex mutex;
   std::shared_ptr<const Credentials> in_use;
@@ -294,8 +321,9 @@ std::optional<PeerCertificate> TlsContext::CertificateOf(const SSL* connection) 
 }
 
 PeerCertificate TlsContext::Identify(const X509* verified) const {
-  const std::string subject = x509::Subject(verified);
-  return {.subject = subject, .is_node = IsNode(impl_->options, subject)};
+  return {.subject = x509::Subject(verified),
+          .is_node = IsNode(impl_->options, verified),
+          .former_subject = x509::FormerSubject(verified)};
 }
 
 std::string TlsContext::HandshakeFailure(const SSL* connection) {
@@ -313,12 +341,21 @@ void TlsContext::LogRefusal(std::string_view port, std::string_view from,
     ++impl_->failed_handshakes[std::string(port)];
   }
   const std::string shown = CutText(reason, kMaxReasonBytes);
+  {
+    const std::lock_guard lock(impl_->refusal_mutex);
+    if (impl_->refusal_watcher) impl_->refusal_watcher(port, from, shown);
+  }
   const int64_t now_us = impl_->thread.NowUs();
   const uint64_t times = impl_->refusals.Note(std::string(port) + shown, now_us);
   // Clients choose their subjects, so there is no end of different reasons.
   if (times == 0 || impl_->all_refusals.Note(std::string(port), now_us) == 0) return;
   log::Warn("tls handshake failed port={}{}{} times={} reason=\"{}\"", port,
             from.empty() ? "" : " from=", from, times, shown);
+}
+
+void TlsContext::WatchRefusals(RefusalWatcher watcher) {
+  const std::lock_guard lock(impl_->refusal_mutex);
+  impl_->refusal_watcher = std::move(watcher);
 }
 
 Result<PeerCertificate> TlsContext::Verify(x509::Certificates chain, x509::Role role) const {

@@ -22,8 +22,9 @@ namespace jangada::server {
 
 /// The verified certificate of a connection's other side.
 struct PeerCertificate {
-  std::string subject;   // RFC 2253: "CN=alice,O=Example"
-  bool is_node = false;  // the subject is one of tls.node_subjects
+  std::string subject;              // RFC 2253: "CN=alice,O=Example"
+  bool is_node = false;             // the subject is one of tls.node_subjects
+  std::string former_subject = {};  // x509::FormerSubject
 };
 
 /// In `pattern`, * stands for any text within one attribute's value.
@@ -57,6 +58,10 @@ class TlsContext {
   /// Counts a failed handshake, and logs it at a bounded rate. `port`: "kafka"; `from` may be
   /// empty.
   void LogRefusal(std::string_view port, std::string_view from, const std::string& reason) const;
+  using RefusalWatcher =
+      std::function<void(std::string_view port, std::string_view from, const std::string& reason)>;
+  /// `watcher` hears of each LogRefusal. There is one; null removes it.
+  void WatchRefusals(RefusalWatcher watcher);
   /// Counts a connection that a port in transition took without TLS.
   void CountPlaintext(std::string_view port) const;
 

@@ -1,5 +1,6 @@
 # Users and ACLs as values: all that the controller needs.
-jangada_library(jangada_security_state SOURCES acl.cc acl_set.cc security_state.cc user.cc PUBLIC jangada_base)
+jangada_library(jangada_security_state SOURCES acl.cc acl_set.cc address_range.cc security_state.cc user.cc
+  PUBLIC jangada_base)
 
 # What reads a client's proof of its name; no threads.
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)

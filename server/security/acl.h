@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "base/result.h"
 
@@ -65,15 +66,24 @@ struct Acl {
   PatternType pattern_type = PatternType::kLiteral;
   std::string resource_name;
   std::string principal;   // "User:alice", or kEveryUser
-  std::string host = "*";  // an IP address, or kWildcard
+  std::string host = "*";  // an IP address, a range such as "10.0.0.0/8", or kWildcard
   Operation operation = Operation::kAll;
   Permission permission = Permission::kAllow;
+  /// The controller knew ranges when it stored this one. Programs that did not know them stored any
+  /// text, and such an allow must not begin to grant by itself. Requests do not carry the mark, and
+  /// it is no part of an ACL's identity.
+  bool set_as_range = false;
 
   static void Fields(auto& m, auto& v) {
     v(m.resource_type), v(m.pattern_type), v(m.resource_name), v(m.principal), v(m.host);
     v(m.operation), v(m.permission);
   }
-  friend auto operator<=>(const Acl&, const Acl&) = default;
+  auto Identity() const {
+    return std::tie(resource_type, pattern_type, resource_name, principal, host, operation,
+                    permission);
+  }
+  friend auto operator<=>(const Acl& a, const Acl& b) { return a.Identity() <=> b.Identity(); }
+  friend bool operator==(const Acl& a, const Acl& b) { return a.Identity() == b.Identity(); }
 };
 
 inline size_t TextBytes(const Acl& acl) {

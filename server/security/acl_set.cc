@@ -25,6 +25,11 @@ bool Covers(const Acl& acl, Operation asked) {
           given == Operation::kAlter);
 }
 
+std::optional<AddressRange> RangeOf(const Acl& acl) {
+  if (acl.permission == Permission::kAllow && !acl.set_as_range) return std::nullopt;
+  return AddressRange::Parse(acl.host);
+}
+
 }  // namespace
 
 size_t AclSet::ListOf(ResourceType type, Kind kind) {
@@ -39,7 +44,10 @@ size_t AclSet::ListOf(const Acl& acl) {
 AclSet AclSet::With(std::span<const Acl> add, std::span<const Acl> remove) const {
   std::array<std::map<Acl, bool>, kLists> changes;  // whether the ACL is there afterwards
   for (const Acl& acl : remove) changes.at(ListOf(acl))[acl] = false;
-  for (const Acl& acl : add) changes.at(ListOf(acl))[acl] = true;
+  for (const Acl& acl : add) {
+    changes.at(ListOf(acl)).erase(acl);  // an equal key may lack `set_as_range`
+    changes.at(ListOf(acl))[acl] = true;
+  }
   AclSet next;
   next.text_bytes_ = text_bytes_;
   for (size_t i = 0; i < kLists; ++i) {
@@ -56,7 +64,8 @@ AclSet AclSet::With(std::span<const Acl> add, std::span<const Acl> remove) const
         next.text_bytes_ -= TextBytes(acl);
       }
       if (!present) continue;
-      to.push_back(std::make_shared<const Entry>(Entry{acl, CanonicalHost(acl.host)}));
+      to.push_back(
+          std::make_shared<const Entry>(Entry{acl, CanonicalHost(acl.host), RangeOf(acl)}));
       next.text_bytes_ += TextBytes(acl);
     }
     to.insert(to.end(), rest, from.end());
@@ -78,12 +87,16 @@ AclSet::Entries AclSet::Named(Entries entries, std::string_view name) {
 AclSet::Verdict AclSet::Judge(Entries pattern, const Caller& caller, Operation operation) {
   if (pattern.empty()) return Verdict::kNoAcl;
   Verdict verdict = Verdict::kUnmatched;
-  for (const std::string_view principal : {std::string_view(caller.principal), kEveryUser}) {
+  for (const std::string_view principal : {std::string_view(caller.principal),
+                                           std::string_view(caller.former_principal), kEveryUser}) {
+    if (principal.empty()) continue;
     auto it = std::ranges::lower_bound(pattern, principal, {}, kPrincipal);
     for (; it != pattern.end() && kPrincipal(*it) == principal; ++it) {
       const Entry& entry = **it;
       if (!Covers(entry.acl, operation)) continue;
-      if (entry.host != kWildcard && entry.host != caller.host) continue;
+      const bool from_there = entry.range ? entry.range->Contains(caller.host)
+                                          : entry.host == kWildcard || entry.host == caller.host;
+      if (!from_there) continue;
       if (entry.acl.permission == Permission::kDeny) return Verdict::kDenied;
       verdict = Verdict::kAllowed;
     }
@@ -123,7 +136,10 @@ bool AclSet::AllowsAny(const Caller& caller, Operation operation, ResourceType t
   if (all >= Verdict::kAllowed) return all == Verdict::kAllowed;
   for (const Kind kind : {kPrefixes, kLiterals}) {
     for (const EntryPtr& entry : lists_.at(ListOf(type, kind))) {
-      if (entry->acl.principal != caller.principal && entry->acl.principal != kEveryUser) continue;
+      const std::string& whose = entry->acl.principal;
+      if (whose != caller.principal && whose != caller.former_principal && whose != kEveryUser) {
+        continue;
+      }
       // A denied name does not cover the prefix that is spelled the same.
       const Resource pattern{type, entry->acl.resource_name};
       const Verdict verdict = kind == kLiterals

@@ -5,11 +5,13 @@
 
 #include <array>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "server/security/acl.h"
+#include "server/security/address_range.h"
 #include "server/security/caller.h"
 
 namespace jangada::server::security {
@@ -42,6 +44,7 @@ class AclSet {
   struct Entry {
     Acl acl;
     std::string host;  // CanonicalHost(acl.host); the ACL is listed as it was written
+    std::optional<AddressRange> range;
   };
   using EntryPtr = std::shared_ptr<const Entry>;
   using Entries = std::span<const EntryPtr>;

@@ -13,14 +13,13 @@ namespace jangada::server::security {
 namespace {
 
 constexpr int64_t kSecondUs = 1'000'000;
-constexpr int64_t kFiles = 4;             // two streams, each with its predecessor
 constexpr size_t kMaxFieldBytes = 2'500;  // holds the longest ACL
 
 /// audit.log -> audit.refused.log
-std::string RefusalsPath(const std::string& path) {
+std::string PathOf(const std::string& path, const std::string& kind) {
   const size_t dot = path.find_last_of("./");
-  if (dot == std::string::npos || path[dot] == '/') return path + ".refused";
-  return path.substr(0, dot) + ".refused" + path.substr(dot);
+  if (dot == std::string::npos || path[dot] == '/') return path + kind;
+  return path.substr(0, dot) + kind + path.substr(dot);
 }
 
 /// Leaves out an empty value.
@@ -47,17 +46,23 @@ std::string_view OutcomeName(const Status& outcome) {
 AuditLog::AuditLog(const std::string& path, int64_t max_bytes, int32_t node_id, Executor& writer)
     : node_id_(node_id),
       writer_(writer),
-      changes_{{.path = path, .max_bytes = max_bytes / kFiles, .sync = true}},
-      refusals_{{.path = RefusalsPath(path), .max_bytes = max_bytes / kFiles}} {}
+      // Each file has a predecessor of its size.
+      changes_{{.path = path, .max_bytes = max_bytes / 4, .sync = true}},
+      access_{{.path = PathOf(path, ".access"), .max_bytes = max_bytes / 8, .sync = true}},
+      refusals_{{.path = PathOf(path, ".refused"), .max_bytes = max_bytes / 8}} {}
 
 AuditLog::~AuditLog() {
   Flush(changes_, /*report_drops=*/true);
+  Flush(access_, /*report_drops=*/true);
   Flush(refusals_, /*report_drops=*/true);
 }
 
 Status AuditLog::Open() {
   std::string_view nothing;
   TRY(changes_.file.Append(nothing));
+  // A node starts without this file, since its folder may let it write only the other two.
+  if (const Status made = access_.file.Append(nothing); !made.ok())
+    log::Error("{}", made.error().message);
   return refusals_.file.Append(nothing);
 }
 
@@ -86,9 +91,25 @@ bool AuditLog::AdmitsRefusal(const std::string& host) {
   return true;
 }
 
+int AuditLog::CountRoutine(const Caller& caller, const AuditEvent& event) {
+  // A hash bounds the key, however long the names are.
+  const std::string key =
+      fmt::format("{} {:x} {:x}", caller.host, std::hash<std::string>()(caller.principal),
+                  std::hash<std::string_view>()(event.resource));
+  const std::lock_guard lock(mutex_);
+  if (routines_.size() >= kMaxRoutines && !routines_.contains(key)) routines_.clear();
+  Routine& routine = routines_[key];
+  const int64_t now_us = writer_.NowUs();
+  if (now_us - std::exchange(routine.last_us, now_us) >= kRoutinePauseUs) routine.count = 0;
+  routine.count = std::min(routine.count, kMaxRoutineLines) + 1;
+  return routine.count;
+}
+
 void AuditLog::Record(const Caller& caller, const AuditEvent& event, const Status& outcome) {
   const bool is_change = MayHaveChanged(outcome);
-  if (!is_change && !AdmitsRefusal(caller.host)) return;
+  if (!is_change && (event.routine || !AdmitsRefusal(caller.host))) return;
+  const int in_a_row = event.routine ? CountRoutine(caller, event) : 0;
+  if (in_a_row > kMaxRoutineLines) return;
   std::string line = BeginLine();
   AddField(line, "principal", caller.principal);
   AddField(line, "host", caller.host);
@@ -99,10 +120,17 @@ void AuditLog::Record(const Caller& caller, const AuditEvent& event, const Statu
   AddField(line, "detail", event.detail);
   AddField(line, "outcome", OutcomeName(outcome));
   if (!outcome.ok()) AddField(line, "reason", outcome.error().message);
+  if (in_a_row == kMaxRoutineLines)
+    AddField(line, "note", "further ones are left out until this client makes a pause");
   line += "}\n";
 
-  Stream& stream = is_change ? changes_ : refusals_;
   const std::lock_guard lock(mutex_);
+  Queue(is_change ? changes_ : refusals_, line);
+  if (is_change && (event.resource_type == "user" || event.resource_type == "acl"))
+    Queue(access_, line);
+}
+
+void AuditLog::Queue(Stream& stream, const std::string& line) {
   if (stream.queued.size() + line.size() > kMaxQueuedBytes) return Drop(stream, 1);
   if (stream.queued.empty())
     writer_.Post([this, &stream] { Flush(stream, /*report_drops=*/false); });

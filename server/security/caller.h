@@ -16,6 +16,9 @@ struct Caller {
   std::string_view api = {};  // a literal, for the audit log: "kafka", "grpc", "console"
   /// A super user by its certificate, such as a node. Never derived from a name.
   bool super_user = false;
+  /// The name that x509::FormerSubject gives its certificate, if that is another. ACLs and super
+  /// users match either.
+  std::string former_principal = {};
 };
 
 }  // namespace jangada::server::security

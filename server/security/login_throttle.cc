@@ -35,15 +35,15 @@ std::optional<int64_t> LoginThrottle::Settle(std::string_view host, std::string_
   if (succeeded) {
     login.has_logged_in = true;
   } else {
-    if (now_us >= login.paid_at_us + kForgiveUs) login.penalty_us = 0;
-    login.penalty_us = std::clamp(2 * login.penalty_us, kFirstPenaltyUs, kMaxPenaltyUs);
-    login.paid_at_us = std::max(login.paid_at_us, now_us) + login.penalty_us;
+    if (now_us >= login.paid_at_us + kForgiveUs) login.delay_us = 0;
+    login.delay_us = std::clamp(2 * login.delay_us, kFirstDelayUs, kMaxDelayUs);
+    login.paid_at_us = std::max(login.paid_at_us, now_us) + kLoginPenaltyUs;
     address.paid_at_us =
         std::clamp(address.paid_at_us, now_us, now_us + kMaxDebtUs) + kAddressPenaltyUs;
     Put(address_key, address);
   }
   Put(login_key, login);
-  return std::max(login.paid_at_us, now_us);
+  return succeeded ? now_us : now_us + login.delay_us;
 }
 
 size_t LoginThrottle::size() const {

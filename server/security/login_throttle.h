@@ -1,12 +1,14 @@
 // LoginThrottle: slows down the guessing of passwords. Failures run up a debt of time:
 //
-// - For one user at one address, each failure adds 0.1 s, doubling up to 1 s. Every verdict, also a
-//   good one, waits until the debt is paid, so parallel connections guess no faster than one.
-// - For the address, each failure adds 20 ms, which limits trying many users. This debt delays
-//   nobody and does not concern users who have logged in from there, for many may share a NAT.
+// - For one user at one address, each failure adds 0.1 s, however many connections there are.
+// - For the address, each failure adds 20 ms, which limits trying many users. This debt does not
+//   concern users who have logged in from there, for many may share a NAT.
 //
-// Beyond five seconds of either debt there is no verdict at all. Nothing is counted for a user
-// alone, so nobody can lock one out from another address. Time is an argument; any thread.
+// Beyond five seconds of either debt there is no verdict at all. With SCRAM an old password cannot
+// be told from a guess, so a failure is answered late: 0.1 s, doubling up to 5 s. Clients wait for
+// their answer, so fifty of them with an old password run up no debt, and the right one gets in
+// beside them at once. Nothing is counted for a user alone, so nobody can lock one out from another
+// address. Time is an argument; any thread.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +22,12 @@ namespace jangada::server::security {
 
 class LoginThrottle {
  public:
-  static constexpr int64_t kFirstPenaltyUs = 100'000;
-  static constexpr int64_t kMaxPenaltyUs = 1'000'000;
+  static constexpr int64_t kFirstDelayUs = 100'000;
+  static constexpr int64_t kMaxDelayUs = 5'000'000;
+  static constexpr int64_t kLoginPenaltyUs = 100'000;
   static constexpr int64_t kAddressPenaltyUs = 20'000;
   static constexpr int64_t kMaxDebtUs = 5'000'000;
-  /// After so long without a failure the penalty is the first again.
+  /// After so long without a failure the delay is the first again.
   static constexpr int64_t kForgiveUs = 60'000'000;
   /// Beyond it, the half that was used least recently is forgotten.
   static constexpr size_t kMaxAccounts = 20'000;
@@ -41,7 +44,7 @@ class LoginThrottle {
  private:
   struct Account {
     int64_t paid_at_us = 0;
-    int64_t penalty_us = 0;  // the last one
+    int64_t delay_us = 0;  // the last one
     bool has_logged_in = false;
   };
 

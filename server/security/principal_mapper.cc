@@ -99,6 +99,12 @@ Result<PrincipalMapper> PrincipalMapper::Parse(std::string_view rules) {
   return mapper;
 }
 
+bool PrincipalMapper::WritesSubjects() const {
+  return std::ranges::any_of(rules_, [](const auto& rule) {
+    return rule && rule->rewrite.find('=') != std::string::npos && rule->rewrite != "CN=\\1";
+  });
+}
+
 std::optional<std::string> PrincipalMapper::Map(std::string_view subject) const {
   for (const auto& rule : rules_) {
     if (!rule) return std::string(subject);

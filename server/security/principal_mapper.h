@@ -26,6 +26,9 @@ class PrincipalMapper {
   /// nullopt: no rule matches.
   std::optional<std::string> Map(std::string_view subject) const;
 
+  /// Whether a rule puts names together that look like subjects of any spelling.
+  bool WritesSubjects() const;
+
  private:
   struct Rule;
   static Result<std::shared_ptr<const Rule>> TakeRule(std::string_view& text);

@@ -72,21 +72,27 @@ Result<ClientFirst> ReadClientFirst(std::string_view message) {
 
 }  // namespace
 
-Status VerifyPassword(const SecurityState& state, std::string_view user,
-                      std::string_view password) {
+Status VerifyPassword(const SecurityState& state, std::string_view user, std::string_view password,
+                      const std::optional<ScramMechanism>& offered) {
   // HMAC pads its key with zeros, so a password with zero bytes appended would match.
   if (!CheckPassword(password).ok()) return WrongPassword();
   const User* known = state.FindUser(user);
+  const ScramCredential* only = offered && known != nullptr ? known->Find(*offered) : nullptr;
   // Kafka's tools can give the two credentials different passwords; either is the user's.
   for (const ScramMechanism mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     const ScramCredential decoy = DecoyCredential(mechanism, user, state.token_key);
     const ScramCredential* real = known == nullptr ? nullptr : known->Find(mechanism);
+    if (only != nullptr && real != only) real = nullptr;
     if (MatchesPassword(real == nullptr ? decoy : *real, password) && real != nullptr) return {};
   }
   return WrongPassword();
 }
 
-SaslExchange SaslExchange::Plain() { return SaslExchange(Stage::kPlain); }
+SaslExchange SaslExchange::Plain(std::optional<ScramMechanism> offered) {
+  SaslExchange exchange(Stage::kPlain);
+  exchange.offered_ = offered;
+  return exchange;
+}
 
 SaslExchange SaslExchange::Scram(ScramMechanism mechanism, std::string nonce) {
   SaslExchange exchange(Stage::kClientFirst);
@@ -125,7 +131,7 @@ Result<std::string> SaslExchange::OnPlain(std::string_view message, const Securi
   if (parts.size() != 3) return Malformed("message of SASL PLAIN");
   user_ = parts[1];
   if (!parts[0].empty() && parts[0] != user_) return ActsAsAnother();
-  TRY(VerifyPassword(state, user_, parts[2]));
+  TRY(VerifyPassword(state, user_, parts[2], offered_));
   stage_ = Stage::kSucceeded;
   return std::string();
 }

@@ -12,12 +12,15 @@
 
 namespace jangada::server::security {
 
-/// Computes for milliseconds, whether or not there is such a user. kPermissionDenied.
-Status VerifyPassword(const SecurityState& state, std::string_view user, std::string_view password);
+/// Computes for milliseconds, whether or not there is such a user. kPermissionDenied. If the user
+/// has a credential for `offered`, only that counts: the other is one that nobody keeps current.
+Status VerifyPassword(const SecurityState& state, std::string_view user, std::string_view password,
+                      const std::optional<ScramMechanism>& offered = {});
 
 class SaslExchange {
  public:
-  static SaslExchange Plain();
+  /// `offered`: see VerifyPassword.
+  static SaslExchange Plain(std::optional<ScramMechanism> offered = {});
   /// `nonce`: unpredictable, printable, without commas.
   static SaslExchange Scram(ScramMechanism mechanism, std::string nonce);
 
@@ -41,6 +44,7 @@ class SaslExchange {
 
   Stage stage_;
   ScramMechanism mechanism_ = ScramMechanism::kSha256;
+  std::optional<ScramMechanism> offered_;
   std::string user_;
   std::string client_nonce_;
   std::string server_nonce_;

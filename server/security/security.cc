@@ -7,8 +7,10 @@
 
 #include "base/base64.h"
 #include "base/cut_text.h"
+#include "base/subject_spelling.h"
 #include "base/thread_executor.h"
 #include "base/utf8.h"
+#include "server/security/address_range.h"
 #include "server/security/audit_log.h"
 #include "server/security/crypto.h"
 #include "server/security/login_throttle.h"
@@ -23,6 +25,7 @@ namespace {
 /// A few seconds of handshakes or hashing for one thread.
 constexpr size_t kMaxQueuedTasks = 2'048;
 constexpr size_t kNonceBytes = 24;
+constexpr std::string_view kUserType = "User:";
 
 using StatePtr = std::shared_ptr<const SecurityState>;
 
@@ -47,6 +50,10 @@ std::vector<Operation> OperationsOn(ResourceType type) {
   }
 }
 
+bool IsAddress(const std::string& host) {
+  return AddressRange::Parse(CanonicalHost(host) + "/0").has_value();
+}
+
 /// Whether an answer tells the client if its password is right.
 bool IsVerdict(const Result<Token>&) { return true; }
 bool IsVerdict(const Result<SaslStep>& step) { return !step.ok() || !step->principal.empty(); }
@@ -67,7 +74,21 @@ struct Security::Impl {
     return std::ranges::find(options.super_users, principal) != options.super_users.end();
   }
   bool IsExempt(const Caller& caller) const {
-    return !options.enforce_acls || caller.super_user || IsSuperUser(caller.principal);
+    return !options.enforce_acls || caller.super_user || IsSuperUser(caller.principal) ||
+           IsSuperUser(caller.former_principal);
+  }
+  /// Empty: no rule gives it one.
+  std::string PrincipalOf(std::string_view subject) const {
+    const std::string name = mapper.Map(subject).value_or("");
+    return name.empty() ? name : UserPrincipal(name);
+  }
+  /// nullopt also if a user or a mapping rule may have that very name.
+  std::optional<std::string> SubjectMistake(std::string_view principal) const {
+    if (!principal.starts_with(kUserType) || mapper.WritesSubjects()) return std::nullopt;
+    principal.remove_prefix(kUserType.size());
+    const StatePtr now = state.load();
+    return OrEmpty(now).FindUser(principal) == nullptr ? MisspelledSubject(principal)
+                                                       : std::nullopt;
   }
   bool IsAllowed(AclSet::Verdict verdict) const {
     return verdict == AclSet::Verdict::kAllowed ||
@@ -102,15 +123,16 @@ struct Security::Impl {
   void Try(Attempt<T> attempt_in, Check check) {
     const auto attempt = std::make_shared<Attempt<T>>(std::move(attempt_in));
     if (!state.load()) return attempt->done(NotLoaded());
-    const bool queued = workers.TrySubmit([this, attempt, check = std::move(check)] {
-      const int64_t began_us = writer.NowUs();
-      if (!throttle.Admits(attempt->from.host, attempt->user, began_us)) {
-        return attempt->done(Throttled(attempt->from, attempt->user));
-      }
-      Result<T> result = check(*state.load());
-      if (!IsVerdict(result)) return attempt->done(std::move(result));
-      Deliver(attempt, std::move(result), began_us);
-    });
+    const bool queued =
+        workers.TrySubmit(attempt->from.host, [this, attempt, check = std::move(check)] {
+          const int64_t began_us = writer.NowUs();
+          if (!throttle.Admits(attempt->from.host, attempt->user, began_us)) {
+            return AnswerThrottled(attempt);
+          }
+          Result<T> result = check(*state.load());
+          if (!IsVerdict(result)) return attempt->done(std::move(result));
+          Deliver(attempt, std::move(result), began_us);
+        });
     if (!queued) attempt->done(Busy(attempt->from, attempt->user));
   }
 
@@ -120,16 +142,29 @@ struct Security::Impl {
     const Caller& from = attempt->from;
     const std::optional<int64_t> due_us =
         throttle.Settle(from.host, attempt->user, verdict.ok(), began_us);
-    if (!due_us) return attempt->done(Throttled(from, attempt->user));
+    if (!due_us) return AnswerThrottled(attempt);
     if (verdict.ok()) {
       ++logins;
     } else {
       Failed(from, attempt->user, verdict.error());
     }
-    const int64_t delay_us = *due_us - writer.NowUs();
-    if (delay_us <= 0) return attempt->done(std::move(verdict));
-    if (!workers.TrySubmit([attempt, verdict] { attempt->done(verdict); }, delay_us)) {
-      attempt->done(Busy(from, attempt->user));
+    AnswerAfter(*due_us - writer.NowUs(), attempt, std::move(verdict));
+  }
+
+  /// Late, so that a client that retries at once leaves the next verdicts to others.
+  template <class T>
+  void AnswerThrottled(const std::shared_ptr<Attempt<T>>& attempt) {
+    AnswerAfter(LoginThrottle::kMaxDelayUs, attempt,
+                Result<T>(Throttled(attempt->from, attempt->user)));
+  }
+
+  /// At once if too many answers wait; it is the throttle that bounds guessing, and not the delay.
+  template <class T>
+  void AnswerAfter(int64_t delay_us, const std::shared_ptr<Attempt<T>>& attempt, Result<T> answer) {
+    if (delay_us <= 0 ||
+        !workers.TrySubmit(
+            attempt->from.host, [attempt, answer] { attempt->done(answer); }, delay_us)) {
+      attempt->done(std::move(answer));
     }
   }
 
@@ -174,7 +209,8 @@ Security::~Security() { impl_->workers.Stop(); }  // their tasks may still call 
 // ---- who it is ----
 
 std::shared_ptr<SaslExchange> Security::BeginSasl(std::string_view mechanism) const {
-  if (mechanism == "PLAIN") return std::make_shared<SaslExchange>(SaslExchange::Plain());
+  if (mechanism == "PLAIN")
+    return std::make_shared<SaslExchange>(SaslExchange::Plain(impl_->options.offered_scram));
   for (const ScramMechanism scram : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     if (mechanism != NameOf(scram)) continue;
     return std::make_shared<SaslExchange>(
@@ -210,7 +246,7 @@ void Security::Login(const Caller& from, std::string user, std::string password,
   }
   auto issue = [&impl = *impl_, user,
                 password = std::move(password)](const SecurityState& state) -> Result<Token> {
-    TRY(VerifyPassword(state, user, password));
+    TRY(VerifyPassword(state, user, password, impl.options.offered_scram));
     const int64_t lifetime_ms = impl.options.token_lifetime_ms;
     return Token{IssueToken(state, *state.FindUser(user), impl.writer.WallNowMs() + lifetime_ms),
                  UserPrincipal(user), lifetime_ms};
@@ -226,18 +262,30 @@ Result<std::string> Security::PrincipalOfToken(const Caller& from, std::string_v
       impl_->tokens.Verify(state, token, impl_->writer.WallNowMs() - age_ms);
   if (user.ok()) return UserPrincipal(*user);
   if (user.error().code == ErrorCode::kUnavailable) return user.error();
-  return impl_->Failed(from, "", user.error());
+  return impl_->Failed(from, ClaimedUserOfToken(token), user.error());
 }
 
-Result<std::string> Security::PrincipalOfSubject(const Caller& from, std::string_view subject) {
+Result<Caller> Security::CallerOfSubject(const Caller& from, std::string_view subject,
+                                         std::string_view former_subject) {
+  Caller caller = from;
+  caller.principal = UserPrincipal(subject);
+  caller.former_principal = UserPrincipal(former_subject);
   // Rules that were written for applications must not lock the administrator out.
-  if (std::string whole = UserPrincipal(subject); impl_->IsSuperUser(whole)) return whole;
-  const std::optional<std::string> name = impl_->mapper.Map(subject);
-  if (name && !name->empty()) return UserPrincipal(*name);
-  return impl_->Failed(from, subject,
-                       {ErrorCode::kPermissionDenied,
-                        "security.principal_mapping_rules gives no name to the certificate '" +
-                            std::string(subject) + "'"});
+  if (!impl_->IsSuperUser(caller.principal) && !impl_->IsSuperUser(caller.former_principal)) {
+    caller.principal = impl_->PrincipalOf(subject);
+    caller.former_principal = subject == former_subject ? "" : impl_->PrincipalOf(former_subject);
+  }
+  if (caller.principal.empty()) caller.principal = caller.former_principal;
+  if (caller.former_principal == caller.principal) caller.former_principal.clear();
+  if (!caller.principal.empty()) return caller;
+  return impl_->Failed(
+      from, subject,
+      {ErrorCode::kPermissionDenied,
+       subject.empty()
+           ? "the certificate has an empty subject, and alternative names do not name a "
+             "client; have it issued with a common name"
+           : "security.principal_mapping_rules gives no name to the certificate '" +
+                 std::string(subject) + "'"});
 }
 
 void Security::NoteFailedLogin(const Caller& from, std::string_view reason) {
@@ -290,6 +338,33 @@ Status Security::Authorize(const Caller& caller, Operation operation, Resource r
 }
 
 Status Security::CheckLoaded() const { return impl_->state.load() ? Status() : NotLoaded(); }
+
+std::string Security::WhyUnmatched(const Acl& acl) const {
+  if (!acl.principal.starts_with(kUserType)) {
+    return "no client has the principal '" + acl.principal + "'; write User:NAME";
+  }
+  if (const auto mistake = impl_->SubjectMistake(acl.principal)) return *mistake;
+  if (AddressRange::Parse(acl.host)) {
+    if (acl.set_as_range || acl.permission == Permission::kDeny) return "";
+    return "it was stored before the cluster knew ranges; set it again, or delete it";
+  }
+  if (acl.host == kWildcard || IsAddress(acl.host)) return "";
+  return "no client has the host '" + acl.host +
+         "'; give an IP address, a range such as 10.0.0.0/8, or *";
+}
+
+Status Security::CheckNewAcl(const Acl& acl) const {
+  TRY(CheckAcl(acl));
+  Acl stored = acl;
+  stored.set_as_range = true;
+  std::string why = WhyUnmatched(stored);
+  // Kafka stores allows for host names and for other types of principals, which open nothing.
+  const bool as_in_kafka =
+      acl.permission == Permission::kAllow && !impl_->SubjectMistake(acl.principal) &&
+      (acl.host.find('/') == std::string::npos || AddressRange::Parse(acl.host));
+  if (why.empty() || as_in_kafka) return {};
+  return Error{ErrorCode::kInvalidArgument, std::move(why)};
+}
 
 // ---- the rest ----
 

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "server/security/acl.h"
 #include "server/security/caller.h"
 #include "server/security/security_stats.h"
+#include "server/security/user.h"
 
 namespace jangada::server::security {
 
@@ -42,6 +44,8 @@ struct SecurityOptions {
   std::string audit_file = {};  // empty: no audit log
   int64_t audit_max_bytes = 64 << 20;
   size_t worker_threads = 1;  // see WorkerPool
+  /// Set if the listeners offer only one of the two. See VerifyPassword.
+  std::optional<ScramMechanism> offered_scram = {};
 };
 
 struct SaslStep {
@@ -60,6 +64,8 @@ struct AuditEvent {
   std::string_view resource_type;  // "topic", "group", "user", "acl", "node", "config", "cluster"
   std::string_view resource = {};  // its name
   std::string_view detail = {};    // "partitions=3"; never a secret
+  /// Some clients do this all the time, so only the first few in a row are written.
+  bool routine = false;
 };
 
 class Security {
@@ -84,9 +90,10 @@ class Security {
   /// Takes microseconds. `age_ms`: since the call began; a stream outlives the expiry of its token.
   Result<std::string> PrincipalOfToken(const Caller& from, std::string_view token,
                                        int64_t age_ms = 0);
-  /// `subject`: of a verified certificate, as in RFC 2253 ("CN=alice,O=Example"). That of a super
-  /// user is not mapped.
-  Result<std::string> PrincipalOfSubject(const Caller& from, std::string_view subject);
+  /// `from` under the name of a verified certificate, whose subject is given in both spellings of
+  /// base/x509.h. That of a super user is not mapped.
+  Result<Caller> CallerOfSubject(const Caller& from, std::string_view subject,
+                                 std::string_view former_subject);
   /// Counts and audits what an API refuses by itself: no credentials, a bad certificate.
   void NoteFailedLogin(const Caller& from, std::string_view reason);
 
@@ -105,6 +112,10 @@ class Security {
                    std::string_view action);
   /// kUnavailable until users and ACLs are loaded: a list filtered before that would look empty.
   Status CheckLoaded() const;
+  /// Why no client can match the ACL, and what to do; empty: one can.
+  std::string WhyUnmatched(const Acl& acl) const;
+  /// As CheckAcl, and refuses what would silently not do what it says.
+  Status CheckNewAcl(const Acl& acl) const;
 
   // ---- what it did ----
 

@@ -71,6 +71,18 @@ Result<std::vector<std::vector<Acl>>> SecurityState::FindAcls(
   return matches;
 }
 
+UserChange SecurityState::EndingOldPassword(UserChange change) const {
+  const User* user = FindUser(change.name);
+  if (user == nullptr || change.mode != UserChange::Mode::kMerge || change.set.size() != 1 ||
+      !change.remove.empty() || user->Find(change.set.front().mechanism) == nullptr) {
+    return change;
+  }
+  for (const ScramCredential& old : user->credentials) {
+    if (old.mechanism != change.set.front().mechanism) change.remove.push_back(old.mechanism);
+  }
+  return change;
+}
+
 Result<SecurityState> SecurityState::WithUser(const UserChange& change,
                                               std::string_view first_token_key) const {
   TRY(CheckUserChange(change));

@@ -39,6 +39,11 @@ struct SecurityState {
   /// The matches of each filter. kInvalidArgument where overlapping filters make them too many.
   Result<std::vector<std::vector<Acl>>> FindAcls(std::span<const AclFilter> filters) const;
 
+  /// `change`, which also removes the user's other credential if it replaces one. Kafka's tools set
+  /// one mechanism at a time, and the other would keep the old password alive. A change that adds
+  /// a mechanism removes nothing, so setting both, one after the other, leaves both.
+  UserChange EndingOldPassword(UserChange change) const;
+
   /// `first_token_key` becomes the key if there is none yet.
   Result<SecurityState> WithUser(const UserChange& change, std::string_view first_token_key) const;
   Result<SecurityState> WithAcls(std::span<const Acl> add, std::span<const Acl> remove) const;

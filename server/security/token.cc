@@ -61,6 +61,16 @@ Result<std::string> VerifyToken(const SecurityState& state, std::string_view tok
                "the token is newer than the users that this node knows; retry"};
 }
 
+std::string ClaimedUserOfToken(std::string_view token) {
+  if (!token.starts_with(kPrefix) || token.size() > kMaxTokenBytes) return "";
+  const std::string bytes = BytesOf(token);
+  ByteReader reader(bytes);
+  reader.Take(sizeof(int64_t) + sizeof(uint64_t));
+  const std::string_view name = reader.Sized();
+  reader.Take(DigestBytes(kHash));
+  return reader.AtEnd() ? std::string(name) : "";
+}
+
 Result<std::string> TokenCache::Verify(const std::shared_ptr<const SecurityState>& state,
                                        std::string_view token, int64_t now_ms) {
   Slot& slot = slots_[std::hash<std::string_view>()(token) % slots_.size()];

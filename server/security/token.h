@@ -22,6 +22,9 @@ std::string IssueToken(const SecurityState& state, const User& user, int64_t exp
 /// The user's name. kPermissionDenied; kUnavailable for a token from a newer state than `state`.
 Result<std::string> VerifyToken(const SecurityState& state, std::string_view token, int64_t now_ms);
 
+/// Whose token it says it is, which proves nothing; empty if that cannot be read.
+std::string ClaimedUserOfToken(std::string_view token);
+
 /// VerifyToken for every request: it remembers the good tokens of a state, because computing the
 /// signature is a noticeable part of a small request. Any thread.
 class TokenCache {

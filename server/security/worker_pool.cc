@@ -13,11 +13,25 @@
 
 namespace jangada::server::security {
 
+namespace {
+
+/// An address may take half of a queue. The last quarter is for those that have only so many tasks.
+constexpr size_t kFewTasks = 4;
+
+bool HasRoom(size_t held, size_t queued, size_t most) {
+  return queued < most && (held < kFewTasks || (held < most / 2 && queued < most - most / 4));
+}
+
+}  // namespace
+
 struct WorkerPool::Impl {
   using Clock = std::chrono::steady_clock;
 
   /// Waits for a task; empty: the pool has stopped and there is none left.
   Callback<> Next();
+  // REQUIRES: `mutex` is held, and there is such a task.
+  Callback<> TakeDelayed();
+  Callback<> TakeReady();
 
   // Constant after construction.
   size_t max_queued = 0;
@@ -26,22 +40,41 @@ struct WorkerPool::Impl {
   // Under `mutex`.
   std::mutex mutex;
   std::condition_variable wake;
-  std::deque<Callback<>> ready;
-  std::multimap<Clock::time_point, Callback<>> delayed;
+  std::map<std::string, std::deque<Callback<>>> ready;  // by address; none is empty
+  std::deque<std::string> turns;                        // the keys of `ready`
+  size_t ready_count = 0;
+  std::multimap<Clock::time_point, std::pair<std::string, Callback<>>> delayed;
+  std::map<std::string, size_t> delayed_by_address;
   bool stopping = false;
 };
+
+Callback<> WorkerPool::Impl::TakeDelayed() {
+  auto [address, task] = std::move(delayed.extract(delayed.begin()).mapped());
+  if (--delayed_by_address[address] == 0) delayed_by_address.erase(address);
+  return std::move(task);
+}
+
+Callback<> WorkerPool::Impl::TakeReady() {
+  const auto line = ready.find(turns.front());
+  turns.pop_front();
+  Callback<> task = std::move(line->second.front());
+  line->second.pop_front();
+  --ready_count;
+  if (line->second.empty()) {
+    ready.erase(line);
+  } else {
+    turns.push_back(line->first);
+  }
+  return task;
+}
 
 Callback<> WorkerPool::Impl::Next() {
   std::unique_lock lock(mutex);
   while (true) {
     if (!delayed.empty() && (stopping || delayed.begin()->first <= Clock::now())) {
-      return std::move(delayed.extract(delayed.begin()).mapped());
+      return TakeDelayed();
     }
-    if (!ready.empty()) {
-      Callback<> task = std::move(ready.front());
-      ready.pop_front();
-      return task;
-    }
+    if (!ready.empty()) return TakeReady();
     if (stopping) return nullptr;
     if (delayed.empty()) {
       wake.wait(lock);
@@ -64,19 +97,29 @@ WorkerPool::WorkerPool(size_t threads, size_t max_queued) : impl_(std::make_uniq
 
 WorkerPool::~WorkerPool() { Stop(); }
 
-bool WorkerPool::TrySubmit(Callback<> task, int64_t delay_us) {
+bool WorkerPool::TrySubmit(const std::string& address, Callback<> task, int64_t delay_us) {
   if (impl_->threads.empty()) {
     task();
     return true;
   }
   const std::lock_guard lock(impl_->mutex);
-  const size_t queued = delay_us > 0 ? impl_->delayed.size() : impl_->ready.size();
-  if (impl_->stopping || queued >= impl_->max_queued) return false;
+  if (impl_->stopping) return false;
   if (delay_us > 0) {
+    const auto held = impl_->delayed_by_address.find(address);
+    if (!HasRoom(held == impl_->delayed_by_address.end() ? 0 : held->second, impl_->delayed.size(),
+                 impl_->max_queued)) {
+      return false;
+    }
+    ++impl_->delayed_by_address[address];
     impl_->delayed.emplace(Impl::Clock::now() + std::chrono::microseconds(delay_us),
-                           std::move(task));
+                           std::pair(address, std::move(task)));
   } else {
-    impl_->ready.push_back(std::move(task));
+    const auto line = impl_->ready.find(address);
+    const size_t held = line == impl_->ready.end() ? 0 : line->second.size();
+    if (!HasRoom(held, impl_->ready_count, impl_->max_queued)) return false;
+    if (held == 0) impl_->turns.push_back(address);
+    impl_->ready[address].push_back(std::move(task));
+    ++impl_->ready_count;
   }
   impl_->wake.notify_one();
   return true;

@@ -1,10 +1,13 @@
 // WorkerPool: a few threads for TLS handshakes and password hashing, which would stall Raft on a
-// shard. Its queue is bounded, and every task that it accepts is run. Any thread.
+// shard. Its queue is bounded, and every task that it accepts is run. Clients' addresses take
+// turns, and each has only a share of the queue, so none holds up another. Any thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "base/callback.h"
 
@@ -17,9 +20,13 @@ class WorkerPool {
   ~WorkerPool();  // stops
 
   /// Runs `task` no earlier than `delay_us` from now; it holds no thread until then. False: the
-  /// queue is full or the pool has stopped, and `task` is destroyed unrun. Delayed tasks have a
-  /// queue of their own.
-  [[nodiscard]] bool TrySubmit(Callback<> task, int64_t delay_us = 0);
+  /// share of `address` is used up or the pool has stopped, and `task` is destroyed unrun. Delayed
+  /// tasks have a queue of their own.
+  [[nodiscard]] bool TrySubmit(const std::string& address, Callback<> task, int64_t delay_us = 0);
+  /// For authorized work, which has one turn and one share.
+  [[nodiscard]] bool TrySubmit(Callback<> task, int64_t delay_us = 0) {
+    return TrySubmit("", std::move(task), delay_us);
+  }
 
   /// Runs what is queued, without its delay, and ends the threads. Idempotent.
   /// REQUIRES: not called from a task.

@@ -108,7 +108,7 @@ class StrangersTest(unittest.TestCase):
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(len(guesses)) as pool:
             self.assertEqual(set(pool.map(admits, guesses)), {False})
-        self.assertGreater(time.monotonic() - began, 0.1 + 0.2 + 0.4 + 0.8)
+        self.assertGreater(time.monotonic() - began, 0.8, "the delay doubles from 0.1 s over all connections")
         self.assertTrue(admits(user), "the user is not locked out")
 
         self.cluster.stop()
@@ -119,10 +119,10 @@ class StrangersTest(unittest.TestCase):
         for who in (user, *guesses):
             self.assertFalse(who.librdkafka()["sasl.password"].encode() in written, "a password is on the disk")
 
-    def test_parallel_guesses_wait_for_each_other_on_the_kafka_port(self) -> None:
+    def test_parallel_guesses_are_answered_ever_later_on_the_kafka_port(self) -> None:
         self.guess("alice", self.kafka_admits)
 
-    def test_parallel_guesses_wait_for_each_other_on_the_grpc_port(self) -> None:
+    def test_parallel_guesses_are_answered_ever_later_on_the_grpc_port(self) -> None:
         self.guess("alice", self.grpc_admits)
 
 

@@ -62,6 +62,7 @@ class FilesTest(TlsCase):
         for key, path, sentence in (
                 ("dir", self.issue("old", subject, days=-1), "the certificate 'CN=x,OU=jangada-nodes' expired on"),
                 ("dir", self.issue("server", subject, "extendedKeyUsage=serverAuth"), "wrong key usage"),
+                ("dir", self.issue("bare", "/"), "has an empty subject"),
                 ("dir", self.certs / "admin", "is not a node's"), ("dir", self.certs, "No such file"),
                 ("ca_file", self.other_authority() / "ca.crt", "which is not trusted"),
                 ("ca_file", half, "ends in the middle"), ("certificate_file", der, "is not PEM text"),
@@ -79,6 +80,14 @@ class FilesTest(TlsCase):
         (self.own / "tls.key").write_text(textwrap.indent(both, "  "), "utf-8-sig")
         self.start()
         self.assertEqual(self.admitted(context), TLS_PORTS)
+
+    def test_a_chain_may_come_in_any_order(self) -> None:
+        middle = self.issue("middle", "/CN=middle", "basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign")
+        node = self.issue("node", "/OU=jangada-nodes/CN=x", issuer=middle)
+        intermediate = (middle / "tls.crt").read_text()
+        (node / "tls.crt").write_text(intermediate + (node / "tls.crt").read_text().replace(intermediate, ""))
+        self.start(f"tls.dir={node}")
+        self.assertEqual(self.admitted(self.client(self.own)), TLS_PORTS)
 
     def test_a_new_pair_is_used_once_it_is_complete(self) -> None:
         self.start()

@@ -45,6 +45,7 @@ class PortsTest(TlsCase):
         node = self.issue("node", "/O=Example/CN=log-1", issuer=middle)
         self.start(f"tls.dir={node}", "tls.node_subjects=CN=log-*,O=Example")
         self.await_log("warning the certificate 'CN=middle' expires on")
+        self.assertRegex(self.log(), f"'CN=middle' expires on .* file={node}/tls.crt")
         context = self.client(node)
         self.assertEqual(self.admitted(context), TLS_PORTS)
         self.assertEqual(self.admitted(self.client(self.own)), ("grpc", "http"))

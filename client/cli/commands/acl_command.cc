@@ -1,6 +1,8 @@
 // jangada acl allow | deny | list | delete
+#include <iostream>
 #include <memory>
 
+#include "base/printable.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/input/acl_arguments.h"
@@ -36,6 +38,9 @@ std::string TableOf(const Context& context, const std::vector<AclView>& acls) {
 
 Status Print(const Context& context, const AclListView& view) {
   if (context.output.json) return context.output.Print(json::Acls(view.acls, view.enforced));
+  for (const std::string& warning : view.warnings) {
+    std::cerr << "jangada: warning: " << Printable(warning) << "\n";
+  }
   const char* note = "\nnot enforced: the node that answered does not have security.acls: true\n";
   return context.output.Print(TableOf(context, view.acls) + (view.enforced ? "" : note));
 }
@@ -96,7 +101,7 @@ Command WithAclOptions(Command command, const std::shared_ptr<AclArguments>& giv
       {.names = "--host",
        .value = "IP",
        .target = &given->hosts,
-       .help = "Only for clients at this address",
+       .help = "Only for clients at this address, or in a range such as 10.0.0.0/8",
        .comma_separated = true},
       {.names = "--operation",
        .value = "LIST",

@@ -157,7 +157,7 @@ class Printer {
     }
     quiet_since_us_ = NowUs();
     if (progress_.Due()) progress_.Show(Grouped(printed_) + " records read");
-    return context_.output.Print(out);
+    return context_.output.PrintRaw(out);
   }
 
   /// By the position, not by the last record: the last offsets may have been given up.

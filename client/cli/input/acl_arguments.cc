@@ -144,8 +144,9 @@ Status CheckCanApply(const AclView& acl) {
   if (!acl.principal.starts_with("User:") || acl.principal == "User:") {
     return Mistake("nobody has the principal '" + acl.principal + "'; write NAME or User:NAME");
   }
-  if (acl.host != "*" && !IsAddress(acl.host)) {
-    return Mistake("--host takes one IP address, not a name or a range such as '" + acl.host + "'");
+  if (acl.host != "*" && !IsAddress(acl.host.substr(0, acl.host.find('/')))) {
+    return Mistake("--host takes an IP address or a range such as 10.0.0.0/8, not '" + acl.host +
+                   "'");
   }
   return CheckName(acl);
 }

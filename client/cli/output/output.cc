@@ -7,6 +7,9 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "base/printable.h"
+#include "client/cli/output/table.h"
+
 namespace jangada::client {
 namespace {
 
@@ -27,6 +30,10 @@ size_t TerminalWidth() {
 }  // namespace
 
 Status Output::Print(std::string_view text) const {
+  return PrintRaw(color ? PrintableWithColors(text) : Printable(text, "\n\t"));
+}
+
+Status Output::PrintRaw(std::string_view text) const {
   if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0) {
     return {};
   }
@@ -61,7 +68,7 @@ bool Progress::Due() const { return shown_ && NowUs() >= next_us_; }
 
 void Progress::Show(const std::string& line) {
   if (!shown_) return;
-  std::fprintf(stderr, "\r%s\x1b[K", line.substr(0, TerminalWidth() - 1).c_str());
+  std::fprintf(stderr, "\r%s\x1b[K", Printable(line).substr(0, TerminalWidth() - 1).c_str());
   std::fflush(stderr);
   written_ = true;
   next_us_ = NowUs() + kProgressEveryUs;

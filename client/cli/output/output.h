@@ -15,8 +15,11 @@ struct Output {
   bool color = false;     // on stdout
   bool progress = false;  // stderr is a terminal that can write a line over
 
-  /// Whole and at once to stdout. kIoError.
+  /// Whole and at once to stdout, without anything that would steer a terminal. A client's text
+  /// within a line must be made Printable before, for it may hold line ends. kIoError.
   Status Print(std::string_view text) const;
+  /// As Print, but byte for byte: for records.
+  Status PrintRaw(std::string_view text) const;
 };
 
 /// As the environment says: colours only on a terminal that has them, and not with NO_COLOR

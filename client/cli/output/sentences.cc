@@ -4,6 +4,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/printable.h"
 #include "base/version.h"
 #include "client/cli/parser/suggest.h"
 #include "client/cli/parser/values.h"
@@ -85,7 +86,7 @@ std::string Sentence(std::string message) {
   if (is_word || single) {
     message[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(message[0])));
   }
-  return message;
+  return Printable(message);
 }
 
 Error WithNextStep(const Error& error, const Command& command, const Context& context) {

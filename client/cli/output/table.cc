@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/printable.h"
 
 namespace jangada::client {
 namespace {
+
+constexpr const char* kReset = "\x1b[0m";
 
 const char* EscapeOf(Tone tone) {
   switch (tone) {
@@ -27,7 +30,24 @@ size_t WidthOf(const std::string& text) {
 }  // namespace
 
 std::string Colored(const std::string& text, Tone tone) {
-  return tone == Tone::kPlain ? text : EscapeOf(tone) + text + "\x1b[0m";
+  return tone == Tone::kPlain ? text : EscapeOf(tone) + text + kReset;
+}
+
+std::string PrintableWithColors(std::string_view text) {
+  std::string shown;
+  while (true) {
+    const size_t escape = text.find('\x1b');
+    shown += Printable(text.substr(0, escape), "\n\t");
+    if (escape == std::string_view::npos) return shown;
+    text.remove_prefix(escape);
+    std::string_view color;
+    for (const std::string_view one : {kReset, EscapeOf(Tone::kGood), EscapeOf(Tone::kWarning),
+                                       EscapeOf(Tone::kBad), EscapeOf(Tone::kHeading)}) {
+      if (text.starts_with(one)) color = one;
+    }
+    shown += color.empty() ? Printable(text.substr(0, 1)) : std::string(color);
+    text.remove_prefix(std::max<size_t>(color.size(), 1));
+  }
 }
 
 Table::Table(const std::vector<std::string>& header) {
@@ -39,7 +59,7 @@ Table::Table(const std::vector<std::string>& header) {
 void Table::Add(std::vector<Cell> row) {
   CHECK_EQ(row.size(), rows_.front().size());
   for (Cell& cell : row) {
-    if (cell.text.empty()) cell.text = "-";
+    cell.text = cell.text.empty() ? "-" : Printable(cell.text);
   }
   rows_.push_back(std::move(row));
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,9 @@ enum class Tone { kPlain, kGood, kWarning, kBad, kHeading };
 
 /// `text` in the tone's colour.
 std::string Colored(const std::string& text, Tone tone);
+
+/// As Printable, but line ends, tabs and the colours of Colored stay.
+std::string PrintableWithColors(std::string_view text);
 
 class Table {
  public:
@@ -28,7 +32,7 @@ class Table {
   explicit Table(const std::vector<std::string>& header);
 
   /// REQUIRES: as many cells as the header has. An empty cell is shown as "-", so that columns can
-  /// be counted.
+  /// be counted. Cells may hold any bytes: they are made Printable.
   void Add(std::vector<Cell> row);
 
   size_t rows() const { return rows_.size() - 1; }

@@ -75,7 +75,8 @@ const RpcRule kRules[] = {
   {"ConsumerGroup.DescribeGroup", {Group(kDescribe)},
       {Topics("partitions.topic"), Topics("members.partitions.topic")}},
   {"ConsumerGroup.DeleteGroup", {Group(kDelete)}, {}, {"group", "group"}},
-  {"ConsumerGroup.CommitOffsets", {Group(kRead), Topic(kRead, "offsets.topic")}},
+  {"ConsumerGroup.CommitOffsets", {Group(kRead), Topic(kRead, "offsets.topic")}, {},
+      {"group", "group", /*routine=*/true}},
   {"ConsumerGroup.FetchOffsets", {Group(kDescribe), Topic(kDescribe, "partitions.topic")},
       {Topics("offsets.topic")}},
 

@@ -43,6 +43,7 @@ struct RpcRule {
   struct Audited {
     std::string_view resource_type = {};  // empty: only refusals are audited
     FieldPath field = {};
+    bool routine = false;  // see AuditEvent
   };
 
   std::string_view rpc;     // "Admin.CreateTopic"

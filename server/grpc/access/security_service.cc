@@ -20,6 +20,8 @@ using security::ScramMechanism;
 using security::UserChange;
 using AclMessages = google::protobuf::RepeatedPtrField<v1::Acl>;
 
+constexpr int kMaxWarnings = 20;
+
 /// A number that does not fit must stay unknown, rather than wrap around to a known one.
 template <class Enum>
 Enum Narrow(int number) {
@@ -140,7 +142,7 @@ class SecurityService final : public v1::Security::CallbackService {
                     v1::ListAclsResponse* response) override {
     return ServePlain(call, gate_, *request, response, [&](Callback<Status> answer) {
       response->set_enforced(security_.enforces_acls());
-      answer(FindAcls(FiltersOf(request->filters()), response->mutable_acls()));
+      answer(FindAcls(FiltersOf(request->filters()), response));
     });
   }
 
@@ -172,7 +174,7 @@ class SecurityService final : public v1::Security::CallbackService {
     return ServePlain(call, gate_, *request, response, serve);
   }
 
-  Status FindAcls(const std::vector<AclFilter>& filters, AclMessages* out) {
+  Status FindAcls(const std::vector<AclFilter>& filters, v1::ListAclsResponse* out) {
     TRY(CheckFilters(filters));
     TRY_ASSIGN(std::vector<Acl> all,
                security_.admin().ListAcls(filters.size() == 1 ? filters[0] : AclFilter()));
@@ -181,7 +183,12 @@ class SecurityService final : public v1::Security::CallbackService {
       const auto matches = [&acl](const AclFilter& filter) { return filter.Matches(acl); };
       if (filters.empty() || std::ranges::any_of(filters, matches)) found.insert(std::move(acl));
     }
-    WriteAcls(found, out);
+    WriteAcls(found, out->mutable_acls());
+    for (const Acl& acl : found) {
+      if (out->warnings_size() == kMaxWarnings) break;
+      const std::string why = security_.WhyUnmatched(acl);
+      if (!why.empty()) out->add_warnings("`" + Describe(acl) + "` matches nobody: " + why);
+    }
     return {};
   }
 

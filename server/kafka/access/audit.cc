@@ -136,6 +136,22 @@ void AuditChanges(const Gate& gate, const AlterPartitionReassignmentsRequest& re
   });
 }
 
+void AuditChanges(const Gate& gate, const OffsetCommitRequest& request,
+                  const OffsetCommitResponse& response) {
+  if (request.generation_id >= 0) return;
+  std::string offsets;
+  EachPair(request.topics, response.topics, [&](const auto& topic, const auto& answers) {
+    std::string name = " topic=" + topic.name;
+    EachPair(topic.partitions, answers.partitions, [&](const auto& asked, const auto& answer) {
+      if (answer.error_code != Code::kNone) return;
+      offsets += std::exchange(name, "") + " " + std::to_string(asked.index) + ":" +
+                 std::to_string(asked.committed_offset);
+    });
+  });
+  if (offsets.empty()) return;
+  gate.Audit(Resource::Group(request.group_id), offsets.substr(1), {}, /*routine=*/true);
+}
+
 void AuditChanges(const Gate& gate, const OffsetDeleteRequest& request,
                   const OffsetDeleteResponse& response) {
   const Resource group = Resource::Group(request.group_id);

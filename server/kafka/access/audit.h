@@ -16,6 +16,8 @@ void AuditChanges(const Gate&, const DeleteGroupsRequest&, const DeleteGroupsRes
 void AuditChanges(const Gate&, const ElectLeadersRequest&, const ElectLeadersResponse&);
 void AuditChanges(const Gate&, const AlterPartitionReassignmentsRequest&,
                   const AlterPartitionReassignmentsResponse&);
+/// One line, and only if the caller is no member of the group: that is how offsets are reset.
+void AuditChanges(const Gate&, const OffsetCommitRequest&, const OffsetCommitResponse&);
 void AuditChanges(const Gate&, const OffsetDeleteRequest&, const OffsetDeleteResponse&);
 
 }  // namespace jangada::server::kafka

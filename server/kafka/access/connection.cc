@@ -20,17 +20,25 @@ Connection::Connection(HandlerContext& shared, std::shared_ptr<const ListenerPol
 void Connection::SetName(Proof proof, std::string principal, bool super_user) {
   auto caller = std::make_shared<security::Caller>(*caller_);
   caller->principal = std::move(principal);
+  caller->former_principal.clear();
   caller->super_user = super_user;
   caller_ = std::move(caller);
   proof_ = proof;
 }
 
-void Connection::OnCertificate(const std::string& subject, bool is_node) {
+void Connection::OnCertificate(const std::string& subject, bool is_node,
+                               const std::string& former_subject) {
   if (listener_->login == Login::kSasl) return;
   if (is_node) return SetName(Proof::kCertificate, security::UserPrincipal(subject), true);
   // A subject that no rule maps is audited there, and counts as no certificate.
-  Result<std::string> principal = shared_.options.security->PrincipalOfSubject(*caller_, subject);
-  if (principal.ok()) SetName(Proof::kCertificate, *std::move(principal), false);
+  Result<security::Caller> named = shared_.options.security->CallerOfSubject(
+      *caller_, subject, former_subject.empty() ? subject : former_subject);
+  if (!named.ok()) {
+    unnamed_certificate_ = named.error().message;
+    return;
+  }
+  caller_ = std::make_shared<security::Caller>(*std::move(named));
+  proof_ = Proof::kCertificate;
 }
 
 bool Connection::must_log_in() const {
@@ -47,6 +55,8 @@ std::optional<std::string> Connection::Admit(int16_t key) {
     return std::nullopt;
   }
   if (must_log_in()) {
+    if (!unnamed_certificate_.empty())
+      return Fail(Code::kIllegalSaslState, unnamed_certificate_).text;
     const char* remedy =
         listener_->sasl_mechanisms.empty() ? "a client certificate" : "a SASL user and password";
     return Fail(Code::kIllegalSaslState,

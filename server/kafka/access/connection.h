@@ -45,7 +45,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const std::shared_ptr<const security::Caller>& caller() const { return caller_; }
 
   /// Names the client by its verified certificate. REQUIRES: no request has come yet.
-  void OnCertificate(const std::string& subject, bool is_node);
+  /// `former_subject`: x509::FormerSubject; empty: the same.
+  void OnCertificate(const std::string& subject, bool is_node,
+                     const std::string& former_subject = {});
   /// Why a request of that key is not served, which closes the connection; nullopt: it is served.
   std::optional<std::string> Admit(int16_t key);
   /// `raw`: the exchange's messages follow as bare frames, as after SaslHandshake v0.
@@ -54,6 +56,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   /// Only ApiVersions and SASL are served until it has.
   bool must_log_in() const;
+  /// A request was let in that is no part of connecting or logging in.
+  bool was_served() const { return served_; }
   bool expects_raw_message() const { return state_ == State::kExchanging && raw_; }
   /// A SASL message is being checked, and the next frame must wait for the outcome.
   bool verifying() const { return state_ == State::kVerifying; }
@@ -73,7 +77,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   std::shared_ptr<const security::Caller> caller_;
   Proof proof_ = Proof::kNone;
-  bool served_ = false;  // a request was admitted under the present name
+  std::string unnamed_certificate_;  // why the client's certificate gave it no name
+  bool served_ = false;              // a request was admitted under the present name
   State state_ = State::kIdle;
   bool raw_ = false;
   std::string mechanism_;

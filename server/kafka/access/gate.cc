@@ -59,11 +59,13 @@ int32_t Gate::OperationsOn(Resource resource) const {
   return resource.type == Type::kTopic ? kTopicOperations : kGroupOperations;
 }
 
-void Gate::Audit(Resource resource, std::string_view detail, const Status& outcome) const {
+void Gate::Audit(Resource resource, std::string_view detail, const Status& outcome,
+                 bool routine) const {
   if (security_ == nullptr) return;
-  security_->Audit(*caller_,
-                   {FindApi(key_)->name, security::NameOf(resource.type), resource.name, detail},
-                   outcome);
+  security_->Audit(
+      *caller_,
+      {FindApi(key_)->name, security::NameOf(resource.type), resource.name, detail, routine},
+      outcome);
 }
 
 }  // namespace jangada::server::kafka

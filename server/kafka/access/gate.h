@@ -35,8 +35,9 @@ class Gate {
   /// For the fields "authorized operations".
   int32_t OperationsOn(security::Resource resource) const;
 
-  /// Writes an authorized change and its outcome to the audit log.
-  void Audit(security::Resource resource, std::string_view detail, const Status& outcome) const;
+  /// Writes an authorized change and its outcome to the audit log. `routine`: see AuditEvent.
+  void Audit(security::Resource resource, std::string_view detail, const Status& outcome,
+             bool routine = false) const;
 
  private:
   Gate(HandlerContext& shared, const Connection& connection, int16_t key, const Needs& needs);

@@ -19,7 +19,7 @@ void HandleCreateAcls(Call<CreateAclsRequest> call) {
   std::vector<security::Acl> valid;
   for (const WireAcl& asked : call.request.creations) {
     auto one = FromWire<security::Acl>(asked);
-    const Status checked = security::CheckAcl(one);
+    const Status checked = call.shared().options.security->CheckNewAcl(one);
     response.results.push_back(checked.ok() ? Answer() : Failure<Answer>(checked.error()));
     if (checked.ok()) valid.push_back(std::move(one));
   }

@@ -124,7 +124,8 @@ void Session::SubmitStep(const std::shared_ptr<Handshake>& handshake) {
       if (const auto session = self.lock()) session->reader_wake_.cancel();
     });
   };
-  if (!group_.security().workers().TrySubmit(std::move(step))) {
+  // Handshakes have a turn of their own, apart from the logins of their address.
+  if (!group_.security().workers().TrySubmit("tls " + address_, std::move(step))) {
     Refuse("this node cannot take more TLS handshakes now");
   }
 }
@@ -132,7 +133,8 @@ void Session::SubmitStep(const std::shared_ptr<Handshake>& handshake) {
 void Session::OnHandshake(const Handshake& handshake) {
   tls_ = handshake.stream;
   if (const auto certificate = group_.options().tls->CertificateOf(tls_->ssl())) {
-    connection_->OnCertificate(certificate->subject, certificate->is_node);
+    connection_->OnCertificate(certificate->subject, certificate->is_node,
+                               certificate->former_subject);
   }
   Decrypt();  // the first request may have come with the end of the handshake
 }

@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <filesystem>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "base/log.h"
 #include "server/broker/local_broker.h"
+#include "server/net/tls_context.h"
+#include "server/node/process/allowance.h"
 #include "server/security/crypto.h"
 #include "server/security/security_state.h"
 #include "server/security/worker_pool.h"
@@ -32,6 +33,14 @@ void CloseToOtherAccounts(const std::string& data_dir) {
   if (!error) return log::Info("closed the data folder to other accounts path={}", data_dir);
   log::Warn("other accounts may read the credentials in the data folder; run `chmod o-rwx {}`",
             data_dir);
+}
+
+std::optional<security::ScramMechanism> OfferedScram(const std::vector<std::string>& offered) {
+  using enum security::ScramMechanism;
+  const bool sha256 = std::ranges::count(offered, NameOf(kSha256)) > 0;
+  const bool sha512 = std::ranges::count(offered, NameOf(kSha512)) > 0;
+  if (sha256 == sha512) return std::nullopt;
+  return sha256 ? kSha256 : kSha512;
 }
 
 std::string_view ActionOf(const UserChange& change) {
@@ -105,7 +114,17 @@ Result<std::unique_ptr<Security>> OpenSecurity(const Config& config) {
        .audit_file = std::move(audit_file),
        .audit_max_bytes = options.audit_max_bytes,
        // A flood of logins leaves half of the cores to the shards.
-       .worker_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 4U)});
+       .worker_threads = std::clamp<size_t>(ReadAllowance().processors / 2, 1, 4),
+       .offered_scram = OfferedScram(options.sasl_mechanisms)});
+}
+
+void AuditRefusedHandshakes(TlsContext& tls, Security& security) {
+  tls.WatchRefusals(
+      [&security](std::string_view port, std::string_view from, const std::string& reason) {
+        // A Kafka session audits its own, and a dial is no login.
+        if (port == "kafka" || port == "outgoing") return;
+        security.NoteFailedLogin({.host = security::CanonicalHost(from), .api = port}, reason);
+      });
 }
 
 LocalSecurity::LocalSecurity(Security& security, LocalBroker& broker)
@@ -156,6 +175,9 @@ Result<std::vector<Acl>> LocalSecurity::ListAcls(const AclFilter& filter) const 
 void LocalSecurity::CreateAcls(const Caller& caller, std::vector<Acl> acls, Callback<Status> done) {
   if (const Status valid = CheckAcls(acls); !valid.ok()) return done(valid);
   if (const Status loaded = security_.CheckLoaded(); !loaded.ok()) return done(loaded);
+  for (const Acl& acl : acls) {
+    if (const Status works = security_.CheckNewAcl(acl); !works.ok()) return done(works);
+  }
   SubmitAndAudit(security_, broker_, caller, {{}, std::move(acls), {}}, std::move(done));
 }
 

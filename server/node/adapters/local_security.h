@@ -12,10 +12,14 @@
 namespace jangada::server {
 
 class LocalBroker;
+class TlsContext;
 struct ClusterMetadata;
 
 /// REQUIRES: config.data_dir exists.
 Result<std::unique_ptr<security::Security>> OpenSecurity(const Config& config);
+
+/// Until tls.WatchRefusals(nullptr), which must come before `security` goes.
+void AuditRefusedHandshakes(TlsContext& tls, security::Security& security);
 
 class LocalSecurity final : public security::SecurityAdmin {
  public:

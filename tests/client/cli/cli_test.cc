@@ -263,6 +263,14 @@ TEST(Table, ColumnsAreAlignedAndNeverEmpty) {
   EXPECT_EQ(JoinNumbers({3, 1, 2}), "3,1,2");
 }
 
+TEST(Table, ClientsTextStaysText) {
+  Table table({"GROUP", "LAG"});
+  table.Add({"a\x1b[2J\nb", "0"});
+  EXPECT_EQ(table.ToString(), "GROUP          LAG\na\\u001b[2J\\nb  0\n");
+  EXPECT_EQ(PrintableWithColors(Colored("x", Tone::kBad) + "\x1b[2J\r\n"),
+            Colored("x", Tone::kBad) + "\\u001b[2J\\r\n");
+}
+
 TEST(Table, ColoursDoNotShiftColumnsAndLettersCountOnce) {
   Table table({"RACK", "STATE"});
   table.Add({"jo\u00e3o", {"DEAD", Tone::kBad}});

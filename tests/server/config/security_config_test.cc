@@ -45,6 +45,22 @@ TEST(SecurityConfigTest, AnOpenPortIsRefusedInANewConfigurationAndWarnedOfInAnOl
   ExpectRefused(kClosed + "tls.mode: transition\npeer.listen: node.test:1", "can act as a node");
 }
 
+TEST(SecurityConfigTest, SubjectsThatFitEverybodyOrNobodyAreWarnedOf) {
+  const auto warnings = [](const std::string& line) {
+    return SecurityWarnings(Accepted(kClosed + line));
+  };
+  for (const std::string pattern : {"*", "CN=*", "CN=*,OU=*", "*,*"}) {
+    EXPECT_THAT(warnings("tls.node_subjects: '" + pattern + "'"),
+                ElementsAre(HasSubstr("makes each of them a node")));
+  }
+  for (const std::string pattern : {"CN=log-*", "CN=*,OU=nodes", "CN=log,O=*", "CN=log"}) {
+    EXPECT_THAT(warnings("tls.node_subjects: '" + pattern + "'"), IsEmpty());
+  }
+  EXPECT_THAT(warnings("tls.node_subjects: 'CN=*, O=x'"), ElementsAre(HasSubstr("'CN=*,O=x'")));
+  EXPECT_THAT(warnings("security.super_users: 'User:CN=a, O=x'"),
+              ElementsAre(HasSubstr("'CN=a,O=x'")));
+}
+
 TEST(SecurityConfigTest, ThreeLinesCloseEveryPort) {
   const Config config = Accepted(kClosed);
   for (const PortTls& port :

@@ -5,6 +5,8 @@
 #include <map>
 #include <string>
 
+#include "base/base64.h"
+
 namespace jangada::server::console {
 namespace {
 
@@ -13,6 +15,10 @@ using Headers = std::map<std::string, std::string>;
 constexpr char kPassword[] = "open:sesame-12";
 const Headers kRight = {{"authorization", "Basic YTpvcGVuOnNlc2FtZS0xMg=="}};  // a:open:sesame-12
 const Headers kWrong = {{"authorization", "Basic YTpvcGVuOnNlc2FtZS0xMw=="}};  // a:open:sesame-13
+
+Headers With(const std::string& password) {
+  return {{"authorization", "Basic " + Base64("a:" + password)}};
+}
 
 HttpRequest Post(Headers headers, const std::string& client = "client") {
   headers.emplace("host", "localhost:8092");
@@ -98,17 +104,30 @@ TEST(AccessTest, GuessingLocksOutOneAddressForOneWindow) {
   Access access(kPassword);
   for (int i = 0; i < Access::kMaxWrongPasswords; ++i) {
     EXPECT_EQ(StatusOf(access, Post({})), 401);  // a browser's first request is no guess
-    EXPECT_EQ(StatusOf(access, Post(kWrong)), 401);
+    EXPECT_EQ(StatusOf(access, Post(With("guess " + std::to_string(i)))), 401);
   }
   EXPECT_EQ(StatusOf(access, Post(kRight), Access::kWindowUs - 1), 429);
   EXPECT_EQ(StatusOf(access, Post(kRight, "another")), 200);
   EXPECT_EQ(StatusOf(access, Post(kRight), Access::kWindowUs), 200);
 }
 
+TEST(AccessTest, APageWithAnOldPasswordLocksNobodyOut) {
+  Access access(kPassword);
+  for (int i = 0; i < 100; ++i) ASSERT_EQ(StatusOf(access, Post(kWrong)), 401);
+  EXPECT_EQ(StatusOf(access, Post(kRight)), 200);
+}
+
+TEST(AccessTest, APasswordThatEndsInASpaceWorksWithAndWithoutIt) {
+  Access access("correct horse battery ");
+  EXPECT_EQ(StatusOf(access, Post(With("correct horse battery "))), 200);
+  EXPECT_EQ(StatusOf(access, Post(With("correct horse battery"))), 200);
+  EXPECT_EQ(StatusOf(access, Post(With("correct horse batter"))), 401);
+}
+
 TEST(AccessTest, GuessesFromManyAddressesAreBoundedToo) {
   Access access(kPassword);
   for (size_t i = 0; i < Access::kMaxAddresses + Access::kMaxWrongPasswords; ++i) {
-    ASSERT_EQ(StatusOf(access, Post(kWrong, std::to_string(i))), 401);
+    ASSERT_EQ(StatusOf(access, Post(With(std::to_string(i)), std::to_string(i))), 401);
   }
   EXPECT_EQ(StatusOf(access, Post(kWrong, "one more")), 429);
 }

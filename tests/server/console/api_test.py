@@ -135,13 +135,14 @@ class NodeTest(unittest.TestCase):
             self.assertIn("cannot be read" if text is None else "must hold one line", done.stderr)
             self.assertNotIn("secret", done.stderr)
 
-    def test_waiting_calls_are_bounded_and_hinder_neither_probes_nor_a_stop(self) -> None:
+    def test_waiting_calls_are_bounded_and_hinder_neither_others_nor_a_stop(self) -> None:
         with concurrent.futures.ThreadPoolExecutor(MAX_CALLS + 1) as pool, Cluster(nodes=1) as cluster:
             client = Client(cluster.port("http"))
             client.call("Admin/CreateTopic", name="quiet")
             poll = json.dumps({"topic": "quiet", "min_bytes": 1, "max_wait_ms": 60_000})
             calls = [pool.submit(client.send, "/api/v1/Log/Fetch", poll) for _ in range(MAX_CALLS + 1)]
             self.assertEqual(next(concurrent.futures.as_completed(calls)).result().status, 429)
+            self.assertEqual(Client(cluster.port("http"), source="127.0.0.2").topics(), ["quiet"])
             self.assertEqual(client.send("/healthz").status, 200)
             cluster.stop()  # raises unless the node ends well
 

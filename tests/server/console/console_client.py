@@ -19,7 +19,9 @@ def encoded(data: str | bytes) -> str:
 
 
 class Client:
-    def __init__(self, port: int, password: str = "", user: str = "admin", tls: ssl.SSLContext | None = None) -> None:
+    def __init__(self, port: int, password: str = "", user: str = "admin", tls: ssl.SSLContext | None = None,
+                 source: str = "127.0.0.1") -> None:
+        self.source = (source, 0)
         self.tls = tls
         self.port = port
         self.headers = {"Content-Type": "application/json"}
@@ -28,8 +30,9 @@ class Client:
 
     def send(self, path: str, body: str | bytes | None = None, headers: Mapping[str, str] | None = None) -> Answer:
         """POST with a body, GET without."""
-        connection = (http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=self.tls) if self.tls
-                      else http.client.HTTPConnection("127.0.0.1", self.port, timeout=60))
+        where: dict[str, Any] = {"host": "127.0.0.1", "port": self.port, "timeout": 60, "source_address": self.source}
+        connection = (http.client.HTTPSConnection(**where, context=self.tls) if self.tls
+                      else http.client.HTTPConnection(**where))
         try:
             connection.request("GET" if body is None else "POST", path, body, {**self.headers, **(headers or {})})
             response = connection.getresponse()

@@ -5,6 +5,7 @@
 #include "base/coding.h"
 #include "fakes.h"
 #include "gtest/gtest.h"
+#include "server/security/security_state.h"
 
 namespace jangada::server {
 namespace {
@@ -59,6 +60,23 @@ TEST(Records, EveryKindOfCommandSurvivesItsBytes) {
     ASSERT_TRUE(back.ok()) << back.error();
     EXPECT_EQ(*back, command) << "kind " << i;
   }
+}
+
+TEST(Records, OnlyAnAclThatWasSetAsARangeIsOneAfterACheckpoint) {
+  const security::Acl old{.resource_name = "a", .principal = "User:a", .host = "10.0.0.0/8"};
+  security::Acl renewed = old;
+  renewed.resource_name = "b";
+  renewed.set_as_range = true;
+  const record::Command command{1, record::AlterAcls{{old, renewed}, {}}};
+  EXPECT_FALSE(record::EncodeFor(kAclRangeFeatureLevel - 1, command).ok());
+  ClusterMetadata metadata = MakeCluster({1});
+  metadata.feature_level = kAclRangeFeatureLevel;
+  MustApply(record::DecodeCommand(record::EncodeCommand(command).view())->body, &metadata);
+  const auto back = record::DecodeMetadata(record::EncodeMetadata(metadata).view());
+  const std::vector<security::Acl> acls = back->security->acls->Find({});
+  ASSERT_EQ(acls.size(), 2U);
+  EXPECT_FALSE(acls[0].set_as_range);
+  EXPECT_TRUE(acls[1].set_as_range);
 }
 
 TEST(Records, AChangeOfNoReplicasIsStillACommand) {

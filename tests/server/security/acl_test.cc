@@ -65,6 +65,37 @@ TEST(Acl, AnAddressMatchesHoweverItIsSpelled) {
   EXPECT_FALSE(May(O::kRead, {Allow("*", O::kRead, "User:*", "10.0.0.11")}));
 }
 
+TEST(Acl, ADenyForARangeMatchesTheAddressesInIt) {
+  const auto denies = [](const char* range, const char* host) {
+    Acl deny = Deny("orders", O::kAll);
+    deny.host = range;
+    return !May(O::kRead, {Allow("*", O::kRead), deny}, {"User:alice", host});
+  };
+  EXPECT_TRUE(denies("10.0.0.0/8", "10.255.0.1") && denies("10.1.2.3/23", "10.1.3.255"));
+  EXPECT_TRUE(denies("0.0.0.0/0", "1.2.3.4") && denies("10.0.0.1/32", "10.0.0.1"));
+  EXPECT_TRUE(denies("2001:db8::/33", "2001:db8:7fff::1") && denies("::1/128", "::1"));
+  EXPECT_TRUE(denies("::ffff:10.0.0.0/104", "10.9.9.9"));
+  EXPECT_FALSE(denies("10.0.0.0/8", "11.0.0.0") || denies("10.1.2.3/23", "10.1.4.0"));
+  EXPECT_FALSE(denies("2001:db8::/33", "2001:db8:8000::") || denies("::/0", "10.0.0.1"));
+  EXPECT_FALSE(denies("0.0.0.0/0", "::1") || denies("10.0.0.1/33", "10.0.0.1"));
+  EXPECT_FALSE(denies("10.0.0.0/", "10.0.0.1") || denies("10.0.0.0/8x", "10.0.0.1"));
+}
+
+TEST(Acl, AStoredAllowForARangeGrantsNothingUntilItIsSetAgain) {
+  const Acl stored = Allow("orders", O::kRead, "User:alice", "10.0.0.0/8");
+  Acl again = stored;
+  again.set_as_range = true;
+  const auto verdict = [](const AclSet& set) {
+    return set.Decide(kAlice, O::kRead, Resource::Topic("orders"));
+  };
+  EXPECT_EQ(verdict(SetOf({stored})), Verdict::kUnmatched);
+  const AclSet renewed = SetOf({stored}).With({&again, 1}, {});
+  EXPECT_EQ(verdict(renewed), Verdict::kAllowed);
+  EXPECT_EQ(renewed.size(), 1U);
+  EXPECT_EQ(verdict(renewed.With({&again, 1}, {&stored, 1})), Verdict::kAllowed);
+  EXPECT_EQ(renewed.With({}, {&stored, 1}).size(), 0U);
+}
+
 TEST(Acl, AnyResourceIsAllowedUnlessDenialsCoverEveryPermission) {
   const auto any = [](const char* allowed, const char* denied) {
     return SetOf({Allow(allowed, O::kWrite), Deny(denied, O::kAll)})

@@ -112,6 +112,27 @@ TEST(Plain, IsCheckedAgainstEitherCredential) {
   EXPECT_FALSE(VerifyPassword(State(), "user", "pencil\0"s).ok());
 }
 
+TEST(Users, APasswordThatIsChangedForOneMechanismEndsTheOldOne) {
+  const auto set = [](const SecurityState& state, ScramMechanism mechanism) {
+    return With(state, state.EndingOldPassword(
+                           {.name = "user", .set = {CredentialFromPassword(mechanism, "pen")}}));
+  };
+  const SecurityState changed = set(State(), kSha512);
+  EXPECT_FALSE(VerifyPassword(changed, "user", "pencil").ok());
+  EXPECT_TRUE(VerifyPassword(changed, "user", "pen").ok());
+  EXPECT_EQ(set(changed, kSha256).users[0]->credentials.size(), 2U) << "a script sets both in turn";
+}
+
+TEST(Users, ACredentialOfAMechanismThatIsNotOfferedCountsOnlyIfItIsTheOnlyOne) {
+  const SecurityState stale =
+      With(State(), {.name = "user", .set = {CredentialFromPassword(kSha512, "pen")}});
+  EXPECT_FALSE(VerifyPassword(stale, "user", "pencil", kSha512).ok());
+  EXPECT_TRUE(VerifyPassword(stale, "user", "pen", kSha512).ok());
+  EXPECT_TRUE(
+      VerifyPassword(With(stale, {.name = "user", .remove = {kSha512}}), "user", "pencil", kSha512)
+          .ok());
+}
+
 TEST(Users, AChangeIsCheckedAgainstWhatExists) {
   const ScramCredential one = Pencil(kSha256);
   const auto code = [](const UserChange& change) {

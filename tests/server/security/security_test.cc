@@ -76,23 +76,85 @@ TEST(Security, AWrongPasswordIsAnsweredLateAndCounted) {
 TEST(Security, MappingRulesDoNotLockTheAdministratorOut) {
   const auto security = *Security::Open(
       {.super_users = {"User:CN=admin,OU=a"}, .principal_mapping = "RULE:CN=([a-z]*)/$1/"});
-  EXPECT_EQ(*security->PrincipalOfSubject({}, "CN=admin,OU=a"), "User:CN=admin,OU=a");
-  EXPECT_EQ(*security->PrincipalOfSubject({}, "CN=bob"), "User:bob");
-  EXPECT_FALSE(security->PrincipalOfSubject({}, "CN=bob,OU=a").ok());
+  const auto named = [&](const char* subject) {
+    return security->CallerOfSubject({}, subject, subject);
+  };
+  EXPECT_EQ(named("CN=admin,OU=a")->principal, "User:CN=admin,OU=a");
+  EXPECT_EQ(named("CN=bob")->principal, "User:bob");
+  EXPECT_FALSE(named("CN=bob,OU=a").ok());
+  EXPECT_NE(named("").error().message.find("empty subject"), std::string::npos);
 }
 
-TEST(LoginThrottle, ParallelFailuresGetAboutOneVerdictASecondAndHinderNobodyElse) {
+TEST(Security, RulesInTheFormerSpellingOfSubjectsKeepMatching) {
+  const auto security = *Security::Open({.enforce_acls = true,
+                                         .super_users = {"User:CN=root #1"},
+                                         .principal_mapping = "RULE:CN=(svc.*)/$1/,DEFAULT"});
+  const std::vector<Acl> acls = {
+      {.resource_name = "orders", .principal = "User:*", .operation = Operation::kRead},
+      {.resource_name = "orders", .principal = "User:svc=a", .permission = Permission::kDeny},
+      {.resource_name = "orders", .principal = "User:UID=7+CN=b", .operation = Operation::kWrite}};
+  security->Load(std::make_shared<SecurityState>(*SecurityState().WithAcls(acls, {})));
+  const Caller denied = *security->CallerOfSubject({}, R"(CN=svc\=a)", "CN=svc=a");
+  EXPECT_EQ(denied.principal, R"(User:svc\=a)");
+  EXPECT_FALSE(security->Allows(denied, Operation::kRead, kOrders));
+  const Caller writer = *security->CallerOfSubject({}, "CN=b+UID=7", "UID=7+CN=b");
+  EXPECT_TRUE(security->Allows(writer, Operation::kWrite, kOrders));
+  EXPECT_TRUE(security->AllowsAny(writer, Operation::kWrite, ResourceType::kTopic));
+  const Caller root = *security->CallerOfSubject({}, R"(CN=root \#1)", "CN=root #1");
+  EXPECT_TRUE(security->Allows(root, Operation::kAlter, Resource::Cluster()));
+}
+
+TEST(Security, ANewAclThatWouldSilentlyMatchNobodyIsRefused) {
+  const auto security = *Security::Open({});
+  const auto accepts = [&](Permission permission, const char* principal, const char* host) {
+    return security
+        ->CheckNewAcl(
+            {.resource_name = "t", .principal = principal, .host = host, .permission = permission})
+        .ok();
+  };
+  for (const Permission either : {Permission::kAllow, Permission::kDeny}) {
+    for (const char* host : {"*", "10.0.0.1", "[::1]", "10.0.0.0/8", "2001:db8::/32"}) {
+      EXPECT_TRUE(accepts(either, "User:CN=a,O=b", host)) << host;
+    }
+    EXPECT_FALSE(accepts(either, "User:CN=a, O=b", "*"));
+    EXPECT_FALSE(accepts(either, "User:a", "10.0.0.0/33"));
+  }
+  for (const auto& [principal, host] :
+       {std::pair("User:a", "db.example.com"), std::pair("User:a", "10.0.0.*"),
+        std::pair("user:a", "*")}) {
+    EXPECT_FALSE(accepts(Permission::kDeny, principal, host)) << principal << host;
+    EXPECT_TRUE(accepts(Permission::kAllow, principal, host)) << "as in Kafka";
+    EXPECT_NE(security->WhyUnmatched({.principal = principal, .host = host}), "");
+  }
+  EXPECT_NE(
+      security->WhyUnmatched({.principal = "User:a", .host = "10.0.0.0/8"}).find("set it again"),
+      std::string::npos);
+}
+
+TEST(LoginThrottle, TheRightPasswordGetsInAtOnceBesideFortyClientsWithTheOldOne) {
+  LoginThrottle throttle;
+  std::vector<int64_t> next_us(40, 0);  // each tries again as soon as it has its answer
+  for (int64_t now_us = 0; now_us < 60'000'000; now_us += 10'000) {
+    for (int64_t& due_us : next_us) {
+      if (due_us <= now_us) due_us = throttle.Settle("nat", "shop", false, now_us).value_or(now_us);
+    }
+    ASSERT_EQ(throttle.Settle("nat", "shop", true, now_us), now_us);
+  }
+}
+
+TEST(LoginThrottle, ParallelFailuresGetAboutTenVerdictsASecondAndHinderNobodyElse) {
   LoginThrottle throttle;
   int verdicts = 0;
   int64_t now_us = 0;
   for (; now_us < 60'000'000; now_us += 10'000)
     verdicts += throttle.Settle("a", "alice", false, now_us).has_value();
-  EXPECT_NEAR(verdicts, 65, 5);
+  EXPECT_NEAR(verdicts, 650, 5);
+  throttle.Settle("a", "alice", false, now_us);
   EXPECT_EQ(throttle.Settle("a", "alice", true, now_us), std::nullopt) << "no verdict either way";
   EXPECT_EQ(throttle.Settle("b", "alice", true, now_us), now_us);
   EXPECT_EQ(throttle.Settle("a", "bob", true, now_us), now_us);
   now_us += 2 * LoginThrottle::kForgiveUs;
-  EXPECT_EQ(throttle.Settle("a", "alice", false, now_us), now_us + LoginThrottle::kFirstPenaltyUs);
+  EXPECT_EQ(throttle.Settle("a", "alice", false, now_us), now_us + LoginThrottle::kFirstDelayUs);
 }
 
 TEST(LoginThrottle, FailuresOfManyUsersStopTheirAddressExceptForItsKnownUsers) {
@@ -127,6 +189,34 @@ TEST(WorkerPool, IsBoundedAndRunsAllThatItAccepted) {
   release.set_value();
   pool.Stop();
   EXPECT_EQ(ran, 2);
+}
+
+TEST(WorkerPool, AnAddressHasAShareOfTheQueueAndWaitsForItsTurn) {
+  std::promise<void> started;
+  std::promise<void> release;
+  std::string order;
+  WorkerPool pool(1, 32);
+  ASSERT_TRUE(pool.TrySubmit([&started, released = release.get_future()] {
+    started.set_value();
+    released.wait();
+  }));
+  started.get_future().wait();
+  const auto fill = [&](const char* address, int64_t delay_us) {
+    int taken = 0;
+    while (pool.TrySubmit(
+        address, [&order, address, delay_us] { order += delay_us > 0 ? "" : address; }, delay_us)) {
+      ++taken;
+    }
+    return taken;
+  };
+  for (const int64_t delay_us : {0, 1'000'000'000}) {
+    EXPECT_EQ(fill("a", delay_us), 16);
+    EXPECT_EQ(fill("b", delay_us), 8);
+    EXPECT_EQ(fill("c", delay_us), 4);
+  }
+  release.set_value();
+  pool.Stop();
+  EXPECT_EQ(order, "abcabcabcabcababababaaaaaaaa");
 }
 
 class AuditLogTest : public ::testing::Test {
@@ -172,6 +262,27 @@ TEST_F(AuditLogTest, RefusalsAreBoundedAndPushNoChangeOut) {
   EXPECT_LE(std::ssize(refused), kMaxBytes / 2);
   EXPECT_NE(refused.find("User:bob"), std::string::npos);
   EXPECT_NE(refused.find(R"("action":"LinesDropped","count":1000})"), std::string::npos);
+}
+
+TEST_F(AuditLogTest, OtherChangesPushNoChangeOfUsersOrAclsOut) {
+  log_.Record(kAlice, {"CreateUser", "user", "bob"}, {});
+  log_.Record(kAlice, {"CreateAcls", "acl", "orders"}, {});
+  for (int i = 0; i < 200; ++i) log_.Record(kAlice, {"DeleteRecords", "topic", "mine"}, {});
+  const std::string kept = Read("audit.access.log");
+  EXPECT_NE(kept.find("CreateUser"), std::string::npos);
+  EXPECT_NE(kept.find("CreateAcls"), std::string::npos);
+  EXPECT_EQ(std::ranges::count(kept, '\n'), 2);
+}
+
+TEST_F(AuditLogTest, OfAClientThatCommitsAllTheTimeOnlyTheFirstCommitsAreWritten) {
+  const AuditEvent commit{
+      .action = "OffsetCommit", .resource_type = "group", .resource = "g", .routine = true};
+  for (int i = 0; i < 100; ++i) log_.Record(kAlice, commit, {});
+  log_.Record({"User:admin", kAlice.host}, commit, {});
+  const std::string lines = Read("audit.log.1") + Read("audit.log");
+  EXPECT_EQ(std::ranges::count(lines, '\n'), AuditLog::kMaxRoutineLines + 1);
+  EXPECT_NE(lines.find("further ones are left out"), std::string::npos);
+  EXPECT_NE(lines.find("User:admin"), std::string::npos);
 }
 
 TEST_F(AuditLogTest, LinesThatCouldNotBeWrittenAreReportedLater) {
