@@ -31,7 +31,7 @@ cluster:
   # Unit: minutes; default: 1440
   finalize_upgrade_after_minutes: 1440
 
-# Threads that own partitions; 0 is one per core.
+# Threads that own partitions; 0 is one for each core that the process may use.
 # Unit: threads; default: 0
 shards: 0
 
@@ -307,6 +307,12 @@ metrics:
   # of partitions then has thousands of series.
   # Unit: true or false; default: false
   per_partition: false
+
+status:
+  # Listeners whose advertised address nodes cannot reach by design, as behind NAT, so that `jangada
+  # status` does not try it: kafka, grpc, http, or names of kafka.listeners.
+  # Unit: list of names; default: none
+  external_listeners: []
 
 console:
   # Serves the web console and its JSON API at http.listen. Unless that is a loopback address, the

@@ -16,6 +16,8 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
+#include <functional>
 #include <future>
 #include <iostream>
 #include <memory>
@@ -182,7 +184,7 @@ bool SetUpLog(const Config& config, LogSink& log) {
 /// Scripts rely on exit 1; only a unit of Type=notify gets a code of its own.
 int WrongConfigExitCode() { return HasServiceManager() ? EX_CONFIG : 1; }
 
-int Run(const Config& config) {
+int Run(const Config& config, std::function<LoadedConfig()> load_config) {
   // Whoever reads stderr may go away (a pager, a log collector that restarts): lines are lost then,
   // not the node.
   std::signal(SIGPIPE, SIG_IGN);
@@ -193,20 +195,23 @@ int Run(const Config& config) {
   static EndSignal end;
   if (!SetUpLog(config, log)) return 1;
   WatchSignals(end, log);
-  Node node(config, [](const Error& error) { end.Raise(error); });
+  Node node(config, [](const Error& error) { end.Raise(error); }, std::move(load_config));
   if (const Status started = node.Start(); !started.ok()) {
     const bool is_misconfigured = started.error().code == jangada::ErrorCode::kInvalidArgument;
+    node.RecordFailure(started.error());
     EndAtOnce(started.error(), is_misconfigured ? WrongConfigExitCode() : 1);
   }
   auto service_manager = HasServiceManager() ? std::make_unique<ServiceManager>(node) : nullptr;
-  if (const auto why = end.Wait()) EndAtOnce(*why);
+  if (const auto why = end.Wait()) {
+    node.RecordFailure(*why);
+    EndAtOnce(*why);
+  }
   service_manager.reset();
   node.Stop();
   return 0;
 }
 
-/// The usual soft limit of 1,024 is less than a node's connections and segments need, and a node
-/// that cannot create its next segment must stop.
+/// The usual soft limit of 1,024 is less than a node's connections and segments need.
 void RaiseOpenFileLimit() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
@@ -239,8 +244,10 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
-  const LoadedConfig loaded =
-      jangada::server::LoadConfig(file.empty() ? std::nullopt : std::optional(file), settings);
+  std::function<LoadedConfig()> load_config = [file, settings] {
+    return jangada::server::LoadConfig(file.empty() ? std::nullopt : std::optional(file), settings);
+  };
+  const LoadedConfig loaded = load_config();
   if (!loaded.ok()) {
     for (const std::string& problem : loaded.problems) PrintError(problem);
     return WrongConfigExitCode();
@@ -250,5 +257,9 @@ int main(int argc, char** argv) {
     return 0;
   }
   RaiseOpenFileLimit();
-  return Run(loaded.config);
+  // A pipe can be read only once.
+  if (std::error_code ignored; !file.empty() && !std::filesystem::is_regular_file(file, ignored)) {
+    load_config = nullptr;
+  }
+  return Run(loaded.config, std::move(load_config));
 }

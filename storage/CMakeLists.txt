@@ -31,4 +31,4 @@ jangada_library(jangada_storage
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)
 
 # Whose folder it is: identity, lock, format version.
-jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base)
+jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base PRIVATE jangada_log)

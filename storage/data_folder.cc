@@ -15,6 +15,7 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/descriptors.h"
 
 namespace jangada::storage {
 namespace {
@@ -102,7 +103,7 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
 Status ReplaceFile(const std::string& folder, const std::string& name, std::string_view bytes) {
   const std::string path = folder + "/" + name;
   const std::string next = path + ".new";
-  const int fd = open(next.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644);
+  const int fd = descriptors::Open(next.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644);
   if (fd < 0) return CannotUse(folder, Reason());
   const bool written =
       write(fd, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()) && fsync(fd) == 0;
@@ -110,7 +111,7 @@ Status ReplaceFile(const std::string& folder, const std::string& name, std::stri
   close(fd);
   if (!written) return CannotUse(folder, "write " + next + ": " + reason);
   if (rename(next.c_str(), path.c_str()) != 0) return CannotUse(folder, Reason());
-  const int dir = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int dir = descriptors::Open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (dir < 0) return CannotUse(folder, Reason());
   const bool synced = fsync(dir) == 0;
   const std::string sync_reason = Reason();
@@ -145,7 +146,7 @@ Result<std::unique_ptr<DataFolder>> DataFolder::Open(const std::string& path, No
   std::error_code error;
   std::filesystem::create_directories(path, error);
   if (error) return CannotUse(path, error.message());
-  const int lock = open((path + "/lock").c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0644);
+  const int lock = descriptors::Open((path + "/lock").c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0644);
   if (lock < 0) return CannotUse(path, Reason());
   std::unique_ptr<DataFolder> folder(new DataFolder(path, lock));
   if (flock(lock, LOCK_EX | LOCK_NB) != 0) {

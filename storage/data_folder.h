@@ -66,6 +66,7 @@ class DataFolder {
   Status SaveNote(const char* file, std::string_view bytes) const;
   static constexpr char kScrubFile[] = "scrub";
   static constexpr char kErasedFile[] = "erased";
+  static constexpr char kRunsFile[] = "runs";
 
  private:
   DataFolder(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}

@@ -1,5 +1,6 @@
 // Every bound of the APIs, by name, with what it protects. A limit that depends on another is
-// asserted here, at compile time.
+// asserted here, at compile time. Those of a whole node are for one with 8 GiB of memory or more,
+// and shrink with it (node/process/allowance.h).
 #pragma once
 
 #include <cstddef>
@@ -15,6 +16,15 @@ inline constexpr size_t kMaxGrpcMessageBytes = 16 << 20;
 /// kThrottled.
 inline constexpr size_t kMaxProduceBytesInFlight = 256 << 20;
 static_assert(kMaxProduceBytesInFlight >= 4 * kMaxGrpcMessageBytes, "a few clients must fit");
+
+/// Requests of all calls, as parsed; an address has half of it. Beyond: kThrottled. As much again
+/// may wait in streams for room.
+inline constexpr size_t kMaxGrpcRequestBytesInFlight = 2 * kMaxProduceBytesInFlight;
+/// What gRPC holds of messages that have not arrived whole, and of its connections. Beyond, it
+/// closes idle connections and then resets streams.
+inline constexpr size_t kMaxGrpcBufferedBytes = size_t{1} << 30;
+/// Calls and streams under way; an address has half of them. Beyond: kThrottled.
+inline constexpr size_t kMaxGrpcCalls = 65'536;
 
 /// Of one ProduceStream: beyond, the node stops reading it until acks have left.
 inline constexpr size_t kMaxStreamBytesInFlight = 16 << 20;

@@ -3,6 +3,7 @@
 // here.
 #include "server/config/config.h"
 
+#include <strings.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
@@ -140,6 +141,20 @@ std::vector<NamedListener> Listeners(Config& config) {
   for (auto& listener : config.kafka.listeners)
     all.push_back({"kafka.listeners." + listener.name, &listener});
   return all;
+}
+
+void CheckExternalListeners(const Config& config, Problems& problems) {
+  std::vector<std::string> known = {"kafka", "grpc", "http"};
+  for (const auto& listener : config.kafka.listeners) known.push_back(listener.name);
+  for (const std::string& name : config.status.external_listeners) {
+    const auto is_it = [&name](const auto& one) {
+      return strcasecmp(one.c_str(), name.c_str()) == 0;
+    };
+    if (std::ranges::any_of(known, is_it)) continue;
+    problems.push_back("status.external_listeners: '" + name +
+                       "' is no listener; write kafka, grpc, http or names of kafka.listeners, "
+                       "separated by semicolons.");
+  }
 }
 
 void CheckListeners(Config& config, Problems& problems) {
@@ -308,6 +323,7 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   ApplySettings(draft, settings, loaded.problems);
   FitElectionTimeout(loaded.config.raft);
   CheckListeners(loaded.config, loaded.problems);
+  CheckExternalListeners(loaded.config, loaded.problems);
   CheckSeedNodes(loaded.config, loaded.problems);
   CheckSecurity(loaded.config, draft.predates_security, loaded.problems);
   CheckTimes(loaded.config, loaded.problems);

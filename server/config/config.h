@@ -129,6 +129,10 @@ struct Config {
     bool per_partition = false;
   } metrics;
 
+  struct StatusChecks {
+    std::vector<std::string> external_listeners = {};
+  } status;
+
   struct Console {
     bool enabled = true;
     std::string password_file;

@@ -52,8 +52,9 @@ std::vector<Option> NodeRows() {
        "The cluster then uses the new features, and no node can be downgraded. never: only "
        "`jangada cluster finalize-upgrade` finalizes. The same on all nodes.",
        FIELD(cluster.finalize_upgrade_after_minutes), 0, 52'560'000, "never"},
-      {"shards", "threads", "Threads that own partitions; 0 is one per core.", FIELD(shards), 0,
-       1024},
+      {"shards", "threads",
+       "Threads that own partitions; 0 is one for each core that the process may use.",
+       FIELD(shards), 0, 1024},
   };
 }
 
@@ -293,6 +294,10 @@ std::vector<Option> WatchRows() {
        "Adds series of each partition to /metrics: log start, high watermark, lag. A node with "
        "thousands of partitions then has thousands of series.",
        FIELD(metrics.per_partition)},
+      {"status.external_listeners", "list of names",
+       "Listeners whose advertised address nodes cannot reach by design, as behind NAT, so that "
+       "`jangada status` does not try it: kafka, grpc, http, or names of kafka.listeners.",
+       FIELD(status.external_listeners)},
       {"console.enabled", "true or false",
        "Serves the web console and its JSON API at http.listen. Unless that is a loopback address, "
        "the console also needs console.password_file.",

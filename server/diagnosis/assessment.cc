@@ -29,6 +29,7 @@ NodeFacts FactsOf(const Member& member, const Evidence& evidence) {
     node.reach = std::max(probe.reach, probe.caller_reach);
     node.client_reach =
         probe.caller_reach == v1::REACH_UNSPECIFIED ? probe.reach : probe.caller_reach;
+    node.probe = &probe;
     if (probe.report) node.report = &*probe.report;
   }
   if (member.node_id() == evidence.view.node_id()) {
@@ -66,6 +67,9 @@ NodeState StateOf(const NodeFacts& node, const v1::NodeReport& view) {
   }
   if (node.state == NodeState::kDataLost && missed && node.report == nullptr) return node.state;
   if (node.report != nullptr && node.report->has_thread_hung_for_ms()) return NodeState::kHung;
+  if (missed && !node.heard && node.probe != nullptr && !node.probe->tls_fault.empty()) {
+    return NodeState::kOtherTls;
+  }
   if (node.reach == v1::REACH_ANSWERED) return NodeState::kUp;
   if (node.heard && node.unheard_for_ms > kAllHaveNoticedMs) return NodeState::kUp;
   if (node.reach == v1::REACH_REFUSED && missed) return NodeState::kDown;

@@ -25,6 +25,7 @@ enum class NodeState {
   kDown,          // its machine refuses connections
   kSilent,        // answers neither nodes nor clients
   kDataLost,      // came back with an empty disk, or with another cluster's
+  kOtherTls,      // runs, but its TLS and that of the others do not go together
   kHung,          // answers, but one of its shards does not run
   kCutOff,        // runs, but no working link leads to it
 };
@@ -34,6 +35,7 @@ struct NodeFacts {
   const Member* member = nullptr;                  // as the view has it
   const Member* condition = nullptr;               // as it says itself, or else as the view has it
   const v1::NodeReport* report = nullptr;          // its own; nullptr: none
+  const Probe* probe = nullptr;                    // nullptr: it was not asked
   v1::Reach reach = v1::REACH_UNSPECIFIED;         // the best of all attempts
   v1::Reach client_reach = v1::REACH_UNSPECIFIED;  // the caller's, if it tried
   int64_t unheard_for_ms = kUnknownAge;            // the longest that any node reports

@@ -56,6 +56,12 @@ bool CauseList::IsHealthy() const {
       causes_, [](const v1::Cause& cause) { return cause.severity() == v1::Cause::NOTICE; });
 }
 
+bool CauseList::Names(int32_t node) const {
+  return std::ranges::any_of(causes_, [node](const v1::Cause& cause) {
+    return std::ranges::count(cause.node_ids(), node) > 0;
+  });
+}
+
 v1::GetStatusResponse CauseList::ToResponse() const {
   v1::GetStatusResponse response;
   response.set_time_ms(now_ms_);

@@ -32,6 +32,8 @@ class CauseList {
 
   void Add(const Finding& finding);
   bool IsHealthy() const;
+  /// Whether a cause so far is about the node.
+  bool Names(int32_t node) const;
   /// The causes, the worst first and otherwise in the order of Add; `healthy` and the time.
   v1::GetStatusResponse ToResponse() const;
 
@@ -52,6 +54,10 @@ std::string Counted(int64_t count, const std::string& text);
 
 // The rules, in the order in which causes explain each other.
 void FindNodeCauses(const Assessment& all, CauseList& causes);
+void FindReportedTroubles(const Assessment& all, CauseList& causes);
+void FindBadListeners(const Assessment& all, CauseList& causes);
+void FindDifferentOptions(const Assessment& all, CauseList& causes);
 void FindClusterCauses(const Assessment& all, CauseList& causes);
+void FindGroupCauses(const Assessment& all, CauseList& causes);
 
 }  // namespace jangada::diagnosis

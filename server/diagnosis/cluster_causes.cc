@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/diagnosis/cause_list.h"
+#include "server/diagnosis/run_ends.h"
 
 namespace jangada::diagnosis {
 namespace {
@@ -167,6 +168,7 @@ void FindRestarts(const Assessment& all, CauseList& causes) {
                   .preposition = "at",
                   .next = "if that was not planned, read {its log|their logs} before that time"};
   int64_t longest_ms = 0;
+  std::map<std::string, Nodes> ends;
   for (const auto& [id, node] : all.nodes) {
     if (node.state != NodeState::kUp || node.report == nullptr) continue;
     const int64_t uptime_ms = node.report->uptime_ms();
@@ -174,10 +176,16 @@ void FindRestarts(const Assessment& all, CauseList& causes) {
     restart.nodes.insert(id);
     restart.for_ms = std::min(restart.for_ms, uptime_ms);
     longest_ms = std::max(longest_ms, uptime_ms);
+    if (!node.report->last_end().empty()) ends[node.report->last_end()].insert(id);
   }
   if (restart.nodes.empty()) return;
+  std::vector<std::string> told;
+  for (const auto& [end, nodes] : ends) {
+    told.push_back((nodes == restart.nodes ? "{it|each}" : Named(nodes)) + " " + end);
+  }
+  restart.impact = Listed(std::move(told));
   if (restart.nodes.size() > 1 && restart.nodes.size() == all.nodes.size() &&
-      longest_ms - restart.for_ms < kTogetherMs) {
+      longest_ms - restart.for_ms < kTogetherMs && !ends.contains(kWasStopped)) {
     restart.kind = "cluster_restarted";
     restart.what = "all nodes restarted together";
     restart.next = "if that was not planned, look for a power loss";

@@ -20,6 +20,13 @@ struct Probe {
   v1::Reach reach = v1::REACH_UNSPECIFIED;         // from the node that diagnoses
   v1::Reach caller_reach = v1::REACH_UNSPECIFIED;  // from its client
   std::optional<v1::NodeReport> report;
+  bool was_cut_short = false;  // the call failed before its time was up, and was not refused
+  std::string tls_fault = {};  // then: how its TLS disagrees with that of the node that diagnoses
+  struct ListenerFault {
+    std::string address;
+    std::string fault;
+  };
+  std::map<std::string, ListenerFault> listener_faults = {};  // by the listener's name
 };
 
 struct Evidence {

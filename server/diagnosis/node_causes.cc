@@ -111,6 +111,15 @@ void FindAbsent(const Assessment& all, CauseList& causes) {
   silent.next += LastResort(silent);
   Report(silent, causes);
 
+  Finding other_tls =
+      Absence(all, NodeState::kOtherTls, "tls_mismatch", "{nodes} {has|have} been shut out");
+  if (!other_tls.nodes.empty()) {
+    const std::string& fault = all.nodes.at(*other_tls.nodes.begin()).probe->tls_fault;
+    other_tls.impact = fault + (other_tls.impact.empty() ? "" : ", and " + other_tls.impact);
+    other_tls.next = "give all nodes the same tls options and authorities (docs/tls.md)";
+    causes.Add(other_tls);
+  }
+
   Finding hung{.kind = "node_hung",
                .what = "a thread of {nodes} has hung",
                .next = "/healthz names it; check for overload, else restart {nodes}"};
@@ -159,6 +168,12 @@ void FindCuts(const Assessment& all, CauseList& causes) {
   Report(broken, causes);
 }
 
+bool IsGrpcExternal(const v1::NodeReport& report) {
+  return std::ranges::any_of(report.listeners(), [](const v1::NodeReport::Listener& listener) {
+    return listener.protocol() == v1::NodeReport::Listener::GRPC && listener.external();
+  });
+}
+
 void FindBadConnections(const Assessment& all, CauseList& causes) {
   // Restarts make new connections, too.
   const auto is_steady = [&all](int32_t id) {
@@ -175,7 +190,11 @@ void FindBadConnections(const Assessment& all, CauseList& causes) {
   for (const auto& [id, node] : all.nodes) {
     const bool failed =
         node.client_reach == v1::REACH_SILENT || node.client_reach == v1::REACH_REFUSED;
-    if (failed && node.state == NodeState::kUp && !node.condition->has_stopping_for_ms()) {
+    const bool is_excused = node.probe != nullptr &&
+                            node.probe->caller_reach == v1::REACH_UNSPECIFIED &&
+                            IsGrpcExternal(all.view);
+    if (failed && !is_excused && node.state == NodeState::kUp &&
+        !node.condition->has_stopping_for_ms()) {
       closed.nodes.insert(id);
       addresses.push_back(node.member->grpc_address());
     }
@@ -460,6 +479,9 @@ void FindNodeCauses(const Assessment& all, CauseList& causes) {
   FindBadConnections(all, causes);
   FindWrongClocks(all, causes);
   FindBadCertificates(all, causes);
+  FindReportedTroubles(all, causes);
+  FindBadListeners(all, causes);
+  FindDifferentOptions(all, causes);
   FindComingAndGoing(all, causes);
 }
 

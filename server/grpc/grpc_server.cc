@@ -1,6 +1,5 @@
 #include "server/grpc/grpc_server.h"
 
-#include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/resource_quota.h>
@@ -14,6 +13,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "server/grpc/access/auth_service.h"
 #include "server/grpc/access/security_service.h"
@@ -27,6 +27,9 @@
 #include "server/grpc/call/timer.h"
 #include "server/grpc/groups/group_lag_watch.h"
 #include "server/grpc/groups/group_service.h"
+#include "server/grpc/intake/call_context.h"
+#include "server/grpc/intake/raw_services.h"
+#include "server/grpc/intake/reflection_proxy.h"
 #include "server/grpc/log/log_service.h"
 #include "server/net/grpc_port.h"
 
@@ -62,14 +65,17 @@ Status OpenAt(const std::string& address, ConnectionAcceptor* shared) {
 }
 
 /// gRPC receives and decompresses a whole message before it checks its size, and before the gate
-/// sees the caller. Beyond the quota it closes idle connections and then resets streams.
-void BoundUnauthenticatedInput(size_t max_message_bytes, grpc::ServerBuilder& builder) {
-  constexpr size_t kMessagesInQuota = 64;
-  constexpr size_t kMinQuotaBytes = size_t{256} << 20;
-  constexpr size_t kMaxQuotaBytes = size_t{4} << 30;
+/// sees the caller.
+void BoundInput(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
+  constexpr size_t kFewestMessages = 8;
+  constexpr size_t kEnoughMessages = 64;
+  constexpr size_t kEnoughForSmallOnes = size_t{256} << 20;
+  const size_t enough = std::max(kEnoughMessages * options.max_message_bytes, kEnoughForSmallOnes);
   grpc::ResourceQuota quota("clients");
-  quota.Resize(std::clamp(kMessagesInQuota * max_message_bytes, kMinQuotaBytes, kMaxQuotaBytes));
+  quota.Resize(
+      std::clamp(options.max_buffered_bytes, kFewestMessages * options.max_message_bytes, enough));
   builder.SetResourceQuota(quota);
+  if (!options.authentication || options.allow_anonymous) return;
   // The quota does not count decompressed bytes, which can be a thousand times as many.
   builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
   builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
@@ -83,7 +89,10 @@ struct GrpcServer::Impl {
         log_service(shared),
         admin_service(shared),
         group_service(shared),
-        front({.name = "grpc", .answer = options.answer_to_others}) {
+        front({.name = "grpc",
+               .answer = options.answer_to_others,
+               .pending = descriptors::Current().pending_grpc,
+               .table = options.connections}) {
     if (options.security != nullptr) {
       auth_service = grpc_api::MakeAuthService(shared.gate);
       security_service = grpc_api::MakeSecurityService(shared.gate);
@@ -97,6 +106,8 @@ struct GrpcServer::Impl {
     if (options.recovery != nullptr) recovery_service.emplace(shared.gate, *options.recovery);
   }
 
+  void RegisterServices(grpc::ServerBuilder& builder);
+
   grpc_api::ServiceContext shared;
   grpc_api::LogService log_service;
   grpc_api::AdminService admin_service;
@@ -108,6 +119,8 @@ struct GrpcServer::Impl {
   std::unique_ptr<grpc::Service> maintenance_service;
   std::optional<grpc_api::RecoveryService> recovery_service;
   std::unique_ptr<grpc::Service> status_service;
+  std::vector<std::unique_ptr<grpc::Service>> raw_services;  // in front of those
+  std::optional<grpc_api::ReflectionProxy> reflection;
   ConnectionAcceptor front;
   GrpcPort port{front};
   /// Whoever watches the node still asks for these two while they end.
@@ -116,6 +129,23 @@ struct GrpcServer::Impl {
   std::unique_ptr<grpc::Server> server;                // changes under `watched`
   std::thread stopper;                                 // gRPC's shutdown blocks
 };
+
+void GrpcServer::Impl::RegisterServices(grpc::ServerBuilder& builder) {
+  const auto if_any = [](auto& service) -> grpc::Service* { return service ? &*service : nullptr; };
+  std::vector<std::unique_ptr<grpc::Service>> listed;
+  for (grpc::Service* typed : std::initializer_list<grpc::Service*>{
+           &log_service, &admin_service, &group_service, if_any(auth_service),
+           if_any(security_service), if_any(config_service), if_any(trash_service),
+           if_any(maintenance_service), if_any(recovery_service), if_any(status_service)}) {
+    if (typed == nullptr) continue;
+    grpc_api::RawService raw = grpc_api::MakeRawService(shared, *typed);
+    builder.RegisterService(raw.service.get());
+    raw_services.push_back(std::move(raw.service));
+    listed.push_back(std::move(raw.listed));
+  }
+  builder.RegisterCallbackGenericService(&reflection.emplace(std::move(listed)));
+  builder.SetContextAllocator(std::make_unique<grpc_api::CallContextAllocator>());
+}
 
 GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
     : impl_(std::make_unique<Impl>(broker, options)) {
@@ -130,7 +160,6 @@ Status GrpcServer::Start(const std::string& address) {
   CHECK(impl_->server == nullptr);
   TRY(OpenAt(address, &impl_->front));
   grpc::EnableDefaultHealthCheckService(true);
-  grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   // A ping that nobody answers is one more thing that the system waits for: it comes after the
   // system has given up whoever vanished.
   constexpr int kKeepaliveMs = kVanishedMs + 5'000;
@@ -147,20 +176,9 @@ Status GrpcServer::Start(const std::string& address) {
                              kMinClientPingMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   const GrpcServerOptions& options = impl_->shared.options;
-  if (options.authentication && !options.allow_anonymous) {
-    BoundUnauthenticatedInput(options.max_message_bytes, builder);
-  }
+  BoundInput(options, builder);
   impl_->port.AddTo(builder, options.tls, GrpcPortKind::kClient);
-  builder.RegisterService(&impl_->log_service);
-  builder.RegisterService(&impl_->admin_service);
-  builder.RegisterService(&impl_->group_service);
-  if (impl_->auth_service) builder.RegisterService(impl_->auth_service.get());
-  if (impl_->security_service) builder.RegisterService(impl_->security_service.get());
-  if (impl_->config_service) builder.RegisterService(&*impl_->config_service);
-  if (impl_->trash_service) builder.RegisterService(&*impl_->trash_service);
-  if (impl_->maintenance_service) builder.RegisterService(impl_->maintenance_service.get());
-  if (impl_->recovery_service) builder.RegisterService(&*impl_->recovery_service);
-  if (impl_->status_service) builder.RegisterService(impl_->status_service.get());
+  impl_->RegisterServices(builder);
   impl_->server = builder.BuildAndStart();
   if (impl_->server == nullptr) {
     return Error{ErrorCode::kInternal, "gRPC could not start a server for its clients"};

@@ -22,10 +22,12 @@ class Security;
 
 class Broker;
 class ConfigAdmin;
+class ConnectionTable;
 class GrpcTls;
 class Maintenance;
 class NodeReporter;
 class Recovery;
+class TlsContext;
 class TrashAdmin;
 
 /// One option that the node runs with, for DescribeConfig.
@@ -45,6 +47,11 @@ struct GrpcServerOptions {
   size_t max_produce_bytes_in_flight = kMaxProduceBytesInFlight;  // of the node
   size_t max_stream_bytes_in_flight = kMaxStreamBytesInFlight;    // of one ProduceStream
   size_t max_consume_bytes_in_flight = kMaxConsumeBytesInFlight;  // of the node
+  size_t max_request_bytes_in_flight = kMaxGrpcRequestBytesInFlight;
+  size_t max_buffered_bytes = kMaxGrpcBufferedBytes;
+  size_t max_calls = kMaxGrpcCalls;
+  /// Outlives the server; without it connections have no bound.
+  ConnectionTable* connections = nullptr;
   /// How often the lag of the groups that the node coordinates is looked at; 0: never.
   int64_t group_lag_every_us = 0;
   std::vector<NodeOption> config;  // in the order in which they are described
@@ -59,6 +66,8 @@ struct GrpcServerOptions {
   NodeReporter* reporter = nullptr;
   /// Outlives the server; without it the port and its calls to other nodes are plaintext.
   GrpcTls* tls = nullptr;
+  /// Outlives the server; the certificate that status shows where it tries a listener with TLS.
+  const TlsContext* certificate = nullptr;
   /// Outlives the server; without it every call is allowed, and none is audited.
   security::Security* security = nullptr;
   bool authentication = false;   // passwords and tokens are checked, and a call needs a name...

@@ -36,6 +36,7 @@ struct KafkaOptions {
   int32_t default_replicas = 0;
   /// Null: there are no users, ACLs or audit log, and no listener has TLS or SASL.
   security::Security* security = nullptr;
+  size_t max_fetch_bytes_in_flight = kMaxKafkaFetchBytesInFlight;
 };
 
 struct HandlerContext {
@@ -51,7 +52,7 @@ struct HandlerContext {
   std::atomic<int32_t> default_partitions{options.default_partitions};
   std::atomic<int32_t> default_replicas{options.default_replicas};
   /// What fetches hold for all connections until it has left.
-  MemoryBudget fetch_bytes{kMaxKafkaFetchBytesInFlight};
+  MemoryBudget fetch_bytes{options.max_fetch_bytes_in_flight};
   RequestMeter meter;
   TopicIds topic_ids;
   SequenceGaps sequence_gaps;

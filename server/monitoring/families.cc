@@ -48,6 +48,9 @@ void AddNode(const NodeStats& stats, Families& out) {
   for (const auto& [api, count] : stats.connections) {
     connections.Add({{"door", api}}, Number(count));
   }
+  Family& troubles =
+      Counter(out, "jangada_troubles_total", "Times that it refused or lacked something.");
+  for (const auto& [kind, count] : stats.troubles) troubles.Add({{"kind", kind}}, Number(count));
 }
 
 void AddProcess(const ProcessStats& process, Families& out) {
@@ -363,8 +366,9 @@ void AddGrpc(const GrpcStats& api, Families& out) {
 }
 
 void AddGroups(const NodeStats& stats, Families& out) {
-  int64_t records = 0, ms = 0;
+  int64_t records = 0, ms = 0, missed = 0;
   for (const GroupLagStats& group : stats.grpc.groups) {
+    missed += group.missed_records;
     records += group.records;
     ms = std::max(ms, group.ms);
   }
@@ -385,6 +389,15 @@ void AddGroups(const NodeStats& stats, Families& out) {
   for (const GroupLagStats& group : stats.grpc.groups) {
     if (group.complete && stats.names_groups)
       ages.Add({{"group", group.group}}, static_cast<double>(group.ms) / 1000);
+  }
+  Gauge(out, "jangada_groups_missed_records",
+        "Records that were deleted before those groups read them, all together.")
+      .Add(Number(missed));
+  Family& misses = Gauge(out, "jangada_group_missed_records",
+                         "Records that were deleted before the group read them.");
+  for (const GroupLagStats& group : stats.grpc.groups) {
+    if (group.complete && stats.names_groups)
+      misses.Add({{"group", group.group}}, Number(group.missed_records));
   }
 }
 

@@ -25,6 +25,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "server/monitoring/http_server_stream.h"
 #include "server/net/sockets.h"
@@ -86,6 +87,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
     asio::steady_timer deadline;  // then it is closed, and what is under way fails
     bool waiting = true;          // for a request: it may be closed in favour of another
     bool unread_body = false;     // of the current request
+    std::string client = FarEndOf(socket.native_handle()).value_or(FarEnd()).first;
   };
   using Connections = std::list<std::shared_ptr<Connection>>;
 
@@ -103,6 +105,8 @@ struct HttpServer::Impl : std::enable_shared_from_this<Impl> {
   /// `connection` has so much time for what it does next.
   static void ExpireAfter(const std::shared_ptr<Connection>& connection, int64_t us);
   void Admit(tcp::socket socket);
+  /// Null: no connection gives way to one of that address.
+  Connection* ChooseVictim(const std::string& newcomer) const;
   asio::awaitable<void> Serve(Connections::iterator place);
   /// One request and its answer. Whether the connection goes on.
   asio::awaitable<bool> ServeOne(const std::shared_ptr<Connection>& connection,
@@ -155,6 +159,7 @@ asio::awaitable<void> HttpServer::Impl::Accept() {
       Admit(std::move(socket));
       continue;
     }
+    if (descriptors::AreUsedUp(error.value())) troubles::Note(descriptors::kNoneLeft);
     log::Debug("cannot accept an http connection error=\"{}\"", error.message());
     asio::steady_timer pause(io, Micros(kAcceptAgainUs));
     co_await pause.async_wait(kAwait);
@@ -162,22 +167,36 @@ asio::awaitable<void> HttpServer::Impl::Accept() {
 }
 
 void HttpServer::Impl::Admit(tcp::socket socket) {
-  if (connections.size() >= limits.max_connections) {
+  auto connection = std::make_shared<Connection>(std::move(socket));
+  const auto is_open = [](const auto& other) { return other->socket.is_open(); };
+  if (std::cmp_greater_equal(std::ranges::count_if(connections, is_open), limits.max_connections)) {
     ++refused;
-    const auto idle = std::find_if(connections.begin(), connections.end(),
-                                   [](const auto& other) { return other->waiting; });
-    // One that was closed counts until its reader has run, hence the second bound.
-    if (idle == connections.end() || connections.size() >= 2 * limits.max_connections) return;
-    (*idle)->waiting = false;
-    (*idle)->Close();  // its reader ends, and takes it off the list
+    Connection* const victim = ChooseVictim(connection->client);
+    // One that was closed counts until its request has ended, hence the second bound.
+    if (victim == nullptr || connections.size() >= 4 * limits.max_connections) return;
+    victim->Close();  // its reader ends, and takes it off the list
   }
   error_code ignored;
-  socket.set_option(tcp::no_delay(true), ignored);
-  DropVanished(socket.native_handle());
-  const auto place =
-      connections.insert(connections.end(), std::make_shared<Connection>(std::move(socket)));
+  connection->socket.set_option(tcp::no_delay(true), ignored);
+  DropVanished(connection->socket.native_handle());
+  const auto place = connections.insert(connections.end(), std::move(connection));
   connection_count = connections.size();
   asio::co_spawn(io, Serve(place), asio::detached);
+}
+
+HttpServer::Impl::Connection* HttpServer::Impl::ChooseVictim(const std::string& newcomer) const {
+  std::map<std::string_view, size_t> held;
+  for (const auto& one : connections) held[one->client] += one->socket.is_open() ? 1U : 0U;
+  Connection* victim = nullptr;
+  const auto rank = [&held](const Connection* one) {
+    return std::pair(held[one->client], one->waiting);
+  };
+  for (const auto& one : connections) {
+    const bool gives_way = one->waiting || held[one->client] > held[newcomer] + 1;
+    if (!one->socket.is_open() || !gives_way) continue;
+    if (victim == nullptr || rank(one.get()) > rank(victim)) victim = one.get();
+  }
+  return victim;
 }
 
 asio::awaitable<void> HttpServer::Impl::Serve(Connections::iterator place) {
@@ -320,7 +339,7 @@ asio::awaitable<HttpAnswer> HttpServer::Impl::AskHandler(
     const std::shared_ptr<Connection>& connection, beast::flat_buffer& buffer,
     const Request& request) {
   HttpRequest asked = HeadOf(request);
-  asked.client = FarEndOf(connection->socket.native_handle()).value_or(FarEnd()).first;
+  asked.client = connection->client;
   asked.loopback_listener = loopback;
   asked.tls = connection->stream.is_tls();
   std::optional<HttpAnswer> refusal = handler->Refusal(asked);

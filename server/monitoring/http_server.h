@@ -74,8 +74,9 @@ class HttpHandler {
 };
 
 struct HttpLimits {
-  /// A connection more closes the one that has waited longest for a request, or is itself closed
-  /// where all are being answered.
+  /// A connection more closes one of the address that holds the most, or of any where that has none
+  /// that waits for a request; it is itself closed where all are being answered and its address has
+  /// its share.
   size_t max_connections = 64;
   size_t max_header_bytes = 8 << 10;
   int64_t header_timeout_us = 5'000'000;  // from a request's first byte to the end of its header

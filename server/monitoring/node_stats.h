@@ -68,6 +68,7 @@ struct NodeStats {
   storage::StoreStats store;
   TransportStats transport;
   security::SecurityStats security;
+  std::map<std::string, uint64_t> troubles;  // by kind; see base/troubles.h
   GrpcStats grpc;
   KafkaStats kafka;
   double oldest_produce_seconds = 0;  // of Kafka's clients, that no answer has left for

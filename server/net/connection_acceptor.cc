@@ -14,7 +14,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/log.h"
+#include "server/net/connection_table.h"
 
 namespace jangada::server {
 namespace {
@@ -113,7 +115,8 @@ std::vector<pollfd> ConnectionAcceptor::WhatToAwait(int* timeout_ms) {
 }
 
 void ConnectionAcceptor::AcceptAll(int socket) {
-  while (true) {
+  // Not more at once than stay pending: those who came first have not been looked at yet.
+  for (size_t taken = 0; taken < std::max<size_t>(options_.pending / 4, 1); ++taken) {
     const int fd = accept4(socket, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd >= 0) {
       SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -123,7 +126,7 @@ void ConnectionAcceptor::AcceptAll(int socket) {
       continue;
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
-    if (errno == EMFILE || errno == ENFILE) AwaitDescriptors();
+    if (descriptors::AreUsedUp(errno)) AwaitDescriptors();
     return;  // or nobody waits any more
   }
 }
@@ -132,12 +135,7 @@ void ConnectionAcceptor::AcceptAll(int socket) {
 void ConnectionAcceptor::AwaitDescriptors() {
   {
     const std::lock_guard lock(mutex_);
-    if (const uint64_t times = notices_.Note("no descriptors", NowUs())) {
-      log::Error(
-          "no file descriptor is left for connections to the {} port; raise the limit (ulimit -n) "
-          "unauthenticated={} times={}",
-          options_.name, pending_.size(), times);
-    }
+    troubles::Note(descriptors::kNoneLeft);
     while (!pending_.empty()) Cut(pending_.begin(), "no file descriptor is left");
   }
   pollfd wake{wake_fd_, POLLIN, 0};
@@ -146,8 +144,9 @@ void ConnectionAcceptor::AwaitDescriptors() {
 
 void ConnectionAcceptor::Remember(int fd) {
   const std::optional<FarEnd> end = FarEndOf(fd);
-  if (!end) {
-    close(fd);  // it is gone already
+  ConnectionTable* const table = options_.table;
+  if (!end || (table != nullptr && !table->Admit(fd, ConnectionTable::Port::kGrpc, *end))) {
+    close(fd);  // it is gone already, or there is no room
     return;
   }
   const std::lock_guard lock(mutex_);
@@ -156,12 +155,13 @@ void ConnectionAcceptor::Remember(int fd) {
   }
   const auto of_address = by_address_.find(end->first);
   if (of_address != by_address_.end() && of_address->second >= options_.pending_of_address) {
-    Cut(std::find_if(
-            pending_.begin(), pending_.end(),
-            [&](const PendingConnection& pending) { return pending.far_end.first == end->first; }),
-        "too many unauthenticated connections from its address");
+    CutOldestOf(end->first, "too many unauthenticated connections from its address");
   } else if (pending_.size() >= options_.pending) {
-    Cut(pending_.begin(), "too many unauthenticated connections");
+    const auto most =
+        std::ranges::max_element(by_address_, {}, [](auto& one) { return one.second; });
+    const std::string& oldest = pending_.front().far_end.first;
+    CutOldestOf(std::string(most->second > by_address_.at(oldest) ? most->first : oldest),
+                "too many unauthenticated connections");
   }
   pending_.push_back({.fd = fd, .far_end = *end, .since_us = NowUs()});
   by_far_end_[*end] = std::prev(pending_.end());
@@ -182,6 +182,7 @@ std::vector<ConnectionAcceptor::Handover> ConnectionAcceptor::LookAtSpeakers(
     } else if (pending->state == State::kHello) {
       ReadHello(pending);
     } else if (pending->state != State::kSilent) {
+      handshakes_->OnClosed(pending->far_end);
       Forget(pending);
     } else if (Handover ready = LookAt(pending); ready.fd >= 0) {
       handed_over.push_back(std::move(ready));
@@ -241,6 +242,7 @@ void ConnectionAcceptor::BeginHandshakes(std::vector<Handover>& handed_over) {
       }
     }
     if (next == pending_.end()) return;
+    handshakes_->Begin(next->far_end, std::chrono::microseconds(options_.patience_us));
     handed_over.push_back(HandOver(next));
   }
 }
@@ -296,7 +298,12 @@ void ConnectionAcceptor::Cut(PendingConnections::iterator pending, const char* w
     }
   }
   shutdown(pending->fd, SHUT_RDWR);  // gRPC's descriptor of it reads its end
+  handshakes_->OnClosed(pending->far_end);
   Forget(pending);
+}
+
+void ConnectionAcceptor::CutOldestOf(const std::string& address, const char* why) {
+  Cut(std::ranges::find(pending_, address, [](const auto& one) { return one.far_end.first; }), why);
 }
 
 void ConnectionAcceptor::Forget(PendingConnections::iterator pending) {
@@ -320,6 +327,7 @@ void ConnectionAcceptor::CutLate(int64_t now_us) {
 void ConnectionAcceptor::OnAdmitted(const std::string& peer) {
   const std::optional<FarEnd> end = ParseFarEnd(peer);
   if (!end) return;
+  handshakes_->OnAdmitted(*end);
   const std::lock_guard lock(mutex_);
   const auto known = by_far_end_.find(*end);
   if (known == by_far_end_.end() || known->second->state != State::kHandedOver) return;

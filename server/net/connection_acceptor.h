@@ -4,8 +4,8 @@
 // bytes: those that begin as HTTP/2 or TLS does are handed on to gRPC, if the port takes that, and
 // the others get one sentence. A connection is pending until it was handed on or, with TLS and
 // where the API waits for more, admitted. Pending connections are bounded, in all and by address,
-// and in time; where there is no room the oldest one is cut, so that whoever opens connections and
-// says nothing keeps nobody out.
+// and in time; where there is no room the oldest one of the address with the most is cut, so that
+// whoever opens connections and says nothing keeps nobody out.
 //
 // Its own thread accepts, looks and cuts. Open, Start, Stop: whoever owns the API, in that order;
 // OnAdmitted: any thread.
@@ -18,6 +18,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -26,9 +27,12 @@
 #include "base/log_rate_limiter.h"
 #include "base/result.h"
 #include "server/net/first_bytes.h"
+#include "server/net/open_handshakes.h"
 #include "server/net/sockets.h"
 
 namespace jangada::server {
+
+class ConnectionTable;
 
 class ConnectionAcceptor {
  public:
@@ -45,6 +49,8 @@ class ConnectionAcceptor {
     /// admitted, and one each interval.
     int64_t handshake_burst = 16;
     int64_t handshake_interval_us = 10'000;
+    /// Where connections count beyond their handshake; null: nowhere. Outlives the acceptor.
+    ConnectionTable* table = nullptr;
   };
 
   explicit ConnectionAcceptor(Options options) : options_(std::move(options)) {}
@@ -74,6 +80,7 @@ class ConnectionAcceptor {
   void OnAdmitted(const std::string& peer);
 
   size_t pending() const;
+  const std::shared_ptr<OpenHandshakes>& handshakes() const { return handshakes_; }
 
  private:
   enum class State : uint8_t {
@@ -117,9 +124,11 @@ class ConnectionAcceptor {
   void Drain(PendingConnections::iterator pending);
   void Cut(PendingConnections::iterator pending, const char* why);
   void Forget(PendingConnections::iterator pending);
+  void CutOldestOf(const std::string& address, const char* why);
   void CutLate(int64_t now_us);
 
   const Options options_;
+  const std::shared_ptr<OpenHandshakes> handshakes_ = std::make_shared<OpenHandshakes>();
   // Constant after Open (after Start: wake_fd_, the handlers).
   Listening listening_;
   int wake_fd_ = -1;

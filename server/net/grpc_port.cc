@@ -27,9 +27,20 @@ class FirstCalls final : public experimental::ServerInterceptorFactoryInterface 
   ConnectionAcceptor& acceptor_;
 };
 
+/// gRPC adds its reflection service to every server of a program that links it, without a bound.
+class WithoutReflection final : public grpc::ServerBuilderOption {
+ public:
+  void UpdateArguments(grpc::ChannelArguments*) override {}
+  void UpdatePlugins(std::vector<std::unique_ptr<grpc::ServerBuilderPlugin>>* plugins) override {
+    std::erase_if(*plugins,
+                  [](const auto& plugin) { return plugin->name() == "proto_server_reflection"; });
+  }
+};
+
 }  // namespace
 
 void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortKind kind) {
+  builder.SetOption(std::make_unique<WithoutReflection>());
   constexpr auto kFromFd = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
   if (tls == nullptr || tls->mode(kind) == TlsMode::kTransition) {
     plaintext_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -37,8 +48,8 @@ void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortK
   }
   if (tls == nullptr) return;
   context_ = &tls->context();
-  tls_ =
-      builder.experimental().AddExternalConnectionAcceptor(kFromFd, tls->ServerCredentials(kind));
+  tls_ = builder.experimental().AddExternalConnectionAcceptor(
+      kFromFd, tls->ServerCredentials(kind, acceptor_.handshakes()));
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(acceptor_.options().patience_us / 1000));
   if (acceptor_.options().waits_for_admission) return;

@@ -2,13 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
 #include <future>
 #include <random>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/shard.h"
 #include "base/thread_executor.h"
@@ -18,11 +19,13 @@
 #include "server/grpc/grpc_server.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
+#include "server/net/connection_table.h"
 #include "server/node/adapters/local_admin.h"
 #include "server/node/adapters/local_maintenance.h"
 #include "server/node/adapters/local_recovery.h"
 #include "server/node/adapters/local_sampler.h"
 #include "server/node/adapters/local_security.h"
+#include "server/node/checks/self_check.h"
 #include "server/node/identity/rollback_guard.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/kafka_listeners.h"
@@ -38,15 +41,40 @@ namespace jangada::server {
 namespace {
 
 constexpr int64_t kGraceUs = 2'000'000;
+/// Of the memory, for each connection; one with TLS takes a quarter of it.
+constexpr int64_t kConnectionBytes = 256 << 10;
 
 uint64_t EntropySeed() {
   std::random_device device;
   return (static_cast<uint64_t>(device()) << 32) | device();
 }
 
-size_t ShardCount(const Config& config) {
-  if (config.shards > 0) return static_cast<size_t>(config.shards);
-  return std::max(1U, std::thread::hardware_concurrency());
+size_t ShardCount(const Config& config, const Allowance& allowance) {
+  return config.shards > 0 ? static_cast<size_t>(config.shards) : allowance.processors;
+}
+
+/// A cache of the default size follows the memory; one that the operator has sized does not.
+Config FitCache(Config config, const Allowance& allowance) {
+  int64_t& bytes = config.storage.cache_bytes;
+  if (bytes == Config().storage.cache_bytes) bytes = std::min(bytes, allowance.memory_bytes / 32);
+  return config;
+}
+
+std::function<LoadedConfig()> FitCache(std::function<LoadedConfig()> load,
+                                       const Allowance& allowance) {
+  if (!load) return nullptr;
+  return [load = std::move(load), allowance] {
+    LoadedConfig loaded = load();
+    loaded.config = FitCache(std::move(loaded.config), allowance);
+    return loaded;
+  };
+}
+
+RunHistory::Run PresentRun(const Executor& clock) {
+  RunHistory::Run run{.began_ms = clock.WallNowMs(),
+                      .killed_for_memory = ReadControlGroup().killed_for_memory};
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> run.boot_id;
+  return run;
 }
 
 /// The store takes 0 for "auto"; an operator who says 0 means "to the last byte".
@@ -77,12 +105,16 @@ std::vector<NodeOption> OptionsOf(const Config& config) {
 }  // namespace
 
 struct Node::Impl {
-  Impl(Config config_in, std::function<void(const Error&)> on_fatal_in)
-      : config(std::move(config_in)), on_fatal(std::move(on_fatal_in)) {}
+  Impl(Config config_in, std::function<void(const Error&)> on_fatal_in,
+       std::function<LoadedConfig()> load_config_in)
+      : config(FitCache(std::move(config_in), allowance)),
+        on_fatal(std::move(on_fatal_in)),
+        load_config(FitCache(std::move(load_config_in), allowance)) {}
   ~Impl();
 
   Status Start();
   Status OpenDisk();
+  Status OpenGrpcServer();
   Status OpenListeners();
   SavedNote NoteIn(const char* file);
   void BuildServices(std::vector<storage::GroupState> loaded);
@@ -95,13 +127,20 @@ struct Node::Impl {
   void OnControllerShard(const std::function<void(Callback<>)>& task);
 
   // Constant after Start.
+  const Allowance allowance = ReadAllowance();
   const Config config;
   const std::function<void(const Error&)> on_fatal;
+  const std::function<LoadedConfig()> load_config;
 
   // In the order of construction; each outlives what stands below it.
   std::shared_ptr<TlsContext> tls;    // null without TLS
   std::unique_ptr<GrpcTls> grpc_tls;  // likewise
   std::unique_ptr<storage::DataFolder> folder;
+  std::unique_ptr<RunHistory> runs;  // null until the store has loaded
+  ConnectionTable connections{[this] {
+    return std::min(descriptors::Current().clients,
+                    static_cast<size_t>(allowance.memory_bytes / kConnectionBytes));
+  }};
   std::unique_ptr<SavedIdentity> identity;
   std::unique_ptr<RollbackGuard> rollback_guard;
   ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
@@ -119,6 +158,7 @@ struct Node::Impl {
   std::unique_ptr<LocalSecurity> local_security;
   std::unique_ptr<LocalMaintenance> maintenance;
   std::unique_ptr<LocalRecovery> recovery;
+  std::unique_ptr<SelfCheck> self_check;
   std::unique_ptr<NodeReporter> reporter;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<kafka::Listener> kafka_listener;  // its connections live on the shards
@@ -129,6 +169,7 @@ struct Node::Impl {
 Node::Impl::~Impl() {
   // As if killed: threads first, so that nothing calls into what goes next.
   if (security) security->workers().Stop();
+  if (tls) tls->WatchRefusals(nullptr);
   if (watch) watch->Stop();
   kafka_listener.reset();
   if (grpc) grpc->Shutdown(0);
@@ -166,6 +207,8 @@ Status Node::Impl::OpenDisk() {
   options.format = StoreFormatOf(folder->meta());
   options.disk_id = folder->meta().disk_id;
   options.min_free_bytes = MinFreeBytes(config);
+  options.write_buffer_bytes =
+      std::min(options.write_buffer_bytes, static_cast<size_t>(allowance.memory_bytes / 64));
   TRY_ASSIGN(store, storage::RocksLogStore::Open(options, *writer));
   return {};
 }
@@ -194,19 +237,30 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .on_status_round = [this] { watch->Look(); },
       // Before that a node knows no topics and nodes, or old ones,
       // and a client that is told so may believe it for minutes.
-      .on_current = [this] { kafka_listener->Open(); },
+      .on_current =
+          [this] {
+            kafka_listener->Open();
+            self_check->OnCurrent();
+          },
       .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
       .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); },
       .commit = Commit(),
       .upkeep_memory = {.scrub = NoteIn(storage::DataFolder::kScrubFile),
                         .erased = NoteIn(storage::DataFolder::kErasedFile)}};
-  for (size_t i = 0; i < ShardCount(config); ++i) {
+  for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
     surroundings.shards.push_back(shards.back().get());
   }
   services->Assemble(surroundings, std::move(loaded));
   local_security = std::make_unique<LocalSecurity>(*security, services->broker());
+  self_check = std::make_unique<SelfCheck>(SelfCheck::Context{.config = config,
+                                                              .services = *services,
+                                                              .store = *store,
+                                                              .security = *security,
+                                                              .runs = *runs,
+                                                              .tls = tls.get(),
+                                                              .load_config = load_config});
   reporter = std::make_unique<NodeReporter>(
       services->broker(),
       std::make_unique<LocalSampler>(LocalSampler::Context{.identity = *identity,
@@ -215,13 +269,15 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
                                                            .replicas = services->replicas(),
                                                            .damage = store->damage(),
                                                            .upkeep = services->upkeep(),
-                                                           .tls = tls.get()}));
+                                                           .tls = tls.get(),
+                                                           .self_check = *self_check}));
 }
 
 void Node::Impl::Reconfigure(const Config& before, const Config& now) {
   // Only on a change, so that `jangada log-level` outlasts changes of other options.
   if (now.log.level != before.log.level) CHECK(ChangeLogLevel(now.log.level).ok());
   store->SetMinFreeBytes(MinFreeBytes(now));
+  self_check->OnConfig(now);
   SetTopicDefaults(now.kafka, kafka_dispatcher->shared());
   kafka_listener->SetConnectionLimits(now.kafka.max_connections,
                                       now.kafka.max_connections_per_address);
@@ -232,6 +288,7 @@ Status Node::Impl::Start() {
   TRY_ASSIGN(grpc_tls, OpenGrpcTls(config, tls));
   TRY(OpenDisk());
   TRY_ASSIGN(security, OpenSecurity(config));
+  if (tls) AuditRefusedHandshakes(*tls, *security);
   TRY_ASSIGN(std::vector<storage::GroupState> loaded, store->Load());
   for (const storage::GroupState& state : loaded) {
     if (!state.damaged) continue;
@@ -240,8 +297,15 @@ Status Node::Impl::Start() {
   }
   log::Info("opened data folder path={} node={} disk={} groups={}", config.data_dir, config.node.id,
             identity->Get().disk_id.ToString(), loaded.size());
+  const SavedNote note = NoteIn(storage::DataFolder::kRunsFile);
+  runs = std::make_unique<RunHistory>(note.loaded, PresentRun(generations_thread));
+  note.save(runs->Encode());
+  log::Info("sized for its limits processors={} memory_bytes={} open_files={} connections={}",
+            allowance.processors, allowance.memory_bytes, descriptors::Limit(),
+            descriptors::Current().clients);
   BuildServices(std::move(loaded));
   TRY(transport->Start(config.peer.listen));
+  TRY(OpenGrpcServer());
   TRY(OpenListeners());
   for (const auto& shard : shards) shard->Start();
   kafka_listener->Start();
@@ -254,8 +318,20 @@ Status Node::Impl::Start() {
   return {};
 }
 
-Status Node::Impl::OpenListeners() {
+Status Node::Impl::OpenGrpcServer() {
   GrpcServerOptions grpc_options;
+  for (size_t* bound :
+       {&grpc_options.max_produce_bytes_in_flight, &grpc_options.max_consume_bytes_in_flight,
+        &grpc_options.max_request_bytes_in_flight, &grpc_options.max_buffered_bytes,
+        &grpc_options.max_calls}) {
+    *bound = allowance.Scale(*bound);
+  }
+  // The largest request must fit.
+  grpc_options.max_produce_bytes_in_flight =
+      std::max(grpc_options.max_produce_bytes_in_flight,
+               static_cast<size_t>(config.limits.max_request_bytes));
+  grpc_options.connections = &connections;
+  grpc_options.certificate = tls.get();
   grpc_options.max_message_bytes = static_cast<size_t>(config.limits.max_request_bytes);
   grpc_options.group_lag_every_us = kGroupLagEveryUs;
   grpc_options.config = OptionsOf(config);
@@ -284,14 +360,20 @@ Status Node::Impl::OpenListeners() {
       .controller_services = [this] { return services->controller_services(); }});
   grpc_options.recovery = recovery.get();
   grpc = std::make_unique<GrpcServer>(services->broker(), grpc_options);
-  TRY(grpc->Start(config.grpc.listen.ToString()));
+  return grpc->Start(config.grpc.listen.ToString());
+}
 
+Status Node::Impl::OpenListeners() {
   kafka_dispatcher = std::make_unique<kafka::Dispatcher>(
-      services->broker(), kafka::KafkaOptions{.security = security.get()});
+      services->broker(), kafka::KafkaOptions{.security = security.get(),
+                                              .max_fetch_bytes_in_flight =
+                                                  allowance.Scale(kMaxKafkaFetchBytesInFlight)});
   SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;
   listener.max_request_bytes = static_cast<size_t>(config.kafka.max_request_bytes);
+  listener.max_request_bytes_in_flight = allowance.Scale(listener.max_request_bytes_in_flight);
+  listener.connections = &connections;
   listener.starts_closed = true;
   listener.tls = tls.get();
   listener.max_connections = config.kafka.max_connections;
@@ -348,19 +430,35 @@ void Node::Impl::Stop() {
   transport->Shutdown();
   StopShards();
   writer->Stop();
+  NoteIn(storage::DataFolder::kRunsFile).save(runs->EncodeStopped());
   generations_thread.RunAndWait([] {});  // what peers told last is saved
   generations_thread.Stop();
   log::Info("stopped node={}", config.node.id);
 }
 
-Node::Node(Config config, std::function<void(const Error&)> on_fatal)
-    : impl_(std::make_unique<Impl>(std::move(config), std::move(on_fatal))) {}
+Node::Node(Config config, std::function<void(const Error&)> on_fatal,
+           std::function<LoadedConfig()> load_config)
+    : impl_(
+          std::make_unique<Impl>(std::move(config), std::move(on_fatal), std::move(load_config))) {}
 
 Node::~Node() = default;
 
 Status Node::Start() { return impl_->Start(); }
 
 void Node::Stop() { impl_->Stop(); }
+
+void Node::RecordFailure(const Error& reason) {
+  if (impl_->runs == nullptr) return;
+  const auto saved = std::make_shared<std::promise<void>>();
+  std::future<void> is_saved = saved->get_future();
+  impl_->generations_thread.Post([impl = impl_.get(), saved, reason] {
+    // The disk may be why the node ends.
+    (void)impl->folder->SaveNote(storage::DataFolder::kRunsFile,
+                                 impl->runs->EncodeFailed(reason.message));
+    saved->set_value();
+  });
+  is_saved.wait_for(std::chrono::seconds(1));
+}
 
 void Node::CheckHealth(std::function<void(Health)> done) {
   impl_->watch->CheckHealth([done = std::move(done)](bool alive, const std::string& page) {

@@ -20,7 +20,9 @@ class Node {
   /// `on_fatal`: the node must end now, with this sentence; called at most once, from any thread,
   /// and it must not call back into the node. After kIoError nothing is known of the disk: end
   /// without Stop().
-  Node(Config config, std::function<void(const Error&)> on_fatal);
+  /// `load_config` reads the configuration as at this start, to see whether the next would work.
+  Node(Config config, std::function<void(const Error&)> on_fatal,
+       std::function<LoadedConfig()> load_config = {});
   ~Node();  // without Stop(): as if killed
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -33,6 +35,10 @@ class Node {
   /// Drains: hands its leaderships over, answers what is under way, writes last checkpoints,
   /// closes. REQUIRES: started.
   void Stop();
+
+  /// Before the process ends for `reason`: writes it down for the status of the next run. Waits a
+  /// second at most.
+  void RecordFailure(const Error& reason);
 
   struct Health {
     bool alive = false;   // /healthz would answer 200

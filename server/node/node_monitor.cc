@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "server/config/security_config.h"
 #include "server/monitoring/exposition.h"
 #include "server/monitoring/families.h"
+#include "server/net/listener_probe.h"
 #include "server/net/tls_context.h"
 #include "server/security/security.h"
 
@@ -64,7 +66,16 @@ NodeMonitor::NodeMonitor(const Context& context)
                 thread_.Post(
                     [this, done = std::move(done)]() mutable { MakeMetricsPage(std::move(done)); });
               }},
-             {"/readyz", [this](Callback<HttpAnswer> done) { done(ReadyPage()); }}}) {
+             {"/readyz",
+              [this](Callback<HttpAnswer> done) {
+                HttpAnswer answer = ReadyPage();
+                const Uuid cluster = context_.services.broker().metadata()->cluster_id;
+                answer.headers.push_back(
+                    "Jangada-Listener: " +
+                    ListenerIdentity(context_.config.self().value(), "http", cluster.ToString()));
+                done(std::move(answer));
+              }}},
+            {.max_connections = descriptors::Current().http}) {
   reasons_ = readiness_.reasons();
 }
 
@@ -284,6 +295,7 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.grpc = context_.grpc.stats();
   stats.names_groups = stats.per_partition || MayNameGroups(config);
   stats.kafka = context_.kafka.stats();
+  stats.troubles = troubles::Counts();
   stats.security = context_.security.stats();
   stats.oldest_produce_seconds = static_cast<double>(context_.produce_waits.LongestUs()) / 1e6;
   const ClusterMetadataPtr metadata = context_.services.broker().metadata();

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "server/partition/partition.h"
+#include "server/partition/refusing_topics.h"
 #include "server/partition/timestamp_limits.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -20,7 +21,10 @@ void Partition::Append(ProduceRequest request, ProduceDone done) {
   const auto header = storage::ValidateBatch(
       request.batch.view(), {.max_batch_bytes = static_cast<size_t>(config_.max_message_bytes)},
       /*decompress=*/true, &stamps);
-  if (!header.ok()) return done(header.error());
+  if (!header.ok()) {
+    refusing_topics::OnRefused(where_.topic, header.error().code, context_.DateMs());
+    return done(header.error());
+  }
   ValidBatch valid{.bytes = std::move(request.batch),
                    .record_count = header->record_count,
                    .abandoned = std::move(request.abandoned)};
@@ -37,8 +41,11 @@ void Partition::Append(ProduceRequest request, ProduceDone done) {
   }
   if (mistimed) {
     if (request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);
-    return valid.call->Answer(Mistimed(config_, stamps));
+    const Error refusal = Mistimed(config_, stamps);
+    refusing_topics::OnRefused(where_.topic, refusal.code, context_.DateMs());
+    return valid.call->Answer(refusal);
   }
+  refusing_topics::OnAccepted(where_.topic);
   const bool must_wait = !ready.ok() || !waiting_.empty();
   if (must_wait || !AppendValid(valid, /*confirmed=*/false)) Wait(std::move(valid));
 }

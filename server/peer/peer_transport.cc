@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/shard.h"
 #include "server/net/grpc_port.h"
@@ -35,7 +36,7 @@ ConnectionAcceptor::Options PeerPort() {
               "this port is for the other nodes of a Jangada cluster; gRPC clients go to a "
               "node's grpc.listen, Kafka clients to its kafka.listen",
           .waits_for_admission = true,
-          .pending = 4 * PeerTransport::kMaxPendingOfAddress,
+          .pending = descriptors::Current().pending_peers,
           .pending_of_address = PeerTransport::kMaxPendingOfAddress,
           // A hello takes milliseconds; dialers give up after two seconds.
           .patience_us = 5'000'000};

@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/utf8.h"
 #include "server/broker/broker.h"
 #include "server/cluster/cluster_clock.h"
 #include "server/diagnosis/diagnose.h"
@@ -67,6 +68,29 @@ Placement AddPartitions(const Broker& broker, const ClusterMetadata& metadata,
   return placement;
 }
 
+void AddSelfReport(const SelfReport& self, v1::NodeReport& report) {
+  for (const troubles::Report& trouble : self.troubles) {
+    v1::NodeReport::Trouble& out = *report.add_troubles();
+    out.set_kind(trouble.kind);
+    out.set_severity(static_cast<v1::Cause::Severity>(trouble.severity));
+    out.set_what(ToUtf8(trouble.what));
+    out.set_impact(ToUtf8(trouble.impact));
+    out.set_next(ToUtf8(trouble.next));
+    out.set_for_ms(trouble.for_ms);
+  }
+  for (const SelfReport::Listener& listener : self.listeners) {
+    v1::NodeReport::Listener& out = *report.add_listeners();
+    out.set_name(listener.name);
+    out.set_protocol(static_cast<v1::NodeReport::Listener::Protocol>(listener.protocol));
+    out.set_address(listener.address);
+    out.set_tls(listener.tls);
+    out.set_external(listener.external);
+    out.set_local(listener.local);
+  }
+  report.mutable_shared_options()->insert(self.shared_options.begin(), self.shared_options.end());
+  report.set_last_end(ToUtf8(self.last_end));
+}
+
 }  // namespace
 
 struct NodeReporter::Impl {
@@ -124,6 +148,7 @@ v1::NodeReport NodeReporter::Impl::Look(const NodeSampler::Sample& sample) {
   AddClusterAges(report);
   AddOwnState(sample, report);
   AddDamage(*metadata, sample, report);
+  AddSelfReport(sample.self, report);
   return report;
 }
 

@@ -14,6 +14,7 @@
 #include "base/callback.h"
 #include "base/ids.h"
 #include "server/cluster/erase_state.h"
+#include "server/reports/self_report.h"
 
 namespace jangada::v1 {
 class NodeReport;
@@ -53,6 +54,7 @@ class NodeSampler {
     int64_t scrubbed_at_ms = 0;
     EraseState erase = {};
     int64_t damaged_store_bytes = 0;
+    SelfReport self = {};
   };
   struct Traffic {
     uint64_t produced_records = 0;

@@ -37,7 +37,7 @@ std::optional<int64_t> LoginThrottle::Settle(std::string_view host, std::string_
   } else {
     if (now_us >= login.paid_at_us + kForgiveUs) login.delay_us = 0;
     login.delay_us = std::clamp(2 * login.delay_us, kFirstDelayUs, kMaxDelayUs);
-    login.paid_at_us = std::max(login.paid_at_us, now_us) + kLoginPenaltyUs;
+    login.paid_at_us = std::max(login.paid_at_us, now_us) + std::min(login.delay_us, kMaxPenaltyUs);
     address.paid_at_us =
         std::clamp(address.paid_at_us, now_us, now_us + kMaxDebtUs) + kAddressPenaltyUs;
     Put(address_key, address);

@@ -1,14 +1,15 @@
 // LoginThrottle: slows down the guessing of passwords. Failures run up a debt of time:
 //
-// - For one user at one address, each failure adds 0.1 s, however many connections there are.
+// - For one user at one address, each failure adds 0.1 s, doubling up to 1 s, however many
+//   connections there are.
 // - For the address, each failure adds 20 ms, which limits trying many users. This debt does not
 //   concern users who have logged in from there, for many may share a NAT.
 //
 // Beyond five seconds of either debt there is no verdict at all. With SCRAM an old password cannot
-// be told from a guess, so a failure is answered late: 0.1 s, doubling up to 5 s. Clients wait for
-// their answer, so fifty of them with an old password run up no debt, and the right one gets in
-// beside them at once. Nothing is counted for a user alone, so nobody can lock one out from another
-// address. Time is an argument; any thread.
+// be told from a guess, so a failure is answered late: 0.1 s, doubling up to 20 s. Clients wait for
+// their answer, so fewer than twenty of them with an old password run up no debt, and the right one
+// gets in beside them at once. Nothing is counted for a user alone, so nobody can lock one out from
+// another address. Time is an argument; any thread.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +24,8 @@ namespace jangada::server::security {
 class LoginThrottle {
  public:
   static constexpr int64_t kFirstDelayUs = 100'000;
-  static constexpr int64_t kMaxDelayUs = 5'000'000;
-  static constexpr int64_t kLoginPenaltyUs = 100'000;
+  static constexpr int64_t kMaxDelayUs = 20'000'000;
+  static constexpr int64_t kMaxPenaltyUs = 1'000'000;
   static constexpr int64_t kAddressPenaltyUs = 20'000;
   static constexpr int64_t kMaxDebtUs = 5'000'000;
   /// After so long without a failure the delay is the first again.

@@ -148,13 +148,16 @@ struct Security::Impl {
     } else {
       Failed(from, attempt->user, verdict.error());
     }
-    AnswerAfter(*due_us - writer.NowUs(), attempt, std::move(verdict));
+    // Only Kafka's clients repeat a wrong password. The others would give up before the answer.
+    const int64_t longest_us =
+        from.api == "kafka" ? LoginThrottle::kMaxDelayUs : LoginThrottle::kMaxDebtUs;
+    AnswerAfter(std::min(*due_us - writer.NowUs(), longest_us), attempt, std::move(verdict));
   }
 
   /// Late, so that a client that retries at once leaves the next verdicts to others.
   template <class T>
   void AnswerThrottled(const std::shared_ptr<Attempt<T>>& attempt) {
-    AnswerAfter(LoginThrottle::kMaxDelayUs, attempt,
+    AnswerAfter(LoginThrottle::kMaxDebtUs, attempt,
                 Result<T>(Throttled(attempt->from, attempt->user)));
   }
 

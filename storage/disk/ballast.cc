@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "base/random.h"
 
 namespace jangada::storage {
@@ -43,7 +44,7 @@ Ballast::Ballast(std::string path, int64_t bytes)
     : path_(std::move(path)), bytes_(bytes), held_(BlocksOf(path_)) {}
 
 bool Ballast::Take() {
-  const int file = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+  const int file = descriptors::Open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
   if (file < 0) return false;
   bool taken = ::fallocate(file, 0, 0, bytes_) == 0;
   // Some file systems only look whether there is space.
@@ -63,7 +64,7 @@ void Ballast::GiveUp(int64_t bytes) {
   if (left <= 0 || ::truncate(path_.c_str(), left) != 0) ::unlink(path_.c_str());
   // A journal keeps freed blocks back until it has written down that they are free.
   const std::string folder = std::filesystem::path(path_).parent_path().string();
-  const int parent = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int parent = descriptors::Open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (parent >= 0) {
     ::fsync(parent);
     ::close(parent);

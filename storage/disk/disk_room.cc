@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/descriptors.h"
+
 namespace jangada::storage {
 namespace {
 
@@ -65,7 +67,7 @@ std::optional<DiskRoom> AskDiskRoom(const std::string& path) {
   DiskRoom room{.free_bytes = static_cast<int64_t>(space.f_bavail * space.f_frsize),
                 .total_bytes = static_cast<int64_t>(space.f_blocks * space.f_frsize)};
   if (space.f_files != 0) room = WithinInodes(room, space.f_favail);  // 0: inodes have no limit
-  const int folder = ::open(path.c_str(), O_PATH | O_CLOEXEC);
+  const int folder = descriptors::Open(path.c_str(), O_PATH | O_CLOEXEC);
   if (folder < 0) return room;
   room = WithinQuota(room, AskQuota(folder, USRQUOTA, ::geteuid()));
   room = WithinQuota(room, AskQuota(folder, GRPQUOTA, ::getegid()));

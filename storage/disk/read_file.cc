@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <memory>
 
+#include "base/descriptors.h"
+
 namespace jangada::storage {
 namespace {
 
@@ -32,7 +34,7 @@ ReadBytes ReadAt(int descriptor, uint64_t offset, std::span<char> into) {
 }
 
 ReadBytes ReadDirect(const std::string& path, uint64_t offset, std::span<char> into) {
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+  const int descriptor = descriptors::Open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
   if (descriptor < 0) return {.error = errno};
   const size_t skipped = offset % kBlockBytes;
   const size_t count = (skipped + into.size() + kBlockBytes - 1) / kBlockBytes;

@@ -6,12 +6,13 @@
 
 #include <string>
 
+#include "base/descriptors.h"
 #include "base/result.h"
 
 namespace jangada::storage {
 
 inline Status SyncFolder(const std::string& path) {
-  const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int folder = descriptors::Open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   const bool synced = folder >= 0 && ::fsync(folder) == 0;
   if (folder >= 0) ::close(folder);
   if (!synced) return Error{ErrorCode::kIoError, "cannot sync the folder " + path};

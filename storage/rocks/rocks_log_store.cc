@@ -286,6 +286,20 @@ DamageTable& RocksLogStore::damage() { return impl_->damage; }
 
 std::vector<GroupId> RocksLogStore::Groups() const { return impl_->views.Groups(); }
 
+std::vector<std::string> RocksLogStore::MissingFiles() const {
+  const RocksDb& db = impl_->db;
+  std::vector<std::string> files;
+  uint64_t manifest_bytes = 0;
+  db.db->GetLiveFiles(files, &manifest_bytes, /*flush_memtable=*/false).PermitUncheckedError();
+  for (std::string& file : files) file.insert(0, db.db->GetName());
+  for (const uint64_t segment : db.segments->List()) files.push_back(db.segments->NameOf(segment));
+  std::erase_if(files, [](const std::string& file) {
+    std::error_code error;
+    return fs::exists(file, error) || error;
+  });
+  return files;
+}
+
 std::vector<DamagedStore> RocksLogStore::damaged_stores() const {
   return impl_->damaged_stores ? impl_->damaged_stores->List() : std::vector<DamagedStore>();
 }

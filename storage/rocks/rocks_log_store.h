@@ -68,6 +68,9 @@ class RocksLogStore final : public LogStore {
   std::optional<int64_t> LogBytes(GroupId group) const override;
   /// Any thread.
   StoreStats stats() const;
+  /// The files that the store relies on and that are not in its folder, or that it has replaced a
+  /// moment ago. Blocks; any thread.
+  std::vector<std::string> MissingFiles() const;
   /// Replaces RocksOptions::min_free_bytes. Any thread.
   void SetMinFreeBytes(int64_t bytes);
   /// See DiskSpace::min_free_bytes. Any thread.

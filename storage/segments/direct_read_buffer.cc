@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/descriptors.h"
 
 namespace jangada::storage {
 namespace {
@@ -52,7 +53,7 @@ std::optional<std::vector<SegmentRange>> ColdPieces(int file,
 
 bool DirectReadBuffer::Load(const std::string& path, std::span<const SegmentRange> ranges) {
   const std::unique_lock loading(load_mutex_, std::try_to_lock);
-  const int file = loading ? ::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC) : -1;
+  const int file = loading ? descriptors::Open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC) : -1;
   if (file < 0) return false;
   const auto cold = ColdPieces(file, ranges);
   ++loads_;

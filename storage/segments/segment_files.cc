@@ -19,6 +19,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
 #include "storage/disk/crash_points.h"
@@ -35,7 +36,6 @@ namespace fs = std::filesystem;
 constexpr char kSegmentSuffix[] = ".seg";
 constexpr char kSpareSuffix[] = ".spare";
 constexpr size_t kNameDigits = 12;
-constexpr size_t kMaxOpenFiles = 128;
 constexpr uint64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
 /// Linux cuts a request to read ahead to the device's window, which is this large by default.
 constexpr uint64_t kPrefetchStep = 128 << 10;
@@ -133,7 +133,7 @@ class PosixSegmentFiles final : public SegmentFiles {
       const bool renamed = ::rename(PathOf(*spare, kSpareSuffix).c_str(), path.c_str()) == 0;
       if (!renamed && errno != ENOENT) return Failed("create", segment);
     }
-    const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    const int descriptor = descriptors::Open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (descriptor < 0) return Failed("create", segment);
     auto file = std::make_shared<const File>(descriptor);
     if (::fsync(descriptor) != 0) return Failed("sync", segment);
@@ -331,7 +331,7 @@ class PosixSegmentFiles final : public SegmentFiles {
     if (known == segments_.end()) return FilePtr();
     if (known->second) return known->second;
     lock.unlock();
-    const int descriptor = ::open(PathOf(segment).c_str(), O_RDWR | O_CLOEXEC);
+    const int descriptor = descriptors::Open(PathOf(segment).c_str(), O_RDWR | O_CLOEXEC);
     if (descriptor < 0 && errno == ENOENT) return FilePtr();
     if (descriptor < 0) return Failed("open", segment);
     FilePtr file = std::make_shared<const File>(descriptor);
@@ -347,7 +347,7 @@ class PosixSegmentFiles final : public SegmentFiles {
   /// Closes the file that has been open longest, if there are too many. REQUIRES: mutex_ is held.
   void NoteOpen(uint64_t segment) {
     open_.push_back(segment);
-    if (open_.size() <= kMaxOpenFiles) return;
+    if (open_.size() <= descriptors::Current().segments) return;
     segments_.at(open_.front()).reset();
     open_.pop_front();
   }

@@ -1,6 +1,7 @@
 // jangada status: one line for each cause of trouble, the worst first.
 #include <nlohmann/json.hpp>
 
+#include "base/printable.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/table.h"
@@ -24,7 +25,8 @@ std::string AsText(const v1::GetStatusResponse& status, bool color) {
   std::string text;
   for (const v1::Cause& cause : status.causes()) {
     const Table::Cell label = LabelOf(cause);
-    text += (color ? Colored(label.text, label.tone) : label.text) + ": " + cause.text() + "\n";
+    text += (color ? Colored(label.text, label.tone) : label.text) + ": " +
+            Printable(cause.text()) + "\n";
   }
   const bool green = color && status.healthy();
   return text + (green ? Colored(status.summary(), Tone::kGood) : status.summary()) + "\n";

@@ -15,14 +15,15 @@ class AuthService final : public v1::Auth::CallbackService {
                                   const v1::LoginRequest* request,
                                   v1::LoginResponse* response) override {
     grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    const auto answer = [this, call, response](const Result<security::Token>& token) {
+    const auto answer = [this, call, context, response](const Result<security::Token>& token) {
       if (!token.ok()) {
         return call->Finish(Unauthenticated(token.error(), /*retriable=*/false, gate_.broker()));
       }
       response->set_token(token->text);
       response->set_lifetime_ms(token->lifetime_ms);
       response->set_principal(token->principal);
-      call->Finish(grpc::Status::OK);
+      gate_.Prove(*context);
+      call->Finish(CallContext::Of(*context).Seal(grpc::Status::OK));
     };
     if (const Admission admission = gate_.Admit(*context, *request); admission.ok()) {
       gate_.security()->Login(admission.caller(), request->user(), request->password(), answer);

@@ -9,6 +9,8 @@
 #include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/call_context.h"
+#include "server/net/connection_table.h"
 #include "server/net/grpc_tls.h"
 #include "server/security/security.h"
 
@@ -38,6 +40,14 @@ std::string_view BearerToken(std::string_view header) {
   return is_bearer ? header.substr(kScheme.size()) : std::string_view();
 }
 
+/// The elements of a repeated field; 0 if the message has no such field.
+int CountOf(const google::protobuf::Message& message, const char* name) {
+  const auto* field = message.GetDescriptor()->FindFieldByName(name);
+  return field != nullptr && field->is_repeated()
+             ? message.GetReflection()->FieldSize(message, field)
+             : 0;
+}
+
 Error Denied(const security::Caller& caller, Operation operation, const std::string& what) {
   return {ErrorCode::kPermissionDenied,
           caller.principal + " is not allowed the operation '" + std::string(NameOf(operation)) +
@@ -57,23 +67,47 @@ std::string AddressOfPeer(std::string_view peer) {
 
 bool Gate::enforces_acls() const { return security() != nullptr && security()->enforces_acls(); }
 
-Admission Gate::Admit(const grpc::CallbackServerContext& context,
-                      const google::protobuf::Message& request) {
+Admission Gate::AdmitCaller(const grpc::CallbackServerContext& context,
+                            const google::protobuf::Descriptor* request) {
   Admission admission(*this);
-  admission.rule_ = RuleOf(request.GetDescriptor());
+  admission.rule_ = RuleOf(request);
   if (admission.rule_ == nullptr) {
-    const Error error{ErrorCode::kPermissionDenied, "This call has no access rule; report that."};
-    admission.refusal_ = StatusOf(error, nullptr, broker_);
+    admission.Refuse({ErrorCode::kPermissionDenied, "This call has no access rule; report that."});
     return admission;
   }
-  if (security() == nullptr) return admission;
-  admission.refusal_ = Identify(context, &admission);
-  if (!admission.ok()) return admission;
-  if (const Status allowed = admission.Authorize(request); !allowed.ok()) {
-    admission.refusal_ = StatusOf(allowed.error(), nullptr, broker_);
+  if (security() != nullptr) admission.refusal_ = Identify(context, &admission);
+  if (admission.ok() && !admission.is_before_login()) Prove(context);
+  if (!admission.ok() || !enforces_acls()) return admission;
+  for (const Need& need : admission.rule_->needs) {
+    if (need.on != Need::On::kCluster || !need.only_with.empty()) continue;
+    const Status allowed = security()->Authorize(admission.caller_, need.operation,
+                                                 Resource::Cluster(), admission.rule_->method());
+    if (!allowed.ok()) admission.Refuse(allowed.error());
   }
   return admission;
 }
+
+Admission Gate::Admit(const grpc::CallbackServerContext& context,
+                      const google::protobuf::Message& request) {
+  const std::optional<Admission>& begun = CallContext::Of(context).admission;
+  Admission admission = begun ? *begun : AdmitCaller(context, request.GetDescriptor());
+  if (!admission.ok()) return admission;
+  if (const Status allowed = admission.Authorize(request); !allowed.ok()) {
+    admission.Refuse(allowed.error());
+  }
+  return admission;
+}
+
+void Gate::Prove(const grpc::CallbackServerContext& context) const {
+  ConnectionTable* const table = options_.connections;
+  if (table == nullptr || !table->has_unproved()) return;
+  if (const auto end = ParseFarEnd(context.peer()))
+    table->Prove(ConnectionTable::Port::kGrpc, *end);
+}
+
+void Admission::Refuse(const Error& error) { refusal_ = StatusOf(error, nullptr, gate_->broker()); }
+
+bool Admission::is_before_login() const { return rule_->before_login; }
 
 grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admission* admission) {
   const std::optional<PeerCertificate> certificate = CertificateOf(options_.tls, context);
@@ -95,12 +129,15 @@ grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admissio
     caller.principal = *std::move(principal);
     admission->authenticated_by_ = "password";
   } else if (certificate && !client) {
-    Result<std::string> principal =
-        from_node ? security::UserPrincipal(certificate->subject)
-                  : security()->PrincipalOfSubject(caller, certificate->subject);
-    if (!principal.ok()) return Unauthenticated(principal.error(), /*retriable=*/false, broker_);
-    caller.principal = *std::move(principal);
-    caller.super_user = from_node;
+    if (from_node) {
+      caller.principal = security::UserPrincipal(certificate->subject);
+      caller.super_user = true;
+    } else {
+      Result<security::Caller> named =
+          security()->CallerOfSubject(caller, certificate->subject, certificate->former_subject);
+      if (!named.ok()) return Unauthenticated(named.error(), /*retriable=*/false, broker_);
+      caller = *std::move(named);
+    }
     admission->authenticated_by_ = "certificate";
   } else if (options_.authentication && !options_.allow_anonymous) {
     security()->NoteFailedLogin(
@@ -218,10 +255,17 @@ void Admission::Conclude(const Message& request, const Status& outcome, Message*
   if (gate_->security() == nullptr) return;
   if (outcome.ok() && !rule_->filters.empty()) Hide(request.GetDescriptor(), response);
   if (rule_->audit.resource_type.empty() || forwarded_by_node_) return;
-  const std::string resource = rule_->audit.field.ValueIn(request);
-  const std::string detail = CutText(request.ShortDebugString(), kMaxAuditDetailBytes);
-  gate_->security()->Audit(caller_, {rule_->method(), rule_->audit.resource_type, resource, detail},
-                           outcome);
+  const auto* validate_only = request.GetDescriptor()->FindFieldByName("validate_only");
+  if (validate_only != nullptr && request.GetReflection()->GetBool(request, validate_only)) return;
+  std::string detail = CutText(request.ShortDebugString(), kMaxAuditDetailBytes);
+  if (const int failed = outcome.ok() ? CountOf(*response, "failed") : 0; failed > 0) {
+    if (failed == CountOf(request, "offsets")) return;
+    detail += " (" + std::to_string(failed) + " of them failed)";
+  }
+  const RpcRule::Audited& audit = rule_->audit;
+  const std::string resource = audit.field.ValueIn(request);
+  gate_->security()->Audit(
+      caller_, {rule_->method(), audit.resource_type, resource, detail, audit.routine}, outcome);
 }
 
 }  // namespace jangada::server::grpc_api

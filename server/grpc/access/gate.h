@@ -39,6 +39,10 @@ class Admission {
   bool ok() const { return refusal_.ok(); }
   const grpc::Status& refusal() const { return refusal_; }
 
+  /// For the intake, which has reasons of its own.
+  void Refuse(const Error& error);
+  bool is_before_login() const;
+
   const security::Caller& caller() const { return caller_; }
   /// "password", "certificate" or "none".
   std::string_view authenticated_by() const { return authenticated_by_; }
@@ -78,9 +82,16 @@ class Gate {
   Gate(const Broker& broker, const GrpcServerOptions& options)
       : broker_(broker), options_(options) {}
 
-  /// For a stream of requests `request` is an empty one.
+  /// Before the request is parsed: who calls, and the rights that no field of it decides.
+  Admission AdmitCaller(const grpc::CallbackServerContext& context,
+                        const google::protobuf::Descriptor* request);
+  /// The intake's decision, and then the other rights. For a stream of requests `request` is an
+  /// empty one.
   Admission Admit(const grpc::CallbackServerContext& context,
                   const google::protobuf::Message& request);
+
+  /// The call's connection belongs to a client that was let in; see connection_table.h.
+  void Prove(const grpc::CallbackServerContext& context) const;
 
   const Broker& broker() const { return broker_; }
   /// Null: every call is allowed.

@@ -12,10 +12,12 @@
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
 #include "server/diagnosis/diagnose.h"
+#include "server/grpc/admin/listener_checks.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/plain_call.h"
 #include "server/grpc/call/timer.h"
 #include "server/grpc/forwarding/peers.h"
+#include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
 namespace jangada::server::grpc_api {
@@ -55,6 +57,8 @@ void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& p
     probe.reach = v1::REACH_ANSWERED;  // by an older program, or one that wants a certificate
   } else if (!status.ok()) {
     probe.reach = diagnosis::ReachOfFailure(status.error_message());
+    probe.was_cut_short =
+        probe.reach == v1::REACH_SILENT && status.error_code() == grpc::StatusCode::UNAVAILABLE;
   } else if (call.report.node_id() != call.node.value()) {
     probe.reach = v1::REACH_REFUSED;  // another node has that address
   } else {
@@ -71,7 +75,8 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
         gate_(shared.gate),
         tls_(shared.options.tls),
         reporter_(reporter),
-        group_lags_(std::move(group_lags)) {}
+        group_lags_(std::move(group_lags)),
+        listener_checks_(shared.options.certificate, tls_) {}
 
   grpc::ServerUnaryReactor* GetNodeReport(grpc::CallbackServerContext* context,
                                           const v1::GetNodeReportRequest* request,
@@ -94,14 +99,17 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
       const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
       inquiry->answer = std::move(answer);
       const auto diagnose = [this, inquiry, admission, response] {
-        inquiry->evidence.now_ms = broker_.DateMs();
         HideFrom(admission, inquiry->evidence);
         *response = diagnosis::Diagnose(inquiry->evidence);
+        if (!inquiry->request.with_groups()) response->clear_groups();
         inquiry->answer(Status());
       };
       // This node's own report comes last: its ages are then those of the answer's time.
       AskOthers(inquiry, ScopeOf(*context, kProbeUs, nullptr).deadline, [this, inquiry, diagnose] {
-        FillReport(inquiry->request, &inquiry->evidence.view, diagnose);
+        inquiry->evidence.now_ms = broker_.DateMs();
+        FillReport(inquiry->request, &inquiry->evidence.view, [this, inquiry, diagnose] {
+          listener_checks_.Run(inquiry->evidence, diagnose);
+        });
       });
     };
     return ServePlain(context, gate_, *request, response, serve);
@@ -117,14 +125,16 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
   void FillReport(const v1::GetNodeReportRequest& request, v1::NodeReport* report,
                   Callback<> done) {
     *report = reporter_.Report();
-    if (request.with_groups()) {
-      for (const GroupLagStats& stats : group_lags_()) {
-        v1::GroupLag& group = *report->add_groups();
-        group.set_group(stats.group);
-        group.set_lag_records(stats.records);
-        group.set_lag_ms(stats.ms);
-        group.set_complete(stats.complete);
-      }
+    for (const GroupLagStats& stats : group_lags_()) {
+      // A group with offsets outside the log is a cause, whether groups were asked for or not.
+      if (!request.with_groups() && stats.missed_records + stats.beyond_end_records == 0) continue;
+      v1::GroupLag& group = *report->add_groups();
+      group.set_group(stats.group);
+      group.set_lag_records(stats.records);
+      group.set_lag_ms(stats.ms);
+      group.set_complete(stats.complete);
+      group.set_missed_records(stats.missed_records);
+      group.set_beyond_end_records(stats.beyond_end_records);
     }
     if (!request.with_traffic() || report->has_thread_hung_for_ms()) return done();
     struct Race {
@@ -171,9 +181,9 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
       if (connection.stub == nullptr || connection.address != node.grpc ||
           connection.with_tls != with_tls) {
         connection = {node.grpc, with_tls,
-                      std::make_shared<Stub>(grpc::CreateCustomChannel(
-                          node.grpc.ToString(), NodeCredentials(tls_, with_tls),
-                          ChannelSettings(kMaxGrpcMessageBytes)))};
+                      std::make_shared<Stub>(OpenChannel(node.grpc.ToString(),
+                                                         NodeCredentials(tls_, with_tls),
+                                                         ChannelSettings(kMaxGrpcMessageBytes)))};
       }
       Inquiry::Call& call = inquiry->calls.emplace_back();
       call.node = id;
@@ -215,6 +225,7 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
 
   std::mutex mutex_;
   std::map<NodeId, Connection> connections_;  // under mutex_
+  ListenerChecks listener_checks_;
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "server/grpc/access/gate.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/call_context.h"
 
 namespace jangada::server::grpc_api {
 
@@ -19,9 +20,10 @@ grpc::ServerUnaryReactor* ServePlain(grpc::CallbackServerContext* context, Gate&
                                      google::protobuf::Message* response, const Serve& serve) {
   grpc::ServerUnaryReactor* const call = context->DefaultReactor();
   const Admission admission = gate.Admit(*context, request);
-  const auto answer = [call, admission, &gate, &request, response](const Status& status) {
+  const auto answer = [call, context, admission, &gate, &request, response](const Status& status) {
     admission.Conclude(request, status, response);
-    call->Finish(status.ok() ? grpc::Status::OK : StatusOf(status.error(), nullptr, gate.broker()));
+    call->Finish(CallContext::Of(*context).Seal(
+        status.ok() ? grpc::Status::OK : StatusOf(status.error(), nullptr, gate.broker())));
   };
   if (!admission.ok()) {
     call->Finish(admission.refusal());

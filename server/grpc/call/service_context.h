@@ -8,11 +8,13 @@
 
 #include "base/cancellation_token.h"
 #include "base/memory_budget.h"
+#include "base/troubles.h"
 #include "server/broker/broker.h"
 #include "server/grpc/access/gate.h"
 #include "server/grpc/call/call_meter.h"
 #include "server/grpc/forwarding/forwarding_broker.h"
 #include "server/grpc/grpc_server.h"
+#include "server/grpc/intake/address_shares.h"
 
 namespace jangada::server::grpc_api {
 
@@ -31,7 +33,11 @@ struct ServiceContext {
   ForwardingBroker forwarding;
   MemoryBudget produce_bytes;
   MemoryBudget consume_bytes;
-  /// Requests that were refused because produce_bytes had no room.
+  AddressShares calls{options.max_calls};
+  AddressShares request_bytes{options.max_request_bytes_in_flight};
+  /// Requests of streams that wait for room.
+  AddressShares waiting_bytes{options.max_request_bytes_in_flight};
+  /// Requests that were refused because their bytes had no room.
   std::atomic<uint64_t> throttled = 0;
   CallMeter meter;
   /// Turns of the calls that leave the choice of a partition to the node.
@@ -41,11 +47,17 @@ struct ServiceContext {
 };
 
 /// Counts the refusal, too.
-inline Error Throttled(ServiceContext& shared) {
+inline Error Throttled(ServiceContext& shared, const std::string& client) {
+  static constexpr troubles::Trouble kNoRoom = {
+      .kind = "requests_refused",
+      .what = "refused gRPC requests",
+      .impact = "too many bytes wait for an answer",
+      .next = "slow that client down, or look for what delays acknowledgements"};
   ++shared.throttled;
+  troubles::Note(kNoRoom, "the last from " + client);
   return {ErrorCode::kThrottled,
-          "This node holds too many unanswered produce bytes: wait for acknowledgements, then try "
-          "again."};
+          "This node holds too many unanswered produce bytes or other requests: wait for "
+          "acknowledgements, then try again."};
 }
 
 inline Error Stopping() {

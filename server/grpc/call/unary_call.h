@@ -12,6 +12,7 @@
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/service_context.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/call_context.h"
 
 namespace jangada::server::grpc_api {
 
@@ -21,6 +22,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
             int64_t limit_us)
       : shared_(shared),
         method_(method),
+        context_(CallContext::Of(context)),
         scope_(ScopeOf(context, limit_us, std::make_shared<CancellationToken>())) {
     shared_.meter.Began(method_);
   }
@@ -41,6 +43,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   }
 
   ServiceContext& shared() { return shared_; }
+  const std::string& client() const { return admission_->caller().host; }
   const CallScope& scope() const { return scope_; }
 
   /// For what the answer holds, until it has left.
@@ -61,13 +64,14 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   void End(const grpc::Status& status) {
     shared_.meter.Answered(method_, -MicrosUntil(began_));
     shared_.meter.Ended(method_, status.error_code());
-    Finish(status);
+    Finish(context_.Seal(status));
   }
   void OnCancel() override { scope_.cancellation->Cancel(); }
   void OnDone() override { delete this; }
 
   ServiceContext& shared_;
   const Method method_;
+  const CallContext& context_;
   const TimePoint began_ = Now();
   // Constant after Admit.
   CallScope scope_;

@@ -132,11 +132,6 @@ void DescribeHere(ServiceContext& shared, const CallScope& scope, const std::str
 
 }  // namespace
 
-grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>* GroupService::Join(
-    grpc::CallbackServerContext* context) {
-  return StartGroupStream(shared_, *context);
-}
-
 grpc::ServerUnaryReactor* GroupService::FindCoordinator(grpc::CallbackServerContext* context,
                                                         const v1::FindCoordinatorRequest* request,
                                                         v1::FindCoordinatorResponse* response) {

@@ -11,9 +11,6 @@ class GroupService final : public v1::ConsumerGroup::CallbackService {
  public:
   explicit GroupService(ServiceContext& shared) : shared_(shared) {}
 
-  grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>* Join(
-      grpc::CallbackServerContext* context) override;
-
 #define JANGADA_GROUP_CALL(Name)                                                                 \
   grpc::ServerUnaryReactor* Name(grpc::CallbackServerContext* context,                           \
                                  const v1::Name##Request* request, v1::Name##Response* response) \

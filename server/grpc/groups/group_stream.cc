@@ -11,6 +11,7 @@
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_errors.h"
 #include "server/grpc/groups/group_member.h"
+#include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -21,10 +22,11 @@ constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
 constexpr size_t kMaxCommitsInFlight = 64;
 /// Messages that the client has not taken yet. Beyond, the stream is not read either.
 constexpr size_t kMaxUnheard = 64;
+/// A message up to this size counts with its call.
+constexpr size_t kSmallBytes = 4 << 10;
 
-class GroupStreamCall final
-    : public grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>,
-      public std::enable_shared_from_this<GroupStreamCall> {
+class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
+                              public std::enable_shared_from_this<GroupStreamCall> {
  public:
   GroupStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
@@ -41,7 +43,7 @@ class GroupStreamCall final
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->GiveUp(Stopping());
     });
-    StartRead(&read_);
+    StartRead(&arrived_);
   }
 
  private:
@@ -76,6 +78,9 @@ class GroupStreamCall final
   CallScope scope_;  // constant after construction
   std::shared_ptr<GroupStreamCall> self_;
   uint64_t stopping_id_ = 0;
+  grpc::ByteBuffer arrived_;                 // the read's
+  grpc::ByteBuffer leaving_;                 // the write's
+  AddressShares::Share subscription_share_;  // the reads'
   v1::GroupMemberRequest read_;          // the read's, then FindEnd's or the member's, never both
   v1::GroupMemberRequest subscription_;  // the reads'
   std::string group_;                    // written before there is an end
@@ -84,7 +89,7 @@ class GroupStreamCall final
   std::mutex mutex_;
   std::shared_ptr<MemberEnd> end_;
   std::deque<v1::GroupMemberResponse> said_;  // the front is being written if writing_
-  size_t commits_ = 0;                        // read, ack not written
+  std::deque<AddressShares::Share> commits_;  // read, ack not written
   bool reading_ = true;                       // a read is under way, or its request is being taken
   bool writing_ = false;
   bool finding_ = false;          // FindEnd is at work, and uses the API
@@ -97,11 +102,20 @@ class GroupStreamCall final
 void GroupStreamCall::OnReadDone(bool ok) {
   const std::shared_ptr<MemberEnd> to = end();
   if (!ok) return GiveUp({});  // it says no more, or its connection broke: who knows
+  const Result<size_t> weight = ParseRequest(arrived_, &read_);
+  if (!weight.ok()) return GiveUp(weight.error());
+  const std::string& client = admission_.caller().host;
+  // A heartbeat is small, and must not end a member whose neighbours are busy.
+  std::optional share = shared_.request_bytes.TryTake(client, *weight > kSmallBytes ? *weight : 0);
+  if (!share) return GiveUp(Throttled(shared_, client));
   if (const grpc::Status allowed = CheckAccess(); !allowed.ok()) return Refuse(allowed);
-  if (to == nullptr) return FindEnd();
+  if (to == nullptr) {
+    subscription_share_ = *std::move(share);
+    return FindEnd();
+  }
   if (read_.has_commit()) {
     const std::lock_guard lock(mutex_);
-    ++commits_;
+    commits_.push_back(*std::move(share));
   }
   to->Take(std::move(read_));
   Taken();
@@ -218,10 +232,10 @@ void GroupStreamCall::GiveUp(const Status& status) {
 void GroupStreamCall::ReadOn() {
   // Begun under the lock: never after the call was finished.
   const std::lock_guard lock(mutex_);
-  const bool room = commits_ < kMaxCommitsInFlight && said_.size() < kMaxUnheard;
+  const bool room = commits_.size() < kMaxCommitsInFlight && said_.size() < kMaxUnheard;
   if (reading_ || gone_ || ending_ || finished_ || !room) return;
   reading_ = true;
-  StartRead(&read_);
+  StartRead(&arrived_);
 }
 
 void GroupStreamCall::WriteOn() {
@@ -232,14 +246,15 @@ void GroupStreamCall::WriteOn() {
     writing_ = true;
     message = &said_.front();
   }
-  StartWrite(message);
+  leaving_ = ToWire(*message);
+  StartWrite(&leaving_);
 }
 
 void GroupStreamCall::OnWriteDone(bool ok) {
   {
     const std::lock_guard lock(mutex_);
     writing_ = false;
-    if (said_.front().has_commit_ack()) --commits_;
+    if (said_.front().has_commit_ack() && !commits_.empty()) commits_.pop_front();
     said_.pop_front();
     if (!ok) gone_ = true;
   }
@@ -281,7 +296,7 @@ void GroupStreamCall::FinishIfOver() {
 
 }  // namespace
 
-grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>* StartGroupStream(
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartGroupStream(
     ServiceContext& shared, const grpc::CallbackServerContext& context) {
   auto call = std::make_shared<GroupStreamCall>(shared, context);
   call->Begin(call);

@@ -11,7 +11,7 @@
 namespace jangada::server::grpc_api {
 
 /// The reactor ends itself.
-grpc::ServerBidiReactor<v1::GroupMemberRequest, v1::GroupMemberResponse>* StartGroupStream(
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartGroupStream(
     ServiceContext& shared, const grpc::CallbackServerContext& context);
 
 /// The partition of the groups' topic that keeps a group: where to look for its coordinator.

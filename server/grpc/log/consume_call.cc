@@ -9,6 +9,7 @@
 
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/cursor.h"
 
 namespace jangada::server::grpc_api {
@@ -17,7 +18,7 @@ namespace {
 /// A stream without a deadline lasts as long as its client likes.
 constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
 
-class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
+class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
                           public std::enable_shared_from_this<ConsumeCall> {
  public:
   ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
@@ -83,10 +84,10 @@ class ConsumeCall final : public grpc::ServerWriteReactor<v1::ConsumeResponse>,
   const v1::ConsumeRequest request_;
   std::shared_ptr<ConsumeCall> self_;
   uint64_t stopping_id_ = 0;
-  size_t fetch_bytes_ = 0;        // constant once the cursors are there
-  std::deque<Cursor> cursors_;    // the same
-  v1::ConsumeResponse response_;  // the pump's, then the write's
-  BudgetShare written_;           // the same: for what the response was cut from
+  size_t fetch_bytes_ = 0;      // constant once the cursors are there
+  std::deque<Cursor> cursors_;  // the same
+  grpc::ByteBuffer response_;   // the pump's, then the write's
+  BudgetShare written_;         // the same: for what the response was cut from
 
   // Under mutex_.
   std::mutex mutex_;
@@ -262,7 +263,7 @@ bool ConsumeCall::CutNext(size_t i) {
     Fail(response.error(), &cursor->where);
     return false;
   }
-  response_ = std::move(*response);
+  response_ = ToWire(*response);
   if (cursor->ended || cursor->fetched.empty()) written_ = std::exchange(cursor->share, {});
   written_.GrowTo(cursor->replay_bytes, shared_.consume_bytes);
   if (cursor->ended) {
@@ -270,7 +271,7 @@ bool ConsumeCall::CutNext(size_t i) {
     --open_;
     return true;
   }
-  const bool empty = response_.records().empty() && response_.batches().empty();
+  const bool empty = response->records().empty() && response->batches().empty();
   if (cursor->fetched.empty()) {
     Advance(i);  // fetches ahead while the response is being written
   } else {
@@ -282,6 +283,7 @@ bool ConsumeCall::CutNext(size_t i) {
 }
 
 void ConsumeCall::OnWriteDone(bool ok) {
+  response_.Clear();
   written_ = {};
   {
     const std::lock_guard lock(mutex_);
@@ -347,9 +349,9 @@ void ConsumeCall::FinishIfOver() {
 
 }  // namespace
 
-grpc::ServerWriteReactor<v1::ConsumeResponse>* StartConsume(
-    ServiceContext& shared, const grpc::CallbackServerContext& context,
-    const v1::ConsumeRequest& request) {
+grpc::ServerWriteReactor<grpc::ByteBuffer>* StartConsume(ServiceContext& shared,
+                                                         const grpc::CallbackServerContext& context,
+                                                         const v1::ConsumeRequest& request) {
   auto call = std::make_shared<ConsumeCall>(shared, context, request);
   call->Begin(call);
   return call.get();

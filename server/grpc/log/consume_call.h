@@ -11,8 +11,8 @@
 namespace jangada::server::grpc_api {
 
 /// The reactor ends itself. `request` need not outlive this call.
-grpc::ServerWriteReactor<v1::ConsumeResponse>* StartConsume(
-    ServiceContext& shared, const grpc::CallbackServerContext& context,
-    const v1::ConsumeRequest& request);
+grpc::ServerWriteReactor<grpc::ByteBuffer>* StartConsume(ServiceContext& shared,
+                                                         const grpc::CallbackServerContext& context,
+                                                         const v1::ConsumeRequest& request);
 
 }  // namespace jangada::server::grpc_api

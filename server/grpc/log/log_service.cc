@@ -7,8 +7,6 @@
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/unary_call.h"
-#include "server/grpc/log/consume_call.h"
-#include "server/grpc/log/produce_stream.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -112,7 +110,7 @@ grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* conte
   }
   const size_t bytes = request->ByteSizeLong();
   if (!shared_.produce_bytes.TryTake(bytes)) {
-    call->Fail(Throttled(shared_));
+    call->Fail(Throttled(shared_, call->client()));
     return call;
   }
   auto finish = [this, call, bytes, response](const TopicPartition& where,
@@ -135,16 +133,6 @@ grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* conte
                   [where, finish](Result<ProduceResult> result) { finish(where, result); });
       });
   return call;
-}
-
-grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>*
-LogService::ProduceStream(grpc::CallbackServerContext* context) {
-  return StartProduceStream(shared_, *context);
-}
-
-grpc::ServerWriteReactor<v1::ConsumeResponse>* LogService::Consume(
-    grpc::CallbackServerContext* context, const v1::ConsumeRequest* request) {
-  return StartConsume(shared_, *context, *request);
 }
 
 grpc::ServerUnaryReactor* LogService::Fetch(grpc::CallbackServerContext* context,

@@ -18,10 +18,6 @@ class LogService final : public v1::Log::CallbackService {
   grpc::ServerUnaryReactor* Produce(grpc::CallbackServerContext* context,
                                     const v1::ProduceRequest* request,
                                     v1::ProduceResponse* response) override;
-  grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>* ProduceStream(
-      grpc::CallbackServerContext* context) override;
-  grpc::ServerWriteReactor<v1::ConsumeResponse>* Consume(
-      grpc::CallbackServerContext* context, const v1::ConsumeRequest* request) override;
   grpc::ServerUnaryReactor* Fetch(grpc::CallbackServerContext* context,
                                   const v1::FetchRequest* request,
                                   v1::FetchResponse* response) override;

@@ -4,11 +4,13 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/produce_queue.h"
+#include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -16,9 +18,8 @@ namespace {
 /// A stream without a deadline lasts as long as its client likes.
 constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
 
-class ProduceStreamCall final
-    : public grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>,
-      public std::enable_shared_from_this<ProduceStreamCall> {
+class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
+                                public std::enable_shared_from_this<ProduceStreamCall> {
  public:
   ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
@@ -34,7 +35,7 @@ class ProduceStreamCall final
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->Stop();
     });
-    StartRead(&read_);
+    StartRead(&arrived_);
   }
 
  private:
@@ -46,6 +47,7 @@ class ProduceStreamCall final
     TimePoint read_at = Now();
     TimePoint until = read_at;  // it is given up then
     TopicPartition where;
+    std::shared_ptr<AddressShares::Share> share;  // of its address
   };
   struct OpenQueue {
     std::shared_ptr<ProduceQueue> queue;
@@ -83,7 +85,12 @@ class ProduceStreamCall final
   CallScope scope_;  // constant after construction
   std::shared_ptr<ProduceStreamCall> self_;
   uint64_t stopping_id_ = 0;
-  v1::ProduceStreamRequest read_;  // belongs to the read, then to Take, never to both
+  // These belong to the read, then to Take, never to both.
+  grpc::ByteBuffer arrived_;
+  v1::ProduceStreamRequest read_;
+  size_t read_weight_ = 0;
+  std::optional<AddressShares::Share> waiting_;
+  grpc::ByteBuffer leaving_;  // belongs to the write
 
   // Under mutex_.
   std::mutex mutex_;
@@ -111,8 +118,11 @@ void ProduceStreamCall::OnReadDone(bool ok) {
   }
   if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Refuse(known);
   Ticket ticket;
+  ticket.bytes = arrived_.Length();
+  const Result<size_t> weight = ParseRequest(arrived_, &read_);
+  if (!weight.ok()) return Refuse(StatusOf(weight.error(), nullptr, shared_.broker));
+  read_weight_ = *weight;
   ticket.number = read_.number();
-  ticket.bytes = read_.ByteSizeLong();
   {
     const std::lock_guard lock(mutex_);
     if (finished_)
@@ -135,15 +145,22 @@ void ProduceStreamCall::OnReadDone(bool ok) {
 /// While the node holds too many bytes the request waits, and with it those behind it.
 void ProduceStreamCall::TakeRoom(Ticket ticket) {
   const bool waits = MicrosUntil(ticket.until) > 0 && !scope_.cancellation->cancelled();
-  ticket.budgeted = shared_.produce_bytes.TryTake(ticket.bytes);
-  if (ticket.budgeted) return Take(std::move(ticket));
-  if (waits) {
+  const std::string& client = admission_.caller().host;
+  if (std::optional share = shared_.request_bytes.TryTake(client, ticket.bytes)) {
+    ticket.budgeted = shared_.produce_bytes.TryTake(ticket.bytes);
+    if (ticket.budgeted) {
+      ticket.share = std::make_shared<AddressShares::Share>(*std::move(share));
+      return Take(std::move(ticket));
+    }
+  }
+  if (!waiting_) waiting_ = shared_.waiting_bytes.TryTake(client, read_weight_);
+  if (waits && waiting_) {
     return RunAfter(kMaxBackoffUs / 4,
                     [self = shared_from_this(), ticket = std::move(ticket)]() mutable {
                       self->TakeRoom(std::move(ticket));
                     });
   }
-  Answer(std::move(ticket), Throttled(shared_));
+  Answer(std::move(ticket), Throttled(shared_, client));
   Taken();
 }
 
@@ -201,6 +218,7 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
     *ack.message.mutable_error() = DetailOf(result.error(), &ticket.where, shared_.broker);
   }
   if (ticket.budgeted) shared_.produce_bytes.Return(ticket.bytes);
+  if (ticket.share != nullptr) *ticket.share = {};
   shared_.meter.Answered(Method::kProduceStream, -MicrosUntil(ticket.read_at));
   {
     const std::lock_guard lock(mutex_);
@@ -212,6 +230,8 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
 }
 
 void ProduceStreamCall::Taken() {
+  read_.clear_produce();  // an idle stream holds nothing of its last request
+  waiting_.reset();
   {
     const std::lock_guard lock(mutex_);
     reading_ = false;
@@ -227,7 +247,7 @@ void ProduceStreamCall::ReadOn() {
       bytes_ < shared_.options.max_stream_bytes_in_flight && requests_ < kMaxStreamRequestsInFlight;
   if (reading_ || half_closed_ || stopped_ || gone_ || finished_ || !room) return;
   reading_ = true;
-  StartRead(&read_);
+  StartRead(&arrived_);
 }
 
 void ProduceStreamCall::WriteOn() {
@@ -240,7 +260,8 @@ void ProduceStreamCall::WriteOn() {
     message = &acks_.front().message;
     if (acks_.size() > 1) options.set_buffer_hint();  // the next one follows at once
   }
-  StartWrite(message, options);
+  leaving_ = ToWire(*message);
+  StartWrite(&leaving_, options);
 }
 
 void ProduceStreamCall::OnWriteDone(bool ok) {
@@ -310,7 +331,7 @@ void ProduceStreamCall::FinishIfOver() {
 
 }  // namespace
 
-grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>* StartProduceStream(
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProduceStream(
     ServiceContext& shared, const grpc::CallbackServerContext& context) {
   auto call = std::make_shared<ProduceStreamCall>(shared, context);
   call->Begin(call);

@@ -11,7 +11,7 @@
 namespace jangada::server::grpc_api {
 
 /// The reactor ends itself.
-grpc::ServerBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse>* StartProduceStream(
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProduceStream(
     ServiceContext& shared, const grpc::CallbackServerContext& context);
 
 }  // namespace jangada::server::grpc_api

@@ -1,10 +1,13 @@
 // ApiVersions, key 18, v0 to v4: the table of apis.cc. (What another version gets: dispatcher.cc.)
 // No features are told: clients then keep to the protocols without them. From v3 on a client names
-// its software, in a form that Kafka insists on.
+// its software, in a form that Kafka insists on. A probe of `jangada status` is also told who
+// answers.
 #include <algorithm>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/apis.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/net/listener_probe.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -30,7 +33,15 @@ void HandleApiVersions(Call<ApiVersionsRequest> call) {
        !IsSoftwareName(call.request.client_software_version))) {
     return call.Answer({.error_code = Code::kInvalidRequest});
   }
-  call.Answer(AdvertisedVersions());
+  ApiVersionsResponse response = AdvertisedVersions();
+  if (call.request.client_software_name == kProbeSoftware) {
+    const Broker& broker = call.shared().broker;
+    const std::string& name = call.connection().listener().name;
+    response.listener_identity =
+        ListenerIdentity(broker.self().value(), name.empty() ? "kafka" : name,
+                         broker.metadata()->cluster_id.ToString());
+  }
+  call.Answer(response);
 }
 
 }  // namespace jangada::server::kafka

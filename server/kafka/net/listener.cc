@@ -13,9 +13,12 @@
 #include <mutex>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "base/log.h"
+#include "base/troubles.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/session_group.h"
+#include "server/net/connection_table.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -26,6 +29,21 @@ using boost::system::error_code;
 constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 /// Before the next try when there are no file descriptors left.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
+
+constexpr troubles::Trouble kCannotAccept = {.kind = "connections_refused",
+                                             .what = "failed to accept Kafka connections",
+                                             .next = "read the kernel's log"};
+constexpr troubles::Trouble kTooMany = {
+    .kind = "connections_refused",
+    .severity = troubles::Severity::kCritical,
+    .what = "refused Kafka connections",
+    .impact = "it holds kafka.max_connections",
+    .next = "find the client that leaks them, or: jangada config set kafka.max_connections=N"};
+constexpr troubles::Trouble kTooManyOfAddress = {
+    .kind = "connections_refused",
+    .what = "refused Kafka connections of one address",
+    .impact = "it holds kafka.max_connections_per_address",
+    .next = "look whether that client leaks them, or raise the option"};
 
 /// One address that is listened on.
 struct Port {
@@ -77,7 +95,6 @@ struct Listener::Impl {
   int64_t connections = 0;
   int64_t max_connections = options.max_connections;
   int64_t max_connections_per_address = options.max_connections_per_address;
-  int64_t refused = 0;
   struct Address {
     int64_t connections = 0;
     std::shared_ptr<MemoryBudget> request_bytes;
@@ -102,7 +119,8 @@ asio::awaitable<void> Listener::Impl::AcceptLoop(Port& port) {
       continue;
     }
     if (error == asio::error::connection_aborted) continue;
-    log::Warn("cannot take a kafka connection reason=\"{}\"", error.message());
+    troubles::Note(descriptors::AreUsedUp(error.value()) ? descriptors::kNoneLeft : kCannotAccept,
+                   error.message());
     pause.expires_after(kAcceptPause);
     co_await pause.async_wait(kAwait);
   }
@@ -113,6 +131,11 @@ void Listener::Impl::OnAccepted(tcp::socket socket, const Port& port, SessionGro
   const std::string address = socket.remote_endpoint(error).address().to_string();
   std::shared_ptr<MemoryBudget> budget = error ? nullptr : Enter(address);
   if (budget == nullptr) return;  // the socket closes
+  if (ConnectionTable* const table = options.connections) {
+    const int fd = socket.native_handle();
+    const std::optional<FarEnd> end = FarEndOf(fd);
+    if (!end || !table->Admit(fd, ConnectionTable::Port::kKafka, *end)) return Leave(address);
+  }
   // Shared only because a task must be there until it runs; it is moved out once.
   auto handed_over = std::make_unique<tcp::socket>(std::move(socket));
   group.Post([&group, address, policy = port.policy, budget = std::move(budget),
@@ -127,14 +150,10 @@ std::shared_ptr<MemoryBudget> Listener::Impl::Enter(const std::string& address) 
   const int64_t from_there = known == by_address.end() ? 0 : known->second.connections;
   const bool room = connections < max_connections && from_there < max_connections_per_address;
   if (!room) {
-    // The first of a row is worth a line; a herd of them is not.
-    if (refused++ == 0) {
-      log::Warn("too many kafka connections, refusing more address={} connections={} there={}",
-                address, connections, from_there);
-    }
+    troubles::Note(connections < max_connections ? kTooManyOfAddress : kTooMany,
+                   "the last from " + address);
     return nullptr;
   }
-  refused = 0;
   ++connections;
   Address& there = by_address[address];
   ++there.connections;

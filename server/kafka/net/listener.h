@@ -23,8 +23,9 @@ class io_context;
 }
 
 namespace jangada::server {
+class ConnectionTable;
 class TlsContext;
-}
+}  // namespace jangada::server
 
 namespace jangada::server::kafka {
 
@@ -47,6 +48,8 @@ struct ListenerOptions {
   bool starts_closed = false;
   /// Outlives the listener; may be null if no address has TLS.
   const TlsContext* tls = nullptr;
+  /// Outlives the listener; null: connections have only the limits above.
+  ConnectionTable* connections = nullptr;
   size_t max_handshakes = 512;
   int64_t handshake_timeout_us = 10'000'000;  // for its first byte, and again for the rest
   int64_t login_timeout_us = 30'000'000;      // from the connection's beginning

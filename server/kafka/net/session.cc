@@ -320,6 +320,7 @@ void Session::OnFrame(Bytes frame) {
   slots_.push_back({.request = BudgetShare(*request_bytes_, frame.size())});
   if (frame.view().starts_with(kProduceKey)) slots_.back().produce_since_us = group_.NowUs();
   bytes_ += frame.size();
+  const bool was_served = connection_->was_served();
   const bool parks = group_.dispatcher().Dispatch(
       std::move(frame), gone_,
       [mailbox = group_.mailbox(), self = weak_from_this(), budget = request_bytes_,
@@ -330,6 +331,7 @@ void Session::OnFrame(Bytes frame) {
         });
       },
       connection_, order_);
+  if (!was_served && connection_->was_served()) group_.Prove(socket_.native_handle());
   Slot& waiting = slots_[slot - first_slot_];
   if (!parks || waiting.reply) return;
   // A large request that is parked must not keep those of other connections from being read.

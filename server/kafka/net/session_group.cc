@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/troubles.h"
+#include "server/net/connection_table.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -12,6 +14,11 @@ constexpr size_t kScratchBytes = 64 << 10;
 constexpr uint64_t kLogLinesPerSecond = 10;
 /// No produce takes so long whose fate can be known: it ends, or its time does.
 constexpr int64_t kLongWaitUs = 35'000'000;
+
+constexpr troubles::Trouble kUnanswered = {.kind = "requests_stuck",
+                                           .what = "left produce requests without an answer",
+                                           .impact = "their clients wait",
+                                           .next = "read its log"};
 
 }  // namespace
 
@@ -43,6 +50,12 @@ void SessionGroup::CloseAll(const std::string& why) {
   sweep_.cancel();
   const auto sessions = sessions_;
   for (const auto& [key, session] : sessions) session->Close(why);
+}
+
+void SessionGroup::Prove(int fd) const {
+  ConnectionTable* const table = options().connections;
+  const std::optional<FarEnd> end = table == nullptr ? std::nullopt : FarEndOf(fd);
+  if (end) table->Prove(ConnectionTable::Port::kKafka, *end);
 }
 
 void SessionGroup::OnEnded(Session& session) {
@@ -84,6 +97,7 @@ void SessionGroup::NoteProduceWaits() {
   if (options().produce_waits) options().produce_waits->Note(this, waited_us);
   if (waited_us < kLongWaitUs) return;
   if (long_waits_.Note("", now_us) == 0) return;
+  troubles::Note(kUnanswered);
   log::Warn("a produce request has had no answer for long address={} waits_ms={}",
             its_session->address(), waited_us / 1000);
 }

@@ -59,6 +59,8 @@ class SessionGroup {
   /// REQUIRES: a listener has TLS.
   security::Security& security() const { return *dispatcher().shared().options.security; }
   int64_t NowUs() const { return context_.dispatcher.shared().NowUs(); }
+  /// The connection belongs to a client that was let in; see connection_table.h.
+  void Prove(int fd) const;
   void OnEnded(Session& session);
   void LogRefused(const std::string& address, const std::string& why);
 

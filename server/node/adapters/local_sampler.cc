@@ -27,7 +27,8 @@ NodeSampler::Sample LocalSampler::Take() const {
                 .waiting_entries = damage.damaged - damage.lost,
                 .repaired_entries = damage.repaired,
                 .scrubbed_at_ms = context_.upkeep.scrubber.state().completed_at_ms,
-                .erase = context_.upkeep.eraser.state()};
+                .erase = context_.upkeep.eraser.state(),
+                .self = context_.self_check.Report()};
   for (const storage::DamagedStore& store : context_.store.damaged_stores()) {
     sample.damaged_store_bytes += store.bytes;
   }

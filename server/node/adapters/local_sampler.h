@@ -5,6 +5,7 @@
 
 #include "server/broker/replica_manager.h"
 #include "server/net/tls_context.h"
+#include "server/node/checks/self_check.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/upkeep/upkeep.h"
 #include "server/peer/peer_transport.h"
@@ -23,6 +24,7 @@ class LocalSampler final : public NodeSampler {
     const storage::DamageTable& damage;
     const Upkeep& upkeep;
     const TlsContext* tls;  // null without TLS
+    const SelfCheck& self_check;
   };
 
   /// REQUIRES: the node has not begun to look for its cluster.

@@ -5,6 +5,9 @@
 #include <cerrno>
 #include <string>
 #include <utility>
+#include <vector>
+
+#include "base/descriptors.h"
 
 namespace jangada::storage {
 namespace {
@@ -22,6 +25,17 @@ IOStatus WithSpace(const ReleaseSpace& release, size_t bytes, Attempt attempt) {
     const bool is_full = !status.ok() && (status.IsNoSpace() || errno == EDQUOT);
     if (!is_full || !release(static_cast<int64_t>(bytes))) return status;
   }
+}
+
+/// Repeats `open` for as long as the process has no descriptor for it.
+template <class Open>
+IOStatus WithDescriptor(Open open) {
+  IOStatus status;
+  descriptors::Await([&] {
+    status = open();
+    return status.ok();
+  });
+  return status;
 }
 
 class ClaimingFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -63,10 +77,31 @@ class ClaimingFileSystem final : public rocksdb::FileSystemWrapper {
   IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* debug) override {
-    IOStatus status = WithSpace(
-        release_, 0, [&] { return target()->NewWritableFile(name, options, file, debug); });
+    IOStatus status = WithSpace(release_, 0, [&] {
+      return WithDescriptor([&] { return target()->NewWritableFile(name, options, file, debug); });
+    });
     if (status.ok()) *file = std::make_unique<ClaimingFile>(std::move(*file), release_);
     return status;
+  }
+  IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions& options,
+                               std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                               IODebugContext* debug) override {
+    return WithDescriptor(
+        [&] { return target()->NewRandomAccessFile(name, options, file, debug); });
+  }
+  IOStatus NewSequentialFile(const std::string& name, const rocksdb::FileOptions& options,
+                             std::unique_ptr<rocksdb::FSSequentialFile>* file,
+                             IODebugContext* debug) override {
+    return WithDescriptor([&] { return target()->NewSequentialFile(name, options, file, debug); });
+  }
+  IOStatus NewDirectory(const std::string& name, const IOOptions& options,
+                        std::unique_ptr<rocksdb::FSDirectory>* folder,
+                        IODebugContext* debug) override {
+    return WithDescriptor([&] { return target()->NewDirectory(name, options, folder, debug); });
+  }
+  IOStatus GetChildren(const std::string& folder, const IOOptions& options,
+                       std::vector<std::string>* names, IODebugContext* debug) override {
+    return WithDescriptor([&] { return target()->GetChildren(folder, options, names, debug); });
   }
 
  private:

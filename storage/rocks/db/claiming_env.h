@@ -1,5 +1,6 @@
 // The files of a RocksDB on a disk that others may fill. RocksDB cannot go on after a write that
-// found no space, so each write first takes its blocks, which can be tried again.
+// found no space, so each write first takes its blocks, which can be tried again. For the
+// same reason an open waits where the process has no descriptor left.
 #pragma once
 
 #include <rocksdb/env.h>

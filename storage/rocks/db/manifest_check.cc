@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/crc32c.h"
+#include "base/descriptors.h"
 
 namespace jangada::storage {
 namespace {
@@ -32,7 +33,7 @@ uint32_t Mask(uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8U; 
 /// Empty where there is no such file.
 Result<std::string> ReadAll(const std::string& path) {
   std::string bytes;
-  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const int fd = descriptors::Open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0 && errno == ENOENT) return bytes;
   char piece[kBlock];
   ssize_t got = fd < 0 ? -1 : 0;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "storage/rocks/db/claiming_env.h"
 #include "storage/rocks/db/families.h"
@@ -31,7 +32,6 @@ namespace fs = std::filesystem;
 /// a compaction that copies for minutes must not be the only one: the second merges those tables.
 /// A small disk has room for one only.
 constexpr int kCompactions = 2;
-constexpr int kOpenFiles = 1024;
 constexpr uint64_t kBytesUnderWay = 512 << 10;
 constexpr size_t kManifestAhead = 256 << 10;  // in place of 4 MiB, which a small disk must spare
 /// A MANIFEST is begun anew at this part of a step of a compaction: 16 MiB, less on a small disk.
@@ -85,7 +85,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
   db.allow_concurrent_memtable_write = false;  // there is one writer
   db.max_background_flushes = 1;
   db.max_background_compactions = IsOnSmallDisk(options) ? 1 : kCompactions;
-  db.max_open_files = kOpenFiles;
+  db.max_open_files = static_cast<int>(descriptors::Current().tables);
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
   db.max_manifest_file_size = options.compaction_step_bytes / kManifestsInStep;
   db.manifest_preallocation_size = kManifestAhead;

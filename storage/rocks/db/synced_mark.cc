@@ -12,6 +12,7 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/descriptors.h"
 
 namespace jangada::storage {
 namespace {
@@ -68,7 +69,7 @@ class RealMarkFile final : public MarkFile {
 }  // namespace
 
 Result<SyncedMark> SyncedMark::Open(const std::string& path) {
-  const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  const int file = descriptors::Open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (file < 0) return Failed("open");
   return Open(std::make_unique<RealMarkFile>(file));
 }

@@ -74,6 +74,41 @@ class DiagnoseTest : public ::testing::Test {
   Evidence evidence_{.now_ms = kNowMs, .utc_offset_minutes = 0};
 };
 
+TEST_F(DiagnoseTest, GroupsWhoseUnreadRecordsWereDeletedAreNamedOnceAndAsPlainText) {
+  const auto report = [this](int32_t node, const std::string& name, int64_t missed) {
+    v1::GroupLag& group = *Report(node).add_groups();
+    group.set_group(name);
+    group.set_missed_records(missed);
+  };
+  report(1, "punctual", 0);
+  EXPECT_EQ(Causes(), "");
+  report(1, "billing", 1'200);
+  report(2, "billing", 1'200);
+  report(3, "{id}\n", 1);
+  EXPECT_EQ(Causes(), "NOTICE records_missed");
+  EXPECT_THAT(FirstLine(), HasSubstr("groups billing (1,200 records) and ?id?? (1 record): "));
+}
+
+TEST_F(DiagnoseTest, NodesWithTheSameTroubleShareALineWhateverItIs) {
+  for (const int32_t node : {2, 3}) {
+    v1::NodeReport::Trouble& trouble = *Report(node).add_troubles();
+    trouble.set_kind("of_a_newer_node");
+    trouble.set_severity(v1::Cause::WARNING);
+    trouble.set_what("run out of ink");
+    trouble.set_next("buy some");
+    trouble.set_for_ms(node * kMinuteMs);
+  }
+  EXPECT_EQ(FirstLine(), "nodes 2 and 3 have run out of ink since 17:27; buy some");
+}
+
+TEST_F(DiagnoseTest, TheNodeWhoseOptionDiffersIsNamedAndAnOlderOneIsNot) {
+  (*Report(1).mutable_shared_options())["security.acls"] = "true";
+  (*Report(2).mutable_shared_options())["security.acls"] = "true";
+  EXPECT_EQ(Causes(), "");
+  (*Report(3).mutable_shared_options())["security.acls"] = "false";
+  EXPECT_EQ(Causes(), "WARNING options_differ 3");
+}
+
 TEST_F(DiagnoseTest, AHealthyClusterHasNoCause) {
   EXPECT_EQ(Report(1).partitions_size(), 1);
   EXPECT_EQ(Causes(), "");

@@ -283,8 +283,14 @@ class ForwardingTest(AccessCase):
     def test_the_status_asks_all_nodes_and_names_no_hidden_topic(self) -> None:
         _, client = self.user("watcher", "describe")
         wait_until(lambda: all(node.reported for node in client.call("ClusterStatus/GetStatus").nodes), 60, "reports")
-        self.assertIn("topic alter spread", str(self.admin.call("ClusterStatus/GetStatus")))
-        self.assertIn("topic alter TOPIC", str(client.call("ClusterStatus/GetStatus")))
+        self.assertIn("differs from nodes 2 and 3 in allow_anonymous", str(client.call("ClusterStatus/GetStatus")))
+        self.cluster.stop(1)
+        self.addCleanup(self.cluster.restart, 1)
+        # Advice that names a topic is given only while the nodes agree.
+        self.cluster.start(1, settings=["allow_anonymous=false", f"security.super_users={ADMIN}"])
+        for asker, topic in ((self.admin, "spread"), (client, "TOPIC")):
+            wait_until(lambda asker=asker, topic=topic: asker.status("ClusterStatus/GetStatus") == "OK"
+                       and f"topic alter {topic}" in str(asker.call("ClusterStatus/GetStatus")), 60, "the advice")
 
 
 if __name__ == "__main__":

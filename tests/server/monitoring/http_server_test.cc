@@ -367,6 +367,17 @@ TEST_F(HttpServerTest, WithAllConnectionsBusyOneMoreIsClosed) {
   ExpectServes();
 }
 
+TEST_F(HttpServerTest, TheBusyConnectionsOfOneAddressGiveWayToAnother) {
+  Start({.max_connections = 2});
+  RawClient first(port());
+  RawClient second(port());
+  for (RawClient* busy : {&first, &second}) busy->Send("GET /held HTTP/1.1\r\n\r\n");
+  ASSERT_TRUE(Eventually([this] { return held() == 2; }));
+  RawClient other(port(), /*host=*/2);
+  other.Send("GET /page HTTP/1.1\r\n\r\n");
+  EXPECT_EQ(Body(other.ReadAnswer()), "a page\n");
+}
+
 // ---- its port, its end ----
 
 TEST_F(HttpServerTest, ABusyPortIsRefusedWithItsNumber) {

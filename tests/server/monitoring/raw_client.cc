@@ -14,13 +14,15 @@ constexpr int kPatienceMs = 10'000;
 
 }  // namespace
 
-RawClient::RawClient(uint16_t port) {
+RawClient::RawClient(uint16_t port, uint8_t host) {
   fd_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK + host - 1U);
+  const bool is_bound = bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   address.sin_port = htons(port);
-  if (connect(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0) return;
+  if (is_bound && connect(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0) return;
   close(fd_);
   fd_ = -1;
 }

@@ -10,7 +10,8 @@ namespace jangada::server::testing {
 
 class RawClient {
  public:
-  explicit RawClient(uint16_t port);
+  /// It connects from 127.0.0.`host`.
+  explicit RawClient(uint16_t port, uint8_t host = 1);
   ~RawClient();
   RawClient(const RawClient&) = delete;
   RawClient& operator=(const RawClient&) = delete;

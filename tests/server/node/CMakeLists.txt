@@ -5,7 +5,7 @@ jangada_library(jangada_memory_cluster
   PRIVATE jangada_log)
 jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_memory_cluster)
 
-jangada_test(node_parts_test SOURCES peers/catch_up_notice_test.cc process/memory_trimmer_test.cc identity/saved_identity_test.cc LIBS jangada_node)
+jangada_test(node_parts_test SOURCES checks/checks_test.cc peers/catch_up_notice_test.cc process/memory_trimmer_test.cc identity/saved_identity_test.cc LIBS jangada_node)
 jangada_test(clock_watch_test SOURCES peers/clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(eraser_test SOURCES upkeep/eraser_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(rollback_guard_test SOURCES identity/rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)

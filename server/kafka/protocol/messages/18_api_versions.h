@@ -37,12 +37,14 @@ struct ApiVersionsResponse {
   std::optional<int64_t> finalized_features_epoch;
   std::vector<FinalizedFeature> finalized_features;
   std::optional<bool> zk_migration_ready;
+  std::optional<std::string> listener_identity;  // our own, for `jangada status` alone
   static void Fields(auto& m, auto& v) {
     v(m.error_code), v(m.api_keys), v(m.throttle_time_ms, {.since = 1});
     v.Tagged(0, m.supported_features, {.since = 3});
     v.Tagged(1, m.finalized_features_epoch, {.since = 3});
     v.Tagged(2, m.finalized_features, {.since = 3});
     v.Tagged(3, m.zk_migration_ready, {.since = 3});
+    v.Tagged(10'000, m.listener_identity, {.since = 3});
   }
 };
 

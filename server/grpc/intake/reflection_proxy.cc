@@ -1,0 +1,70 @@
+#include "server/grpc/intake/reflection_proxy.h"
+
+#include <grpcpp/ext/proto_server_reflection_plugin.h>
+#include <grpcpp/resource_quota.h>
+
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+
+namespace jangada::server::grpc_api {
+namespace {
+
+constexpr size_t kMaxRequestBytes = 4 << 10;
+constexpr int kMaxThreads = 16;
+
+class Relay final : public grpc::ServerGenericBidiReactor {
+ public:
+  Relay(grpc::GenericStub& stub, std::string method) : stub_(stub), method_(std::move(method)) {
+    StartRead(&request_);
+  }
+
+ private:
+  void OnReadDone(bool ok) override {
+    if (!ok) return Finish(grpc::Status::OK);
+    if (request_.Length() > kMaxRequestBytes) {
+      return Finish({grpc::StatusCode::INVALID_ARGUMENT, "The request is too long for a name."});
+    }
+    context_ = std::make_unique<grpc::ClientContext>();
+    stub_.UnaryCall(context_.get(), method_, {}, &request_, &response_,
+                    [this](const grpc::Status& status) {
+                      status.ok() ? StartWrite(&response_) : Finish(status);
+                    });
+  }
+  void OnWriteDone(bool ok) override {
+    request_.Clear();
+    response_.Clear();
+    ok ? StartRead(&request_) : Finish(grpc::Status::CANCELLED);
+  }
+  void OnDone() override { delete this; }
+
+  grpc::GenericStub& stub_;
+  const std::string method_;
+  std::unique_ptr<grpc::ClientContext> context_;
+  grpc::ByteBuffer request_;
+  grpc::ByteBuffer response_;
+};
+
+}  // namespace
+
+ReflectionProxy::ReflectionProxy(std::vector<std::unique_ptr<grpc::Service>> services)
+    : services_(std::move(services)) {
+  grpc::reflection::InitProtoReflectionServerBuilderPlugin();
+  grpc::ServerBuilder builder;
+  builder.SetResourceQuota(grpc::ResourceQuota("reflection").SetMaxThreads(kMaxThreads));
+  for (const auto& service : services_) builder.RegisterService(service.get());
+  server_ = builder.BuildAndStart();
+  CHECK(server_ != nullptr);
+  stub_ = std::make_unique<grpc::GenericStub>(server_->InProcessChannel({}));
+}
+
+grpc::ServerGenericBidiReactor* ReflectionProxy::CreateReactor(
+    grpc::GenericCallbackServerContext* context) {
+  if (!context->method().starts_with("/grpc.reflection.")) {
+    return CallbackGenericService::CreateReactor(context);
+  }
+  return new Relay(*stub_, context->method());
+}
+
+}  // namespace jangada::server::grpc_api
