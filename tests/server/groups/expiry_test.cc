@@ -109,6 +109,7 @@ TEST(GroupExpiry, AfterAllNodesStoodStillConsumersHaveTimeToReturn) {
 TEST(GroupExpiry, NodesThatRanWithoutAMajorityGiveThatTimeToo) {
   GroupsCluster cluster({.offsets_retention_ms = kShortRetentionMs});
   EXPECT_EQ(cluster.CommitSimply(cluster.AwaitLeader(), "g", "t", 0, 5), GroupError::kNone);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Converged(); }));
   for (const int node : {1, 2, 3}) cluster.Isolate(node);
   cluster.RunFor(1'000 * kSecond);
   cluster.Heal();

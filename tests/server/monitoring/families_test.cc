@@ -33,8 +33,9 @@ NodeStats Sample(int partitions) {
   method.latency.buckets[3] = 6;
   stats.grpc.methods = {method};
   stats.kafka.requests = {{.request = "Fetch", .latency = method.latency, .errors = 2}};
-  stats.grpc.groups = {{.group = "readers", .complete = true, .records = 5, .ms = 1'500},
-                       {.group = "partly known", .records = 7, .ms = 1'000}};
+  stats.grpc.groups = {
+      {.group = "readers", .complete = true, .records = 5, .ms = 1'500, .missed_records = 3},
+      {.group = "partly known", .records = 7, .ms = 1'000}};
   for (int i = 0; i < partitions; ++i) {
     stats.replicas.partitions.push_back({.topic = "t", .partition = i});
   }
@@ -59,6 +60,8 @@ TEST(FamiliesTest, AScraperCanReadThem) {
   EXPECT_EQ(scrape.Value("jangada_groups"), 2);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_records"), 12);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_seconds"), 1.5);
+  EXPECT_EQ(scrape.Value("jangada_groups_missed_records"), 3);
+  EXPECT_EQ(scrape.Value("jangada_group_missed_records{group=\"readers\"}"), 3);
   EXPECT_EQ(scrape.Value("jangada_group_lag_seconds{group=\"readers\"}"), 1.5);
   EXPECT_EQ(scrape.Value("jangada_kafka_requests_total{request=\"Fetch\"}"), 6);
   EXPECT_EQ(scrape.Value("jangada_kafka_request_errors_total{request=\"Fetch\"}"), 2);
