@@ -22,7 +22,7 @@ class PeerRouterTest : public testing::Test {
     metadata.nodes[NodeId(2)] = {.id = NodeId(2), .disk_id = Id()};
     metadata.nodes[NodeId(3)] = {.id = NodeId(3), .disk_id = identity_->Get().disk_id};
     metadata_.Set(std::make_shared<const ClusterMetadata>(metadata));
-    router_ = std::make_unique<PeerDispatcher>(config_, *identity_, metadata_, leaders_);
+    router_ = std::make_unique<PeerDispatcher>(config_, *identity_, metadata_, leaders_, levels_);
   }
   ~PeerRouterTest() override {
     identity_.reset();
@@ -46,6 +46,7 @@ class PeerRouterTest : public testing::Test {
   std::unique_ptr<SavedIdentity> identity_;
   MetadataCache metadata_;
   PartitionLeaders leaders_;
+  PeerLevels levels_;
   const Config config_;
   std::unique_ptr<PeerDispatcher> router_;
 };
