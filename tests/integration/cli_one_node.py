@@ -315,10 +315,10 @@ class OneNodeTest(CliTest):
         self.assertEqual(status["troubled"], [])
 
     def test_a_new_cluster_uses_all_that_its_program_knows(self):
-        self.assertEqual(self.json("cluster status")[0]["feature_level"], 6)
+        self.assertEqual(self.json("cluster status")[0]["feature_level"], 7)
         table, finalized = self.both("cluster finalize-upgrade")  # once more
-        self.assertEqual(table, "the upgrade is finalized: the cluster uses feature level 6\n")
-        self.assertEqual(finalized, {"feature_level": 6})
+        self.assertEqual(table, "the upgrade is finalized: the cluster uses feature level 7\n")
+        self.assertEqual(finalized, {"feature_level": 7})
 
     def test_cluster_nodes_and_leaders(self):
         name = self.topic()

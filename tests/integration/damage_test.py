@@ -47,7 +47,7 @@ class ThreeNodesTest(DamageCase):
             (self.cluster.members[node].data / "log/suspect").touch()  # as after a compaction that met the damage
         self.cluster.start(*ALL)
         self.scrub()
-        self.assertLess(self.cluster.metric("jangada_store_repaired_entries_total"), 3 * 40)
+        self.assertEqual(self.cluster.metric("jangada_store_repaired_entries_total"), 3)
         self.assertEqual(self.cluster.metric("jangada_refills_started_total"), 0)
         self.assert_every_node_serves("tiny", data)
 

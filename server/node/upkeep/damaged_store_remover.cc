@@ -39,7 +39,7 @@ void DamagedStoreRemover::BeginWith(const std::vector<NodeId>& controller_voters
     if (std::ranges::count(replicas, context_.self) > 0) groups_.push_back({group, replicas});
   }
   for (Group& group : groups_) {
-    std::ranges::stable_partition(group.members, [this](NodeId id) { return id != context_.self; });
+    std::ranges::partition(group.members, [this](NodeId id) { return id != context_.self; });
     if (group.members.empty() || group.members.front() == context_.self) {
       return TryLater(&DamagedStoreRemover::Begin);  // no other node ever had it
     }

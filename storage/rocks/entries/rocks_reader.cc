@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/rocks/entries/payload_reader.h"
+#include "storage/rocks/entries/row_salvage.h"
 
 namespace jangada::storage {
 namespace {
@@ -44,7 +45,13 @@ rocksdb::Status NextRow(const RocksDb& db, GroupId group, raft::Index index, roc
   value->Reset();
   // An iterator reads every table that may hold a key, and fails at a damaged block. Get stops at
   // the newest table, which holds the row if it was replaced.
-  if (row.status().IsCorruption()) return db.db->Get({}, db.entries, EntryKey(group, index), value);
+  if (row.status().IsCorruption()) {
+    rocksdb::Status status = db.db->Get({}, db.entries, EntryKey(group, index), value);
+    if (!status.IsCorruption()) return status;
+    const std::optional<std::string> salvaged = SalvageRow(status.ToString(), group, index);
+    if (salvaged) value->PinSelf(*salvaged);
+    return salvaged ? rocksdb::Status::OK() : status;
+  }
   if (!row.status().ok()) return row.status();
   if (!is_there()) return rocksdb::Status::NotFound();
   value->PinSlice(row.value(), [](void*, void*) {}, nullptr, nullptr);

@@ -76,12 +76,11 @@ class TableRebuild : public ::testing::Test {
   const std::vector<raft::Entry> large_ = MakeEntries(1, 10, 3, 0, 1, 8000);
 };
 
-TEST_F(TableRebuild, CostsTheEntriesOfOneBlockAndKeepsTheOldTables) {
+TEST_F(TableRebuild, CostsOnlyTheDamagedEntryAndKeepsTheOldTables) {
   MarkSuspect(options_.path);
   RunningStore running(options_);
   const size_t damaged = running.store().damage().totals().damaged;
-  EXPECT_GT(damaged, 0U);
-  EXPECT_LT(damaged, 40U);
+  EXPECT_EQ(damaged, 1U);
   EXPECT_EQ(Repair(running), damaged);
   ExpectWhole(running);
   EXPECT_TRUE(fs::exists(options_.path + "/db.damaged-1"));
@@ -132,7 +131,7 @@ TEST_F(TableRebuild, MayBeKilledAtAnyStep) {
   ASSERT_EQ(killed.size(), 5U);
   for (const auto& copy : std::exchange(killed, {})) {
     RunningStore running(SmallOptions(copy->path()));
-    EXPECT_LT(Repair(running), 40U);
+    EXPECT_EQ(Repair(running), 1U);
     ExpectWhole(running);
   }
 }
