@@ -77,7 +77,8 @@ Status ControllerLeader::CheckKnowsWhoIsUp() const {
   if (context_.executor.NowUs() - started_us_ >= patience_us) return {};
   for (const auto& [id, node] : metadata().nodes) {
     if (node.disk_id.IsZero() || node.removing) continue;
-    const bool has_registered = node.grpc.port != 0;  // its rack is known from then on
+    // Its rack is known from then on.
+    const bool has_registered = node.grpc.port != 0 || node.kafka.port != 0;
     if (has_registered && context_.liveness.WasHeard(id)) continue;
     return Error{ErrorCode::kUnavailable,
                  "node " + std::to_string(id.value()) + " may still be starting"};

@@ -33,7 +33,7 @@ class OneNodeTest(ClusterCase):
         self.assertIn('partition="2"', self.metrics())
         for _ in range(2):
             self.enterContext(socket.create_connection(("127.0.0.1", self.cluster.port("kafka")), PATIENCE))
-        self.await_log("too many kafka connections")
+        self.await_log("refused Kafka connections")
 
     def test_a_running_coordinator_follows(self) -> None:
         self.do("topic", "create", "t")
