@@ -35,7 +35,9 @@ struct Attribute {
   /// The tools put quotes where a subject has backslashes, and openssl writes "ã" as "\C3\A3".
   bool HasOwnValue() const {
     for (size_t i = 0; i + 1 < value.size(); ++i) {
-      if (value[i] == '\\' && std::string_view("CDEF").find(value[++i]) != kNone) return false;
+      if (value[i] != '\\') continue;
+      ++i;
+      if (std::string_view("CDEF").find(value[i]) != kNone) return false;
     }
     return !value.starts_with('"');
   }

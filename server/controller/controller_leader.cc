@@ -78,7 +78,7 @@ Status ControllerLeader::CheckKnowsWhoIsUp() const {
   for (const auto& [id, node] : metadata().nodes) {
     if (node.disk_id.IsZero() || node.removing) continue;
     // Its rack is known from then on.
-    const bool has_registered = node.grpc.port != 0 || node.kafka.port != 0;
+    const bool has_registered = node.grpc.port != 0 || node.http.port != 0;
     if (has_registered && context_.liveness.WasHeard(id)) continue;
     return Error{ErrorCode::kUnavailable,
                  "node " + std::to_string(id.value()) + " may still be starting"};

@@ -69,7 +69,7 @@ class Link {
     if (own != nullptr) {
       const std::shared_ptr<SSL_CTX> server = own->ServerContext(ClientCertificates::kNone);
       STACK_OF(X509)* chain = nullptr;
-      SSL_CTX_get0_chain_certs(server.get(), &chain);
+      SSL_CTX_get0_chain_certs(server.get(), static_cast<void*>(&chain));
       SSL_use_cert_and_key(tls_.get(), SSL_CTX_get0_certificate(server.get()),
                            SSL_CTX_get0_privatekey(server.get()), chain, /*override=*/1);
     }

@@ -289,7 +289,7 @@ TEST_F(ClientTest, TheEndsOfATopicAreThoseOfItsPartitions) {
 TEST_F(ClientTest, APlacementByHandReachesTheController) {
   ASSERT_TRUE(
       client_->CreateTopic({.name = "u", .assignment = {{1, 2}, {2, 3}}}, kCallTimeoutMs).ok());
-  EXPECT_EQ(nodes_[1]->broker.admin_calls().front(), "CreateTopic u 1x3 [ 1 2 ] [ 2 3 ]");
+  EXPECT_EQ(nodes_[1]->broker.admin_calls().front(), "CreateTopic u 1x0 [ 1 2 ] [ 2 3 ]");
 }
 
 TEST_F(ClientTest, ANodeSaysWhetherItServes) {

@@ -12,8 +12,7 @@ from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 
 class StatusCase(ClusterCase):
     def causes(self) -> list[dict[str, Any]]:
-        causes: list[dict[str, Any]] = json.loads(self.cluster.run("status", "-o", "json", node=1, check=False))["causes"]
-        return causes
+        return list(json.loads(self.cluster.run("status", "-o", "json", node=1, check=False))["causes"])
 
     def await_cause(self, kind: str, nodes: list[int], words: str) -> None:
         self.eventually(lambda: any((cause["kind"], cause["nodes"]) == (kind, nodes) and words in cause["text"]
@@ -83,7 +82,8 @@ class OpenClusterTest(StatusCase):
 
 class ClosedClusterTest(StatusCase):
     def test_listeners_with_tls_and_logins_are_tried_without_a_refusal(self) -> None:
-        self.cluster = self.enterContext(ClosedCluster(nodes=2, settings=["shards=1", "tls.client_certificates=required"]))
+        settings = ["shards=1", "tls.client_certificates=required"]
+        self.cluster = self.enterContext(ClosedCluster(nodes=2, settings=settings))
         self.await_health()
         self.assertEqual(self.cluster.metric("jangada_failed_logins_total"), 0)
         port = self.cluster.port("kafka", 2)

@@ -21,7 +21,8 @@ class ThreeNodesTest(DamageCase):
         damaged_bytes = 0
         for topic, size in sizes.items():
             places = {node: self.places(node, topic, 500) for node in ALL}
-            records = [record for record in range(count - 1) if all(record in places[node] for node in ALL)]
+            # A damaged last block hides where a log ends, and its replica is refilled from there.
+            records = [record for record in range(count - 10) if all(record in places[node] for node in ALL)]
             for record in chance.sample(records, 250):
                 for node in chance.sample(ALL, 2):
                     path, position = places[node][record]
@@ -94,7 +95,8 @@ class OneNodeTest(DamageCase):
         consent.touch()
         self.cluster.start(1)
         self.assertFalse(consent.exists())
-        self.assertTrue(self.do("consume", "large").encode() == self.data)
+        # A flush may have put the small record into a table.
+        self.assertTrue(self.do("consume", "large").encode().removesuffix(b"newest\n") == self.data)
         self.do("produce", "large", "--value", "it goes on")
 
     def test_the_last_pass_is_remembered_across_a_restart(self) -> None:

@@ -100,7 +100,8 @@ class FloodsTest(unittest.TestCase):
                     "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo")]
                 others += [pool.submit(self.send, listener, data)
                            for listener, data in (("kafka", largest), ("peer", unknown_fields), ("http", page))]
-            others += [pool.submit(self.call, "/jangada.v1.Auth/Login", b"\x0a\x01x\x12\x01y", False) for _ in range(40)]
+            guess = b"\x0a\x01x\x12\x01y"
+            others += [pool.submit(self.call, "/jangada.v1.Auth/Login", guess, False) for _ in range(40)]
             while concurrent.futures.wait(strangers + others, timeout=0.5).not_done:
                 self.assert_served()
         self.assertIn(grpc.StatusCode.UNAUTHENTICATED, [call.result() for call in strangers])

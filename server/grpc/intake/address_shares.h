@@ -38,7 +38,8 @@ class AddressShares {
       if (state_ == nullptr) return;
       const std::lock_guard lock(state_->mutex);
       state_->used -= amount_;
-      if ((address_->second -= amount_) == 0) state_->by_address.erase(address_);
+      address_->second -= amount_;
+      if (address_->second == 0) state_->by_address.erase(address_);
     }
 
    private:

@@ -25,7 +25,7 @@ struct CallContext final : grpc::CallbackServerContext {
   }
 
   /// Writes the response of a unary call that ends well. Returns `status`, for Finish.
-  const grpc::Status& Seal(const grpc::Status& status) const {
+  grpc::Status Seal(grpc::Status status) const {
     if (status.ok()) *wire_response = ToWire(*response);
     return status;
   }

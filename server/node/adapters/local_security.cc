@@ -104,18 +104,17 @@ Result<std::unique_ptr<Security>> OpenSecurity(const Config& config) {
   if (audit_file.empty() && (options.authentication || options.acls)) {
     audit_file = config.data_dir + "/audit.log";
   }
-  return Security::Open(
-      {.node_id = config.self().value(),
-       .enforce_acls = options.acls,
-       .super_users = options.super_users,
-       .allow_everyone_if_no_acl = options.allow_everyone_if_no_acl,
-       .principal_mapping = options.principal_mapping_rules,
-       .token_lifetime_ms = options.token_lifetime_ms,
-       .audit_file = std::move(audit_file),
-       .audit_max_bytes = options.audit_max_bytes,
-       // A flood of logins leaves half of the cores to the shards.
-       .worker_threads = std::clamp<size_t>(ReadAllowance().processors / 2, 1, 4),
-       .offered_scram = OfferedScram(options.sasl_mechanisms)});
+  return Security::Open({.node_id = config.self().value(),
+                         .enforce_acls = options.acls,
+                         .super_users = options.super_users,
+                         .allow_everyone_if_no_acl = options.allow_everyone_if_no_acl,
+                         .principal_mapping = options.principal_mapping_rules,
+                         .token_lifetime_ms = options.token_lifetime_ms,
+                         .audit_file = std::move(audit_file),
+                         .audit_max_bytes = options.audit_max_bytes,
+                         // A flood of logins leaves half of the cores to the shards.
+                         .worker_threads = std::clamp<size_t>(ReadAllowance().processors / 2, 1, 4),
+                         .offered_scram = OfferedScram(options.sasl_mechanisms)});
 }
 
 void AuditRefusedHandshakes(TlsContext& tls, Security& security) {

@@ -11,6 +11,13 @@ namespace {
 
 using testing::HasSubstr;
 
+/// Of a request that must have been answered by now.
+template <class T>
+T Outcome(const std::shared_ptr<std::optional<T>>& answer) {
+  EXPECT_TRUE(answer->has_value());
+  return answer->value_or(T(Error{ErrorCode::kTimeout, "there is no answer"}));
+}
+
 class ControllerStartTest : public ControllerTest {
  protected:
   ControllerStartTest() {
@@ -65,7 +72,7 @@ TEST_F(ControllerStartTest, ATopicThatIsAskedForBeforeTheClusterExistsGetsThreeR
   RunForSeconds(1);
   Lead(1);
   RunForSeconds(2);
-  ASSERT_TRUE(answer->has_value() && (*answer)->ok());
+  ASSERT_TRUE(Outcome(answer).ok());
   EXPECT_EQ(topic().partitions[0].replicas.size(), 3u);
   EXPECT_EQ(node(1).metadata->feature_level, kNewestFeatureLevel);
 }
@@ -83,7 +90,7 @@ TEST_F(ControllerStartTest, TheFirstTopicWaitsForTheLastSeedNode) {
   EXPECT_FALSE(answer->has_value());
   BootLate(3);
   RunForSeconds(1);
-  ASSERT_TRUE(answer->has_value() && (*answer)->ok());
+  ASSERT_TRUE(Outcome(answer).ok());
   EXPECT_TRUE(HoldsPartitions(*node(1).metadata, NodeId(3)));
   EXPECT_EQ(node(1).metadata->feature_level, kNewestFeatureLevel);
 }
@@ -101,8 +108,7 @@ TEST_F(ControllerStartTest, ALeaderThatHasJustStartedGivesTheOthersAMomentAndNoM
   RunForSeconds(2);
   EXPECT_FALSE(answer->has_value()) << "node 3 may be a moment behind";
   RunForSeconds(2);
-  ASSERT_TRUE(answer->has_value());
-  EXPECT_EQ((*answer)->error().code, ErrorCode::kFailedPrecondition);
+  EXPECT_EQ(Outcome(answer).error().code, ErrorCode::kFailedPrecondition);
 }
 
 TEST_F(ControllerStartTest, ANodeCorrectsTheAddressesThatACopyOfItRegistered) {
@@ -156,12 +162,11 @@ TEST_F(ControllerStartTest, TheDeadTargetOfAMoveIsRemovedWhileThePartitionHasALe
   node(3).TakeDown();
   RunForSeconds(5);
   const std::set<GroupId> led = std::exchange(ready_, {});
-  EXPECT_THAT(BeginRemoval(3)->value().error().message, HasSubstr("jangada recover"));
+  EXPECT_THAT(Outcome(BeginRemoval(3)).error().message, HasSubstr("jangada recover"));
   ready_ = led;
   const auto removed = BeginRemoval(3);
   SettleForSeconds(3);
-  ASSERT_TRUE(removed->has_value());
-  EXPECT_TRUE((*removed)->ok()) << (*removed)->error();
+  EXPECT_TRUE(Outcome(removed).ok()) << Outcome(removed).error();
 }
 
 TEST_F(ControllerStartTest, ADeadNodeThatWasOnlyToBeAddedToAPartitionIsRemoved) {
@@ -174,8 +179,7 @@ TEST_F(ControllerStartTest, ADeadNodeThatWasOnlyToBeAddedToAPartitionIsRemoved) 
   RunForSeconds(5);
   const auto removed = BeginRemoval(3);
   SettleForSeconds(3);
-  ASSERT_TRUE(removed->has_value());
-  EXPECT_TRUE((*removed)->ok()) << (*removed)->error();
+  EXPECT_TRUE(Outcome(removed).ok()) << Outcome(removed).error();
 }
 
 TEST_F(ControllerStartTest, AMoveToTwoDeadNodesIsToBeTakenBackFirst) {
@@ -187,13 +191,12 @@ TEST_F(ControllerStartTest, AMoveToTwoDeadNodesIsToBeTakenBackFirst) {
   Move(Nodes({4, 5}));
   for (const int id : {4, 5}) node(id).TakeDown();
   RunForSeconds(5);
-  EXPECT_THAT(BeginRemoval(4)->value().error().message,
+  EXPECT_THAT(Outcome(BeginRemoval(4)).error().message,
               HasSubstr("`jangada partition move t 0 --replicas 1,2`"));
   Move(Nodes({1, 2}));
   const auto removed = BeginRemoval(4);
   SettleForSeconds(3);
-  ASSERT_TRUE(removed->has_value());
-  EXPECT_TRUE((*removed)->ok()) << (*removed)->error();
+  EXPECT_TRUE(Outcome(removed).ok()) << Outcome(removed).error();
 }
 
 }  // namespace

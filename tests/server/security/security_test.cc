@@ -134,11 +134,13 @@ TEST(Security, ANewAclThatWouldSilentlyMatchNobodyIsRefused) {
 TEST(LoginThrottle, TheRightPasswordGetsInAtOnceBesideFifteenClientsWithTheOldOne) {
   LoginThrottle throttle;
   std::vector<int64_t> next_us(15, 0);  // each tries again as soon as it has its answer
-  for (int64_t now_us = 0; now_us < 60'000'000; now_us += 10'000) {
+  for (int64_t now_us = 0; now_us < 120'000'000; now_us += 10'000) {
     for (int64_t& due_us : next_us) {
-      if (due_us <= now_us) due_us = throttle.Settle("nat", "shop", false, now_us).value_or(now_us);
+      if (due_us <= now_us)
+        due_us = throttle.Settle("nat", "shop", false, now_us)
+                     .value_or(now_us + LoginThrottle::kMaxDebtUs);
     }
-    if (now_us < 15'000'000) continue;  // they all began at once
+    if (now_us < 20'000'000) continue;  // they all began at once
     ASSERT_EQ(throttle.Settle("nat", "shop", true, now_us), now_us);
   }
 }

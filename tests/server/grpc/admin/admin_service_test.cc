@@ -52,7 +52,7 @@ TEST_F(AdminServiceTest, CreateTopicWithoutNumbersFitsTheCluster) {
   request.set_name("new");
   v1::CreateTopicResponse response;
   ASSERT_TRUE(Call(&v1::Admin::Stub::CreateTopic, request, &response).ok());
-  EXPECT_THAT(node_.broker.admin_calls(), ElementsAre("CreateTopic new 1x3"));
+  EXPECT_EQ(node_.broker.metadata()->FindTopic("new")->partitions.at(0).replicas.size(), 3U);
 }
 
 class AdminOfOneNodeTest : public ServiceTest {
@@ -65,7 +65,7 @@ TEST_F(AdminOfOneNodeTest, CreateTopicWithoutNumbersFitsTheCluster) {
   request.set_name("new");
   v1::CreateTopicResponse response;
   ASSERT_TRUE(Node(1).admin->CreateTopic(Context().get(), request, &response).ok());
-  EXPECT_THAT(Node(1).broker.admin_calls(), ElementsAre("CreateTopic new 1x1"));
+  EXPECT_EQ(Node(1).broker.metadata()->FindTopic("new")->partitions.at(0).replicas.size(), 1U);
 }
 
 TEST_F(AdminServiceTest, WrongArgumentsNeverReachTheBroker) {

@@ -286,8 +286,7 @@ TEST_F(KafkaTopics, EachWrongThingAboutANewTopicHasItsCode) {
     EXPECT_EQ(answer.error_code, code);
     EXPECT_FALSE(answer.error_message.value_or("").empty());
   }
-  broker_.SetDead(NodeId(3));
-  EXPECT_EQ(Ask(CreateTopicsRequest{.topics = {{"t", 1, 3}}}, 5).topics[0].error_code,
+  EXPECT_EQ(Ask(CreateTopicsRequest{.topics = {{"t", 1, 4}}}, 5).topics[0].error_code,
             Code::kTopicAlreadyExists)
       << "also where there are too few nodes to make it";
   EXPECT_THAT(broker_.admin_calls(), IsEmpty());
