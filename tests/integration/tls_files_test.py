@@ -81,6 +81,13 @@ class FilesTest(TlsCase):
         self.start()
         self.assertEqual(self.admitted(context), TLS_PORTS)
 
+    def test_an_intermediate_that_expires_is_named_with_the_file_that_holds_it(self) -> None:
+        middle = self.issue("middle", "/CN=middle", "basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign", days=3)
+        node = self.issue("node", "/OU=jangada-nodes/CN=x", issuer=middle)
+        self.start(f"tls.dir={node}")
+        self.await_log("'CN=middle' expires on")
+        self.assertIn(f"renew it file={node / 'tls.crt'}", self.log())
+
     def test_a_chain_may_come_in_any_order(self) -> None:
         middle = self.issue("middle", "/CN=middle", "basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign")
         node = self.issue("node", "/OU=jangada-nodes/CN=x", issuer=middle)

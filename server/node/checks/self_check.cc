@@ -119,7 +119,7 @@ void SelfCheck::CheckOptions(footing::Faults& faults) const {
     if (!warning.starts_with("tls.node_subjects")) continue;
     const size_t advice = std::min(warning.rfind("; "), warning.size());
     faults.push_back({.kind = "guard_open",
-                      .what = "taken clients for nodes",
+                      .what = "had an unsafe or mistaken tls.node_subjects",
                       .impact = warning.substr(0, advice),
                       .next = "name the nodes' subjects in tls.node_subjects"});
   }
