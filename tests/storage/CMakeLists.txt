@@ -33,3 +33,6 @@ endforeach()
 # They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
 set_tests_properties(rocks_log_store_test rocks_damage_test rocks_crash_test read_errors_test segments_test store_crash_loop_test
   rocks_space_test log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)
+
+# A mount namespace that another test makes keeps a file system alive that these have shut down, and mount again.
+set_tests_properties(rocks_crash_test rocks_crash_format1_test PROPERTIES RUN_SERIAL TRUE)
