@@ -26,6 +26,7 @@ struct Reply {
   std::shared_ptr<MemoryBudget> budget;          // if it may go before `held`
   BudgetShare held;                              // given back when the frame has left
   std::vector<ProduceOrder::Place> places = {};  // as long
+  AnswerBudget::Share records = {};              // as long, and in the place of `held`
 };
 
 /// A request that was cut from its connection and whose head was read.
@@ -84,10 +85,9 @@ class Call {
   /// `amend` sees the handler's response before it is encoded; the one added last sees it first.
   void BeforeAnswer(Amendment amend) { amendments_.push_back(std::move(amend)); }
 
-  void Answer(const Response& response, BudgetShare held = {}) {
+  void Answer(const Response& response, AnswerBudget::Share records = {}) {
     EncodedResponse encoded = Encode(response);
-    Finish({.frame = std::move(encoded.frame), .close = {}, .held = std::move(held)},
-           encoded.names_error);
+    Finish({.frame = std::move(encoded.frame), .records = std::move(records)}, encoded.names_error);
   }
   /// `places`: they are kept until the response has left.
   void Answer(const Response& response, std::vector<ProduceOrder::Place> places) {

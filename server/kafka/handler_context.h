@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "base/memory_budget.h"
+#include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
 #include "server/kafka/request_meter.h"
@@ -52,7 +53,7 @@ struct HandlerContext {
   std::atomic<int32_t> default_partitions{options.default_partitions};
   std::atomic<int32_t> default_replicas{options.default_replicas};
   /// What fetches hold for all connections until it has left.
-  MemoryBudget fetch_bytes{options.max_fetch_bytes_in_flight};
+  AnswerBudget fetch_bytes{options.max_fetch_bytes_in_flight};
   RequestMeter meter;
   TopicIds topic_ids;
   SequenceGaps sequence_gaps;

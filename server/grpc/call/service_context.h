@@ -9,6 +9,7 @@
 #include "base/cancellation_token.h"
 #include "base/memory_budget.h"
 #include "base/troubles.h"
+#include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 #include "server/grpc/access/gate.h"
 #include "server/grpc/call/call_meter.h"
@@ -32,7 +33,7 @@ struct ServiceContext {
   Gate gate;
   ForwardingBroker forwarding;
   MemoryBudget produce_bytes;
-  MemoryBudget consume_bytes;
+  AnswerBudget consume_bytes;
   AddressShares calls{options.max_calls};
   AddressShares request_bytes{options.max_request_bytes_in_flight};
   /// Requests of streams that wait for room.

@@ -8,7 +8,7 @@
 #include <memory>
 #include <optional>
 
-#include "base/memory_budget.h"
+#include "server/broker/answer_budget.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/service_context.h"
 #include "server/grpc/call/status_map.h"
@@ -47,7 +47,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   const CallScope& scope() const { return scope_; }
 
   /// For what the answer holds, until it has left.
-  void Hold(BudgetShare share) { share_ = std::move(share); }
+  void Hold(AnswerBudget::Share share) { share_ = std::move(share); }
 
   // One of these ends the call, and this object with it.
   void Answer() { Conclude(Status(), nullptr); }
@@ -79,7 +79,7 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   const google::protobuf::Message* request_ = nullptr;
   google::protobuf::Message* response_ = nullptr;
 
-  BudgetShare share_;
+  AnswerBudget::Share share_;
 };
 
 }  // namespace jangada::server::grpc_api

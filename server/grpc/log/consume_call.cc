@@ -62,12 +62,16 @@ class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   // no lock.
   void OnCursors(Result<std::deque<Cursor>> cursors);
   void Advance(size_t i);
+  void AdvanceAfter(int64_t pause_us, size_t i);
   void FindStart(Cursor* cursor, size_t i);
   void FindEnd(Cursor* cursor, size_t i);
   void Fetch(Cursor* cursor, size_t i);
   void OnFetched(size_t i, Result<FetchResult> result);
   void Restart(size_t i, const Error& error);
   void Enqueue(size_t i);
+  AnswerBudget::Share NewShare() const {
+    return shared_.consume_bytes.ShareOf(admission_.caller().host);
+  }
 
   void Pump();
   bool CutNext(size_t i);
@@ -84,10 +88,10 @@ class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   const v1::ConsumeRequest request_;
   std::shared_ptr<ConsumeCall> self_;
   uint64_t stopping_id_ = 0;
-  size_t fetch_bytes_ = 0;      // constant once the cursors are there
-  std::deque<Cursor> cursors_;  // the same
-  grpc::ByteBuffer response_;   // the pump's, then the write's
-  BudgetShare written_;         // the same: for what the response was cut from
+  size_t fetch_bytes_ = 0;       // constant once the cursors are there
+  std::deque<Cursor> cursors_;   // the same
+  grpc::ByteBuffer response_;    // the pump's, then the write's
+  AnswerBudget::Share written_;  // the same: for what the response was cut from
 
   // Under mutex_.
   std::mutex mutex_;
@@ -106,6 +110,7 @@ void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
     return EndWork();
   }
   cursors_ = std::move(*cursors);
+  for (Cursor& cursor : cursors_) cursor.share = NewShare();
   fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),
                           *FetchBytesOf("max_response_bytes", request_.max_response_bytes()));
   {
@@ -168,14 +173,16 @@ void ConsumeCall::FindEnd(Cursor* cursor, size_t i) {
 }
 
 void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
-  BeginWork();
   // Room is kept for what is known to be there. At the end a fetch may wait for long: it asks for
   // little, and the next one knows more.
   size_t max_bytes = std::min(fetch_bytes_, kMinFetchBytes);
   if (cursor->next_offset < cursor->high_watermark) {
-    max_bytes = shared_.consume_bytes.TakeUpTo(fetch_bytes_, kMinFetchBytes);
-    cursor->share = BudgetShare(shared_.consume_bytes, max_bytes);
+    const size_t least = std::max(max_bytes, cursor->refused_bytes);
+    cursor->share.Reserve(std::max(fetch_bytes_, least), least);
+    if (cursor->share.bytes() == 0) return AdvanceAfter(kMaxBackoffUs, i);
+    max_bytes = std::min(fetch_bytes_, cursor->share.bytes());
   }
+  BeginWork();
   server::FetchRequest fetch{.where = cursor->where,
                              .offset = cursor->next_offset,
                              .max_bytes = max_bytes,
@@ -199,27 +206,31 @@ void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
   cursor->log_start_offset = result->log_start_offset;
   size_t bytes = 0;
   for (const FetchedBatch& batch : result->batches) bytes += batch.bytes.size();
-  cursor->share.GrowTo(bytes, shared_.consume_bytes);
-  cursor->share.ShrinkTo(bytes);
+  const bool has_room = cursor->share.TryResize(bytes);
+  cursor->refused_bytes = has_room ? 0 : result->batches.front().bytes.size();
+  if (!has_room) return AdvanceAfter(kMaxBackoffUs, i);
   std::move(result->batches.begin(), result->batches.end(), std::back_inserter(cursor->fetched));
   if (!cursor->fetched.empty()) return Enqueue(i);
-  BeginWork();  // nothing came: ask again, though never in a tight circle
-  RunAfter(kFirstBackoffUs, [self = shared_from_this(), i] {
-    self->Advance(i);
-    self->EndWork();
-  });
+  AdvanceAfter(kFirstBackoffUs, i);  // nothing came: ask again, though never in a tight circle
 }
 
-/// A failed fetch ends the call, unless the client said where to go on when records are gone.
+/// A failed fetch ends the call, unless the leader only had no room, or the client said where to go
+/// on when records are gone.
 void ConsumeCall::Restart(size_t i, const Error& error) {
   Cursor* cursor = &cursors_[i];
+  if (error.code == ErrorCode::kThrottled) return AdvanceAfter(kMaxBackoffUs, i);
   const bool reset = error.code == ErrorCode::kOffsetOutOfRange &&
                      request_.out_of_range() >= v1::OUT_OF_RANGE_EARLIEST;
   if (!reset) return Fail(error, &cursor->where);
   cursor->start_at =
       request_.out_of_range() == v1::OUT_OF_RANGE_EARLIEST ? kEarliestOffset : kLatestOffset;
+  AdvanceAfter(kFirstBackoffUs, i);
+}
+
+void ConsumeCall::AdvanceAfter(int64_t pause_us, size_t i) {
+  cursors_[i].share.ShrinkTo(0);
   BeginWork();
-  RunAfter(kFirstBackoffUs, [self = shared_from_this(), i] {
+  RunAfter(pause_us, [self = shared_from_this(), i] {
     self->Advance(i);
     self->EndWork();
   });
@@ -264,8 +275,9 @@ bool ConsumeCall::CutNext(size_t i) {
     return false;
   }
   response_ = ToWire(*response);
-  if (cursor->ended || cursor->fetched.empty()) written_ = std::exchange(cursor->share, {});
-  written_.GrowTo(cursor->replay_bytes, shared_.consume_bytes);
+  written_ = NewShare();
+  if (cursor->ended || cursor->fetched.empty()) std::swap(written_, cursor->share);
+  written_.GrowTo(cursor->replay_bytes);
   if (cursor->ended) {
     const std::lock_guard lock(mutex_);
     --open_;

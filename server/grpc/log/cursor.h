@@ -5,9 +5,9 @@
 #include <deque>
 #include <optional>
 
-#include "base/memory_budget.h"
 #include "base/result.h"
 #include "jangada/v1/log.pb.h"
+#include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 
 namespace jangada::server::grpc_api {
@@ -23,7 +23,8 @@ struct Cursor {
   bool find_end = false;              // end_offset is still to be lowered to the present end
 
   std::deque<FetchedBatch> fetched;
-  BudgetShare share;  // for `fetched`, or for what is being fetched
+  AnswerBudget::Share share;  // for `fetched`, or for what is being fetched
+  size_t refused_bytes = 0;   // of the next batch, if it was fetched and had no room
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
   size_t replay_bytes = 0;  // of the plain records in the last response, which may be many more

@@ -39,17 +39,83 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
   return {};
 }
 
-/// Takes room for the batches. Where there is little (others do not read what they asked for), all
-/// but the first may have to go.
-BudgetShare CutToRoom(MemoryBudget& budget, FetchResult* result) {
-  if (result->batches.empty()) return {};
+/// Takes room for the batches. Where there is little, all but the first may have to go. False:
+/// there is none.
+bool CutToRoom(AnswerBudget::Share& share, FetchResult* result) {
+  if (result->batches.empty()) return true;
   size_t bytes = StoredBytes(*result);
-  const size_t room = budget.TakeUpTo(bytes, result->batches.front().bytes.size());
-  BudgetShare share(budget, room);
-  for (; bytes > room; result->batches.pop_back()) bytes -= result->batches.back().bytes.size();
+  share.Reserve(bytes, result->batches.front().bytes.size());
+  if (share.bytes() == 0) return false;
+  for (; bytes > share.bytes(); result->batches.pop_back()) {
+    bytes -= result->batches.back().bytes.size();
+  }
   share.ShrinkTo(bytes);
-  return share;
+  return true;
 }
+
+/// One Fetch call, which outlives the copies of this. While its address has no room for an answer
+/// it holds no records, and waits.
+struct FetchCall {
+  UnaryCall* call;
+  const v1::FetchRequest* request;
+  v1::FetchResponse* response;
+
+  TopicPartition where() const { return {request->topic(), request->partition()}; }
+  AnswerBudget::Share NewShare() const {
+    return call->shared().consume_bytes.ShareOf(call->client());
+  }
+
+  void Read(int64_t wait_us) const {
+    server::FetchRequest fetch{.where = where(),
+                               .offset = request->offset(),
+                               .max_bytes = *FetchBytesOf("max_bytes", request->max_bytes()),
+                               .min_bytes = static_cast<size_t>(request->min_bytes()),
+                               .max_wait_us = wait_us};
+    fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
+    call->shared().forwarding.Fetch(std::move(fetch), call->scope(),
+                                    [*this](Result<FetchResult> result) {
+                                      if (!result.ok()) return call->Fail(result.error(), where());
+                                      OnRead(*std::move(result));
+                                    });
+  }
+
+  void OnRead(FetchResult result) const {
+    AnswerBudget::Share share = NewShare();
+    if (!CutToRoom(share, &result)) return AwaitRoom();
+    // Decoding and copying megabytes is not for the thread that answers for a shard.
+    RunAfter(0, [*this, result = std::move(result), share = std::move(share)]() mutable {
+      Answer(result, std::move(share));
+    });
+  }
+
+  void Answer(const FetchResult& result, AnswerBudget::Share share) const {
+    const Status filled = FillFetch(*request, result, response);
+    if (!filled.ok()) return call->Fail(filled.error(), where());
+    // Plain records may be many times what is stored.
+    const size_t bytes = response->ByteSizeLong();
+    if (bytes > 2 * share.bytes() + kMinFetchBytes && !share.TryResize(bytes)) {
+      *response = v1::FetchResponse();
+      return AwaitRoom();
+    }
+    share.GrowTo(bytes);
+    call->Hold(std::move(share));
+    call->Answer();
+  }
+
+  void AwaitRoom() const {
+    const CallScope& scope = call->scope();
+    if (MicrosUntil(scope.deadline) <= 2 * kMaxBackoffUs || scope.cancellation->cancelled()) {
+      return call->Fail({ErrorCode::kThrottled,
+                         "The clients of this address have not read what they fetched before: "
+                         "read it or end those calls, then try again."},
+                        where());
+    }
+    RunAfter(kMaxBackoffUs, [*this] {
+      const bool has_room = NewShare().TryResize(1);
+      has_room ? Read(0) : AwaitRoom();
+    });
+  }
+};
 
 int64_t TimestampOf(const v1::ListOffsetsRequest::Query& query) {
   if (query.has_timestamp_ms()) return query.timestamp_ms();
@@ -145,25 +211,7 @@ grpc::ServerUnaryReactor* LogService::Fetch(grpc::CallbackServerContext* context
     call->Fail(checked.error());
     return call;
   }
-  const TopicPartition where{request->topic(), request->partition()};
-  server::FetchRequest fetch{.where = where,
-                             .offset = request->offset(),
-                             .max_bytes = *FetchBytesOf("max_bytes", request->max_bytes()),
-                             .min_bytes = static_cast<size_t>(request->min_bytes()),
-                             .max_wait_us = wait_us};
-  fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
-  shared_.forwarding.Fetch(std::move(fetch), call->scope(),
-                           [call, request, response, where](Result<FetchResult> result) mutable {
-                             if (!result.ok()) return call->Fail(result.error(), where);
-                             call->Hold(CutToRoom(call->shared().consume_bytes, &*result));
-                             // Decoding and copying megabytes is not for the thread that answers
-                             // for a shard.
-                             RunAfter(
-                                 0, [call, request, response, where, result = std::move(*result)] {
-                                   const Status filled = FillFetch(*request, result, response);
-                                   filled.ok() ? call->Answer() : call->Fail(filled.error(), where);
-                                 });
-                           });
+  FetchCall{call, request, response}.Read(wait_us);
   return call;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -13,6 +14,8 @@ constexpr int16_t kFirstWithIds = 13;
 constexpr int8_t kReadCommitted = 1;
 /// Read ahead by one partition that a fetch waited for.
 constexpr size_t kWaitReadBytes = 1 << 20;
+/// A client that gets no records for want of room is asked to wait so long (KIP-219).
+constexpr int32_t kNoRoomPauseMs = 100;
 
 /// A batch as a consumer must see it: a head with its place in the log, and the rest as it lies in
 /// the cache.
@@ -36,9 +39,11 @@ void FetchWork::Start() {
   Prepare();
   size_t wanted = 0;
   for (const Part& part : parts_) wanted = std::min(wanted + part.max_bytes, max_bytes_);
-  MemoryBudget& budget = call_.shared().fetch_bytes;
-  max_bytes_ = std::min(max_bytes_, budget.TakeUpTo(wanted, kMinFetchBytes));
-  share_ = BudgetShare(budget, max_bytes_);
+  share_ = call_.shared().fetch_bytes.ShareOf(call_.connection().address());
+  share_.Reserve(wanted, kMinFetchBytes);
+  max_bytes_ = share_.bytes();
+  if (max_bytes_ < wanted) min_bytes_ = std::min(min_bytes_, max_bytes_);
+  if (max_bytes_ == 0 && wanted > 0) response_.throttle_time_ms = kNoRoomPauseMs;
   ReadMore();
 }
 
@@ -204,10 +209,13 @@ void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result
 
 void FetchWork::Finish() {
   const std::lock_guard lock(mutex_);
+  // What a wait brought was not reserved before, nor a batch that is larger than was asked for.
+  const bool has_room = share_.TryResize(bytes_);
+  if (!has_room) response_.throttle_time_ms = kNoRoomPauseMs;
   size_t bytes = 0;
   for (const Part& part : parts_) {
     FetchResponse::Partition& answer = AnswerOf(part);
-    if (answer.error_code != Code::kNone) continue;
+    if (answer.error_code != Code::kNone || !has_room) continue;
     for (const FetchedBatch& batch : part.batches) {
       // Reads ran side by side, and each may have brought one batch too many.
       if (bytes > 0 && bytes + batch.bytes.size() > max_bytes_) break;
@@ -216,8 +224,6 @@ void FetchWork::Finish() {
     }
   }
   NameLeaders();
-  // What a wait brought was not reserved before.
-  share_.GrowTo(bytes, call_.shared().fetch_bytes);
   share_.ShrinkTo(bytes);
   call_.Answer(response_, std::move(share_));
   // Waits that were given up keep this object a little longer: not what it holds.

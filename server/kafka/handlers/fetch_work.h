@@ -61,7 +61,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   std::mutex mutex_;  // guards the rest
   FetchResponse response_;
   std::vector<Part> parts_;
-  BudgetShare share_;
+  AnswerBudget::Share share_;
   bool failed_ = false;
   size_t bytes_ = 0;       // of all batches taken
   size_t next_ = 0;        // the first part that was not given any bytes yet

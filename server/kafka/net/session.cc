@@ -52,7 +52,7 @@ size_t FrameBytes(const Reply& reply) {
 /// At once, not when it is written: many may come in one moment.
 void CountIn(const std::shared_ptr<MemoryBudget>& budget, Reply* reply) {
   const size_t bytes = FrameBytes(*reply);
-  if (bytes <= kSmallReply || reply->held.bytes() > 0) return;
+  if (bytes <= kSmallReply || reply->records.bytes() > 0) return;
   budget->Take(bytes);
   reply->budget = budget;
   reply->held = BudgetShare(*budget, bytes);

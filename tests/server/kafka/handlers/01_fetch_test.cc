@@ -212,13 +212,27 @@ TEST_F(KafkaFetch, WhereOthersHoldTheNodesBudgetAReplyIsSmallAndComes) {
   for (int i = 0; i < 4; ++i) Append(0, {std::string(100'000, 'x')});
   const size_t whole = Ask(FetchOf({0}), 11).topics[0].partitions[0].records->size();
   EXPECT_GE(whole, 400'000u);
-  MemoryBudget& budget = dispatcher_.shared().fetch_bytes;
-  budget.Take(kMaxKafkaFetchBytesInFlight);
+  AnswerBudget::Share first = dispatcher_.shared().fetch_bytes.ShareOf("10.0.0.1");
+  AnswerBudget::Share second = dispatcher_.shared().fetch_bytes.ShareOf("10.0.0.2");
+  first.GrowTo(kMaxKafkaFetchBytesInFlight);
+  second.GrowTo(kMaxKafkaFetchBytesInFlight / 2);
   const size_t little = Ask(FetchOf({0}), 11).topics[0].partitions[0].records->size();
   EXPECT_GE(little, 100'000u) << "one batch comes in any case";
   EXPECT_LE(little, 200'000u);
-  budget.Return(kMaxKafkaFetchBytesInFlight);
+  second = {};
   EXPECT_EQ(Ask(FetchOf({0}), 11).topics[0].partitions[0].records->size(), whole);
+}
+
+TEST_F(KafkaFetch, AnAddressThatHoldsTheWholeBudgetGetsNoRecordsAndIsAskedToWait) {
+  Append(0, {"x"});
+  AnswerBudget::Share own = dispatcher_.shared().fetch_bytes.ShareOf("");
+  own.GrowTo(kMaxKafkaFetchBytesInFlight);
+  const FetchResponse response = Ask(FetchOf({0}), 11);
+  EXPECT_GT(response.throttle_time_ms, 0);
+  EXPECT_EQ(response.topics[0].partitions[0].error_code, Code::kNone);
+  EXPECT_EQ(response.topics[0].partitions[0].records->size(), 0U);
+  own = {};
+  EXPECT_GT(Ask(FetchOf({0}), 11).topics[0].partitions[0].records->size(), 0U);
 }
 
 TEST_F(KafkaFetch, NothingIsHeldOfABudgetOnceTheReplyIsGone) {
