@@ -20,8 +20,8 @@ static_assert(kMaxProduceBytesInFlight >= 4 * kMaxGrpcMessageBytes, "a few clien
 /// Requests of all calls, as parsed; an address has half of it. Beyond: kThrottled. As much again
 /// may wait in streams for room.
 inline constexpr size_t kMaxGrpcRequestBytesInFlight = 2 * kMaxProduceBytesInFlight;
-/// What gRPC holds of messages that have not arrived whole, and of its connections. Beyond, it
-/// closes idle connections and then resets streams.
+/// What gRPC holds of messages that have not arrived whole, and of its connections: each of the
+/// port's servers has half of it. Beyond, that one closes idle connections and then resets streams.
 inline constexpr size_t kMaxGrpcBufferedBytes = size_t{1} << 30;
 /// Calls and streams under way; an address has half of them. Beyond: kThrottled.
 inline constexpr size_t kMaxGrpcCalls = 65'536;
@@ -39,8 +39,8 @@ inline constexpr size_t kMaxPartitionWindow = 256;
 inline constexpr size_t kMaxConsumeBytesAhead = 16 << 20;
 inline constexpr size_t kMinFetchBytes = 64 << 10;
 inline constexpr size_t kMaxConsumePartitions = 1024;
-/// The same of all Consume calls of one node, with what is being written. Beyond, each fetches
-/// kMinFetchBytes (or one batch) at a time.
+/// The same of all Consume calls of one node, with what is being written. It is shared by address
+/// (answer_budget.h); with little room, each fetches kMinFetchBytes (or one batch) at a time.
 inline constexpr size_t kMaxConsumeBytesInFlight = 256 << 20;
 static_assert(kMaxConsumeBytesInFlight >= 4 * kMaxConsumeBytesAhead, "a few must fit");
 
@@ -75,8 +75,8 @@ inline constexpr size_t kKafkaAddressShare = 8;
 /// Where there is no room for requests, who stops in the middle of one for so long, or waits there
 /// for room, is disconnected.
 inline constexpr int64_t kKafkaStalledUs = 5'000'000;
-/// Stored bytes in one Fetch response, and in those of all connections. Beyond, each gets
-/// kMinFetchBytes (or one batch) at a time.
+/// Stored bytes in one Fetch response, and in those of all connections. That is shared by address
+/// (answer_budget.h); with little room, each gets kMinFetchBytes (or one batch) at a time.
 inline constexpr size_t kMaxKafkaFetchBytes = 64 << 20;
 inline constexpr size_t kMaxKafkaFetchBytesInFlight = 256 << 20;
 static_assert(kMaxKafkaFetchBytesInFlight >= 2 * kMaxKafkaFetchBytes, "a few must fit");

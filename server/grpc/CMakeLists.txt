@@ -5,7 +5,7 @@ jangada_library(jangada_grpc
     access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc
     forwarding/forwarded_member.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
     forwarding/remote_leader.cc forwarding/retry.cc
-    intake/intake.cc intake/raw_services.cc intake/reflection_proxy.cc intake/wire_message.cc
+    intake/expand.cc intake/health.cc intake/intake.cc intake/raw_services.cc intake/reflection_proxy.cc intake/wire_message.cc
     log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_stream.cc
     groups/group_arguments.cc groups/group_convert.cc groups/group_errors.cc groups/group_lag.cc
     groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc

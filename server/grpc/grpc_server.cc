@@ -1,16 +1,18 @@
 #include "server/grpc/grpc_server.h"
 
+#include <grpcpp/ext/health_check_service_server_builder_option.h>
 #include <grpcpp/grpcpp.h>
-#include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/resource_quota.h>
 
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
+#include <vector>
 
 #include "base/check.h"
 #include "base/descriptors.h"
@@ -28,6 +30,7 @@
 #include "server/grpc/groups/group_lag_watch.h"
 #include "server/grpc/groups/group_service.h"
 #include "server/grpc/intake/call_context.h"
+#include "server/grpc/intake/health.h"
 #include "server/grpc/intake/raw_services.h"
 #include "server/grpc/intake/reflection_proxy.h"
 #include "server/grpc/log/log_service.h"
@@ -64,22 +67,56 @@ Status OpenAt(const std::string& address, ConnectionAcceptor* shared) {
                    "; stop the other process or configure another address."};
 }
 
-/// gRPC receives and decompresses a whole message before it checks its size, and before the gate
-/// sees the caller.
-void BoundInput(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
-  constexpr size_t kFewestMessages = 8;
-  constexpr size_t kEnoughMessages = 64;
+/// gRPC receives a whole message before it checks its size, and before the gate sees the caller. It
+/// bounds those buffers only for a whole server, and then resets the streams of any client. So the
+/// port has several servers, and an address fills the buffers of one.
+constexpr size_t kServers = 4;
+
+/// Of one server.
+size_t BufferBytes(const GrpcServerOptions& options) {
+  constexpr size_t kFewestMessages = 4;
+  constexpr size_t kEnoughMessages = 32;
   constexpr size_t kEnoughForSmallOnes = size_t{256} << 20;
   const size_t enough = std::max(kEnoughMessages * options.max_message_bytes, kEnoughForSmallOnes);
-  grpc::ResourceQuota quota("clients");
-  quota.Resize(
-      std::clamp(options.max_buffered_bytes, kFewestMessages * options.max_message_bytes, enough));
-  builder.SetResourceQuota(quota);
-  if (!options.authentication || options.allow_anonymous) return;
-  // The quota does not count decompressed bytes, which can be a thousand times as many.
-  builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
-  builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
+  return std::clamp(options.max_buffered_bytes / grpc_api::AddressShares::kParts,
+                    kFewestMessages * options.max_message_bytes, enough);
 }
+
+void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
+  // A ping that nobody answers is one more thing that the system waits for: it comes after the
+  // system has given up whoever vanished.
+  constexpr int kKeepaliveMs = kVanishedMs + 5'000;
+  constexpr int kMinClientPingMs = 5'000;
+  const auto max_message_bytes = static_cast<int>(options.max_message_bytes);
+  builder.SetMaxReceiveMessageSize(max_message_bytes);
+  // What a smaller limit for requests must not forbid is a response: those have bounds of their
+  // own.
+  builder.SetMaxSendMessageSize(
+      std::max(max_message_bytes, static_cast<int>(kMaxGrpcMessageBytes)));
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
+                             kMinClientPingMs);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
+  builder.SetResourceQuota(grpc::ResourceQuota().Resize(BufferBytes(options)));
+}
+
+/// Gets the calls that no service of ours knows, and answers those of neither with UNIMPLEMENTED.
+class StandardServices final : public grpc::CallbackGenericService {
+ public:
+  StandardServices(grpc_api::Health& health, grpc_api::ReflectionProxy& reflection)
+      : health_(health), reflection_(reflection) {}
+
+  grpc::ServerGenericBidiReactor* CreateReactor(
+      grpc::GenericCallbackServerContext* context) override {
+    if (auto* call = health_.Serve(context->method())) return call;
+    if (auto* call = reflection_.Serve(context->method())) return call;
+    return CallbackGenericService::CreateReactor(context);
+  }
+
+ private:
+  grpc_api::Health& health_;
+  grpc_api::ReflectionProxy& reflection_;
+};
 
 }  // namespace
 
@@ -107,6 +144,7 @@ struct GrpcServer::Impl {
   }
 
   void RegisterServices(grpc::ServerBuilder& builder);
+  Status AddServer();
 
   grpc_api::ServiceContext shared;
   grpc_api::LogService log_service;
@@ -120,14 +158,17 @@ struct GrpcServer::Impl {
   std::optional<grpc_api::RecoveryService> recovery_service;
   std::unique_ptr<grpc::Service> status_service;
   std::vector<std::unique_ptr<grpc::Service>> raw_services;  // in front of those
+  grpc_api::Health health{{"", v1::Log::service_full_name(), v1::Admin::service_full_name(),
+                           v1::ConsumerGroup::service_full_name()}};
   std::optional<grpc_api::ReflectionProxy> reflection;
+  std::deque<StandardServices> standard_services;  // in front of these two
   ConnectionAcceptor front;
   GrpcPort port{front};
-  /// Whoever watches the node still asks for these two while they end.
+  /// Whoever watches the node still asks for this while it ends.
   mutable std::mutex watched;
   std::shared_ptr<grpc_api::GroupLagWatch> lag_watch;  // changes under `watched`
-  std::unique_ptr<grpc::Server> server;                // changes under `watched`
-  std::thread stopper;                                 // gRPC's shutdown blocks
+  std::vector<std::unique_ptr<grpc::Server>> servers;
+  std::thread stopper;  // gRPC's shutdown blocks
 };
 
 void GrpcServer::Impl::RegisterServices(grpc::ServerBuilder& builder) {
@@ -143,8 +184,23 @@ void GrpcServer::Impl::RegisterServices(grpc::ServerBuilder& builder) {
     raw_services.push_back(std::move(raw.service));
     listed.push_back(std::move(raw.listed));
   }
-  builder.RegisterCallbackGenericService(&reflection.emplace(std::move(listed)));
+  if (!reflection) reflection.emplace(std::move(listed));
+  builder.RegisterCallbackGenericService(&standard_services.emplace_back(health, *reflection));
+  builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
   builder.SetContextAllocator(std::make_unique<grpc_api::CallContextAllocator>());
+}
+
+Status GrpcServer::Impl::AddServer() {
+  grpc::ServerBuilder builder;
+  SetLimits(shared.options, builder);
+  port.AddTo(builder, shared.options.tls, GrpcPortKind::kClient);
+  RegisterServices(builder);
+  std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  if (server == nullptr) {
+    return Error{ErrorCode::kInternal, "gRPC could not start a server for its clients"};
+  }
+  servers.push_back(std::move(server));
+  return {};
 }
 
 GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
@@ -157,34 +213,10 @@ GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
 GrpcServer::~GrpcServer() { Shutdown(0); }
 
 Status GrpcServer::Start(const std::string& address) {
-  CHECK(impl_->server == nullptr);
+  CHECK(impl_->servers.empty());
   TRY(OpenAt(address, &impl_->front));
-  grpc::EnableDefaultHealthCheckService(true);
-  // A ping that nobody answers is one more thing that the system waits for: it comes after the
-  // system has given up whoever vanished.
-  constexpr int kKeepaliveMs = kVanishedMs + 5'000;
-  constexpr int kMinClientPingMs = 5'000;
-  const auto max_message_bytes = static_cast<int>(impl_->shared.options.max_message_bytes);
-  grpc::ServerBuilder builder;
-  builder.SetMaxReceiveMessageSize(max_message_bytes);
-  // What a smaller limit for requests must not forbid is a response: those have bounds of their
-  // own.
-  builder.SetMaxSendMessageSize(
-      std::max(max_message_bytes, static_cast<int>(kMaxGrpcMessageBytes)));
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
-  builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
-                             kMinClientPingMs);
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
-  const GrpcServerOptions& options = impl_->shared.options;
-  BoundInput(options, builder);
-  impl_->port.AddTo(builder, options.tls, GrpcPortKind::kClient);
-  impl_->RegisterServices(builder);
-  impl_->server = builder.BuildAndStart();
-  if (impl_->server == nullptr) {
-    return Error{ErrorCode::kInternal, "gRPC could not start a server for its clients"};
-  }
+  while (impl_->servers.size() < kServers) TRY(impl_->AddServer());
   impl_->port.Start();
-  SetServing(false);
   if (const int64_t every_us = impl_->shared.options.group_lag_every_us; every_us > 0) {
     const std::lock_guard lock(impl_->watched);
     impl_->lag_watch = std::make_shared<grpc_api::GroupLagWatch>(impl_->shared, every_us);
@@ -193,15 +225,7 @@ Status GrpcServer::Start(const std::string& address) {
   return {};
 }
 
-void GrpcServer::SetServing(bool serving) {
-  const std::lock_guard lock(impl_->watched);
-  if (impl_->server == nullptr) return;
-  auto* health = impl_->server->GetHealthCheckService();
-  health->SetServingStatus(serving);  // of the node: the empty name
-  health->SetServingStatus(v1::Log::service_full_name(), serving);
-  health->SetServingStatus(v1::Admin::service_full_name(), serving);
-  health->SetServingStatus(v1::ConsumerGroup::service_full_name(), serving);
-}
+void GrpcServer::SetServing(bool serving) { impl_->health.SetServing(serving); }
 
 GrpcStats GrpcServer::stats() const {
   const grpc_api::ServiceContext& shared = impl_->shared;
@@ -221,17 +245,23 @@ GrpcStats GrpcServer::stats() const {
 }
 
 uint16_t GrpcServer::port() const {
-  CHECK(impl_->server != nullptr);
+  CHECK(!impl_->servers.empty());
   return impl_->front.port();
 }
 
 void GrpcServer::BeginShutdown(int64_t grace_us) {
-  if (impl_->server == nullptr || impl_->stopper.joinable()) return;
+  if (impl_->servers.empty() || impl_->stopper.joinable()) return;
   impl_->stopper = std::thread([impl = impl_.get(), deadline = grpc_api::AfterNow(grace_us)] {
     impl->front.Stop();
     impl->shared.stopping.Cancel();
-    impl->server->Shutdown(grpc_api::ToGrpc(deadline));
-    impl->server->Wait();
+    std::vector<std::jthread> stoppers;  // or one takes new calls while another finishes its own
+    stoppers.reserve(impl->servers.size());
+    for (const auto& server : impl->servers) {
+      stoppers.emplace_back([&server, deadline] {
+        server->Shutdown(grpc_api::ToGrpc(deadline));
+        server->Wait();
+      });
+    }
   });
 }
 
@@ -244,12 +274,7 @@ void GrpcServer::AwaitShutdown() {
   }
   lag_watch.reset();
   impl_->stopper.join();
-  std::unique_ptr<grpc::Server> server;
-  {
-    const std::lock_guard lock(impl_->watched);
-    server = std::move(impl_->server);
-  }
-  server.reset();
+  impl_->servers.clear();
   log::Info("stopped listening for grpc clients port={}", impl_->front.port());
 }
 

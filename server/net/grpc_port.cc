@@ -3,6 +3,8 @@
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/support/server_interceptor.h>
 
+#include <functional>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -11,6 +13,9 @@ namespace {
 
 namespace experimental = grpc::experimental;
 using NewConnection = experimental::ExternalConnectionAcceptor::NewConnectionParameters;
+
+/// The server of any further address follows from its hash.
+constexpr size_t kMaxDealtAddresses = 4096;
 
 /// gRPC does not report the end of a handshake; a connection's first call proves it. This factory
 /// sees every call and intercepts none.
@@ -41,14 +46,17 @@ class WithoutReflection final : public grpc::ServerBuilderOption {
 
 void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortKind kind) {
   builder.SetOption(std::make_unique<WithoutReflection>());
+  // gRPC would expand a message without a bound, to a thousand times what its quota counts.
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
+  Server& server = servers_.emplace_back();
   constexpr auto kFromFd = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
   if (tls == nullptr || tls->mode(kind) == TlsMode::kTransition) {
-    plaintext_ = builder.experimental().AddExternalConnectionAcceptor(
+    server.plaintext = builder.experimental().AddExternalConnectionAcceptor(
         kFromFd, grpc::InsecureServerCredentials());
   }
   if (tls == nullptr) return;
   context_ = &tls->context();
-  tls_ = builder.experimental().AddExternalConnectionAcceptor(
+  server.tls = builder.experimental().AddExternalConnectionAcceptor(
       kFromFd, tls->ServerCredentials(kind, acceptor_.handshakes()));
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(acceptor_.options().patience_us / 1000));
@@ -58,12 +66,21 @@ void GrpcPort::AddTo(grpc::ServerBuilder& builder, const GrpcTls* tls, GrpcPortK
   builder.experimental().SetInterceptorCreators(std::move(factories));
 }
 
+GrpcPort::Server& GrpcPort::ServerOf(int fd) {
+  const std::optional<FarEnd> end = servers_.size() > 1 ? FarEndOf(fd) : std::nullopt;
+  if (!end) return servers_.front();
+  if (dealt_.size() < kMaxDealtAddresses) dealt_.try_emplace(end->first, dealt_.size());
+  const auto dealt = dealt_.find(end->first);
+  const size_t turn = dealt != dealt_.end() ? dealt->second : std::hash<std::string>()(end->first);
+  return servers_[turn % servers_.size()];
+}
+
 void GrpcPort::Start() {
   ConnectionAcceptor::PlaintextHandler on_plaintext = [this](int fd) {
     if (context_ != nullptr) context_->CountPlaintext(acceptor_.options().name);
     NewConnection connection;
     connection.fd = fd;
-    plaintext_->HandleNewConnection(&connection);
+    ServerOf(fd).plaintext->HandleNewConnection(&connection);
   };
   ConnectionAcceptor::TlsHandler on_tls = [this](int fd, const std::string& hello) {
     // gRPC answers the hello within this call. So the costly part of a handshake, the signature,
@@ -72,10 +89,10 @@ void GrpcPort::Start() {
     NewConnection connection;
     connection.fd = fd;
     connection.read_buffer = grpc::ByteBuffer(&read, 1);
-    tls_->HandleNewConnection(&connection);
+    ServerOf(fd).tls->HandleNewConnection(&connection);
   };
-  acceptor_.Start(plaintext_ ? std::move(on_plaintext) : nullptr,
-                  tls_ ? std::move(on_tls) : nullptr);
+  acceptor_.Start(servers_.front().plaintext ? std::move(on_plaintext) : nullptr,
+                  servers_.front().tls ? std::move(on_tls) : nullptr);
 }
 
 }  // namespace jangada::server

@@ -68,14 +68,13 @@ Result<std::string> DecodeStream(const char* codec, std::string_view in, size_t 
   return out;
 }
 
-Result<std::string> Gunzip(std::string_view in, size_t max_bytes) {
+Result<std::string> Inflate(const char* codec, int window, std::string_view in, size_t max_bytes) {
   z_stream stream{};
-  constexpr int kGzipWindow = 15 + 16;  // the largest window, gzip's header and trailer
-  if (inflateInit2(&stream, kGzipWindow) != Z_OK) {
+  if (inflateInit2(&stream, window) != Z_OK) {
     return Error{ErrorCode::kInternal, "zlib could not be started; is there memory left?"};
   }
   const std::unique_ptr<z_stream, int (*)(z_stream*)> guard(&stream, inflateEnd);
-  return DecodeStream("gzip", in, max_bytes, [&](std::string_view from, char* to, size_t room) {
+  return DecodeStream(codec, in, max_bytes, [&](std::string_view from, char* to, size_t room) {
     const auto offered = static_cast<uInt>(std::min(from.size(), size_t{1} << 30));
     stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(from.data()));
     stream.avail_in = offered;
@@ -87,6 +86,11 @@ Result<std::string> Gunzip(std::string_view in, size_t max_bytes) {
     if (turn.frame_ended) inflateReset(&stream);  // another member may follow
     return turn;
   });
+}
+
+Result<std::string> Gunzip(std::string_view in, size_t max_bytes) {
+  constexpr int kGzipWindow = 15 + 16;  // the largest window, gzip's header and trailer
+  return Inflate("gzip", kGzipWindow, in, max_bytes);
 }
 
 Result<std::string> Unlz4(std::string_view in, size_t max_bytes) {
@@ -220,6 +224,10 @@ Result<std::string> Decompress(Compression compression, std::string_view in, siz
     case Compression::kZstd: return Unzstd(in, max_bytes);
   }
   CheckFailed(__FILE__, __LINE__, "unknown compression");
+}
+
+Result<std::string> DecompressZlib(std::string_view in, size_t max_bytes) {
+  return Inflate("zlib", MAX_WBITS, in, max_bytes);
 }
 
 Result<std::string> Compress(Compression compression, std::string_view in) {

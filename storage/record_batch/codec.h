@@ -17,6 +17,9 @@ namespace jangada::storage {
 /// come out.
 Result<std::string> Decompress(Compression compression, std::string_view in, size_t max_bytes);
 
+/// The same for zlib's own framing (RFC 1950), which no batch has.
+Result<std::string> DecompressZlib(std::string_view in, size_t max_bytes);
+
 /// kInvalidArgument for snappy, which this build only reads.
 Result<std::string> Compress(Compression compression, std::string_view in);
 

@@ -41,6 +41,7 @@ class Admission {
 
   /// For the intake, which has reasons of its own.
   void Refuse(const Error& error);
+  void Refuse(const grpc::Status& status) { refusal_ = status; }
   bool is_before_login() const;
 
   const security::Caller& caller() const { return caller_; }

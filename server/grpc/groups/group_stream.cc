@@ -11,6 +11,7 @@
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_errors.h"
 #include "server/grpc/groups/group_member.h"
+#include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
@@ -102,6 +103,8 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
 void GroupStreamCall::OnReadDone(bool ok) {
   const std::shared_ptr<MemberEnd> to = end();
   if (!ok) return GiveUp({});  // it says no more, or its connection broke: who knows
+  const grpc::Status expanded = Expand(arrived_, shared_.options.max_message_bytes);
+  if (!expanded.ok()) return Refuse(expanded);
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return GiveUp(weight.error());
   const std::string& client = admission_.caller().host;

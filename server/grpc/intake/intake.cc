@@ -5,6 +5,7 @@
 
 #include "base/troubles.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/expand.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -50,6 +51,11 @@ void BeginCall(ServiceContext& shared, grpc::CallbackServerContext& context,
   const std::string& host = admission.caller().host;
   std::optional room = shared.request_bytes.TryTake(host, bytes.Length());
   if (!room) return admission.Refuse(Throttled(shared, host));
+  const size_t max_bytes =
+      admission.is_before_login() ? kMaxBytesBeforeLogin : shared.options.max_message_bytes;
+  if (const grpc::Status expanded = Expand(bytes, max_bytes); !expanded.ok()) {
+    return admission.Refuse(expanded);
+  }
   const Result<size_t> weight = ParseRequest(bytes, request);
   room.reset();
   if (weight.ok()) room = shared.request_bytes.TryTake(host, *weight);

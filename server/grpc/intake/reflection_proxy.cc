@@ -1,12 +1,14 @@
 #include "server/grpc/intake/reflection_proxy.h"
 
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
+#include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/resource_quota.h>
 
 #include <string>
 #include <utility>
 
 #include "base/check.h"
+#include "server/grpc/intake/expand.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -23,7 +25,7 @@ class Relay final : public grpc::ServerGenericBidiReactor {
  private:
   void OnReadDone(bool ok) override {
     if (!ok) return Finish(grpc::Status::OK);
-    if (request_.Length() > kMaxRequestBytes) {
+    if (!Expand(request_, kMaxRequestBytes).ok() || request_.Length() > kMaxRequestBytes) {
       return Finish({grpc::StatusCode::INVALID_ARGUMENT, "The request is too long for a name."});
     }
     context_ = std::make_unique<grpc::ClientContext>();
@@ -51,6 +53,7 @@ class Relay final : public grpc::ServerGenericBidiReactor {
 ReflectionProxy::ReflectionProxy(std::vector<std::unique_ptr<grpc::Service>> services)
     : services_(std::move(services)) {
   grpc::reflection::InitProtoReflectionServerBuilderPlugin();
+  grpc::EnableDefaultHealthCheckService(true);  // so that it is listed
   grpc::ServerBuilder builder;
   builder.SetResourceQuota(grpc::ResourceQuota("reflection").SetMaxThreads(kMaxThreads));
   for (const auto& service : services_) builder.RegisterService(service.get());
@@ -59,12 +62,8 @@ ReflectionProxy::ReflectionProxy(std::vector<std::unique_ptr<grpc::Service>> ser
   stub_ = std::make_unique<grpc::GenericStub>(server_->InProcessChannel({}));
 }
 
-grpc::ServerGenericBidiReactor* ReflectionProxy::CreateReactor(
-    grpc::GenericCallbackServerContext* context) {
-  if (!context->method().starts_with("/grpc.reflection.")) {
-    return CallbackGenericService::CreateReactor(context);
-  }
-  return new Relay(*stub_, context->method());
+grpc::ServerGenericBidiReactor* ReflectionProxy::Serve(const std::string& method) {
+  return method.starts_with("/grpc.reflection.") ? new Relay(*stub_, method) : nullptr;
 }
 
 }  // namespace jangada::server::grpc_api

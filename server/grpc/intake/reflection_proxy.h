@@ -1,7 +1,6 @@
 // ReflectionProxy: gRPC's reflection service needs no login, takes a thread for each stream and
 // parses requests of any size. So it runs in a server of its own, without a port, and gets only
-// small requests, one call for each. All other calls that no service knows end here as
-// UNIMPLEMENTED. On gRPC's threads.
+// small requests, one call for each. On gRPC's threads.
 #pragma once
 
 #include <grpcpp/generic/async_generic_service.h>
@@ -9,18 +8,19 @@
 #include <grpcpp/grpcpp.h>
 
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace jangada::server::grpc_api {
 
-class ReflectionProxy final : public grpc::CallbackGenericService {
+class ReflectionProxy {
  public:
-  /// It lists `services`, which are never called. REQUIRES: when this is destroyed, the server that
-  /// it is registered with has stopped.
+  /// It lists `services`, which are never called. REQUIRES: when this is destroyed, the servers
+  /// whose calls it serves have stopped.
   explicit ReflectionProxy(std::vector<std::unique_ptr<grpc::Service>> services);
 
-  grpc::ServerGenericBidiReactor* CreateReactor(
-      grpc::GenericCallbackServerContext* context) override;
+  /// The reactor ends itself. Null: the method is of another service.
+  grpc::ServerGenericBidiReactor* Serve(const std::string& method);
 
  private:
   const std::vector<std::unique_ptr<grpc::Service>> services_;

@@ -10,6 +10,7 @@
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/produce_queue.h"
+#include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
@@ -117,6 +118,8 @@ void ProduceStreamCall::OnReadDone(bool ok) {
     return FinishIfOver();
   }
   if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Refuse(known);
+  const grpc::Status expanded = Expand(arrived_, shared_.options.max_message_bytes);
+  if (!expanded.ok()) return Refuse(expanded);
   Ticket ticket;
   ticket.bytes = arrived_.Length();
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
@@ -230,7 +233,7 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
 }
 
 void ProduceStreamCall::Taken() {
-  read_.clear_produce();  // an idle stream holds nothing of its last request
+  read_ = v1::ProduceStreamRequest();  // an idle stream holds nothing of its last request
   waiting_.reset();
   {
     const std::lock_guard lock(mutex_);

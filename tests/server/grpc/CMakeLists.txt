@@ -10,3 +10,4 @@ jangada_test(grpc_api_test
 # Debian's own Python, which sees Debian's gRPC.
 jangada_python_test(grpc_access_test FILE access_test.py PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
 jangada_python_test(grpc_large_input_test FILE large_input_test.py PYTHON /usr/bin/python3 TIMEOUT 200 LABELS integration)
+jangada_python_test(grpc_compression_test FILE compression_test.py PYTHON /usr/bin/python3 TIMEOUT 200 LABELS integration)

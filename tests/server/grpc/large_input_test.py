@@ -7,64 +7,11 @@ import struct
 import unittest
 import zlib
 
+from tests.fixture.bare_call import FRAME_BYTES, BareCall
 from tests.fixture.closed_cluster import ClosedCluster, Identity
 
 MIB = 1 << 20
-QUOTA = 256 * MIB  # the smallest
-FRAME_BYTES = 16_384
-DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
-ACK, END_HEADERS, INITIAL_WINDOW_SIZE = 1, 4, 4
-
-
-class LoginCall:
-    """One call in bare HTTP/2, because a gRPC client would hold the whole message in memory."""
-
-    def __init__(self, connection: socket.socket, encoding: str) -> None:
-        self.connection = connection
-        self.initial_window = 65_535
-        self.windows = [self.initial_window] * 2  # of the connection and of stream 1
-        self.ended = False
-        headers = {":method": "POST", ":scheme": "https", ":path": "/jangada.v1.Auth/Login", ":authority": "localhost",
-                   "content-type": "application/grpc", "te": "trailers", "grpc-encoding": encoding}
-        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
-        self.write(SETTINGS, 0, 0, b"")
-        block = "".join(f"\0{len(name):c}{name}{len(value):c}{value}" for name, value in headers.items())
-        self.write(HEADERS, END_HEADERS, 1, block.encode())
-
-    def write(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
-        self.connection.sendall(len(payload).to_bytes(3) + struct.pack(">BBI", kind, flags, stream) + payload)
-
-    def read(self, size: int) -> bytes:
-        received = b""
-        while len(received) < size:
-            piece = self.connection.recv(size - len(received))
-            assert piece, "the node closed the connection"
-            received += piece
-        return received
-
-    def read_frame(self) -> None:
-        size, kind, flags, stream = struct.unpack(">3sBBI", self.read(9))
-        payload = self.read(int.from_bytes(size))
-        self.ended = kind in (HEADERS, RST_STREAM, GOAWAY)
-        if kind == WINDOW_UPDATE:
-            self.windows[stream] += int.from_bytes(payload)
-        elif kind == PING:
-            self.write(PING, ACK, 0, payload)
-        elif kind == SETTINGS and flags != ACK:
-            window = dict(struct.iter_unpack(">HI", payload)).get(INITIAL_WINDOW_SIZE, self.initial_window)
-            self.windows[1] += window - self.initial_window
-            self.initial_window = window
-            self.write(SETTINGS, ACK, 0, b"")
-
-    def send(self, data: bytes) -> None:
-        """Stops early if the node ends the call."""
-        while data and not self.ended:
-            if (size := min(len(data), FRAME_BYTES, *self.windows)) <= 0:
-                self.read_frame()
-                continue
-            self.write(DATA, 0, 1, data[:size])
-            self.windows = [window - size for window in self.windows]
-            data = data[size:]
+QUOTA = 256 * MIB  # of one address, where requests are small
 
 
 class LargeInputTest(unittest.TestCase):
@@ -75,12 +22,12 @@ class LargeInputTest(unittest.TestCase):
     def tearDown(self) -> None:
         self.cluster.run("topic", "list")
 
-    def call(self, encoding: str) -> LoginCall:
+    def call(self, encoding: str) -> BareCall:
         tls = Identity(ca_file=self.cluster.ca_file).ssl_context()
         tls.set_alpn_protocols(["h2"])
         connection = socket.create_connection(("127.0.0.1", self.cluster.port("grpc")), 60)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return LoginCall(self.enterContext(tls.wrap_socket(connection, server_hostname="127.0.0.1")), encoding)
+        secured = self.enterContext(tls.wrap_socket(connection, server_hostname="127.0.0.1"))
+        return BareCall(secured, "/jangada.v1.Auth/Login", encoding)
 
     def peak_memory(self) -> int:
         status = pathlib.Path(f"/proc/{self.cluster.pid(1)}/status").read_text()
@@ -93,7 +40,7 @@ class LargeInputTest(unittest.TestCase):
             call.send(bytes(FRAME_BYTES))
         self.assertTrue(call.ended, f"the node holds {self.peak_memory() // MIB} MiB")
 
-    def test_a_compressed_message_is_not_expanded(self) -> None:
+    def test_a_compressed_message_is_not_expanded_whole(self) -> None:
         before, plain = self.peak_memory(), bytes(96 * MIB)
         for encoding, message in (("gzip", gzip.compress(plain, 1)), ("deflate", zlib.compress(plain, 1))):
             call = self.call(encoding)

@@ -6,6 +6,7 @@
 #include "jangada/v1/auth.pb.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/intake/address_shares.h"
+#include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
@@ -64,6 +65,18 @@ TEST(WireMessage, AnUnknownFieldIsNotTakenForRecordsAndGarbageIsRefused) {
   for (const char* garbage : {"\x1a\x05x", "\x1a", "\x1b", "\xff\xff\xff\xff\xff\xff"}) {
     EXPECT_FALSE(Parse(garbage, &request).ok());
   }
+}
+
+TEST(ExpandTest, AMessageThatOnlyBeginsAsZlibDoesIsLeftAndDamagedGzipIsRefused) {
+  const grpc::Slice plain(std::string("\x78\x01\x0a\x01t"));
+  grpc::ByteBuffer wire(&plain, 1);
+  EXPECT_TRUE(Expand(wire, 100).ok());
+  v1::ProduceRequest request;
+  EXPECT_TRUE(ParseRequest(wire, &request).ok());
+  EXPECT_EQ(request.topic(), "t");
+  const grpc::Slice damaged(std::string("\x1f\x8b\x08"));
+  wire = grpc::ByteBuffer(&damaged, 1);
+  EXPECT_EQ(Expand(wire, 100).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
 }
 
 TEST(AddressSharesTest, AnAddressGetsHalfAndAModestOneIsServedBesideBusyOnes) {
