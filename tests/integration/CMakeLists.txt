@@ -68,7 +68,9 @@ endforeach()
 
 # What status sees of a client's troubles, and floods at all ports (Debian's own Python, which sees Debian's gRPC).
 jangada_python_test(client_side_status_test TIMEOUT 300 LABELS integration)
-jangada_python_test(floods_test PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
+if(NOT JANGADA_ASAN)  # whose shadow memory counts in the limit
+  jangada_python_test(floods_test PYTHON /usr/bin/python3 TIMEOUT 400 LABELS integration)
+endif()
 
 # Disks that are damaged or lost for good, and folders that are put back from copies, and records that must be gone.
 foreach(test damage_test erase_test last_copy_test recover_test restore_test)

@@ -1,6 +1,7 @@
 #include "server/node/process/allowance.h"
 
 #include <sched.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace jangada::server {
@@ -110,6 +112,10 @@ Allowance ReadAllowance() {
   }
   allowance.memory_bytes =
       std::min(allowance.memory_bytes, group.memory_bytes.value_or(kUnlimited));
+  if (rlimit data{};
+      getrlimit(RLIMIT_DATA, &data) == 0 && std::cmp_less(data.rlim_cur, allowance.memory_bytes)) {
+    allowance.memory_bytes = static_cast<int64_t>(data.rlim_cur);
+  }
   return allowance;
 }
 

@@ -1,6 +1,6 @@
 // Allowance: the processors and the memory that this process may use, which in a container or a
-// unit are less than the machine has: by its affinity, and by its control group and those above it
-// (v1 or v2). Reads some files; any thread.
+// unit are less than the machine has: by its affinity, its limit on data (RLIMIT_DATA), and its
+// control group and those above it (v1 or v2). Reads some files; any thread.
 #pragma once
 
 #include <cstddef>
