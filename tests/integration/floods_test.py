@@ -138,7 +138,8 @@ class FloodsTest(unittest.TestCase):
             others += [pool.submit(self.call, "/jangada.v1.Auth/Login", guess, False) for _ in range(40)]
             while concurrent.futures.wait(strangers + others, timeout=0.5).not_done:
                 self.assert_served()
-        self.assertIn(grpc.StatusCode.UNAUTHENTICATED, [call.result() for call in strangers])
+        # During the flood their address's buffers are full, and any of its calls may be reset.
+        self.assertEqual(self.call(LOG + "Produce", empty_records, named=False), grpc.StatusCode.UNAUTHENTICATED)
         self.assertNotIn(grpc.StatusCode.OK, [call.result() for call in strangers + others])
 
     def test_the_node_serves_throughout_and_stays_within_its_limits(self) -> None:
