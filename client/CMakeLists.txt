@@ -1,6 +1,7 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
 add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_security.cc grpc_trash.cc
   grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_produce_stream.cc grpc_recovery.cc grpc_views.cc grpc_wire.cc)
+target_sources(jangada_client_grpc PRIVATE grpc_group_member.cc grpc_join_stream.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
@@ -47,6 +48,7 @@ jangada_library(jangada_cli
     cli/recover/recover_act.cc cli/recover/recover_check.cc cli/recover/recover_file.cc cli/recover/recover_plan.cc
     cli/settings/password.cc cli/settings/profile.cc cli/settings/security_settings.cc
     cli/status/catch_up_watch.cc
+    cli/commands/consume_in_group.cc cli/commands/topic_alter_command.cc
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
 add_library(jangada_cli_status OBJECT cli/commands/status_command.cc cli/status/status_inquiry.cc)

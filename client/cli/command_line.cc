@@ -229,13 +229,15 @@ Command CompletionRow() {
                          .target = shell.get(),
                          .help = "Which shell",
                          .required = true,
-                         .one_of = {"bash"}}},
-          .examples = {{"For this shell", "source <(jangada completion bash)"}},
+                         .one_of = {"bash", "zsh"}}},
+          .examples = {{"For this shell", "source <(jangada completion bash)"},
+                       {"For this zsh, after compinit", "source <(jangada completion zsh)"}},
           .json = R"({"shell": "string", "script": "string"})",
           .local = true,
           .run = [shell](const Context& context) {
-            return context.output.Print(context.output.json ? json::Completion(*shell, BashScript())
-                                                            : BashScript());
+            const std::string script = *shell == "zsh" ? ZshScript() : BashScript();
+            return context.output.Print(context.output.json ? json::Completion(*shell, script)
+                                                            : script);
           }};
 }
 

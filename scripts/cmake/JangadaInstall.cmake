@@ -18,9 +18,11 @@ target_link_libraries(jangada_archive INTERFACE
 
 # The script comes from the program, which alone knows its commands. bash looks for it under the program's name.
 set(completion ${CMAKE_BINARY_DIR}/package/completions/jangada)
-add_custom_command(OUTPUT ${completion}
+set(zsh_completion ${CMAKE_BINARY_DIR}/package/completions/_jangada)
+add_custom_command(OUTPUT ${completion} ${zsh_completion}
   COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_BINARY_DIR}/package/completions
   COMMAND jangada completion bash > ${completion}
+  COMMAND jangada completion zsh > ${zsh_completion}
   DEPENDS jangada VERBATIM)
 add_custom_target(jangada_completion ALL DEPENDS ${completion})
 
@@ -54,6 +56,8 @@ string(REPLACE /usr/bin/ /usr/local/bin/ unit "${unit}")
 file(WRITE ${CMAKE_BINARY_DIR}/package/jangada-server.service "${unit}")
 install(FILES ${CMAKE_BINARY_DIR}/package/jangada-server.service
   DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada COMPONENT local_unit)
+# zsh has one folder for what is installed by hand, and another for Debian's packages.
+install(FILES ${zsh_completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions COMPONENT local_unit)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME programs)
 install(TARGETS jangada jangada-server RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -7,6 +7,7 @@ set(system COMPONENT system EXCLUDE_FROM_ALL)
 install(FILES deploy/jangada.service DESTINATION /lib/systemd/system ${system})
 install(FILES ${debian}/logrotate DESTINATION /etc/logrotate.d RENAME jangada ${system})
 install(FILES ${debian}/first-node.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/jangada ${system})
+install(FILES ${zsh_completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions ${system})
 install(FILES README.md ARCHITECTURE.md DESTINATION ${CMAKE_INSTALL_DOCDIR} ${system})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} ${system} PATTERN examples EXCLUDE)
 

@@ -20,6 +20,7 @@
 #include "server/config/config_table.h"
 #include "server/config/console_password.h"
 #include "server/config/flatten_yaml.h"
+#include "server/config/kafka_names.h"
 #include "server/config/security_config.h"
 
 namespace jangada::server {
@@ -61,6 +62,9 @@ void SetOption(Draft& draft, const std::string& key, const std::string& text, Pr
       problems.push_back(key + ": " + status.error().message);
     }
     return;
+  }
+  if (const std::string advice = AdviceForKafkaName(key); !advice.empty()) {
+    return problems.push_back(key + ": " + advice + ".");
   }
   const std::string nearest = NearestKey(key);
   problems.push_back(key + ": there is no such option" +

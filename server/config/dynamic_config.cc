@@ -8,6 +8,7 @@
 #include "base/cut_text.h"
 #include "server/cluster/topic_config.h"
 #include "server/config/config_table.h"
+#include "server/config/kafka_names.h"
 
 namespace jangada::server {
 namespace {
@@ -55,6 +56,9 @@ Result<const Option*> FindDynamic(const std::string& key) {
     return Invalid(key + " is a setting of a topic: change it with `jangada topic alter`");
   }
   const std::string shown = CutText(key, kMaxKeyBytes);
+  if (const std::string advice = AdviceForKafkaName(key); !advice.empty()) {
+    return Invalid(shown + ": " + advice);
+  }
   const std::string nearest = NearestKey(shown);
   return Invalid("there is no option '" + shown + "'; " +
                  (nearest.empty() ? "`jangada config list` shows those that can be set"

@@ -14,7 +14,7 @@ OTHERS = {
     *(f"share/jangada/proto/jangada/v1/{path.name}" for path in (workshop.ROOT / "proto").rglob("*.proto")
       if path.stem not in ("peer", "controller_records")),
     "share/jangada/prometheus-alerts.yml", "share/jangada/grafana-dashboard.json",
-    "share/bash-completion/completions/jangada"}
+    "share/bash-completion/completions/jangada", "share/zsh/site-functions/_jangada"}
 PACKAGE = {"jangada-config.cmake", "jangada-config-version.cmake", "jangada-targets.cmake",
            "jangada-targets-relwithdebinfo.cmake", "jangada-targets-debug.cmake"}
 

@@ -19,7 +19,7 @@ BIN = pathlib.Path(os.environ.get("JANGADA_BIN", ROOT / "build" / "release" / "b
 FENCE = re.compile(r"^ *```(\w*)")
 OURS = re.compile(r"(?:\S*/)?jangada(?:-server)?|(?:\./)?scripts/[\w.-]+")
 # `  -o, --output FORM  What it does`, as CLI11, argparse and jangada print it.
-OPTION = re.compile(r"^ +(?:(-\w),? ?)?(--[a-z][\w-]*)?(?:[ =]([^ ]\S*))?", re.MULTILINE)
+OPTION = re.compile(r"^ +(?:(-\w|--[a-z][\w-]*(?=, --)),? ?)?(--[a-z][\w-]*)?(?:[ =]([^ ]\S*))?", re.MULTILINE)
 PLACEHOLDER = re.compile(r"[A-Z][A-Z-]+|\[.*|\.\.\.")  # COMMAND, [options], ...
 WITH_COMMANDS = ("cluster.sh", "measure.sh")  # scripts whose first word must be one that their help names
 # Options that only the --help behind these words lists.

@@ -17,6 +17,7 @@ target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.
 jangada_python_test(cli_integration_test FILE cli_test.py TIMEOUT 300 LABELS integration)
+jangada_python_test(consume_group_test TIMEOUT 300 LABELS integration)
 jangada_python_test(mistakes_test TIMEOUT 300 LABELS integration)
 if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
   jangada_python_test(garbage_test LABELS integration)

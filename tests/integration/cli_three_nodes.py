@@ -33,6 +33,28 @@ class ThreeNodesTest(CliTest):
         self.table("topic delete", "skewed")
         self.table("wait", "--ready")
 
+    def test_all_topics_or_several_get_other_replicas_and_settings_take_one_option(self):
+        self.table("topic create", "one", "--replicas", "1", "--set", "retention.ms=1d")
+        self.table("topic create", "two", "--replicas", "1", "--config", "retention.ms=1d")
+        self.assertEqual(self.json("topic alter", "one", "--config", "retention.ms=2s")[0]["set"],
+                         {"retention.ms": "2000"})
+        self.refused(3, "did you mean 'two'", "topic", "alter", "one", "twoo", "--replicas", "2")
+        self.refused(2, "only --replicas", "topic", "alter", "--all", "--set", "retention.ms=1")
+        self.refused(2, "not both", "topic", "alter", "one", "--all", "--replicas", "2")
+        self.refused(2, "TOPIC is missing", "topic", "alter", "--replicas", "2")
+
+        def replicas():
+            return {one["topic"]: one["replicas"] for one in self.json("topic list")[0]["topics"]}
+        expected = replicas() | {"one": 2, "two": 2}
+        self.assertEqual(self.json("topic alter", "two", "one", "two", "--replicas", "2"),
+                         [{"topics": ["one", "two"], "replicas": 2}])
+        wait_until(lambda: replicas() == expected, 60, "two replicas")
+        printed = self.table("topic alter", "--all", "--replicas", "3")
+        self.assertIn(f"altered {len(expected)} topics: 3 replicas", printed)
+        wait_until(lambda: set(replicas().values()) == {3}, 60, "three replicas")
+        for name in ("one", "two"):
+            self.table("topic delete", name)
+
     def test_leaders_are_transferred_and_the_new_one_is_awaited(self):
         name = self.topic(replicas=3)
         self.table("wait", "--caught-up", name)

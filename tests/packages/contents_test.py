@@ -25,6 +25,7 @@ class ContentsTest(unittest.TestCase):
         self.assertEqual({path for path in server if "/doc/" not in path}, {
             "/usr/bin/jangada", "/usr/bin/jangada-server", "/lib/systemd/system/jangada.service",
             "/etc/logrotate.d/jangada", "/usr/share/bash-completion/completions/jangada",
+            "/usr/share/zsh/vendor-completions/_jangada",
             "/usr/share/jangada/jangada.yaml", "/usr/share/jangada/first-node.yaml",
             "/usr/share/jangada/prometheus-alerts.yml", "/usr/share/jangada/grafana-dashboard.json"})
         self.assertLess({"/usr/include/jangada/client.h", "/usr/lib/libjangada.a",

@@ -316,15 +316,16 @@ BalancePlan PlanBalance(Layout layout, const std::vector<std::string>& topics, b
   return planner.Plan();
 }
 
-Result<BalancePlan> PlanReplicas(Layout layout, const std::string& topic, int32_t replicas) {
+Result<BalancePlan> PlanReplicas(Layout layout, const std::vector<std::string>& topics,
+                                 int32_t replicas) {
   if (replicas > std::ssize(layout.nodes)) {
     return Error{ErrorCode::kInvalidArgument,
                  Counted(replicas, "replica") + " need as many nodes, and the cluster has " +
                      std::to_string(layout.nodes.size()) + ": ask for fewer, or add nodes"};
   }
   Planner planner(std::move(layout));
-  planner.Only({topic});
-  TRY(planner.Resize(topic, static_cast<size_t>(replicas)));
+  planner.Only(topics);
+  for (const std::string& topic : topics) TRY(planner.Resize(topic, static_cast<size_t>(replicas)));
   if (!planner.Plan().moves.empty()) planner.LevelLeaders();
   return planner.Plan();
 }

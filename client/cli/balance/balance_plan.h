@@ -55,6 +55,7 @@ BalancePlan PlanBalance(Layout layout, const std::vector<std::string>& topics, b
 
 /// Adds or drops replicas by the same goals, and moves none; nodes in trouble are dropped first.
 /// kInvalidArgument: the cluster has too few nodes; kFailedPrecondition: too few can take one.
-Result<BalancePlan> PlanReplicas(Layout layout, const std::string& topic, int32_t replicas);
+Result<BalancePlan> PlanReplicas(Layout layout, const std::vector<std::string>& topics,
+                                 int32_t replicas);
 
 }  // namespace jangada::client

@@ -123,21 +123,23 @@ Status SetReplicationFactor(const Context& context, const std::string& topic, in
 
 }  // namespace
 
-Status AlterReplicas(const Context& context, const std::string& topic, int32_t replicas,
-                     const MoveLimits& limits) {
-  TRY(context.client.DescribeTopics({topic}, context.timeout_ms));
+Status AlterReplicas(const Context& context, const std::vector<std::string>& topics,
+                     int32_t replicas, const MoveLimits& limits) {
+  TRY(context.client.DescribeTopics(topics, context.timeout_ms));
   TRY_ASSIGN(const Layout layout, ReadLayout(context));
-  TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, topic, replicas));
+  TRY_ASSIGN(BalancePlan plan, PlanReplicas(layout, topics, replicas));
   if (std::ranges::any_of(plan.moves,
                           [](const Move& move) { return move.to.size() < move.from.size(); })) {
+    const std::string which = topics.size() == 1 ? topics[0] : Counted(std::ssize(topics), "topic");
     TRY(Confirm(context, "keep only " + Counted(replicas, "replica") + " of each partition of " +
-                             topic + "?"));
+                             which + "?"));
   }
-  TRY(AddMovesUnderWay(context, {topic}, &plan.moves));
+  TRY(AddMovesUnderWay(context, topics, &plan.moves));
   if (!context.output.json && !plan.moves.empty())
     TRY(context.output.Print(Summary(plan, limits) + "\n"));
   TRY(RunMoves(context, layout, plan.moves, limits));
-  return SetReplicationFactor(context, topic, replicas);
+  for (const std::string& topic : topics) TRY(SetReplicationFactor(context, topic, replicas));
+  return {};
 }
 
 Command BalanceRow() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "client/cli/balance/moves.h"
 
@@ -9,8 +10,8 @@ namespace jangada::client {
 
 Command BalanceRow();
 
-/// Returns once every partition of the topic has so many replicas.
-Status AlterReplicas(const Context& context, const std::string& topic, int32_t replicas,
-                     const MoveLimits& limits);
+/// Returns once every partition of these topics has so many replicas.
+Status AlterReplicas(const Context& context, const std::vector<std::string>& topics,
+                     int32_t replicas, const MoveLimits& limits);
 
 }  // namespace jangada::client

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/consume_in_group.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
@@ -279,6 +280,7 @@ Status ConsumeCommand(const Context& context, const ConsumeOptions& options) {
   std::vector<TopicPartition> partitions;
   for (const int32_t number : numbers) partitions.push_back({options.topic, number});
   TRY_ASSIGN(const ReadRanges ranges, FindRanges(context, partitions, from, until));
+  if (!options.group.empty()) return PrintInGroup(context, options, ranges);
   return PrintRanges(context, options, ranges, from.kind == Kind::kBeginning);
 }
 
@@ -305,6 +307,11 @@ Command ConsumeRow() {
             .help = "Where to stop, before that record; the same places",
             .default_text = "the end, as it is at the start"},
            PartitionOption(&options->partitions),
+           {.names = "--group",
+            .value = "GROUP",
+            .target = &options->group,
+            .help = "Join this consumer group: share the partitions with its members, begin at its "
+                    "offsets (at --from where it has none), and commit what was printed"},
            {.names = "--count",
             .value = "N",
             .target = &options->count,
@@ -325,6 +332,7 @@ Command ConsumeRow() {
                     "jangada consume events --from -5 --follow"},
                    {"With everything that belongs to a record, as `produce --json` reads it",
                     "jangada consume events -o json"},
+                   {"What is new since the last time", "jangada consume events --group audit"},
                    {"One hour",
                     "jangada consume events --from 2026-11-22T04:00:00Z --until "
                     "2026-11-22T05:00:00Z"}},

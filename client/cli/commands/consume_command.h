@@ -13,6 +13,7 @@ namespace jangada::client {
 
 struct ConsumeOptions {
   std::string topic;
+  std::string group;  // empty: none
   std::string from = "beginning";
   std::string until;                // empty: the end, as it is at the start
   std::vector<int32_t> partitions;  // none: all

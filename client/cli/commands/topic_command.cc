@@ -1,16 +1,15 @@
-// jangada topic create | list | sizes | describe | alter | trim; the rest is in trash_command.cc
+// jangada topic create | list | sizes | describe | trim; the rest is in topic_alter_command.cc and
+// trash_command.cc
 #include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
 
 #include "client/cli/balance/moves.h"
-#include "client/cli/commands/balance_command.h"
 #include "client/cli/commands/commands.h"
-#include "client/cli/commands/erasing_changes.h"
+#include "client/cli/commands/topic_alter_command.h"
 #include "client/cli/commands/trash_command.h"
 #include "client/cli/context.h"
-#include "client/cli/input/setting_units.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/maintenance_json.h"
@@ -31,14 +30,6 @@ struct CreateOptions {
   std::vector<std::string> assignment;  // "1,2,3" a partition
   bool dry_run = false;
 };
-
-/// Blanks around a value are its shell's; the topic would keep them.
-Result<std::map<std::string, std::string>> ParseConfigs(const std::vector<std::string>& pairs,
-                                                        const std::string& option) {
-  TRY_ASSIGN(auto configs, ParsePairs(pairs, option));
-  for (auto& [key, value] : configs) value = Trimmed(value);
-  return WithoutUnits(std::move(configs));
-}
 
 Result<std::vector<std::vector<int32_t>>> ParseAssignment(const std::vector<std::string>& lists) {
   std::vector<std::vector<int32_t>> assignment;
@@ -62,7 +53,7 @@ Status CreateTopic(const Context& context, const CreateOptions& options) {
                  .partitions = options.partitions,
                  .replication_factor = options.replicas,
                  .configs = {}};
-  TRY_ASSIGN(topic.configs, ParseConfigs(options.configs, "--config"));
+  TRY_ASSIGN(topic.configs, ParseTopicSettings(options.configs));
   TRY_ASSIGN(topic.assignment, ParseAssignment(options.assignment));
   topic.validate_only = options.dry_run;
   if (!topic.assignment.empty()) {
@@ -104,10 +95,7 @@ Command CreateRow() {
                    .help = "Copies of each partition, each on a node of its own",
                    .at_least = 1,
                    .default_text = "3, or the number of nodes where there are fewer"},
-                  {.names = "--config",
-                   .value = "KEY=VALUE",
-                   .target = &options->configs,
-                   .help = "A setting of the topic; may be repeated"},
+                  TopicSettingOption(&options->configs),
                   {.names = "--assignment",
                    .value = "NODE,...",
                    .target = &options->assignment,
@@ -120,7 +108,7 @@ Command CreateRow() {
       .examples = {{"Six partitions, three copies of each",
                     "jangada topic create events --partitions 6 --replicas 3"},
                    {"Keep a day, or 1 GiB a partition, whichever is less",
-                    "jangada topic create logs --config retention.ms=1d --config "
+                    "jangada topic create logs --set retention.ms=1d --set "
                     "retention.bytes=1GiB"}},
       .json = R"({"topic": "string", "id": "string|null", "created": "boolean"})",
       .also = {"new", "add", "make"},
@@ -204,98 +192,6 @@ Command DescribeRow() {
                   std::string(kPartitionShape) + "]}",
           .also = {"info", "get", "desc"},
           .run = [name](const Context& context) { return DescribeTopic(context, *name); }};
-}
-
-// ---- alter ----
-
-struct AlterOptions {
-  std::string name;
-  std::vector<std::string> set;
-  std::vector<std::string> reset;
-  int32_t partitions = 0;  // 0: as they are
-  int32_t replicas = 0;    // likewise
-  MoveLimits limits;
-};
-
-Status AlterTopic(const Context& context, const AlterOptions& options) {
-  ConfigChanges changes{.set = {}, .reset = options.reset};
-  TRY_ASSIGN(changes.set, ParseConfigs(options.set, "--set"));
-  const bool alters_configs = !changes.set.empty() || !changes.reset.empty();
-  if (!alters_configs && options.partitions == 0 && options.replicas == 0) {
-    return Error{
-        ErrorCode::kInvalidArgument,
-        "nothing to alter; give --set KEY=VALUE, --reset KEY, --partitions N or --replicas N"};
-  }
-  std::vector<std::string> done;
-  if (alters_configs) {
-    TRY(ConfirmTopicChanges(context, options.name, changes));
-    TRY(context.client.AlterTopicConfigs(options.name, changes, context.timeout_ms));
-    for (const auto& [key, value] : changes.set) done.push_back(key + "=" + value);
-    for (const std::string& key : changes.reset) done.push_back(key + " back to its default");
-  }
-  const auto note = [&done](const Status& status, const std::string& what) -> Status {
-    if (status.ok()) done.push_back(what);
-    if (status.ok() || done.empty()) return status;
-    return Error{status.error().code, status.error().message + " (the settings were altered: " +
-                                          Joined(done, ", ") + ")"};
-  };
-  // First, so that new partitions begin with the new number, and an interrupted command can be
-  // repeated.
-  if (options.replicas > 0) {
-    TRY(note(AlterReplicas(context, options.name, options.replicas, options.limits),
-             Counted(options.replicas, "replica")));
-  }
-  if (options.partitions > 0) {
-    TRY(note(context.client.CreatePartitions(options.name, options.partitions, context.timeout_ms),
-             Counted(options.partitions, "partition")));
-  }
-  const auto given = [](int32_t count) { return count > 0 ? std::optional(count) : std::nullopt; };
-  return Answer(
-      context,
-      json::AlteredTopic(options.name, changes, given(options.partitions), given(options.replicas)),
-      "altered topic " + options.name + ": " + Joined(done, ", "));
-}
-
-Command AlterRow() {
-  const auto options = std::make_shared<AlterOptions>();
-  return {
-      .name = "alter",
-      .about = "Change a topic's settings, its number of partitions or of replicas",
-      .more =
-          "Settings change all together or not at all. The number of partitions cannot be "
-          "reduced; when it rises, keys may belong to other partitions than before. With "
-          "--replicas the command returns when every partition has so many, spread over racks and "
-          "nodes; the topic serves throughout. Times and sizes take units, such as 7d or 1GiB. On "
-          "a terminal it asks before it drops replicas, and before a setting deletes records.",
-      .arguments = {TopicArgument(&options->name)},
-      .options = {{.names = "--set",
-                   .value = "KEY=VALUE",
-                   .target = &options->set,
-                   .help = "A setting; may be repeated"},
-                  {.names = "--reset",
-                   .value = "KEY",
-                   .target = &options->reset,
-                   .help = "A setting that goes back to its default; may be repeated"},
-                  {.names = "--partitions",
-                   .value = "N",
-                   .target = &options->partitions,
-                   .help = "How many partitions there are afterwards",
-                   .at_least = 1},
-                  {.names = "--replicas",
-                   .value = "N",
-                   .target = &options->replicas,
-                   .help = "How many copies of each partition there are afterwards",
-                   .at_least = 1},
-                  RateOption(&options->limits)},
-      .examples = {{"Keep a week, and reset the size limit",
-                    "jangada topic alter events --set retention.ms=7d --reset "
-                    "retention.bytes"},
-                   {"More partitions", "jangada topic alter events --partitions 12"},
-                   {"Three copies of each", "jangada topic alter events --replicas 3"}},
-      .json = R"({"topic": "string", "set": {"*": "string"}, "reset": ["string"],
- "partitions": "integer|null", "replicas": "integer|null"})",
-      .also = {"config", "set", "configure", "update", "add-partitions", "alter-config"},
-      .run = [options](const Context& context) { return AlterTopic(context, *options); }};
 }
 
 // ---- trim ----
@@ -424,13 +320,14 @@ Option TopicArgument(std::string* topic) {
 }
 
 Command TopicCommands() {
-  return {.name = "topic",
-          .about = "Create, list, describe, alter, trim, delete or undelete topics",
-          .examples = {{"All topics", "jangada topic list"},
-                       {"All about a command", "jangada topic create --help"}},
-          .also = {"topics"},
-          .commands = {CreateRow(), ListRow(), SizesRow(), DescribeRow(), AlterRow(), TrimRow(),
-                       DeleteTopicRow(), TrashRow(), UndeleteTopicRow(), PurgeTopicRow()}};
+  return {
+      .name = "topic",
+      .about = "Create, list, describe, alter, trim, delete or undelete topics",
+      .examples = {{"All topics", "jangada topic list"},
+                   {"All about a command", "jangada topic create --help"}},
+      .also = {"topics"},
+      .commands = {CreateRow(), ListRow(), SizesRow(), DescribeRow(), AlterTopicRow(), TrimRow(),
+                   DeleteTopicRow(), TrashRow(), UndeleteTopicRow(), PurgeTopicRow()}};
 }
 
 }  // namespace jangada::client

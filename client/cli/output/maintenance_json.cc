@@ -40,6 +40,10 @@ std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes
   return Document({{"topics", std::move(topics)}});
 }
 
+std::string AlteredReplicas(const std::vector<std::string>& topics, int32_t replicas) {
+  return Document({{"topics", topics}, {"replicas", replicas}});
+}
+
 std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles) {
   return Document({{"node", node},
                    {"drained", drained},

@@ -1,4 +1,5 @@
-// What -o json prints for `cluster balance`, `topic sizes` and `node drain`; see json.h. Pure.
+// What -o json prints for `cluster balance`, `topic sizes`, `topic alter` of several and `node
+// drain`; see json.h. Pure.
 #pragma once
 
 #include <string>
@@ -11,6 +12,7 @@ namespace jangada::client::json {
 
 std::string Balance(const BalancePlan& plan, bool applied);
 std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes);
+std::string AlteredReplicas(const std::vector<std::string>& topics, int32_t replicas);
 std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles);
 
 }  // namespace jangada::client::json

@@ -49,7 +49,9 @@ void OfferValues(const Option& option, Candidates* candidates) {
 }
 
 void OfferOptions(const std::vector<Option>& options, std::vector<std::string>* words) {
-  for (const Option& option : options) words->push_back(NamesOf(option).back());
+  for (const Option& option : options) {
+    for (const std::string& name : StartingWith(NamesOf(option), "--")) words->push_back(name);
+  }
 }
 
 void OfferHere(const Place& place, const std::vector<Option>& global_options,
@@ -87,6 +89,30 @@ _jangada() {
   fi
 }
 complete -F _jangada jangada
+)sh";
+  // clang-format on
+}
+
+std::string ZshScript() {
+  // clang-format off
+  return R"sh(#compdef jangada
+# Completion of jangada for zsh. For this shell, after compinit: source <(jangada completion zsh)
+# For good: jangada completion zsh >FOLDER/_jangada, where FOLDER is one of $fpath
+_jangada() {
+  local word
+  local -a before candidates
+  # The program takes --option=value as bash hands it over, in three words.
+  for word in "${(@Q)words[2,CURRENT-1]}"; do
+    if [[ "$word" == --*=* ]]; then before+=("${word%%=*}" "=" "${word#*=}"); else before+=("$word"); fi
+  done
+  if [[ "$PREFIX" == --*=* ]]; then
+    before+=("${PREFIX%%=*}" "=")
+    compset -P 1 '*='
+  fi
+  candidates=(${(f)"$(${~${(Q)words[1]}} __complete -- "${before[@]}" "$PREFIX" 2>/dev/null)"})
+  if [[ "$candidates" == :files ]]; then _files; else compadd -a candidates; fi
+}
+if [[ "$funcstack[1]" == _jangada ]]; then _jangada "$@"; else compdef _jangada jangada; fi
 )sh";
   // clang-format on
 }

@@ -1,5 +1,5 @@
-// Completion for bash: the script that a shell sources, and what may stand at a place of a command
-// line. Pure.
+// Completion for bash and zsh: the scripts that they source, and what may stand at a place of a
+// command line. Pure.
 #pragma once
 
 #include <string>
@@ -9,8 +9,9 @@
 
 namespace jangada::client {
 
-/// What `jangada completion bash` prints.
+/// What `jangada completion` prints.
 std::string BashScript();
+std::string ZshScript();
 
 struct Candidates {
   std::vector<std::string> words;             // that begin as the last word does

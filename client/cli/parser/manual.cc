@@ -127,6 +127,7 @@ constexpr const char* kCompletion = R"(
 ```sh
 source <(jangada completion bash)   # for this shell
 jangada completion bash >~/.local/share/bash-completion/completions/jangada   # permanently
+source <(jangada completion zsh)    # in ~/.zshrc, after compinit
 ```
 
 It completes commands, options, their words, and names of topics, nodes and profiles; for topics and nodes it asks the cluster, for at most a

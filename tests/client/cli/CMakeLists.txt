@@ -7,6 +7,7 @@ jangada_test(cli_test
   LIBS jangada_cli)
 target_compile_definitions(cli_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 jangada_python_test(cli_manual_test FILE manual_test.py ARGS $<TARGET_FILE:jangada> TIMEOUT 60)
+jangada_python_test(cli_zsh_test FILE zsh_test.py TIMEOUT 180)
 jangada_test(balance_plan_test SOURCES balance/balance_plan_test.cc LIBS jangada_cli)
 jangada_test(recover_plan_test SOURCES recover/recover_plan_test.cc LIBS jangada_cli jangada_proto)
 jangada_python_test(cli_credentials_test FILE credentials_test.py TIMEOUT 400 LABELS integration)

@@ -8,10 +8,14 @@
 #include <unistd.h>
 #include <yaml-cpp/yaml.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <sstream>
+
+#include "server/config/config_table.h"
+#include "server/config/kafka_names.h"
 
 namespace jangada::server {
 namespace {
@@ -217,6 +221,20 @@ TEST(ConfigTest, UnknownKeyIsRefusedWithTheNearestOne) {
   EXPECT_THAT(FromSettings({"heartbeat_ms=100"}).problems,
               ElementsAre(HasSubstr("did you mean raft.heartbeat_ms?")));
   EXPECT_THAT(FromSettings({"zzz=1"}).problems, ElementsAre("zzz: there is no such option."));
+}
+
+TEST(ConfigTest, KafkasNamesLeadToOurs) {
+  EXPECT_THAT(
+      FromYaml("num.partitions: 3\nlog.retention.hours: 1\nzookeeper.connect: a\n").problems,
+      ElementsAre(HasSubstr("here the option is kafka.default_partitions."),
+                  HasSubstr("--set retention.ms="), HasSubstr("is not needed here")));
+  for (const KafkaName& name : KafkaNames()) {
+    const auto count = [](std::string_view key) {
+      return std::ranges::count(OptionTable(), key, &Option::key);
+    };
+    EXPECT_EQ(count(name.kafka), 0) << name.kafka;
+    EXPECT_EQ(count(name.ours), name.kind == KafkaName::Kind::kOption ? 1 : 0) << name.ours;
+  }
 }
 
 TEST(ConfigTest, BrokenYamlIsOneSentenceWithTheLine) {

@@ -125,10 +125,19 @@ TEST(BalancePlan, AnyLayoutEndsSpreadOverRacksAndNeedsNoSecondPlan) {
   }
 }
 
+TEST(BalancePlan, OnePlanResizesTheTopicsThatAreNamed) {
+  Layout layout = NodesIn(3);
+  for (const char* topic : {"a", "b", "c"}) Add(layout, topic, 2, {1});
+  const auto plan = PlanReplicas(layout, {"a", "c"}, 2);
+  for (const Layout::Partition& partition : Applied(layout, *plan).partitions) {
+    EXPECT_EQ(partition.replicas.size(), partition.where.topic == "b" ? 1u : 2u);
+  }
+}
+
 TEST(BalancePlan, MoreReplicasGoToOtherRacksAndTheOldOnesStay) {
   Layout layout = NodesIn(6, 3);
   Add(layout, "t", 6, {1});
-  const auto plan = PlanReplicas(layout, "t", 3);
+  const auto plan = PlanReplicas(layout, {"t"}, 3);
   ASSERT_EQ(plan->moves.size(), 6u);
   for (const Move& move : plan->moves) {
     EXPECT_EQ(RacksOf(layout, move.to), 3u);
@@ -140,11 +149,11 @@ TEST(BalancePlan, ANodeThatIsDownLosesItsReplicasFirstAndGetsNone) {
   Layout layout = NodesIn(3);
   layout.nodes[1] = {.view = {}, .trouble = "down"};
   Add(layout, "t", 4, {1, 2, 3});
-  const auto plan = PlanReplicas(layout, "t", 2);
+  const auto plan = PlanReplicas(layout, {"t"}, 2);
   EXPECT_EQ(plan->after.at(1).replicas, 0);
-  EXPECT_EQ(PlanReplicas(Applied(layout, *plan), "t", 3).error().code,
+  EXPECT_EQ(PlanReplicas(Applied(layout, *plan), {"t"}, 3).error().code,
             ErrorCode::kFailedPrecondition);
-  EXPECT_EQ(PlanReplicas(layout, "t", 4).error().code, ErrorCode::kInvalidArgument);
+  EXPECT_EQ(PlanReplicas(layout, {"t"}, 4).error().code, ErrorCode::kInvalidArgument);
 }
 
 }  // namespace

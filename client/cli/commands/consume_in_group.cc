@@ -1,0 +1,259 @@
+#include "client/cli/commands/consume_in_group.h"
+
+#include <algorithm>
+#include <iostream>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "client/cli/output/json.h"
+#include "client/cli/output/record_format.h"
+#include "client/cli/output/sentences.h"
+#include "client/cli/parser/values.h"
+#include "client/cli/stop_signal.h"
+#include "client/grpc_group_member.h"
+#include "jangada/consumer.h"
+
+namespace jangada::client {
+namespace {
+
+using Phase = Membership::Phase;
+
+/// How often a wait looks whether it should end.
+constexpr int64_t kPollMs = 100;
+/// After a kill the next member prints again what was printed within this time.
+constexpr int64_t kCommitEveryUs = 1'000'000;
+/// How long a trouble lasts before it is told while there is no end to give up at.
+constexpr int64_t kTellTroubleUs = 3'000'000;
+
+void Tell(const std::string& text) { std::cerr << "jangada: " << Sentence(text) << "\n"; }
+
+/// How far a member has come in the partitions of one assignment.
+class Share {
+ public:
+  Share(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
+        int32_t generation)
+      : context_(context),
+        options_(options),
+        ranges_(ranges),
+        generation_(generation),
+        consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest}) {}
+
+  void Assign(const GroupOffset& committed) {
+    const ReadRange range = RangeOf(committed.where);
+    const int64_t start = committed.offset < 0 ? range.start : committed.offset;
+    offsets_[committed.where] = {.committed = committed.offset, .printed = start};
+    if (StopsAtEnd() && start >= range.end) return;
+    unfinished_.insert(committed.where);
+    consumer_.Assign(committed.where, start);
+  }
+
+  /// Prints the next records, at most `limit`, and answers how many.
+  Result<int64_t> PrintNext(const RecordFormat& format, int64_t limit) {
+    TRY_ASSIGN(const ConsumedRecords polled, consumer_.Poll(kPollMs));
+    if (!unfinished_.contains(polled.where)) {
+      for (const TopicPartition& where : std::set(unfinished_)) Advance(where, std::nullopt);
+      return 0;
+    }
+    TellOfDeleted(polled);
+    const int64_t end = StopsAtEnd() ? RangeOf(polled.where).end : INT64_MAX;
+    std::string out;
+    int64_t count = 0;
+    std::optional<int64_t> first_unprinted;
+    for (const Record& record : polled.records) {
+      if (record.offset >= end || count == limit) {
+        first_unprinted = record.offset;
+        break;
+      }
+      if (context_.output.json) {
+        out += json::Record(polled.where, record);
+      } else {
+        format.Append(&out, polled.where.partition, record);
+      }
+      ++count;
+    }
+    TRY(context_.output.PrintRaw(out));
+    Advance(polled.where, first_unprinted);
+    return count;
+  }
+
+  Status Commit(GroupMember& member) {
+    std::vector<GroupOffset> due;
+    for (const auto& [where, offsets] : offsets_) {
+      if (offsets.printed != offsets.committed) due.push_back({where, offsets.printed});
+    }
+    if (due.empty()) return {};
+    TRY(member.Commit(generation_, due, context_.timeout_ms));
+    for (const GroupOffset& one : due) offsets_[one.where].committed = one.offset;
+    return {};
+  }
+
+  bool at_end() const { return StopsAtEnd() && unfinished_.empty(); }
+  std::string trouble() const { return consumer_.trouble(); }
+
+ private:
+  struct Offsets {
+    int64_t committed = -1;
+    int64_t printed = 0;  // of the next record to print
+  };
+
+  bool StopsAtEnd() const { return !options_.follow && options_.count == 0; }
+
+  /// A partition that was added after the command began was empty then.
+  ReadRange RangeOf(const TopicPartition& where) const {
+    const auto found = ranges_.find(where);
+    return found == ranges_.end() ? ReadRange() : found->second;
+  }
+
+  /// Where all that was polled is printed, the position counts: offsets may hold no record.
+  void Advance(const TopicPartition& where, std::optional<int64_t> first_unprinted) {
+    int64_t& printed = offsets_[where].printed;
+    printed = first_unprinted ? *first_unprinted : consumer_.Position(where).value_or(printed);
+    if (!StopsAtEnd() || printed < RangeOf(where).end) return;
+    unfinished_.erase(where);
+    consumer_.Unassign(where);
+  }
+
+  void TellOfDeleted(const ConsumedRecords& polled) {
+    const int64_t printed = offsets_[polled.where].printed;
+    if (polled.records.empty()) return;
+    const int64_t missed = std::min(polled.log_start_offset, polled.records[0].offset) - printed;
+    if (missed <= 0) return;
+    Tell("skipped " + Counted(missed, "record") + " of " + Shown(polled.where) +
+         ", deleted before the group read so far");
+  }
+
+  const Context& context_;
+  const ConsumeOptions& options_;
+  const ReadRanges& ranges_;
+  const int32_t generation_;
+  Consumer consumer_;
+  std::map<TopicPartition, Offsets> offsets_;
+  std::set<TopicPartition> unfinished_;
+};
+
+/// The loop of the command: follows the group, and knows when it is done.
+class GroupPrinter {
+ public:
+  GroupPrinter(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
+               RecordFormat format)
+      : context_(context),
+        options_(options),
+        ranges_(ranges),
+        format_(std::move(format)),
+        member_(context.client, options.group, options.topic) {}
+
+  Status Run() {
+    Status read;
+    while (read.ok() && !Done() && !stop_.requested()) read = Step();
+    const Status committed = share_ ? share_->Commit(member_) : Status();
+    if (!read.ok()) return read;
+    if (!committed.ok()) return Uncommitted(committed.error());
+    if (Done() || EndsOnlyByStop()) return {};
+    return Error{ErrorCode::kInternal,
+                 "stopped after " + Counted(printed_, "record") + ", before the end"};
+  }
+
+ private:
+  bool EndsOnlyByStop() const { return options_.follow && options_.count == 0; }
+  bool Done() const {
+    return options_.count > 0 ? printed_ >= options_.count : share_ && share_->at_end();
+  }
+
+  static Error Uncommitted(const Error& why) {
+    return {why.code, "the last records are not committed, so the group may print them again: " +
+                          Sentence(why.message)};
+  }
+
+  Status Step() {
+    // A member that the group does not hear may have lost its partitions.
+    const bool reads = share_ && member_.trouble().empty();
+    TRY_ASSIGN(const Membership membership, member_.Await(version_, reads ? 0 : kPollMs));
+    if (membership.version != version_) return Follow(membership);
+    if (reads && share_) {
+      const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
+      TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit));
+      printed_ += count;
+      if (count > 0) waits_since_us_ = NowUs();
+      if (NowUs() >= commit_at_us_ && !Done()) TRY(CommitMeanwhile());
+    }
+    return Done() ? Status() : CheckPatience();
+  }
+
+  Status Follow(const Membership& membership) {
+    version_ = membership.version;
+    TRY(CommitMeanwhile());
+    share_.reset();
+    waits_since_us_ = NowUs();
+    if (membership.phase == Phase::kReading) {
+      Share& share = share_.emplace(context_, options_, ranges_, membership.generation);
+      for (const GroupOffset& committed : membership.partitions) share.Assign(committed);
+    } else if (membership.phase != Phase::kJoining) {
+      member_.Release(version_);
+    }
+    return {};
+  }
+
+  /// Only a refusal that will last ends the command.
+  Status CommitMeanwhile() {
+    const Status committed = share_ ? share_->Commit(member_) : Status();
+    commit_at_us_ = NowUs() + kCommitEveryUs;
+    if (committed.ok()) return {};
+    const Error error = Uncommitted(committed.error());
+    if (error.code != ErrorCode::kUnavailable && error.code != ErrorCode::kFailedPrecondition) {
+      share_.reset();
+      return error;
+    }
+    Tell(error.message);
+    return {};
+  }
+
+  Status CheckPatience() {
+    std::string trouble = member_.trouble();
+    if (trouble.empty() && share_) trouble = share_->trouble();
+    // A rebalance may take longer than --timeout; the group bounds it.
+    if (trouble.empty() && (!share_ || EndsOnlyByStop())) {
+      waits_since_us_ = NowUs();
+      told_trouble_ = false;
+    }
+    const int64_t waited_us = NowUs() - waits_since_us_;
+    if (EndsOnlyByStop()) {
+      if (waited_us >= kTellTroubleUs && !std::exchange(told_trouble_, true)) {
+        Tell("waiting: " + Sentence(trouble));
+      }
+      return {};
+    }
+    if (waited_us < context_.timeout_ms * 1000) return {};
+    const std::string nothing = "no record came for " + DurationText(context_.timeout_ms);
+    if (!trouble.empty()) return Error{ErrorCode::kUnavailable, nothing + ": " + Sentence(trouble)};
+    return Error{ErrorCode::kTimeout, nothing + ", after " + Counted(printed_, "record")};
+  }
+
+  const Context& context_;
+  const ConsumeOptions& options_;
+  const ReadRanges& ranges_;
+  const RecordFormat format_;
+  const StopSignal stop_;
+  GroupMember member_;
+  uint64_t version_ = 0;        // of the membership that it follows
+  std::optional<Share> share_;  // absent while it joins
+  int64_t printed_ = 0;
+  int64_t commit_at_us_ = 0;
+  int64_t waits_since_us_ = NowUs();
+  bool told_trouble_ = false;
+};
+
+}  // namespace
+
+Status PrintInGroup(const Context& context, const ConsumeOptions& options,
+                    const ReadRanges& ranges) {
+  if (!options.partitions.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "--group excludes --partition, because the group chooses the partitions"};
+  }
+  TRY_ASSIGN(RecordFormat format,
+             RecordFormat::Parse(options.format.empty() ? "%v\\n" : options.format));
+  return GroupPrinter(context, options, ranges, std::move(format)).Run();
+}
+
+}  // namespace jangada::client

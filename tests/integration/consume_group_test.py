@@ -1,0 +1,115 @@
+"""`jangada consume --group` on three nodes: what it commits, how members share a topic, and the loss of a node."""
+
+import pathlib
+import signal
+import subprocess
+import tempfile
+import unittest
+from typing import Any
+
+from tests.fixture.closed_cluster import ClosedCluster
+from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
+
+
+class ConsumeInGroupTest(ClusterCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(new_cluster(3, "shards=1", "groups.initial_rebalance_delay_ms=0"))
+
+    def produce(self, topic: str, numbers: range, node: int = 1) -> None:
+        lines = "".join(f"{number}\n" for number in numbers).encode()
+        self.assertEqual(self.jangada("produce", topic, "--key-field", "1", data=lines, node=node).returncode, 0)
+
+    def consume(self, topic: str, *words: str) -> list[int]:
+        """In the group that has the topic's name."""
+        return sorted(map(int, self.do("consume", topic, "--group", topic, *words).split()))
+
+    def follow(self, topic: str) -> tuple[subprocess.Popen[bytes], pathlib.Path]:
+        output = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "printed"
+        with output.open("wb") as file:
+            words = ["consume", topic, "--group", topic, "--follow", "--timeout", str(PATIENCE)]
+            process = self.enterContext(subprocess.Popen([*self.cluster.command(), *words], stdout=file))
+        self.addCleanup(process.kill)
+        return process, output
+
+    def group(self, name: str, node: int = 1) -> Any:
+        return self.json("group", "describe", name, node=node)
+
+    def test_each_run_goes_on_where_the_last_one_ended(self) -> None:
+        self.do("topic", "create", "runs", "--partitions", "3")
+        self.produce("runs", range(100))
+        first = self.consume("runs", "--count", "7")
+        self.assertEqual(len(first), 7)
+        self.assertEqual(sorted(first + self.consume("runs")), list(range(100)))
+        self.assertEqual(self.consume("runs", "--from", "beginning"), [])
+        self.produce("runs", range(100, 105))
+        self.assertEqual(self.consume("runs"), list(range(100, 105)))
+        group = self.group("runs")
+        self.assertEqual((group["members"], group["lag_records"]), ([], 0))
+
+    def test_a_new_group_begins_at_from_and_deleted_records_are_named(self) -> None:
+        self.do("topic", "create", "late")
+        self.produce("late", range(3))
+        self.assertEqual(self.consume("late", "--from", "end"), [])
+        self.produce("late", range(3, 10))
+        self.assertEqual(self.consume("late", "--until", "5"), [3, 4])
+        self.do("topic", "trim", "late", "--before", "8")
+        ran = self.jangada("consume", "late", "--group", "late")
+        self.assertEqual((ran.returncode, ran.stdout), (0, b"8\n9\n"))
+        self.assertIn(b"skipped 3 records of partition 0 of late", ran.stderr)
+        self.produce("late", range(10, 12))
+        self.do("topic", "trim", "late", "--before", "end")
+        self.assertEqual(self.jangada("consume", "late", "--group", "late").returncode, 0)
+        self.assertEqual(self.group("late")["partitions"][0]["committed"], 12)
+
+    def test_mistakes_get_one_sentence_and_what_was_not_printed_is_not_committed(self) -> None:
+        self.do("topic", "create", "kept")
+        self.produce("kept", range(3))
+        self.refused(2, "--group excludes --partition", "consume", "kept", "--group", "g", "--partition", "0")
+        self.refused(2, "1024", "consume", "kept", "--group", "g" * 2000)
+        self.refused(3, "there is no topic", "consume", "nothing", "--group", "g")
+        with open("/dev/full", "wb") as full:
+            failed = subprocess.run([*self.cluster.command(), "consume", "kept", "--group", "kept", "--timeout", "60"],
+                                    stdout=full, stderr=subprocess.PIPE, timeout=2 * PATIENCE, check=False)
+        self.assertIn(b"stdout can't be written", failed.stderr)
+        self.assertEqual(self.consume("kept"), [0, 1, 2])
+
+    def test_two_members_share_a_topic_while_a_node_dies(self) -> None:
+        """The last test, by its name."""
+        self.do("topic", "create", "shared", "--partitions", "4")
+        members = [self.follow("shared")]
+
+        def printed() -> list[int]:
+            return sorted(int(line) for _, output in members for line in output.read_text().split("\n")[:-1])
+        self.produce("shared", range(100))
+        self.eventually(lambda: len(printed()) >= 100, "the first member's records")
+        members.append(self.follow("shared"))
+        self.eventually(lambda: [len(one["partitions"]) for one in self.group("shared")["members"]] == [2, 2], "shares")
+        self.produce("shared", range(100, 200))
+        self.eventually(lambda: self.group("shared")["lag_records"] == 0, "commits")
+        self.cluster.kill(1)  # which carries both members' streams
+        self.produce("shared", range(200, 300), node=2)
+        self.eventually(lambda: len(printed()) >= 300, "all records")
+        for process, output in members:
+            process.send_signal(signal.SIGINT)
+            self.assertEqual(process.wait(PATIENCE), 0)
+            self.assertTrue(output.read_text())
+        self.assertEqual(printed(), list(range(300)))
+        self.assertEqual(self.group("shared", node=2)["lag_records"], 0)
+
+
+class ClosedClusterTest(unittest.TestCase):
+    def test_a_member_logs_in_and_needs_the_right_on_its_group(self) -> None:
+        with ClosedCluster(nodes=1, settings=["shards=1", "groups.partitions=1"]) as cluster:
+            alice = cluster.user("alice")
+            cluster.allow(alice, "--consumer", "--topic", "events", "--group", "hers")
+            cluster.run("produce", "events", "--create", "--value", "one")
+            ran = cluster.run_as(alice, "consume", "events", "--group", "hers", "--timeout", "60")
+            self.assertEqual((ran.returncode, ran.stdout), (0, "one\n"), ran.stderr)
+            ran = cluster.run_as(alice, "consume", "events", "--group", "other")
+            self.assertEqual(ran.stdout, "")
+            self.assertIn("'read' on", ran.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
