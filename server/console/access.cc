@@ -23,6 +23,14 @@ bool IsLoopbackHost(std::string_view header) {
   return host == "[::1]" || strcasecmp(host.c_str(), "localhost") == 0;
 }
 
+std::optional<HttpAnswer> AnswerAboutSession(const HttpRequest& request) {
+  if (request.path != "/signed-in" && request.path != "/sign-out") return std::nullopt;
+  const Credentials given = CredentialsOf(request);
+  if (request.path == "/signed-in") return PlainAnswer(200, given.password.empty() ? "no" : "yes");
+  if (given.password.empty() && !given.user.empty()) return PlainAnswer(200, "Signed out.\n");
+  return AskForLogin("Sign out with the button of the console's page.");
+}
+
 std::optional<HttpAnswer> RequireLoopback(const HttpRequest& request) {
   if (!request.loopback_listener) {
     return PlainAnswer(
@@ -35,7 +43,7 @@ std::optional<HttpAnswer> RequireLoopback(const HttpRequest& request) {
        {"forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip"}) {
     if (request.headers.contains(name)) direct = false;
   }
-  if (direct) return std::nullopt;
+  if (direct) return AnswerAboutSession(request);
   return PlainAnswer(
       403,
       "Without a password the console answers only as localhost or 127.0.0.1, and not "
@@ -74,6 +82,7 @@ std::optional<HttpAnswer> RequireUser(const HttpRequest& request) {
                        "Without TLS this port serves /healthz, /metrics and /readyz only; open the "
                        "console with https://, which tls.http_mode must allow.\n");
   }
+  if (auto answer = AnswerAboutSession(request)) return answer;
   const Credentials given = CredentialsOf(request);
   if (!given.password.empty() && IsUtf8(given.user) && IsUtf8(given.password)) return std::nullopt;
   return AskForLogin("Sign in as a user of the cluster; `jangada user create` makes one.");
@@ -126,6 +135,7 @@ std::optional<HttpAnswer> Access::Refusal(const HttpRequest& request, int64_t no
 }
 
 std::optional<HttpAnswer> Access::RequirePassword(const HttpRequest& request, int64_t now_us) {
+  if (auto answer = AnswerAboutSession(request)) return answer;
   if (now_us >= window_end_us_) wrong_passwords_.clear();
   const bool has_own_count =
       wrong_passwords_.size() < kMaxAddresses || wrong_passwords_.contains(request.client);

@@ -8,6 +8,8 @@
 // 3. On a closed node every request carries a user of the cluster and its password, which JsonApi
 //    checks. They must not cross a network in plaintext.
 // 4. Only the console's own page, or a client that is no browser, may do more than GET and HEAD.
+// 5. A browser has no call that forgets a password, but it replaces one: /sign-out accepts only a
+//    request whose password is empty. /signed-in says whether a request carries a password.
 //
 // It belongs to one thread, and has no clock of its own.
 #pragma once
@@ -53,7 +55,7 @@ class Access {
 
   bool uses_cluster_users() const { return uses_cluster_users_; }
 
-  /// nullopt: the request may be served.
+  /// nullopt: the request may be served. The paths of rule 5 are answered here.
   std::optional<HttpAnswer> Refusal(const HttpRequest& request, int64_t now_us);
 
  private:

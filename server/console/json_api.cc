@@ -7,6 +7,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
+#include <charconv>
 #include <condition_variable>
 #include <list>
 #include <map>
@@ -19,6 +20,7 @@
 #include "base/log.h"
 #include "base/thread_executor.h"
 #include "base/utf8.h"
+#include "jangada/v1/admin.pb.h"
 #include "jangada/v1/auth.pb.h"
 #include "server/broker/limits.h"
 #include "server/console/access.h"
@@ -41,34 +43,54 @@ constexpr size_t kMaxSessions = 1024;
 constexpr int64_t kCallUs = 30'000'000;
 static_assert(kCallUs < HttpLimits().handler_timeout_us, "the call's own error says more");
 
+/// A node that takes longer is down or hangs, and must not hold the address's share of calls.
+constexpr int64_t kOtherNodeUs = 3'000'000;
+constexpr char kNodeHeader[] = "jangada-node";
+
 struct Method {
+  enum class Kind {
+    kPlain,
+    kOfOneNode,     // it concerns the node that is asked, which the request may choose
+    kChange,        // it changes the cluster, so the log says who asked for what
+    kSecretChange,  // the same, but its request holds a password and stays out of the log
+  };
   std::string_view name;
-  bool logged = false;  // it changes the cluster, so the log says who asked
+  Kind kind = Kind::kPlain;
 };
+using enum Method::Kind;
 
 /// What the page needs. Changing the set of nodes and recovery stay with the command line.
 constexpr Method kMethods[] = {
-    {"Admin/AlterTopicConfigs", true},
-    {"Admin/CreatePartitions", true},
-    {"Admin/CreateTopic", true},
-    {"Admin/DeleteTopic", true},
+    {"Admin/AlterTopicConfigs", kChange},
+    {"Admin/CreatePartitions", kChange},
+    {"Admin/CreateTopic", kChange},
+    {"Admin/DeleteTopic", kChange},
     {"Admin/DescribeCluster"},
+    {"Admin/DescribeConfig", kOfOneNode},
     {"Admin/DescribePartitions"},
     {"Admin/DescribeTopics"},
     {"Admin/ListTopics"},
-    {"Admin/MovePartition", true},
+    {"Admin/MovePartition", kChange},
     {"Auth/WhoAmI"},
     {"ClusterStatus/GetStatus"},
-    {"ConsumerGroup/CommitOffsets", true},
-    {"ConsumerGroup/DeleteGroup", true},
+    {"ConsumerGroup/CommitOffsets", kChange},
+    {"ConsumerGroup/DeleteGroup", kChange},
     {"ConsumerGroup/DescribeGroup"},
+    {"ConsumerGroup/FetchOffsets"},
     {"ConsumerGroup/ListGroups"},
     {"Log/Fetch"},
     {"Log/ListOffsets"},
     {"Log/Produce"},
-    {"Maintenance/DescribeReplicas"},
+    {"Maintenance/DescribeReplicas", kOfOneNode},
+    {"Security/CreateAcls", kChange},
+    {"Security/CreateUser", kSecretChange},
+    {"Security/DeleteAcls", kChange},
+    {"Security/DeleteUser", kChange},
+    {"Security/ListAcls"},
+    {"Security/ListUsers"},
+    {"Security/SetPassword", kSecretChange},
     {"Trash/ListTrash"},
-    {"Trash/UndeleteTopic", true},
+    {"Trash/UndeleteTopic", kChange},
 };
 
 const Method* MethodAt(std::string_view path) {
@@ -155,6 +177,46 @@ HttpAnswer UnknownMethod() {
                      "There is no such method; below /api/v1/ there are " + names + ".");
 }
 
+using Stub = grpc::TemplatedGenericStub<protobuf::Message, protobuf::Message>;
+
+std::shared_ptr<Stub> Dial(const std::string& address, const GrpcTls* tls, bool with_tls) {
+  return std::make_shared<Stub>(OpenChannel(address, NodeCredentials(tls, with_tls),
+                                            grpc_api::ChannelSettings(kMaxGrpcMessageBytes)));
+}
+
+/// The channels to the cluster's other nodes.
+class OtherNodes {
+ public:
+  explicit OtherNodes(const GrpcTls* tls) : tls_(tls) {}
+
+  /// Null: `cluster` has no such node, or does not know its address.
+  std::shared_ptr<Stub> Find(const v1::DescribeClusterResponse& cluster, int32_t id) {
+    const auto address_of = [&cluster](int32_t wanted) {
+      const auto node = std::ranges::find(cluster.nodes(), wanted, &v1::Node::node_id);
+      return node == cluster.nodes().end() ? std::string() : node->grpc_address();
+    };
+    std::erase_if(connections_, [&](const auto& entry) {
+      return entry.second.address != address_of(entry.first) ||
+             entry.second.with_tls != DialsWithTls(tls_, NodeId(entry.first));
+    });
+    const std::string address = address_of(id);
+    if (address.empty()) return nullptr;
+    const bool with_tls = DialsWithTls(tls_, NodeId(id));
+    Connection& connection = connections_[id];
+    if (connection.stub == nullptr) connection = {address, with_tls, Dial(address, tls_, with_tls)};
+    return connection.stub;
+  }
+
+ private:
+  struct Connection {
+    std::string address;
+    bool with_tls = false;
+    std::shared_ptr<Stub> stub;
+  };
+  const GrpcTls* const tls_;
+  std::map<int32_t, Connection> connections_;
+};
+
 /// Spares the hashing of a password that a browser sends with every request.
 struct Session {
   std::string password_digest;
@@ -177,7 +239,35 @@ struct PendingCall {
   std::optional<v1::LoginResponse> token;  // once this call has begun a login
   std::unique_ptr<protobuf::Message> request;
   std::unique_ptr<protobuf::Message> response;
+  int32_t node = 0;  // that the request has chosen; 0: this one
+  v1::DescribeClusterResponse cluster;
+  std::shared_ptr<Stub> other_node;  // null: the call goes to this node
 };
+
+/// The node that the request's header chooses; 0: none.
+Result<int32_t> ChosenNode(const Method& method, const HttpRequest& request) {
+  const std::string_view text = request.header(kNodeHeader);
+  int32_t node = 0;
+  if (text.empty()) return node;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), node);
+  if (method.kind == kOfOneNode && error == std::errc() && end == text.end() && node > 0) {
+    return node;
+  }
+  return Error{ErrorCode::kInvalidArgument,
+               "The header Jangada-Node takes a node's id, and only with Admin/DescribeConfig and "
+               "Maintenance/DescribeReplicas."};
+}
+
+/// Another node's refusal must not make the browser ask for a password that this node accepts.
+HttpAnswer ErrorOfOtherNode(int32_t id, const grpc::Status& status) {
+  const std::string node = "Node " + std::to_string(id);
+  if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
+    return ErrorAnswer(ErrorCode::kPermissionDenied,
+                       node + " does not let this console's user in; open its own console.");
+  }
+  if (grpc_api::DetailFrom(status)) return ErrorAnswer(status);
+  return ErrorAnswer(ErrorCode::kUnavailable, node + " does not answer; see the overview.");
+}
 
 }  // namespace
 
@@ -185,22 +275,24 @@ struct JsonApi::Impl {
   using Calls = std::list<PendingCall>;
 
   Impl(const std::string& address, const GrpcTls* tls, bool with_logins)
-      : logs_in(with_logins),
-        stub(OpenChannel(address, NodeCredentials(tls, tls != nullptr),
-                         grpc_api::ChannelSettings(kMaxGrpcMessageBytes))) {}
+      : logs_in(with_logins), own_node(Dial(address, tls, tls != nullptr)), other_nodes(tls) {}
 
   // On `thread`.
   void Start(Calls::iterator call);
   void LogIn(Calls::iterator call);
   void OnLogin(Calls::iterator call, const grpc::Status& status);
   void Invoke(Calls::iterator call, const std::string& token);
+  void FindNode(Calls::iterator call, const std::string& token);
+  void OnCluster(Calls::iterator call, const std::string& token);
+  void Send(Calls::iterator call, const std::string& token);
   PendingCall::Rpc& NewRpc(Calls::iterator call, std::string_view method);
   void OnResponse(Calls::iterator call, const grpc::Status& status);
   void Finish(Calls::iterator call, HttpAnswer answer);
 
   const bool logs_in;
   std::map<std::pair<std::string, std::string>, Session> sessions;  // by client and user
-  grpc::TemplatedGenericStub<protobuf::Message, protobuf::Message> stub;
+  const std::shared_ptr<Stub> own_node;
+  OtherNodes other_nodes;
   std::mutex mutex;
   std::condition_variable finished;
   Calls calls;           // the list changes under `mutex`
@@ -234,10 +326,10 @@ void JsonApi::Impl::LogIn(Calls::iterator call) {
   call->login.set_user(call->credentials.user);
   call->login.set_password(call->credentials.password);
   PendingCall::Rpc& rpc = NewRpc(call, "Auth/Login");
-  stub.UnaryCall(&rpc.context, rpc.name, {}, &call->login, &call->token.emplace(),
-                 [this, call, executor = thread](const grpc::Status& status) {
-                   executor->Post([this, call, status] { OnLogin(call, status); });
-                 });
+  own_node->UnaryCall(&rpc.context, rpc.name, {}, &call->login, &call->token.emplace(),
+                      [this, call, executor = thread](const grpc::Status& status) {
+                        executor->Post([this, call, status] { OnLogin(call, status); });
+                      });
 }
 
 void JsonApi::Impl::OnLogin(Calls::iterator call, const grpc::Status& status) {
@@ -261,6 +353,35 @@ void JsonApi::Impl::Invoke(Calls::iterator call, const std::string& token) {
                                     "The body must be a " + descriptor.input_type()->name() +
                                         " in JSON: " + why.substr(0, why.find('\n'))));
   }
+  call->node == 0 ? Send(call, token) : FindNode(call, token);
+}
+
+void JsonApi::Impl::FindNode(Calls::iterator call, const std::string& token) {
+  PendingCall::Rpc& rpc = NewRpc(call, "Admin/DescribeCluster");
+  if (logs_in) rpc.context.AddMetadata(grpc_api::kAuthorizationKey, "Bearer " + token);
+  own_node->UnaryCall(&rpc.context, rpc.name, {}, &v1::DescribeClusterRequest::default_instance(),
+                      &call->cluster,
+                      [this, call, token, executor = thread](const grpc::Status& status) {
+                        executor->Post([this, call, token, status] {
+                          status.ok() ? OnCluster(call, token) : OnResponse(call, status);
+                        });
+                      });
+}
+
+void JsonApi::Impl::OnCluster(Calls::iterator call, const std::string& token) {
+  if (call->node == call->cluster.node_id()) return Send(call, token);
+  call->other_node = other_nodes.Find(call->cluster, call->node);
+  if (call->other_node == nullptr) {
+    return Finish(call, ErrorAnswer(ErrorCode::kNotFound, "The cluster has no node " +
+                                                              std::to_string(call->node) +
+                                                              " that has started."));
+  }
+  call->deadline = std::min(call->deadline, grpc_api::AfterNow(kOtherNodeUs));
+  Send(call, token);
+}
+
+void JsonApi::Impl::Send(Calls::iterator call, const std::string& token) {
+  Stub& stub = call->other_node ? *call->other_node : *own_node;
   PendingCall::Rpc& rpc = NewRpc(call, call->method->name);
   if (logs_in) rpc.context.AddMetadata(grpc_api::kAuthorizationKey, "Bearer " + token);
   stub.UnaryCall(&rpc.context, rpc.name, {}, call->request.get(), call->response.get(),
@@ -271,13 +392,15 @@ void JsonApi::Impl::Invoke(Calls::iterator call, const std::string& token) {
 
 void JsonApi::Impl::OnResponse(Calls::iterator call, const grpc::Status& status) {
   constexpr size_t kLoggedBytes = 300;
+  if (call->other_node && !status.ok()) return Finish(call, ErrorOfOtherNode(call->node, status));
   const bool rejected = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
   if (rejected && logs_in && !call->token) return LogIn(call);
   HttpAnswer answer = status.ok() ? JsonAnswer(200, *call->response) : ErrorAnswer(status);
-  if (call->method->logged) {
+  const Method::Kind kind = call->method->kind;
+  if (kind == kChange || kind == kSecretChange) {
     log::Info("console call method={} from={} status={} request={{{}}}", call->method->name,
               call->http.client, answer.status,
-              CutText(call->request->ShortDebugString(), kLoggedBytes));
+              kind == kChange ? CutText(call->request->ShortDebugString(), kLoggedBytes) : "");
   }
   Finish(call, std::move(answer));
 }
@@ -310,6 +433,8 @@ JsonApi::~JsonApi() {
 void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
   const Method* const method = MethodAt(request.path);
   if (method == nullptr) return done(UnknownMethod());
+  const Result<int32_t> node = ChosenNode(*method, request);
+  if (!node.ok()) return done(ErrorAnswer(node.error().code, node.error().message));
   std::unique_lock lock(impl_->mutex);
   // An address holds no more calls than are left for the others.
   const auto held =
@@ -323,6 +448,7 @@ void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
   }
   const auto call = impl_->calls.emplace(impl_->calls.end());
   call->method = method;
+  call->node = *node;
   call->http = std::move(request);
   call->done = std::move(done);
   impl_->thread->Post([impl = impl_.get(), call] { impl->Start(call); });

@@ -1,7 +1,8 @@
 // JsonApi: POST /api/v1/SERVICE/METHOD is a unary call of the node's own gRPC API, with request and
 // response in protobuf's JSON mapping. So validation, forwarding and errors exist once, in
 // server/grpc. Only the methods that json_api.cc lists are offered. A call has the rights of the
-// request's user, or else of an anonymous client, and never those of the node.
+// request's user, or else of an anonymous client, and never those of the node. With the header
+// Jangada-Node, a method that concerns only the node that is asked goes to the node of that id.
 //
 // The methods belong to one thread. JSON is parsed and printed on a thread of the API's own, so a
 // large answer delays neither health probes nor gRPC clients.

@@ -3,24 +3,30 @@
 const MAX_BODY_BYTES = 2 << 20;
 const TIMEOUT_MS = 40_000; // longer than the node's own limit
 
-/** Resolves to the response, or rejects with an Error whose message is meant for the user. */
-export async function call(method, request = {}, timeoutMs = TIMEOUT_MS) {
+/** Relative to the page, for a proxy that adds a prefix; without user:password@, which fetch refuses. */
+export const urlOf = (path) => new URL(path, location.origin + location.pathname);
+
+/**
+ * Resolves to the response, or rejects with an Error whose message is meant for the user. `node`: the id of the node
+ * to ask, for the methods that concern one node.
+ */
+export async function call(method, request = {}, { timeoutMs = TIMEOUT_MS, node } = {}) {
   const body = JSON.stringify(request);
   if (body.length > MAX_BODY_BYTES) throw new Error("This is too large for the console; use the command line.");
-  // Relative to the page, for a proxy that adds a prefix; without user:password@, which fetch refuses.
-  const url = new URL(`api/v1/${method}`, location.origin + location.pathname);
+  const url = urlOf(`api/v1/${method}`);
   let response, text;
   try {
-    const headers = { "Content-Type": "application/json" };
+    const headers = { "Content-Type": "application/json", ...(node && { "Jangada-Node": node }) };
     response = await fetch(url, { method: "POST", headers, body, signal: AbortSignal.timeout(timeoutMs) });
     text = await response.text();
   } catch {
-    throw new Error(`The node at ${location.host} does not answer. Start it, or open the console of another node.`);
+    throw Object.assign(new Error(`The node at ${location.host} does not answer.`), { unreachable: true });
   }
   if (response.ok) return JSON.parse(text);
   const isJson = response.headers.get("Content-Type") === "application/json";
   const error = new Error(isJson ? JSON.parse(text).message : text);
   error.denied = isJson && response.status === 403; // the user lacks a right
+  error.notFound = isJson && response.status === 404;
   throw error;
 }
 

@@ -18,14 +18,19 @@ export const fromText = (text) => new TextEncoder().encode(text);
 /** Bytes that are not UTF-8 become replacement characters. */
 export const toText = (bytes) => lenientUtf8.decode(bytes);
 
-/** The text, or null if the bytes are not printable UTF-8. */
-export function printableText(bytes) {
+/** The text, or null if the bytes are not UTF-8. */
+export function utf8Text(bytes) {
   try {
-    const text = strictUtf8.decode(bytes);
-    return CONTROL_CHARACTER.test(text) ? null : text;
+    return strictUtf8.decode(bytes);
   } catch {
     return null;
   }
+}
+
+/** The text, or null if the bytes are not printable UTF-8. */
+export function printableText(bytes) {
+  const text = utf8Text(bytes);
+  return text === null || CONTROL_CHARACTER.test(text) ? null : text;
 }
 
 export function fromHex(text) {

@@ -11,9 +11,11 @@ const MAX_RATE_INTERVAL_MS = 20_000; // over more, it says little about the pres
 export class Series {
   points = [];
 
+  /** Undefined: it is not known now, and an old value must not pass for the current one. */
   add(value) {
     const time = performance.now();
-    this.points = [...this.points.filter((point) => point.time > time - KEPT_MS), { time, value }];
+    const kept = this.points.filter((point) => point.time > time - KEPT_MS);
+    this.points = value === undefined ? [] : [...kept, { time, value }];
   }
 
   get last() {
@@ -61,7 +63,7 @@ export function chart(title, series, format) {
   const scale =
     series.spanMs > 0
       ? [`last ${duration(Math.ceil(series.spanMs / 1000) * 1000)}`, `peak ${format(series.peak)}`]
-      : ["measuring…"];
+      : [series.last === undefined ? "not known" : "measuring…"];
   return h(
     "figure",
     { class: "card" },

@@ -28,22 +28,22 @@ export function isJsonTree(text) {
   return opens(tokens[0]) && tokens.length <= MAX_TOKENS;
 }
 
-/** Requires isJsonTree(text). */
-export function jsonTree(text) {
+/** Requires isJsonTree(text). What `search` finds is marked, and its branches are open. */
+export function jsonTree(text, search) {
   const tokens = tokensOf(text).reverse();
-  const unescaped = (token) => JSON.stringify(JSON.parse(token));
+  const unescaped = (token) => search.marked(JSON.stringify(JSON.parse(token)));
   function value(label, depth) {
     const token = tokens.pop();
     if (token.startsWith('"')) return h("div", {}, label, h("span", { class: "good" }, unescaped(token)));
-    if (!opens(token)) return h("div", {}, label, h("span", { class: "notice" }, token));
+    if (!opens(token)) return h("div", {}, label, h("span", { class: "notice" }, search.marked(token)));
     const isObject = token === "{";
     const children = [];
-    while (!closes(tokens.at(-1))) children.push(value(isObject && `${unescaped(tokens.pop())}: `, depth + 1));
+    while (!closes(tokens.at(-1))) children.push(value(isObject && [unescaped(tokens.pop()), ": "], depth + 1));
     const closing = tokens.pop();
     if (children.length === 0) return h("div", {}, label, token + closing);
     return h(
       "details",
-      { open: depth < OPEN_DEPTH },
+      { open: depth < OPEN_DEPTH || children.some((child) => child.querySelector("mark")) },
       h("summary", {}, label, muted(token + plural(children.length, isObject ? "field" : "item") + closing)),
       h("div", {}, children),
     );

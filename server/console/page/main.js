@@ -3,14 +3,18 @@
 // A view is {content, refresh(), onStatus(), onStatusDenied(), close()}: its elements, an async function that fetches
 // and shows its data, and optionally what to do when status.js has news or is refused, and when the user leaves.
 
-import { call } from "./api.js";
-import { badge, show, titleBar } from "./dom.js";
+import { accessView } from "./access.js";
+import { urlOf } from "./api.js";
+import { badge, h, show, titleBar } from "./dom.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
 import { groupsView } from "./groups.js";
+import { nodeView } from "./node.js";
+import { fetchNodes, knowsNodesOf, otherConsoles } from "./node_list.js";
 import { nodesView } from "./nodes.js";
 import { overview } from "./overview.js";
-import { poll } from "./refresh.js";
+import { poll, stopAllPolling } from "./refresh.js";
+import { isSignedIn, signOut, userName } from "./session.js";
 import { refreshStatus, status } from "./status.js";
 import { topicView } from "./topic.js";
 import { topicsView } from "./topics.js";
@@ -39,7 +43,9 @@ function viewAt({ section, name, tab, query }) {
     case "groups":
       return name ? groupView(name) : groupsView();
     case "nodes":
-      return nodesView();
+      return name ? nodeView(name) : nodesView();
+    case "access":
+      return accessView();
     default:
       return { content: [titleBar("No such page", "Choose a section above.")], async refresh() {} };
   }
@@ -67,7 +73,7 @@ function navigate() {
 function showFailure(source, failure) {
   failures[source] = failure;
   const first = failures.status ?? failures.view;
-  show(document.getElementById("failure"), first?.message);
+  show(document.getElementById("failure"), first?.message, first?.unreachable && otherConsoles());
   main.classList.toggle("stale", Boolean(first));
 }
 
@@ -78,10 +84,25 @@ function healthBadge() {
 }
 
 async function showUser() {
-  const { principal, authenticated_by } = await call("Auth/WhoAmI");
-  const user = document.getElementById("user");
-  user.hidden = authenticated_by === "none";
-  show(user, principal.replace(/^User:/, ""));
+  const [name, signedIn] = await Promise.all([userName(), isSignedIn()]);
+  Object.assign(document.getElementById("user"), { hidden: !name, textContent: name ?? "" });
+  Object.assign(document.getElementById("sign-out"), { hidden: !signedIn, onclick: leave });
+}
+
+/** Ends all calls first, each of which would make the browser ask for the password, and leaves nothing on the page. */
+async function leave() {
+  stopAllPolling();
+  removeEventListener("hashchange", navigate);
+  view.close?.();
+  for (const element of document.querySelectorAll("header > :not(.brand), #failure, #toast")) element.remove();
+  main.replaceChildren();
+  main.classList.remove("stale");
+  const again = h("p", {}, h("a", { href: urlOf("") }, "Sign in again"));
+  const content = (await signOut())
+    ? [titleBar("Signed out"), again]
+    : [titleBar("Not signed out"), h("p", { class: "error" }, "This browser keeps the password until it is closed.")];
+  main.replaceChildren(...content);
+  document.title = "Jangada";
 }
 
 function focusSearch(event) {
@@ -95,7 +116,15 @@ addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
 navigate();
 showUser().catch(() => {}); // the polls report a node that does not answer
-poll(refreshStatus, (failure) => {
+const firstNodes = fetchNodes().catch(() => {});
+
+/** Keeps the addresses of the other nodes for the time when this one no longer answers. */
+async function refreshCluster() {
+  await Promise.all([refreshStatus(), firstNodes]);
+  if (!knowsNodesOf(status)) await fetchNodes();
+}
+
+poll(refreshCluster, (failure) => {
   if (failure?.denied) {
     // A user who may not describe the cluster can still work with topics and groups.
     showFailure("status", null);

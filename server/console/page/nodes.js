@@ -1,14 +1,16 @@
 // The list of nodes.
 
-import { call } from "./api.js";
-import { badge, h, muted, show, titleBar } from "./dom.js";
+import { badge, h, muted, route, show, titleBar } from "./dom.js";
 import { UNKNOWN, count, duration, ifKnown, size } from "./format.js";
+import { fetchNodes } from "./node_list.js";
 import { status } from "./status.js";
 import { Table } from "./table.js";
 
-export const fetchNodes = async () => (await call("Admin/DescribeCluster")).nodes;
-
 const summaryOf = (node) => status?.nodes.find((summary) => summary.node_id === node.node_id);
+
+// The API answers 0 where it knows nothing.
+const reportOf = (node) => (summaryOf(node)?.reported ? summaryOf(node) : undefined);
+const placementOf = (node) => (status?.partitions ? summaryOf(node) : undefined);
 
 function stateOf(node) {
   if (!node.grpc_address) return badge("muted", "not started");
@@ -25,10 +27,16 @@ function agoText(at) {
 }
 
 export const NODE_COLUMNS = [
-  { title: "Node", cell: (node) => [node.node_id, node.node_id === status?.controller && muted(" controller")] },
+  {
+    title: "Node",
+    cell: ({ node_id: id }) => [
+      h("a", { href: route("nodes", id), title: "Show its options" }, `node ${id}`),
+      id === status?.controller && muted(" controller"),
+    ],
+  },
   { title: "State", cell: stateOf },
-  { title: "Leaders", number: true, cell: (node) => ifKnown(summaryOf(node)?.leaders, count) },
-  { title: "Replicas", number: true, cell: (node) => ifKnown(summaryOf(node)?.replicas, count) },
+  { title: "Leaders", number: true, cell: (node) => ifKnown(placementOf(node)?.leaders, count) },
+  { title: "Replicas", number: true, cell: (node) => ifKnown(placementOf(node)?.replicas, count) },
   {
     title: "Disk free",
     number: true,
@@ -38,22 +46,19 @@ export const NODE_COLUMNS = [
 
 export function nodesView() {
   const subtitle = h("span");
-  const details = {
-    Rack: "rack",
-    Version: "version",
-    Commit: "commit",
-    Kafka: "kafka_address",
-    gRPC: "grpc_address",
-    HTTP: "http_address",
-  };
+  const addresses = { Kafka: "kafka_address", gRPC: "grpc_address", HTTP: "http_address" };
+  const addressesOf = (node) =>
+    Object.entries(addresses).map(([name, field]) => h("div", {}, muted(`${name} `), node[field] || UNKNOWN));
   const table = new Table({
     label: "nodes",
     columns: [
       ...NODE_COLUMNS,
       { title: "Scrubbed", cell: (node) => agoText(summaryOf(node)?.scrubbed_at_ms) },
       { title: "Erased", cell: (node) => agoText(summaryOf(node)?.erased_before_ms) },
-      { title: "Repaired", number: true, cell: (node) => ifKnown(summaryOf(node)?.repaired_entries, count) },
-      ...Object.entries(details).map(([title, field]) => ({ title, cell: (node) => node[field] || UNKNOWN })),
+      { title: "Repaired", number: true, cell: (node) => ifKnown(reportOf(node)?.repaired_entries, count) },
+      { title: "Rack", cell: (node) => node.rack || UNKNOWN },
+      { title: "Version", cell: (node) => [node.version || UNKNOWN, h("small", {}, node.commit)] },
+      { title: "Addresses", wide: true, cell: addressesOf },
     ],
     empty: "This node knows no cluster yet.",
   });

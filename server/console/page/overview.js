@@ -4,8 +4,9 @@ import { chart } from "./chart.js";
 import { badge, h, link, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { LAG_COLUMNS } from "./groups.js";
-import { NODE_COLUMNS, fetchNodes } from "./nodes.js";
-import { status, totalLag, traffic } from "./status.js";
+import { fetchNodes } from "./node_list.js";
+import { NODE_COLUMNS } from "./nodes.js";
+import { isLagComplete, status, totalLag, traffic } from "./status.js";
 import { Table } from "./table.js";
 
 const SHOWN_GROUPS = 5;
@@ -57,10 +58,8 @@ export function overview() {
         chart("Records in", traffic.produced_records, (value) => `${count(value)}/s`),
         chart("Bytes in", traffic.produced_bytes, bytesPerSecond),
         chart("Bytes out", traffic.fetched_bytes, bytesPerSecond),
-        chart(
-          status.partitions?.without_leader === 0 ? "Lag of all groups" : "Lag, as far as known",
-          totalLag,
-          (value) => plural(value, "record"),
+        chart(isLagComplete() ? "Lag of all groups" : "Lag, as far as known", totalLag, (value) =>
+          plural(value, "record"),
         ),
       );
       nodes.update();

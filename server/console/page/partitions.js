@@ -96,6 +96,7 @@ export function partitionsTab() {
       { title: "Partition", cell: (state) => state.partition, sort: (state) => state.partition },
       {
         title: "State",
+        wide: true,
         cell: (state) => [healthOf([state]), h("small", {}, state.why.replace(/^Short of replicas: /, ""))],
         sort: (state) => state.health,
       },

@@ -2,7 +2,6 @@
 // order of its offsets; between partitions the timestamps decide. It fetches only as far as it is asked to read.
 
 import { call, forEachLimited } from "./api.js";
-import { fromBase64, toText } from "./bytes.js";
 import { sum } from "./format.js";
 
 // Where one read() gives up; the next one continues from there.
@@ -15,13 +14,6 @@ const MAX_BUFFERED_BYTES = 2 << 20; // of one partition; one record may be large
 
 const partsOf = (record) => [record.key, record.value, ...record.headers.map((header) => header.value)].filter(Boolean);
 const bytesOf = (record) => sum(partsOf(record), (base64) => (base64.length * 3) / 4);
-
-function contains(record, lowerCaseText) {
-  const matches = (text) => text.toLowerCase().includes(lowerCaseText);
-  return (
-    partsOf(record).some((part) => matches(toText(fromBase64(part)))) || record.headers.some(({ key }) => matches(key))
-  );
-}
 
 /** The unread part of one partition: `buffer`, whose last record comes next, and then the offsets [start, end). */
 class Cursor {
@@ -103,7 +95,6 @@ export class RecordReader {
 
   /** Yields the next records that match the search, up to `limit`, each with its `partition`. */
   async *read(limit) {
-    const search = this.#options.search.toLowerCase();
     const scanEnd = this.scanned + MAX_SCANNED_RECORDS;
     let found = 0;
     let bytes = 0;
@@ -114,9 +105,9 @@ export class RecordReader {
       const record = cursor.buffer.pop();
       this.scanned++;
       bytes += bytesOf(record);
-      if (search && !contains(record, search)) continue;
+      if (!this.#options.search.matches(record)) continue;
       found++;
-      yield { ...record, partition: cursor.partition };
+      yield { ...record, topic: cursor.topic, partition: cursor.partition };
     }
   }
 

@@ -1,11 +1,16 @@
-// One record as a line that unfolds into its key, value and headers, each as JSON, text or hex.
+// One record as a line that unfolds into its key, value and headers, each as JSON, text or hex. The line shows the
+// text around what was searched for.
 
 import { fromBase64, hexDump, printableText, toHex, toText } from "./bytes.js";
 import { button, h, muted, show } from "./dom.js";
+import { downloadPart, downloadRecord } from "./download.js";
 import { count, dateTime, size } from "./format.js";
 import { isJsonTree, jsonTree } from "./json_tree.js";
 
 const PREVIEW_CHARACTERS = 200;
+// Characters before a match: so few that it is in view in a narrow column.
+const BEFORE_IN_KEY = 4;
+const BEFORE_IN_VALUE = 30;
 const MAX_SHOWN_BYTES = 256 << 10;
 const MAX_SHOWN_HEADERS = 100;
 
@@ -16,15 +21,31 @@ function preview(base64, absent) {
   return h("code", {}, text ?? [muted("hex "), toHex(bytes.subarray(0, PREVIEW_CHARACTERS / 3))]);
 }
 
-function part(title, base64, absent) {
+function excerpt(base64, search, before) {
+  const text = search.matchingText(base64);
+  return text && h("code", {}, search.excerpt(text, before, PREVIEW_CHARACTERS));
+}
+
+/** Of a match that is in a header only; it takes the place of the value. */
+function headerExcerpt(record, search) {
+  const header = !search.matchingText(record.key) && search.matchingHeader(record);
+  if (!header) return undefined;
+  const name = search.isIn(header.key)
+    ? search.excerpt(header.key, BEFORE_IN_VALUE, PREVIEW_CHARACTERS)
+    : header.key.slice(0, BEFORE_IN_VALUE);
+  const value = excerpt(header.value, search, BEFORE_IN_KEY) ?? preview(header.value, "none");
+  return h("code", {}, muted("header "), name, ": ", value);
+}
+
+function part(title, base64, absent, search) {
   if (!base64) return h("div", { class: "part" }, h("div", {}, title), preview(base64, absent));
   const whole = fromBase64(base64);
   const bytes = whole.subarray(0, MAX_SHOWN_BYTES);
   const isCut = bytes.length < whole.length;
   const text = printableText(whole);
   const formats = {
-    ...(!isCut && text !== null && isJsonTree(text) && { JSON: () => jsonTree(text) }),
-    Text: () => h("pre", {}, toText(bytes)),
+    ...(!isCut && text !== null && isJsonTree(text) && { JSON: () => jsonTree(text, search) }),
+    Text: () => h("pre", {}, search.marked(toText(bytes))),
     Hex: () => h("pre", {}, hexDump(bytes)),
   };
   const body = h("div", { class: "card" });
@@ -36,19 +57,29 @@ function part(title, base64, absent) {
       Object.keys(formats).map((name) => button(name, () => choose(name), { "aria-pressed": String(name === chosen) })),
     );
   }
-  choose(text === null ? "Hex" : Object.keys(formats)[0]);
+  choose(text === null && !search.matchingText(base64) ? "Hex" : Object.keys(formats)[0]);
   const length = h("small", {}, isCut && `the first ${size(bytes.length)} of `, size(whole.length));
   return h("div", { class: "part" }, h("div", {}, title, length), body, buttons);
 }
 
-function partsOf({ key, value, headers }) {
-  const parts = [part("Key", key, "none"), part("Value", value, "tombstone")];
+function downloads(record) {
+  const buttons = [
+    button("Record as JSON", () => downloadRecord(record), { title: "As jangada produce --json reads it" }),
+    record.key && button("Key", () => downloadPart(record, "key"), { "aria-label": "Download the key" }),
+    record.value && button("Value", () => downloadPart(record, "value"), { "aria-label": "Download the value" }),
+  ];
+  return h("div", { class: "part" }, h("div", {}, "Download"), h("div", { class: "bar" }, buttons));
+}
+
+function partsOf(record, search) {
+  const { key, value, headers } = record;
+  const parts = [part("Key", key, "none", search), part("Value", value, "tombstone", search)];
   for (const header of headers.slice(0, MAX_SHOWN_HEADERS)) {
-    parts.push(part(["Header ", h("code", {}, header.key)], header.value, "none"));
+    parts.push(part(["Header ", h("code", {}, search.marked(header.key))], header.value, "none", search));
   }
   const omitted = headers.length - MAX_SHOWN_HEADERS;
   if (omitted > 0) parts.push(h("div", { class: "part muted" }, `${count(omitted)} more headers`));
-  return parts;
+  return [...parts, downloads(record)];
 }
 
 const number = (text) => h("span", { class: "number" }, text);
@@ -63,7 +94,8 @@ export function recordHeading() {
   );
 }
 
-export function recordRow(record) {
+/** `search`: the Search that found it. */
+export function recordRow(record, search) {
   const row = h(
     "details",
     { class: "record" },
@@ -73,10 +105,12 @@ export function recordRow(record) {
       number(record.partition),
       number(record.offset),
       h("code", { class: "muted" }, dateTime(record.timestamp_ms)),
-      preview(record.key, "none"),
-      preview(record.value, "tombstone"),
+      excerpt(record.key, search, BEFORE_IN_KEY) ?? preview(record.key, "none"),
+      excerpt(record.value, search, BEFORE_IN_VALUE) ??
+        headerExcerpt(record, search) ??
+        preview(record.value, "tombstone"),
     ),
   );
-  row.addEventListener("toggle", () => row.append(...partsOf(record)), { once: true });
+  row.addEventListener("toggle", () => row.append(...partsOf(record, search)), { once: true });
   return row;
 }

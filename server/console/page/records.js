@@ -6,6 +6,7 @@ import { input, numberInput, onlyFor, select, timeInput, valuesOf } from "./form
 import { count, plural } from "./format.js";
 import { RecordReader } from "./record_reader.js";
 import { recordHeading, recordRow } from "./record_row.js";
+import { Search } from "./search.js";
 
 const PAGE_RECORDS = 50;
 const LEADER_WAIT_MS = 5000; // outlasts an election
@@ -30,6 +31,8 @@ class Results {
   #more = button("More", () => this.#run(() => this.#readPage()), { hidden: true });
   #abort = new AbortController();
   #query;
+  #search;
+  #isPartial = false; // some partitions are left out
   #reader;
   #ends; // by partition: the offset at which records are newer than the list
   #busy = false;
@@ -44,6 +47,7 @@ class Results {
 
   constructor(topic, query) {
     this.#query = query;
+    this.#search = new Search(query.search);
     this.#run(async () => {
       const ranges = await this.#rangesIn(await describePartitions([topic], LEADER_WAIT_MS));
       this.#ends = new Map(ranges.map(({ partition, end }) => [partition, end]));
@@ -66,7 +70,7 @@ class Results {
       }));
       const reader = this.#readerOf(ranges);
       const rows = [];
-      for await (const record of reader.read(PAGE_RECORDS)) rows.push(recordRow(record));
+      for await (const record of reader.read(PAGE_RECORDS)) rows.push(recordRow(record, this.#search));
       for (const { partition, start, end } of ranges) this.#ends.set(partition, Math.max(start, end));
       if (!reader.done) this.#rows.replaceChildren();
       this.#rows.prepend(...rows);
@@ -79,7 +83,8 @@ class Results {
   #rangesIn(states) {
     const chosen = states.filter(({ partition }) => ["", String(partition)].includes(this.#query.partition));
     const missing = chosen.filter((state) => !state.from_leader).map((state) => state.partition);
-    show(this.#error, missing.length > 0 && `Partitions without a leader are left out: ${missing.join(", ")}.`);
+    this.#isPartial = missing.length > 0;
+    show(this.#error, this.#isPartial && `Partitions without a leader are left out: ${missing.join(", ")}.`);
     return rangesOf(
       chosen.filter((state) => state.from_leader),
       this.#query,
@@ -87,20 +92,21 @@ class Results {
   }
 
   #readerOf(ranges) {
-    const { from, search } = this.#query;
-    return new RecordReader(ranges, { backwards: from === "end", search, signal: this.#abort.signal });
+    const backwards = this.#query.from === "end";
+    return new RecordReader(ranges, { backwards, search: this.#search, signal: this.#abort.signal });
   }
 
   async #readPage() {
     const { from, search } = this.#query;
     this.#summary.textContent = search ? "Searching…" : "Reading…";
-    for await (const record of this.#reader.read(PAGE_RECORDS)) this.#rows.append(recordRow(record));
+    for await (const record of this.#reader.read(PAGE_RECORDS)) this.#rows.append(recordRow(record, this.#search));
     while (this.#rows.childElementCount > MAX_ROWS) this.#rows.firstChild.remove();
     const shown = this.#rows.childElementCount;
+    const none = this.#isPartial ? "What the partitions without a leader hold is not known." : "No records found.";
     this.#summary.textContent = [
-      shown ? `${plural(shown, "record")}, ${from === "end" ? "newest" : "oldest"} first.` : "No records found.",
+      shown ? `${plural(shown, "record")}, ${from === "end" ? "newest" : "oldest"} first.` : none,
       search && `Searched ${count(this.#reader.scanned)}.`,
-      shown && this.#reader.done && "There are no more.",
+      shown && this.#reader.done && !this.#isPartial && "There are no more.",
     ]
       .filter(Boolean)
       .join(" ");

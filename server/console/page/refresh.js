@@ -32,6 +32,8 @@ export function poll(task, report) {
   return () => pollers.delete(run);
 }
 
+export const stopAllPolling = () => pollers.clear();
+
 export function refreshNow() {
   for (const run of pollers) run();
 }

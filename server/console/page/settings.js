@@ -98,7 +98,7 @@ export function settingsTab(name) {
     label: "settings",
     columns: [
       { title: "Setting", cell: ({ key, help }) => [h("code", {}, key), h("small", {}, help)] },
-      { title: "Value", cell: valueCell },
+      { title: "Value", wide: true, cell: valueCell },
       { title: "", number: true, cell: change },
     ],
   });

@@ -14,10 +14,21 @@ export const totalLag = new Series();
 
 export async function refreshStatus() {
   const request = { utc_offset_minutes: -new Date().getTimezoneOffset(), with_groups: true, with_traffic: true };
-  status = await call("ClusterStatus/GetStatus", request, TIMEOUT_MS);
+  status = await call("ClusterStatus/GetStatus", request, { timeoutMs: TIMEOUT_MS });
   const reporting = status.nodes.filter((node) => node.traffic);
   for (const [counter, rate] of Object.entries(traffic)) {
     rate.observe(reporting.map((node) => [node.node_id, node.traffic[counter]]));
   }
-  totalLag.add(sum(status.groups, (group) => group.lag_records));
+  const lag = sum(status.groups, (group) => group.lag_records);
+  // A list without groups may also mean that none has been measured yet.
+  totalLag.add(lag > 0 || (isLagComplete() && status.groups.length > 0) ? lag : undefined);
+}
+
+/** Whether every group's coordinator has reported, and has heard from the leaders of all the group's partitions. */
+export function isLagComplete() {
+  return (
+    status.partitions?.without_leader === 0 &&
+    status.nodes.every((node) => node.reported || !node.up) &&
+    status.groups.every((group) => group.complete)
+  );
 }

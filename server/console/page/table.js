@@ -19,13 +19,16 @@ export class Table {
 
   /**
    * label:    what the rows are, "topics"
-   * columns:  [{title, cell(row), number, sort(row)}]; `number` aligns right, `sort` makes the column sortable
-   * empty:    what to say when there is no row
+   * columns:  [{title, cell(row), number, wide, sort(row)}]; `number` aligns right, `sort` makes the column sortable,
+   *           and a `wide` one has a line of its own on a narrow screen, where each row is a block
+   * compact:  it fits a narrow screen as a table
+   * pageRows: how many rows a page has
+   * empty:    what to say when there is no row, or a function that says it
    * filterBy: row => text; adds a filter box
    * onBrowse: called when the user has brought other rows into view
    */
   constructor(options) {
-    this.#options = options;
+    this.#options = { pageRows: PAGE_ROWS, ...options };
     const oninput = (event) => {
       this.#filter = event.target.value.trim().toLowerCase();
       this.#browse(0);
@@ -38,18 +41,21 @@ export class Table {
   update(rows = this.#rows) {
     this.#rows = rows;
     if (!rows) return;
-    const { label, columns, empty } = this.#options;
+    const { label, columns, empty, compact, pageRows } = this.#options;
     const matching = this.#matchingRows();
-    this.#page = Math.max(0, Math.min(this.#page, Math.ceil(matching.length / PAGE_ROWS) - 1));
-    this.visible = matching.slice(this.#page * PAGE_ROWS, (this.#page + 1) * PAGE_ROWS);
+    this.#page = Math.max(0, Math.min(this.#page, Math.ceil(matching.length / pageRows) - 1));
+    this.visible = matching.slice(this.#page * pageRows, (this.#page + 1) * pageRows);
     const lines = this.visible.map((row) =>
       h(
         "tr",
         {},
-        columns.map((column) => h("td", { class: column.number && "number" }, column.cell(row))),
+        columns.map(({ title, number, wide, cell }) =>
+          h("td", { class: number ? "number" : wide && "wide", "data-title": title }, cell(row)),
+        ),
       ),
     );
-    const nothing = h("td", { class: "empty", colspan: columns.length }, rows.length ? `No ${label} match.` : empty);
+    const why = rows.length ? `No ${label} match.` : typeof empty === "function" ? empty() : empty;
+    const nothing = h("td", { class: "empty", colspan: columns.length }, why);
     show(
       this.#body,
       h(
@@ -57,7 +63,7 @@ export class Table {
         { class: "card" },
         h(
           "table",
-          { "aria-label": label },
+          { "aria-label": label, class: !compact && "stacks" },
           h(
             "thead",
             {},
@@ -70,7 +76,7 @@ export class Table {
           h("tbody", {}, lines.length ? lines : h("tr", {}, nothing)),
         ),
       ),
-      matching.length > PAGE_ROWS && this.#pager(matching.length),
+      matching.length > pageRows && this.#pager(matching.length),
     );
   }
 
@@ -105,7 +111,7 @@ export class Table {
   }
 
   #pager(total) {
-    const first = this.#page * PAGE_ROWS;
+    const first = this.#page * this.#options.pageRows;
     const end = first + this.visible.length;
     // aria-disabled, because a disabled button would lose the keyboard's focus.
     return h(

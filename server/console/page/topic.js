@@ -1,19 +1,22 @@
-// One topic: its figures and three tabs. A tab is {content, update(topic, partitions), reload(), close()}; the last two
+// One topic: its figures and its tabs. A tab is {content, update(topic, partitions), reload(), close()}; the last two
 // are optional.
 
 import { call, describePartitions } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
 import { button, h, route, show, titleBar } from "./dom.js";
-import { count, plural } from "./format.js";
+import { count, plural, size } from "./format.js";
 import { endOffsets, healthOf, partitionsTab, recordCount } from "./partitions.js";
 import { produceRecord } from "./produce.js";
 import { recordsTab } from "./records.js";
 import { settingsTab } from "./settings.js";
+import { refreshSizes, sizeOf } from "./sizes.js";
+import { groupsTab } from "./topic_groups.js";
 import { isInternal } from "./topics.js";
 
 const TABS = [
   { id: "records", title: "Records", open: recordsTab },
   { id: "partitions", title: "Partitions", open: partitionsTab },
+  { id: "groups", title: "Groups", open: groupsTab },
   { id: "settings", title: "Settings", open: settingsTab },
 ];
 
@@ -22,12 +25,23 @@ let figures = {}; // of the last topic shown, so that its charts survive a chang
 function chartsOf(topic, partitions) {
   if (figures.id !== topic.topic_id) figures = { id: topic.topic_id, rate: new Rate(), records: new Series() };
   figures.rate.observe(endOffsets(partitions));
-  const records = recordCount(partitions);
-  if (records !== undefined) figures.records.add(records);
+  figures.records.add(recordCount(partitions));
   return [
     chart("Records in", figures.rate, (value) => `${count(value)}/s`),
     chart("Records kept", figures.records, count),
   ];
+}
+
+function summaryOf(topic, partitions) {
+  const records = recordCount(partitions);
+  const bytes = sizeOf(topic.name, partitions.length);
+  const facts = [
+    plural(partitions.length, "partition"),
+    plural(topic.replication_factor, "replica"),
+    records === undefined ? "records unknown" : plural(records, "record"),
+    bytes === undefined ? "size unknown" : size(bytes),
+  ];
+  return [healthOf(partitions), facts.map((fact) => [" · ", h("span", { class: "fact" }, fact)])];
 }
 
 export function topicView(name, tabId, query) {
@@ -36,12 +50,12 @@ export function topicView(name, tabId, query) {
   const tab = current.open(name, query);
   const subtitle = h("span");
   const actions = h("span");
-  const charts = h("div", { class: "charts" });
+  const charts = h("div", { class: "charts below" });
   const links = tabs.map(({ id, title }) =>
     h("a", { href: route("topics", name, id), "aria-current": id === current.id && "page" }, title),
   );
   return {
-    content: [titleBar(name, subtitle, actions), charts, h("nav", { "aria-label": "Topic" }, links), ...tab.content],
+    content: [titleBar(name, subtitle, actions), h("nav", { "aria-label": "Topic" }, links), ...tab.content, charts],
     async refresh() {
       const [
         {
@@ -49,17 +63,14 @@ export function topicView(name, tabId, query) {
         },
         partitions,
       ] = await Promise.all([call("Admin/DescribeTopics", { names: [name] }), describePartitions([name])]);
-      show(
-        subtitle,
-        healthOf(partitions),
-        ` · ${plural(partitions.length, "partition")} · ${plural(topic.replication_factor, "replica")}`,
-      );
+      show(subtitle, summaryOf(topic, partitions));
       show(
         actions,
         !isInternal(name) && button("Produce record", () => produceRecord(topic, tab.reload), { class: "primary" }),
       );
       show(charts, chartsOf(topic, partitions));
-      tab.update(topic, partitions);
+      await Promise.all([tab.update(topic, partitions), refreshSizes()]);
+      show(subtitle, summaryOf(topic, partitions));
     },
     close: tab.close,
   };

@@ -5,14 +5,16 @@ import { call, describePartitions } from "./api.js";
 import { Rate, sparkline } from "./chart.js";
 import { button, h, link, muted, route, show, titleBar } from "./dom.js";
 import { input, numberInput, openDialog, parsePairs, textArea } from "./form.js";
-import { count, ifKnown } from "./format.js";
+import { count, ifKnown, size } from "./format.js";
 import { endOffsets, healthOf, recordCount } from "./partitions.js";
 import { refreshNow } from "./refresh.js";
+import { refreshSizes, sizeOf } from "./sizes.js";
+import { status } from "./status.js";
 import { Table } from "./table.js";
 import { trashSection } from "./trash.js";
 import { withoutUnit } from "./units.js";
 
-export const isInternal = (name) => name === "__consumer_offsets";
+export const isInternal = (name) => ["__consumer_offsets", "__transaction_state"].includes(name);
 
 function createTopic() {
   openDialog({
@@ -41,6 +43,9 @@ function createTopic() {
   });
 }
 
+/** A node that has not found its cluster lists no topics, though there may be some. */
+const isUnknown = () => status && !status.partitions;
+
 export function topicsView() {
   const subtitle = h("span");
   const create = button("Create topic", createTopic, { class: "primary" });
@@ -66,12 +71,21 @@ export function topicsView() {
       countColumn("Replicas", (topic) => topic.replication_factor),
       { title: "Records", number: true, cell: detailCell(({ partitions }) => ifKnown(recordCount(partitions), count)) },
       {
+        title: "Size",
+        number: true,
+        cell: (topic) => ifKnown(sizeOf(topic.name, topic.partitions), size),
+        sort: (topic) => sizeOf(topic.name, topic.partitions) ?? -1,
+      },
+      {
         title: "Records in per second",
         number: true,
         cell: detailCell(({ rate }) => [ifKnown(rate.last, count), sparkline(rate)]),
       },
     ],
-    empty: "There are no topics yet. Create one with the button above.",
+    empty: () =>
+      isUnknown()
+        ? "This node does not know the topics now."
+        : "There are no topics yet. Create one with the button above.",
     filterBy: (topic) => topic.name,
     onBrowse: refreshNow,
   });
@@ -79,7 +93,7 @@ export function topicsView() {
     content: [titleBar("Topics", subtitle, create), table.element, trash.element],
     async refresh() {
       const { topics } = await call("Admin/ListTopics");
-      show(subtitle, `${count(topics.length)} in all`);
+      show(subtitle, (topics.length > 0 || !isUnknown()) && `${count(topics.length)} in all`);
       table.update(topics.sort((a, b) => isInternal(a.name) - isInternal(b.name)));
       const asked = table.visible;
       const states = await describePartitions(asked.map((topic) => topic.name));
@@ -93,6 +107,8 @@ export function topicsView() {
       );
       table.update();
       await trash.refresh();
+      await refreshSizes();
+      table.update();
     },
   };
 }

@@ -43,6 +43,26 @@ TEST(AccessTest, PasswordsOfUsersAreAskedForOnlyOverTlsOrLoopback) {
   EXPECT_EQ(StatusOf(access, request), 403);
 }
 
+TEST(AccessTest, OnlyAnEmptyPasswordSignsOutAndItOpensNothing) {
+  Access by_password(kPassword);
+  Access by_user(Access::ClusterUsers{});
+  for (Access* access : {&by_password, &by_user}) {
+    const auto ask = [access](const char* path, const Headers& headers) {
+      HttpRequest request = Post(headers);
+      request.path = path;
+      return access->Refusal(request, 0).value_or(HttpAnswer());
+    };
+    EXPECT_EQ(ask("/sign-out", {}).status, 401);
+    EXPECT_EQ(ask("/sign-out", kRight).status, 401);
+    EXPECT_EQ(ask("/sign-out", With("")).status, 200);
+    EXPECT_EQ(ask("/", With("")).status, 401);
+    EXPECT_EQ(ask("/signed-in", With("")).body, "no");
+    // The answer does not tell a right password from a wrong one.
+    EXPECT_EQ(ask("/signed-in", kRight).body, "yes");
+    EXPECT_EQ(ask("/signed-in", kWrong).body, "yes");
+  }
+}
+
 TEST(AccessTest, WithoutAPasswordOnlyLoopbackNamesAreServed) {
   Access access("");
   for (const char* host :

@@ -113,6 +113,16 @@ class Browser:
         """Wherever the focus is."""
         webdriver.ActionChains(self.driver, duration=0).send_keys(*keys).perform()
 
+    def assert_fits_a_phone(self) -> None:
+        """At 390 px nothing scrolls sideways: neither the page, nor a table, a record or a dialog in it."""
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                                    {"width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": False})
+        too_wide = self.script("""return [...document.querySelectorAll("html, nav, .card, dialog")]
+            .filter((element) => element.scrollWidth > element.clientWidth).map((element) => element.innerText)""")
+        self.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+        if too_wide:
+            raise AssertionError(f"too wide for a phone: {too_wide[-1][:500]}")
+
     def errors(self) -> list[str]:
         """Exceptions and violations of the page's policy since the last call."""
         return [entry["message"] for entry in self.driver.get_log("browser") if entry["source"] != "network"]

@@ -50,6 +50,7 @@ class ConsoleTest(unittest.TestCase):
 
     def tearDown(self) -> None:
         self.assertEqual(self.page.errors(), [])
+        self.page.assert_fits_a_phone()
 
     def open(self, view: str, title: str) -> None:
         self.page.driver.get(f"{self.url}#/{view}")
@@ -64,14 +65,14 @@ class ConsoleTest(unittest.TestCase):
         self.page.expect("#toast", answer)
 
     def calls_of_first_refresh(self, cluster: Cluster, section: str) -> list[list[Any]]:
-        """Goes to `section`; [method, request] of its calls until the first one recurs, without the header's poll."""
+        """Goes to `section`; [method, request] of its calls until the first one recurs, but for status and sizes."""
         self.page.driver.get(f"http://{cluster.address(1, 'http')}/#/nothing")  # a view that makes no calls
         self.page.expect_all("h1", ["No such page"])
         self.page.script("""
             const send = fetch, calls = window.calls = [];
             window.fetch = (url, options) => {
                 const method = url.pathname.split("/").pop();
-                if (method !== "GetStatus") calls.push([method, JSON.parse(options.body)]);
+                if (!["GetStatus", "DescribeReplicas"].includes(method)) calls.push([method, JSON.parse(options.body)]);
                 return send(url, options);
             };""")
         self.page.press(section)
@@ -130,6 +131,59 @@ class ConsoleTest(unittest.TestCase):
         refusal = page.script("try { document.body.innerHTML = '<b>' } catch (error) { return error.message }")
         self.assertIn("TrustedHTML", refusal)
         page.errors()
+
+    def test_a_match_is_marked_in_its_surroundings_also_in_escaped_json_and_in_headers(self) -> None:
+        page = self.page
+        deep = json.dumps({"padding": "x" * 500, "a": {"b": {"c": {"d": {"name": "Maria José (Zé)"}}}}})
+        self.topic("names", [{"value": encoded(deep)}, {"value": encoded("Jose (")},
+                             {"value": encoded("v"), "headers": [{"key": "by", "value": encoded("JOSÉ (")}]}])
+        self.open("topics/names/records?search=jos%C3%A9%20(", "names")
+        page.expect_all(VALUES, ["header by: JOSÉ (", '…: {"c": {"d": {"name": "Maria José (Zé)"}}}}}'])
+        page.expect_all("mark", ["JOSÉ (", "José ("])
+        page.find("//details[2]/summary").send_keys(Keys.ENTER)
+        page.until(lambda: page.find("//*[@class='json']//mark").is_displayed(), "the match in the open tree")
+
+    def test_a_record_is_downloaded_as_bytes_and_as_json_that_can_be_produced_again(self) -> None:
+        page = self.page
+        folder = self.cluster.folder
+        page.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(folder)})
+        headers = [{"key": "none"}, {"key": "h", "value": encoded(b"\xfe")}]
+        self.topic("saved", [{"key": encoded("é\n"), "value": encoded(b"\xff\x00"), "headers": headers}])
+        self.open("topics/saved", "saved")
+        page.find("//summary").send_keys(Keys.ENTER)
+        for name, file in (("Download the value", "saved-0-0.value"), ("Record as JSON", "saved-0-0.json")):
+            page.press(name)
+            page.until(lambda file=file: (folder / file).exists() and (folder / file).read_bytes(), file)
+        self.assertEqual((folder / "saved-0-0.value").read_bytes(), b"\xff\x00")
+        self.assertEqual(json.loads((folder / "saved-0-0.json").read_text()),
+                         json.loads(self.cluster.run("consume", "saved", "-o", "json")))
+
+    def test_a_topic_shows_its_size_also_from_other_nodes_and_its_groups(self) -> None:
+        page = self.page
+        self.api.call("Admin/CreateTopic", name="far", assignment=[{"node_ids": [2]}, {"node_ids": [3]}])
+        for partition in (0, 1):
+            self.api.call("Log/Produce", topic="far", partition=partition, records=[{"value": encoded("x" * 2**19)}])
+        self.open("topics/far/groups", "far")
+        page.expect("main", "2 records · 1 MiB")
+        page.expect("td", "No group reads this topic")
+        self.api.call("ConsumerGroup/CommitOffsets", group="both", offsets=[{"topic": "far"}, {"topic": "late"}])
+        page.expect("tr", "both no members 0 1")
+        self.assertEqual(page.texts("td a"), ["both"])
+        page.press("Topics")
+        page.expect("tr", "2 1 MiB")
+        self.api.call("Admin/DeleteTopic", name="far")
+        self.api.call("ConsumerGroup/DeleteGroup", group="both")
+
+    def test_the_options_of_any_node_are_shown(self) -> None:
+        self.open("nodes", "Nodes")
+        self.page.expect("tr", "node 2")
+        self.page.assert_fits_a_phone()
+        self.page.press("node 2")
+        self.page.expect_all("h1", ["Node 2"])
+        self.page.type("/", "node.id")
+        self.page.expect("td", "2 changed from 1")
+        self.open("nodes/7", "Node 7")
+        self.page.expect("#failure", "no node 7")
 
     def test_a_record_is_produced_and_new_ones_are_followed(self) -> None:
         page = self.page
@@ -221,7 +275,7 @@ class ConsoleTest(unittest.TestCase):
         page.expect("[aria-label=nodes] td", "1,000")
         self.assertLess(page.script("return document.querySelectorAll('main *').length"), 200)
 
-        calls = self.calls_of_first_refresh(cluster, "Topics")
+        calls = [call for call in self.calls_of_first_refresh(cluster, "Topics") if call[0] != "DescribeCluster"]
         self.assertEqual([(method, request.get("topics")) for method, request in calls],
                          [("ListTopics", None), ("DescribePartitions", names[:50]), ("ListTrash", None)])
         self.assertEqual(page.texts("td a"), names[:50])
@@ -264,15 +318,22 @@ class ConsoleTest(unittest.TestCase):
             page.press("Reset offsets")
             page.choose("Continue from", target)
             page.fill("Local time", "2024-01-01T12:04:58")
+            page.press("Preview")
+            page.expect("dialog", "Nothing has changed yet")
             self.confirm("Reset", "Reset 3 partitions of orders")
             page.expect_all("td:nth-child(3)", [str(offset) for offset in offsets])
         page.press("Reset offsets")
         page.choose("Continue from", "An offset")
         page.fill("Partition", "1")
         page.fill("Offset", "101")
-        page.press("Reset")
+        page.press("Preview")
         page.expect("dialog .error", "from 0 to 100")
         page.fill("Offset", "40")
+        page.press("Preview")
+        page.expect_all("dialog tbody tr", ["1 99 40 reads 59 again"])
+        page.assert_fits_a_phone()
+        offsets = self.api.call("ConsumerGroup/FetchOffsets", group="audit")["offsets"]
+        self.assertEqual([one["offset"] for one in offsets], ["100", "99", "99"])
         self.confirm("Reset", "Reset 1 partition")
         page.expect_all("td:nth-child(3)", ["100", "40", "99"])
         page.press("Delete group")
@@ -308,7 +369,7 @@ class ConsoleTest(unittest.TestCase):
         self.assertIn("frame-ancestors", " ".join(page.errors()))
 
     def test_when_a_node_dies_the_page_says_so_in_the_words_of_status(self) -> None:
-        """Node 3 dies, comes back with a password, and dies under its own console. The last test, by its name."""
+        """Node 3 dies, comes back with a password, and dies under its own console. Runs late, by its name."""
         page = self.page
         third = self.cluster.address(3, "http")
         self.cluster.kill(3)
@@ -327,6 +388,22 @@ class ConsoleTest(unittest.TestCase):
         self.cluster.kill(3)
         page.expect("#failure", f"The node at {third} does not answer")
         page.expect_all("#health", ["No answer"])
+        page.press("Groups")
+        page.press(f"node 1 at {self.cluster.address(1, 'http')}")
+        page.until(lambda: page.driver.current_url == f"{self.url}#/groups", "the same view at node 1")
+
+    def test_without_a_majority_figures_are_unknown_and_not_zero(self) -> None:
+        """Runs after the test that kills node 3."""
+        page = self.page
+        self.cluster.kill(2, 3)
+        self.open("groups", "Consumer groups")
+        page.expect("main", "Groups may be missing")
+        page.expect("td", "Which groups there are is not known.")
+        self.open("", "Overview")
+        page.expect("figure", "Lag, as far as known \N{EN DASH}")
+        self.open("topics/orders", "orders")
+        page.expect("main", "records unknown")
+        page.expect("main", "What the partitions without a leader hold is not known.")
 
     def test_a_user_of_a_closed_cluster_works_without_rights_on_the_cluster(self) -> None:
         page = self.page

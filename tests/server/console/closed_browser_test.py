@@ -1,0 +1,106 @@
+"""The console of a closed cluster in headless Chromium: users, ACLs, calls to another node, and signing out."""
+
+import contextlib
+import unittest
+
+from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.server.console.browser import Browser
+from tests.server.console.console_client import Client
+
+PASSWORD = "água: doze letras"
+MARKUP = "<b>shop"
+
+
+class ClosedConsoleTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        settings = ["shards=1", "tls.http_mode=off"]
+        cls.cluster = cls.enterClassContext(ClosedCluster(nodes=2, settings=settings))
+        cls.operator = cls.cluster.user("operator")
+        cls.cluster.allow(cls.operator, "--cluster", "--operation", "all")
+        cls.page = cls.enterClassContext(contextlib.closing(Browser()))
+
+    def tearDown(self) -> None:
+        self.assertEqual(self.page.errors(), [])
+        self.page.assert_fits_a_phone()
+
+    def sign_in(self, who: Identity, view: str) -> None:
+        """Leaves the password with the browser, as its prompt would, and not in the page's address."""
+        address = self.cluster.address(1, "http")
+        self.page.driver.get(f"http://{who.name}:{who.password_file.read_text()}@{address}/icon.svg")
+        self.page.driver.get(f"http://{address}/#/{view}")
+        self.page.expect_all("#user", [who.name])
+
+    def confirm(self, action: str, answer: str) -> None:
+        self.page.press(action)
+        self.page.expect_all("dialog", [])
+        self.page.expect("#toast", answer)
+
+    def status_of(self, user: str, password: str) -> int:
+        return Client(self.cluster.port("http"), password, user).send("/").status
+
+    def test_users_and_acls_are_listed_created_and_deleted(self) -> None:
+        page = self.page
+        self.sign_in(self.operator, "access")
+        page.expect("[aria-label=ACLs] tr", "User:operator allow all any host the cluster")
+        page.press("Create user")
+        page.fill("Name", "bob")
+        page.fill("Password", PASSWORD)
+        page.fill("Password again", "another")
+        page.press("Create")
+        page.expect("dialog .error", "differ")
+        page.fill("Password again", PASSWORD)
+        self.confirm("Create", "Created user bob")
+        page.expect("[aria-label=users] tr", "bob SCRAM-SHA-256, SCRAM-SHA-512 0")
+        self.assertEqual(self.status_of("bob", PASSWORD), 200)
+        page.press("Set the password of bob")
+        for label in ("Password", "Password again"):
+            page.fill(label, "a second password")
+        self.confirm("Set", "Set the password of bob")
+        page.until(lambda: self.status_of("bob", "a second password") == 200, "the new password")
+        log = self.cluster.members[1].log.read_text()
+        self.assertRegex(log, r"Security/SetPassword from=127.0.0.1 status=200 request=\{\}")
+        self.assertNotIn("letras", log)
+
+        page.press("Create ACL")
+        page.fill("User", "bob")
+        page.choose("Resource", "group")
+        page.fill("Name", MARKUP)
+        page.choose("It is", "The beginning")
+        page.assert_fits_a_phone()
+        self.confirm("Create", "Created the ACL")
+        page.expect("[aria-label=users] tr", "SCRAM-SHA-512 1")
+        self.assertIn(MARKUP, self.cluster.run("acl", "list", node=1))
+        page.press(f"Delete: allow User:bob read on every group that begins with {MARKUP}")
+        self.confirm("Delete", "Deleted the ACL")
+        page.expect_all("[aria-label=ACLs] td:first-child", ["User:operator"])
+        page.press("Delete user bob")
+        self.confirm("Delete", "Deleted user bob")
+        page.expect_all("[aria-label=users] td:first-child", ["operator"])
+
+    def test_another_node_is_asked_with_the_rights_of_the_user(self) -> None:
+        self.sign_in(self.operator, "nodes/2")
+        self.page.expect("td", "2 changed from 1")
+        guest = self.cluster.user("guest")
+        self.addCleanup(self.cluster.run, "user", "delete", "guest", "--yes")
+        client = Client(self.cluster.port("http"), guest.password_file.read_text(), "guest")
+        refused = client.send("/api/v1/Admin/DescribeConfig", "{}", {"Jangada-Node": "2"})
+        self.assertEqual(refused.status, 403)
+        self.assertIn("User:guest", refused.text)
+        for method, node in (("DescribeConfig", "two"), ("DescribeConfig", "0"), ("ListTopics", "2")):
+            self.assertEqual(client.send(f"/api/v1/Admin/{method}", "{}", {"Jangada-Node": node}).status, 400)
+
+    def test_after_signing_out_the_browser_has_no_password(self) -> None:
+        page = self.page
+        self.sign_in(self.operator, "nodes")
+        page.expect("tr", "node 2")
+        page.press("Sign out")
+        page.expect_all("h1", ["Signed out"])
+        self.assertNotIn("operator", page.texts("body")[0])
+        # Without a window the browser cannot ask for the password, and gives up.
+        status = page.script("return fetch('api/v1/Auth/WhoAmI', {method: 'POST'}).then((answer) => answer.status)")
+        self.assertEqual(status, 401)
+
+
+if __name__ == "__main__":
+    unittest.main()
