@@ -27,6 +27,8 @@ const char* ErrorCodeName(ErrorCode code) {
     case ErrorCode::kIoError: return "IO_ERROR";
     case ErrorCode::kDataCorrupt: return "DATA_CORRUPT";
     case ErrorCode::kInternal: return "INTERNAL";
+    case ErrorCode::kTransactionAborted: return "TRANSACTION_ABORTED";
+    case ErrorCode::kInvalidTransactionState: return "INVALID_TRANSACTION_STATE";
   }
   return "UNKNOWN";
 }

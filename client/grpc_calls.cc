@@ -9,7 +9,7 @@ namespace jangada::client {
 namespace {
 
 ErrorCode CodeByName(const std::string& name) {
-  for (int code = 0; code <= static_cast<int>(ErrorCode::kInternal); ++code) {
+  for (int code = 0; code <= static_cast<int>(kLastErrorCode); ++code) {
     if (name == ErrorCodeName(static_cast<ErrorCode>(code))) return static_cast<ErrorCode>(code);
   }
   return ErrorCode::kInternal;  // a newer node's: its sentence still says what is wrong

@@ -238,6 +238,21 @@ groups:
   # Unit: minutes; default: 10080
   offsets_retention_minutes: 10080
 
+transactions:
+  # Partitions of the topic that keeps transactional ids; read once, when the first of them creates
+  # the topic.
+  # Unit: number; default: 16
+  partitions: 16
+
+  # The longest time-out that a producer may request for its transactions; an open transaction holds
+  # readers back for so long at most.
+  # Unit: ms; default: 900000
+  max_timeout_ms: 900000
+
+  # A transactional id is forgotten this long after it was last used.
+  # Unit: minutes; default: 10080
+  id_retention_minutes: 10080
+
 raft:
   # How often an idle leader sends heartbeats to its followers.
   # Unit: ms; default: 100

@@ -13,6 +13,7 @@ set(JANGADA_PROTOS
   jangada/v1/recovery.proto
   jangada/v1/security.proto
   jangada/v1/status.proto
+  jangada/v1/transaction.proto
 )
 
 find_package(Protobuf REQUIRED)

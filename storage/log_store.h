@@ -118,6 +118,15 @@ struct SparseRow {
       0;  // Entry::size() of all entries since the group was made, before this row's
 };
 
+/// An aborted transaction that has records in a log. The store derives it from the marker.
+struct AbortedTransaction {
+  int64_t producer_id = -1;
+  int64_t first_offset = 0;
+  int64_t marker_offset = 0;
+  int64_t stable_offset = 0;  // every transaction that begins below it has ended with this marker
+  friend bool operator==(const AbortedTransaction&, const AbortedTransaction&) = default;
+};
+
 /// A store that could not be read, and was moved aside. It may hold the only copy of some records.
 struct DamagedStore {
   std::string path;
@@ -170,6 +179,10 @@ class LogStore {
                              Executor& reply_to, Callback<Result<OffsetAndTime>> done) = 0;
   virtual void ReadSparse(GroupId group, Executor& reply_to,
                           Callback<Result<std::vector<SparseRow>>> done) = 0;
+  /// The aborted transactions that begin below `end_offset` and whose markers are synced at or
+  /// after `offset`, in the order of their markers.
+  virtual void ReadAborted(GroupId group, int64_t offset, int64_t end_offset, Executor& reply_to,
+                           Callback<Result<std::vector<AbortedTransaction>>> done) = 0;
   /// The newest durable checkpoint; kNotFound if there is none.
   virtual void ReadCheckpoint(GroupId group, Executor& reply_to,
                               Callback<Result<Checkpoint>> done) = 0;

@@ -46,7 +46,11 @@ enum class ErrorCode {
   kIoError,
   kDataCorrupt,  // stored data is damaged
   kInternal,
+  // Transactions.
+  kTransactionAborted,       // by its time-out or an operator: abort it, and do its work again
+  kInvalidTransactionState,  // none is ongoing, or it has ended in the other way
 };
+inline constexpr ErrorCode kLastErrorCode = ErrorCode::kInvalidTransactionState;
 
 /// "NOT_LEADER" and the like: stable names for logs and for machines.
 const char* ErrorCodeName(ErrorCode code);

@@ -48,6 +48,7 @@ struct PartitionFetch {
 };
 
 class GroupBroker;
+class TransactionBroker;
 
 class Broker {
  public:
@@ -55,6 +56,8 @@ class Broker {
 
   /// Consumer groups (group_broker.h).
   virtual GroupBroker& groups() = 0;
+  /// Transactions (transaction_broker.h).
+  virtual TransactionBroker& transactions() = 0;
 
   // ---- partitions (only the leader answers) ----
   virtual void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) = 0;

@@ -32,6 +32,8 @@ class GroupBroker {
 
   /// Answered when the offsets are committed to the log and applied.
   virtual void Commit(CommitOffsets request, Callback<OffsetErrors> done) = 0;
+  /// The same inside a transaction. An Error is the transaction's: see TransactionBroker.
+  virtual void Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) = 0;
   /// Linearizable: everything that was answered before is seen.
   virtual void Fetch(FetchOffsets request, Callback<FetchedOffsets> done) = 0;
   virtual void Delete(DeleteOffsets request, Callback<OffsetErrors> done) = 0;

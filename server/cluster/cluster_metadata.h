@@ -87,12 +87,19 @@ inline constexpr uint64_t kFirstRevision = 1;
 
 /// What the partitions of a topic are.
 enum class TopicKind : uint8_t {
-  kRecords = 0,  // logs that clients write and read
-  kGroups = 1,   // shards of the consumer groups: the cluster's own
+  kRecords = 0,       // logs that clients write and read
+  kGroups = 1,        // shards of the consumer groups: the cluster's own
+  kTransactions = 2,  // shards of the transactional ids: likewise
 };
 
 /// The one topic of kind kGroups. Clients can't make it: the cluster does, at the first use.
 inline constexpr const char* kGroupsTopic = "__consumer_offsets";
+/// The same of kind kTransactions.
+inline constexpr const char* kTransactionsTopic = "__transaction_state";
+
+inline bool IsInternalTopic(std::string_view name) {
+  return name == kGroupsTopic || name == kTransactionsTopic;
+}
 
 struct TopicInfo {
   std::string name;

@@ -30,9 +30,8 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 1},  // 4: users, ACLs, several Kafka listeners
     {.peer_protocol = 1, .store_format = 2},  // 5: each record is written once
     {.peer_protocol = 1, .store_format = 2},  // 6: a replication factor is set without a move
-    {.peer_protocol = 1,
-     .store_format =
-         3},  // 7: entries are repaired, moved, given up in place; ACL ranges; stand-ins
+    {.peer_protocol = 1, .store_format = 3},  // 7: entries replaced in place; ACL ranges; stand-ins
+    {.peer_protocol = 1, .store_format = 4},  // 8: transactions
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -47,6 +46,8 @@ inline constexpr uint32_t kRepairFeatureLevel = 7;
 inline constexpr uint32_t kAclRangeFeatureLevel = 7;
 /// The metadata records which replicas stand in for a removed node, and which node replaces it.
 inline constexpr uint32_t kStandInFeatureLevel = 7;
+/// The topic of transactions, and with it their commands, markers and checkpoints in other logs.
+inline constexpr uint32_t kTransactionsFeatureLevel = 8;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -78,6 +79,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Partition.stand_ins", .level = 7},
     {.field = "jangada.v1.controller.NodeInfo.replacing", .level = 7},
     {.field = "jangada.v1.controller.Acl.set_as_range", .level = 7},
+    {.field = "jangada.v1.controller.CreateTopic.kind", .value = 2, .level = 8},
+    {.field = "jangada.v1.controller.Topic.kind", .value = 2, .level = 8},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

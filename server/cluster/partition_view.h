@@ -35,6 +35,16 @@ struct ReplicaView {
   }
 };
 
+/// An open transaction that holds back the readers of committed records.
+struct HoldingTransaction {
+  std::string transactional_id;
+  int64_t last_stable_offset = 0;
+  int64_t start_ms = 0;  // when it first wrote to the partition
+  static void Fields(auto& m, auto& v) {
+    v(m.transactional_id), v(m.last_stable_offset), v(m.start_ms);
+  }
+};
+
 /// One partition as its leader sees it, or, where nobody leads, what this node knows of it.
 struct PartitionView {
   TopicPartition where;
@@ -47,10 +57,11 @@ struct PartitionView {
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;
   bool reassigning = false;
+  std::vector<HoldingTransaction> holding = {};  // the oldest, or none
   static void Fields(auto& m, auto& v) {
     v(m.where.topic), v(m.where.partition), v(m.group), v(m.desired_replicas), v(m.leader);
     v(m.leader_epoch), v(m.from_leader), v(m.replicas), v(m.log_start_offset);
-    v(m.high_watermark), v(m.reassigning);
+    v(m.high_watermark), v(m.reassigning), v.Trailing(m.holding);
   }
 };
 

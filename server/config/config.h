@@ -96,6 +96,12 @@ struct Config {
     int64_t offsets_retention_minutes = 10'080;
   } groups;
 
+  struct Transactions {
+    int64_t partitions = 16;
+    int64_t max_timeout_ms = 900'000;
+    int64_t id_retention_minutes = 10'080;
+  } transactions;
+
   int64_t shards = 0;
 
   struct Raft {

@@ -230,6 +230,17 @@ std::vector<Option> GroupsRows() {
       {"groups.offsets_retention_minutes", "minutes",
        "A group without members is deleted this long after it was last used, with its offsets.",
        FIELD(groups.offsets_retention_minutes), 1, 52'560'000},
+      {"transactions.partitions", "number",
+       "Partitions of the topic that keeps transactional ids; read once, when the first of them "
+       "creates the topic.",
+       FIELD(transactions.partitions), 1, 1'000},
+      {"transactions.max_timeout_ms", "ms",
+       "The longest time-out that a producer may request for its transactions; an open "
+       "transaction holds readers back for so long at most.",
+       FIELD(transactions.max_timeout_ms), 1, 24 * 24 * kHourMs},
+      {"transactions.id_retention_minutes", "minutes",
+       "A transactional id is forgotten this long after it was last used.",
+       FIELD(transactions.id_retention_minutes), 1, 52'560'000},
   };
 }
 

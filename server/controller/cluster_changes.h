@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/cluster/producer_identity.h"
 
 namespace jangada::server {
 
@@ -24,7 +25,7 @@ inline int32_t DefaultReplicasOf(const ClusterMetadata& metadata) {
 
 struct CreateTopic {
   std::string name;
-  /// Of kind kGroups there is one, kGroupsTopic, which the broker makes itself.
+  /// Of each other kind there is one, which the broker makes itself.
   TopicKind kind = TopicKind::kRecords;
   int32_t partitions = 1;
   int32_t replication_factor = 1;
@@ -42,11 +43,6 @@ struct NewPartitions {
   int32_t total = 0;  // afterwards
   /// Optional manual placement of the new ones, one list each, in order; empty: they are placed.
   std::vector<std::vector<NodeId>> assignment;
-};
-
-struct ProducerIdentity {
-  int64_t producer_id = -1;
-  int16_t epoch = 0;
 };
 
 }  // namespace jangada::server

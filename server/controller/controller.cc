@@ -117,6 +117,8 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
   request::Request request = std::move(asked);
   if (create.kind == TopicKind::kGroups) {
     request = request::CreateGroupsTopic{{}, id, create.partitions};
+  } else if (create.kind == TopicKind::kTransactions) {
+    request = request::CreateTransactionsTopic{{}, id, create.partitions};
   }
   SubmitAndShow(std::move(request), create.timeout_us, std::move(shows),
                 "the topic was created, but not all of its partitions have a leader yet: "

@@ -48,6 +48,9 @@ class ControllerLeader {
   Status CheckRoomFor(size_t partitions) const;
   Result<record::Body> Plan(const request::CreateTopic& request) const;
   Result<record::Body> Plan(const request::CreateGroupsTopic& request) const;
+  Result<record::Body> Plan(const request::CreateTransactionsTopic& request) const;
+  Result<record::Body> PlanInternalTopic(const char* name, TopicKind kind, const Uuid& id,
+                                         int32_t partitions) const;
   Result<record::Body> Plan(const request::DeleteTopic& request) const;
   Result<record::Body> Plan(const request::EraseTopic& request) const;
   Result<record::Body> Plan(const request::UndeleteTopic& request) const;

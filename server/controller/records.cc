@@ -360,7 +360,7 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
 
 /// A kind of topic from the future: its partitions would be run as what they are not.
 Status CheckKind(uint32_t kind, const char* what) {
-  if (kind <= static_cast<uint32_t>(TopicKind::kGroups)) return {};
+  if (kind <= static_cast<uint32_t>(TopicKind::kTransactions)) return {};
   return Unsupported(std::string(what) + " has a kind of topic that this program doesn't know");
 }
 

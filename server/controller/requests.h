@@ -109,6 +109,14 @@ struct CreateGroupsTopic : Repeatable<true> {
   static void Fields(auto& m, auto& v) { v(m.id), v(m.partitions); }
 };
 
+/// The same for the topic that holds the transactional ids.
+struct CreateTransactionsTopic : Repeatable<true> {
+  static constexpr uint32_t kLevel = kTransactionsFeatureLevel;
+  Uuid id;
+  int32_t partitions = 0;
+  static void Fields(auto& m, auto& v) { v(m.id), v(m.partitions); }
+};
+
 struct FinalizeUpgrade : Repeatable<true> {
   static constexpr uint32_t kLevel = 2;
   static void Fields(auto&, auto&) {}
@@ -160,10 +168,11 @@ struct AlterAcls : Repeatable<false> {  // a late repetition could undo a later 
 
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
-using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
-                             AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
-                             SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
-                             UndeleteTopic, PurgeTopic, AlterClusterConfigs, AlterUser, AlterAcls>;
+using Request =
+    std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs, AllotProducerIds,
+                 MovePartition, AddNode, RemoveNode, RegisterNode, SettleReplicas,
+                 CreateGroupsTopic, FinalizeUpgrade, EraseTopic, UndeleteTopic, PurgeTopic,
+                 AlterClusterConfigs, AlterUser, AlterAcls, CreateTransactionsTopic>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

@@ -72,15 +72,22 @@ bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
 
 Result<TopicPtr> FindTopicToDelete(const ClusterMetadata& metadata, const std::string& name) {
   TRY_ASSIGN(TopicPtr topic, FindTopic(metadata, name));
-  if (topic->kind != TopicKind::kGroups) return topic;
+  if (topic->kind == TopicKind::kRecords) return topic;
+  if (topic->kind == TopicKind::kTransactions) {
+    return OwnTopic("the topic '" + name + "' holds the transactions and cannot be deleted");
+  }
   return OwnTopic("the topic '" + name +
                   "' holds the consumer groups and cannot be deleted; delete single groups");
 }
 
+const char* WhatIsKeptIn(const std::string& internal_topic) {
+  return internal_topic == kGroupsTopic ? "consumer groups" : "transactions";
+}
+
 Status CheckNotInternal(const std::string& name) {
-  if (name != kGroupsTopic) return {};
-  return OwnTopic("the topic '" + name +
-                  "' is internal: it is created at the first use of consumer groups");
+  if (!IsInternalTopic(name)) return {};
+  return OwnTopic("the topic '" + name + "' is internal: it is created at the first use of " +
+                  WhatIsKeptIn(name));
 }
 
 /// At least one.
@@ -151,19 +158,27 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::CreateGroupsTopic& request) const {
-  if (WasMadeBefore(metadata(), kGroupsTopic, request.id))
-    return SameAgain(kGroupsTopic, request.id);
-  if (metadata().FindTopic(kGroupsTopic)) {
-    return Error{ErrorCode::kAlreadyExists,
-                 std::string("topic '") + kGroupsTopic + "' already exists"};
+  return PlanInternalTopic(kGroupsTopic, TopicKind::kGroups, request.id, request.partitions);
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::CreateTransactionsTopic& request) const {
+  return PlanInternalTopic(kTransactionsTopic, TopicKind::kTransactions, request.id,
+                           request.partitions);
+}
+
+Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, TopicKind kind,
+                                                         const Uuid& id, int32_t partitions) const {
+  if (WasMadeBefore(metadata(), name, id)) return SameAgain(name, id);
+  if (metadata().FindTopic(name)) {
+    return Error{ErrorCode::kAlreadyExists, std::string("topic '") + name + "' already exists"};
   }
   record::CreateTopic body;
-  body.name = kGroupsTopic;
-  body.id = request.id;
-  body.kind = TopicKind::kGroups;
+  body.name = name;
+  body.id = id;
+  body.kind = kind;
   body.replication_factor = DefaultReplicasOf(metadata());
-  TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
-                                              body.replication_factor));
+  TRY_ASSIGN(body.assignment,
+             PlacePartitions(metadata(), FitCandidates(), partitions, body.replication_factor));
   return record::Body(std::move(body));
 }
 
@@ -201,9 +216,9 @@ Result<record::Body> ControllerLeader::Plan(const request::PurgeTopic& request) 
 
 Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& request) const {
   TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
-  if (topic->kind == TopicKind::kGroups) {
-    return OwnTopic("the partitions of '" + request.topic +
-                    "' cannot be increased: consumer groups would lose their place");
+  if (topic->kind != TopicKind::kRecords) {
+    return OwnTopic("the partitions of '" + request.topic + "' cannot be increased: " +
+                    WhatIsKeptIn(request.topic) + " would lose their place");
   }
   const auto present = static_cast<int32_t>(topic->partitions.size());
   if (request.total <= present) {

@@ -9,6 +9,8 @@
 
 #include "base/ids.h"
 #include "server/cluster/partition_view.h"
+#include "server/cluster/producer_identity.h"
+#include "server/partition/requests.h"
 
 namespace jangada::server {
 
@@ -140,16 +142,28 @@ struct CommitOffsets {
   std::vector<OffsetToCommit> offsets;
 };
 
+/// Offsets that take effect if a transaction commits. Generation -1 without a member id passes also
+/// where the group has members, as in Kafka.
+struct StageOffsets {
+  InTransaction transaction;
+  ProducerIdentity producer;
+  CommitOffsets commit;
+};
+
 struct CommittedOffset {
   TopicPartition where;
   int64_t offset = -1;  // -1: none
   int32_t leader_epoch = -1;
   std::string metadata;
+  bool unstable = false;  // an open transaction may yet replace it
 };
 
 struct FetchOffsets {
   std::string group;
   std::optional<std::vector<TopicPartition>> where;  // nullopt: all that the group committed
+  /// Where an offset is unstable, the answer waits up to so long for its transaction to end; and
+  /// "all" includes partitions that have nothing but an unstable offset.
+  std::optional<int64_t> wait_for_stable_us = {};
 };
 
 struct FetchedOffsets {

@@ -3,13 +3,24 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/cancellation_token.h"
 #include "server/cluster/partition_view.h"
+#include "server/cluster/producer_identity.h"
 
 namespace jangada::server {
+
+/// What a producer says of the transaction that its records or offsets belong to.
+struct InTransaction {
+  std::string transactional_id;
+  /// Transactions v2 and gRPC: the partition or group is added to the transaction, which begins if
+  /// none is ongoing. False: the producer says that it has added it before, which is verified.
+  bool adds = true;
+};
 
 struct ProduceRequest {
   TopicPartition where;
@@ -21,6 +32,10 @@ struct ProduceRequest {
   /// If it is given: it names the records, by their places in the batch, for whose timestamps the
   /// batch is refused, once kInvalidArgument is answered.
   std::shared_ptr<std::vector<int32_t>> mistimed = {};
+  /// Required for a batch with the transactional bit; of any other batch it is not looked at. Such
+  /// a batch may also get kTransactionAborted and kInvalidTransactionState, and kThrottled where
+  /// its coordinator cannot be asked.
+  std::optional<InTransaction> transaction = {};
 };
 
 struct ProduceResult {
@@ -39,6 +54,8 @@ struct FetchRequest {
   int64_t max_wait_us = 0;         // ... but no longer than this, then answer what there is
   /// If it is given: once it is set the wait ends, sooner or later, with an answer for nobody.
   std::shared_ptr<const CancellationToken> abandoned;
+  /// The log ends at the last stable offset, and FetchResult::aborted is filled in.
+  bool read_committed = false;
 };
 
 struct FetchedBatch {
@@ -47,22 +64,57 @@ struct FetchedBatch {
   Bytes bytes;  // as stored: storage::WithBatchOffset makes what a client must see
 };
 
+/// The transactional batches of a producer from `first_offset` up to its next marker.
+struct AbortedRecords {
+  int64_t producer_id = -1;
+  int64_t first_offset = 0;
+  friend bool operator==(const AbortedRecords&, const AbortedRecords&) = default;
+};
+
 struct FetchResult {
-  std::vector<FetchedBatch> batches;  // the first may begin before `offset`
+  /// The first may begin before `offset`. Markers and aborted batches are among them.
+  std::vector<FetchedBatch> batches;
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
+  int64_t last_stable_offset = 0;
+  /// With read_committed: the aborted transactions that reach into `batches`, in the order of their
+  /// markers.
+  std::vector<AbortedRecords> aborted = {};
+  /// Where reading goes on, once batches were taken out (visible_batches.h); -1: behind the last.
+  int64_t next_offset = -1;
 };
 
 struct ListedOffset {
   int64_t offset = -1;  // -1: no record at or after the timestamp
   int64_t timestamp_ms = -1;
   int32_t leader_epoch = 0;
+  // Of the partition, whatever was asked.
+  int64_t last_stable_offset = 0;
+  int64_t records_end_offset = 0;  // after the last record that is committed, or in no transaction
 };
 
 /// For ListOffsets in place of a timestamp.
 inline constexpr int64_t kLatestOffset = -1;
 inline constexpr int64_t kEarliestOffset = -2;
 inline constexpr int64_t kMaxTimestampOffset = -3;
+
+/// What a reader of committed records is told, who asked for `timestamp_ms`.
+inline ListedOffset AsCommitted(ListedOffset listed, int64_t timestamp_ms) {
+  if (timestamp_ms == kLatestOffset) {
+    listed.offset = listed.last_stable_offset;
+  } else if (timestamp_ms != kEarliestOffset && listed.offset >= listed.last_stable_offset) {
+    listed.offset = listed.timestamp_ms = -1;
+  }
+  return listed;
+}
+
+/// A producer that a partition remembers (Kafka's DescribeProducers).
+struct ProducerDescription {
+  ProducerIdentity producer;
+  int32_t last_sequence = -1;
+  int64_t last_timestamp_ms = -1;
+  int64_t transaction_first_offset = -1;  // -1: it has no open transaction with records here
+};
 
 /// Where the records of a leader's term end: the offset after the last of them.
 struct EpochEnd {

@@ -480,7 +480,7 @@ void EncodeError(const Error& error, v1::PeerAnswer* out) {
 }
 
 Error DecodeError(const v1::PeerAnswer& answer) {
-  for (int code = 0; code <= static_cast<int>(ErrorCode::kInternal); ++code) {
+  for (int code = 0; code <= static_cast<int>(kLastErrorCode); ++code) {
     if (answer.error_code() == ErrorCodeName(static_cast<ErrorCode>(code))) {
       return Error{static_cast<ErrorCode>(code), answer.error_message()};
     }

@@ -89,6 +89,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
               Callback<Result<Proposed>> done, int64_t deadline_us = 0, uint32_t payload_crc = 0);
   /// The offset after the last record of this log, committed or not.
   int64_t log_end_offset() const;
+  /// The offset of the next record that is proposed. REQUIRES: IsReadyLeader().
+  int64_t next_offset() const { return next_offset_; }
 
   void ProposeMembership(const raft::MembershipTarget& target, Callback<Result<Proposed>> done);
   Status TransferLeadership(NodeId to);

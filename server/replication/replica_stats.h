@@ -33,6 +33,12 @@ struct ReplicaCounters {
   uint64_t fetches = 0;  // answered
   uint64_t fetched_batches = 0;
   uint64_t fetched_bytes = 0;
+  // Of transactions, as the leader: at their coordinator ...
+  uint64_t transactions_committed = 0;
+  uint64_t transactions_aborted = 0;    // for whatever reason
+  uint64_t transactions_timed_out = 0;  // of those
+  // ... and where they wrote: aborted there alone, because no coordinator knew them.
+  uint64_t orphans_aborted = 0;
 
   void Add(const ReplicaCounters& other);
 };
@@ -45,6 +51,10 @@ struct ReplicaVitals {
   raft::Index lag_entries = 0;  // known to be committed, and not applied here yet
   size_t replay_bytes = 0;      // what a restart would replay
   size_t waiting_fetches = 0;   // long polls
+  // Of a coordinator of transactions that leads.
+  size_t transactional_ids = 0;
+  size_t open_transactions = 0;  // ongoing, or decided and not yet ended everywhere
+  int64_t oldest_transaction_us = 0;
 };
 
 /// What leaders on this node know of the replicas on one other node.
@@ -68,6 +78,7 @@ struct PartitionGauges {
   bool leads = false;
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;
+  int64_t last_stable_offset = 0;
   uint64_t lag_entries =
       0;  // where it leads: of the follower that is furthest behind; else its own
 };

@@ -57,6 +57,9 @@ struct Resource {
 
   static Resource Topic(std::string_view name) { return {ResourceType::kTopic, name}; }
   static Resource Group(std::string_view name) { return {ResourceType::kGroup, name}; }
+  static Resource TransactionalId(std::string_view name) {
+    return {ResourceType::kTransactionalId, name};
+  }
   static Resource Cluster() { return {}; }
 };
 

@@ -86,7 +86,8 @@ Result<Bytes> BatchBuilder::Build() {
   AppendBig<int32_t>(&batch, -1);  // leader epoch: the log fills it in
   AppendBig<int8_t>(&batch, kMagicV2);
   AppendBig<uint32_t>(&batch, 0);  // CRC, below
-  AppendBig(&batch, static_cast<int16_t>(compression_));
+  AppendBig(&batch, static_cast<int16_t>(static_cast<int16_t>(compression_) |
+                                         (transactional_ ? kTransactionalBit : 0)));
   AppendBig<int32_t>(&batch, count_ - 1);
   AppendBig<int64_t>(&batch, base_timestamp_ms_);
   AppendBig<int64_t>(&batch, max_timestamp_ms_);

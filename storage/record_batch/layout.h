@@ -8,6 +8,8 @@ namespace jangada::storage {
 
 inline constexpr int8_t kMagicV2 = 2;
 inline constexpr int16_t kLogAppendTimeBit = 8;
+inline constexpr int16_t kTransactionalBit = 16;
+inline constexpr int16_t kControlBit = 32;
 
 inline constexpr size_t kBaseOffsetAt = 0;
 inline constexpr size_t kBatchLengthAt = 8;

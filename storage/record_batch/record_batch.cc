@@ -48,8 +48,8 @@ Status CheckAttributes(const BatchHeader& header) {
     return refuse("the batch's compression is unknown; use none, gzip, snappy, lz4 or zstd");
   }
   if (header.control()) return refuse("clients may not write control batches");
-  if (header.transactional()) {
-    return refuse("transactions are not supported; produce without a transactional id");
+  if (header.transactional() && header.producer_id == kNoProducerId) {
+    return refuse("a batch of a transaction needs a producer id");
   }
   if (header.log_append_time()) {
     return refuse("producers may not set log-append time; the topic's configuration does");

@@ -70,11 +70,12 @@ struct StampCheck {
 };
 
 /// Everything a batch from outside must satisfy: exactly one batch in `batch`, magic 2, a length
-/// that agrees, CRC32C, count = last_offset_delta + 1 > 0, no control, transactional or append-time
-/// bit, known compression, an epoch and a sequence beside every producer id, and for uncompressed
-/// batches every record's length, deltas 0..n-1 and field bounds. Compressed records are checked
-/// too when `decompress` is set (bounded by max_batch_bytes * 16). kCorruptRecord, kRecordTooLarge,
-/// kInvalidArgument, kUnsupportedVersion. `stamps` (optional) is filled from the same records.
+/// that agrees, CRC32C, count = last_offset_delta + 1 > 0, no control or append-time bit, known
+/// compression, an epoch and a sequence beside every producer id, a producer id in a transaction,
+/// and for uncompressed batches every record's length, deltas 0..n-1 and field bounds. Compressed
+/// records are checked too when `decompress` is set (bounded by max_batch_bytes * 16).
+/// kCorruptRecord, kRecordTooLarge, kInvalidArgument, kUnsupportedVersion. `stamps` (optional) is
+/// filled from the same records.
 Result<BatchHeader> ValidateBatch(std::string_view batch, const BatchLimits& limits,
                                   bool decompress, StampCheck* stamps = nullptr);
 
@@ -113,6 +114,8 @@ class BatchBuilder {
   explicit BatchBuilder(Compression compression = Compression::kNone);
 
   void SetProducer(int64_t producer_id, int16_t epoch, int32_t base_sequence);
+  /// The batch belongs to its producer's transaction. Also for the batches built after it.
+  void SetTransactional() { transactional_ = true; }
   /// record.offset is ignored.
   void Add(const Record& record);
 
@@ -124,6 +127,7 @@ class BatchBuilder {
 
  private:
   Compression compression_;
+  bool transactional_ = false;
   int64_t producer_id_ = kNoProducerId;
   int16_t producer_epoch_ = -1;
   int32_t base_sequence_ = -1;

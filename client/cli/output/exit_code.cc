@@ -23,6 +23,8 @@ int ExitCodeOf(ErrorCode code) {
     case ErrorCode::kDuplicateSequence:
     case ErrorCode::kProducerFenced:
     case ErrorCode::kUnknownProducer:
+    case ErrorCode::kTransactionAborted:
+    case ErrorCode::kInvalidTransactionState:
     case ErrorCode::kDiskFull: return kExitRefused;
     case ErrorCode::kIoError:
     case ErrorCode::kDataCorrupt:

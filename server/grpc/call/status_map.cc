@@ -9,7 +9,7 @@ namespace jangada::server::grpc_api {
 namespace {
 
 std::optional<ErrorCode> CodeNamed(const std::string& name) {
-  for (int i = 0; i <= static_cast<int>(ErrorCode::kInternal); ++i) {
+  for (int i = 0; i <= static_cast<int>(kLastErrorCode); ++i) {
     if (name == ErrorCodeName(static_cast<ErrorCode>(i))) return static_cast<ErrorCode>(i);
   }
   return std::nullopt;
@@ -62,6 +62,8 @@ Presentation PresentationOf(ErrorCode code) {
     case ErrorCode::kFailedPrecondition:
     case ErrorCode::kOutOfOrderSequence:
     case ErrorCode::kProducerFenced:
+    case ErrorCode::kTransactionAborted:
+    case ErrorCode::kInvalidTransactionState:
     case ErrorCode::kUnknownProducer: return {FAILED_PRECONDITION, kNotDone, false};
     // The batch is in the log already, longer ago than its offset is remembered.
     case ErrorCode::kDuplicateSequence: return {ALREADY_EXISTS, v1::FATE_UNSPECIFIED, false};

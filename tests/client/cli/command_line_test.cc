@@ -252,7 +252,7 @@ TEST(Sentence, SpeaksWithOneVoice) {
 TEST(ExitCode, EveryCodeIsExplained) {
   std::vector<std::string> codes;
   for (const ExitCodeRow& row : ExitCodes()) codes.push_back(row.code);
-  for (int code = 0; code <= static_cast<int>(ErrorCode::kInternal); ++code) {
+  for (int code = 0; code <= static_cast<int>(kLastErrorCode); ++code) {
     const std::string exit_code = std::to_string(ExitCodeOf(static_cast<ErrorCode>(code)));
     EXPECT_NE(std::find(codes.begin(), codes.end(), exit_code), codes.end()) << exit_code;
   }

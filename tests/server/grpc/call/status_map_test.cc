@@ -13,7 +13,7 @@ using testing::MemoryCluster;
 
 std::vector<ErrorCode> AllCodes() {
   std::vector<ErrorCode> codes;
-  for (int i = 0; i <= static_cast<int>(ErrorCode::kInternal); ++i)
+  for (int i = 0; i <= static_cast<int>(kLastErrorCode); ++i)
     codes.push_back(static_cast<ErrorCode>(i));
   return codes;
 }

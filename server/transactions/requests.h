@@ -1,0 +1,89 @@
+// What producers and people ask of the coordinator of a transactional id, and its answers: the
+// terms of Kafka's protocol, whatever protocol brought them. Plain values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/cluster/partition_view.h"
+#include "server/cluster/producer_identity.h"
+
+namespace jangada::server {
+
+inline constexpr size_t kMaxTransactionalIdBytes = 1024;
+/// Partitions and shards of groups in one transaction.
+inline constexpr size_t kMaxParticipants = 10'000;
+
+struct InitTransactions {
+  std::string transactional_id;
+  int64_t timeout_ms = 0;
+  /// Of a producer that wants a new epoch, and must not take the id from a newer producer.
+  std::optional<ProducerIdentity> current = {};
+};
+
+/// Only producers of the older protocol ask for this themselves.
+struct AddToTransaction {
+  std::string transactional_id;
+  ProducerIdentity producer;
+  std::vector<TopicPartition> partitions = {};
+  std::optional<std::string> group = {};  // whose offsets it will commit
+};
+
+struct EndTransaction {
+  std::string transactional_id;
+  ProducerIdentity producer;
+  bool commit = false;
+  /// Transactions v2 and gRPC: the next transaction has another identity, so that nothing of this
+  /// one can fall into it. It may then end without having begun.
+  bool raises_epoch = true;
+};
+
+struct AbortTransaction {
+  std::string transactional_id;
+  std::optional<int64_t> start_ms = {};  // only if the ongoing transaction began then
+};
+
+enum class TransactionState : uint8_t {
+  kEmpty,
+  kOngoing,
+  kPrepareCommit,
+  kPrepareAbort,
+  kCompleteCommit,
+  kCompleteAbort,
+};
+
+/// As Kafka's tools write it.
+inline const char* NameOf(TransactionState state) {
+  switch (state) {
+    case TransactionState::kEmpty: return "Empty";
+    case TransactionState::kOngoing: return "Ongoing";
+    case TransactionState::kPrepareCommit: return "PrepareCommit";
+    case TransactionState::kPrepareAbort: return "PrepareAbort";
+    case TransactionState::kCompleteCommit: return "CompleteCommit";
+    case TransactionState::kCompleteAbort: return "CompleteAbort";
+  }
+  return "Empty";
+}
+
+/// Of the oldest transaction of an id that has not ended everywhere, else of its last one.
+struct TransactionDescription {
+  std::string transactional_id;
+  TransactionState state = TransactionState::kEmpty;
+  ProducerIdentity producer;
+  int64_t timeout_ms = 0;
+  int64_t start_ms = -1;  // -1: nothing is open
+  int64_t open_us = 0;    // by the coordinator's monotonic clock, as far as it has seen it
+  size_t participant_count = 0;
+  /// Where it has not ended, ascending; shards of groups are partitions of their topic.
+  std::vector<TopicPartition> participants = {};
+};
+
+struct ListTransactions {
+  bool include_ended = false;
+  size_t max_participants = 0;  // named in each description
+};
+
+}  // namespace jangada::server
