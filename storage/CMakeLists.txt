@@ -14,13 +14,13 @@ endif()
 # The store. RocksDB stays in rocks/.
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
-  SOURCES checkpoint.cc damage_table.cc entry_cache.cc timestamps.cc
+  SOURCES checkpoint.cc damage_table.cc entry_cache.cc markers.cc timestamps.cc
     disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/read_file.cc disk/zero_range.cc
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
     segments/segment_files.cc
     rocks/db/claiming_env.cc rocks/db/families.cc rocks/db/flush_pace.cc rocks/db/manifest_check.cc
     rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
-    rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
+    rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/row_salvage.cc
     rocks/load.cc rocks/log_syncer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
     rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc

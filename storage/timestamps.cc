@@ -7,7 +7,7 @@ namespace jangada::storage {
 int64_t MaxTimestampMs(const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kRecords) return -1;
   const Result<BatchHeader> header = ReadBatchHeader(entry.payload.view());
-  return header.ok() ? header->max_timestamp_ms : -1;
+  return header.ok() && !header->control() ? header->max_timestamp_ms : -1;
 }
 
 Result<OffsetAndTime> FirstRecordAtOrAfter(const raft::Entry& entry, int64_t timestamp_ms) {

@@ -10,7 +10,7 @@
 
 namespace jangada::storage {
 
-/// The newest record's time; -1 for entries without records or with bytes that are no batch.
+/// The newest record's time; -1 for markers, entries without records, and bytes that are no batch.
 int64_t MaxTimestampMs(const raft::Entry& entry);
 
 /// The first record in `entry` at or after `timestamp_ms`; offset -1 if there is none.

@@ -5,27 +5,12 @@
 #include <utility>
 
 #include "server/broker/limits.h"
+#include "server/broker/partition_access.h"
 #include "server/broker/partition_calls.h"
 #include "server/controller/upgrade.h"
 
 namespace jangada::server {
 namespace {
-
-Error NotHere(const TopicPartition& where) {
-  return {ErrorCode::kNotLeader, "this node does not lead partition " +
-                                     std::to_string(where.partition) + " of topic \"" +
-                                     where.topic + "\"; ask its leader"};
-}
-
-Error NotForClients(const TopicPartition& where) {
-  return {ErrorCode::kPermissionDenied,
-          "topic \"" + where.topic + "\" is internal: it has no records to read or write"};
-}
-
-/// Why `host` has no partition for `group`.
-Error NoPartition(ShardReplicas& host, GroupId group, const TopicPartition& where) {
-  return host.FindCoordinator(group) == nullptr ? NotHere(where) : NotForClients(where);
-}
 
 Error NoLeader(const TopicPartition& where) {
   return {ErrorCode::kUnavailable, "partition " + std::to_string(where.partition) + " of topic \"" +
@@ -54,6 +39,12 @@ LocalBroker::LocalBroker(const Context& context)
                .leaders = context.leaders,
                .metadata = context.metadata,
                .partitions = static_cast<int32_t>(context.config.groups.partitions)}),
+      transactions_({.broker = *this,
+                     .replicas = context.replicas,
+                     .leaders = context.leaders,
+                     .metadata = context.metadata,
+                     .transport = context.transport},
+                    static_cast<int32_t>(context.config.transactions.partitions)),
       handovers_(context.replicas.controller_host().shard(), context.leaders) {}
 
 void LocalBroker::SetController(Controller* controller) { controller_ = controller; }
@@ -64,45 +55,18 @@ void LocalBroker::SetNodes(std::map<NodeId, NodeView> nodes) {
 }
 
 Result<GroupId> LocalBroker::GroupOf(const TopicPartition& where) const {
-  const ClusterMetadataPtr metadata = metadata_.Get();
-  const auto topic = metadata->FindTopic(where.topic);
-  if (topic == nullptr) {
-    return Error{ErrorCode::kUnknownTopic,
-                 "there is no topic \"" + where.topic + "\"; create it first"};
-  }
-  if (where.partition < 0 || static_cast<size_t>(where.partition) >= topic->partitions.size()) {
-    return Error{ErrorCode::kUnknownTopic, "topic \"" + where.topic + "\" has no partition " +
-                                               std::to_string(where.partition) +
-                                               "; its partitions are 0 to " +
-                                               std::to_string(topic->partitions.size() - 1)};
-  }
-  return topic->partitions[static_cast<size_t>(where.partition)].group;
+  return server::GroupOf(*metadata_.Get(), where);
 }
 
 template <class T, class Call>
 void LocalBroker::OnPartition(const TopicPartition& where, Callback<Result<T>> done, Call call) {
-  const Result<GroupId> group = GroupOf(where);
-  if (!group.ok()) {
-    done(group.error());
-    return;
-  }
-  ShardReplicas& host = replicas_.HostOf(*group);
-  // A Kafka connection lives on a shard's thread: for what that shard leads, no other is woken.
-  host.shard().RunOrPost(
-      [&host, group = *group, where, done = std::move(done), call = std::move(call)]() mutable {
-        Partition* partition = host.FindPartition(group);
-        if (partition == nullptr) {
-          done(NoPartition(host, group, where));
-          return;
-        }
-        call(*partition, host.shard(), std::move(done));
-      });
+  server::OnPartition(*metadata_.Get(), replicas_, where, std::move(done), std::move(call));
 }
 
 void LocalBroker::Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) {
   const TopicPartition where = request.where;
   OnPartition(where, std::move(done),
-              [request = std::move(request)](Partition& partition, Executor&,
+              [request = std::move(request)](Partition& partition,
                                              Callback<Result<ProduceResult>> reply) mutable {
                 partition.Append(std::move(request), std::move(reply));
               });
@@ -111,7 +75,7 @@ void LocalBroker::Produce(ProduceRequest request, Callback<Result<ProduceResult>
 void LocalBroker::Fetch(FetchRequest request, Callback<Result<FetchResult>> done) {
   const TopicPartition where = request.where;
   OnPartition(where, std::move(done),
-              [request = std::move(request)](Partition& partition, Executor&,
+              [request = std::move(request)](Partition& partition,
                                              Callback<Result<FetchResult>> reply) mutable {
                 partition.Read(std::move(request), std::move(reply));
               });
@@ -150,17 +114,16 @@ void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
 
 void LocalBroker::ListOffset(TopicPartition where, int64_t timestamp_ms,
                              Callback<Result<ListedOffset>> done) {
-  OnPartition(
-      where, std::move(done),
-      [timestamp_ms](Partition& partition, Executor&, Callback<Result<ListedOffset>> reply) {
-        partition.ListOffset(timestamp_ms, std::move(reply));
-      });
+  OnPartition(where, std::move(done),
+              [timestamp_ms](Partition& partition, Callback<Result<ListedOffset>> reply) {
+                partition.ListOffset(timestamp_ms, std::move(reply));
+              });
 }
 
 void LocalBroker::DeleteRecords(TopicPartition where, int64_t offset,
                                 Callback<Result<int64_t>> done) {
   OnPartition(where, std::move(done),
-              [offset](Partition& partition, Executor&, Callback<Result<int64_t>> reply) {
+              [offset](Partition& partition, Callback<Result<int64_t>> reply) {
                 partition.DeleteRecords(offset, std::move(reply));
               });
 }
@@ -207,7 +170,7 @@ void LocalBroker::TransferLeadership(TopicPartition where, NodeId to, Callback<S
 void LocalBroker::FindEpochEnd(TopicPartition where, int32_t epoch,
                                Callback<Result<EpochEnd>> done) {
   OnPartition(where, std::move(done),
-              [epoch](Partition& partition, Executor&, Callback<Result<EpochEnd>> reply) {
+              [epoch](Partition& partition, Callback<Result<EpochEnd>> reply) {
                 partition.FindEpochEnd(epoch, std::move(reply));
               });
 }

@@ -12,6 +12,7 @@
 #include "server/broker/broker.h"
 #include "server/broker/handover_wait.h"
 #include "server/broker/local_groups.h"
+#include "server/broker/local_transactions.h"
 #include "server/broker/replica_manager.h"
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
@@ -51,6 +52,7 @@ class LocalBroker final : public Broker {
   void TransferLeadership(TopicPartition where, NodeId to, Callback<Status> done) override;
 
   GroupBroker& groups() override { return groups_; }
+  LocalTransactions& transactions() override { return transactions_; }
   ClusterMetadataPtr metadata() const override { return metadata_.Get(); }
   NodeId self() const override { return self_; }
   void FindEpochEnd(TopicPartition where, int32_t epoch, Callback<Result<EpochEnd>> done) override;
@@ -106,6 +108,7 @@ class LocalBroker final : public Broker {
   const ClusterClock& date_;
   std::atomic<Controller*> controller_{nullptr};
   LocalGroups groups_;
+  LocalTransactions transactions_;
   HandoverWait handovers_;
 
   mutable std::mutex nodes_mutex_;

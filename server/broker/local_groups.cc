@@ -5,7 +5,6 @@
 #include <memory>
 #include <type_traits>
 
-#include "base/log.h"
 #include "server/groups/coordinator.h"
 #include "server/groups/partition_of_group.h"
 
@@ -16,6 +15,8 @@ template <class Answer>
 Answer Refuse(GroupError error) {
   if constexpr (std::is_same_v<Answer, GroupError>) {
     return error;
+  } else if constexpr (std::is_same_v<Answer, Result<OffsetErrors>>) {
+    return Refuse<OffsetErrors>(error);
   } else {
     Answer answer;
     answer.error = error;
@@ -42,11 +43,18 @@ void AwaitCurrentMetadata(Broker& broker, Callback<bool> done) {
 
 }  // namespace
 
+LocalGroups::LocalGroups(const Context& context)
+    : context_(context),
+      topic_({.name = kGroupsTopic,
+              .kind = TopicKind::kGroups,
+              .keeps = "consumer groups",
+              .partitions = context.partitions},
+             context.broker) {}
+
 // ---- finding ----
 
-std::optional<GroupId> LocalGroups::OffsetsPartitionOf(const std::string& group) const {
-  const ClusterMetadataPtr metadata = context_.metadata.Get();
-  const auto topic = metadata->FindTopic(kGroupsTopic);
+std::optional<GroupId> OffsetsShardOf(const ClusterMetadata& metadata, const std::string& group) {
+  const auto topic = metadata.FindTopic(kGroupsTopic);
   if (topic == nullptr || topic->kind != TopicKind::kGroups) return std::nullopt;
   const int32_t shard =
       groups::OffsetsPartitionOf(group, static_cast<int32_t>(topic->partitions.size()));
@@ -55,60 +63,23 @@ std::optional<GroupId> LocalGroups::OffsetsPartitionOf(const std::string& group)
 
 FoundCoordinator LocalGroups::KnownCoordinator(const std::string& group) const {
   if (group.size() > kMaxGroupIdBytes) return {.error = GroupError::kInvalidGroupId};
-  const std::optional<GroupId> shard = OffsetsPartitionOf(group);
+  const std::optional<GroupId> shard = OffsetsShardOf(*context_.metadata.Get(), group);
   const auto hint = shard ? context_.leaders.Find(*shard) : std::nullopt;
   if (!hint) return {.error = GroupError::kNotAvailable};
   return {.node = hint->leader};
 }
 
 void LocalGroups::FindCoordinator(std::string group, Callback<FoundCoordinator> done) {
-  if (group.size() > kMaxGroupIdBytes || OffsetsPartitionOf(group))
+  if (group.size() > kMaxGroupIdBytes || OffsetsShardOf(*context_.metadata.Get(), group))
     return done(KnownCoordinator(group));
-  {
-    const std::lock_guard lock(mutex_);
-    waiting_.emplace_back(std::move(group), std::move(done));
-    if (waiting_.size() > 1) return;  // it is being made
-  }
-  MakeTopic();
-}
-
-void LocalGroups::MakeTopic() {
-  if (context_.metadata.Get()->FindTopic(kGroupsTopic) != nullptr) {
-    return OnTopicMade(Error{ErrorCode::kAlreadyExists,
-                             std::string("there is an ordinary topic '") + kGroupsTopic +
-                                 "'; delete it so that consumer groups can be stored"});
-  }
-  context_.broker.CreateTopic({.name = kGroupsTopic,
-                               .kind = TopicKind::kGroups,
-                               .partitions = context_.partitions,
-                               .assignment = {},
-                               .configs = {}},
-                              [this](const Result<Uuid>& made) { OnTopicMade(made); });
-}
-
-/// Whoever waits is told who coordinates now, or to try again; which they do soon, so that only a
-/// new reason is worth a line.
-void LocalGroups::OnTopicMade(const Result<Uuid>& made) {
-  std::vector<Waiting> waiting;
-  std::string reason = made.ok() ? "" : made.error().message;
-  {
-    const std::lock_guard lock(mutex_);
-    waiting = std::exchange(waiting_, {});
-    if (reason == last_reason_) {
-      reason.clear();
-    } else {
-      last_reason_ = reason;
-    }
-  }
-  if (!reason.empty()) {
-    log::Warn("the topic of the consumer groups was not created reason=\"{}\"", reason);
-  }
-  for (auto& [group, done] : waiting) done(KnownCoordinator(group));
+  topic_.Make([this, group = std::move(group), done = std::move(done)](const Status&) mutable {
+    done(KnownCoordinator(group));
+  });
 }
 
 template <class Answer, class Call>
 void LocalGroups::OnCoordinator(const std::string& group, Callback<Answer> done, Call call) {
-  const std::optional<GroupId> shard = OffsetsPartitionOf(group);
+  const std::optional<GroupId> shard = OffsetsShardOf(*context_.metadata.Get(), group);
   if (!shard) return done(Refuse<Answer>(GroupError::kNotCoordinator));
   ShardReplicas& host = context_.replicas.HostOf(*shard);
   host.shard().Post(
@@ -163,6 +134,15 @@ void LocalGroups::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
                 [request = std::move(request)](groups::Coordinator& coordinator,
                                                Callback<OffsetErrors> reply) mutable {
                   coordinator.Commit(std::move(request), std::move(reply));
+                });
+}
+
+void LocalGroups::Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) {
+  const std::string group = request.commit.member.group;
+  OnCoordinator(group, std::move(done),
+                [request = std::move(request)](groups::Coordinator& coordinator,
+                                               Callback<Result<OffsetErrors>> reply) mutable {
+                  coordinator.Stage(std::move(request), std::move(reply));
                 });
 }
 

@@ -3,18 +3,19 @@
 // elsewhere. Makes that topic when a coordinator is asked for and there is none. Any thread.
 #pragma once
 
-#include <mutex>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "server/broker/group_broker.h"
+#include "server/broker/internal_topic.h"
 #include "server/broker/replica_manager.h"
 #include "server/cluster/metadata_cache.h"
 #include "server/cluster/partition_leaders.h"
 
 namespace jangada::server {
+
+/// The Raft group that keeps a consumer group; nullopt while there is no such topic.
+std::optional<GroupId> OffsetsShardOf(const ClusterMetadata& metadata, const std::string& group);
 
 class LocalGroups final : public GroupBroker {
  public:
@@ -26,7 +27,7 @@ class LocalGroups final : public GroupBroker {
     int32_t partitions = 16;  // of the topic, if it is to be made
   };
 
-  explicit LocalGroups(const Context& context) : context_(context) {}
+  explicit LocalGroups(const Context& context);
 
   void FindCoordinator(std::string group, Callback<FoundCoordinator> done) override;
   void Join(JoinGroup request, Callback<JoinedGroup> done) override;
@@ -34,6 +35,7 @@ class LocalGroups final : public GroupBroker {
   void Heartbeat(GroupMembership member, Callback<GroupError> done) override;
   void Leave(LeaveGroup request, Callback<LeftGroup> done) override;
   void Commit(CommitOffsets request, Callback<OffsetErrors> done) override;
+  void Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) override;
   void Fetch(FetchOffsets request, Callback<FetchedOffsets> done) override;
   void Delete(DeleteOffsets request, Callback<OffsetErrors> done) override;
   void Describe(std::string group, Callback<GroupDescription> done) override;
@@ -41,23 +43,13 @@ class LocalGroups final : public GroupBroker {
   void DeleteGroup(std::string group, Callback<GroupError> done) override;
 
  private:
-  using Waiting = std::pair<std::string, Callback<FoundCoordinator>>;
-
-  /// The Raft group that keeps a consumer group; nullopt while there is no such topic.
-  std::optional<GroupId> OffsetsPartitionOf(const std::string& group) const;
   /// Runs `call(coordinator, done)` on the shard that owns it, or answers why it cannot.
   template <class Answer, class Call>
   void OnCoordinator(const std::string& group, Callback<Answer> done, Call call);
   FoundCoordinator KnownCoordinator(const std::string& group) const;
-  void MakeTopic();
-  void OnTopicMade(const Result<Uuid>& made);
 
   const Context context_;
-
-  std::mutex mutex_;
-  // Guarded by mutex_.
-  std::vector<Waiting> waiting_;  // for the topic that is being made
-  std::string last_reason_;       // why it was not, last; empty: it was
+  InternalTopic topic_;
 };
 
 }  // namespace jangada::server

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "server/groups/coordinator.h"
+#include "server/transactions/coordinator.h"
 
 namespace jangada::server {
 namespace {
@@ -16,10 +17,17 @@ constexpr size_t kMaxBacklogBytes = size_t{256} << 20;
 
 constexpr int64_t kTickMs = 10;
 
-/// A shard of consumer groups keeps no record, so that only its checkpoints bound what is on disk.
-constexpr size_t kGroupsCheckpointBytes = 8 << 20;
+/// A coordinator keeps no record, so that only its checkpoints bound what is on disk.
+constexpr size_t kCoordinatorCheckpointBytes = 8 << 20;
 /// Then a commit's fate is unknown to its client, which tries again.
-constexpr int64_t kGroupsProposalUs = 5'000'000;
+constexpr int64_t kCoordinatorProposalUs = 5'000'000;
+
+ReplicaOptions ForCoordinator(ReplicaOptions replica) {
+  replica.checkpoint_every_bytes =
+      std::min(replica.checkpoint_every_bytes, kCoordinatorCheckpointBytes);
+  replica.proposal_timeout_us = kCoordinatorProposalUs;
+  return replica;
+}
 
 /// Different for each (node, group), so that election timeouts differ.
 uint64_t ElectionSeed(NodeId node, GroupId group) {
@@ -281,8 +289,15 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
          voters = std::move(voters)] { host.StartCoordinator(options, state, voters); });
     return;
   }
+  if (topic->kind == TopicKind::kTransactions) {
+    host.shard().Post(
+        [&host, options = TransactionOptionsOf(where, replica), state = std::move(state),
+         voters = std::move(voters)] { host.StartTransactions(options, state, voters); });
+    return;
+  }
   PartitionOptions options = context_.base;
   options.where = where;
+  options.transaction_calls = transaction_host_;
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);
   options.in_trash = topic->deleted_at_ms.has_value();
@@ -294,12 +309,11 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
 groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicPartition& where,
                                                                 ReplicaOptions replica) const {
   const Config::Groups& config = groups_config_;
-  replica.checkpoint_every_bytes = std::min(replica.checkpoint_every_bytes, kGroupsCheckpointBytes);
-  replica.proposal_timeout_us = kGroupsProposalUs;
   groups::CoordinatorOptions options;
   options.where = where;
   options.seed = context_.seed + replica.group.value();
-  options.replica = std::move(replica);
+  options.replica = ForCoordinator(std::move(replica));
+  options.transaction_calls = transaction_host_;
   options.group = {.min_session_us = config.min_session_timeout_ms * 1000,
                    .max_session_us = config.max_session_timeout_ms * 1000,
                    .initial_delay_us = config.initial_rebalance_delay_ms * 1000,
@@ -307,6 +321,16 @@ groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicParti
   options.offsets_retention_ms = config.offsets_retention_minutes * 60'000;
   options.metadata = [&metadata = context_.metadata] { return metadata.Get(); };
   return options;
+}
+
+transactions::CoordinatorOptions ReplicaManager::TransactionOptionsOf(
+    const TopicPartition& where, ReplicaOptions replica) const {
+  const Config::Transactions& config = context_.config.transactions;
+  return {.where = where,
+          .replica = ForCoordinator(std::move(replica)),
+          .host = transaction_host_,
+          .max_timeout_ms = config.max_timeout_ms,
+          .id_retention_ms = config.id_retention_minutes * 60'000};
 }
 
 void ReplicaManager::ErasePartition(GroupId group) {

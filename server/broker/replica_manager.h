@@ -70,6 +70,9 @@ class ReplicaManager final : public LocalReplicas {
   void OnHeartbeatBatch(NodeId from, HeartbeatBatch heartbeats);
   void OnPeerUnreachable(NodeId peer, bool refused);
 
+  /// Before the first replica starts; `host` outlives them all.
+  void SetTransactionHost(transactions::CoordinatorHost* host) { transaction_host_ = host; }
+
   /// For coordinators that run, and for later ones. On the controller's executor.
   void UpdateGroupsConfig(const Config::Groups& config);
 
@@ -93,6 +96,8 @@ class ReplicaManager final : public LocalReplicas {
  private:
   groups::CoordinatorOptions CoordinatorOptionsOf(const TopicPartition& where,
                                                   ReplicaOptions replica) const;
+  transactions::CoordinatorOptions TransactionOptionsOf(const TopicPartition& where,
+                                                        ReplicaOptions replica) const;
   void SumOverHosts(const std::function<size_t(ShardReplicas&)>& ask, Callback<size_t> done);
   Executor& controller_executor() { return hosts_.front()->shard(); }
 
@@ -102,6 +107,7 @@ class ReplicaManager final : public LocalReplicas {
 
   // Owned by the controller's executor (before it runs: by the thread that starts the node).
   std::map<GroupId, storage::GroupState> loaded_;
+  transactions::CoordinatorHost* transaction_host_ = nullptr;
   Config::Groups groups_config_ = context_.config.groups;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "server/groups/coordinator.h"
+#include "server/transactions/coordinator.h"
 
 namespace jangada::server {
 namespace {
@@ -88,6 +89,16 @@ void ShardReplicas::StartCoordinator(const groups::CoordinatorOptions& options,
   auto coordinator = std::make_unique<groups::Coordinator>(options, context(), *this);
   groups::Coordinator* const here = coordinator.get();
   Start(group, {.replicated = std::move(coordinator), .coordinator = here}, state, bootstrap);
+}
+
+void ShardReplicas::StartTransactions(const transactions::CoordinatorOptions& options,
+                                      const storage::GroupState& state,
+                                      const raft::Membership& bootstrap) {
+  const GroupId group = options.replica.group;
+  if (!MayStart(group, [=, this] { StartTransactions(options, state, bootstrap); })) return;
+  auto coordinator = std::make_unique<transactions::Coordinator>(options, context(), *this);
+  transactions::Coordinator* const here = coordinator.get();
+  Start(group, {.replicated = std::move(coordinator), .transactions = here}, state, bootstrap);
 }
 
 /// Two replicas of one group would write into each other's log, and the erasure of the old one take
@@ -176,6 +187,25 @@ std::vector<groups::Coordinator*> ShardReplicas::Coordinators() {
     if (slot.coordinator != nullptr) all.push_back(slot.coordinator);
   }
   return all;
+}
+
+transactions::Coordinator* ShardReplicas::FindTransactions(GroupId group) {
+  const auto found = logs_.find(group);
+  return found == logs_.end() ? nullptr : found->second.transactions;
+}
+
+std::vector<transactions::Coordinator*> ShardReplicas::TransactionCoordinators() {
+  std::vector<transactions::Coordinator*> all;
+  for (const auto& [group, slot] : logs_) {
+    if (slot.transactions != nullptr) all.push_back(slot.transactions);
+  }
+  return all;
+}
+
+Participant* ShardReplicas::FindParticipant(GroupId group) {
+  if (Partition* partition = FindPartition(group)) return &partition->participant();
+  groups::Coordinator* coordinator = FindCoordinator(group);
+  return coordinator == nullptr ? nullptr : &coordinator->participant();
 }
 
 void ShardReplicas::Step(GroupId group, raft::Message message) {

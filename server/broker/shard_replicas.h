@@ -1,7 +1,7 @@
-// ShardReplicas: the partitions (and the shards of consumer groups) that one shard owns, with what
-// they share there: the shard's executor, its cache and its batched heartbeats. Routes messages to
-// them, bounds what a restart would have to replay, and stops them together. All calls on the
-// shard, but for the constructor.
+// ShardReplicas: the partitions (and the shards of groups and transactions) that one shard owns,
+// with what they share there: the shard's executor, its cache and its batched heartbeats. Routes
+// messages to them, bounds what a restart would have to replay, and stops them together. All calls
+// on the shard, but for the constructor.
 #pragma once
 
 #include <functional>
@@ -25,6 +25,12 @@ namespace jangada::server::groups {
 class Coordinator;
 struct CoordinatorOptions;
 }  // namespace jangada::server::groups
+
+namespace jangada::server::transactions {
+class Coordinator;
+class CoordinatorHost;
+struct CoordinatorOptions;
+}  // namespace jangada::server::transactions
 
 namespace jangada::server {
 
@@ -79,6 +85,8 @@ class ShardReplicas final : public ReplicaObserver {
                       const raft::Membership& bootstrap);
   void StartCoordinator(const groups::CoordinatorOptions& options, const storage::GroupState& state,
                         const raft::Membership& bootstrap);
+  void StartTransactions(const transactions::CoordinatorOptions& options,
+                         const storage::GroupState& state, const raft::Membership& bootstrap);
   /// Runs `task` now; or, if the start of the group waits for an erasure, right after that start.
   void AfterStart(GroupId group, std::function<void()> task);
   /// Stops the replica, if it runs, and erases the group.
@@ -91,6 +99,11 @@ class ShardReplicas final : public ReplicaObserver {
   groups::Coordinator* FindCoordinator(GroupId group);
   /// All that run here.
   std::vector<groups::Coordinator*> Coordinators();
+  /// The same of transactions.
+  transactions::Coordinator* FindTransactions(GroupId group);
+  std::vector<transactions::Coordinator*> TransactionCoordinators();
+  /// Of a partition or a shard of consumer groups.
+  Participant* FindParticipant(GroupId group);
   void Step(GroupId group, raft::Message message);
   /// refused: the peer's process is gone.
   void OnPeerUnreachable(NodeId peer, bool refused);
@@ -117,11 +130,12 @@ class ShardReplicas final : public ReplicaObserver {
   void OnFatal(GroupId group, const Error& error) override;
 
  private:
-  /// What runs for a group; one of the two below `held`, which are the same object.
+  /// What runs for a group; one of the three pointers below `replicated` is the same object.
   struct Slot {
     std::unique_ptr<ReplicatedLog> replicated;
     Partition* partition = nullptr;
     groups::Coordinator* coordinator = nullptr;
+    transactions::Coordinator* transactions = nullptr;
     size_t replay_bytes = 0;  // its part of replay_bytes_
     bool active = false;      // it is in active_
     bool serves = false;      // as the observer was told

@@ -103,6 +103,14 @@ void Controller::Impl::CreateWithDefaultReplicas(server::CreateTopic create,
   WaitFor(std::move(wait));
 }
 
+/// An older program could not even decode the request.
+Status Controller::Impl::CheckLeaderKnows(const request::Request& asked) {
+  const uint32_t level = request::LevelOf(asked);
+  const auto nodes = KnownNodes(context.liveness, options.self.id, Now());
+  if (group == nullptr || !IsOlderThan(level, group->status().leader, nodes)) return {};
+  return NeedsFeatureLevel(level, metadata->feature_level);
+}
+
 void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>> done) {
   const Uuid id = Uuid::Make(random);
   auto shows = [this, id, name = create.name] { return ShowsTopic(name, id); };
@@ -120,6 +128,7 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
   } else if (create.kind == TopicKind::kTransactions) {
     request = request::CreateTransactionsTopic{{}, id, create.partitions};
   }
+  if (const Status known = CheckLeaderKnows(request); !known.ok()) return done(known.error());
   SubmitAndShow(std::move(request), create.timeout_us, std::move(shows),
                 "the topic was created, but not all of its partitions have a leader yet: "
                 "see `jangada topic describe`",
@@ -199,11 +208,7 @@ void Controller::Stop() { impl_->Stop(); }
 
 void Controller::Submit(request::Request asked, Callback<Status> done) {
   impl_->Post([asked = std::move(asked), done = std::move(done)](Impl& self) mutable {
-    const uint32_t level = request::LevelOf(asked);
-    const auto nodes = KnownNodes(self.context.liveness, self.options.self.id, self.Now());
-    if (self.group != nullptr && IsOlderThan(level, self.group->status().leader, nodes)) {
-      return done(NeedsFeatureLevel(level, self.metadata->feature_level));
-    }
+    if (const Status known = self.CheckLeaderKnows(asked); !known.ok()) return done(known);
     self.SubmitAndShow(std::move(asked), self.options.default_timeout_us, nullptr, nullptr,
                        std::move(done));
   });

@@ -72,6 +72,7 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   bool HasLeaders(const TopicInfo& topic) const;
   bool ShowsTopic(const std::string& name, const Uuid& id) const;
   void CreateWithDefaultReplicas(server::CreateTopic create, Callback<Result<Uuid>> done);
+  Status CheckLeaderKnows(const request::Request& asked);
   void Create(server::CreateTopic create, Callback<Result<Uuid>> done);
 
   void InitProducer(Callback<Result<ProducerIdentity>> done);

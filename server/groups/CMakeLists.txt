@@ -7,5 +7,6 @@ jangada_library(jangada_consumer_protocol
 
 jangada_library(jangada_groups
   SOURCES coordinator.cc coordinator_offsets.cc group.cc group_join.cc records.cc coordinator_state.cc
-  PUBLIC jangada_replication jangada_cluster jangada_base jangada_consumer_protocol
+          coordinator_transactions.cc staged_offsets.cc
+  PUBLIC jangada_partition jangada_replication jangada_cluster jangada_base jangada_consumer_protocol
   PRIVATE jangada_log)

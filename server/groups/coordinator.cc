@@ -45,11 +45,19 @@ Coordinator::Coordinator(const CoordinatorOptions& options, const ReplicaContext
       context_(context),
       observer_(observer),
       random_(options.seed),
+      participant_(ParticipantOptionsOf(options), context_, &replica_),
       replica_(options.replica, context, std::make_unique<Machine>(*this), observer) {}
 
 Coordinator::~Coordinator() {
   context_.executor.Cancel(timer_);
   context_.executor.Cancel(housekeeping_timer_);
+  for (const auto& [id, read] : stable_reads_) context_.executor.Cancel(read.timer);
+}
+
+ReplicaCounters Coordinator::counters() const {
+  ReplicaCounters counters = replica_.counters();
+  counters.orphans_aborted = participant_.orphans_aborted();
+  return counters;
 }
 
 Status Coordinator::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
@@ -67,6 +75,7 @@ void Coordinator::Apply(const raft::Entry& entry) {
   }
   state_.Apply(*command);
   if (entry.index > replayed_until_) NoteUse(*command);
+  if (std::holds_alternative<EndTransactionCommand>(*command)) AnswerStableReads();
 }
 
 void Coordinator::NoteUse(const Command& command) {
@@ -74,6 +83,8 @@ void Coordinator::NoteUse(const Command& command) {
     used_us_[set->group] = context_.executor.NowUs();
   } else if (const auto* commit = std::get_if<CommitCommand>(&command)) {
     used_us_[commit->group] = context_.executor.NowUs();
+  } else if (const auto* stage = std::get_if<StageCommand>(&command)) {
+    used_us_[stage->commit.group] = context_.executor.NowUs();
   } else if (const auto* deleted = std::get_if<DeleteGroupCommand>(&command)) {
     used_us_.erase(deleted->group);
   } else if (const auto* expired = std::get_if<ExpireGroups>(&command)) {
@@ -103,6 +114,7 @@ void Coordinator::OnLeaderReady() {
               members);
   }
   metadata_looked_at_ = 0;
+  participant_.OnLeaderReady(state_.transactions());
   in_service_.NoteServing(context_.executor.NowUs(), context_.DateMs());
   ArmHousekeeping();
 }
@@ -113,6 +125,11 @@ void Coordinator::OnLeadershipLost() {
   dues_.clear();
   live_bytes_ = 0;
   for (auto& [id, live] : std::exchange(live_, {})) live.group->Kill(GroupError::kNotCoordinator);
+  participant_.OnLeadershipLost();
+  while (!stable_reads_.empty()) {
+    AnswerStableRead(stable_reads_.begin()->first,
+                     {.error = GroupError::kNotCoordinator, .offsets = {}});
+  }
 }
 
 // ---- who may be served ----

@@ -22,6 +22,7 @@
 #include "server/groups/coordinator_state.h"
 #include "server/groups/group.h"
 #include "server/groups/time_in_service.h"
+#include "server/partition/participant.h"
 #include "server/replication/replicated_log.h"
 
 namespace jangada::server::groups {
@@ -48,6 +49,7 @@ struct CoordinatorOptions {
   int64_t housekeeping_us = 10'000'000;  // how often a leader looks what has expired
   uint64_t seed = 0;                     // of member ids
   std::function<ClusterMetadataPtr()> metadata;
+  TransactionCalls* transaction_calls = nullptr;  // see Participant
 };
 
 class Coordinator final : public ReplicatedLog {
@@ -64,7 +66,7 @@ class Coordinator final : public ReplicatedLog {
   void Stop(Callback<> done) override { replica_.Stop(std::move(done)); }
   void Remove(Callback<Status> done) override { replica_.Remove(std::move(done)); }
   void UpdateConfig(const TopicConfig&) override {}
-  ReplicaCounters counters() const override { return replica_.counters(); }
+  ReplicaCounters counters() const override;
   ReplicaVitals vitals() const override { return replica_.vitals(); }
   PartitionGauges gauges() const override { return GaugesOf(options_.where); }
   PartitionView View() const override { return ViewOf(options_.where, options_.replica); }
@@ -85,6 +87,11 @@ class Coordinator final : public ReplicatedLog {
   GroupList List() const;
   void DeleteGroup(const std::string& group, Callback<GroupError> done);
 
+  // ---- offsets in transactions: coordinator_transactions.cc ----
+  void Stage(StageOffsets request, Callback<Result<OffsetErrors>> done);
+  /// For the markers that the coordinators of transactions send.
+  Participant& participant() { return participant_; }
+
   /// Replaces these options, also for the groups that have members now.
   void UpdateOptions(const GroupOptions& group, int64_t offsets_retention_ms);
 
@@ -99,6 +106,12 @@ class Coordinator final : public ReplicatedLog {
     int64_t due_us = kNever;
     size_t bytes = 0;
     bool settling = false;
+  };
+  /// A read that waits until no open transaction has staged what it asks for.
+  struct StableRead {
+    FetchOffsets request;
+    Callback<FetchedOffsets> done;
+    Executor::TimerId timer = 0;
   };
   static constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 
@@ -127,7 +140,18 @@ class Coordinator final : public ReplicatedLog {
   GroupError CheckCommitter(const GroupMembership& member);
   GroupError CheckOffset(const ClusterMetadata& metadata, const std::string& group,
                          const OffsetToCommit& offset) const;
+  /// Proposes the offsets that pass their checks, as staged ones if there is a `producer_id`.
+  void WriteOffsets(CommitOffsets request, std::optional<int64_t> producer_id,
+                    Callback<OffsetErrors> done);
   FetchedOffsets Read(const FetchOffsets& request) const;
+
+  static Participant::Options ParticipantOptionsOf(const CoordinatorOptions& options);
+  GroupError CheckStager(const GroupMembership& member);
+  void ReadWhenStable(FetchOffsets request, Callback<FetchedOffsets> done);
+  /// Answers those that need not wait any longer.
+  void AnswerStableReads();
+  void AnswerStableRead(uint64_t id, FetchedOffsets answer);
+
   void ArmHousekeeping();
   void ExpireIdleGroups();
   bool WasUsedWithin(const std::string& group, int64_t ms) const;
@@ -168,6 +192,9 @@ class Coordinator final : public ReplicatedLog {
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = kNever;
   uint64_t metadata_looked_at_ = 0;  // version of the metadata whose topics were compared last
+  Participant participant_;
+  std::map<uint64_t, StableRead> stable_reads_;
+  uint64_t last_stable_read_ = 0;
 
   std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
   Replica replica_;  // last: it calls the machine, which uses all of the above

@@ -62,14 +62,18 @@ GroupError Coordinator::CheckOffset(const ClusterMetadata& metadata, const std::
 }
 
 void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
-  const ClusterMetadataPtr metadata = options_.metadata();
   GroupError error = CheckGroup(request.member.group);
-  if (error == GroupError::kNone && metadata->version < state_.metadata_version()) {
+  if (error == GroupError::kNone && options_.metadata()->version < state_.metadata_version()) {
     error = GroupError::kLoading;
   }
   if (error == GroupError::kNone) error = CheckCommitter(request.member);
   if (error != GroupError::kNone) return done({.error = error, .each = {}});
+  WriteOffsets(std::move(request), std::nullopt, std::move(done));
+}
 
+void Coordinator::WriteOffsets(CommitOffsets request, std::optional<int64_t> producer_id,
+                               Callback<OffsetErrors> done) {
+  const ClusterMetadataPtr metadata = options_.metadata();
   OffsetErrors answer;
   CommitCommand command{.group = request.member.group,
                         .at_ms = context_.DateMs(),
@@ -94,7 +98,9 @@ void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
   }
   if (bytes > kMaxCommandBytes) return done({.error = GroupError::kTooLarge, .each = {}});
   if (command.topics.empty()) return done(std::move(answer));
-  Propose(command, [answer = std::move(answer), done = std::move(done)](GroupError fate) mutable {
+  const Command written = producer_id ? Command(StageCommand{*producer_id, std::move(command)})
+                                      : Command(std::move(command));
+  Propose(written, [answer = std::move(answer), done = std::move(done)](GroupError fate) mutable {
     if (fate != GroupError::kNone) return done({.error = fate, .each = {}});
     done(std::move(answer));
   });
@@ -113,7 +119,7 @@ void Coordinator::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
       return done(
           {.error = moved ? GroupError::kNotCoordinator : GroupError::kLoading, .offsets = {}});
     }
-    done(Read(request));
+    ReadWhenStable(std::move(request), std::move(done));
   }));
 }
 
@@ -132,18 +138,25 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
     for (const auto& [name, topic] : kept->topics) {
       for (const auto& [partition, offset] : topic.partitions) asked.push_back({name, partition});
     }
+    if (request.wait_for_stable_us) {
+      std::ranges::move(state_.staged().PartitionsOf(request.group), std::back_inserter(asked));
+      std::ranges::sort(asked);
+      asked.erase(std::ranges::unique(asked).begin(), asked.end());
+    }
   }
   FetchedOffsets answer;
   for (TopicPartition& where : asked) {
     const TopicInfo* topic = TopicOf(*metadata, where);
     const OffsetRecord* kept =
         topic == nullptr ? nullptr : state_.FindOffset(request.group, where, topic->id);
-    if (kept == nullptr && !request.where) continue;
+    const bool unstable = topic != nullptr && state_.staged().Has(request.group, where);
+    if (kept == nullptr && !unstable && !request.where) continue;
     if (kept == nullptr && HasOffsetsInTrash(*metadata, state_.Find(request.group), where.topic)) {
       answer.error = GroupError::kUnknownTopic;
     }
     CommittedOffset& line = answer.offsets.emplace_back();
     line.where = std::move(where);
+    line.unstable = unstable;
     if (kept == nullptr) continue;
     line.offset = kept->offset;
     line.leader_epoch = kept->leader_epoch;
@@ -259,7 +272,8 @@ void Coordinator::ExpireIdleGroups() {
     const int64_t keep_ms = kept.topics.empty()
                                 ? std::min(kKeepWithoutOffsetsMs, options_.offsets_retention_ms)
                                 : options_.offsets_retention_ms;
-    const bool is_used = !kept.record.members.empty() || live_.contains(id);
+    const bool is_used =
+        !kept.record.members.empty() || live_.contains(id) || state_.staged().Has(id);
     if (is_used || now_ms - kept.idle_since_ms < keep_ms || WasUsedWithin(id, keep_ms)) continue;
     command.groups.push_back({id, kept.idle_since_ms});
     if (command.groups.size() == kExpireAtOnce) break;

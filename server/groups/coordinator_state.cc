@@ -10,6 +10,8 @@ namespace jangada::server::groups {
 namespace {
 
 constexpr uint8_t kStateVersion = 1;
+/// Only while a transaction is open, so that older programs read all other checkpoints.
+constexpr uint8_t kStateWithTransactionsVersion = 2;
 constexpr size_t kOverhead = 64;  // of a node of a map, about
 
 size_t SizeOf(const GroupRecord& record) {
@@ -63,6 +65,16 @@ void CoordinatorState::Do(const SetGroup& command) {
 }
 
 void CoordinatorState::Do(const CommitCommand& command) {
+  Commit(command);
+  if (!staged_.Has(command.group)) return;
+  for (const auto& [name, topic] : command.topics) {
+    for (const auto& [partition, offset] : topic.partitions) {
+      staged_.Supersede(command.group, {name, partition});
+    }
+  }
+}
+
+void CoordinatorState::Commit(const CommitCommand& command) {
   KeptGroup& group = Touch(command.group);
   metadata_version_ = std::max(metadata_version_, command.metadata_version);
   group.idle_since_ms = command.at_ms;
@@ -88,6 +100,9 @@ void CoordinatorState::Do(const CommitCommand& command) {
 }
 
 void CoordinatorState::Do(const DeleteOffsetsCommand& command) {
+  for (const auto& [name, partitions] : command.topics) {
+    for (const int32_t partition : partitions) staged_.Supersede(command.group, {name, partition});
+  }
   const auto group = groups_.find(command.group);
   if (group == groups_.end()) return;
   for (const auto& [name, partitions] : command.topics) {
@@ -104,6 +119,7 @@ void CoordinatorState::Do(const DeleteOffsetsCommand& command) {
 }
 
 void CoordinatorState::Do(const DeleteGroupCommand& command) {
+  staged_.EraseGroup(command.group);
   const auto group = groups_.find(command.group);
   if (group != groups_.end()) Erase(group);
 }
@@ -112,6 +128,7 @@ void CoordinatorState::Do(const ExpireGroups& command) {
   for (const ExpireGroups::Idle& idle : command.groups) {
     const auto group = groups_.find(idle.group);
     if (group == groups_.end() || !group->second.record.members.empty()) continue;
+    if (staged_.Has(idle.group)) continue;
     if (group->second.idle_since_ms == idle.idle_since_ms) Erase(group);
   }
 }
@@ -123,6 +140,22 @@ void CoordinatorState::Do(const DropTopics& command) {
       const auto here = topic++;
       if (dropped.contains(here->second.topic_id)) EraseTopic(&group, here);
     }
+  }
+}
+
+void CoordinatorState::Do(const BeginTransaction& command) { transactions_.Begin(command); }
+
+void CoordinatorState::Do(const StageCommand& command) {
+  if (transactions_.Find(command.producer_id) == nullptr) return;  // no leader proposes that
+  metadata_version_ = std::max(metadata_version_, command.commit.metadata_version);
+  Touch(command.commit.group).idle_since_ms = command.commit.at_ms;
+  staged_.Stage(command);
+}
+
+void CoordinatorState::Do(const EndTransactionCommand& command) {
+  transactions_.End(command.producer_id);
+  for (const CommitCommand& commit : staged_.End(command.producer_id, command.commit)) {
+    Commit(commit);
   }
 }
 
@@ -140,8 +173,13 @@ void CoordinatorState::EraseTopic(KeptGroup* group,
 
 Bytes CoordinatorState::Encode() const {
   fields::Writer writer;
-  writer(kStateVersion);
+  const bool has_transactions = !transactions_.all().empty();
+  writer(has_transactions ? kStateWithTransactionsVersion : kStateVersion);
   writer(metadata_version_), writer(groups_);
+  if (has_transactions) {
+    transactions_.EncodeTo(&writer);
+    staged_.EncodeTo(&writer);
+  }
   return Bytes(std::move(writer.out));
 }
 
@@ -154,12 +192,17 @@ Status CoordinatorState::Restore(std::string_view state) {
   fields::Reader reader(state);
   int64_t version = 0;
   reader(version);
-  if (version != kStateVersion) {
+  if (version != kStateVersion && version != kStateWithTransactionsVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a checkpoint of consumer groups has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
   }
   reader(restored.metadata_version_), reader(restored.groups_);
+  if (version == kStateWithTransactionsVersion) {
+    restored.transactions_.DecodeFrom(&reader);
+    restored.staged_.DecodeFrom(&reader);
+    if (restored.transactions_.all().empty()) reader.Fail();
+  }
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "server/groups/records.h"
+#include "server/groups/staged_offsets.h"
 
 namespace jangada::server::groups {
 
@@ -34,11 +35,13 @@ class CoordinatorState {
   const KeptGroup* Find(const std::string& group) const;
   const OffsetRecord* FindOffset(const std::string& group, const TopicPartition& where,
                                  const Uuid& topic_id) const;
+  const OpenTransactions& transactions() const { return transactions_; }
+  const StagedOffsets& staged() const { return staged_; }
   /// Of the newest metadata version that topics of commits were looked up in. Whoever serves
   /// offsets must know it, or a later one: else a topic that it misses may merely be new.
   uint64_t metadata_version() const { return metadata_version_; }
   /// What the state takes in memory and in a checkpoint, about.
-  size_t bytes() const { return bytes_; }
+  size_t bytes() const { return bytes_ + staged_.bytes(); }
 
   /// Its own, versioned encoding.
   Bytes Encode() const;
@@ -54,6 +57,10 @@ class CoordinatorState {
   void Do(const DeleteGroupCommand& command);
   void Do(const ExpireGroups& command);
   void Do(const DropTopics& command);
+  void Do(const BeginTransaction& command);
+  void Do(const StageCommand& command);
+  void Do(const EndTransactionCommand& command);
+  void Commit(const CommitCommand& command);
   KeptGroup& Touch(const std::string& group);
   void Erase(std::map<std::string, KeptGroup>::iterator group);
   void EraseTopic(KeptGroup* group, std::map<std::string, TopicOffsets>::iterator topic);
@@ -62,6 +69,9 @@ class CoordinatorState {
   std::map<std::string, KeptGroup> groups_;
   uint64_t metadata_version_ = 0;
   size_t bytes_ = 0;
+  // 2. Only producers with an open transaction have staged offsets.
+  OpenTransactions transactions_;
+  StagedOffsets staged_;
 };
 
 }  // namespace jangada::server::groups

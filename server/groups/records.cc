@@ -4,35 +4,24 @@
 #include <array>
 #include <cctype>
 
-#include "server/cluster/fields.h"
+#include "server/cluster/commands.h"
 
 namespace jangada::server::groups {
 namespace {
 
-constexpr uint8_t kCommandVersion = 1;
-
 /// The feature level of each kind of command, by its place.
-constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {1, 1, 1, 1, 1, 1};
+constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {1,
+                                                                        1,
+                                                                        1,
+                                                                        1,
+                                                                        1,
+                                                                        1,
+                                                                        kTransactionsFeatureLevel,
+                                                                        kTransactionsFeatureLevel,
+                                                                        kTransactionsFeatureLevel};
 static_assert(kLevels.back() != 0, "a new kind of command needs a feature level");
 
 constexpr size_t kMaxIdInLog = 128;
-
-template <size_t kKind = 0>
-Result<Command> DecodeBody(size_t kind, std::string_view bytes) {
-  if constexpr (kKind == std::variant_size_v<Command>) {
-    return Error{ErrorCode::kUnsupportedVersion,
-                 "the log of a consumer offsets partition has a command that this program does not "
-                 "know; run the version that wrote it"};
-  } else {
-    if (kind != kKind) return DecodeBody<kKind + 1>(kind, bytes);
-    std::variant_alternative_t<kKind, Command> body;
-    fields::Reader reader(bytes);
-    reader(body);
-    if (reader.AtEnd()) return Command(std::move(body));
-    return Error{ErrorCode::kDataCorrupt,
-                 "the log of a consumer offsets partition has a command that can't be read"};
-  }
-}
 
 }  // namespace
 
@@ -55,29 +44,10 @@ std::string ForLog(const std::string& group) {
 
 uint32_t LevelOf(const Command& command) { return kLevels.at(command.index()); }
 
-Bytes EncodeCommand(const Command& command) {
-  fields::Writer writer;
-  writer(kCommandVersion);
-  writer(command.index());
-  std::visit([&writer](const auto& body) { writer(body); }, command);
-  return Bytes(std::move(writer.out));
-}
+Bytes EncodeCommand(const Command& command) { return fields::EncodeCommand(command); }
 
 Result<Command> DecodeCommand(std::string_view bytes) {
-  ByteReader in(bytes);
-  const int64_t version = in.Varint();
-  if (in.ok() && version != kCommandVersion) {
-    return Error{ErrorCode::kUnsupportedVersion,
-                 "the log of a consumer offsets partition has a command of version " +
-                     std::to_string(version) +
-                     ", which this program does not know; run the version that wrote it"};
-  }
-  const int64_t kind = in.Varint();
-  if (!in.ok()) {
-    return Error{ErrorCode::kDataCorrupt,
-                 "the log of a consumer offsets partition has a command that can't be read"};
-  }
-  return DecodeBody(static_cast<size_t>(kind), bytes.substr(bytes.size() - in.remaining()));
+  return fields::DecodeCommand<Command>(bytes, "the log of a consumer offsets partition");
 }
 
 }  // namespace jangada::server::groups

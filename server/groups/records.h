@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "server/groups/requests.h"
+#include "server/partition/open_transactions.h"
 
 namespace jangada::server::groups {
 
@@ -127,9 +128,26 @@ struct DropTopics {
   friend bool operator==(const DropTopics&, const DropTopics&) = default;
 };
 
+/// A commit that takes effect if the open transaction of the producer commits.
+struct StageCommand {
+  int64_t producer_id = -1;
+  CommitCommand commit;
+  static void Fields(auto& m, auto& v) { v(m.producer_id), v(m.commit); }
+  friend bool operator==(const StageCommand&, const StageCommand&) = default;
+};
+
+/// The marker of a transaction.
+struct EndTransactionCommand {
+  int64_t producer_id = -1;
+  bool commit = false;
+  static void Fields(auto& m, auto& v) { v(m.producer_id), v(m.commit); }
+  friend bool operator==(const EndTransactionCommand&, const EndTransactionCommand&) = default;
+};
+
 /// Never reorder: the place is the kind on disk.
-using Command = std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand,
-                             ExpireGroups, DropTopics>;
+using Command =
+    std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand, ExpireGroups,
+                 DropTopics, BeginTransaction, StageCommand, EndTransactionCommand>;
 
 /// A group's id as a line of the log may show it: clients choose it, of any bytes and length.
 std::string ForLog(const std::string& group);

@@ -1,6 +1,14 @@
 # A replicated log of records.
 jangada_library(jangada_partition
-  SOURCES fetch_waiters.cc partition.cc partition_acknowledge.cc partition_append.cc partition_losses.cc partition_read.cc partition_retention.cc
-          partition_state.cc partition_waiting.cc producers.cc refusing_topics.cc retention.cc timestamp_limits.cc unknown_producers.cc
+  SOURCES fetch_waiters.cc open_transactions.cc participant.cc partition.cc partition_acknowledge.cc
+          partition_append.cc partition_losses.cc partition_read.cc partition_retention.cc partition_state.cc
+          partition_transactions.cc partition_waiting.cc producers.cc refusing_topics.cc retention.cc
+          timestamp_limits.cc unknown_producers.cc
   PUBLIC jangada_replication jangada_cluster
   PRIVATE jangada_record_batch jangada_log)
+
+# What the gRPC API makes of a fetch.
+jangada_library(jangada_visible_batches
+  SOURCES visible_batches.cc
+  PUBLIC jangada_base
+  PRIVATE jangada_record_batch)

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/markers.h"
+
 namespace jangada::server {
 
 // ---- the state machine ----
@@ -23,11 +25,12 @@ class Partition::Machine final : public StateMachine {
                                 "run the version that wrote it"});
     }
     const int64_t old_log_start = partition_.state_.log_start_offset();
+    const int64_t old_stable_offset = partition_.state_.last_stable_offset();
     partition_.state_.Apply(entry);
     if (const auto* give_up = command ? std::get_if<GiveUpCommand>(&*command) : nullptr) {
       partition_.OnGivenUp(*give_up);
     }
-    partition_.OnApplied(entry, old_log_start);
+    partition_.OnApplied(entry, old_log_start, old_stable_offset);
   }
   Bytes EncodeState() const override { return partition_.state_.Encode(); }
   bool AppliedEverything() const override { return !stuck_; }
@@ -51,7 +54,10 @@ Partition::Partition(const PartitionOptions& options, const ReplicaContext& cont
       context_(context),
       config_(options.config),
       state_(options.max_producers),
-      waiters_(context.executor, options.max_fetch_waiters),
+      participant_(ParticipantOptionsOf(options), context_, &replica_),
+      recent_aborts_(options.max_recent_aborts),
+      waiters_{.fetches = {context.executor, options.max_fetch_waiters}},
+      stable_waiters_{.fetches = {context.executor, options.max_fetch_waiters}},
       replica_(options.replica, context, std::make_unique<Machine>(*this, observer), observer) {}
 
 Partition::~Partition() {
@@ -60,22 +66,35 @@ Partition::~Partition() {
   context_.executor.Cancel(waiting_timer_);
 }
 
-void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start) {
+void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
+                          int64_t old_stable_offset) {
   if (state_.log_start_offset() != old_log_start) replica_.OnLogStartMoved();
   ResumeSoon();  // what was committed left room
+  unstable_bytes_ += entry.payload.size();
+  const int64_t stable_offset = state_.last_stable_offset();
+  // Where other transactions stay open this is more than became stable: some wake too early.
+  if (stable_offset != old_stable_offset) TellWaiters(stable_waiters_, unstable_bytes_);
+  if (stable_offset == state_.high_watermark()) unstable_bytes_ = 0;
   if (entry.type != raft::EntryType::kRecords) return;
+  if (entry.base_offset == state_.last_abort_offset() && replica_.IsReadyLeader()) {
+    if (const auto aborted = storage::AbortOf(entry)) recent_aborts_.Add(*aborted);
+  }
   OnBatchApplied(entry);
   appended_since_check_ = true;
-  if (waiters_.empty()) return;
-  // Readers are woken once a turn, after the replica has noted what it applied.
-  committed_bytes_ += entry.payload.size();
-  if (std::exchange(wake_scheduled_, true)) return;
-  context_.executor.Defer(IfAlive([this] { WakeWaiters(); }));
+  TellWaiters(waiters_, entry.payload.size());
 }
 
-void Partition::WakeWaiters() {
-  wake_scheduled_ = false;
-  waiters_.OnCommitted(std::exchange(committed_bytes_, 0));
+/// Readers are woken once a turn, after the replica has noted what it applied.
+void Partition::TellWaiters(Waiters& waiters, size_t bytes) {
+  if (waiters.fetches.empty() || bytes == 0) return;
+  if (std::exchange(waiters.untold_bytes, waiters.untold_bytes + bytes) > 0) return;
+  context_.executor.Defer(
+      IfAlive([&waiters] { waiters.fetches.OnCommitted(std::exchange(waiters.untold_bytes, 0)); }));
+}
+
+void Partition::WakeAllWaiters() {
+  waiters_.fetches.WakeAll(FetchWaiters::Wake::kNotServing);
+  stable_waiters_.fetches.WakeAll(FetchWaiters::Wake::kNotServing);
 }
 
 void Partition::OnLeaderReady() {
@@ -83,6 +102,8 @@ void Partition::OnLeaderReady() {
   retention_due_ms_ = undated_to_ = 0;
   ArmRetention();
   ArmExpiry();
+  participant_.OnLeaderReady(state_.transactions());
+  recent_aborts_.BeginAt(state_.last_abort_offset() + 1);
   // The first leader's first entry is the first of all.
   unknown_producers_.Begin(context_.executor.NowUs(), /*first=*/replica_.applied() <= 1);
   ResumeSoon();
@@ -93,8 +114,10 @@ void Partition::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(expiry_timer_, 0));
   idle_producers_.Clear();
   ForgetFlights();
+  participant_.OnLeadershipLost();
+  recent_aborts_.BeginAt(0);
   RefuseWaiting();
-  waiters_.WakeAll(FetchWaiters::Wake::kNotServing);
+  WakeAllWaiters();
 }
 
 // ---- the public face ----
@@ -105,12 +128,12 @@ Status Partition::Start(const storage::GroupState& state, const raft::Membership
 
 void Partition::Stop(Callback<> done) {
   replica_.Stop(std::move(done));
-  waiters_.WakeAll(FetchWaiters::Wake::kNotServing);
+  WakeAllWaiters();
 }
 
 void Partition::Remove(Callback<Status> done) {
   replica_.Remove(std::move(done));
-  waiters_.WakeAll(FetchWaiters::Wake::kNotServing);
+  WakeAllWaiters();
 }
 
 void Partition::UpdateConfig(const TopicConfig& config) {
@@ -122,18 +145,19 @@ void Partition::UpdateConfig(const TopicConfig& config) {
 void Partition::UpdateTopic(const std::string& name, bool in_trash) {
   where_.topic = name;
   in_trash_ = in_trash;
-  if (in_trash) waiters_.WakeAll(FetchWaiters::Wake::kNotServing);
+  if (in_trash) WakeAllWaiters();
 }
 
 ReplicaCounters Partition::counters() const {
   ReplicaCounters counters = replica_.counters();
   counters.Add(fetched_);
+  counters.orphans_aborted = participant_.orphans_aborted();
   return counters;
 }
 
 ReplicaVitals Partition::vitals() const {
   ReplicaVitals vitals = replica_.vitals();
-  vitals.waiting_fetches = waiters_.size();
+  vitals.waiting_fetches = waiters_.fetches.size() + stable_waiters_.fetches.size();
   return vitals;
 }
 
@@ -141,6 +165,7 @@ PartitionGauges Partition::gauges() const {
   PartitionGauges gauges = GaugesOf(where_);
   gauges.log_start_offset = log_start_offset();
   gauges.high_watermark = high_watermark();
+  gauges.last_stable_offset = last_stable_offset();
   return gauges;
 }
 
@@ -148,6 +173,11 @@ PartitionView Partition::View() const {
   PartitionView view = ViewOf(where_, options_.replica);
   view.log_start_offset = log_start_offset();
   view.high_watermark = high_watermark();
+  if (const OpenTransaction* oldest = state_.transactions().Oldest()) {
+    view.holding.push_back({.transactional_id = oldest->begun.transactional_id,
+                            .last_stable_offset = last_stable_offset(),
+                            .start_ms = oldest->begun.start_ms});
+  }
   return view;
 }
 

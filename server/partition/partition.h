@@ -8,9 +8,10 @@
 // (surely not done), kUnavailable (about to lead, surely not done), kShuttingDown.
 //
 // Its functions stand in partition.cc (life, the state machine's events), partition_append.cc
-// (records in), partition_waiting.cc (those that must wait for it), partition_read.cc (records and
-// offsets out), partition_retention.cc (what is removed) and partition_losses.cc (what is given
-// up).
+// (records in), partition_waiting.cc (those that must wait for it), partition_transactions.cc
+// (those that wait for a coordinator, and what is known of transactions), partition_read.cc
+// (records and offsets out), partition_retention.cc (what is removed) and partition_losses.cc (what
+// is given up).
 #pragma once
 
 #include <cstdint>
@@ -27,9 +28,11 @@
 #include "base/result.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/fetch_waiters.h"
+#include "server/partition/participant.h"
 #include "server/partition/partition_state.h"
 #include "server/partition/produce_call.h"
 #include "server/partition/producers.h"
+#include "server/partition/recent_aborts.h"
 #include "server/partition/requests.h"
 #include "server/partition/unknown_producers.h"
 #include "server/replication/replica.h"
@@ -48,6 +51,8 @@ struct PartitionOptions {
   size_t max_producers = 10'000;  // remembered for idempotence; the same on every replica, for ever
   size_t max_fetch_waiters = 10'000;    // long polls; beyond it a fetch answers at once
   size_t max_waiting_bytes = 64 << 20;  // of batches that wait for others to be committed
+  size_t max_recent_aborts = 64;  // in a leader's memory; earlier ones are read from the store
+  TransactionCalls* transaction_calls = nullptr;  // see Participant
 };
 
 using ProduceDone = ProduceCall::Done;
@@ -61,6 +66,7 @@ struct ValidBatch {
   std::optional<ProducerBatch> producer = {};
   std::shared_ptr<const CancellationToken> abandoned = {};
   std::shared_ptr<ProduceCall> call = {};
+  std::shared_ptr<const TransactionClaim> transaction = {};
 };
 
 class Partition final : public ReplicatedLog {
@@ -92,9 +98,9 @@ class Partition final : public ReplicatedLog {
   /// is not looked at.
   void Append(ProduceRequest request, Callback<Result<ProduceResult>> done);
 
-  /// Batches from the one that holds `request.offset` on, below the high watermark. With less than
-  /// `min_bytes` to give it waits up to `max_wait_us`, then answers what there is.
-  /// kOffsetOutOfRange names the valid range. `request.where` is not looked at.
+  /// Batches from the one that holds `request.offset` on, below the high watermark or the last
+  /// stable offset. With less than `min_bytes` to give it waits up to `max_wait_us`, then answers
+  /// what there is. kOffsetOutOfRange names the valid range. `request.where` is not looked at.
   void Read(FetchRequest request, Callback<Result<FetchResult>> done);
 
   /// Linearizable. `timestamp_ms`, or kLatestOffset (the high watermark), kEarliestOffset,
@@ -113,6 +119,10 @@ class Partition final : public ReplicatedLog {
   /// has a copy. REQUIRES: the cluster has kRepairFeatureLevel.
   void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
 
+  /// For the markers that coordinators send, and for operators.
+  Participant& participant() { return participant_; }
+  Result<std::vector<ProducerDescription>> DescribeProducers() const;
+
   /// The topic was deleted or undeleted, perhaps under another name. In the trash the partition
   /// replicates as before, but fetches end, those that wait included.
   void UpdateTopic(const std::string& name, bool in_trash);
@@ -120,10 +130,12 @@ class Partition final : public ReplicatedLog {
 
   int64_t high_watermark() const;
   int64_t log_start_offset() const;
+  int64_t last_stable_offset() const { return state_.last_stable_offset(); }
 
  private:
   /// The state machine that the replica owns: it applies entries and tells the partition.
   class Machine;
+  using AbortedDone = Callback<Result<std::vector<storage::AbortedTransaction>>>;
 
   struct Fetch {
     int64_t offset = 0;
@@ -132,8 +144,14 @@ class Partition final : public ReplicatedLog {
     size_t min_bytes = 0;
     int64_t deadline_us = 0;
     std::shared_ptr<const CancellationToken> abandoned;
+    bool read_committed = false;
     FetchDone done;
     bool IsAbandoned() const { return abandoned != nullptr && abandoned->cancelled(); }
+  };
+  /// The long polls at one end of the log: the high watermark, or the last stable offset.
+  struct Waiters {
+    FetchWaiters fetches;
+    size_t untold_bytes = 0;  // that they may read since they were last told
   };
   /// Repetitions of a batch that is under way.
   struct Duplicates {
@@ -151,10 +169,11 @@ class Partition final : public ReplicatedLog {
   };
 
   // ---- the state machine's events: partition.cc ----
-  void OnApplied(const raft::Entry& entry, int64_t old_log_start);
+  void OnApplied(const raft::Entry& entry, int64_t old_log_start, int64_t old_stable_offset);
   void OnLeaderReady();
   void OnLeadershipLost();
-  void WakeWaiters();
+  void TellWaiters(Waiters& waiters, size_t bytes);
+  void WakeAllWaiters();
 
   // ---- partition_append.cc ----
   bool AnswerKnown(const ValidBatch& batch, const BatchVerdict& verdict);
@@ -175,19 +194,32 @@ class Partition final : public ReplicatedLog {
   // ---- partition_waiting.cc ----
   static bool IsPassing(const Error& refusal);
   void Wait(ValidBatch batch);
+  void ArmLookAgain();
   void LookAgain();
   void ResumeSoon();
   void Resume();
   void RefuseWaiting();
 
+  // ---- partition_transactions.cc ----
+  static Participant::Options ParticipantOptionsOf(const PartitionOptions& options);
+  bool MustAskCoordinator(const ValidBatch& batch) const;
+  bool Hold(const ValidBatch& batch);
+  void Release(const TransactionClaim& asked, const Status& joined);
+  Result<BatchVerdict> CheckInTransactions(const ValidBatch& batch, BatchVerdict verdict) const;
+  void ReadAborted(int64_t offset, int64_t end_offset, AbortedDone done);
+
   // ---- partition_read.cc ----
+  int64_t EndFor(const Fetch& fetch) const;
+  Waiters& WaitersFor(const Fetch& fetch);
   Error OutOfRange(int64_t offset) const;
   void StartFetch(Fetch fetch);
   void StartFetchBeyondEnd(Fetch fetch);
   void OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read);
   void WaitForMore(Fetch fetch, size_t missing_bytes);
   void AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries);
+  void AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_offset);
   void AnswerNobody(Fetch fetch);
+  ListDone WithEnds(ListDone done) const;
   ListedOffset Listed(int64_t offset, int64_t timestamp_ms) const;
   void ListMaxTimestamp(ListDone done);
   void FindGreatest(int64_t offset, ListDone done);
@@ -241,15 +273,20 @@ class Partition final : public ReplicatedLog {
 
   // Batches that wait to be proposed, in the order in which they came.
   CompactQueue<ValidBatch> waiting_;
-  size_t waiting_bytes_ = 0;
+  size_t waiting_bytes_ = 0;             // with those of held_
   Executor::TimerId waiting_timer_ = 0;  // set while any waits
   bool resume_scheduled_ = false;
 
+  // Transactions.
+  Participant participant_;
+  std::map<int64_t, std::vector<ValidBatch>> held_;  // by producer, until its coordinator answers
+  RecentAborts recent_aborts_;
+
   // Fetch.
-  FetchWaiters waiters_;
-  ReplicaCounters fetched_;     // only what concerns fetches
-  size_t committed_bytes_ = 0;  // since the waiters were last told
-  bool wake_scheduled_ = false;
+  Waiters waiters_;
+  Waiters stable_waiters_;
+  size_t unstable_bytes_ = 0;  // applied since no transaction was open
+  ReplicaCounters fetched_;    // only what concerns fetches
 
   // What is removed.
   IdleProducers idle_producers_;

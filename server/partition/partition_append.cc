@@ -32,6 +32,16 @@ void Partition::Append(ProduceRequest request, ProduceDone done) {
     valid.producer = ProducerBatch{header->producer_id, header->producer_epoch,
                                    header->base_sequence, header->record_count};
   }
+  if (header->transactional()) {
+    if (!request.transaction) {
+      return done(Error{ErrorCode::kInvalidArgument,
+                        "the batch belongs to a transaction: send its transactional id with it"});
+    }
+    valid.transaction = std::make_shared<const TransactionClaim>(
+        TransactionClaim{.transactional_id = std::move(request.transaction->transactional_id),
+                         .producer = {header->producer_id, header->producer_epoch},
+                         .adds = request.transaction->adds});
+  }
   valid.call =
       std::make_shared<ProduceCall>(context_.executor, request.timeout_us, std::move(done));
   const bool mistimed = !stamps.found.empty();
@@ -68,6 +78,8 @@ bool Partition::AppendValid(const ValidBatch& batch, bool confirmed) {
                           "this node's disk has less free space than storage.min_free_bytes; free "
                           "some, or lower the topic's retention"});
   }
+  if (MustAskCoordinator(batch)) return Hold(batch);
+  if (verdict.ok()) verdict = CheckInTransactions(batch, *verdict);
   const bool strange = verdict.ok() && std::holds_alternative<BatchOfUnknownProducer>(*verdict);
   if ((strange || !verdict.ok()) && !confirmed) return Confirm(batch);
   if (!verdict.ok()) return Refuse(batch, verdict.error());
@@ -126,6 +138,7 @@ bool Partition::ProposeBatch(const ValidBatch& batch) {
   const uint32_t crc = storage::CrcOfValidBatch(payload.view());
   const uint64_t flight = ++last_flight_;
   if (batch.producer) in_flight_.OnProposed(*batch.producer, flight);
+  const int64_t base_offset = replica_.next_offset();
   proposing_ = flight;
   refusal_.reset();
   replica_.Append(raft::EntryType::kRecords, std::move(payload), batch.record_count,
@@ -148,6 +161,10 @@ bool Partition::ProposeBatch(const ValidBatch& batch) {
                   }),
                   batch.call->deadline_us(), crc);
   proposing_ = 0;
+  if (!refusal_ && batch.transaction != nullptr) {
+    participant_.OnProposed(batch.transaction->producer.producer_id, base_offset,
+                            base_offset + batch.record_count);
+  }
   if (!refusal_) return true;
   if (batch.producer) in_flight_.OnRefused(*batch.producer);
   return !IsPassing(*refusal_) && Refuse(batch, *refusal_);

@@ -17,6 +17,8 @@ size_t PayloadBytes(const std::vector<raft::Entry>& entries) {
   return bytes;
 }
 
+int64_t EndOf(const raft::Entry& entry) { return entry.base_offset + entry.record_count; }
+
 }  // namespace
 
 Error Partition::Gone() {
@@ -31,6 +33,7 @@ void Partition::Read(FetchRequest request, Callback<Result<FetchResult>> done) {
               .min_bytes = std::min(request.min_bytes, request.max_bytes),
               .deadline_us = context_.executor.NowUs() + wait_us,
               .abandoned = std::move(request.abandoned),
+              .read_committed = request.read_committed,
               .done = std::move(done)});
 }
 
@@ -43,6 +46,14 @@ Error Partition::OutOfRange(int64_t offset) const {
                                             std::to_string(state_.high_watermark()) + " (the end)"};
 }
 
+int64_t Partition::EndFor(const Fetch& fetch) const {
+  return fetch.read_committed ? state_.last_stable_offset() : state_.high_watermark();
+}
+
+Partition::Waiters& Partition::WaitersFor(const Fetch& fetch) {
+  return fetch.read_committed ? stable_waiters_ : waiters_;
+}
+
 void Partition::StartFetch(Fetch fetch) {
   if (in_trash_) return fetch.done(Gone());
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
@@ -52,9 +63,7 @@ void Partition::StartFetch(Fetch fetch) {
   if (fetch.offset > state_.high_watermark()) return StartFetchBeyondEnd(std::move(fetch));
   const bool wants_nothing = fetch.max_bytes == 0 && !fetch.at_least_one_batch;
   if (wants_nothing) return AnswerFetch(std::move(fetch), {});
-  if (fetch.offset == state_.high_watermark()) {
-    return OnFetched(std::move(fetch), std::vector<raft::Entry>());
-  }
+  if (fetch.offset >= EndFor(fetch)) return OnFetched(std::move(fetch), std::vector<raft::Entry>());
   const int64_t offset = fetch.offset;
   const size_t max_bytes = fetch.max_bytes;
   replica_.ReadOffset(offset, max_bytes,
@@ -84,11 +93,13 @@ void Partition::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
   }
   if (fetch.offset < state_.log_start_offset()) return fetch.done(OutOfRange(fetch.offset));
   if (!read.ok()) return fetch.done(read.error());
+  const int64_t end = EndFor(fetch);
+  if (fetch.offset >= end) read->clear();
+  while (!read->empty() && read->back().base_offset >= end) read->pop_back();
   const size_t bytes = PayloadBytes(*read);
-  const bool at_end = read->empty() ? fetch.offset == state_.high_watermark()
-                                    : read->back().base_offset + read->back().record_count ==
-                                          state_.high_watermark();
-  const bool may_wait = context_.executor.NowUs() < fetch.deadline_us && !waiters_.full();
+  const bool at_end = read->empty() ? fetch.offset >= end : EndOf(read->back()) >= end;
+  const bool may_wait =
+      context_.executor.NowUs() < fetch.deadline_us && !WaitersFor(fetch).fetches.full();
   if (bytes < fetch.min_bytes && at_end && may_wait) {
     const size_t missing = fetch.min_bytes - bytes;
     return WaitForMore(std::move(fetch), missing);
@@ -101,18 +112,20 @@ void Partition::WaitForMore(Fetch fetch, size_t missing_bytes) {
   // Bytes applied and not yet told to the waiters are in what was read: they must not be counted
   // again.
   std::shared_ptr<const CancellationToken> abandoned = fetch.abandoned;
-  waiters_.Add(missing_bytes + committed_bytes_, deadline_us, std::move(abandoned),
-               [this, fetch = std::move(fetch)](FetchWaiters::Wake reason) mutable {
-                 if (fetch.IsAbandoned()) return AnswerNobody(std::move(fetch));
-                 if (reason == FetchWaiters::Wake::kTimeUp) fetch.deadline_us = 0;
-                 StartFetch(std::move(fetch));  // also says why this replica serves no more
-               });
+  Waiters& waiters = WaitersFor(fetch);
+  waiters.fetches.Add(missing_bytes + waiters.untold_bytes, deadline_us, std::move(abandoned),
+                      [this, fetch = std::move(fetch)](FetchWaiters::Wake reason) mutable {
+                        if (fetch.IsAbandoned()) return AnswerNobody(std::move(fetch));
+                        if (reason == FetchWaiters::Wake::kTimeUp) fetch.deadline_us = 0;
+                        StartFetch(std::move(fetch));  // also says why this replica serves no more
+                      });
 }
 
 void Partition::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries) {
   FetchResult result{.batches = {},
                      .high_watermark = state_.high_watermark(),
-                     .log_start_offset = state_.log_start_offset()};
+                     .log_start_offset = state_.log_start_offset(),
+                     .last_stable_offset = state_.last_stable_offset()};
   ++fetched_.fetches;
   fetched_.fetched_batches += entries.size();
   fetched_.fetched_bytes += PayloadBytes(entries);
@@ -123,7 +136,34 @@ void Partition::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries
                               .leader_epoch = static_cast<int32_t>(entry.term),
                               .bytes = entry.payload});
   }
-  fetch.done(std::move(result));
+  if (!fetch.read_committed || result.batches.empty() ||
+      fetch.offset > state_.last_abort_offset()) {
+    return fetch.done(std::move(result));
+  }
+  const int64_t end_offset = EndOf(entries[result.batches.size() - 1]);
+  AnswerWithAborted(std::move(fetch), std::move(result), end_offset);
+}
+
+void Partition::AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_offset) {
+  const int64_t offset = fetch.offset;
+  ReadAborted(offset, end_offset,
+              [this, alive = std::weak_ptr<bool>(life_), fetch = std::move(fetch),
+               result = std::move(result)](
+                  const Result<std::vector<storage::AbortedTransaction>>& aborted) mutable {
+                if (alive.expired()) return fetch.done(Gone());
+                // Meanwhile the store may have dropped the rows, with the log or with its
+                // beginning.
+                if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
+                  return fetch.done(ready.error());
+                }
+                if (fetch.offset < state_.log_start_offset())
+                  return fetch.done(OutOfRange(fetch.offset));
+                if (!aborted.ok()) return fetch.done(aborted.error());
+                for (const storage::AbortedTransaction& one : *aborted) {
+                  result.aborted.push_back({one.producer_id, one.first_offset});
+                }
+                fetch.done(std::move(result));
+              });
 }
 
 void Partition::AnswerNobody(Fetch fetch) {
@@ -138,11 +178,24 @@ ListedOffset Partition::Listed(int64_t offset, int64_t timestamp_ms) const {
   return {offset, timestamp_ms, static_cast<int32_t>(epoch)};
 }
 
+/// `done`, with what is told of the partition whatever was asked.
+ListDone Partition::WithEnds(ListDone done) const {
+  return [stable = state_.last_stable_offset(), records_end = state_.records_end_offset(),
+          done = std::move(done)](Result<ListedOffset> listed) mutable {
+    if (listed.ok()) {
+      listed->last_stable_offset = stable;
+      listed->records_end_offset = records_end;
+    }
+    done(std::move(listed));
+  };
+}
+
 void Partition::ListOffset(int64_t timestamp_ms, ListDone done) {
   replica_.ReadBarrier([this, alive = std::weak_ptr<bool>(life_), timestamp_ms,
                         done = std::move(done)](const Status& barrier) mutable {
     if (!barrier.ok()) return done(barrier.error());
     if (alive.expired()) return done(Gone());
+    done = WithEnds(std::move(done));
     if (timestamp_ms == kLatestOffset) return done(Listed(state_.high_watermark(), -1));
     if (timestamp_ms == kEarliestOffset) return done(Listed(state_.log_start_offset(), -1));
     if (timestamp_ms == kMaxTimestampOffset) return ListMaxTimestamp(std::move(done));
@@ -178,6 +231,7 @@ void Partition::FindGreatest(int64_t offset, ListDone done) {
                         if (!read.ok()) return done(read.error());
                         if (read->empty()) return done(ListedOffset{});
                         const raft::Entry& entry = read->front();
+                        if (storage::IsMarker(entry.payload.view())) return done(ListedOffset{});
                         const auto records =
                             storage::DecodeRecords(entry.payload.view(), entry.base_offset);
                         if (!records.ok()) return done(records.error());
@@ -216,7 +270,9 @@ void Partition::ScanForTime(int64_t from_offset, int64_t timestamp_ms, ListDone 
         if (read->empty()) return done(ListedOffset{});
         for (const raft::Entry& entry : *read) {
           const auto header = storage::ReadBatchHeader(entry.payload.view());
-          if (header.ok() && header->max_timestamp_ms < timestamp_ms) continue;
+          if (header.ok() && (header->control() || header->max_timestamp_ms < timestamp_ms)) {
+            continue;
+          }
           const auto records = storage::DecodeRecords(entry.payload.view(), entry.base_offset);
           if (!records.ok()) return done(records.error());
           for (const storage::Record& record : *records) {

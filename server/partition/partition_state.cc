@@ -5,17 +5,20 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server {
 namespace {
 
 constexpr uint8_t kStateVersion = 1;
+constexpr uint8_t kStateWithTransactionsVersion = 2;
 constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
 constexpr uint8_t kExpireProducers = 2;
 constexpr uint8_t kGiveUp = 3;
+constexpr uint8_t kBeginTransaction = 4;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -29,6 +32,14 @@ std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   }
   if (!in.AtEnd() || count == 0) return std::nullopt;
   return command;
+}
+
+std::optional<PartitionCommand> DecodeBegin(std::string_view bytes) {
+  fields::Reader in(bytes);
+  BeginTransaction begun;
+  in(begun);
+  if (!in.AtEnd()) return std::nullopt;
+  return begun;
 }
 
 Error Damaged() {
@@ -55,6 +66,11 @@ Bytes EncodeCommand(const PartitionCommand& command) {
       AppendVarint(&out, batch.base_offset);
       AppendVarint(&out, batch.record_count);
     }
+  } else if (const auto* begun = std::get_if<BeginTransaction>(&command)) {
+    AppendBig<uint8_t>(&out, kBeginTransaction);
+    fields::Writer writer;
+    writer(*begun);
+    out += writer.out;
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -77,6 +93,7 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
     return trim;
   }
   if (kind == kGiveUp) return DecodeGiveUp(in);
+  if (kind == kBeginTransaction) return DecodeBegin(in.Take(in.remaining()));
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();
@@ -92,7 +109,9 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
 
 std::optional<ProducerBatch> PartitionState::ProducerOf(const raft::Entry& entry) {
   const Result<storage::BatchHeader> header = storage::ReadBatchHeader(entry.payload.view());
-  if (!header.ok() || header->producer_id == storage::kNoProducerId) return std::nullopt;
+  if (!header.ok() || header->producer_id == storage::kNoProducerId || header->control()) {
+    return std::nullopt;
+  }
   return ProducerBatch{header->producer_id, header->producer_epoch, header->base_sequence,
                        header->record_count};
 }
@@ -112,21 +131,42 @@ void PartitionState::ApplyRecords(const raft::Entry& entry) {
     epochs_.push_back({entry.term, entry.base_offset});
   }
   const Result<storage::BatchHeader> header = storage::ReadBatchHeader(entry.payload.view());
+  if (!header.ok() || !header->transactional()) records_end_offset_ = high_watermark_;
   if (!header.ok()) return;  // Append lets no such batch in
+  if (header->transactional()) {
+    has_transactions_ = true;
+    if (header->control()) return ApplyMarker(entry);
+    transactions_.NoteRecords(header->producer_id, entry.base_offset, high_watermark_);
+  }
   while (!peaks_.empty() && peaks_.back().timestamp_ms < header->max_timestamp_ms) {
     peaks_.pop_back();
   }
   if (peaks_.size() < kMaxPeaks) peaks_.push_back({entry.base_offset, header->max_timestamp_ms});
   if (const auto batch = ProducerOf(entry)) {
-    producers_.Apply(*batch, entry.base_offset, header->max_timestamp_ms);
+    producers_.Apply(*batch, entry.base_offset, header->max_timestamp_ms, &transactions_);
   }
+}
+
+void PartitionState::ApplyMarker(const raft::Entry& entry) {
+  const std::optional<storage::Marker> marker = storage::DecodeMarker(entry.payload.view());
+  if (!marker) return;  // only leaders write markers
+  const std::optional<OpenTransaction> ended = transactions_.End(marker->producer_id);
+  if (marker->commit && ended) {
+    records_end_offset_ = std::max(records_end_offset_, ended->end_offset);
+  }
+  if (!marker->commit && marker->first_offset >= 0) last_abort_offset_ = entry.base_offset;
 }
 
 void PartitionState::ApplyCommand(const PartitionCommand& command) {
   if (const auto* trim = std::get_if<TrimCommand>(&command)) {
     Trim(trim->offset);
   } else if (const auto* expire = std::get_if<ExpireProducersCommand>(&command)) {
-    for (const auto& idle : expire->idle) producers_.Expire(idle);
+    for (const auto& idle : expire->idle) {
+      if (transactions_.Find(idle.producer_id) == nullptr) producers_.Expire(idle);
+    }
+  } else if (const auto* begun = std::get_if<BeginTransaction>(&command)) {
+    has_transactions_ = true;
+    transactions_.Begin(*begun);
   }
 }
 
@@ -168,7 +208,7 @@ std::optional<TimePeak> PartitionState::next_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
-  AppendBig<uint8_t>(&out, kStateVersion);
+  AppendBig<uint8_t>(&out, has_transactions_ ? kStateWithTransactionsVersion : kStateVersion);
   AppendUnsignedVarint(&out, epochs_.size());
   for (const EpochStart& epoch : epochs_) {
     AppendUnsignedVarint(&out, epoch.term);
@@ -180,6 +220,12 @@ Bytes PartitionState::Encode() const {
     AppendVarint(&out, peak.timestamp_ms);
   }
   producers_.EncodeTo(&out);
+  if (has_transactions_) {
+    fields::Writer writer;
+    writer(records_end_offset_), writer(last_abort_offset_);
+    transactions_.EncodeTo(&writer);
+    out += writer.out;
+  }
   return Bytes(std::move(out));
 }
 
@@ -191,11 +237,15 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   epochs_.clear();
   peaks_.clear();
   producers_.Clear();
+  has_transactions_ = false;
+  transactions_ = {};
+  records_end_offset_ = next_offset;
+  last_abort_offset_ = -1;
   if (state.empty()) return Status();
 
   ByteReader in(state);
   const auto version = in.Big<uint8_t>();
-  if (version != kStateVersion) {
+  if (version != kStateVersion && version != kStateWithTransactionsVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a partition's checkpoint has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
@@ -211,8 +261,13 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
     peaks_.push_back({base_offset, in.Varint()});
   }
   TRY(producers_.DecodeFrom(&in));
-  if (!in.AtEnd()) return Damaged();
-  return Status();
+  has_transactions_ = version == kStateWithTransactionsVersion;
+  if (!has_transactions_) return in.AtEnd() ? Status() : Damaged();
+  fields::Reader rest(in.Take(in.remaining()));
+  rest(records_end_offset_), rest(last_abort_offset_);
+  transactions_.DecodeFrom(&rest);
+  const bool fits = transactions_.StableOffset(next_offset) <= next_offset;
+  return rest.AtEnd() && fits ? Status() : Damaged();
 }
 
 }  // namespace jangada::server

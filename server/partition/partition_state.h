@@ -1,7 +1,7 @@
 // PartitionState: what a partition's log results in: where it starts and ends, which term wrote
-// what, and its idempotent producers. A pure function of committed entries: equal logs give equal
-// states, whether applied live, replayed after a restart or taken from a checkpoint. No clock; time
-// comes in with entries only. Owned by a shard.
+// what, its idempotent producers and open transactions. A pure function of committed entries: equal
+// logs give equal states, whether applied live, replayed after a restart or taken from a
+// checkpoint. No clock; time comes in with entries only. Owned by a shard.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +15,7 @@
 #include "base/compact_queue.h"
 #include "base/result.h"
 #include "raft/types.h"
+#include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
 
 namespace jangada::server {
@@ -42,8 +43,10 @@ struct GiveUpCommand {
   std::vector<Batch> batches;  // ascending
   friend bool operator==(const GiveUpCommand&, const GiveUpCommand&) = default;
 };
-using PartitionCommand = std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand>;
-static_assert(std::variant_size_v<PartitionCommand> == 3,
+/// BeginTransaction: from kTransactionsFeatureLevel on.
+using PartitionCommand =
+    std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction>;
+static_assert(std::variant_size_v<PartitionCommand> == 4,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
@@ -79,7 +82,7 @@ class PartitionState {
 
   explicit PartitionState(size_t max_producers) : producers_(max_producers) {}
 
-  /// A record batch's producer, if it is idempotent and well-formed.
+  /// A record batch's producer, if it is idempotent and well-formed, and no marker.
   static std::optional<ProducerBatch> ProducerOf(const raft::Entry& entry);
 
   void Apply(const raft::Entry& entry);
@@ -88,7 +91,16 @@ class PartitionState {
   int64_t high_watermark() const { return high_watermark_; }
   /// Lowest offset that may be read; may lie inside a batch.
   int64_t log_start_offset() const { return log_start_offset_; }
+  /// No transaction is open below it.
+  int64_t last_stable_offset() const {
+    return std::max(log_start_offset_, transactions_.StableOffset(high_watermark_));
+  }
+  /// After the last record that is committed, or in no transaction.
+  int64_t records_end_offset() const { return records_end_offset_; }
+  /// Of the last marker that aborted records; -1: there was none.
+  int64_t last_abort_offset() const { return last_abort_offset_; }
   const Producers& producers() const { return producers_; }
+  const OpenTransactions& transactions() const { return transactions_; }
   /// The term that wrote `offset`; 0 when it was trimmed or is not there.
   raft::Term EpochOf(int64_t offset) const;
   const std::vector<EpochStart>& epochs() const { return epochs_; }
@@ -114,6 +126,7 @@ class PartitionState {
 
  private:
   void ApplyRecords(const raft::Entry& entry);
+  void ApplyMarker(const raft::Entry& entry);
   void ApplyCommand(const PartitionCommand& command);
   void Trim(int64_t offset);
 
@@ -125,6 +138,12 @@ class PartitionState {
   // 3. Offsets ascend, timestamps descend.
   CompactQueue<TimePeak> peaks_;
   Producers producers_;
+  // 4. Until a transaction has written, none is open, records_end_offset_ is high_watermark_, and
+  // checkpoints keep the form that older programs read.
+  bool has_transactions_ = false;
+  OpenTransactions transactions_;
+  int64_t records_end_offset_ = 0;
+  int64_t last_abort_offset_ = -1;
 };
 
 }  // namespace jangada::server

@@ -29,6 +29,10 @@ void Partition::Wait(ValidBatch batch) {
   batch.call->ArmTimer();
   waiting_bytes_ += bytes;
   waiting_.push_back(std::move(batch));
+  ArmLookAgain();
+}
+
+void Partition::ArmLookAgain() {
   if (waiting_timer_ != 0) return;
   waiting_timer_ = context_.executor.After(kLookAgainUs, [this] { LookAgain(); });
 }
@@ -44,8 +48,7 @@ void Partition::LookAgain() {
     return batch.call->answered();
   });
   Resume();
-  if (waiting_.empty()) return;
-  waiting_timer_ = context_.executor.After(kLookAgainUs, [this] { LookAgain(); });
+  if (!waiting_.empty()) ArmLookAgain();
 }
 
 /// Once a turn, after the replica has noted what it applied.
@@ -75,8 +78,8 @@ void Partition::Resume() {
 }
 
 void Partition::RefuseWaiting() {
-  waiting_bytes_ = 0;
   for (const ValidBatch& batch : std::exchange(waiting_, {})) {
+    waiting_bytes_ -= batch.bytes.size();
     batch.call->Answer(
         Error{ErrorCode::kNotLeader,
               "this node no longer leads the partition: nothing was written; ask its leader"});

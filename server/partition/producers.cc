@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/partition/open_transactions.h"
 
 namespace jangada::server {
 namespace {
@@ -69,7 +70,8 @@ const Producers::Producer* Producers::Find(int64_t producer_id) const {
   return it == producers_.end() ? nullptr : &it->second;
 }
 
-void Producers::Apply(const ProducerBatch& batch, int64_t base_offset, int64_t timestamp_ms) {
+void Producers::Apply(const ProducerBatch& batch, int64_t base_offset, int64_t timestamp_ms,
+                      const OpenTransactions* open) {
   Producer& producer = producers_[batch.producer_id];
   if (!producer.window.empty()) by_age_.erase(producer.last_offset());
   if (producer.epoch != batch.epoch) producer.window.clear();
@@ -77,12 +79,20 @@ void Producers::Apply(const ProducerBatch& batch, int64_t base_offset, int64_t t
   if (producer.window.size() == kWindow) producer.window.erase(producer.window.begin());
   producer.window.push_back({batch.sequence, batch.last_sequence(), base_offset, timestamp_ms});
   by_age_[base_offset] = batch.producer_id;
-  while (producers_.size() > max_producers_) EvictOldest();
+  EvictOldest(open);
 }
 
-void Producers::EvictOldest() {
-  producers_.erase(by_age_.begin()->second);
-  by_age_.erase(by_age_.begin());
+void Producers::EvictOldest(const OpenTransactions* open) {
+  if (producers_.size() <= max_producers_) return;
+  const auto newest = std::prev(by_age_.end());
+  for (auto oldest = by_age_.begin(); producers_.size() > max_producers_ && oldest != newest;) {
+    if (open != nullptr && open->Find(oldest->second) != nullptr) {
+      ++oldest;
+      continue;
+    }
+    producers_.erase(oldest->second);
+    oldest = by_age_.erase(oldest);
+  }
 }
 
 void Producers::Expire(const Idle& idle) {

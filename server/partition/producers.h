@@ -22,6 +22,8 @@
 
 namespace jangada::server {
 
+class OpenTransactions;
+
 /// What a batch says of its producer. sequence: of its first record; each record takes one, and
 /// after 2^31 - 1 comes 0.
 struct ProducerBatch {
@@ -70,8 +72,9 @@ class Producers {
   explicit Producers(size_t max_producers) : max_producers_(max_producers) {}
 
   const Producer* Find(int64_t producer_id) const;
-  /// A batch was committed. Whatever is committed is taken.
-  void Apply(const ProducerBatch& batch, int64_t base_offset, int64_t timestamp_ms);
+  /// A batch was committed. Whatever is committed is taken. No producer of `open` is forgotten.
+  void Apply(const ProducerBatch& batch, int64_t base_offset, int64_t timestamp_ms,
+             const OpenTransactions* open = nullptr);
   /// The replicated decision that a producer was idle for too long.
   void Expire(const Idle& idle);
   void Clear();
@@ -91,7 +94,7 @@ class Producers {
   }
 
  private:
-  void EvictOldest();
+  void EvictOldest(const OpenTransactions* open);
 
   size_t max_producers_;  // constant after construction
   // 1. by_age_ has one element for each producer: its last offset -> its id. Offsets differ.

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/markers.h"
+
 namespace jangada::server {
 namespace {
 
@@ -72,10 +74,7 @@ Status CheckMessage(const raft::Message& message) {
 
 bool BringsRecords(const raft::Message& message) {
   const auto* append = std::get_if<raft::AppendRequest>(&message.body);
-  return append != nullptr &&
-         std::any_of(append->entries.begin(), append->entries.end(), [](const raft::Entry& entry) {
-           return entry.type == raft::EntryType::kRecords;
-         });
+  return append != nullptr && std::ranges::any_of(append->entries, storage::HoldsProducedRecords);
 }
 
 }  // namespace jangada::server

@@ -20,6 +20,10 @@ void ReplicaCounters::Add(const ReplicaCounters& other) {
   fetches += other.fetches;
   fetched_batches += other.fetched_batches;
   fetched_bytes += other.fetched_bytes;
+  transactions_committed += other.transactions_committed;
+  transactions_aborted += other.transactions_aborted;
+  transactions_timed_out += other.transactions_timed_out;
+  orphans_aborted += other.orphans_aborted;
 }
 
 void PeerLag::Add(const PeerLag& other) {

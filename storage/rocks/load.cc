@@ -43,6 +43,10 @@ Error RowsUnread(const rocksdb::Status& status) { return ToError(status, "read t
 /// group.
 Status LoadMeta(rocksdb::Iterator* row, GroupId group, GroupLog* log, GroupState* state) {
   bool has_start = false;
+  // They come first, are many, and are read when a fetch needs them.
+  if (row->Valid() && row->key().starts_with(MetaKey(group, MetaTag::kAborted))) {
+    row->Seek(MetaKey(group, MetaTag::kCheckpoint));
+  }
   for (; row->Valid() && GroupOfKey(View(row->key())) == group; row->Next()) {
     const std::string_view key = View(row->key());
     const std::string_view value = View(row->value());

@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/log.h"
 #include "storage/disk/crash_points.h"
+#include "storage/markers.h"
 
 namespace jangada::storage {
 namespace {
@@ -25,7 +26,7 @@ size_t RecordBytes(const GroupWrite& write) {
   size_t bytes = 0;
   for (const std::vector<raft::Entry>* entries : {&write.entries, &write.replacements}) {
     for (const raft::Entry& entry : *entries) {
-      if (entry.type == raft::EntryType::kRecords) bytes += entry.size();
+      if (HoldsProducedRecords(entry)) bytes += entry.size();
     }
   }
   return bytes;

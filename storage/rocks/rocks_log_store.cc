@@ -272,6 +272,12 @@ void RocksLogStore::ReadSparse(GroupId group, Executor& reply_to,
   impl_->reads.ReadSparse(group, reply_to, std::move(done));
 }
 
+void RocksLogStore::ReadAborted(GroupId group, int64_t offset, int64_t end_offset,
+                                Executor& reply_to,
+                                Callback<Result<std::vector<AbortedTransaction>>> done) {
+  impl_->reads.ReadAborted(group, offset, end_offset, reply_to, std::move(done));
+}
+
 void RocksLogStore::ReadCheckpoint(GroupId group, Executor& reply_to,
                                    Callback<Result<Checkpoint>> done) {
   impl_->reads.ReadCheckpoint(group, reply_to, std::move(done));

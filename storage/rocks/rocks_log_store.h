@@ -54,6 +54,8 @@ class RocksLogStore final : public LogStore {
                      Callback<Result<OffsetAndTime>> done) override;
   void ReadSparse(GroupId group, Executor& reply_to,
                   Callback<Result<std::vector<SparseRow>>> done) override;
+  void ReadAborted(GroupId group, int64_t offset, int64_t end_offset, Executor& reply_to,
+                   Callback<Result<std::vector<AbortedTransaction>>> done) override;
   void ReadCheckpoint(GroupId group, Executor& reply_to,
                       Callback<Result<Checkpoint>> done) override;
   void Verify(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/rocks/entries/aborted_rows.h"
 #include "storage/rocks/reply.h"
 #include "storage/timestamps.h"
 
@@ -189,6 +190,13 @@ void StoreReads::ReadSparse(GroupId group, Executor& reply_to,
     const auto view = context_.views.Find(group);
     Reply(reply_to, std::move(done),
           view ? cached_.Sparse(group, *view) : std::vector<SparseRow>());
+  });
+}
+
+void StoreReads::ReadAborted(GroupId group, int64_t offset, int64_t end_offset, Executor& reply_to,
+                             Callback<Result<std::vector<AbortedTransaction>>> done) {
+  NextReader().Post([this, group, offset, end_offset, &reply_to, done = std::move(done)]() mutable {
+    Reply(reply_to, std::move(done), AbortedRows(context_.db, group).Read(offset, end_offset));
   });
 }
 

@@ -36,6 +36,8 @@ class StoreReads {
   void FindTimestamp(GroupId group, int64_t timestamp_ms, raft::Index last, Executor& reply_to,
                      Callback<Result<OffsetAndTime>> done);
   void ReadSparse(GroupId group, Executor& reply_to, Callback<Result<std::vector<SparseRow>>> done);
+  void ReadAborted(GroupId group, int64_t offset, int64_t end_offset, Executor& reply_to,
+                   Callback<Result<std::vector<AbortedTransaction>>> done);
   void ReadCheckpoint(GroupId group, Executor& reply_to, Callback<Result<Checkpoint>> done);
   void Verify(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
               Callback<Result<LogStore::Verified>> done);

@@ -70,7 +70,7 @@ void InstantBroker::Fetch(server::FetchRequest request,
   if (request.offset < 0 || request.offset > kEnd) {
     return done(Error{ErrorCode::kOffsetOutOfRange, "the offset is outside of the log"});
   }
-  server::FetchResult result{.high_watermark = kEnd};
+  server::FetchResult result{.high_watermark = kEnd, .last_stable_offset = kEnd};
   if (request.offset < kEnd && (request.at_least_one_batch || batch_.size() <= request.max_bytes)) {
     result.batches.push_back({.leader_epoch = kEpoch, .bytes = batch_});
   }
@@ -80,7 +80,11 @@ void InstantBroker::Fetch(server::FetchRequest request,
 void InstantBroker::ListOffset(TopicPartition where, int64_t timestamp_ms,
                                Callback<Result<server::ListedOffset>> done) {
   if (auto error = Refuse(where)) return done(*error);
-  done(server::ListedOffset{.offset = 1, .timestamp_ms = timestamp_ms, .leader_epoch = kEpoch});
+  done(server::ListedOffset{.offset = 1,
+                            .timestamp_ms = timestamp_ms,
+                            .leader_epoch = kEpoch,
+                            .last_stable_offset = kEnd,
+                            .records_end_offset = kEnd});
 }
 
 server::PartitionView InstantBroker::ViewOf(const TopicPartition& where) const {

@@ -11,6 +11,7 @@
 
 #include "server/broker/broker.h"
 #include "tests/fuzz/instant_groups.h"
+#include "tests/fuzz/instant_transactions.h"
 
 namespace jangada::fuzz {
 
@@ -19,11 +20,15 @@ class InstantBroker final : public server::Broker {
   InstantBroker();
 
   /// What every call fails with from now on; nullopt: none does.
-  void FailWith(std::optional<ErrorCode> code) { fail_ = code; }
+  void FailWith(std::optional<ErrorCode> code) {
+    fail_ = code;
+    transactions_.FailWith(code);
+  }
 
   void SetController(std::optional<NodeId> node) { controller_ = node; }
 
   InstantGroups& groups() override { return groups_; }
+  InstantTransactions& transactions() override { return transactions_; }
 
   void Produce(server::ProduceRequest request,
                Callback<Result<server::ProduceResult>> done) override;
@@ -78,6 +83,7 @@ class InstantBroker final : public server::Broker {
   std::optional<ErrorCode> fail_;
   std::optional<NodeId> controller_ = NodeId(1);
   InstantGroups groups_;
+  InstantTransactions transactions_;
 };
 
 /// The batch that each partition holds.

@@ -38,6 +38,9 @@ class InstantGroups final : public server::GroupBroker {
   void Commit(server::CommitOffsets request, Callback<server::OffsetErrors> done) override {
     done({.error = error_, .each = Each(request.offsets.size())});
   }
+  void Stage(server::StageOffsets request, Callback<Result<server::OffsetErrors>> done) override {
+    done(server::OffsetErrors{.error = error_, .each = Each(request.commit.offsets.size())});
+  }
   void Fetch(server::FetchOffsets request, Callback<server::FetchedOffsets> done) override {
     server::FetchedOffsets fetched{.error = error_};
     for (const server::TopicPartition& where : request.where.value_or(kSome)) {

@@ -25,8 +25,8 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
     "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/replication/",
-    "server/peer/", "server/partition/", "server/groups/", "server/controller/", "server/broker/", "server/kafka/", DIAGNOSIS,
-    "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
+    "server/peer/", "server/partition/", "server/groups/", "server/transactions/", "server/controller/", "server/broker/",
+    "server/kafka/", DIAGNOSIS, "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
 CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
 
@@ -79,7 +79,7 @@ RAFT_BANNED_HEADERS = {
 # ---- bans: (pattern in code without comments and strings, what to use, where it holds, exceptions) ----
 
 BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/",
-                   "storage/"]
+                   "server/transactions/", "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
@@ -106,7 +106,7 @@ BANS = [
      ["server/", "client/", "base/uuid.cc"]),
     (r"\bstd::chrono::(system|steady|high_resolution)_clock\b|\bclock_gettime\(",
      "Executor::NowUs or WallNowMs",
-     ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "base/"],
+     ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "server/transactions/", "base/"],
      ["base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",

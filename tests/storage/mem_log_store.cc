@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/markers.h"
 #include "storage/sparse_index.h"
 #include "storage/timestamps.h"
 
@@ -139,7 +140,7 @@ Status MemLogStore::Apply(GroupWrite& write) {
   }
   size_t record_bytes = 0;
   for (const raft::Entry& entry : write.entries) {
-    if (entry.type == raft::EntryType::kRecords) record_bytes += entry.size();
+    if (HoldsProducedRecords(entry)) record_bytes += entry.size();
   }
   if (record_bytes > 0 && !space_.AdmitsRecords(record_bytes)) {
     return Error{ErrorCode::kDiskFull, "the disk is full; free some space"};
@@ -376,6 +377,25 @@ void MemLogStore::ReadSparse(GroupId id, Executor& reply_to,
                              Callback<Result<std::vector<SparseRow>>> done) {
   auto read = [this, id, &reply_to, done = std::move(done)]() mutable {
     Reply<Result<std::vector<SparseRow>>>(reply_to, std::move(done), SparseOf(groups_[id]));
+  };
+  rows_pass_writes_ ? read() : OnDisk(std::move(read));
+}
+
+void MemLogStore::ReadAborted(GroupId id, int64_t offset, int64_t end_offset, Executor& reply_to,
+                              Callback<Result<std::vector<AbortedTransaction>>> done) {
+  auto read = [this, id, offset, end_offset, &reply_to, done = std::move(done)]() mutable {
+    std::vector<AbortedTransaction> found;
+    if (const auto group = groups_.find(id); group != groups_.end()) {
+      const std::vector<raft::Entry>& entries = group->second.entries;
+      auto entry = std::ranges::lower_bound(entries, offset, {}, &raft::Entry::base_offset);
+      for (; entry != entries.end(); ++entry) {
+        const std::optional<AbortedTransaction> aborted = AbortOf(*entry);
+        if (!aborted) continue;
+        if (aborted->first_offset < end_offset) found.push_back(*aborted);
+        if (aborted->stable_offset >= end_offset) break;
+      }
+    }
+    Reply<Result<std::vector<AbortedTransaction>>>(reply_to, std::move(done), std::move(found));
   };
   rows_pass_writes_ ? read() : OnDisk(std::move(read));
 }

@@ -38,6 +38,8 @@ class MemLogStore final : public LogStore {
                      Callback<Result<OffsetAndTime>> done) override;
   void ReadSparse(GroupId group, Executor& reply_to,
                   Callback<Result<std::vector<SparseRow>>> done) override;
+  void ReadAborted(GroupId group, int64_t offset, int64_t end_offset, Executor& reply_to,
+                   Callback<Result<std::vector<AbortedTransaction>>> done) override;
   void ReadCheckpoint(GroupId group, Executor& reply_to,
                       Callback<Result<Checkpoint>> done) override;
   void Verify(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
@@ -83,8 +85,8 @@ class MemLogStore final : public LogStore {
     disk_bytes_ = bytes;
     others_bytes_ = bytes - held_bytes_ - free;
   }
-  /// ReadSparse answers what is synced, and does not wait for the writes before it, as a real
-  /// store. REQUIRES: everything runs on one thread.
+  /// ReadSparse and ReadAborted answer what is synced, and do not wait for the writes before them,
+  /// as in a real store. REQUIRES: everything runs on one thread.
   void LetRowsPassWrites() { rows_pass_writes_ = true; }
 
  private:

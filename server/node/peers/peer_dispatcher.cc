@@ -93,6 +93,9 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
   }
   if (IsRepairCall(call)) return AnswerRepairCall(call, std::move(reply));
   if (CopyChecker::IsCall(call)) return copy_checker_->Answer(call, std::move(reply));
+  if (TransactionRouter::IsCall(call)) {
+    return broker_->transactions().router().AnswerPeer(call, std::move(reply));
+  }
   if (peer_calls::IsOne(call)) return broker_->AnswerPeer(call, std::move(reply));
   replicas_->controller_host().shard().Post(
       [this, from, call = std::move(call), reply = std::move(reply)]() mutable {

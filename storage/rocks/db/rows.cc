@@ -62,8 +62,8 @@ raft::Index IndexOfKey(std::string_view key) {
 
 namespace {
 
-/// In the type byte. Bit 6 is reserved for entries that were cleaned in place, bit 5 for control
-/// batches; this program refuses both as unknown types.
+/// In the type byte. Bit 6 is reserved for entries that were cleaned in place; this program refuses
+/// it as an unknown type.
 constexpr uint8_t kInSegmentsBit = 0x80;
 constexpr size_t kExtentSize = 20;
 

@@ -28,13 +28,16 @@ inline constexpr uint32_t kFirstStoreFormat = 1;
 inline constexpr uint32_t kSegmentStoreFormat = 2;
 /// An entry that replaces another may lie in a segment too, so old segments can be emptied.
 inline constexpr uint32_t kRewriteStoreFormat = 3;
-inline constexpr uint32_t kNewestStoreFormat = kRewriteStoreFormat;
+/// Logs may hold markers, and `meta` the aborted transactions.
+inline constexpr uint32_t kTransactionsStoreFormat = 4;
+inline constexpr uint32_t kNewestStoreFormat = kTransactionsStoreFormat;
 
 /// Rows of the store itself stand behind every group's.
 inline constexpr GroupId kStoreRows{~uint64_t{0}};
 
 /// Never renumber: these are on disk.
 enum class MetaTag : char {
+  kAborted = 'A',      // ‖ offset of the marker
   kErasedBelow = 'B',  // kStoreRows only: u64 group
   kCheckpoint = 'C',
   kDamaged = 'D',

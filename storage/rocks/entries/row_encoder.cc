@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "storage/markers.h"
+#include "storage/rocks/entries/aborted_rows.h"
 #include "storage/rocks/entries/rocks_reader.h"
 #include "storage/timestamps.h"
 
@@ -106,6 +108,7 @@ void RowEncoder::Append(const raft::Entry& entry, std::span<const Extent> extent
     Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kMembership, entry.index),
                         rocksdb::Slice(entry.payload.data(), entry.payload.size())));
   }
+  if (const auto aborted = AbortOf(entry)) AbortedRows(db_, id_).Put(*aborted, batch_);
   log_->last = entry.position();
   log_->end_offset = entry.base_offset + entry.record_count;
   log_->open.Add(entry, MaxTimestampMs(entry));
@@ -160,11 +163,13 @@ void RowEncoder::TruncateFrom(raft::Index index, const Stretch& open) {
     log_->last = log_->checkpoint ? log_->checkpoint->last : raft::Position{};
     log_->end_offset = log_->checkpoint ? log_->checkpoint->next_offset : 0;
   }
+  AbortedRows(db_, id_).Remove(log_->end_offset, AbortedRows::kEnd, batch_);
 }
 
 void RowEncoder::EraseLog() {
   Require(batch_->DeleteRange(db_.entries, GroupKey(id_), GroupKey(NextGroup(id_))));
   Require(batch_->DeleteRange(db_.sparse, GroupKey(id_), GroupKey(NextGroup(id_))));
+  AbortedRows(db_, id_).Remove(0, AbortedRows::kEnd, batch_);
   for (const raft::TermRun& run : log_->terms) {
     Require(batch_->Delete(db_.meta, MetaKey(id_, MetaTag::kTermRun, run.first_index)));
   }
@@ -222,6 +227,7 @@ Status RowEncoder::TrimBelow(raft::Index index) {
     const std::string begin =
         oldest ? SparseKey(id_, oldest->base_offset, oldest->first) : GroupKey(id_);
     if (begin < end) Require(batch_->DeleteRange(db_.sparse, begin, end));
+    AbortedRows(db_, id_).Remove(0, keep->base_offset, batch_);
   }
   while (log_->terms.size() > 1 && log_->terms[1].first_index <= index) {
     Require(

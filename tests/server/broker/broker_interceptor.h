@@ -85,6 +85,7 @@ class BrokerInterceptor final : public Broker {
     if (groups_are_faked_) return fake_groups_;
     return real_.groups();
   }
+  TransactionBroker& transactions() override { return real_.transactions(); }
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;
   void ListOffset(TopicPartition where, int64_t timestamp_ms,

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +50,8 @@ class FakeGroups final : public GroupBroker {
   Script<GroupMembership, GroupError> heartbeat;
   Script<LeaveGroup, LeftGroup> leave;
   Script<CommitOffsets, OffsetErrors> commit;
+  Script<StageOffsets, OffsetErrors> stage;
+  std::optional<Error> stage_refusal;  // the transaction's, in place of the script's answer
   Script<FetchOffsets, FetchedOffsets> fetch;
   Script<DeleteOffsets, OffsetErrors> delete_offsets;
   Script<std::string, GroupDescription> describe;
@@ -75,6 +78,12 @@ class FakeGroups final : public GroupBroker {
   }
   void Commit(CommitOffsets request, Callback<OffsetErrors> done) override {
     commit.Ask(std::move(request), std::move(done));
+  }
+  void Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) override {
+    stage.Ask(std::move(request), [this, done = std::move(done)](OffsetErrors answer) mutable {
+      if (stage_refusal) return done(*stage_refusal);
+      done(std::move(answer));
+    });
   }
   void Fetch(FetchOffsets request, Callback<FetchedOffsets> done) override {
     fetch.Ask(std::move(request), std::move(done));

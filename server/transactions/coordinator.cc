@@ -1,0 +1,338 @@
+#include "server/transactions/coordinator.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/printable.h"
+#include "server/partition/transaction_troubles.h"
+#include "server/transactions/transactional_id.h"
+
+namespace jangada::server::transactions {
+namespace {
+
+Error Moved() {
+  return {ErrorCode::kTimeout,
+          "the coordinator changed before the call was answered; the same again changes no more"};
+}
+
+}  // namespace
+
+// ---- the state machine ----
+
+class Coordinator::Machine final : public StateMachine {
+ public:
+  explicit Machine(Coordinator& coordinator) : coordinator_(coordinator) {}
+
+  void Apply(const raft::Entry& entry) override { coordinator_.Apply(entry); }
+  Bytes EncodeState() const override { return coordinator_.table_.Encode(); }
+  bool AppliedEverything() const override { return !coordinator_.stuck_; }
+  Status RestoreState(std::string_view state, int64_t, int64_t) override {
+    TRY(coordinator_.table_.Restore(state));
+    coordinator_.open_since_us_.clear();
+    for (const auto& [id, kept] : coordinator_.table_.ids()) coordinator_.NoteOpen(id);
+    return {};
+  }
+  void OnLeaderReady(raft::Term term) override { coordinator_.OnLeaderReady(term); }
+  void OnLeadershipLost() override { coordinator_.OnLeadershipLost(); }
+
+ private:
+  Coordinator& coordinator_;
+};
+
+Coordinator::Coordinator(const CoordinatorOptions& options, const ReplicaContext& context,
+                         ReplicaObserver& observer)
+    : options_(options),
+      context_(context),
+      observer_(observer),
+      replica_(options.replica, context, std::make_unique<Machine>(*this), observer) {}
+
+Coordinator::~Coordinator() {
+  context_.executor.Cancel(tick_timer_);
+  context_.executor.Cancel(housekeeping_timer_);
+}
+
+Status Coordinator::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
+  ArmHousekeeping();
+  return replica_.Start(state, bootstrap);
+}
+
+void Coordinator::Apply(const raft::Entry& entry) {
+  if (stuck_ || entry.type != raft::EntryType::kCommand) return;
+  const Result<Command> command = DecodeCommand(entry.payload.view());
+  if (!command.ok()) {
+    stuck_ = true;
+    return observer_.OnFatal(options_.replica.group, command.error());
+  }
+  const std::vector<std::string_view> ids = IdsOf(*command);
+  const KeptId* before = ids.empty() ? nullptr : table_.Find(ids.front());
+  const TransactionNumber was_ongoing =
+      before != nullptr && before->ongoing ? before->ongoing->number : TransactionNumber();
+  last_verdict_ = {entry.index, table_.Apply(*command, {entry.term, entry.index})};
+  for (const std::string_view id : ids) NoteOpen(id);
+  if (markers_ == nullptr || ids.empty()) return;
+  CountDecision(table_.Find(ids.front()), was_ongoing);
+  for (const std::string_view id : ids) markers_->OnChanged(id);
+  ArmTick();
+}
+
+void Coordinator::CountDecision(const KeptId* kept, TransactionNumber was_ongoing) {
+  if (kept == nullptr || kept->decided.empty()) return;
+  const Decided& last = kept->decided.back();
+  if (last.transaction.number != was_ongoing) return;
+  ++(last.commit ? decisions_.transactions_committed : decisions_.transactions_aborted);
+}
+
+void Coordinator::OnLeaderReady(raft::Term term) {
+  markers_ = std::make_unique<MarkerSender>(MarkerSender::Context{.group = options_.replica.group,
+                                                                  .executor = context_.executor,
+                                                                  .calls = *options_.host,
+                                                                  .table = table_},
+                                            static_cast<int32_t>(term));
+  for (const auto& [id, open] : open_since_us_) markers_->OnChanged(id);
+  ArmTick();
+  if (!table_.ids().empty()) {
+    log::Info("coordinates transactions group={} partition={} ids={} open={}",
+              options_.replica.group.value(), options_.where.partition, table_.ids().size(),
+              open_since_us_.size());
+  }
+}
+
+void Coordinator::OnLeadershipLost() {
+  context_.executor.Cancel(std::exchange(tick_timer_, 0));
+  timing_out_.clear();
+  if (const std::unique_ptr<MarkerSender> markers = std::move(markers_)) markers->EndWaits(Moved());
+}
+
+// ---- commands and reads ----
+
+Status Coordinator::CheckServing(std::string_view transactional_id) const {
+  TRY(CheckTransactionalId(transactional_id));
+  const Status ready = replica_.CheckReadyLeader();
+  if (ready.ok() || ready.error().code == ErrorCode::kUnavailable) return ready;
+  // Nothing was begun, so another node may be asked at once, also where this one shuts down.
+  return Error{ErrorCode::kNotLeader, "this node does not coordinate the transactional id"};
+}
+
+Status Coordinator::CheckRoom(size_t max_bytes) const {
+  if (table_.bytes() < max_bytes) return {};
+  const std::string where = "partition " + std::to_string(options_.where.partition);
+  troubles::Note(kTransactionsFull,
+                 where + ", with " + std::to_string(table_.ids().size()) + " ids");
+  return Error{ErrorCode::kFailedPrecondition,
+               where + " of " + options_.where.topic + " is full with " +
+                   std::to_string(table_.ids().size()) +
+                   " transactional ids that were used within the last hour; reuse ids, or wait"};
+}
+
+Subject Coordinator::SubjectOf(std::string transactional_id) const {
+  const TransactionNumber completed = markers_->Delivered(transactional_id);
+  return {.transactional_id = std::move(transactional_id),
+          .at_ms = context_.DateMs(),
+          .completed = completed};
+}
+
+template <class Raising>
+void Coordinator::ProposeRaising(Raising command, Judged done) {
+  const KeptId* kept = table_.Find(command.subject.transactional_id);
+  const bool needs_id =
+      kept == nullptr ? std::is_same_v<Raising, InitCommand> : kept->producer.epoch >= kLastEpoch;
+  if (!needs_id) return Propose(std::move(command), std::move(done));
+  options_.host->AllotProducerId(
+      options_.replica.group,
+      [this, alive = std::weak_ptr<bool>(life_), command = std::move(command),
+       done = std::move(done)](const Result<int64_t>& allotted) mutable {
+        if (alive.expired() || !allotted.ok()) {
+          return done(Error{ErrorCode::kUnavailable, "no producer id can be had now; try again"});
+        }
+        command.subject.spare_producer_id = *allotted;
+        Propose(std::move(command), std::move(done));
+      });
+}
+
+void Coordinator::Propose(const Command& command, Judged done) {
+  std::string id(IdsOf(command).front());
+  replica_.Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
+                  [this, alive = std::weak_ptr<bool>(life_), id = std::move(id),
+                   done = std::move(done)](const Result<Proposed>& proposed) mutable {
+                    if (!proposed.ok()) return done(proposed.error());
+                    // A checkpoint may have brought what the command did.
+                    if (alive.expired() || last_verdict_.first != proposed->position.index) {
+                      return done(Moved());
+                    }
+                    if (!last_verdict_.second.ok()) return done(last_verdict_.second.error());
+                    done(table_.Find(id));
+                  });
+}
+
+void Coordinator::Read(std::string transactional_id, Judged done) {
+  replica_.ReadBarrier([this, alive = std::weak_ptr<bool>(life_), id = std::move(transactional_id),
+                        done = std::move(done)](const Status& leads) mutable {
+    if (!leads.ok()) return done(leads.error());
+    if (alive.expired() || markers_ == nullptr) return done(Moved());
+    done(table_.Find(id));
+  });
+}
+
+// ---- producers ----
+
+void Coordinator::Init(InitTransactions request, Callback<Result<ProducerIdentity>> done) {
+  const std::string& id = request.transactional_id;
+  if (const Status serving = CheckServing(id); !serving.ok()) return done(serving.error());
+  if (request.timeout_ms <= 0 || request.timeout_ms > options_.max_timeout_ms) {
+    return done(Error{ErrorCode::kInvalidArgument,
+                      "the time-out of a transaction must be 1 to " +
+                          std::to_string(options_.max_timeout_ms) +
+                          " ms; choose such a one, or raise transactions.max_timeout_ms"});
+  }
+  if (table_.Find(id) == nullptr) {
+    if (const Status room = CheckRoom(options_.max_bytes); !room.ok()) return done(room.error());
+  }
+  ProposeRaising(InitCommand{SubjectOf(id), request.timeout_ms, request.current},
+                 [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+                   if (!kept.ok()) return done(kept.error());
+                   if (markers_ == nullptr) return done(Moved());
+                   markers_->Await(id, [producer = (*kept)->producer,
+                                        done = std::move(done)](const Status& ended) mutable {
+                     if (!ended.ok()) return done(ended.error());
+                     done(producer);
+                   });
+                 });
+}
+
+void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>> done) {
+  if (const Status serving = CheckServing(request.transactional_id); !serving.ok()) {
+    return done(serving.error());
+  }
+  const EndCommand command{SubjectOf(std::move(request.transactional_id)), request.producer,
+                           request.commit, request.raises_epoch};
+  Judged answer = [done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+    if (!kept.ok()) return done(kept.error());
+    done((*kept)->producer);
+  };
+  if (!command.raises_epoch) return Propose(command, std::move(answer));
+  ProposeRaising(command, std::move(answer));
+}
+
+// ---- participants ----
+
+void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupId> participants,
+                         Callback<Result<Admission>> done) {
+  const std::string& id = question.transactional_id;
+  if (const Status serving = CheckServing(id); !serving.ok()) return done(serving.error());
+  switch (question.kind) {
+    case TransactionQuestion::Kind::kAdd:
+      if (const Status room = CheckRoom(options_.max_bytes + options_.max_bytes / 2); !room.ok()) {
+        return done(room.error());
+      }
+      return Propose(AddCommand{SubjectOf(id), question.producer, std::move(participants)},
+                     [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+                       if (!kept.ok() && kept.error().code == ErrorCode::kFailedPrecondition) {
+                         troubles::Note(kTransactionsFull);
+                       }
+                       Admit(id, kept, std::move(done));
+                     });
+    case TransactionQuestion::Kind::kVerify:
+      return Verify(question, std::move(participants), std::move(done));
+    case TransactionQuestion::Kind::kInquire:
+    case TransactionQuestion::Kind::kAbort: return Inquire(question, std::move(done));
+  }
+  done(Error{ErrorCode::kUnsupportedVersion, "the question is not known here"});
+}
+
+/// An old client keeps its epoch: were it answered earlier, its next batch could join the
+/// transaction that is ending.
+void Coordinator::Admit(const std::string& transactional_id, const Result<const KeptId*>& kept,
+                        Callback<Result<Admission>> done) {
+  if (!kept.ok()) return done(kept.error());
+  const std::optional<Transaction>& ongoing = (*kept)->ongoing;
+  if (markers_ == nullptr || !ongoing) return done(Moved());
+  const Admission admission{ongoing->number, (*kept)->timeout_ms};
+  markers_->Await(transactional_id,
+                  [admission, done = std::move(done)](const Status& ended) mutable {
+                    if (!ended.ok()) return done(ended.error());
+                    done(admission);
+                  });
+}
+
+void Coordinator::Verify(const TransactionQuestion& question, std::vector<GroupId> participants,
+                         Callback<Result<Admission>> done) {
+  Read(question.transactional_id, [this, question, participants = std::move(participants),
+                                   done = std::move(done)](Result<const KeptId*> kept) mutable {
+    if (kept.ok()) kept = table_.CheckProducer(question.transactional_id, question.producer);
+    const auto was_added = [&kept](GroupId participant) {
+      const std::optional<Transaction>& ongoing = (*kept)->ongoing;
+      return ongoing && std::ranges::binary_search(ongoing->participants, participant);
+    };
+    if (kept.ok() && !std::ranges::all_of(participants, was_added)) {
+      return done(
+          Error{ErrorCode::kInvalidTransactionState,
+                "the producer has no ongoing transaction to which it added this partition"});
+    }
+    Admit(question.transactional_id, kept, std::move(done));
+  });
+}
+
+void Coordinator::Inquire(const TransactionQuestion& question, Callback<Result<Admission>> done) {
+  Read(question.transactional_id,
+       [this, question, done = std::move(done)](const Result<const KeptId*>& read) mutable {
+         if (!read.ok()) return done(read.error());
+         const Error unknown{ErrorCode::kNotFound, "no such transaction is ongoing or decided"};
+         const KeptId* kept = *read;
+         if (kept == nullptr) return done(unknown);
+         const Admission known{question.number, kept->timeout_ms};
+         const bool aborts = question.kind == TransactionQuestion::Kind::kAbort;
+         if (kept->ongoing && kept->ongoing->number == question.number) {
+           if (!aborts) return done(known);
+           return AbortOngoing(question.transactional_id, question.number,
+                               [known, done = std::move(done)](const Status& aborted) mutable {
+                                 done(aborted.ok() ? Result(known) : aborted.error());
+                               });
+         }
+         const auto decided = std::ranges::find_if(kept->decided, [&question](const Decided& one) {
+           return one.transaction.number == question.number;
+         });
+         if (decided == kept->decided.end()) return done(unknown);
+         if (!aborts || !decided->commit) return done(known);
+         done(Error{ErrorCode::kInvalidTransactionState,
+                    "the transaction is committed, and its marker is on its way"});
+       });
+}
+
+// ---- operators ----
+
+void Coordinator::Abort(AbortTransaction request, Callback<Status> done) {
+  const std::string id = request.transactional_id;
+  if (const Status serving = CheckServing(id); !serving.ok()) return done(serving);
+  Read(id, [this, request = std::move(request),
+            done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+    if (!kept.ok()) return done(kept.error());
+    if (*kept == nullptr) return done(NoSuchTransactionalId());
+    const Error none{ErrorCode::kFailedPrecondition,
+                     "that transaction is not ongoing any more; one that is decided ends by itself "
+                     "as soon as its partitions have leaders"};
+    const std::optional<Transaction>& ongoing = (*kept)->ongoing;
+    if (!ongoing || request.start_ms.value_or(ongoing->start_ms) != ongoing->start_ms) {
+      return done(none);
+    }
+    AbortOngoing(std::move(request.transactional_id), ongoing->number,
+                 [none, done = std::move(done)](const Status& aborted) mutable {
+                   const bool late =
+                       !aborted.ok() && aborted.error().code == ErrorCode::kInvalidTransactionState;
+                   done(late ? none : aborted);
+                 });
+  });
+}
+
+void Coordinator::AbortOngoing(std::string transactional_id, TransactionNumber number,
+                               Callback<Status> done) {
+  ProposeRaising(AbortCommand{SubjectOf(transactional_id), number},
+                 [group = options_.replica.group, id = std::move(transactional_id),
+                  done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+                   if (!kept.ok()) return done(kept.error());
+                   log::Info("aborted a transaction for its producer group={} id=\"{}\"",
+                             group.value(), Printable(id));
+                   done({});
+                 });
+}
+
+}  // namespace jangada::server::transactions

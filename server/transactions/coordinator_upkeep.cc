@@ -1,0 +1,123 @@
+// What a coordinator does by itself: it aborts transactions that outlive their time-outs, notes in
+// its log which have ended everywhere, and forgets idle ids.
+#include <algorithm>
+
+#include "base/log.h"
+#include "server/groups/coordinator.h"
+#include "server/transactions/coordinator.h"
+
+namespace jangada::server::transactions {
+namespace {
+
+constexpr int64_t kTickUs = 200'000;
+constexpr size_t kIdsInCommand = 1'000;
+/// A shard that is nearly full forgets ids that are idle for so long: Flink uses each id once.
+constexpr int64_t kShortRetentionMs = 3'600'000;
+/// At one look, so that no look holds up the shard.
+constexpr size_t kMostExpired = 10 * kIdsInCommand;
+
+}  // namespace
+
+// ---- open transactions ----
+
+void Coordinator::NoteOpen(std::string_view transactional_id) {
+  const KeptId* kept = table_.Find(transactional_id);
+  auto noted = open_since_us_.find(transactional_id);
+  if (kept == nullptr || !kept->IsOpen()) {
+    if (noted != open_since_us_.end()) open_since_us_.erase(noted);
+    if (open_since_us_.empty()) oldest_open_us_ = 0;
+    return;
+  }
+  if (noted == open_since_us_.end()) {
+    noted = open_since_us_.try_emplace(std::string(transactional_id)).first;
+  }
+  std::map<TransactionNumber, int64_t>& since_us = noted->second;
+  const int64_t now_us = context_.executor.NowUs();
+  for (const Decided& one : kept->decided) since_us.try_emplace(one.transaction.number, now_us);
+  if (kept->ongoing) since_us.try_emplace(kept->ongoing->number, now_us);
+  // They end in their order.
+  const size_t open = kept->decided.size() + (kept->ongoing ? 1 : 0);
+  while (since_us.size() > open) since_us.erase(since_us.begin());
+}
+
+void Coordinator::ArmTick() {
+  if (tick_timer_ != 0 || markers_ == nullptr || open_since_us_.empty()) return;
+  tick_timer_ = context_.executor.After(kTickUs, [this] {
+    tick_timer_ = 0;
+    OnTick();
+    ArmTick();
+  });
+}
+
+/// What fails is found again at the next tick.
+void Coordinator::OnTick() {
+  markers_->EndWaits();
+  const int64_t now_us = context_.executor.NowUs();
+  oldest_open_us_ = 0;
+  for (const auto& [id, since_us] : open_since_us_) {
+    oldest_open_us_ = std::max(oldest_open_us_, now_us - since_us.begin()->second);
+    const KeptId& kept = *table_.Find(id);
+    if (!kept.ongoing) continue;
+    const int64_t open_ms = (now_us - since_us.at(kept.ongoing->number)) / 1000;
+    if (open_ms >= kept.timeout_ms) TimeOut(id, kept.ongoing->number);
+  }
+  // Nobody waits for this: a busy producer's own commands say the same.
+  CompleteCommand complete = markers_->Completions(kIdsInCommand);
+  if (!complete.ids.empty()) Propose(std::move(complete), [](const Result<const KeptId*>&) {});
+}
+
+void Coordinator::TimeOut(const std::string& transactional_id, TransactionNumber number) {
+  if (!timing_out_.insert(transactional_id).second) return;
+  AbortOngoing(transactional_id, number,
+               [this, alive = std::weak_ptr<bool>(life_), transactional_id](const Status& aborted) {
+                 if (alive.expired()) return;
+                 timing_out_.erase(transactional_id);
+                 if (aborted.ok()) ++decisions_.transactions_timed_out;
+               });
+}
+
+// ---- idle ids ----
+
+void Coordinator::ArmHousekeeping() {
+  housekeeping_timer_ = context_.executor.After(options_.housekeeping_us, [this] {
+    // A follower keeps the time too: a change of leaders must not put the expiry off.
+    if (replica_.vitals().has_leader) {
+      in_service_.NoteServing(context_.executor.NowUs(), context_.DateMs());
+    }
+    if (replica_.IsReadyLeader() && context_.MayDeleteByAge()) ExpireIds();
+    ArmHousekeeping();
+  });
+}
+
+/// As with groups, producers have time to return after a standstill, unless the room is needed.
+void Coordinator::ExpireIds() {
+  const bool could_return = in_service_.Ms(context_.executor.NowUs()) >=
+                            std::min(groups::kTimeToReturnMs, options_.id_retention_ms);
+  const bool nearly_full = table_.bytes() >= options_.max_bytes - options_.max_bytes / 4;
+  if (!could_return && !nearly_full) return;
+  const int64_t retention_ms = nearly_full ? std::min(kShortRetentionMs, options_.id_retention_ms)
+                                           : options_.id_retention_ms;
+  const int64_t before_ms = context_.executor.WallNowMs() - retention_ms;
+  std::vector<std::pair<int64_t, std::string_view>> idle;
+  for (const auto& [id, kept] : table_.ids()) {
+    if (!kept.IsOpen() && kept.used_ms <= before_ms) idle.emplace_back(kept.used_ms, id);
+  }
+  if (idle.empty()) return;
+  // Those that are idle longest; for room, no more than a quarter of all.
+  const size_t most =
+      nearly_full ? std::min(kMostExpired, table_.ids().size() / 4 + 1) : kMostExpired;
+  if (idle.size() > most) {
+    std::ranges::nth_element(idle, idle.begin() + static_cast<std::ptrdiff_t>(most));
+    idle.resize(most);
+  }
+  log::Info("transactional ids expire group={} count={} for_room={}",
+            options_.replica.group.value(), idle.size(), nearly_full);
+  ExpireCommand command;
+  for (size_t i = 0; i < idle.size(); ++i) {
+    command.ids.push_back({std::string(idle[i].second), idle[i].first});
+    if (command.ids.size() < kIdsInCommand && i + 1 < idle.size()) continue;
+    Propose(std::exchange(command, {}), [](const Result<const KeptId*>&) {});
+  }
+}
+
+}  // namespace jangada::server::transactions

@@ -1,0 +1,135 @@
+#include "server/transactions/marker_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace jangada::server::transactions {
+namespace {
+
+constexpr int64_t kFirstBackoffUs = 10'000;
+constexpr int64_t kMaxBackoffUs = 250'000;
+
+/// Removes those that `is_over`, and answers them.
+template <class Waiting, class IsOver>
+void Answer(std::vector<Waiting>& waiting, IsOver is_over, const Status& answer) {
+  std::vector<Waiting> over;
+  for (Waiting& one : std::exchange(waiting, {})) {
+    (is_over(one) ? over : waiting).push_back(std::move(one));
+  }
+  for (Waiting& one : over) one.done(answer);
+}
+
+}  // namespace
+
+MarkerSender::~MarkerSender() {
+  for (const auto& [id, line] : lines_) context_.executor.Cancel(line.timer);
+}
+
+void MarkerSender::OnChanged(std::string_view transactional_id) {
+  const KeptId* kept = context_.table.Find(transactional_id);
+  auto line = lines_.find(transactional_id);
+  if (kept == nullptr || kept->decided.empty()) {
+    // Only this sender's word completes one, so nothing is under way, and nobody waits.
+    if (line != lines_.end()) lines_.erase(line);
+    return;
+  }
+  if (line == lines_.end()) line = lines_.emplace(transactional_id, Line()).first;
+  if (line->second.missing.empty()) SendNext(line);
+}
+
+void MarkerSender::SendNext(Lines::iterator line) {
+  auto& [id, state] = *line;
+  for (const Decided& decided : context_.table.Find(id)->decided) {
+    const Transaction& transaction = decided.transaction;
+    if (transaction.number <= state.delivered) continue;
+    if (transaction.participants.empty()) {
+      state.delivered = transaction.number;
+      continue;
+    }
+    state.sending = {.producer = decided.marker,
+                     .number = transaction.number,
+                     .commit = decided.commit,
+                     .coordinator_epoch = coordinator_epoch_};
+    state.missing = {transaction.participants.begin(), transaction.participants.end()};
+    state.backoff_us = kFirstBackoffUs;
+    for (const GroupId participant : transaction.participants) Send(id, state.sending, participant);
+    break;
+  }
+  Answer(state.waiting,
+         [delivered = state.delivered](const Waiting& one) { return one.through <= delivered; },
+         {});
+}
+
+void MarkerSender::Send(const std::string& transactional_id, const TransactionEnd& end,
+                        GroupId participant) {
+  context_.calls.End(
+      context_.group, participant, end,
+      [this, alive = std::weak_ptr<bool>(life_), transactional_id, participant](bool ended) {
+        if (!alive.expired()) OnAnswer(transactional_id, participant, ended);
+      });
+}
+
+void MarkerSender::OnAnswer(const std::string& transactional_id, GroupId participant, bool ended) {
+  const auto found = lines_.find(transactional_id);
+  Line& line = found->second;
+  if (ended) {
+    line.missing.erase(participant);
+    if (!line.missing.empty()) return;
+    line.delivered = line.sending.number;
+    return SendNext(found);
+  }
+  line.failed.push_back(participant);
+  if (line.timer != 0) return;
+  line.timer = context_.executor.After(line.backoff_us, [this, &id = found->first, &line] {
+    line.timer = 0;
+    line.backoff_us = std::min(2 * line.backoff_us, kMaxBackoffUs);
+    for (const GroupId again : std::exchange(line.failed, {})) Send(id, line.sending, again);
+  });
+}
+
+void MarkerSender::Await(std::string_view transactional_id, Callback<Status> done) {
+  const auto line = lines_.find(transactional_id);
+  if (line == lines_.end() || line->second.missing.empty()) return done({});
+  line->second.waiting.push_back(
+      {.through = context_.table.Find(transactional_id)->decided.back().transaction.number,
+       .deadline_us = context_.executor.NowUs() + kHoldUs,
+       .done = std::move(done)});
+}
+
+void MarkerSender::EndWaits(const std::optional<Error>& error) {
+  const Error late{ErrorCode::kThrottled,
+                   "the id's last transaction has not ended in all its partitions; try again"};
+  const int64_t now_us = context_.executor.NowUs();
+  for (auto& [id, line] : lines_) {
+    if (line.waiting.empty()) continue;
+    Answer(
+        line.waiting, [&](const Waiting& one) { return error || one.deadline_us <= now_us; },
+        error.value_or(late));
+  }
+}
+
+TransactionNumber MarkerSender::Delivered(std::string_view transactional_id) const {
+  const auto line = lines_.find(transactional_id);
+  return line == lines_.end() ? TransactionNumber() : line->second.delivered;
+}
+
+CompleteCommand MarkerSender::Completions(size_t most) const {
+  CompleteCommand command;
+  for (const auto& [id, line] : lines_) {
+    if (command.ids.size() == most) break;
+    if (context_.table.Find(id)->decided.front().transaction.number > line.delivered) continue;
+    command.ids.push_back({id, line.delivered});
+  }
+  return command;
+}
+
+std::vector<GroupId> MarkerSender::Missing(std::string_view transactional_id,
+                                           const Decided& decided) const {
+  const auto line = lines_.find(transactional_id);
+  if (line == lines_.end() || line->second.sending.number != decided.transaction.number) {
+    return decided.transaction.participants;
+  }
+  return {line->second.missing.begin(), line->second.missing.end()};
+}
+
+}  // namespace jangada::server::transactions

@@ -1,0 +1,86 @@
+// MarkerSender: brings the decisions of the table to their participants, for each id one
+// transaction after the other, again and again until every marker is committed. A ready leader's
+// own memory: its successor sends all that the table does not call complete. On its shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/executor.h"
+#include "server/transactions/transaction_table.h"
+
+namespace jangada::server::transactions {
+
+class MarkerSender {
+ public:
+  /// Then whoever waits for markers is told to try again.
+  static constexpr int64_t kHoldUs = 5'000'000;
+
+  /// All outlive the sender.
+  struct Context {
+    GroupId group;
+    Executor& executor;
+    TransactionCalls& calls;
+    const TransactionTable& table;
+  };
+
+  MarkerSender(const Context& context, int32_t coordinator_epoch)
+      : context_(context), coordinator_epoch_(coordinator_epoch) {}
+  ~MarkerSender();
+  MarkerSender(const MarkerSender&) = delete;
+  MarkerSender& operator=(const MarkerSender&) = delete;
+
+  /// The table has changed for the id.
+  void OnChanged(std::string_view transactional_id);
+  /// `done` once the transactions that the id has decided so far have ended everywhere, perhaps at
+  /// once; kThrottled after kHoldUs.
+  void Await(std::string_view transactional_id, Callback<Status> done);
+  /// Answers those that have waited for too long; with `error`, all.
+  void EndWaits(const std::optional<Error>& error = std::nullopt);
+
+  /// The id's transactions up to this one have ended everywhere.
+  TransactionNumber Delivered(std::string_view transactional_id) const;
+  /// What the table does not know yet of that, for `most` ids.
+  CompleteCommand Completions(size_t most) const;
+  /// The participants that have yet to commit its marker.
+  std::vector<GroupId> Missing(std::string_view transactional_id, const Decided& decided) const;
+
+ private:
+  struct Waiting {
+    TransactionNumber through;
+    int64_t deadline_us = 0;
+    Callback<Status> done;
+  };
+  /// Of an id that has decided transactions in the table.
+  struct Line {
+    TransactionNumber delivered;
+    TransactionEnd sending;  // while `missing` is not empty
+    std::set<GroupId> missing;
+    std::vector<GroupId> failed;  // of those; `timer` sends their markers again
+    Executor::TimerId timer = 0;
+    int64_t backoff_us = 0;
+    std::vector<Waiting> waiting;
+  };
+  using Lines = std::map<std::string, Line, std::less<>>;
+
+  void SendNext(Lines::iterator line);
+  void Send(const std::string& transactional_id, const TransactionEnd& end, GroupId participant);
+  void OnAnswer(const std::string& transactional_id, GroupId participant, bool ended);
+
+  // Constant after construction.
+  const Context context_;
+  const int32_t coordinator_epoch_;
+
+  // 1. For each missing participant one call is under way, or it is among the failed ones.
+  Lines lines_;
+  std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+};
+
+}  // namespace jangada::server::transactions

@@ -1,0 +1,110 @@
+// What the coordinator of transactions keeps in the log of its shard, as plain values. A command
+// names the identity or the number that it expects and is judged when it is applied, so several may
+// be under way. Their encoding never changes silently: docs/storage-format.md. Pure; any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "server/partition/transaction_calls.h"
+
+namespace jangada::server::transactions {
+
+/// What every command about one id says.
+struct Subject {
+  std::string transactional_id;
+  int64_t at_ms = 0;
+  /// A producer id that was never used, for an id that is new or whose epochs run out; else -1.
+  int64_t spare_producer_id = -1;
+  /// The id's transactions up to this one have ended everywhere.
+  TransactionNumber completed = {};
+  static void Fields(auto& m, auto& v) {
+    v(m.transactional_id), v(m.at_ms), v(m.spare_producer_id), v(m.completed);
+  }
+  friend bool operator==(const Subject&, const Subject&) = default;
+};
+
+/// Raises the epoch, and aborts what is ongoing.
+struct InitCommand {
+  Subject subject;
+  int64_t timeout_ms = 0;
+  std::optional<ProducerIdentity> current = {};
+  static void Fields(auto& m, auto& v) { v(m.subject), v(m.timeout_ms), v(m.current); }
+  friend bool operator==(const InitCommand&, const InitCommand&) = default;
+};
+
+/// Opens a transaction if none is ongoing.
+struct AddCommand {
+  Subject subject;
+  ProducerIdentity producer;
+  std::vector<GroupId> participants;
+  static void Fields(auto& m, auto& v) { v(m.subject), v(m.producer), v(m.participants); }
+  friend bool operator==(const AddCommand&, const AddCommand&) = default;
+};
+
+/// The producer's decision.
+struct EndCommand {
+  Subject subject;
+  ProducerIdentity producer;
+  bool commit = false;
+  bool raises_epoch = true;
+  static void Fields(auto& m, auto& v) {
+    v(m.subject), v(m.producer), v(m.commit), v(m.raises_epoch);
+  }
+  friend bool operator==(const EndCommand&, const EndCommand&) = default;
+};
+
+/// The decision of a time-out or an operator.
+struct AbortCommand {
+  Subject subject;
+  TransactionNumber number;
+  static void Fields(auto& m, auto& v) { v(m.subject), v(m.number); }
+  friend bool operator==(const AbortCommand&, const AbortCommand&) = default;
+};
+
+/// Markers are committed.
+struct CompleteCommand {
+  struct Completed {
+    std::string transactional_id;
+    TransactionNumber through;
+    static void Fields(auto& m, auto& v) { v(m.transactional_id), v(m.through); }
+    friend bool operator==(const Completed&, const Completed&) = default;
+  };
+  std::vector<Completed> ids;
+  static void Fields(auto& m, auto& v) { v(m.ids); }
+  friend bool operator==(const CompleteCommand&, const CompleteCommand&) = default;
+};
+
+/// Ids that nobody has used since `used_ms` are forgotten. One that was used meanwhile stays.
+struct ExpireCommand {
+  struct Idle {
+    std::string transactional_id;
+    int64_t used_ms = 0;
+    static void Fields(auto& m, auto& v) { v(m.transactional_id), v(m.used_ms); }
+    friend bool operator==(const Idle&, const Idle&) = default;
+  };
+  std::vector<Idle> ids;
+  static void Fields(auto& m, auto& v) { v(m.ids); }
+  friend bool operator==(const ExpireCommand&, const ExpireCommand&) = default;
+};
+
+/// Never reorder: the place is the kind on disk.
+using Command =
+    std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand, ExpireCommand>;
+static_assert(std::variant_size_v<Command> == 6,
+              "programs without a new kind of command stop at it: give it a feature level");
+
+Bytes EncodeCommand(const Command& command);
+/// kUnsupportedVersion or kDataCorrupt.
+Result<Command> DecodeCommand(std::string_view bytes);
+
+/// The ids whose state the command may change.
+std::vector<std::string_view> IdsOf(const Command& command);
+
+}  // namespace jangada::server::transactions

@@ -1,0 +1,254 @@
+#include "server/transactions/transaction_table.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "server/cluster/fields.h"
+#include "server/transactions/requests.h"
+
+namespace jangada::server::transactions {
+namespace {
+
+constexpr uint8_t kStateVersion = 1;
+// In memory, about.
+constexpr size_t kIdBytes = sizeof(KeptId) + 64;  // with its node of the map
+constexpr size_t kDecidedBytes = sizeof(Decided) + 16;
+
+size_t SizeOf(std::string_view id, const KeptId& kept) {
+  size_t participants = kept.ongoing ? kept.ongoing->participants.size() : 0;
+  for (const Decided& decided : kept.decided) {
+    participants += decided.transaction.participants.size();
+  }
+  return kIdBytes + id.size() + kDecidedBytes * kept.decided.size() +
+         sizeof(GroupId) * participants;
+}
+
+Error Unknown() {
+  return {ErrorCode::kUnknownProducer,
+          "the transactional id is not known, or was idle for so long that it is forgotten; "
+          "initialize it"};
+}
+
+/// Why `producer`, which is not the id's present identity, may not go on.
+Error Outdated(const KeptId& kept, const ProducerIdentity& producer) {
+  if (producer == kept.previous && kept.previous_ended == Ending::kAbortedByOthers) {
+    return {ErrorCode::kTransactionAborted,
+            "the transaction was aborted, by its time-out of " + std::to_string(kept.timeout_ms) +
+                " ms or by an operator; abort it, and do its work again"};
+  }
+  return {ErrorCode::kProducerFenced, "producer " + std::to_string(producer.producer_id) +
+                                          " epoch " + std::to_string(producer.epoch) +
+                                          " no longer has the transactional id; stop it"};
+}
+
+/// The answer to an End of a transaction that is over.
+Status EndAgain(Ending ended, bool commit) {
+  if (commit == (ended == Ending::kCommitted)) return {};
+  const char* state = "no transaction is ongoing";
+  if (ended == Ending::kCommitted) state = "the transaction was committed";
+  if (ended == Ending::kAborted) state = "the transaction was aborted";
+  return Error{ErrorCode::kInvalidTransactionState,
+               std::string(state) + (commit ? ": it cannot commit" : ": it cannot abort")};
+}
+
+/// `marker`: the identity that its markers carry.
+void Decide(KeptId& kept, ProducerIdentity marker, bool commit) {
+  if (!kept.ongoing) return;
+  kept.decided.push_back({*std::move(kept.ongoing), marker, commit});
+  kept.ongoing.reset();
+}
+
+/// Ends the identity, and with it what is ongoing.
+Status RaiseEpoch(KeptId& kept, const Subject& subject, Ending why) {
+  const bool runs_out = kept.producer.epoch >= kLastEpoch;
+  if (runs_out && subject.spare_producer_id < 0) {
+    return Error{ErrorCode::kUnavailable, "the producer needs a new id first; try again"};
+  }
+  const ProducerIdentity raised{kept.producer.producer_id,
+                                static_cast<int16_t>(kept.producer.epoch + 1)};
+  Decide(kept, raised, why == Ending::kCommitted);
+  kept.previous = kept.producer;
+  kept.previous_ended = why;
+  kept.producer = runs_out ? ProducerIdentity{subject.spare_producer_id, 0} : raised;
+  kept.ended_in_epoch = Ending::kNone;
+  return {};
+}
+
+void Complete(KeptId& kept, TransactionNumber through) {
+  std::erase_if(kept.decided,
+                [through](const Decided& one) { return one.transaction.number <= through; });
+}
+
+}  // namespace
+
+const KeptId* TransactionTable::Find(std::string_view transactional_id) const {
+  const auto found = ids_.find(transactional_id);
+  return found == ids_.end() ? nullptr : &found->second;
+}
+
+Result<const KeptId*> TransactionTable::CheckProducer(std::string_view transactional_id,
+                                                      const ProducerIdentity& producer) const {
+  const KeptId* kept = Find(transactional_id);
+  if (kept == nullptr) return Unknown();
+  if (producer != kept->producer) return Outdated(*kept, producer);
+  return kept;
+}
+
+Status TransactionTable::Apply(const Command& command, TransactionNumber place) {
+  return std::visit([this, place](const auto& body) { return Do(body, place); }, command);
+}
+
+Status TransactionTable::Change(const Subject& subject,
+                                const std::function<Status(KeptId&)>& change) {
+  const auto found = ids_.find(subject.transactional_id);
+  if (found == ids_.end()) return Unknown();
+  KeptId& kept = found->second;
+  bytes_ -= SizeOf(found->first, kept);
+  Complete(kept, subject.completed);
+  Status changed = change(kept);
+  if (changed.ok()) kept.used_ms = std::max(kept.used_ms, subject.at_ms);
+  bytes_ += SizeOf(found->first, kept);
+  return changed;
+}
+
+Status TransactionTable::Do(const InitCommand& command, TransactionNumber) {
+  const Subject& subject = command.subject;
+  if (!ids_.contains(subject.transactional_id)) {
+    if (subject.spare_producer_id < 0) {
+      return Error{ErrorCode::kUnavailable, "the transactional id has just expired; try again"};
+    }
+    KeptId& kept = ids_[subject.transactional_id];
+    kept.producer = {subject.spare_producer_id, 0};
+    kept.timeout_ms = command.timeout_ms;
+    kept.used_ms = subject.at_ms;
+    bytes_ += SizeOf(subject.transactional_id, kept);
+    return {};
+  }
+  return Change(subject, [&](KeptId& kept) -> Status {
+    if (command.current && *command.current != kept.producer) {
+      // The present identity was made for this producer, which has not learnt it (KIP-360).
+      if (*command.current == kept.previous && kept.previous_ended != Ending::kReplaced) return {};
+      return Outdated(kept, *command.current);
+    }
+    TRY(RaiseEpoch(kept, subject, command.current ? Ending::kRenewed : Ending::kReplaced));
+    kept.timeout_ms = command.timeout_ms;
+    return {};
+  });
+}
+
+Status TransactionTable::Do(const AddCommand& command, TransactionNumber place) {
+  return Change(command.subject, [&](KeptId& kept) -> Status {
+    if (command.producer != kept.producer) return Outdated(kept, command.producer);
+    if (!kept.ongoing && kept.decided.size() >= kMaxDecided) {
+      return Error{ErrorCode::kThrottled,
+                   "earlier transactions of the id have not ended in all their partitions"};
+    }
+    const auto is_new = [&kept](GroupId group) {
+      return !kept.ongoing || !std::ranges::binary_search(kept.ongoing->participants, group);
+    };
+    std::vector<GroupId> added;
+    std::ranges::copy_if(command.participants, std::back_inserter(added), is_new);
+    std::ranges::sort(added);
+    added.erase(std::ranges::unique(added).begin(), added.end());
+    if ((kept.ongoing ? kept.ongoing->participants.size() : 0) + added.size() > kMaxParticipants) {
+      return Error{ErrorCode::kFailedPrecondition,
+                   "a transaction can have " + std::to_string(kMaxParticipants) +
+                       " partitions at most; abort it, and write in smaller ones"};
+    }
+    if (!kept.ongoing) kept.ongoing = Transaction{place, command.subject.at_ms, {}};
+    std::vector<GroupId>& all = kept.ongoing->participants;
+    const auto middle = all.insert(all.end(), added.begin(), added.end());
+    std::ranges::inplace_merge(all, middle);
+    return {};
+  });
+}
+
+Status TransactionTable::Do(const EndCommand& command, TransactionNumber) {
+  const Ending ending = command.commit ? Ending::kCommitted : Ending::kAborted;
+  return Change(command.subject, [&](KeptId& kept) -> Status {
+    if (command.producer != kept.producer) {
+      const Ending ended = command.producer == kept.previous ? kept.previous_ended : Ending::kNone;
+      if (ended == Ending::kCommitted || ended == Ending::kAborted) {
+        return EndAgain(ended, command.commit);
+      }
+      if (ended == Ending::kAbortedByOthers && !command.commit) return {};
+      return Outdated(kept, command.producer);
+    }
+    const bool was_aborted = !kept.ongoing && kept.ended_in_epoch == Ending::kAborted;
+    // Also where nothing is ongoing: a first batch may still be on its way.
+    if (command.raises_epoch && !(command.commit && was_aborted)) {
+      return RaiseEpoch(kept, command.subject, ending);
+    }
+    if (!kept.ongoing) return EndAgain(kept.ended_in_epoch, command.commit);
+    Decide(kept, kept.producer, command.commit);
+    kept.ended_in_epoch = ending;
+    return {};
+  });
+}
+
+Status TransactionTable::Do(const AbortCommand& command, TransactionNumber) {
+  return Change(command.subject, [&](KeptId& kept) -> Status {
+    if (!kept.ongoing || kept.ongoing->number != command.number) {
+      return Error{ErrorCode::kInvalidTransactionState, "the transaction has ended meanwhile"};
+    }
+    return RaiseEpoch(kept, command.subject, Ending::kAbortedByOthers);
+  });
+}
+
+Status TransactionTable::Do(const CompleteCommand& command, TransactionNumber) {
+  for (const CompleteCommand::Completed& completed : command.ids) {
+    const auto found = ids_.find(completed.transactional_id);
+    if (found == ids_.end()) continue;
+    bytes_ -= SizeOf(found->first, found->second);
+    Complete(found->second, completed.through);
+    bytes_ += SizeOf(found->first, found->second);
+  }
+  return {};
+}
+
+Status TransactionTable::Do(const ExpireCommand& command, TransactionNumber) {
+  for (const ExpireCommand::Idle& idle : command.ids) {
+    const auto found = ids_.find(idle.transactional_id);
+    if (found == ids_.end() || found->second.IsOpen()) continue;
+    if (found->second.used_ms != idle.used_ms) continue;
+    bytes_ -= SizeOf(found->first, found->second);
+    ids_.erase(found);
+  }
+  return {};
+}
+
+// ---- checkpoints ----
+
+Bytes TransactionTable::Encode() const {
+  fields::Writer writer;
+  writer(kStateVersion), writer(ids_.size());
+  for (const auto& [id, kept] : ids_) writer(id), writer(kept);
+  return Bytes(std::move(writer.out));
+}
+
+Status TransactionTable::Restore(std::string_view state) {
+  std::map<std::string, KeptId> ids;
+  if (!state.empty()) {
+    fields::Reader reader(state);
+    int64_t version = 0;
+    reader(version);
+    if (version != kStateVersion) {
+      return Error{ErrorCode::kUnsupportedVersion,
+                   "a checkpoint of transactions has format version " + std::to_string(version) +
+                       ", which this program does not know; run the version that wrote it"};
+    }
+    reader(ids);
+    if (!reader.AtEnd()) {
+      return Error{ErrorCode::kDataCorrupt,
+                   "a checkpoint of transactions is damaged; the replica must be repaired from its "
+                   "peers"};
+    }
+  }
+  *this = {};
+  ids_.merge(ids);
+  for (const auto& [id, kept] : ids_) bytes_ += SizeOf(id, kept);
+  return {};
+}
+
+}  // namespace jangada::server::transactions

@@ -1,0 +1,111 @@
+// TransactionTable: what the log of one shard of transactional ids results in, and the rules by
+// which each command is judged. A pure function of committed entries: equal logs give equal tables,
+// whether applied live, replayed after a restart or taken from a checkpoint. No clock: time comes
+// in with entries only. Owned by a shard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/transactions/records.h"
+
+namespace jangada::server::transactions {
+
+/// The last epoch that a producer is given. The marker that ends it carries one more.
+inline constexpr int16_t kLastEpoch = std::numeric_limits<int16_t>::max() - 1;
+/// Transactions of one id that are decided and wait for a participant. Beyond, none begins.
+inline constexpr size_t kMaxDecided = 8;
+
+struct Transaction {
+  TransactionNumber number;
+  int64_t start_ms = 0;
+  std::vector<GroupId> participants;  // ascending
+  static void Fields(auto& m, auto& v) { v(m.number), v(m.start_ms), v(m.participants); }
+  friend bool operator==(const Transaction&, const Transaction&) = default;
+};
+
+struct Decided {
+  Transaction transaction;
+  ProducerIdentity marker;
+  bool commit = false;
+  static void Fields(auto& m, auto& v) { v(m.transaction), v(m.marker), v(m.commit); }
+  friend bool operator==(const Decided&, const Decided&) = default;
+};
+
+/// How a transaction or an identity ended. Never renumber: these are on disk.
+enum class Ending : uint8_t {
+  kNone = 0,
+  kCommitted = 1,
+  kAborted = 2,
+  kAbortedByOthers = 3,  // its time-out, or an operator
+  kRenewed = 4,          // by its own producer's Init
+  kReplaced = 5,         // by another producer's
+};
+
+struct KeptId {
+  ProducerIdentity producer;
+  int64_t timeout_ms = 0;
+  int64_t used_ms = 0;
+  std::optional<Transaction> ongoing;
+  std::vector<Decided> decided;  // oldest first, until their markers are committed
+  /// The identity before `producer`, and why it is no longer: a repeated request still names it.
+  ProducerIdentity previous;
+  Ending previous_ended = Ending::kNone;
+  /// Of the last transaction that ended under `producer` and left its epoch as it was.
+  Ending ended_in_epoch = Ending::kNone;
+
+  bool IsOpen() const { return ongoing.has_value() || !decided.empty(); }
+  static void Fields(auto& m, auto& v) {
+    v(m.producer), v(m.timeout_ms), v(m.used_ms), v(m.ongoing), v(m.decided);
+    v(m.previous), v(m.previous_ended), v(m.ended_in_epoch);
+  }
+  friend bool operator==(const KeptId&, const KeptId&) = default;
+};
+
+class TransactionTable {
+ public:
+  using Ids = std::map<std::string, KeptId, std::less<>>;
+
+  /// `place`: of the command in the log. The errors are those of TransactionBroker; kUnavailable
+  /// where it needed a spare producer id. A refused command decides nothing.
+  Status Apply(const Command& command, TransactionNumber place);
+
+  const Ids& ids() const { return ids_; }
+  const KeptId* Find(std::string_view transactional_id) const;
+  /// The id, if `producer` is its present identity.
+  Result<const KeptId*> CheckProducer(std::string_view transactional_id,
+                                      const ProducerIdentity& producer) const;
+  /// What the table takes in memory, about; a checkpoint takes less.
+  size_t bytes() const { return bytes_; }
+
+  /// Its own, versioned encoding.
+  Bytes Encode() const;
+  /// An empty `state` is that of a new shard. kDataCorrupt or kUnsupportedVersion.
+  Status Restore(std::string_view state);
+
+  friend bool operator==(const TransactionTable&, const TransactionTable&) = default;
+
+ private:
+  Status Do(const InitCommand& command, TransactionNumber place);
+  Status Do(const AddCommand& command, TransactionNumber place);
+  Status Do(const EndCommand& command, TransactionNumber place);
+  Status Do(const AbortCommand& command, TransactionNumber place);
+  Status Do(const CompleteCommand& command, TransactionNumber place);
+  Status Do(const ExpireCommand& command, TransactionNumber place);
+  /// Runs `change` on the id, once what `subject` calls completed is gone.
+  Status Change(const Subject& subject, const std::function<Status(KeptId&)>& change);
+
+  // 1. bytes_ is the sum of the sizes of all ids.
+  // 2. The numbers of an id's decided transactions ascend, and are below that of its ongoing one.
+  Ids ids_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace jangada::server::transactions
