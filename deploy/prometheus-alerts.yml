@@ -163,3 +163,11 @@ groups:
         annotations:
           summary: "Records were deleted before a consumer group read them."
           description: "`jangada status` names the group. Keep records for longer, or read faster."
+
+      - alert: JangadaTransactionOpen
+        expr: max by (job) (jangada_oldest_transaction_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has been open for {{ $value | humanizeDuration }}."
+          description: "Readers of committed records wait for it. `jangada status` names it and says what to do."

@@ -2,7 +2,9 @@
 // replicas that a node should have are as they should be.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <vector>
 
@@ -20,6 +22,9 @@ struct ReplicaTotals {
       0;  // more than kCaughtUpEntries of what they know to be committed are not applied
   size_t replay_bytes = 0;
   size_t waiting_fetches = 0;
+  size_t transactional_ids = 0;
+  size_t open_transactions = 0;
+  int64_t oldest_transaction_us = 0;
   /// Of the replicas that are here and of those that were removed: never goes back.
   ReplicaCounters counters;
   storage::CacheStats cache;
@@ -34,6 +39,9 @@ struct ReplicaTotals {
     if (vitals.lag_entries > kCaughtUpEntries) ++behind;
     replay_bytes += vitals.replay_bytes;
     waiting_fetches += vitals.waiting_fetches;
+    transactional_ids += vitals.transactional_ids;
+    open_transactions += vitals.open_transactions;
+    oldest_transaction_us = std::max(oldest_transaction_us, vitals.oldest_transaction_us);
   }
   void Add(const ReplicaTotals& other);
 };

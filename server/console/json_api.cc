@@ -67,6 +67,9 @@ constexpr Method kMethods[] = {
     {"Log/ListOffsets"},
     {"Log/Produce"},
     {"Maintenance/DescribeReplicas"},
+    {"Transactions/Abort", true},
+    {"Transactions/Describe"},
+    {"Transactions/List"},
     {"Trash/ListTrash"},
     {"Trash/UndeleteTopic", true},
 };

@@ -8,6 +8,7 @@ namespace jangada::diagnosis {
 namespace {
 
 constexpr size_t kMaxListed = 6;
+constexpr size_t kMaxShownBytes = 64;
 /// An older time is shown with its date.
 constexpr int64_t kRecentMs = int64_t{12} * 3'600'000;
 
@@ -82,6 +83,15 @@ std::string CauseList::TimeAgo(int64_t ago_ms) const {
   std::array<char, 40> text{};
   std::strftime(text.data(), text.size(), ago_ms < kRecentMs ? "%H:%M" : "%Y-%m-%d %H:%M", &time);
   return std::string(text.data()) + (utc_offset_minutes_ ? "" : " UTC");
+}
+
+std::string Shown(const std::string& name) {
+  std::string shown = name.substr(0, kMaxShownBytes);
+  const auto is_odd = [](unsigned char c) {
+    return c < ' ' || c > '~' || c == '{' || c == '|' || c == '}';
+  };
+  std::ranges::replace_if(shown, is_odd, '?');
+  return name.size() > kMaxShownBytes ? shown + "..." : shown;
 }
 
 std::string Listed(std::vector<std::string> items) {

@@ -45,6 +45,8 @@ class CauseList {
   std::vector<v1::Cause> causes_;
 };
 
+/// A name that a client chose: cut, and without what a terminal or a Finding would interpret.
+std::string Shown(const std::string& name);
 /// "a", "a and b", "a, b and c"; of a long list the beginning and "and 12 more".
 std::string Listed(std::vector<std::string> items);
 /// "node 3", "nodes 2 and 3"
@@ -58,6 +60,7 @@ void FindReportedTroubles(const Assessment& all, CauseList& causes);
 void FindBadListeners(const Assessment& all, CauseList& causes);
 void FindDifferentOptions(const Assessment& all, CauseList& causes);
 void FindClusterCauses(const Assessment& all, CauseList& causes);
+void FindTransactionCauses(const Assessment& all, CauseList& causes);
 void FindGroupCauses(const Assessment& all, CauseList& causes);
 
 }  // namespace jangada::diagnosis

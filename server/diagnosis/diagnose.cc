@@ -85,6 +85,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
   } else {
     FindNodeCauses(all, causes);
     FindClusterCauses(all, causes);
+    FindTransactionCauses(all, causes);
     FindGroupCauses(all, causes);
   }
   v1::GetStatusResponse status = causes.ToResponse();

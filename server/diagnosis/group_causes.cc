@@ -1,24 +1,11 @@
 // The causes that concern consumer groups: committed offsets before the start of a log, or beyond
 // its end. Both look like a lag of 0.
-#include <algorithm>
 #include <map>
 
 #include "server/diagnosis/cause_list.h"
 
 namespace jangada::diagnosis {
 namespace {
-
-constexpr size_t kMaxShownBytes = 64;
-
-/// Clients choose the name, so what a terminal or a Finding would interpret is replaced.
-std::string Shown(const std::string& group) {
-  std::string shown = group.substr(0, kMaxShownBytes);
-  const auto is_odd = [](unsigned char c) {
-    return c < ' ' || c > '~' || c == '{' || c == '|' || c == '}';
-  };
-  std::ranges::replace_if(shown, is_odd, '?');
-  return group.size() > kMaxShownBytes ? shown + "..." : shown;
-}
 
 /// "groups a (2 records) and b (1 record)", of those with any `records`; empty: there is none.
 std::string GroupsWith(const Assessment& all, int64_t (v1::GroupLag::*records)() const) {

@@ -31,6 +31,7 @@
 #include "server/grpc/intake/raw_services.h"
 #include "server/grpc/intake/reflection_proxy.h"
 #include "server/grpc/log/log_service.h"
+#include "server/grpc/transactions/transaction_service.h"
 #include "server/net/grpc_port.h"
 
 namespace jangada::server {
@@ -89,6 +90,7 @@ struct GrpcServer::Impl {
         log_service(shared),
         admin_service(shared),
         group_service(shared),
+        transaction_service(grpc_api::MakeTransactionService(shared)),
         front({.name = "grpc",
                .answer = options.answer_to_others,
                .pending = descriptors::Current().pending_grpc,
@@ -112,6 +114,7 @@ struct GrpcServer::Impl {
   grpc_api::LogService log_service;
   grpc_api::AdminService admin_service;
   grpc_api::GroupService group_service;
+  std::unique_ptr<grpc::Service> transaction_service;
   std::unique_ptr<grpc::Service> auth_service;
   std::unique_ptr<grpc::Service> security_service;
   std::optional<grpc_api::ClusterConfigService> config_service;
@@ -134,9 +137,10 @@ void GrpcServer::Impl::RegisterServices(grpc::ServerBuilder& builder) {
   const auto if_any = [](auto& service) -> grpc::Service* { return service ? &*service : nullptr; };
   std::vector<std::unique_ptr<grpc::Service>> listed;
   for (grpc::Service* typed : std::initializer_list<grpc::Service*>{
-           &log_service, &admin_service, &group_service, if_any(auth_service),
-           if_any(security_service), if_any(config_service), if_any(trash_service),
-           if_any(maintenance_service), if_any(recovery_service), if_any(status_service)}) {
+           &log_service, &admin_service, &group_service, transaction_service.get(),
+           if_any(auth_service), if_any(security_service), if_any(config_service),
+           if_any(trash_service), if_any(maintenance_service), if_any(recovery_service),
+           if_any(status_service)}) {
     if (typed == nullptr) continue;
     grpc_api::RawService raw = grpc_api::MakeRawService(shared, *typed);
     builder.RegisterService(raw.service.get());
@@ -201,6 +205,7 @@ void GrpcServer::SetServing(bool serving) {
   health->SetServingStatus(v1::Log::service_full_name(), serving);
   health->SetServingStatus(v1::Admin::service_full_name(), serving);
   health->SetServingStatus(v1::ConsumerGroup::service_full_name(), serving);
+  health->SetServingStatus(v1::Transactions::service_full_name(), serving);
 }
 
 GrpcStats GrpcServer::stats() const {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/version.h"
+#include "server/monitoring/transaction_families.h"
 
 namespace jangada::server {
 namespace {
@@ -482,6 +483,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddTransport(stats.transport, out);
   AddGrpc(stats.grpc, out);
   AddGroups(stats, out);
+  AddTransactionFamilies(stats.replicas, stats.per_partition, out);
   AddKafka(stats.kafka, out);
   Gauge(out, "jangada_kafka_oldest_produce_seconds",
         "For how long the oldest Produce of a Kafka client has waited for its answer.")

@@ -39,7 +39,10 @@ void RetainBelow(Message* message, Fields fields,
   const Fields rest = fields.subspan(1);
   if (!field->is_repeated()) {
     if (!reflection.HasField(*message, field)) return;
-    return RetainBelow(reflection.MutableMessage(message, field), rest, keep);
+    Message* const only = reflection.MutableMessage(message, field);
+    if (rest.size() > 1) return RetainBelow(only, rest, keep);
+    keep(only->GetReflection()->GetString(*only, rest.front()), only);
+    return;
   }
   const int size = reflection.FieldSize(*message, field);
   int kept = 0;
@@ -86,7 +89,7 @@ std::string FieldPath::ValueIn(const Message& message) const {
 
 void FieldPath::Retain(Message* message,
                        const std::function<bool(const std::string&, Message*)>& keep) const {
-  CHECK(fields_.size() > 1 && fields_[fields_.size() - 2]->is_repeated());
+  CHECK(fields_.size() > 1);
   RetainBelow(message, fields_, keep);
 }
 

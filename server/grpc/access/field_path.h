@@ -31,7 +31,7 @@ class FieldPath {
   std::string ValueIn(const Message& message) const;
 
   /// Of the list whose elements hold the field, keeps those that `keep` accepts, in their order.
-  /// `keep` gets the field's value, and may change the element.
+  /// `keep` gets the field's value, and may change the element. A message that is in no list stays.
   void Retain(Message* message,
               const std::function<bool(const std::string&, Message*)>& keep) const;
 

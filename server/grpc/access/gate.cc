@@ -245,8 +245,10 @@ void Admission::Hide(const google::protobuf::Descriptor* request, Message* respo
       } else if (filter.how == kClearConfigs) {
         element->GetReflection()->ClearField(element, type.FindFieldByName("configs"));
         element->GetReflection()->SetBool(element, type.FindFieldByName("configs_hidden"), true);
+      } else if (filter.how == kClearId) {
+        element->GetReflection()->ClearField(element, type.FindFieldByName("transactional_id"));
       }
-      return filter.how == kMaskTopic || filter.how == kClearConfigs;
+      return filter.how != kDrop && filter.how != kDropUnlessCluster;
     });
   }
 }

@@ -24,12 +24,18 @@ Need EveryTopic(Operation operation) { return {Need::On::kEveryTopic, operation}
 Need Group(Operation operation, const char* field = "group") {
   return {Need::On::kNamed, operation, ResourceType::kGroup, field};
 }
+Need Id(Operation operation, const char* field = "transactional_id", const char* only_with = "") {
+  return {Need::On::kNamed, operation, ResourceType::kTransactionalId, field, only_with};
+}
 
 Filter Topics(const char* field, Filter::How how = kDrop) {
   return {how, ResourceType::kTopic, field};
 }
 Filter Groups(const char* field, Filter::How how = kDrop) {
   return {how, ResourceType::kGroup, field};
+}
+Filter Ids(const char* field, Filter::How how = kDrop) {
+  return {how, ResourceType::kTransactionalId, field};
 }
 
 // clang-format off
@@ -39,8 +45,10 @@ const RpcRule kRules[] = {
   {"Auth.WhoAmI", {}},
 
   {"Log.InitProducer", {AnyTopic(kWrite)}},
-  {"Log.Produce", {Topic(kWrite, "topic")}},
-  {"Log.ProduceStream", {Topic(kWrite, "produce.topic")}},
+  {"Log.Produce", {Topic(kWrite, "topic"), Id(kWrite, "transactional_id", "transactional_id")}},
+  {"Log.ProduceStream",
+      {Topic(kWrite, "produce.topic"),
+       Id(kWrite, "produce.transactional_id", "produce.transactional_id")}},
   {"Log.Consume", {Topic(kRead, "partitions.topic")}},
   {"Log.Fetch", {Topic(kRead, "topic")}},
   {"Log.ListOffsets", {Topic(kDescribe, "queries.topic")}},
@@ -54,7 +62,8 @@ const RpcRule kRules[] = {
   {"Admin.CreatePartitions", {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
   {"Admin.DescribeCluster", {}},
   {"Admin.DescribePartitions", {Topic(kDescribe, "partitions.topic"), Topic(kDescribe, "topics")},
-      {Topics("partitions.topic")}},
+      {Topics("partitions.topic"),
+       Ids("partitions.holding_transaction.transactional_id", kClearId)}},
   {"Admin.TransferLeadership", {Cluster(kAlter), Topic(kDescribe, "topic")}, {},
       {"topic", "topic"}},
   {"Admin.MovePartition", {Cluster(kAlter), Topic(kDescribe, "topic")}, {}, {"topic", "topic"}},
@@ -80,6 +89,14 @@ const RpcRule kRules[] = {
   {"ConsumerGroup.FetchOffsets", {Group(kDescribe), Topic(kDescribe, "partitions.topic")},
       {Topics("offsets.topic")}},
 
+  {"Transactions.Init", {Id(kWrite)}},
+  {"Transactions.CommitOffsets", {Id(kWrite), Group(kRead), Topic(kRead, "offsets.topic")}},
+  {"Transactions.End", {Id(kWrite)}},
+  {"Transactions.List", {},
+      {Ids("transactions.transactional_id"), Topics("transactions.partitions.topic")}},
+  {"Transactions.Describe", {Id(kDescribe)}, {Topics("partitions.topic")}},
+  {"Transactions.Abort", {Cluster(kAlter)}, {}, {"transactional-id", "transactional_id"}},
+
   {"ClusterConfig.ListClusterConfig", {Cluster(kDescribeConfigs)}},
   {"ClusterConfig.AlterClusterConfig", {Cluster(kAlterConfigs)}, {}, {"config"}},
 
@@ -96,7 +113,8 @@ const RpcRule kRules[] = {
   {"ClusterStatus.GetStatus", {Cluster(kDescribe)}, {Groups("groups.group")}},
   {"ClusterStatus.GetNodeReport", {Cluster(kDescribe)},
       {Groups("groups.group"), Topics("partitions.topic", kMaskTopic),
-       Topics("losses.topic", kMaskTopic)}},
+       Topics("losses.topic", kMaskTopic), Ids("transactions.transactional_id", kClearId),
+       Topics("transactions.partitions.topic")}},
 
   {"Maintenance.SetDrained", {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
   {"Maintenance.CheckStop", {Cluster(kDescribe), EveryTopic(kDescribe)}},

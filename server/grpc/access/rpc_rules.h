@@ -33,6 +33,7 @@ struct Filter {
     kDropUnlessCluster,  // a caller that may describe the cluster sees all
     kMaskTopic,          // the element stays, and its `topic` becomes "TOPIC"
     kClearConfigs,       // the element stays, with its `configs` only for describe-configs
+    kClearId,            // the element stays, without its `transactional_id`
   };
   How how = How::kDrop;
   security::ResourceType type = security::ResourceType::kTopic;

@@ -216,12 +216,12 @@ grpc::ServerUnaryReactor* AdminService::DeleteRecords(grpc::CallbackServerContex
   if (request->before_offset() >= 0) {
     shared_.forwarding.DeleteRecords(where, request->before_offset(), call->scope(), deleted);
   } else if (request->before_offset() == -1) {
-    shared_.forwarding.ListOffset(where, kLatestOffset, call->scope(),
-                                  [this, call, where, deleted](Result<ListedOffset> latest) {
-                                    if (!latest.ok()) return call->Fail(latest.error(), where);
-                                    shared_.forwarding.DeleteRecords(where, latest->offset,
-                                                                     call->scope(), deleted);
-                                  });
+    shared_.forwarding.ListOffset(
+        where, kLatestOffset, v1::ISOLATION_READ_UNCOMMITTED, call->scope(),
+        [this, call, where, deleted](Result<ListedOffset> latest) {
+          if (!latest.ok()) return call->Fail(latest.error(), where);
+          shared_.forwarding.DeleteRecords(where, latest->offset, call->scope(), deleted);
+        });
   } else {
     call->Fail({ErrorCode::kInvalidArgument, "before_offset is " +
                                                  std::to_string(request->before_offset()) +

@@ -11,6 +11,7 @@
 #include "jangada/v1/status.grpc.pb.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
+#include "server/broker/transaction_broker.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/grpc/admin/listener_checks.h"
 #include "server/grpc/call/call_scope.h"
@@ -19,13 +20,15 @@
 #include "server/grpc/forwarding/peers.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
+#include "server/reports/transaction_report.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
 constexpr int64_t kProbeUs = 1'000'000;
-/// A report goes without its traffic where a shard takes longer.
-constexpr int64_t kTrafficUs = 400'000;
+/// A report goes without its transactions, or without its traffic, where a shard takes longer.
+constexpr int64_t kShardsUs = 400'000;
+static_assert(2 * kShardsUs < kProbeUs, "a report comes in time, whatever the shards do");
 constexpr int32_t kMaxUtcOffsetMinutes = 24 * 60;
 
 using Stub = v1::ClusterStatus::Stub;
@@ -43,6 +46,28 @@ struct Inquiry {
   diagnosis::Evidence evidence;
   Callback<Status> answer;
 };
+
+/// What takes the shards' answer: `use` gets it unless it takes kShardsUs; `done` runs in either
+/// case. Neither runs on a shard.
+template <class Answer>
+Callback<Answer> IfInTime(Callback<Answer> use, Callback<> done) {
+  struct Race {
+    std::atomic<bool> decided = false;
+    Callback<> done;
+  };
+  const auto race = std::make_shared<Race>();
+  race->done = std::move(done);
+  RunAfter(kShardsUs, [race] {
+    if (!race->decided.exchange(true)) std::exchange(race->done, nullptr)();
+  });
+  return [race, use = std::move(use)](Answer answer) mutable {
+    if (race->decided.exchange(true)) return;
+    RunAfter(0, [race, use = std::move(use), answer = std::move(answer)]() mutable {
+      use(std::move(answer));
+      std::exchange(race->done, nullptr)();
+    });
+  };
+}
 
 void HideFrom(const Admission& admission, diagnosis::Evidence& evidence) {
   const auto* const rpc = v1::GetNodeReportRequest::descriptor();
@@ -136,23 +161,30 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
       group.set_missed_records(stats.missed_records);
       group.set_beyond_end_records(stats.beyond_end_records);
     }
-    if (!request.with_traffic() || report->has_thread_hung_for_ms()) return done();
-    struct Race {
-      std::atomic<bool> decided = false;
-      Callback<> done;
-    };
-    const auto race = std::make_shared<Race>();
-    race->done = std::move(done);
-    RunAfter(kTrafficUs, [race] {
-      if (!race->decided.exchange(true)) std::exchange(race->done, nullptr)();
+    if (report->has_thread_hung_for_ms()) return done();
+    const bool with_traffic = request.with_traffic();
+    AddTransactions(report, [this, with_traffic, report, done = std::move(done)]() mutable {
+      with_traffic ? AddTraffic(report, std::move(done)) : done();
     });
-    reporter_.sampler().CountTraffic([race, report](NodeSampler::Traffic traffic) {
-      if (race->decided.exchange(true)) return;
+  }
+
+  void AddTransactions(v1::NodeReport* report, Callback<> done) {
+    if (broker_.metadata()->FindTopic(kTransactionsTopic) == nullptr) return done();
+    using Listed = Result<std::vector<TransactionDescription>>;
+    const auto add = [report](Listed open) {
+      if (open.ok()) AddLongTransactions(*std::move(open), *report);
+    };
+    broker_.transactions().List({.max_participants = kReportedParticipants},
+                                IfInTime<Listed>(add, std::move(done)));
+  }
+
+  void AddTraffic(v1::NodeReport* report, Callback<> done) {
+    const auto add = [report](NodeSampler::Traffic traffic) {
       report->mutable_traffic()->set_produced_records(traffic.produced_records);
       report->mutable_traffic()->set_produced_bytes(traffic.produced_bytes);
       report->mutable_traffic()->set_fetched_bytes(traffic.fetched_bytes);
-      RunAfter(0, std::move(race->done));  // not on the shard
-    });
+    };
+    reporter_.sampler().CountTraffic(IfInTime<NodeSampler::Traffic>(add, std::move(done)));
   }
 
   std::shared_ptr<Inquiry> Prepare(const v1::GetStatusRequest& request) {

@@ -6,6 +6,8 @@
 #include "server/broker/limits.h"
 #include "server/cluster/topic_config.h"
 #include "server/grpc/intake/wire_message.h"
+#include "server/transactions/requests.h"
+#include "storage/record_batch/record_batch.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -52,6 +54,23 @@ Status CheckProducer(const v1::ProduceRequest& request) {
   return {};
 }
 
+Status CheckTransaction(const v1::ProduceRequest& request) {
+  const bool is_named = !request.transactional_id().empty();
+  if (is_named) TRY(CheckTransactionalId(request.transactional_id()));
+  if (request.batch().empty()) {
+    if (!is_named || request.has_producer_id()) return {};
+    return Invalid(
+        "Records of a transaction need producer_id, producer_epoch and base_sequence: use the "
+        "producer that Transactions.Init or End answered last.");
+  }
+  // The partition says what is wrong with bytes that are no batch.
+  const auto header = storage::ReadBatchHeader(request.batch());
+  if (!header.ok() || header->transactional() == is_named) return {};
+  return Invalid(is_named
+                     ? "batch lacks the transactional bit: set it, or leave transactional_id out."
+                     : "batch has the transactional bit: set transactional_id, too.");
+}
+
 Status CheckTimestamp(const v1::Record& record) {
   if (!record.has_timestamp_ms() || record.timestamp_ms() >= 0) return {};
   return Invalid(
@@ -62,6 +81,12 @@ Status CheckTimestamp(const v1::Record& record) {
 Status CheckFormat(v1::RecordFormat format) {
   if (v1::RecordFormat_IsValid(format)) return {};
   return Invalid(Field("format", format) + "it must be 1 (records) or 2 (batches).");
+}
+
+Status CheckIsolation(v1::Isolation isolation) {
+  if (v1::Isolation_IsValid(isolation)) return {};
+  return Invalid(Field("isolation", isolation) +
+                 "it must be 1 (read committed) or 2 (read uncommitted).");
 }
 
 }  // namespace
@@ -98,6 +123,12 @@ Status CheckNodeId(std::string_view field, int32_t node_id) {
   return {};
 }
 
+Status CheckTransactionalId(std::string_view transactional_id) {
+  if (!transactional_id.empty() && transactional_id.size() <= kMaxTransactionalIdBytes) return {};
+  return Invalid("transactional_id has " + std::to_string(transactional_id.size()) +
+                 " bytes: it must have 1 to " + std::to_string(kMaxTransactionalIdBytes) + ".");
+}
+
 Result<int64_t> WaitOf(std::string_view field, int32_t milliseconds, int64_t otherwise_us,
                        int64_t max_us) {
   if (milliseconds == 0) return otherwise_us;
@@ -129,6 +160,7 @@ Status CheckProduce(const v1::ProduceRequest& request) {
   }
   TRY(ForEachPlainRecord(request, CheckTimestamp));
   TRY(CheckProducer(request));
+  TRY(CheckTransaction(request));
   TRY(WaitOf("timeout_ms", request.timeout_ms(), kDefaultCallUs, kMaxCallUs));
   return {};
 }
@@ -142,6 +174,7 @@ Status CheckFetch(const v1::FetchRequest& request) {
   TRY(FetchBytesOf("max_bytes", request.max_bytes()));
   TRY(FetchBytesOf("min_bytes", request.min_bytes()));
   TRY(WaitOf("max_wait_ms", request.max_wait_ms(), 0, kMaxFetchWaitUs));
+  TRY(CheckIsolation(request.isolation()));
   return CheckFormat(request.format());
 }
 
@@ -170,6 +203,7 @@ Status CheckConsume(const v1::ConsumeRequest& request) {
                    "it must be 1 (fail), 2 (earliest) or 3 (latest).");
   }
   TRY(FetchBytesOf("max_response_bytes", request.max_response_bytes()));
+  TRY(CheckIsolation(request.isolation()));
   return CheckFormat(request.format());
 }
 
@@ -193,7 +227,7 @@ Status CheckListOffsets(const v1::ListOffsetsRequest& request) {
       return Invalid(Field("timestamp_ms", query.timestamp_ms()) + "it must be 0 or more.");
     }
   }
-  return {};
+  return CheckIsolation(request.isolation());
 }
 
 Result<CreateTopic> CreateTopicFrom(const v1::CreateTopicRequest& request) {

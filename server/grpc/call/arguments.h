@@ -22,6 +22,7 @@ Status CheckTopicName(std::string_view name);
 /// Name and a partition of 0 or more.
 Status CheckWhere(std::string_view topic, int32_t partition);
 Status CheckNodeId(std::string_view field, int32_t node_id);
+Status CheckTransactionalId(std::string_view transactional_id);
 
 /// Microseconds for a field in milliseconds: `otherwise_us` for 0, refused below 0 and above
 /// `max_us`.

@@ -33,11 +33,18 @@ constexpr std::array<const char*, kMethods> kMethodNames = {"InitProducer",
                                                             "DescribeGroup",
                                                             "DeleteGroup",
                                                             "CommitOffsets",
-                                                            "FetchOffsets"};
+                                                            "FetchOffsets",
+                                                            "Init",
+                                                            "CommitOffsets",
+                                                            "End",
+                                                            "List",
+                                                            "Describe",
+                                                            "Abort"};
 
 const char* ServiceOf(size_t method) {
   if (method < static_cast<size_t>(Method::kCreateTopic)) return "Log";
-  return method < static_cast<size_t>(Method::kJoin) ? "Admin" : "ConsumerGroup";
+  if (method < static_cast<size_t>(Method::kJoin)) return "Admin";
+  return method < static_cast<size_t>(Method::kInitTransactions) ? "ConsumerGroup" : "Transactions";
 }
 
 }  // namespace

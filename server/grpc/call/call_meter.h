@@ -13,7 +13,8 @@
 
 namespace jangada::server::grpc_api {
 
-/// Every method of the services Log, Admin and ConsumerGroup, in the order of the .proto files.
+/// Every method of the services Log, Admin, ConsumerGroup and Transactions, in the order of the
+/// .proto files.
 enum class Method : uint8_t {
   kInitProducer,
   kProduce,
@@ -45,8 +46,14 @@ enum class Method : uint8_t {
   kDeleteGroup,
   kCommitOffsets,
   kFetchOffsets,
+  kInitTransactions,
+  kCommitTransactionOffsets,
+  kEndTransaction,
+  kListTransactions,
+  kDescribeTransaction,
+  kAbortTransaction,
 };
-inline constexpr size_t kMethods = static_cast<size_t>(Method::kFetchOffsets) + 1;
+inline constexpr size_t kMethods = static_cast<size_t>(Method::kAbortTransaction) + 1;
 
 class CallMeter {
  public:

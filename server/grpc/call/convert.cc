@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/murmur2.h"
+#include "base/utf8.h"
 #include "server/broker/limits.h"
 #include "server/grpc/intake/wire_message.h"
 
@@ -82,6 +83,7 @@ Result<Bytes> BatchFrom(const v1::ProduceRequest& request, int64_t now_ms) {
     builder.SetProducer(request.producer_id(), static_cast<int16_t>(request.producer_epoch()),
                         request.base_sequence());
   }
+  if (!request.transactional_id().empty()) builder.SetTransactional();
   TRY(ForEachPlainRecord(request, [&](const v1::Record& record) -> Status {
     builder.Add(RecordFrom(record, now_ms));
     if (builder.records_bytes() <= 2 * kMaxGrpcMessageBytes) return {};
@@ -90,6 +92,11 @@ Result<Bytes> BatchFrom(const v1::ProduceRequest& request, int64_t now_ms) {
                  "in a call."};
   }));
   return builder.Build();
+}
+
+std::optional<InTransaction> TransactionOf(const v1::ProduceRequest& request) {
+  if (request.transactional_id().empty()) return std::nullopt;
+  return InTransaction{.transactional_id = request.transactional_id(), .adds = true};
 }
 
 bool IsIdempotent(const Bytes& batch) {
@@ -206,6 +213,11 @@ void ToProto(const PartitionView& view, v1::PartitionState* out) {
   out->set_log_start_offset(view.log_start_offset);
   out->set_high_watermark(view.high_watermark);
   out->set_reassigning(view.reassigning);
+  if (view.holding.empty()) return;
+  v1::HoldingTransaction& holding = *out->mutable_holding_transaction();
+  holding.set_transactional_id(ToUtf8(view.holding.front().transactional_id));
+  holding.set_last_stable_offset(view.holding.front().last_stable_offset);
+  holding.set_start_ms(view.holding.front().start_ms);
 }
 
 PartitionView FromProto(const v1::PartitionState& state) {
@@ -226,6 +238,12 @@ PartitionView FromProto(const v1::PartitionState& state) {
   view.log_start_offset = state.log_start_offset();
   view.high_watermark = state.high_watermark();
   view.reassigning = state.reassigning();
+  if (state.has_holding_transaction()) {
+    const v1::HoldingTransaction& holding = state.holding_transaction();
+    view.holding.push_back({.transactional_id = holding.transactional_id(),
+                            .last_stable_offset = holding.last_stable_offset(),
+                            .start_ms = holding.start_ms()});
+  }
   return view;
 }
 

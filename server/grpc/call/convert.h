@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -16,6 +17,9 @@ namespace jangada::server::grpc_api {
 /// The batch of a checked request: its own, or one made of its records; those without a timestamp
 /// get `now_ms`.
 Result<Bytes> BatchFrom(const v1::ProduceRequest& request, int64_t now_ms);
+
+/// nullopt: the request names no transactional id.
+std::optional<InTransaction> TransactionOf(const v1::ProduceRequest& request);
 
 /// The batch has a producer id: the log recognises it when it comes twice, so it may be sent again.
 bool IsIdempotent(const Bytes& batch);

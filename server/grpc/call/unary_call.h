@@ -45,6 +45,10 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
   ServiceContext& shared() { return shared_; }
   const std::string& client() const { return admission_->caller().host; }
   const CallScope& scope() const { return scope_; }
+  /// Removes from a part of the answer what the caller may not see.
+  void Hide(google::protobuf::Message* part) const {
+    admission_->Hide(request_->GetDescriptor(), part);
+  }
 
   /// For what the answer holds, until it has left.
   void Hold(BudgetShare share) { share_ = std::move(share); }

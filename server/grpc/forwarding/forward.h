@@ -21,6 +21,7 @@ namespace jangada::server::grpc_api {
 using LogAsync = v1::Log::StubInterface::async_interface;
 using AdminAsync = v1::Admin::StubInterface::async_interface;
 using GroupAsync = v1::ConsumerGroup::StubInterface::async_interface;
+using TransactionAsync = v1::Transactions::StubInterface::async_interface;
 
 template <class Async, class Request, class Response>
 using UnaryMethod = void (Async::*)(grpc::ClientContext*, const Request*, Response*,

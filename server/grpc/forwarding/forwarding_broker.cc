@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "server/broker/group_broker.h"
+#include "server/broker/transaction_broker.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/forwarding/forwarded_member.h"
 #include "server/grpc/forwarding/remote_leader.h"
 #include "server/grpc/groups/group_errors.h"
+#include "server/partition/visible_batches.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -44,6 +46,11 @@ void RetryRead(const CallScope& scope, Attempt attempt, Callback<Result<T>> done
           result = status.error();
         done(std::move(result));
       });
+}
+
+Result<FetchResult> Visible(FetchResult&& fetched, int64_t offset, v1::Isolation isolation) {
+  if (isolation == v1::ISOLATION_UNSPECIFIED) return BeforeTransactions(std::move(fetched), offset);
+  return WithoutHiddenBatches(std::move(fetched), offset);
 }
 
 }  // namespace
@@ -97,22 +104,25 @@ void ForwardingBroker::ProduceOnce(ProduceRequest request, const CallScope& scop
   broker_.Produce(std::move(request), std::move(done));
 }
 
-void ForwardingBroker::Fetch(FetchRequest request, const CallScope& scope,
+void ForwardingBroker::Fetch(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
                              Callback<Result<FetchResult>> done) {
-  auto attempt = [this, scope,
+  auto attempt = [this, isolation, scope,
                   request = std::move(request)](Callback<Result<FetchResult>> attempted) {
     FetchRequest fetch = request;
     fetch.max_wait_us = std::clamp<int64_t>(scope.MicrosLeft(), 0, request.max_wait_us);
     const auto leader = RemoteLeader(fetch.where, scope);
-    if (leader == nullptr) return FetchLocally(std::move(fetch), scope, std::move(attempted));
-    remote::Fetch(leader, fetch, OneAttempt(scope, fetch.max_wait_us), std::move(attempted));
+    if (leader == nullptr) {
+      return FetchLocally(std::move(fetch), isolation, scope, std::move(attempted));
+    }
+    remote::Fetch(leader, fetch, isolation, OneAttempt(scope, fetch.max_wait_us),
+                  std::move(attempted));
   };
   RetryRead(scope, std::move(attempt), std::move(done));
 }
 
 /// The partition drops an abandoned fetch when it next looks; the call does not wait for that.
-void ForwardingBroker::FetchLocally(FetchRequest request, const CallScope& scope,
-                                    Callback<Result<FetchResult>> done) {
+void ForwardingBroker::FetchLocally(FetchRequest request, v1::Isolation isolation,
+                                    const CallScope& scope, Callback<Result<FetchResult>> done) {
   const auto poll = std::make_shared<LongPoll>(std::move(done));
   const auto cancellation = scope.cancellation;
   const uint64_t cancel_id = cancellation->OnCancel([poll] {
@@ -122,19 +132,33 @@ void ForwardingBroker::FetchLocally(FetchRequest request, const CallScope& scope
   });
   if (cancel_id == 0) return;
   request.abandoned = cancellation;
-  broker_.Fetch(std::move(request), [poll, cancellation, cancel_id](Result<FetchResult> result) {
+  request.read_committed = isolation == v1::ISOLATION_READ_COMMITTED;
+  auto fetched = [poll, cancellation, cancel_id, isolation,
+                  offset = request.offset](Result<FetchResult> result) {
     cancellation->Forget(cancel_id);
-    poll->Answer(std::move(result));
-  });
+    if (!result.ok()) return poll->Answer(result.error());
+    poll->Answer(Visible(std::move(*result), offset, isolation));
+  };
+  broker_.Fetch(std::move(request), std::move(fetched));
 }
 
 void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp_ms,
-                                  const CallScope& scope, Callback<Result<ListedOffset>> done) {
-  const auto attempt = [this, where, timestamp_ms,
+                                  v1::Isolation isolation, const CallScope& scope,
+                                  Callback<Result<ListedOffset>> done) {
+  const auto attempt = [this, where, timestamp_ms, isolation,
                         scope](Callback<Result<ListedOffset>> attempted) {
-    const auto leader = RemoteLeader(where, scope);
-    if (leader == nullptr) return broker_.ListOffset(where, timestamp_ms, std::move(attempted));
-    remote::ListOffset(leader, where, timestamp_ms, OneAttempt(scope), std::move(attempted));
+    if (const auto leader = RemoteLeader(where, scope)) {
+      return remote::ListOffset(leader, where, timestamp_ms, isolation, OneAttempt(scope),
+                                std::move(attempted));
+    }
+    auto listed = [timestamp_ms, isolation,
+                   attempted = std::move(attempted)](Result<ListedOffset> found) mutable {
+      if (found.ok() && isolation == v1::ISOLATION_READ_COMMITTED) {
+        found = AsCommitted(*found, timestamp_ms);
+      }
+      attempted(std::move(found));
+    };
+    broker_.ListOffset(where, timestamp_ms, std::move(listed));
   };
   RetryRead(scope, attempt, std::move(done));
 }
@@ -174,7 +198,7 @@ void ForwardingBroker::TransferLeadership(const TopicPartition& where, NodeId to
   Retry(scope, /*idempotent=*/false, attempt, std::move(done));
 }
 
-// ---- at a consumer group's coordinator ----
+// ---- at the coordinator of a consumer group or a transactional id ----
 
 void ForwardingBroker::FindCoordinator(const std::string& group, const CallScope& scope,
                                        Callback<Result<NodeId>> done) {
@@ -193,6 +217,11 @@ void ForwardingBroker::FindCoordinatorOnce(const std::string& group,
       });
 }
 
+void ForwardingBroker::FindTransactionCoordinatorOnce(const std::string& transactional_id,
+                                                      Callback<Result<NodeId>> done) {
+  broker_.transactions().FindCoordinator(transactional_id, std::move(done));
+}
+
 std::shared_ptr<MemberEnd> ForwardingBroker::JoinAt(NodeId coordinator, const CallScope& scope,
                                                     MemberVoice voice) {
   auto peer = Remote(coordinator, scope);
@@ -205,6 +234,20 @@ void ForwardingBroker::ListGroupsAt(NodeId node, const CallScope& scope,
   if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "The node has no address yet."});
   Forward<GroupAsync, v1::ListGroupsRequest, v1::ListGroupsResponse>(
       peer, peer->groups.async(), &GroupAsync::ListGroups, {}, scope, std::move(done));
+}
+
+void ForwardingBroker::ListTransactionsAt(NodeId node, const v1::ListTransactionsRequest& request,
+                                          const CallScope& scope,
+                                          Callback<Result<v1::ListTransactionsResponse>> done) {
+  const auto peer = Remote(node, scope);
+  if (peer == nullptr) return done(Error{ErrorCode::kUnavailable, "The node has no address yet."});
+  Forward<TransactionAsync, v1::ListTransactionsRequest, v1::ListTransactionsResponse>(
+      peer, peer->transactions.async(), &TransactionAsync::List, request, scope,
+      [done = std::move(done)](Result<v1::ListTransactionsResponse> listed) mutable {
+        const bool is_older = !listed.ok() && listed.error().code == ErrorCode::kUnsupportedVersion;
+        if (is_older) return done(v1::ListTransactionsResponse());
+        done(std::move(listed));
+      });
 }
 
 }  // namespace jangada::server::grpc_api

@@ -1,13 +1,15 @@
 // ForwardingBroker: lets any node serve any gRPC call. It passes a call to the local Broker where
-// this node leads the partition or coordinates the consumer group, else one hop to the gRPC API of
-// the node that does, and retries by the rules of retry.h. The services above it translate
-// messages; they neither choose a node nor retry. Any thread; `done` on an unspecified one.
+// this node leads the partition or coordinates the consumer group or the transactional id, else one
+// hop to the gRPC API of the node that does, and retries by the rules of retry.h. The services
+// above it translate messages; they neither choose a node nor retry. Any thread; `done` on an
+// unspecified one.
 #pragma once
 
 #include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "server/broker/broker.h"
@@ -21,14 +23,18 @@ namespace jangada::server::grpc_api {
 class MemberEnd;
 struct MemberVoice;
 
-/// A unary call of the ConsumerGroup service. Request and response outlive it.
-template <class Request, class Response>
-struct GroupCall {
+/// A unary call for the coordinator of the request's group; where it has no such field, for that of
+/// its transactional id. Request and response outlive it.
+template <class Async, class Request, class Response>
+struct CoordinatorCall {
   const Request* request;
   Response* response;
-  UnaryMethod<GroupAsync, Request, Response> method;
+  UnaryMethod<Async, Request, Response> method;
   bool idempotent = true;
 };
+
+template <class Request>
+inline constexpr bool kNamesGroup = requires(const Request& request) { request.group(); };
 
 class ForwardingBroker {
  public:
@@ -49,10 +55,13 @@ class ForwardingBroker {
   /// request.timeout_us is set here, from the scope. ProduceQueue sends several in order.
   void Produce(ProduceRequest request, const CallScope& scope,
                Callback<Result<ProduceResult>> done);
-  /// A long poll ends as soon as the scope is cancelled.
-  void Fetch(FetchRequest request, const CallScope& scope, Callback<Result<FetchResult>> done);
-  void ListOffset(const TopicPartition& where, int64_t timestamp_ms, const CallScope& scope,
-                  Callback<Result<ListedOffset>> done);
+  /// Answers only the batches that a reader of that isolation may see, and `next_offset`. A long
+  /// poll ends as soon as the scope is cancelled.
+  void Fetch(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
+             Callback<Result<FetchResult>> done);
+  /// The last stable offset and the records' end are -1 where an older leader does not tell them.
+  void ListOffset(const TopicPartition& where, int64_t timestamp_ms, v1::Isolation isolation,
+                  const CallScope& scope, Callback<Result<ListedOffset>> done);
   /// A view that no leader gave counts as kNotLeader.
   void DescribePartition(const TopicPartition& where, const CallScope& scope,
                          Callback<Result<PartitionView>> done);
@@ -61,18 +70,22 @@ class ForwardingBroker {
   void TransferLeadership(const TopicPartition& where, NodeId to, const CallScope& scope,
                           Callback<Status> done);
 
-  // ---- at a consumer group's coordinator ----
+  // ---- at the coordinator of a consumer group or a transactional id ----
   void FindCoordinator(const std::string& group, const CallScope& scope,
                        Callback<Result<NodeId>> done);
   /// Fills the call's response. `here` does that where this node coordinates; it may run again.
-  template <class Request, class Response>
-  void AtCoordinator(const GroupCall<Request, Response>& call, const CallScope& scope,
+  template <class Async, class Request, class Response>
+  void AtCoordinator(const CoordinatorCall<Async, Request, Response>& call, const CallScope& scope,
                      std::function<void(Callback<Status>)> here, Callback<Status> done);
   /// A member whose coordinator is another node; nullptr if the call may not or cannot go there.
   std::shared_ptr<MemberEnd> JoinAt(NodeId coordinator, const CallScope& scope, MemberVoice voice);
   /// The groups that another node coordinates. One attempt.
   void ListGroupsAt(NodeId node, const CallScope& scope,
                     Callback<Result<v1::ListGroupsResponse>> done);
+  /// The same for transactional ids. A node that knows no transactions has none.
+  void ListTransactionsAt(NodeId node, const v1::ListTransactionsRequest& request,
+                          const CallScope& scope,
+                          Callback<Result<v1::ListTransactionsResponse>> done);
 
  private:
   friend class ProduceQueue;
@@ -85,9 +98,11 @@ class ForwardingBroker {
 
   void ProduceOnce(ProduceRequest request, const CallScope& scope,
                    Callback<Result<ProduceResult>> done);
-  void FetchLocally(FetchRequest request, const CallScope& scope,
+  void FetchLocally(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
                     Callback<Result<FetchResult>> done);
   void FindCoordinatorOnce(const std::string& group, Callback<Result<NodeId>> done);
+  void FindTransactionCoordinatorOnce(const std::string& transactional_id,
+                                      Callback<Result<NodeId>> done);
 
   Broker& broker_;
   Peers peers_;
@@ -104,16 +119,21 @@ void ForwardingBroker::Resolve(const CallScope& scope, LookUp look_up, Done done
       std::move(done));
 }
 
-template <class Request, class Response>
-void ForwardingBroker::AtCoordinator(const GroupCall<Request, Response>& call,
+template <class Async, class Request, class Response>
+void ForwardingBroker::AtCoordinator(const CoordinatorCall<Async, Request, Response>& call,
                                      const CallScope& scope,
                                      std::function<void(Callback<Status>)> here,
                                      Callback<Status> done) {
   const auto ask = [this, call, scope, here](NodeId coordinator, Callback<Status> attempted) {
     const auto peer = Remote(coordinator, scope);
     if (peer == nullptr) return here(std::move(attempted));
-    Forward(peer, peer->groups.async(), call.method, *call.request,
-            call.idempotent ? OneAttempt(scope) : scope,
+    Async* stub = nullptr;
+    if constexpr (std::is_same_v<Async, GroupAsync>) {
+      stub = peer->groups.async();
+    } else {
+      stub = peer->transactions.async();
+    }
+    Forward(peer, stub, call.method, *call.request, call.idempotent ? OneAttempt(scope) : scope,
             [call, attempted = std::move(attempted)](Result<Response> response) mutable {
               if (!response.ok()) return attempted(response.error());
               *call.response = *std::move(response);
@@ -121,11 +141,15 @@ void ForwardingBroker::AtCoordinator(const GroupCall<Request, Response>& call,
             });
   };
   const auto attempt = [this, call, ask](Callback<Status> attempted) {
-    FindCoordinatorOnce(call.request->group(),
-                        [ask, attempted = std::move(attempted)](Result<NodeId> node) mutable {
-                          if (!node.ok()) return attempted(node.error());
-                          ask(*node, std::move(attempted));
-                        });
+    auto found = [ask, attempted = std::move(attempted)](Result<NodeId> node) mutable {
+      if (!node.ok()) return attempted(node.error());
+      ask(*node, std::move(attempted));
+    };
+    if constexpr (kNamesGroup<Request>) {
+      FindCoordinatorOnce(call.request->group(), std::move(found));
+    } else {
+      FindTransactionCoordinatorOnce(call.request->transactional_id(), std::move(found));
+    }
   };
   Retry(scope, call.idempotent, attempt, std::move(done));
 }

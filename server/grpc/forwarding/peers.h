@@ -13,6 +13,7 @@
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/group.grpc.pb.h"
 #include "jangada/v1/log.grpc.pb.h"
+#include "jangada/v1/transaction.grpc.pb.h"
 
 namespace jangada::server {
 class GrpcTls;
@@ -22,10 +23,11 @@ namespace jangada::server::grpc_api {
 
 struct Peer {
   explicit Peer(const std::shared_ptr<grpc::Channel>& channel)
-      : log(channel), admin(channel), groups(channel) {}
+      : log(channel), admin(channel), groups(channel), transactions(channel) {}
   v1::Log::Stub log;
   v1::Admin::Stub admin;
   v1::ConsumerGroup::Stub groups;
+  v1::Transactions::Stub transactions;
 };
 
 class Peers {

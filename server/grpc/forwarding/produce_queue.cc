@@ -22,13 +22,15 @@ bool ComesAgain(ErrorCode code) {
 
 }  // namespace
 
-void ProduceQueue::Add(Bytes batch, TimePoint deadline, Answer answer) {
+void ProduceQueue::Add(Bytes batch, std::optional<InTransaction> transaction, TimePoint deadline,
+                       Answer answer) {
   {
     const std::lock_guard lock(mutex_);
     Item item;
     item.serial = next_serial_++;
     item.idempotent = IsIdempotent(batch);
     item.batch = std::move(batch);
+    item.transaction = std::move(transaction);
     item.scope = scope_.WithDeadline(deadline);
     item.began = Now();
     item.answer = std::move(answer);
@@ -73,7 +75,7 @@ void ProduceQueue::Dispatch() {
   while (Item* item = NextToSend()) {
     const uint64_t serial = item->serial;
     const CallScope scope = item->scope;
-    ProduceRequest request{.where = where_, .batch = item->batch};
+    ProduceRequest request{.where = where_, .batch = item->batch, .transaction = item->transaction};
     if (!item->idempotent) request.abandoned = window_;
     lock.unlock();  // the answer may come on this very thread
     forwarding_.ProduceOnce(std::move(request), scope,

@@ -8,6 +8,10 @@
 // answered kTimeout. Where a client without a producer id must send a request again itself, it must
 // do so with all that it had sent behind it.
 //
+// The batches of a transaction are an idempotent producer's. A queue may hold those of several
+// transactions, each numbered from 0: one that is tried again after its transaction has ended is
+// refused for its epoch, and so falls into no later one.
+//
 // It follows the rules of retry.h, but retries its window as a whole: a loop for each request
 // would reorder them. Any thread; a mutex of its own, which is not held while answers leave.
 #pragma once
@@ -31,7 +35,8 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
       : forwarding_(forwarding), where_(std::move(where)), scope_(std::move(scope)) {}
 
   /// `answer` runs once, after those of all earlier requests.
-  void Add(Bytes batch, TimePoint deadline, Answer answer);
+  void Add(Bytes batch, std::optional<InTransaction> transaction, TimePoint deadline,
+           Answer answer);
 
  private:
   enum class State {
@@ -43,6 +48,7 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
   struct Item {
     uint64_t serial = 0;
     Bytes batch;
+    std::optional<InTransaction> transaction;
     bool idempotent = false;
     CallScope scope;
     TimePoint began;

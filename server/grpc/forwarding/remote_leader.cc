@@ -20,7 +20,11 @@ Error ErrorFromDetail(const v1::ErrorDetail& detail) {
 Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
   FetchResult result{.batches = {},
                      .high_watermark = response.high_watermark(),
-                     .log_start_offset = response.log_start_offset()};
+                     .log_start_offset = response.log_start_offset(),
+                     .last_stable_offset = response.has_last_stable_offset()
+                                               ? response.last_stable_offset()
+                                               : response.high_watermark(),
+                     .next_offset = response.next_offset()};
   for (auto& bytes : *response.mutable_batches()) {
     TRY_ASSIGN(FetchedBatch batch, FetchedFrom(std::move(bytes)));
     result.batches.push_back(std::move(batch));
@@ -28,16 +32,21 @@ Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
   return result;
 }
 
-Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response) {
+Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response, int64_t timestamp_ms) {
   if (response.answers_size() != 1) {
     return Error{ErrorCode::kInternal,
                  "The partition's leader returned the wrong number of offsets."};
   }
   const auto& answer = response.answers(0);
   if (answer.has_error()) return ErrorFromDetail(answer.error());
-  return ListedOffset{.offset = answer.offset(),
-                      .timestamp_ms = answer.timestamp_ms(),
-                      .leader_epoch = answer.leader_epoch()};
+  // A leader that knows no transactions tells its high watermark only to those who ask for it.
+  const int64_t end = timestamp_ms == kLatestOffset ? answer.offset() : -1;
+  return ListedOffset{
+      .offset = answer.offset(),
+      .timestamp_ms = answer.timestamp_ms(),
+      .leader_epoch = answer.leader_epoch(),
+      .last_stable_offset = answer.has_last_stable_offset() ? answer.last_stable_offset() : end,
+      .records_end_offset = answer.has_records_end_offset() ? answer.records_end_offset() : end};
 }
 
 }  // namespace
@@ -48,6 +57,7 @@ void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
   forwarded.set_topic(request.where.topic);
   forwarded.set_partition(request.where.partition);
   forwarded.set_batch(request.batch.data(), request.batch.size());
+  if (request.transaction) forwarded.set_transactional_id(request.transaction->transactional_id);
   forwarded.set_timeout_ms(static_cast<int32_t>(std::max<int64_t>(1, scope.MicrosLeft() / 1000)));
   Forward<LogAsync, v1::ProduceRequest, v1::ProduceResponse>(
       leader, leader->log.async(), &LogAsync::Produce, std::move(forwarded), scope,
@@ -57,8 +67,8 @@ void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
       });
 }
 
-void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request, const CallScope& scope,
-           Callback<Result<FetchResult>> done) {
+void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request,
+           v1::Isolation isolation, const CallScope& scope, Callback<Result<FetchResult>> done) {
   v1::FetchRequest forwarded;
   forwarded.set_topic(request.where.topic);
   forwarded.set_partition(request.where.partition);
@@ -67,6 +77,7 @@ void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request, con
   forwarded.set_min_bytes(static_cast<int32_t>(request.min_bytes));
   forwarded.set_max_wait_ms(static_cast<int32_t>(request.max_wait_us / 1000));
   forwarded.set_format(v1::RECORD_FORMAT_BATCHES);
+  forwarded.set_isolation(isolation);
   Forward<LogAsync, v1::FetchRequest, v1::FetchResponse>(
       leader, leader->log.async(), &LogAsync::Fetch, std::move(forwarded), scope,
       [done = std::move(done)](Result<v1::FetchResponse> response) mutable {
@@ -76,8 +87,10 @@ void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request, con
 }
 
 void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
-                int64_t timestamp_ms, const CallScope& scope, Callback<Result<ListedOffset>> done) {
+                int64_t timestamp_ms, v1::Isolation isolation, const CallScope& scope,
+                Callback<Result<ListedOffset>> done) {
   v1::ListOffsetsRequest forwarded;
+  forwarded.set_isolation(isolation);
   auto* query = forwarded.add_queries();
   query->set_topic(where.topic);
   query->set_partition(where.partition);
@@ -89,9 +102,9 @@ void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where
   }
   Forward<LogAsync, v1::ListOffsetsRequest, v1::ListOffsetsResponse>(
       leader, leader->log.async(), &LogAsync::ListOffsets, std::move(forwarded), scope,
-      [done = std::move(done)](Result<v1::ListOffsetsResponse> response) mutable {
+      [timestamp_ms, done = std::move(done)](Result<v1::ListOffsetsResponse> response) mutable {
         if (!response.ok()) return done(response.error());
-        done(ListedFrom(*response));
+        done(ListedFrom(*response, timestamp_ms));
       });
 }
 

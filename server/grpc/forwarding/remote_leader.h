@@ -13,10 +13,11 @@ namespace jangada::server::grpc_api::remote {
 
 void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
              const CallScope& scope, Callback<Result<ProduceResult>> done);
-void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request, const CallScope& scope,
-           Callback<Result<FetchResult>> done);
+void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request,
+           v1::Isolation isolation, const CallScope& scope, Callback<Result<FetchResult>> done);
 void ListOffset(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
-                int64_t timestamp_ms, const CallScope& scope, Callback<Result<ListedOffset>> done);
+                int64_t timestamp_ms, v1::Isolation isolation, const CallScope& scope,
+                Callback<Result<ListedOffset>> done);
 void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
                        const CallScope& scope, Callback<Result<PartitionView>> done);
 void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,

@@ -1,5 +1,7 @@
 #include "server/grpc/groups/group_errors.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "server/grpc/call/arguments.h"
 
@@ -75,6 +77,10 @@ Error ErrorOf(GroupError error, const std::string& group) {
   }
   CHECK(error != GroupError::kNone);
   return {ErrorCode::kInternal, {}};
+}
+
+bool IsUnstable(const FetchedOffsets& fetched) {
+  return std::ranges::any_of(fetched.offsets, &CommittedOffset::unstable);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -9,6 +9,11 @@
 namespace jangada::server::grpc_api {
 namespace {
 
+/// Fetches for the age of one partition's lag. From the second on, each asks for four times as
+/// much.
+constexpr int kMaxTries = 6;
+constexpr size_t kSecondFetchBytes = 4 << 10;
+
 class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
  public:
   LagQuestion(ServiceContext& shared, const CallScope& scope,
@@ -22,7 +27,7 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   void AskStart() {
     partition_->set_lag_records(-1);
     partition_->set_lag_ms(-1);
-    shared_.forwarding.ListOffset(where_, kEarliestOffset, scope_,
+    shared_.forwarding.ListOffset(where_, kEarliestOffset, v1::ISOLATION_READ_UNCOMMITTED, scope_,
                                   [self = shared_from_this()](const Result<ListedOffset>& start) {
                                     if (!start.ok()) return self->Fail(start.error());
                                     self->partition_->set_log_start_offset(start->offset);
@@ -32,36 +37,48 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
 
  private:
   void AskEnd() {
-    shared_.forwarding.ListOffset(where_, kLatestOffset, scope_,
+    shared_.forwarding.ListOffset(where_, kLatestOffset, v1::ISOLATION_READ_UNCOMMITTED, scope_,
                                   [self = shared_from_this()](const Result<ListedOffset>& end) {
                                     if (!end.ok()) return self->Fail(end.error());
                                     self->partition_->set_log_end_offset(end->offset);
-                                    self->Count();
+                                    self->last_stable_offset_ = end->last_stable_offset;
+                                    self->Count(end->records_end_offset);
                                   });
   }
 
-  void Count() {
+  void Count(int64_t records_end_offset) {
+    // Markers and aborted records that were deleted behind the last record are missed by nobody.
+    partition_->set_log_start_offset(std::min(partition_->log_start_offset(), records_end_offset));
     if (partition_->committed_offset() < 0) return done_();
     const int64_t next = std::max(partition_->committed_offset(), partition_->log_start_offset());
-    partition_->set_lag_records(std::max<int64_t>(partition_->log_end_offset() - next, 0));
-    if (partition_->lag_records() == 0) {
-      partition_->set_lag_ms(0);
-      return done_();
-    }
-    // One batch is enough: it holds the first record that was not read yet.
-    shared_.forwarding.Fetch({.where = where_, .offset = next, .max_bytes = 1, .min_bytes = 0},
-                             scope_,
-                             [self = shared_from_this(), next](const Result<FetchResult>& fetched) {
-                               if (fetched.ok()) self->Date(*fetched, next);
-                               self->done_();
-                             });
+    partition_->set_lag_records(std::max<int64_t>(records_end_offset - next, 0));
+    if (partition_->lag_records() > 0) return AskFirstUnread(next, 0);
+    partition_->set_lag_ms(0);
+    done_();
   }
 
-  void Date(const FetchResult& fetched, int64_t offset) {
-    if (fetched.batches.empty()) return;
+  /// The first batch holds that record, unless it is a marker or was aborted. Behind an open
+  /// transaction, or very many aborted records, any record must do.
+  void AskFirstUnread(int64_t offset, int tries) {
+    const bool committed = offset < last_stable_offset_ && tries < kMaxTries - 1;
+    const size_t max_bytes = tries == 0 ? 1 : kSecondFetchBytes << (2 * (tries - 1));
+    shared_.forwarding.Fetch(
+        {.where = where_, .offset = offset, .max_bytes = max_bytes, .min_bytes = 0},
+        committed ? v1::ISOLATION_READ_COMMITTED : v1::ISOLATION_READ_UNCOMMITTED, scope_,
+        [self = shared_from_this(), offset, tries](const Result<FetchResult>& fetched) {
+          if (fetched.ok() && !fetched->batches.empty()) {
+            self->Date(fetched->batches.front(), offset);
+          } else if (fetched.ok() && fetched->next_offset > offset && tries + 1 < kMaxTries) {
+            return self->AskFirstUnread(fetched->next_offset, tries + 1);
+          }
+          self->done_();
+        });
+  }
+
+  void Date(const FetchedBatch& batch, int64_t from) {
+    const int64_t offset = std::max(from, batch.base_offset);
     google::protobuf::RepeatedPtrField<v1::Record> records;
-    const auto appended =
-        AppendRecords(fetched.batches.front(), offset, offset + 1, kPlainResponseBytes, &records);
+    const auto appended = AppendRecords(batch, offset, offset + 1, kPlainResponseBytes, &records);
     if (!appended.ok() || records.empty()) return;
     partition_->set_lag_ms(
         std::max<int64_t>(shared_.broker.DateMs() - records[0].timestamp_ms(), 0));
@@ -77,6 +94,7 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   v1::DescribeGroupResponse::Partition* const partition_;
   const TopicPartition where_;
   Callback<> done_;
+  int64_t last_stable_offset_ = 0;
 };
 
 }  // namespace

@@ -301,7 +301,7 @@ void GroupMember::OnSynced(const SyncedGroup& synced) {
   if (!partitions) {
     return End(Error{ErrorCode::kInternal, "The assignment of this member cannot be decoded."});
   }
-  if (!std::exchange(resuming_, false)) return FetchOffsets(std::move(*partitions));
+  if (!resuming_) return FetchOffsets(std::move(*partitions));
   broker_.groups().Describe(group_,
                             Then<GroupDescription>([this, partitions = std::move(*partitions)](
                                                        const GroupDescription& described) mutable {
@@ -321,7 +321,9 @@ void GroupMember::RecallCounts(const GroupDescription& described) {
 }
 
 void GroupMember::FetchOffsets(std::vector<TopicPartition> partitions) {
-  server::FetchOffsets fetch{.group = group_, .where = partitions};
+  // The member's session runs meanwhile.
+  const int64_t wait_us = std::min(kStableOffsetsWaitUs, session_ms_ * 1000 / 3);
+  server::FetchOffsets fetch{.group = group_, .where = partitions, .wait_for_stable_us = wait_us};
   broker_.groups().Fetch(std::move(fetch),
                          Then<FetchedOffsets>([this, partitions = std::move(partitions)](
                                                   const FetchedOffsets& fetched) mutable {
@@ -335,9 +337,13 @@ void GroupMember::OnFetched(std::vector<TopicPartition> partitions, const Fetche
   }
   if (fetched.error != GroupError::kNone) return End(ErrorOf(fetched.error, group_));
   if (leaving_) return;  // it is on its way
+  tries_left_ = kMaxTries;
+  // It waits for as long as the transaction lasts. Each Sync keeps it in the group, and tells it of
+  // a rebalance.
+  if (IsUnstable(fetched)) return TryLater(GroupError::kNotAvailable, &GroupMember::SyncAgain);
+  resuming_ = false;
   owned_ = std::move(partitions);
   phase_ = Phase::kReading;
-  tries_left_ = kMaxTries;
   v1::GroupMemberResponse response;
   auto* assignment = response.mutable_assignment();
   assignment->set_generation(generation_);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/latch.h"
+#include "server/grpc/call/arguments.h"
 #include "server/grpc/call/unary_call.h"
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_convert.h"
@@ -20,6 +21,7 @@ namespace {
 
 /// How long a node that is asked for its groups, or for a partition's end, may take.
 constexpr int64_t kPartUs = 3'000'000;
+static_assert(kStableOffsetsWaitUs < kForwardTryUs, "a node that forwards learns why it waits");
 
 /// The answers of all nodes, put together.
 struct Listing {
@@ -59,7 +61,7 @@ void ListAt(ServiceContext& shared, NodeId node, const CallScope& scope,
 
 /// Answers `call` with what the group's coordinator says; `here` says it if that is this node.
 template <class Request, class Response>
-void AtCoordinator(UnaryCall* call, const GroupCall<Request, Response>& asked,
+void AtCoordinator(UnaryCall* call, const CoordinatorCall<GroupAsync, Request, Response>& asked,
                    std::function<void(Callback<Status>)> here) {
   call->shared().forwarding.AtCoordinator(
       asked, call->scope(), std::move(here), [call, asked](const Status& status) {
@@ -67,6 +69,12 @@ void AtCoordinator(UnaryCall* call, const GroupCall<Request, Response>& asked,
         call->Fail(status.error(),
                    OffsetsPartitionOf(asked.request->group(), call->shared().broker));
       });
+}
+
+Error Unstable(const std::string& group) {
+  return {ErrorCode::kUnavailable,
+          "An open transaction may yet replace offsets of the consumer group " + Quoted(group) +
+              ": try again once it has ended; `jangada transaction list` names it."};
 }
 
 /// A line of each partition that is committed or assigned, in their order.
@@ -280,8 +288,11 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
   }
   AtCoordinator<v1::FetchOffsetsRequest, v1::FetchOffsetsResponse>(
       call, {.request = request, .response = response, .method = &GroupAsync::FetchOffsets},
-      [this, request, response](Callback<Status> done) {
-        server::FetchOffsets fetch{.group = request->group(), .where = std::nullopt};
+      [this, call, request, response](Callback<Status> done) {
+        const int64_t wait_us =
+            std::clamp<int64_t>(call->scope().MicrosLeft() / 2, 0, kStableOffsetsWaitUs);
+        server::FetchOffsets fetch{
+            .group = request->group(), .where = std::nullopt, .wait_for_stable_us = wait_us};
         if (!request->partitions().empty()) fetch.where.emplace();
         for (const auto& where : request->partitions()) {
           fetch.where->push_back({where.topic(), where.partition()});
@@ -291,6 +302,7 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
           if (fetched.error != GroupError::kNone) {
             return done(ErrorOf(fetched.error, request->group()));
           }
+          if (IsUnstable(fetched)) return done(Unstable(request->group()));
           for (const CommittedOffset& offset : fetched.offsets) {
             ToProto(offset, response->add_offsets());
           }

@@ -9,6 +9,7 @@
 #include "jangada/v1/recovery.grpc.pb.h"
 #include "jangada/v1/security.grpc.pb.h"
 #include "jangada/v1/status.grpc.pb.h"
+#include "jangada/v1/transaction.grpc.pb.h"
 #include "jangada/v1/trash.grpc.pb.h"
 #include "server/grpc/groups/group_stream.h"
 #include "server/grpc/intake/intake.h"
@@ -46,6 +47,8 @@ using grpc::CallbackServerContext;
 #define JANGADA_SECURITY_CALLS(X) \
   X(ListUsers) X(CreateUser) X(SetPassword) X(DeleteUser) X(ListAcls) X(CreateAcls) \
   X(DeleteAcls)
+#define JANGADA_TRANSACTIONS_CALLS(X) \
+  X(Init) X(CommitOffsets) X(End) X(List) X(Describe) X(Abort)
 #define JANGADA_TRASH_CALLS(X) \
   X(ListTrash) X(UndeleteTopic) X(PurgeTopic) X(EraseTopic)
 // clang-format on
@@ -93,6 +96,7 @@ JANGADA_RAW_SERVICE(ClusterStatus, JANGADA_CLUSTER_STATUS_CALLS)
 JANGADA_RAW_SERVICE(Maintenance, JANGADA_MAINTENANCE_CALLS)
 JANGADA_RAW_SERVICE(Recovery, JANGADA_RECOVERY_CALLS)
 JANGADA_RAW_SERVICE(Security, JANGADA_SECURITY_CALLS)
+JANGADA_RAW_SERVICE(Transactions, JANGADA_TRANSACTIONS_CALLS)
 JANGADA_RAW_SERVICE(Trash, JANGADA_TRASH_CALLS)
 
 using Stream = grpc::ServerBidiReactor<ByteBuffer, ByteBuffer>;
@@ -143,7 +147,8 @@ RawService MakeFirst(ServiceContext& shared, grpc::Service& typed) {
 RawService MakeRawService(ServiceContext& shared, grpc::Service& typed) {
   return MakeFirst<RawLog, RawGroup, of_Admin::Unary<>, of_Auth::Unary<>, of_ClusterConfig::Unary<>,
                    of_ClusterStatus::Unary<>, of_Maintenance::Unary<>, of_Recovery::Unary<>,
-                   of_Security::Unary<>, of_Trash::Unary<>>(shared, typed);
+                   of_Security::Unary<>, of_Transactions::Unary<>, of_Trash::Unary<>>(shared,
+                                                                                      typed);
 }
 
 }  // namespace jangada::server::grpc_api

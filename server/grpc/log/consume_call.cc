@@ -134,7 +134,7 @@ void ConsumeCall::FindStart(Cursor* cursor, size_t i) {
   const bool by_time = *cursor->start_at >= 0;
   const bool finds_end = by_time && !cursor->end_at_start;
   shared_.forwarding.ListOffset(
-      cursor->where, finds_end ? kLatestOffset : *cursor->start_at, scope_,
+      cursor->where, finds_end ? kLatestOffset : *cursor->start_at, request_.isolation(), scope_,
       [self = shared_from_this(), cursor, i, finds_end](Result<ListedOffset> listed) {
         if (!listed.ok()) {
           self->Fail(listed.error(), &cursor->where);
@@ -154,7 +154,7 @@ void ConsumeCall::FindStart(Cursor* cursor, size_t i) {
 void ConsumeCall::FindEnd(Cursor* cursor, size_t i) {
   BeginWork();
   shared_.forwarding.ListOffset(
-      cursor->where, kLatestOffset, scope_,
+      cursor->where, kLatestOffset, request_.isolation(), scope_,
       [self = shared_from_this(), cursor, i](Result<ListedOffset> listed) {
         if (!listed.ok()) {
           self->Fail(listed.error(), &cursor->where);
@@ -172,7 +172,7 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
   // Room is kept for what is known to be there. At the end a fetch may wait for long: it asks for
   // little, and the next one knows more.
   size_t max_bytes = std::min(fetch_bytes_, kMinFetchBytes);
-  if (cursor->next_offset < cursor->high_watermark) {
+  if (cursor->next_offset < cursor->readable_end) {
     max_bytes = shared_.consume_bytes.TakeUpTo(fetch_bytes_, kMinFetchBytes);
     cursor->share = BudgetShare(shared_.consume_bytes, max_bytes);
   }
@@ -181,7 +181,7 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .max_bytes = max_bytes,
                              .min_bytes = 1,
                              .max_wait_us = kConsumePollUs};
-  shared_.forwarding.Fetch(std::move(fetch), scope_,
+  shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
                            [self = shared_from_this(), i](Result<FetchResult> result) {
                              self->OnFetched(i, std::move(result));
                              self->EndWork();
@@ -197,12 +197,17 @@ void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
   if (!result.ok()) return Restart(i, result.error());
   cursor->high_watermark = result->high_watermark;
   cursor->log_start_offset = result->log_start_offset;
+  cursor->last_stable_offset = result->last_stable_offset;
+  const bool reads_committed = request_.isolation() == v1::ISOLATION_READ_COMMITTED;
+  cursor->readable_end = reads_committed ? result->last_stable_offset : result->high_watermark;
+  const bool moved = result->next_offset > cursor->next_offset;
+  cursor->fetched_end = moved ? result->next_offset : 0;
   size_t bytes = 0;
   for (const FetchedBatch& batch : result->batches) bytes += batch.bytes.size();
   cursor->share.GrowTo(bytes, shared_.consume_bytes);
   cursor->share.ShrinkTo(bytes);
   std::move(result->batches.begin(), result->batches.end(), std::back_inserter(cursor->fetched));
-  if (!cursor->fetched.empty()) return Enqueue(i);
+  if (moved || !cursor->fetched.empty()) return Enqueue(i);
   BeginWork();  // nothing came: ask again, though never in a tight circle
   RunAfter(kFirstBackoffUs, [self = shared_from_this(), i] {
     self->Advance(i);
@@ -258,6 +263,7 @@ void ConsumeCall::Pump() {
 /// False: there is nothing to write of this cursor just now.
 bool ConsumeCall::CutNext(size_t i) {
   Cursor* cursor = &cursors_[i];
+  const int64_t from = cursor->next_offset;
   auto response = CutResponse(cursor, request_.format());
   if (!response.ok()) {
     Fail(response.error(), &cursor->where);
@@ -271,7 +277,9 @@ bool ConsumeCall::CutNext(size_t i) {
     --open_;
     return true;
   }
-  const bool empty = response->records().empty() && response->batches().empty();
+  // A response without records tells where reading goes on, behind markers and aborted records.
+  const bool empty =
+      response->next_offset() == from && response->records().empty() && response->batches().empty();
   if (cursor->fetched.empty()) {
     Advance(i);  // fetches ahead while the response is being written
   } else {

@@ -1,7 +1,9 @@
 #include "server/grpc/log/cursor.h"
 
+#include <algorithm>
 #include <limits>
 #include <set>
+#include <utility>
 
 #include "server/broker/limits.h"
 #include "server/grpc/call/convert.h"
@@ -55,6 +57,10 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
     }
     cursor->fetched.pop_front();
   }
+  if (cursor->fetched.empty()) {
+    const int64_t passed = std::min(std::exchange(cursor->fetched_end, 0), limit);
+    cursor->next_offset = std::max(cursor->next_offset, passed);
+  }
   cursor->replay_bytes = plain_bytes;
   if (cursor->AtEnd()) {
     cursor->fetched.clear();
@@ -62,6 +68,7 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
   }
   response.set_next_offset(cursor->next_offset);
   response.set_high_watermark(cursor->high_watermark);
+  response.set_last_stable_offset(cursor->last_stable_offset);
   response.set_log_start_offset(cursor->log_start_offset);
   response.set_end_reached(cursor->ended);
   return response;

@@ -23,8 +23,11 @@ struct Cursor {
   bool find_end = false;              // end_offset is still to be lowered to the present end
 
   std::deque<FetchedBatch> fetched;
-  BudgetShare share;  // for `fetched`, or for what is being fetched
+  BudgetShare share;        // for `fetched`, or for what is being fetched
+  int64_t fetched_end = 0;  // where it goes on behind `fetched`, and behind what was left out there
   int64_t high_watermark = 0;
+  int64_t last_stable_offset = 0;
+  int64_t readable_end = 0;  // one of those two, by the call's isolation
   int64_t log_start_offset = 0;
   size_t replay_bytes = 0;  // of the plain records in the last response, which may be many more
   bool ended = false;       // end_reached was put into a response

@@ -17,8 +17,10 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
                  v1::FetchResponse* response) {
   int64_t next = request.offset();
   size_t plain_bytes = 0;
+  bool is_whole = true;
   for (const FetchedBatch& batch : result.batches) {
-    if (plain_bytes >= kPlainResponseBytes) break;
+    is_whole = plain_bytes < kPlainResponseBytes;
+    if (!is_whole) break;
     TRY_ASSIGN(const int64_t end, EndOffsetOf(batch));
     if (end <= request.offset()) continue;
     if (request.format() == v1::RECORD_FORMAT_BATCHES) {
@@ -31,9 +33,11 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
                              response->mutable_records()));
     plain_bytes += appended.bytes;
     next = appended.next_offset;
-    if (next < end) break;
+    is_whole = next == end;
+    if (!is_whole) break;
   }
-  response->set_next_offset(next);
+  response->set_next_offset(is_whole ? std::max(next, result.next_offset) : next);
+  response->set_last_stable_offset(result.last_stable_offset);
   response->set_high_watermark(result.high_watermark);
   response->set_log_start_offset(result.log_start_offset);
   return {};
@@ -46,6 +50,7 @@ BudgetShare CutToRoom(MemoryBudget& budget, FetchResult* result) {
   size_t bytes = StoredBytes(*result);
   const size_t room = budget.TakeUpTo(bytes, result->batches.front().bytes.size());
   BudgetShare share(budget, room);
+  if (bytes > room) result->next_offset = -1;
   for (; bytes > room; result->batches.pop_back()) bytes -= result->batches.back().bytes.size();
   share.ShrinkTo(bytes);
   return share;
@@ -71,13 +76,17 @@ void FillAnswer(const ServiceContext& shared, const TopicPartition& where,
   answer->set_offset(listed->offset);
   answer->set_timestamp_ms(listed->timestamp_ms);
   answer->set_leader_epoch(listed->leader_epoch);
+  if (listed->last_stable_offset < 0) return;
+  answer->set_last_stable_offset(listed->last_stable_offset);
+  answer->set_records_end_offset(listed->records_end_offset);
 }
 
 void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& request,
                Callback<Result<ProduceResult>> done) {
   auto batch = BatchFrom(request, call->shared().broker.DateMs());
   if (!batch.ok()) return done(batch.error());
-  ProduceRequest produce{.where = std::move(where), .batch = std::move(*batch)};
+  ProduceRequest produce{
+      .where = std::move(where), .batch = std::move(*batch), .transaction = TransactionOf(request)};
   call->shared().forwarding.Produce(std::move(produce), call->scope(), std::move(done));
 }
 
@@ -152,7 +161,7 @@ grpc::ServerUnaryReactor* LogService::Fetch(grpc::CallbackServerContext* context
                              .min_bytes = static_cast<size_t>(request->min_bytes()),
                              .max_wait_us = wait_us};
   fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
-  shared_.forwarding.Fetch(std::move(fetch), call->scope(),
+  shared_.forwarding.Fetch(std::move(fetch), request->isolation(), call->scope(),
                            [call, request, response, where](Result<FetchResult> result) mutable {
                              if (!result.ok()) return call->Fail(result.error(), where);
                              call->Hold(CutToRoom(call->shared().consume_bytes, &*result));
@@ -182,7 +191,7 @@ grpc::ServerUnaryReactor* LogService::ListOffsets(grpc::CallbackServerContext* c
     const auto& query = request->queries(i);
     const TopicPartition where{query.topic(), query.partition()};
     shared_.forwarding.ListOffset(
-        where, TimestampOf(query), call->scope(),
+        where, TimestampOf(query), request->isolation(), call->scope(),
         [this, where, latch, answer = response->mutable_answers(i)](Result<ListedOffset> listed) {
           FillAnswer(shared_, where, listed, answer);
           latch->Done();

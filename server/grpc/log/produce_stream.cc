@@ -197,7 +197,7 @@ void ProduceStreamCall::Append(Ticket ticket) {
     ++entry.unanswered;
     queue = entry.queue;
   }
-  queue->Add(std::move(*batch), ticket.until,
+  queue->Add(std::move(*batch), TransactionOf(read_.produce()), ticket.until,
              [self = shared_from_this(), ticket](Result<ProduceResult> result) mutable {
                {
                  const std::lock_guard lock(self->mutex_);

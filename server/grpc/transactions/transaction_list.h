@@ -1,0 +1,14 @@
+// Transactions.List: asks every node for the ids that it coordinates, and puts the answers
+// together. Any thread; never blocks.
+#pragma once
+
+#include "jangada/v1/transaction.pb.h"
+#include "server/grpc/call/unary_call.h"
+
+namespace jangada::server::grpc_api {
+
+/// Fills `response` and ends `call`, which was admitted.
+void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request,
+                v1::ListTransactionsResponse* response);
+
+}  // namespace jangada::server::grpc_api
