@@ -29,6 +29,23 @@ struct Needs {
   bool audited = false;  // its changes; those of users and ACLs are audited by SecurityAdmin
 };
 
+constexpr std::optional<Needs> NeedsOfTransactions(int16_t key) {
+  using enum security::Operation;
+  switch (key) {
+    case AddPartitionsToTxnRequest::kKey: return Needs{.topic = kWrite, .transactional_id = kWrite};
+    case AddOffsetsToTxnRequest::kKey: return Needs{.group = kRead, .transactional_id = kWrite};
+    case EndTxnRequest::kKey: return Needs{.transactional_id = kWrite};
+    case WriteTxnMarkersRequest::kKey: return Needs{.cluster = kAlter, .audited = true};
+    case TxnOffsetCommitRequest::kKey:
+      return Needs{.group = kRead, .topic = kRead, .transactional_id = kWrite, .audited = true};
+    case DescribeProducersRequest::kKey: return Needs{.topic = kRead};
+    case DescribeTransactionsRequest::kKey:
+      return Needs{.topic = kDescribe, .transactional_id = kDescribe};
+    case ListTransactionsRequest::kKey: return Needs{.transactional_id = kDescribe};
+    default: return std::nullopt;
+  }
+}
+
 constexpr std::optional<Needs> NeedsOf(int16_t key) {
   using enum security::Operation;
   switch (key) {
@@ -84,7 +101,7 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
     case DescribeClusterRequest::kKey: return Needs{.checked = Checked::kNever};
     case DescribeTopicPartitionsRequest::kKey:
       return Needs{.topic = kDescribe, .checked = Checked::kByHandler};
-    default: return std::nullopt;
+    default: return NeedsOfTransactions(key);
   }
 }
 

@@ -67,12 +67,11 @@ Api Row(const char* name, Versions versions) {
           .serve = &Serve<Request, kHandle>};
 }
 
-}  // namespace
-
-const std::vector<Api>& Apis() {
-  static const std::vector<Api> table = {
+/// Keys below 29.
+std::vector<Api> LowerRows() {
+  return {
       // librdkafka before 2.11 turns compression off where Produce does not begin at 0.
-      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 11, .advertised_min = 0}),
+      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 12, .advertised_min = 0}),
       Row<FetchRequest, HandleFetch>("Fetch", {.min = 4, .max = 16}),
       Row<ListOffsetsRequest, HandleListOffsets>("ListOffsets", {.min = 1, .max = 7}),
       Row<MetadataRequest, HandleMetadata>("Metadata", {.min = 0, .max = 12}),
@@ -90,9 +89,20 @@ const std::vector<Api>& Apis() {
       Row<CreateTopicsRequest, HandleCreateTopics>("CreateTopics", {.min = 0, .max = 7}),
       Row<DeleteTopicsRequest, HandleDeleteTopics>("DeleteTopics", {.min = 0, .max = 6}),
       Row<DeleteRecordsRequest, HandleDeleteRecords>("DeleteRecords", {.min = 0, .max = 2}),
-      Row<InitProducerIdRequest, HandleInitProducerId>("InitProducerId", {.min = 0, .max = 4}),
+      Row<InitProducerIdRequest, HandleInitProducerId>("InitProducerId", {.min = 0, .max = 5}),
       Row<OffsetForLeaderEpochRequest, HandleOffsetForLeaderEpoch>("OffsetForLeaderEpoch",
                                                                    {.min = 2, .max = 4}),
+      Row<AddPartitionsToTxnRequest, HandleAddPartitionsToTxn>("AddPartitionsToTxn",
+                                                               {.min = 0, .max = 3}),
+      Row<AddOffsetsToTxnRequest, HandleAddOffsetsToTxn>("AddOffsetsToTxn", {.min = 0, .max = 4}),
+      Row<EndTxnRequest, HandleEndTxn>("EndTxn", {.min = 0, .max = 5}),
+      Row<WriteTxnMarkersRequest, HandleWriteTxnMarkers>("WriteTxnMarkers", {.min = 1, .max = 1}),
+      Row<TxnOffsetCommitRequest, HandleTxnOffsetCommit>("TxnOffsetCommit", {.min = 0, .max = 5}),
+  };
+}
+
+std::vector<Api> UpperRows() {
+  return {
       Row<DescribeAclsRequest, HandleDescribeAcls>("DescribeAcls", {.min = 0, .max = 3}),
       Row<CreateAclsRequest, HandleCreateAcls>("CreateAcls", {.min = 0, .max = 3}),
       Row<DeleteAclsRequest, HandleDeleteAcls>("DeleteAcls", {.min = 0, .max = 3}),
@@ -119,9 +129,25 @@ const std::vector<Api>& Apis() {
       Row<AlterUserScramCredentialsRequest, HandleAlterUserScramCredentials>(
           "AlterUserScramCredentials", {.min = 0, .max = 0}),
       Row<DescribeClusterRequest, HandleDescribeCluster>("DescribeCluster", {.min = 0, .max = 1}),
+      Row<DescribeProducersRequest, HandleDescribeProducers>("DescribeProducers",
+                                                             {.min = 0, .max = 0}),
+      Row<DescribeTransactionsRequest, HandleDescribeTransactions>("DescribeTransactions",
+                                                                   {.min = 0, .max = 0}),
+      Row<ListTransactionsRequest, HandleListTransactions>("ListTransactions",
+                                                           {.min = 0, .max = 1}),
       Row<DescribeTopicPartitionsRequest, HandleDescribeTopicPartitions>("DescribeTopicPartitions",
                                                                          {.min = 0, .max = 0}),
   };
+}
+
+}  // namespace
+
+const std::vector<Api>& Apis() {
+  static const std::vector<Api> table = [] {
+    std::vector<Api> rows = LowerRows();
+    for (const Api& row : UpperRows()) rows.push_back(row);
+    return rows;
+  }();
   return table;
 }
 

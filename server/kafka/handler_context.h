@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "base/log_rate_limiter.h"
 #include "base/memory_budget.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
@@ -56,6 +57,7 @@ struct HandlerContext {
   RequestMeter meter;
   TopicIds topic_ids;
   SequenceGaps sequence_gaps;
+  LogRateLimiter refusals;  // of transactions
 };
 
 }  // namespace jangada::server::kafka

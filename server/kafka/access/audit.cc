@@ -62,6 +62,21 @@ void AuditPartitions(const Gate& gate, const auto& request, const auto& response
   });
 }
 
+void AuditOffsets(const Gate& gate, const auto& request, const auto& response) {
+  if (request.generation_id >= 0) return;
+  std::string offsets;
+  EachPair(request.topics, response.topics, [&](const auto& topic, const auto& answers) {
+    std::string name = " topic=" + topic.name;
+    EachPair(topic.partitions, answers.partitions, [&](const auto& asked, const auto& answer) {
+      if (answer.error_code != Code::kNone) return;
+      offsets += std::exchange(name, "") + " " + std::to_string(asked.index) + ":" +
+                 std::to_string(asked.committed_offset);
+    });
+  });
+  if (offsets.empty()) return;
+  gate.Audit(Resource::Group(request.group_id), offsets.substr(1), {}, /*routine=*/true);
+}
+
 }  // namespace
 
 void AuditChanges(const Gate& gate, const CreateTopicsRequest& request,
@@ -138,18 +153,12 @@ void AuditChanges(const Gate& gate, const AlterPartitionReassignmentsRequest& re
 
 void AuditChanges(const Gate& gate, const OffsetCommitRequest& request,
                   const OffsetCommitResponse& response) {
-  if (request.generation_id >= 0) return;
-  std::string offsets;
-  EachPair(request.topics, response.topics, [&](const auto& topic, const auto& answers) {
-    std::string name = " topic=" + topic.name;
-    EachPair(topic.partitions, answers.partitions, [&](const auto& asked, const auto& answer) {
-      if (answer.error_code != Code::kNone) return;
-      offsets += std::exchange(name, "") + " " + std::to_string(asked.index) + ":" +
-                 std::to_string(asked.committed_offset);
-    });
-  });
-  if (offsets.empty()) return;
-  gate.Audit(Resource::Group(request.group_id), offsets.substr(1), {}, /*routine=*/true);
+  AuditOffsets(gate, request, response);
+}
+
+void AuditChanges(const Gate& gate, const TxnOffsetCommitRequest& request,
+                  const TxnOffsetCommitResponse& response) {
+  AuditOffsets(gate, request, response);
 }
 
 void AuditChanges(const Gate& gate, const OffsetDeleteRequest& request,
@@ -160,6 +169,19 @@ void AuditChanges(const Gate& gate, const OffsetDeleteRequest& request,
     for (const OffsetDeleteResponse::Partition& answer : topic.partitions) {
       gate.Audit(group, "topic=" + topic.name + Field(" partition", answer.index),
                  OutcomeOf(answer));
+    }
+  }
+}
+
+void AuditChanges(const Gate& gate, const WriteTxnMarkersRequest& /*request*/,
+                  const WriteTxnMarkersResponse& response) {
+  for (const WriteTxnMarkersResponse::Marker& marker : response.markers) {
+    for (const TopicErrors& topic : marker.topics) {
+      for (const TopicErrors::Partition& answer : topic.partitions) {
+        gate.Audit(Resource::Topic(topic.name),
+                   Field("partition", answer.index) + Field(" producer", marker.producer_id),
+                   OutcomeOf(answer));
+      }
     }
   }
 }

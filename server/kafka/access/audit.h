@@ -18,6 +18,8 @@ void AuditChanges(const Gate&, const AlterPartitionReassignmentsRequest&,
                   const AlterPartitionReassignmentsResponse&);
 /// One line, and only if the caller is no member of the group: that is how offsets are reset.
 void AuditChanges(const Gate&, const OffsetCommitRequest&, const OffsetCommitResponse&);
+void AuditChanges(const Gate&, const TxnOffsetCommitRequest&, const TxnOffsetCommitResponse&);
 void AuditChanges(const Gate&, const OffsetDeleteRequest&, const OffsetDeleteResponse&);
+void AuditChanges(const Gate&, const WriteTxnMarkersRequest&, const WriteTxnMarkersResponse&);
 
 }  // namespace jangada::server::kafka

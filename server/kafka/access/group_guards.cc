@@ -17,7 +17,6 @@ constexpr Code kDenied = Code::kGroupAuthorizationFailed;
 constexpr int16_t kFirstOffsetFetchWithError = 2;
 constexpr int16_t kFirstOffsetFetchOfMany = 8;
 constexpr int16_t kFirstFindCoordinatorOfMany = 4;
-constexpr int8_t kTransactionKey = 1;
 
 /// Topics that the caller may not see get an error if it `named` them, and are left out if not.
 void HideOffsets(std::vector<OffsetFetchResponse::Topic>& topics, bool named, Gate& gate) {
@@ -109,7 +108,7 @@ bool Guard(Call<OffsetFetchRequest>& call, Gate& gate) {
 
 bool Guard(Call<FindCoordinatorRequest>& call, Gate& gate) {
   using Answer = FindCoordinatorResponse::Coordinator;
-  const bool transaction = call.request.key_type == kTransactionKey;
+  const bool transaction = call.request.key_type == FindCoordinatorRequest::kTransactionalId;
   const Code code = transaction ? Code::kTransactionalIdAuthorizationFailed : kDenied;
   const auto refusal_of = [&](const std::string& key) -> std::optional<Answer> {
     if (transaction ? gate.AllowsTransactionalId(key) : gate.AllowsGroup(key)) return std::nullopt;

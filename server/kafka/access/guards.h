@@ -34,6 +34,16 @@ bool Guard(Call<DeleteGroupsRequest>& call, Gate& gate);
 bool Guard(Call<ListGroupsRequest>& call, Gate& gate);
 bool Guard(Call<OffsetDeleteRequest>& call, Gate& gate);
 
+// transaction_guards.cc
+bool Guard(Call<AddPartitionsToTxnRequest>& call, Gate& gate);
+bool Guard(Call<AddOffsetsToTxnRequest>& call, Gate& gate);
+bool Guard(Call<EndTxnRequest>& call, Gate& gate);
+bool Guard(Call<WriteTxnMarkersRequest>& call, Gate& gate);
+bool Guard(Call<TxnOffsetCommitRequest>& call, Gate& gate);
+bool Guard(Call<DescribeProducersRequest>& call, Gate& gate);
+bool Guard(Call<DescribeTransactionsRequest>& call, Gate& gate);
+bool Guard(Call<ListTransactionsRequest>& call, Gate& gate);
+
 // cluster_guards.cc
 bool Guard(Call<InitProducerIdRequest>& call, Gate& gate);
 bool Guard(Call<DescribeLogDirsRequest>& call, Gate& gate);

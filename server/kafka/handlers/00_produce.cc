@@ -1,8 +1,9 @@
-// Produce, key 0, v3 to v11 (0 to 2 are told and refused: see apis.cc). One batch for each
+// Produce, key 0, v3 to v12 (0 to 2 are told and refused: see apis.cc). One batch for each
 // partition, handed to the log as it came. acks=1 and all mean the same: a majority has synced it;
 // acks=0 is not answered, and an error closes the connection, as with Kafka. From v10 on
 // NOT_LEADER names the leader. A batch whose predecessor is still to come is refused that way, too
 // (sequence_gaps.h), and with a batch that will come again those behind it (produce_order.h).
+// In v12 (transactions v2) a batch adds its partition to its transaction; before, key 24 must have.
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -12,6 +13,8 @@
 
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/kafka/handlers/transaction_codes.h"
+#include "server/transactions/requests.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server::kafka {
@@ -22,6 +25,7 @@ constexpr int16_t kLeaderAck = 1;
 constexpr int16_t kAllAcks = -1;
 constexpr int16_t kFirstWithZstd = 7;
 constexpr int16_t kFirstWithLeaderHints = 10;
+constexpr int16_t kFirstThatAdds = 12;
 
 struct Refusal {
   Code code = Code::kNone;
@@ -108,6 +112,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     ProduceResponse::Partition* answer = nullptr;
     TopicPartition where;
     SequenceGaps::Batch batch;
+    bool transactional = false;
     ProduceOrder::Place place;
     std::vector<int32_t> mistimed;  // the records that are refused for their timestamps
   };
@@ -121,9 +126,16 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     if (const auto refusal = CheckBatch(part.asked->records, call_.version())) {
       return Refuse(part, *refusal);
     }
+    // Each partition takes a copy of the id.
+    if (const auto& id = call_.request.transactional_id;
+        id && id->size() > kMaxTransactionalIdBytes) {
+      return Refuse(part,
+                    {Code::kInvalidRequest, "the transactional id is longer than 1,024 bytes"});
+    }
     Bytes& bytes = part.asked->records->parts.front();
     const auto header = storage::ReadBatchHeader(bytes.view()).value();
     part.batch = {header.producer_id, header.producer_epoch, header.base_sequence};
+    part.transactional = header.transactional();
     // Nothing comes again of what is not answered: to refuse more than one would only lose more.
     if (acks != kNoAck && call_.order() != nullptr) part.place = call_.order()->Enter(part.where);
     const auto self = shared_from_this();
@@ -132,16 +144,29 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
          .batch = ToKeep(std::move(bytes), call_.frame_bytes()),
          .timeout_us = TimeoutUs(call_.request.timeout_ms),
          .abandoned = part.place.abandoned(),
-         .mistimed = std::shared_ptr<std::vector<int32_t>>(self, &part.mistimed)},
+         .mistimed = std::shared_ptr<std::vector<int32_t>>(self, &part.mistimed),
+         .transaction = TransactionOf(part)},
         [self, &part](const Result<ProduceResult>& result) { self->OnProduced(part, result); });
+  }
+
+  /// The guard has authorized the id unless it is empty.
+  std::optional<InTransaction> TransactionOf(const Part& part) const {
+    const std::optional<std::string>& id = call_.request.transactional_id;
+    if (!part.transactional || !id || id->empty()) return std::nullopt;
+    return InTransaction{.transactional_id = *id, .adds = call_.version() >= kFirstThatAdds};
+  }
+
+  Code CodeFor(const Part& part, const Result<ProduceResult>& result) const {
+    if (result.ok()) return Code::kNone;
+    return part.transactional ? ReportTransactionError(call_, result.error())
+                              : CodeOf(result.error().code);
   }
 
   void OnProduced(Part& part, const Result<ProduceResult>& result) {
     HandlerContext& shared = call_.shared();
     if (!result.ok() && ComesAgain(result.error().code)) part.place.Refuse();
     const Code code = shared.sequence_gaps.CodeFor(
-        part.where.topic, part.where.partition, part.batch,
-        result.ok() ? Code::kNone : CodeOf(result.error().code), shared.NowUs());
+        part.where.topic, part.where.partition, part.batch, CodeFor(part, result), shared.NowUs());
     if (code == Code::kUnknownProducerId)
       return RefuseUnknownProducer(part, result.error().message);
     if (!part.mistimed.empty()) return RefuseMistimed(part, result.error().message);

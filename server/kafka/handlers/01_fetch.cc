@@ -1,9 +1,9 @@
 // Fetch, key 1, v4 to v16. Sessionless: every request names its partitions, session_id 0 is
 // answered. KIP-74: partitions are answered in the order asked for, up to max_bytes together; the
 // first batch comes however large it is. With less than min_bytes to give it waits up to
-// max_wait_ms, unless something is wrong with a partition. read_committed is the same as
-// read_uncommitted: there are no transactions, every record below the high watermark is stable.
-// From v13 on topics are named by id.
+// max_wait_ms, unless something is wrong with a partition. For read_committed the log ends at the
+// last stable offset, and the aborted transactions among the batches are named. From v13 on topics
+// are named by id.
 #include "server/kafka/handlers/fetch_work.h"
 #include "server/kafka/handlers/handlers.h"
 

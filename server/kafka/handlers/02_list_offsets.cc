@@ -1,7 +1,7 @@
-// ListOffsets, key 2, v1 to v7. -1: the high watermark, which is the last stable offset too, since
-// there are no transactions; -2: the log start offset; -3 (from v7 on): the record with the
-// greatest timestamp; a time: the first record at or after it. Every answer is confirmed with a
-// quorum.
+// ListOffsets, key 2, v1 to v7. -1: the high watermark; -2: the log start offset; -3 (from v7 on):
+// the record with the greatest timestamp; a time: the first record at or after it. For
+// read_committed (from v2 on) the log ends at the last stable offset. Every answer is confirmed
+// with a quorum.
 #include <utility>
 
 #include "server/kafka/handlers/cluster_view.h"
@@ -41,12 +41,15 @@ void HandleListOffsets(Call<ListOffsetsRequest> call) {
                           ListOffsetsResponse::Partition* answer, Callback<> done) {
         answer->error_code = Check(call, where, asked);
         if (answer->error_code != Code::kNone) return done();
-        call.broker().ListOffset(
-            where, asked.timestamp,
-            [answer, done = std::move(done)](const Result<ListedOffset>& listed) mutable {
-              Take(listed, answer);
-              done();
-            });
+        call.broker().ListOffset(where, asked.timestamp,
+                                 [answer, timestamp = asked.timestamp,
+                                  committed = call.request.isolation_level == kReadCommitted,
+                                  done = std::move(done)](Result<ListedOffset> listed) mutable {
+                                   if (listed.ok() && committed)
+                                     listed = AsCommitted(*listed, timestamp);
+                                   Take(listed, answer);
+                                   done();
+                                 });
       });
 }
 

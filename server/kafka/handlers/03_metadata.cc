@@ -120,7 +120,7 @@ std::map<std::string, Code> ToCreate(const Call<MetadataRequest>& call) {
   const Gate describing(call);
   Gate creating(call, kNeeds<CreateTopicsRequest>);
   for (const MetadataRequest::Topic& asked : *request.topics) {
-    if (!asked.name || *asked.name == kGroupsTopic) continue;
+    if (!asked.name || IsInternalTopic(*asked.name)) continue;
     if (view.FindTopic(*asked.name) == nullptr && CheckTopicName(*asked.name).ok()) {
       if (!describing.Shows(Resource::Topic(*asked.name))) continue;
       names[*asked.name] = creating.AllowsTopic(*asked.name) ? Code::kLeaderNotAvailable

@@ -1,7 +1,7 @@
 // OffsetFetch, key 9, v1 to v9, at the coordinator of each group. What was never committed, or was
-// of a topic that is gone, is -1. Version 8 on asks for many groups. `require_stable` changes
-// nothing: without transactions every offset is. The member that version 9 names is not looked at:
-// classic groups give their offsets to anybody.
+// of a topic that is gone, is -1. Version 8 on asks for many groups. With `require_stable` an
+// offset that an open transaction may yet replace is UNSTABLE_OFFSET_COMMIT. The member that
+// version 9 names is not looked at: classic groups give their offsets to anybody.
 #include <memory>
 
 #include "base/latch.h"
@@ -15,8 +15,13 @@ namespace {
 using Asked = OffsetFetchRequest::Group;
 using Answer = OffsetFetchResponse::Group;
 
-FetchOffsets QuestionOf(const Asked& asked) {
+/// Long enough for the marker of a commit that was just answered, and short, because a consumer's
+/// heartbeats wait behind it.
+constexpr int64_t kWaitForStableUs = 200'000;
+
+FetchOffsets QuestionOf(const Asked& asked, bool require_stable) {
   FetchOffsets question{.group = asked.group_id, .where = std::nullopt};
+  if (require_stable) question.wait_for_stable_us = kWaitForStableUs;
   if (!asked.topics) return question;
   question.where.emplace();
   for (const OffsetFetchRequest::Topic& topic : *asked.topics) {
@@ -29,9 +34,16 @@ FetchOffsets QuestionOf(const Asked& asked) {
 }
 
 /// Neighbours of one topic share its line.
-void AddOffset(const CommittedOffset& offset, std::vector<OffsetFetchResponse::Topic>* topics) {
+void AddOffset(const CommittedOffset& offset, bool require_stable,
+               std::vector<OffsetFetchResponse::Topic>* topics) {
   if (topics->empty() || topics->back().name != offset.where.topic) {
     topics->push_back({.name = offset.where.topic, .partitions = {}});
+  }
+  if (require_stable && offset.unstable) {
+    topics->back().partitions.push_back({.index = offset.where.partition,
+                                         .metadata = "",
+                                         .error_code = Code::kUnstableOffsetCommit});
+    return;
   }
   topics->back().partitions.push_back({.index = offset.where.partition,
                                        .committed_offset = offset.offset,
@@ -84,12 +96,13 @@ void HandleOffsetFetch(Call<OffsetFetchRequest> call) {
       std::make_shared<Latch>(static_cast<int>(work->asked.size()) + 1, [work] { work->Finish(); });
   for (size_t i = 0; i < work->asked.size(); ++i) {
     work->answers[i].group_id = work->asked[i].group_id;
-    work->call.broker().groups().Fetch(QuestionOf(work->asked[i]),
+    work->call.broker().groups().Fetch(QuestionOf(work->asked[i], request.require_stable),
                                        [work, left, i](const FetchedOffsets& fetched) {
                                          Answer& answer = work->answers[i];
                                          answer.error_code = CodeOf(fetched.error);
                                          for (const CommittedOffset& offset : fetched.offsets) {
-                                           AddOffset(offset, &answer.topics);
+                                           AddOffset(offset, work->call.request.require_stable,
+                                                     &answer.topics);
                                          }
                                          left->Done();
                                        });

@@ -1,32 +1,42 @@
-// FindCoordinator, key 10, v0 to v4, on any node: which node coordinates a group. Version 4 asks
-// for many. The first of all calls makes the topic that keeps the groups, and is answered when it
-// is there. There are no transactions: a transactional id has no coordinator.
+// FindCoordinator, key 10, v0 to v4, on any node: which node coordinates a group or, from version 1
+// on, a transactional id. Version 4 asks for many. The first call for either kind makes the topic
+// that keeps it, and is answered when that is there.
 #include <memory>
 
 #include "base/latch.h"
+#include "server/broker/transaction_broker.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/kafka/handlers/transaction_codes.h"
 
 namespace jangada::server::kafka {
 namespace {
 
 using Answer = FindCoordinatorResponse::Coordinator;
 
-constexpr int8_t kGroupKey = 0;
-
-void NameNode(const ClusterView& view, const FoundCoordinator& found, Answer* answer) {
-  answer->error_code = CodeOf(found.error);
-  if (found.error == GroupError::kNone) {
-    if (const auto node = view.EndpointOf(found.node)) {
-      answer->node_id = node->node_id;
-      answer->host = node->host;
-      answer->port = node->port;
-      return;
-    }
-    answer->error_code = Code::kCoordinatorNotAvailable;  // it is not heard from
+void NameNode(const Call<FindCoordinatorRequest>& call, NodeId coordinator, Answer* answer) {
+  const auto node = ClusterView(call).EndpointOf(coordinator);
+  if (!node) {
+    answer->error_code = Code::kCoordinatorNotAvailable;
+    answer->error_message = "the coordinator is not heard from; try again";
+    return;
   }
+  answer->node_id = node->node_id;
+  answer->host = node->host;
+  answer->port = node->port;
+}
+
+void Take(const Call<FindCoordinatorRequest>& call, const FoundCoordinator& found, Answer* answer) {
+  if (found.error == GroupError::kNone) return NameNode(call, found.node, answer);
+  answer->error_code = CodeOf(found.error);
   answer->error_message = "the group has no coordinator; try again";
+}
+
+void Take(const Call<FindCoordinatorRequest>& call, const Result<NodeId>& found, Answer* answer) {
+  if (found.ok()) return NameNode(call, *found, answer);
+  answer->error_code = ReportTransactionError(call, found.error());
+  answer->error_message = found.error().message;
 }
 
 struct Work {
@@ -64,17 +74,19 @@ void HandleFindCoordinator(Call<FindCoordinatorRequest> call) {
   for (size_t i = 0; i < keys.size(); ++i) {
     Answer* answer = &work->answers[i];
     answer->key = keys[i];
-    if (request.key_type != kGroupKey) {
-      answer->error_code = Code::kInvalidRequest;
-      answer->error_message = "there are no transactions here, only groups have a coordinator";
+    const auto done = [work, left, answer](const auto& found) {
+      Take(work->call, found, answer);
       left->Done();
-      continue;
+    };
+    if (request.key_type == FindCoordinatorRequest::kGroup) {
+      work->call.broker().groups().FindCoordinator(keys[i], done);
+    } else if (request.key_type == FindCoordinatorRequest::kTransactionalId) {
+      work->call.broker().transactions().FindCoordinator(keys[i], done);
+    } else {
+      answer->error_code = Code::kInvalidRequest;
+      answer->error_message = "only groups and transactional ids have a coordinator here";
+      left->Done();
     }
-    work->call.broker().groups().FindCoordinator(
-        keys[i], [work, left, answer](const FoundCoordinator& found) {
-          NameNode(ClusterView(work->call), found, answer);
-          left->Done();
-        });
   }
   left->Done();
 }

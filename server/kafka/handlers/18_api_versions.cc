@@ -1,7 +1,7 @@
 // ApiVersions, key 18, v0 to v4: the table of apis.cc. (What another version gets: dispatcher.cc.)
-// No features are told: clients then keep to the protocols without them. From v3 on a client names
-// its software, in a form that Kafka insists on. A probe of `jangada status` is also told who
-// answers.
+// From v3 on a client names its software, in a form that Kafka insists on, and is told the one
+// feature `transaction.version`, once the cluster has transactions. A probe of `jangada status` is
+// also told who answers.
 #include <algorithm>
 
 #include "server/kafka/access/connection.h"
@@ -13,6 +13,8 @@ namespace jangada::server::kafka {
 namespace {
 
 constexpr int16_t kFirstWithSoftware = 3;
+constexpr const char* kTransactionFeature = "transaction.version";
+constexpr int16_t kTransactionVersion = 2;
 
 bool IsLetterOrDigit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -25,6 +27,15 @@ bool IsSoftwareName(const std::string& name) {
                      [](char c) { return IsLetterOrDigit(c) || c == '-' || c == '.'; });
 }
 
+/// Clients that see it use transactions v2 (KIP-890). They take a feature from the node with the
+/// highest epoch, and the feature level only rises.
+void AddFeatures(uint32_t feature_level, ApiVersionsResponse* response) {
+  if (feature_level < kTransactionsFeatureLevel) return;
+  response->supported_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion}};
+  response->finalized_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion}};
+  response->finalized_features_epoch = feature_level;
+}
+
 }  // namespace
 
 void HandleApiVersions(Call<ApiVersionsRequest> call) {
@@ -34,6 +45,7 @@ void HandleApiVersions(Call<ApiVersionsRequest> call) {
     return call.Answer({.error_code = Code::kInvalidRequest});
   }
   ApiVersionsResponse response = AdvertisedVersions();
+  AddFeatures(call.broker().metadata()->feature_level, &response);
   if (call.request.client_software_name == kProbeSoftware) {
     const Broker& broker = call.shared().broker;
     const std::string& name = call.connection().listener().name;

@@ -15,6 +15,10 @@
 
 namespace jangada::server::kafka {
 
+/// Some requests name a partition by its number alone.
+inline int32_t IndexOfPartition(int32_t index) { return index; }
+int32_t IndexOfPartition(const auto& asked) { return asked.index; }
+
 /// Calls `ask(call, where, asked, answer, done)` for each partition, once for one that is named
 /// several times: it fills `answer`, now or
 /// later, and calls `done` once, after which it touches neither. Thread: that of the call; `done`
@@ -23,8 +27,9 @@ template <class Response, class Request, class Ask>
 void AnswerEachPartition(Call<Request> call, const Ask& ask) {
   std::set<std::pair<std::string_view, int32_t>> seen;
   for (auto& topic : call.request.topics) {
-    std::erase_if(topic.partitions,
-                  [&](const auto& asked) { return !seen.emplace(topic.name, asked.index).second; });
+    std::erase_if(topic.partitions, [&](const auto& asked) {
+      return !seen.emplace(topic.name, IndexOfPartition(asked)).second;
+    });
   }
   struct Work {
     explicit Work(Call<Request> its_call) : call(std::move(its_call)) {}
@@ -47,8 +52,8 @@ void AnswerEachPartition(Call<Request> call, const Ask& ask) {
     for (size_t p = 0; p < topics[t].partitions.size(); ++p) {
       const auto& asked = topics[t].partitions[p];
       auto* answer = &work->response.topics[t].partitions[p];
-      answer->index = asked.index;
-      ask(work->call, TopicPartition{topics[t].name, asked.index}, asked, answer,
+      answer->index = IndexOfPartition(asked);
+      ask(work->call, TopicPartition{topics[t].name, answer->index}, asked, answer,
           Callback<>([left] { left->Done(); }));
     }
   }

@@ -1,8 +1,10 @@
 #include "server/kafka/handlers/fetch_work.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
+#include "server/kafka/handlers/aborted_list.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -10,7 +12,6 @@ namespace jangada::server::kafka {
 namespace {
 
 constexpr int16_t kFirstWithIds = 13;
-constexpr int8_t kReadCommitted = 1;
 /// Read ahead by one partition that a fetch waited for.
 constexpr size_t kWaitReadBytes = 1 << 20;
 
@@ -33,6 +34,7 @@ void FetchWork::Start() {
   min_bytes_ = static_cast<size_t>(std::max(request.min_bytes, 0));
   max_bytes_ = std::min(static_cast<size_t>(std::max(request.max_bytes, 0)), kMaxKafkaFetchBytes);
   min_bytes_ = std::min(min_bytes_, max_bytes_);
+  read_committed_ = request.isolation_level == kReadCommitted;
   Prepare();
   size_t wanted = 0;
   for (const Part& part : parts_) wanted = std::min(wanted + part.max_bytes, max_bytes_);
@@ -61,7 +63,7 @@ void FetchWork::Prepare() {
       FetchResponse::Partition& partition = answer.partitions.emplace_back();
       partition.index = asked.index;
       partition.records.emplace();
-      if (call_.request.isolation_level == kReadCommitted) partition.aborted_transactions.emplace();
+      if (read_committed_) partition.aborted_transactions.emplace();
       const Code code =
           by_id && known == nullptr ? Code::kUnknownTopicId : Check(part.where, asked);
       if (code != Code::kNone) {
@@ -89,9 +91,10 @@ void FetchWork::Take(Part* part, Result<FetchResult> result) {
   if (!result.ok()) return Fail(*part, ReadCodeOf(result.error().code));
   FetchResponse::Partition& answer = AnswerOf(*part);
   answer.high_watermark = result->high_watermark;
-  answer.last_stable_offset = result->high_watermark;
+  answer.last_stable_offset = result->last_stable_offset;
   answer.log_start_offset = result->log_start_offset;
   part->batches = std::move(result->batches);
+  part->aborted = std::move(result->aborted);
   for (const FetchedBatch& batch : part->batches) part->bytes += batch.bytes.size();
   bytes_ += part->bytes;
 }
@@ -118,13 +121,15 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
     const Part& part = parts_[index];
     if (room > 0) next_ = index + 1;
     const FetchResponse::Partition& known = AnswerOf(part);
-    const bool has_records = known.error_code == Code::kNone && known.high_watermark > part.offset;
+    const int64_t end = read_committed_ ? known.last_stable_offset : known.high_watermark;
+    const bool has_records = known.error_code == Code::kNone && end > part.offset;
     if (!first_round_ && !has_records) continue;
     const size_t bytes = std::min(part.max_bytes, room);
     reads.push_back({{.where = part.where,
                       .offset = part.offset,
                       .max_bytes = bytes,
-                      .at_least_one_batch = room > 0},
+                      .at_least_one_batch = room > 0,
+                      .read_committed = read_committed_},
                      [work = shared_from_this(), index](Result<FetchResult> result) {
                        work->OnRead(index, std::move(result));
                      }});
@@ -174,7 +179,8 @@ void FetchWork::Wait(int64_t left_us) {
                 std::clamp(part.max_bytes, part.awaited, std::max(part.awaited, kWaitReadBytes)),
             .min_bytes = part.awaited,
             .max_wait_us = left_us,
-            .abandoned = waiters_},
+            .abandoned = waiters_,
+            .read_committed = read_committed_},
            [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
              work->OnWaited(wait, index, std::move(result));
            }});
@@ -208,11 +214,17 @@ void FetchWork::Finish() {
   for (const Part& part : parts_) {
     FetchResponse::Partition& answer = AnswerOf(part);
     if (answer.error_code != Code::kNone) continue;
+    size_t served = 0;
     for (const FetchedBatch& batch : part.batches) {
       // Reads ran side by side, and each may have brought one batch too many.
       if (bytes > 0 && bytes + batch.bytes.size() > max_bytes_) break;
       bytes += batch.bytes.size();
       AddBatch(batch, &*answer.records);
+      ++served;
+    }
+    if (read_committed_) {
+      answer.aborted_transactions =
+          AbortedListOf(std::span(part.batches).first(served), part.aborted);
     }
   }
   NameLeaders();

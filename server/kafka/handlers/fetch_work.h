@@ -29,6 +29,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     int64_t offset = 0;
     size_t max_bytes = 0;
     std::vector<FetchedBatch> batches;
+    std::vector<AbortedRecords> aborted;
     size_t bytes = 0;    // of its batches
     size_t awaited = 0;  // bytes that the wait under way asked it for
   };
@@ -57,6 +58,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   int64_t deadline_us_ = 0;
   size_t max_bytes_ = 0;
   size_t min_bytes_ = 0;
+  bool read_committed_ = false;
 
   std::mutex mutex_;  // guards the rest
   FetchResponse response_;

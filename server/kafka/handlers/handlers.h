@@ -23,6 +23,11 @@
 #include "server/kafka/protocol/messages/21_delete_records.h"
 #include "server/kafka/protocol/messages/22_init_producer_id.h"
 #include "server/kafka/protocol/messages/23_offset_for_leader_epoch.h"
+#include "server/kafka/protocol/messages/24_add_partitions_to_txn.h"
+#include "server/kafka/protocol/messages/25_add_offsets_to_txn.h"
+#include "server/kafka/protocol/messages/26_end_txn.h"
+#include "server/kafka/protocol/messages/27_write_txn_markers.h"
+#include "server/kafka/protocol/messages/28_txn_offset_commit.h"
 #include "server/kafka/protocol/messages/29_describe_acls.h"
 #include "server/kafka/protocol/messages/30_create_acls.h"
 #include "server/kafka/protocol/messages/31_delete_acls.h"
@@ -41,6 +46,9 @@
 #include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/60_describe_cluster.h"
+#include "server/kafka/protocol/messages/61_describe_producers.h"
+#include "server/kafka/protocol/messages/65_describe_transactions.h"
+#include "server/kafka/protocol/messages/66_list_transactions.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 
 namespace jangada::server::kafka {
@@ -65,6 +73,11 @@ void HandleDeleteTopics(Call<DeleteTopicsRequest> call);
 void HandleDeleteRecords(Call<DeleteRecordsRequest> call);
 void HandleInitProducerId(Call<InitProducerIdRequest> call);
 void HandleOffsetForLeaderEpoch(Call<OffsetForLeaderEpochRequest> call);
+void HandleAddPartitionsToTxn(Call<AddPartitionsToTxnRequest> call);
+void HandleAddOffsetsToTxn(Call<AddOffsetsToTxnRequest> call);
+void HandleEndTxn(Call<EndTxnRequest> call);
+void HandleWriteTxnMarkers(Call<WriteTxnMarkersRequest> call);
+void HandleTxnOffsetCommit(Call<TxnOffsetCommitRequest> call);
 void HandleDescribeAcls(Call<DescribeAclsRequest> call);
 void HandleCreateAcls(Call<CreateAclsRequest> call);
 void HandleDeleteAcls(Call<DeleteAclsRequest> call);
@@ -83,6 +96,9 @@ void HandleDescribeClientQuotas(Call<DescribeClientQuotasRequest> call);
 void HandleDescribeUserScramCredentials(Call<DescribeUserScramCredentialsRequest> call);
 void HandleAlterUserScramCredentials(Call<AlterUserScramCredentialsRequest> call);
 void HandleDescribeCluster(Call<DescribeClusterRequest> call);
+void HandleDescribeProducers(Call<DescribeProducersRequest> call);
+void HandleDescribeTransactions(Call<DescribeTransactionsRequest> call);
+void HandleListTransactions(Call<ListTransactionsRequest> call);
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call);
 
 }  // namespace jangada::server::kafka

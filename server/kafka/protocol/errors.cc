@@ -14,9 +14,11 @@ Code CodeOf(ErrorCode code) {
     case ErrorCode::kUnsupportedVersion: return Code::kUnsupportedForMessageFormat;
     case ErrorCode::kOutOfOrderSequence: return Code::kOutOfOrderSequence;
     case ErrorCode::kDuplicateSequence: return Code::kDuplicateSequence;
-    // A producer with a newer epoch took over. In a Produce response Kafka says it by this code;
-    // PRODUCER_FENCED (90) is for the calls of transactions.
-    case ErrorCode::kProducerFenced: return Code::kInvalidProducerEpoch;
+    // A producer with a newer epoch took over, or a time-out. In a Produce response Kafka says it
+    // by this code; PRODUCER_FENCED (90) is for the calls of transactions.
+    case ErrorCode::kProducerFenced:
+    case ErrorCode::kTransactionAborted: return Code::kInvalidProducerEpoch;
+    case ErrorCode::kInvalidTransactionState: return Code::kInvalidTxnState;
     case ErrorCode::kUnknownProducer: return Code::kUnknownProducerId;
     // Surely not done. A leader that is not ready yet counts as none: the client looks again.
     case ErrorCode::kNotLeader:

@@ -52,8 +52,13 @@ enum class Code : int16_t {
   kOutOfOrderSequence = 45,
   kDuplicateSequence = 46,
   kInvalidProducerEpoch = 47,
+  kInvalidTxnState = 48,
+  kInvalidProducerIdMapping = 49,
+  kInvalidTransactionTimeout = 50,
+  kConcurrentTransactions = 51,
   kTransactionalIdAuthorizationFailed = 53,
   kSecurityDisabled = 54,
+  kOperationNotAttempted = 55,
   kKafkaStorageError = 56,
   kSaslAuthenticationFailed = 58,
   kUnknownProducerId = 59,
@@ -80,7 +85,9 @@ enum class Code : int16_t {
   kUnacceptableCredential = 93,
   kUnknownTopicId = 100,
   kInconsistentTopicId = 103,
+  kTransactionalIdNotFound = 105,
   kUnsupportedEndpointType = 115,
+  kTransactionAbortable = 120,
 };
 
 /// What a call of the broker on a partition ended in (produce, fetch, offsets).

@@ -71,7 +71,7 @@ struct OffsetFetchRequest {
   std::string group_id;
   std::optional<std::vector<Topic>> topics;  // null: all
   std::vector<Group> groups;
-  bool require_stable = false;  // without transactions every offset is
+  bool require_stable = false;  // no offset that an open transaction may yet replace
   static void Fields(auto& m, auto& v) {
     v(m.group_id, {.until = 7}), v(m.topics, {.until = 7, .nullable_since = 2});
     v(m.groups, {.since = 8}), v(m.require_stable, {.since = 7});

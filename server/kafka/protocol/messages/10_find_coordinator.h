@@ -1,4 +1,4 @@
-// FindCoordinator, key 10: the node that looks after a group.
+// FindCoordinator, key 10: the node that looks after a group or a transactional id.
 #pragma once
 
 #include <vector>
@@ -42,9 +42,11 @@ struct FindCoordinatorRequest {
   static constexpr int16_t kKey = 10;
   static constexpr int16_t kFlexibleSince = 3;
   using Response = FindCoordinatorResponse;
+  static constexpr int8_t kGroup = 0;
+  static constexpr int8_t kTransactionalId = 1;
 
-  std::string key;      // up to version 3
-  int8_t key_type = 0;  // 0: a group, 1: a transactional id
+  std::string key;  // up to version 3
+  int8_t key_type = kGroup;
   std::vector<std::string> coordinator_keys;
   static void Fields(auto& m, auto& v) {
     v(m.key, {.until = 3}), v(m.key_type, {.since = 1}), v(m.coordinator_keys, {.since = 4});

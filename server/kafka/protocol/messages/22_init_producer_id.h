@@ -1,4 +1,4 @@
-// InitProducerId, key 22: the identity of an idempotent producer.
+// InitProducerId, key 22: the identity of an idempotent or transactional producer.
 #pragma once
 
 #include "server/kafka/protocol/messages/common.h"
