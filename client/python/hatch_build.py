@@ -25,7 +25,8 @@ class GenerateStubs(BuildHookInterface):  # type: ignore[type-arg]
         build_data["force_include"][str(generated)] = "jangada/v1"
         # Generated code needs libraries that are as new as its generator.
         protobuf = re.findall(r"Protobuf Python Version: ([\d.]+)", (generated / "common_pb2.py").read_text())[0]
-        build_data["dependencies"] += [f"grpcio>={importlib.metadata.version('grpcio-tools')}", f"protobuf>={protobuf}"]
+        build_data["dependencies"] += [f"grpcio>={importlib.metadata.version('grpcio-tools')}", f"protobuf>={protobuf}",
+                                       "google-crc32c>=1.5"]
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self.folder.cleanup()

@@ -55,7 +55,8 @@ class PythonTest(unittest.TestCase):
         files = [pathlib.Path(line).relative_to(ROOT) for line in printed.splitlines() if line.endswith(".py")]
         self.assertIn(pathlib.Path(__file__).relative_to(ROOT), files)
         # The Python package needs its generated code: tests/packages/python_package_test.py checks its types.
-        sources = [file for file in files if file.parts[0] != "tests" and not file.is_relative_to("client/python")]
+        elsewhere = ("tests", "client/python", "docs/examples/python")
+        sources = [file for file in files if not any(map(file.is_relative_to, elsewhere))]
         if sources:
             code, printed = run(self.mypy, *sources)
             self.assertEqual(code, 0, printed)

@@ -213,7 +213,8 @@ class LibraryTest(unittest.TestCase):
             with self.subTest(source), tempfile.TemporaryDirectory() as folder:
                 run(sys.executable, "-m", "venv", folder)
                 run(f"{folder}/bin/pip", "install", source, cwd=folder)
-                run(f"{folder}/bin/python", HERE / "python_client_cases.py", cwd=folder)
+                for cases in ("client", "transaction"):
+                    run(f"{folder}/bin/python", HERE / f"python_{cases}_cases.py", cwd=folder)
 
 
 class ImageTest(unittest.TestCase):

@@ -1,6 +1,5 @@
 """The installed Python client against three nodes. python_package_test.py and acceptance.py run this file."""
 
-import concurrent.futures
 import contextlib
 import datetime
 import io
@@ -8,48 +7,15 @@ import itertools
 import re
 import unittest
 
-import grpc
 import jangada
 from jangada import JangadaError, Message, Record
-from jangada.v1 import admin_pb2_grpc, log_pb2_grpc
 
 from tests.fixture import silent_dns
+from tests.packages.python_support import ClusterCase
 from tests.packages.support import ROOT, Cluster
 
 
-class LosesAnswers(log_pb2_grpc.LogServicer, admin_pb2_grpc.AdminServicer):
-    """Passes calls on to a node, and fails each produce after the node has written it."""
-
-    def __init__(self, channel: grpc.Channel) -> None:
-        self.log = log_pb2_grpc.LogStub(channel)
-        self.admin = admin_pb2_grpc.AdminStub(channel)
-        self.lost = 0
-
-    def DescribeTopics(self, request: object, context: grpc.ServicerContext) -> object:
-        return self.admin.DescribeTopics(request, timeout=60)
-
-    def InitProducer(self, request: object, context: grpc.ServicerContext) -> object:
-        return self.log.InitProducer(request, timeout=60)
-
-    def Produce(self, request: object, context: grpc.ServicerContext) -> None:
-        self.log.Produce(request, timeout=60)
-        self.lost += 1
-        context.abort(grpc.StatusCode.UNAVAILABLE, "the connection broke")
-
-
-class ClientTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
-
-    def setUp(self) -> None:
-        self.client = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=60))
-        self.topic = self.id().rpartition(".")[2]
-        self.client.create_topic(self.topic, partitions=3, exist_ok=True)
-
-    def values(self, **how: object) -> list[bytes | None]:
-        return [record.value for record in self.client.consume(self.topic, **how)]
-
+class ClientTest(ClusterCase):
     def test_the_page_runs(self) -> None:
         shown = "".join(re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text()))
         with contextlib.redirect_stdout(io.StringIO()) as printed:
@@ -78,17 +44,11 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(self.client.end_offsets(self.topic), {0: 3, 1: 0, 2: 0})
 
     def test_a_record_whose_answer_is_lost_is_written_once(self) -> None:
-        proxy = LosesAnswers(self.enterContext(
-            grpc.insecure_channel(self.cluster.address(1), [("grpc.enable_http_proxy", 0)])))
-        server = grpc.server(self.enterContext(concurrent.futures.ThreadPoolExecutor()))
-        log_pb2_grpc.add_LogServicer_to_server(proxy, server)
-        admin_pb2_grpc.add_AdminServicer_to_server(proxy, server)
-        port = server.add_insecure_port("127.0.0.1:0")
-        server.start()
-        self.addCleanup(lambda: server.stop(None).wait())
-        with jangada.Client([f"127.0.0.1:{port}", self.cluster.address(2)]) as client:
+        calls = []
+        proxy = self.proxy(lambda call: calls.append(call) or call == "ProduceStream")
+        with jangada.Client([proxy, self.cluster.address(2)]) as client:
             self.assertEqual(client.produce(self.topic, "once", partition=0), (0, 0))
-        self.assertEqual((proxy.lost, self.values()), (1, [b"once"]))
+        self.assertEqual((calls.count("ProduceStream"), self.values()), (1, [b"once"]))
 
     def test_writing_and_reading_go_on_when_their_node_dies(self) -> None:
         messages = [Message(b"%1000d" % number, key=str(number)) for number in range(3000)]

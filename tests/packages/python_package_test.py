@@ -37,24 +37,37 @@ class PythonPackageTest(unittest.TestCase):
     def test_the_wheel_says_that_it_is_typed_and_what_it_needs(self) -> None:
         self.assertTrue((self.folder / "jangada" / "py.typed").exists())
         metadata = next(self.folder.glob("*.dist-info/METADATA")).read_text()
-        self.assertEqual(re.findall(r"(?m)^Requires-Dist: (\w+)>=", metadata), ["grpcio", "protobuf"])
+        self.assertEqual(re.findall(r"(?m)^Requires-Dist: ([\w-]+)>=[\d.]+$", metadata),
+                         ["grpcio", "protobuf", "google-crc32c"])
 
-    def test_the_client_and_its_page_pass_the_type_checker(self) -> None:
+    def test_the_client_its_page_and_the_service_pass_the_type_checker_for_the_oldest_python(self) -> None:
         shown = re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / "docs" / "python.md").read_text())
         # An ignored error that is none is an error, so these lines prove that the types are more than Any.
         wrong = ["client.produce('events', 1)  # type: ignore[arg-type]",
                  "admin.ListTopics(admin_pb2.DeleteTopicRequest())  # type: ignore[arg-type]"]
         (self.folder / "page.py").write_text("\n".join([*shown, *wrong]))
-        run(TOOLS / "bin" / "mypy", "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "cache", "page.py",
+        run(TOOLS / "bin" / "mypy", "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "cache",
+            "--python-version", "3.10", "page.py", ROOT / "docs" / "examples" / "python" / "payments_worker.py",
             *(f"jangada/{file.name}" for file in self.folder.glob("jangada/*.py")), cwd=self.folder)
 
-    def test_the_client_works(self) -> None:
-        run(TOOLS / "bin" / "python", HERE / "python_client_cases.py",
+    def play(self, cases: str) -> None:
+        run(TOOLS / "bin" / "python", HERE / f"python_{cases}_cases.py", timeout=300,
             env=dict(os.environ, PYTHONPATH=f"{self.folder}:{ROOT}"))
 
+    def test_the_client_works(self) -> None:
+        self.play("client")
+
     def test_the_client_works_at_a_closed_node(self) -> None:
-        run(TOOLS / "bin" / "python", HERE / "python_security_cases.py", timeout=200,
-            env=dict(os.environ, PYTHONPATH=f"{self.folder}:{ROOT}"))
+        self.play("security")
+
+    def test_the_producer_works(self) -> None:
+        self.play("producer")
+
+    def test_the_consumer_works(self) -> None:
+        self.play("consumer")
+
+    def test_transactions_and_the_payments_service_work(self) -> None:
+        self.play("transaction")
 
 
 if __name__ == "__main__":

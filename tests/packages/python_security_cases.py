@@ -6,7 +6,7 @@ import unittest
 import unittest.mock
 from typing import Any
 
-from jangada import Client, JangadaError
+from jangada import Client, Consumer, JangadaError
 
 from tests.packages.support import ADMIN, ClosedCluster, Cluster
 
@@ -43,6 +43,9 @@ class SecurityTest(unittest.TestCase):
         self.cluster.run("user", "set-password", "alice", "--new-password-file", str(self.alice.password_file))
         client.produce("hers", "third")
         self.assertEqual([next(records).value, next(records).value], [b"second", b"third"])
+        self.assertRaisesRegex(JangadaError, "group 'readers'", Consumer(client, "readers", "hers").poll, 60)
+        self.cluster.allow(self.alice, "--group", "readers", "--operation", "read")
+        self.assertEqual(Consumer(client, "readers", "hers").poll(60)[0].value, b"first")
 
     def test_arguments_come_before_variables(self) -> None:
         with unittest.mock.patch.dict(os.environ, JANGADA_TLS_DIR=str(self.cluster.admin.tls_dir)):

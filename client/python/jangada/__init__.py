@@ -1,4 +1,4 @@
-"""A client of Jangada, the replicated log. The whole gRPC API is in `jangada.v1`.
+"""A client of Jangada, the replicated log. `jangada.aio` is for asyncio; `jangada.v1` has the whole gRPC API.
 
     with jangada.Client("127.0.0.1:7092") as client:
         client.produce("events", "logged in", key="alice")
@@ -6,8 +6,11 @@
             print(record.offset, record.value)
 """
 
-from ._client import Client
+from . import aio
+from ._client import Client, Consumer, Producer
+from ._delivery import Delivery
 from ._errors import JangadaError
-from ._records import Message, Position, Record
+from ._records import Message, Position, Record, TopicPartition
 
-__all__ = ["Client", "JangadaError", "Message", "Position", "Record"]
+__all__ = ["Client", "Consumer", "Delivery", "JangadaError", "Message", "Position", "Producer", "Record",
+           "TopicPartition", "aio"]

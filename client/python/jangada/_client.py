@@ -1,85 +1,74 @@
-"""Client: topics, records and committed offsets of one cluster."""
+"""The blocking Client, Producer and Consumer. jangada.aio has the same for asyncio."""
 
-import os
-import re
-from collections.abc import Generator, Iterable, Mapping, Sequence
-from typing import Self
+import contextlib
+import threading
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from typing import TypeVar
 
-from ._consumer import Consumer, Start, list_offsets
-from ._errors import JangadaError, from_detail
-from ._nodes import Nodes
-from ._producer import Producer
-from ._records import Data, Headers, Message, Position, Record
-from ._security import File, choose
-from .v1 import admin_pb2, auth_pb2, group_pb2
+from . import _admin
+from ._base import BaseClient, BaseConsumer, BaseProducer
+from ._delivery import Delivery, in_callback
+from ._errors import JangadaError
+from ._nodes import StreamHandle
+from ._producer import check
+from ._reading import Isolation, OutOfRange, Reading, ReadOptions, Start, read_topic
+from ._records import Data, Headers, Message, Position, Record, TopicPartition
+from ._waiting import BLOCKING, run
+
+Self = TypeVar("Self")
 
 
-class Client:
-    """A connection to a cluster; threads may share it.
+def _outside_callbacks(close: Callable[[], None]) -> None:
+    """Closing waits for the thread that runs the callbacks of deliveries."""
+    if in_callback():
+        threading.Thread(target=close, name="jangada-close", daemon=False).start()
+    else:
+        close()
 
-    `bootstrap` names the gRPC addresses of nodes, as a list or as "host:port,host:port"; by default those of
-    $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client uses these nodes only, so name several. Calls block. They retry at
-    the next node for `timeout` seconds, then raise JangadaError.
 
-    The other arguments are the command line's options for TLS and the user, and default to the same variables, such as
-    $JANGADA_TLS_CA. Any of them turns TLS on, unless `tls` is False. Files are read once, here.
-    """
+def _records(reading: Reading, follow: bool) -> Generator[Record, None, None]:
+    try:
+        with contextlib.closing(reading.pieces(StreamHandle())) as pieces:
+            for piece in pieces:
+                yield from piece.records
+    except JangadaError as error:
+        if not (follow and error.code == "CLOSED"):
+            raise
 
-    def __init__(self, bootstrap: str | Sequence[str] | None = None, *, timeout: float = 30.0, tls: bool | None = None,
-                 tls_dir: File = None, tls_ca: File = None, tls_cert: File = None, tls_key: File = None,
-                 tls_server_name: str | None = None, user: str | None = None, password: str | None = None,
-                 password_file: File = None) -> None:
-        if bootstrap is None:
-            bootstrap = os.environ.get("JANGADA_BOOTSTRAP") or "127.0.0.1:7092"
-        addresses = [one.strip() for one in (bootstrap.split(",") if isinstance(bootstrap, str) else bootstrap)]
-        if not addresses or not all(re.fullmatch(r"[^\s/,]+:\d{1,5}", address) for address in addresses):
-            raise ValueError(f"bootstrap is host:port of one or more nodes, such as 127.0.0.1:7092, not {bootstrap!r}")
-        if not timeout > 0:
-            raise ValueError(f"timeout is a number of seconds above 0, not {timeout!r}")
-        security = choose(tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, server_name=tls_server_name,
-                          user=user, password=password, password_file=password_file)
-        self._nodes = Nodes(addresses, timeout, security)
-        self._producer = Producer(self._nodes)
 
-    def close(self) -> None:
-        self._nodes.close()
+class Client(BaseClient):
+    """A connection to a cluster; threads may share it, and do not wait for each other."""
 
-    def __enter__(self) -> Self:
+    def close(self, timeout: float | None = None) -> None:
+        """Closes its producers and consumers too. Calls of other threads raise CLOSED; following `consume`s end."""
+        _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
+
+    def __enter__(self: Self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, kind: object, *_: object) -> None:
+        run(self._close(BLOCKING, None, is_failing=kind is not None, has_finished_work=kind is None))
 
     def whoami(self) -> str:
         """The principal that ACLs see: "User:alice"."""
-        request = auth_pb2.WhoAmIRequest()
-        return self._nodes.call(lambda node, seconds: node.auth.WhoAmI(request, timeout=seconds)).principal
+        return _admin.whoami(self._nodes)
 
     def create_topic(self, name: str, *, partitions: int = 1, replicas: int | None = None,
-                     configs: Mapping[str, str] | None = None, exist_ok: bool = False) -> None:
+                     configs: _admin.Settings | None = None, exist_ok: bool = False) -> None:
         """`replicas`: by default three, or as many as there are nodes. `configs` has Kafka's keys: retention.ms, ...
 
         ALREADY_EXISTS with `maybe_done` means that this very call may have created it, before a retry.
         """
-        request = admin_pb2.CreateTopicRequest(name=name, partitions=partitions, replication_factor=replicas or 0,
-                                               configs=configs)
-        try:
-            self._nodes.call(lambda node, seconds: node.admin.CreateTopic(request, timeout=seconds))
-        except JangadaError as error:
-            if not (exist_ok and error.code == "ALREADY_EXISTS"):
-                raise
-        self._producer.forget_topics()
+        _admin.create_topic(self._nodes, name, partitions, replicas, configs, exist_ok)
+        self._counts.forget(name)
 
     def delete_topic(self, name: str) -> None:
         """Deletes the topic with its records."""
-        request = admin_pb2.DeleteTopicRequest(name=name)
-        self._nodes.call(lambda node, seconds: node.admin.DeleteTopic(request, timeout=seconds))
+        _admin.delete_topic(self._nodes, name)
 
     def topics(self) -> dict[str, int]:
         """{name: number of partitions}"""
-        request = admin_pb2.ListTopicsRequest()
-        answer = self._nodes.call(lambda node, seconds: node.admin.ListTopics(request, timeout=seconds))
-        return {topic.name: topic.partitions for topic in answer.topics}
+        return _admin.topics(self._nodes)
 
     def produce(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
                 timestamp_ms: int | None = None, partition: int | None = None) -> Position:
@@ -88,35 +77,107 @@ class Client:
 
     def produce_many(self, topic: str, messages: Iterable[Message]) -> list[Position]:
         """The same in batches, which is much faster. It is not atomic: after an error some may be written."""
-        return self._producer.send(topic, list(messages))
+        return run(self._writer.write(BLOCKING, topic, messages))
 
     def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
-                follow: bool = False) -> Generator[Record, None, None]:
+                follow: bool = False, out_of_range: OutOfRange = "error",
+                isolation: Isolation = "read_committed") -> Generator[Record, None, None]:
         """The records from `start` to the present end, those of each partition in order; with `follow` without end.
 
         `start` is "beginning", "end", a time, or {partition: offset}, where missing partitions start at the beginning.
+        `out_of_range` says where to go on if the log does not have an offset.
         """
-        return Consumer(self._nodes, topic, start, partitions, follow).records()
+        options = ReadOptions(out_of_range, isolation)
+        return _records(read_topic(self._nodes, topic, start, partitions, follow, options), follow)
 
-    def end_offsets(self, topic: str) -> dict[int, int]:
-        """{partition: the offset that its next record will have}"""
-        return list_offsets(self._nodes, topic, range(len(self._nodes.describe(topic).partitions)))
+    def end_offsets(self, topic: str, *, isolation: Isolation = "read_committed") -> dict[int, int]:
+        """{partition: the offset that its next record will have, or where its oldest open transaction begins}"""
+        return _admin.end_offsets(self._nodes, topic, isolation)
 
     def commit(self, group: str, topic: str, offsets: Mapping[int, int]) -> None:
         """Stores {partition: the offset to read next} for a consumer group that has no members."""
-        if not offsets:
-            return
-        request = group_pb2.CommitOffsetsRequest(group=group)
-        for partition, offset in offsets.items():
-            request.offsets.add(topic=topic, partition=partition, offset=offset)
-        answer = self._nodes.call(lambda node, seconds: node.groups.CommitOffsets(request, timeout=seconds))
-        if answer.failed:
-            error = from_detail(answer.failed[0].error)
-            error.maybe_done |= len(answer.failed) < len(offsets)
-            raise error
+        _admin.commit(self._nodes, group, topic, offsets)
 
     def committed(self, group: str, topic: str) -> dict[int, int]:
         """What the group has committed, in the form of `start`."""
-        request = group_pb2.FetchOffsetsRequest(group=group)
-        answer = self._nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds))
-        return {one.partition: one.offset for one in answer.offsets if one.topic == topic and one.offset >= 0}
+        return _admin.committed(self._nodes, group, topic)
+
+
+class Consumer(BaseConsumer):
+    """A member of a consumer group. One thread polls; any may commit or close."""
+
+    def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record]:
+        """Waits up to `timeout` seconds for records. The poll that notices a close returns none; later ones raise."""
+        return run(self._subscription.poll(BLOCKING, timeout, max_records))
+
+    def __iter__(self) -> Iterator[Record]:
+        """Record by record, until the consumer is closed."""
+        while not self.closed:
+            yield from self.poll(max_records=1)
+
+    def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
+        """Stores the offsets to read next: these, or those after all records that polls have returned."""
+        run(self._subscription.commit(BLOCKING, offsets))
+
+    def close(self, timeout: float | None = None) -> None:
+        """Leaves the group. `auto_commit` commits all but the last poll's records, which may be at work."""
+        run(self._close(BLOCKING, timeout))
+
+    def __enter__(self: Self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        """Without an exception the last poll's records are done too."""
+        run(self._close(BLOCKING, None, has_finished_work=kind is None))
+
+
+class Producer(BaseProducer):
+    """Sends batches in the background: each record once, and in order within its partition. Threads may share it."""
+
+    def _on_made(self) -> None:
+        if self._transactions:
+            run(self._transactions.prepare(BLOCKING))
+
+    def send(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
+             timestamp_ms: int | None = None, partition: int | None = None) -> Delivery:
+        """Queues a record; see Message. It waits only to look a topic up, and while the buffer is full."""
+        if headers or timestamp_ms is not None or not (placed := self._writer.join(topic, value, key, partition)):
+            placed = run(self._writer.send(BLOCKING, topic, check(value, key, headers, timestamp_ms, partition)))
+        return Delivery(placed)
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits for all that was sent, or raises TimeoutError. Raises the first failure that no Delivery has told."""
+        run(self._flush(BLOCKING, timeout))
+
+    @contextlib.contextmanager
+    def transaction(self, consumer: Consumer | None = None) -> Iterator[None]:
+        """Commits at the end of the block, and aborts at an exception."""
+        self.begin_transaction(consumer)
+        try:
+            yield
+        except BaseException:
+            self.abort_transaction()
+            raise
+        self.commit_transaction()
+
+    def begin_transaction(self, consumer: Consumer | None = None) -> None:
+        """The consumer's positions are committed with the transaction. If that fails, it reads the records again."""
+        run(self._begin(BLOCKING, consumer))
+
+    def commit_transaction(self) -> None:
+        """Whatever it raises, the transaction is over: aborted, unless the error says `maybe_done`."""
+        run(self._transactional().commit(BLOCKING))
+
+    def abort_transaction(self) -> None:
+        """Does nothing if none is open."""
+        run(self._transactional().abort(BLOCKING))
+
+    def close(self, timeout: float | None = None) -> None:
+        """Flushes, and aborts an open transaction. Records that are under way after `timeout` fail with CLOSED."""
+        _outside_callbacks(lambda: run(self._close(BLOCKING, timeout)))
+
+    def __enter__(self: Self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        run(self._close(BLOCKING, None, is_failing=kind is not None))

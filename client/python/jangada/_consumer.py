@@ -1,115 +1,370 @@
-"""Reads a topic over one stream after the other, each from where the last one broke: no record is missed or doubled."""
+"""A consumer in a group: it follows its member's leases, reads their partitions, and keeps and commits its positions.
 
+Assignments change only within `poll`, so a program never loses a partition in the middle of its work, unless the group
+has given the member up.
+"""
+
+import functools
+import threading
 import time
-from collections.abc import Generator, Iterable, Mapping, Sequence
-from datetime import datetime
-from typing import Literal
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
 
-import grpc
+from ._errors import LOG, JangadaError, closed
+from ._member import Commit, Lease, Member, Request
+from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
+from ._read_ahead import ReadAhead
+from ._reading import MAX_PARTITIONS, Piece, Place, Reading, ReadOptions, list_offsets
+from ._records import Record, TopicPartition
+from ._waiting import Deadline, Signal, Waiter
+from .v1 import common_pb2, group_pb2
 
-from ._errors import JangadaError, from_detail
-from ._nodes import Node, Nodes
-from ._records import Record
-from .v1 import common_pb2, log_pb2
-
-Start = Literal["beginning", "end"] | datetime | Mapping[int, int]
-
-
-def list_offsets(nodes: Nodes, topic: str, partitions: Iterable[int], at: datetime | None = None) -> dict[int, int]:
-    """Where the partitions end; with `at`, their first records from that time on, or -1."""
-    request = log_pb2.ListOffsetsRequest()
-    for partition in partitions:
-        query = request.queries.add(topic=topic, partition=partition, at=log_pb2.OFFSET_AT_LATEST)
-        if at is not None:
-            query.timestamp_ms = round(at.timestamp() * 1000)
-
-    def attempt(node: Node, seconds: float) -> dict[int, int]:
-        answers = node.log.ListOffsets(request, timeout=seconds).answers
-        for answer in answers:
-            if answer.HasField("error"):
-                raise from_detail(answer.error)
-        return {answer.partition: answer.offset for answer in answers}
-
-    return nodes.call(attempt)
+Listener = Callable[[list[TopicPartition]], object]
+AUTO_COMMIT_SECONDS = 1.0
+LEAVE_SECONDS = 5.0
 
 
-def _decode(partition: int, record: common_pb2.Record) -> Record:
-    return Record(partition=partition, offset=record.offset, timestamp_ms=record.timestamp_ms,
-                  key=record.key if record.HasField("key") else None,
-                  value=record.value if record.HasField("value") else None,
-                  headers=tuple((one.key, one.value if one.HasField("value") else None) for one in record.headers))
+@dataclass(frozen=True)
+class GroupOptions:
+    subscribe: Request.Subscribe
+    start: Place
+    reading: ReadOptions
+    auto_commit: bool
+    on_assign: Listener | None
+    on_revoke: Listener | None
+    on_lost: Listener | None
 
 
-class Consumer:
-    """One reading of a topic, by one thread. Its start and its end are fixed when it is made."""
+class Progress(NamedTuple):
+    """Offsets to commit."""
 
-    def __init__(self, nodes: Nodes, topic: str, start: Start, partitions: Sequence[int] | None, follow: bool) -> None:
+    group: str
+    lease: Lease
+    offsets: dict[TopicPartition, int]
+
+    def messages(self) -> list[group_pb2.GroupOffset]:
+        return [group_pb2.GroupOffset(topic=topic, partition=partition, offset=offset)
+                for (topic, partition), offset in self.offsets.items()]
+
+
+class _Holding:
+    """How far the consumer is in the partitions of one lease."""
+
+    def __init__(self, member: Member, lease: Lease) -> None:
+        self.member = member
+        self.lease = lease
+        self.positions: dict[TopicPartition, int] = {}  # of the next record; absent: where the group is
+        self.starts: dict[TopicPartition, int] = {}  # where the group had no offset; a rewind comes back to these
+        self.committed: dict[TopicPartition, int] = {}
+        self.returned: dict[TopicPartition, int] = {}  # the last record that a poll returned
+        self.in_hand: dict[TopicPartition, int] = {}  # the first record that the last poll returned
+        self.paused: set[TopicPartition] = set()
+
+    def check(self, partitions: Iterable[tuple[str, int]]) -> list[TopicPartition]:
+        named = [TopicPartition(*one) for one in partitions]
+        if foreign := set(named).difference(self.lease.partitions):
+            raise _not_assigned(min(foreign))
+        return named
+
+
+def _not_assigned(where: tuple[str, int]) -> JangadaError:
+    return JangadaError(f"partition {where[1]} of {where[0]} is not assigned to this consumer", "FAILED_PRECONDITION")
+
+
+def _read(nodes: Nodes, options: GroupOptions, positions: dict[TopicPartition, int | None],
+          starts: dict[TopicPartition, int], handle: StreamHandle) -> Generator[Piece, None, None]:
+    """Asks the group for the positions that are None. The answer waits for transactions that hold offsets."""
+    if unknown := [where for where, offset in positions.items() if offset is None]:
+        request = group_pb2.FetchOffsetsRequest(group=options.subscribe.group, partitions=[
+            common_pb2.PartitionId(topic=topic, partition=partition) for topic, partition in unknown])
+        answer = nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds))
+        found = {TopicPartition(one.topic, one.partition): one.offset for one in answer.offsets if one.offset >= 0}
+        if options.start != "beginning":
+            new = [where for where in unknown if where not in found and where not in starts]
+            for where, offset in list_offsets(nodes, new, options.start, options.reading.isolation).items():
+                starts.setdefault(where, offset)
+        for where in unknown:
+            positions[where] = position = found.get(where, starts.get(where))
+            if position is not None:
+                yield Piece(where, [], position)
+    yield from Reading(nodes, positions, options.reading).pieces(handle)
+
+
+class Subscription:
+    """One thread or task polls at a time; any may do the rest."""
+
+    def __init__(self, nodes: Nodes, options: GroupOptions) -> None:
+        self.options = options
+        self.is_closed = False
+        self.has_lost_records = False  # it gave up partitions with records that were returned and not committed
         self._nodes = nodes
-        self._topic = nodes.describe(topic)
-        self._follow = follow
-        self._takes_new_partitions = follow and partitions is None
-        chosen = range(len(self._topic.partitions)) if partitions is None else partitions
-        self._ends = list_offsets(nodes, topic, chosen)
-        offsets = self._offsets_at(start)
-        # Of the partitions that have not ended. None: the beginning, wherever retention has moved it.
-        self._positions = {partition: offsets.get(partition) for partition in self._ends}
-        self._last_progress = 0.0
+        self._polling = threading.Lock()
+        self._poller: object = None
+        self._has_told_of_close = False
+        self._news = Signal()
+        self._finished = Signal()
+        self._lock = threading.RLock()  # guards all below
+        self._member: Member | None = None
+        self._holding: _Holding | None = None
+        self._ahead: ReadAhead | None = None
+        self._auto_commit: Commit | None = None
+        self._auto_commit_at = 0.0
 
-    def _offsets_at(self, start: Start) -> Mapping[int, int]:
-        if isinstance(start, datetime):
-            found = list_offsets(self._nodes, self._topic.name, self._ends, start)
-            return {partition: self._ends[partition] if offset < 0 else offset for partition, offset in found.items()}
-        if isinstance(start, Mapping):
-            for partition, end in self._ends.items():
-                if start.get(partition, 0) > end:
-                    raise JangadaError(f"partition {partition} of {self._topic.name} ends at offset {end}; start there "
-                                       "or before", "OFFSET_OUT_OF_RANGE")
-            return start
-        if start not in ("beginning", "end"):
-            raise ValueError(f"start is 'beginning', 'end', a datetime or {{partition: offset}}, not {start!r}")
-        return self._ends if start == "end" else {}
+    def _tell(self) -> None:
+        self._news.set()
 
-    def records(self) -> Generator[Record, None, None]:
-        self._last_progress = time.monotonic()
-        while self._positions:
-            self._refresh_topic()
-            node = self._nodes.current
-            try:
-                yield from self._stream(node)
-            except grpc.RpcError as failure:
-                error = node.error_of(failure)
-                is_stuck = not self._follow and time.monotonic() - self._last_progress > self._nodes.timeout
-                if not error.retriable or is_stuck:
-                    raise error from None
-                if not self._follow or error.code != "TIMEOUT":  # which is how a stream without an end ends
-                    self._nodes.pass_over(node)
+    # ---- polling ----
 
-    def _refresh_topic(self) -> None:
-        """Also leaves a node that hangs, and raises when no node answers."""
-        topic = self._nodes.describe(self._topic.name)
-        if topic.topic_id != self._topic.topic_id:
-            raise JangadaError(f"the topic {topic.name} was deleted and created again; read it anew", "UNKNOWN_TOPIC")
-        if self._takes_new_partitions:
-            for partition in range(len(topic.partitions)):
-                self._positions.setdefault(partition, None)
-
-    def _stream(self, node: Node) -> Generator[Record, None, None]:
-        request = log_pb2.ConsumeRequest()
-        for partition, offset in self._positions.items():
-            wanted = request.partitions.add(topic=self._topic.name, partition=partition)
-            if offset is not None:
-                wanted.offset = offset
-            if not self._follow:
-                wanted.end_offset = self._ends[partition]
-        stream = node.log.Consume(request, timeout=self._nodes.attempt_seconds)
+    async def poll(self, waiter: Waiter, timeout: float | None, max_records: int) -> list[Record]:
+        if max_records < 1:
+            raise ValueError(f"max_records is at least 1, not {max_records!r}")
+        if self._has_told_of_close:
+            raise closed("consumer")
+        if not self._polling.acquire(blocking=False):
+            raise RuntimeError("a poll is under way already; give each thread or task a consumer of its own")
         try:
-            for response in stream:
-                for record in response.records:
-                    yield _decode(response.partition, record)
-                self._last_progress = time.monotonic()
-                # To the back, so that the next stream of a slow reader begins with the other partitions.
-                del self._positions[response.partition]
-                if not response.end_reached:
-                    self._positions[response.partition] = response.next_offset
+            self._poller = waiter.caller()
+            return await self._poll(waiter, Deadline(timeout), max_records)
         finally:
-            stream.cancel()
+            if member := self._member:
+                member.polled_at = time.monotonic()
+            self._polling.release()
+
+    async def _poll(self, waiter: Waiter, deadline: Deadline, max_records: int) -> list[Record]:
+        with self._lock:
+            if self._holding and not self.is_closed:
+                self._holding.in_hand.clear()
+        while True:
+            if self._news.is_set:
+                self._news = Signal()
+            if self.is_closed:
+                self._has_told_of_close = True
+                return []
+            await self._follow_group(waiter)
+            with self._lock:
+                self._commit_in_background()
+                records = self._take(max_records)
+            if records or deadline.has_passed():
+                return records
+            left = deadline.left()
+            await waiter.wait(self._news, AUTO_COMMIT_SECONDS if left is None else min(left, AUTO_COMMIT_SECONDS))
+
+    async def _follow_group(self, waiter: Waiter) -> None:
+        if member := self._member:
+            member.polled_at = None
+        if (holding := self._holding) and (holding.lease.is_revoked or holding.lease.is_lost):
+            await self._give_up(waiter, holding, notifies=True)
+        with self._lock:
+            if self._holding or self.is_closed:
+                return
+            member = self._join()
+            member.skip_revoked()
+            if (lease := member.lease) is None or lease.is_released or lease.is_lost:
+                return
+            self._holding = _Holding(member, lease)
+        self._tell()  # it may be revoked already
+        if self.options.on_assign:
+            await waiter.notify(self.options.on_assign, list(lease.partitions))
+
+    def _join(self) -> Member:
+        if self._member and self._member.ended.is_set:
+            error = self._member.error
+            if error is None or error.retriable:  # else it stays: two static members would push each other out
+                self._member = None
+            if error:
+                raise error.copy()
+        if self._member is None:
+            subscribe = Request.Subscribe()
+            subscribe.CopyFrom(self.options.subscribe)
+            self._member = Member(self._nodes, subscribe, self._tell)
+        return self._member
+
+    async def _give_up(self, waiter: Waiter, holding: _Holding, notifies: bool, timeout: float | None = None) -> None:
+        self._stop_reading()
+        try:
+            listener = self.options.on_lost if holding.lease.is_lost else self.options.on_revoke
+            if listener and notifies:
+                await waiter.notify(listener, list(holding.lease.partitions))
+            if self.options.auto_commit and not holding.lease.is_lost and (progress := self.progress()):
+                try:
+                    await self._commit(waiter, holding.member, progress, timeout)
+                except JangadaError as error:
+                    LOG.warning("group %s will read some records again: %s", progress.group, error)
+        finally:
+            with self._lock:
+                self.has_lost_records |= any(last >= holding.committed.get(where, 0)
+                                             for where, last in holding.returned.items())
+                self._stop_reading()
+                self._holding = None
+            holding.member.release(holding.lease)
+
+    def _take(self, max_records: int) -> list[Record]:
+        if (holding := self._holding) is None or self.is_closed or holding.lease.is_lost:
+            return []
+        self._ahead = self._ahead or self._start_reading(holding)
+        try:
+            pieces = self._ahead.take(max_records)
+        except JangadaError as error:
+            self._stop_reading()
+            if not error.retriable:
+                raise
+            LOG.warning("the consumer of group %s goes on trying: %s", self.options.subscribe.group, error)
+            return []
+        records: list[Record] = []
+        for where, more, next_offset, _ in pieces:
+            if more:
+                holding.in_hand.setdefault(where, more[0].offset)
+                holding.returned[where] = more[-1].offset
+                records += more
+            holding.positions[where] = next_offset
+        if pieces and not records:
+            self._tell()  # an error may be next
+        return records
+
+    def _start_reading(self, holding: _Holding) -> ReadAhead:
+        wanted = [(where, holding.positions.get(where)) for where in holding.lease.partitions
+                  if where not in holding.paused]
+        shares = [dict(wanted[first:first + MAX_PARTITIONS]) for first in range(0, len(wanted), MAX_PARTITIONS)]
+        sources = [functools.partial(_read, self._nodes, self.options, share, holding.starts) for share in shares]
+        return ReadAhead(self._nodes, sources, self._tell)
+
+    def _stop_reading(self) -> None:
+        """What was read ahead is dropped; the next poll begins at the positions."""
+        with self._lock:
+            if self._ahead:
+                self._ahead.cancel()
+            self._ahead = None
+        self._tell()
+
+    # ---- positions ----
+
+    def assignment(self) -> list[TopicPartition]:
+        holding = self._holding
+        return list(holding.lease.partitions) if holding else []
+
+    def positions(self) -> dict[TopicPartition, int]:
+        with self._lock:
+            return dict(self._holding.positions) if self._holding else {}
+
+    def _holder_of(self, partitions: Sequence[tuple[str, int]]) -> _Holding:
+        if self._holding is None:
+            raise closed("consumer") if self.is_closed else _not_assigned(partitions[0])
+        return self._holding
+
+    def seek(self, where: tuple[str, int], offset: int) -> None:
+        if not isinstance(offset, int) or offset < 0:
+            raise ValueError(f"an offset is a whole number from 0 on, not {offset!r}")
+        with self._lock:
+            holding = self._holder_of([where])
+            (checked,) = holding.check([where])
+            holding.positions[checked] = offset
+            holding.in_hand.pop(checked, None)
+            self._stop_reading()
+
+    def set_paused(self, partitions: Sequence[tuple[str, int]], is_paused: bool) -> None:
+        if not partitions:
+            return
+        with self._lock:
+            holding = self._holder_of(partitions)
+            named = set(holding.check(partitions))
+            if (paused := holding.paused | named if is_paused else holding.paused - named) != holding.paused:
+                holding.paused = paused
+                self._stop_reading()
+
+    def rewind(self) -> None:
+        """Back to the group's committed offsets."""
+        with self._lock:
+            self.has_lost_records = False
+            if holding := self._holding:
+                for offsets in (holding.positions, holding.committed, holding.returned, holding.in_hand):
+                    offsets.clear()
+            self._stop_reading()
+
+    # ---- commits ----
+
+    def progress(self) -> Progress | None:
+        with self._lock:
+            if (holding := self._holding) is None:
+                return None
+            offsets = {where: at for where, at in holding.positions.items() if holding.committed.get(where) != at}
+            return Progress(self.options.subscribe.group, holding.lease, offsets) if offsets else None
+
+    def note_committed(self, progress: Progress) -> None:
+        with self._lock:
+            if self._holding and self._holding.lease is progress.lease:
+                self._holding.committed.update(progress.offsets)
+
+    async def commit(self, waiter: Waiter, offsets: Mapping[TopicPartition, int] | None) -> None:
+        with self._lock:
+            if not offsets and not self._holding and not self.is_closed:
+                return
+            holding = self._holder_of(list(offsets or ()))
+            progress = self.progress() if offsets is None else Progress(
+                self.options.subscribe.group, holding.lease,
+                dict(zip(holding.check(offsets), offsets.values(), strict=True)))
+        if progress and progress.offsets:
+            await self._commit(waiter, holding.member, progress, None)
+
+    async def _commit(self, waiter: Waiter, member: Member, progress: Progress, timeout: float | None) -> None:
+        deadline = Deadline(self._nodes.timeout if timeout is None else timeout)
+        maybe_done = False
+        while True:
+            commit = member.commit(progress.lease, progress.messages())
+            await waiter.wait(commit.done, deadline.left())
+            error = commit.error if commit.done.is_set else JangadaError(
+                "the group's coordinator did not answer the commit in time", "TIMEOUT", True, True)
+            if error is None:
+                self.note_committed(progress)
+                return
+            maybe_done |= error.maybe_done
+            if not error.retriable or deadline.has_passed():
+                raise error.copy(maybe_done)
+            await waiter.wait(Signal(), PAUSE_SECONDS)
+
+    def _commit_in_background(self) -> None:
+        """REQUIRES: the program has done its work on all records that were returned."""
+        if not self.options.auto_commit or self.is_closed or (now := time.monotonic()) < self._auto_commit_at:
+            return
+        if (last := self._auto_commit) and not last.done.is_set:
+            return
+        if last and last.error and not last.error.retriable:
+            LOG.warning("group %s refused a commit: %s", self.options.subscribe.group, last.error)
+        self._auto_commit, self._auto_commit_at = None, now + AUTO_COMMIT_SECONDS
+        if self._holding and (progress := self.progress()):
+            commit = self._auto_commit = self._holding.member.commit(progress.lease, progress.messages())
+            commit.done.listen(lambda: None if commit.error else self.note_committed(progress))
+
+    # ---- the end ----
+
+    async def close(self, waiter: Waiter, timeout: float | None, has_finished_work: bool = False) -> None:
+        """The last poll's records count as done only if the poller itself says so."""
+        is_poller = waiter.caller() is self._poller
+        with self._lock:
+            was_closed, self.is_closed = self.is_closed, True
+            holding, member = self._holding, self._member
+            if holding and not was_closed and not (has_finished_work and is_poller):
+                holding.positions.update(holding.in_hand)
+        if was_closed:
+            # The other close may be the caller of the callback that this one comes from.
+            if not is_poller:
+                await waiter.wait(self._finished, timeout)
+            return
+        deadline = Deadline(timeout)
+        try:
+            self._stop_reading()
+            if holding:
+                await self._give_up(waiter, holding, is_poller and not self._polling.locked(), timeout)
+        finally:
+            await self._leave(waiter, member, deadline)
+
+    async def _leave(self, waiter: Waiter, member: Member | None, deadline: Deadline) -> None:
+        try:
+            if member:
+                member.leave()
+                left = deadline.left()
+                await waiter.wait(member.ended, LEAVE_SECONDS if left is None else min(left, LEAVE_SECONDS))
+        finally:
+            if member:
+                member.cancel()
+            self._finished.set()

@@ -1,11 +1,17 @@
 """The one exception for everything that a cluster refuses or fails to do."""
 
+import logging
+from collections.abc import Sequence
+
 import grpc
 
-from .v1 import common_pb2
+from .v1 import common_pb2, group_pb2
+
+LOG = logging.getLogger("jangada")
 
 _BROKEN_CONNECTION = {grpc.StatusCode.UNAVAILABLE: "UNAVAILABLE", grpc.StatusCode.CANCELLED: "UNAVAILABLE",
                       grpc.StatusCode.DEADLINE_EXCEEDED: "TIMEOUT"}
+_RESET_STREAM = ("Stream removed", "RST_STREAM")  # gRPC reports these as UNKNOWN or INTERNAL
 
 
 class JangadaError(Exception):
@@ -16,10 +22,33 @@ class JangadaError(Exception):
         self.code = code  # a stable name of docs/grpc.md, such as "UNKNOWN_TOPIC"
         self.retriable = retriable  # the same call may succeed later
         self.maybe_done = maybe_done  # the call may have taken effect, or a part of it
+        self.topic: str | None = None  # the partition concerned, where the node named one
+        self.partition: int | None = None
+
+    def copy(self, maybe_done: bool | None = None) -> "JangadaError":
+        """An error is raised as a copy wherever several callers may get it."""
+        maybe_done = self.maybe_done if maybe_done is None else maybe_done
+        error = JangadaError(str(self), self.code, self.retriable, maybe_done)
+        error.topic, error.partition = self.topic, self.partition
+        return error
+
+
+def closed(what: str) -> JangadaError:
+    return JangadaError(f"the {what} is closed", "CLOSED")
 
 
 def from_detail(detail: common_pb2.ErrorDetail) -> JangadaError:
-    return JangadaError(detail.message, detail.code, detail.retriable, detail.fate != common_pb2.FATE_NOT_DONE)
+    error = JangadaError(detail.message, detail.code, detail.retriable, detail.fate != common_pb2.FATE_NOT_DONE)
+    if detail.topic:
+        error.topic, error.partition = detail.topic, detail.partition
+    return error
+
+
+def from_failures(failed: Sequence[group_pb2.OffsetFailure], offsets: int) -> JangadaError:
+    """Of a commit of so many offsets."""
+    error = from_detail(failed[0].error)
+    error.maybe_done |= len(failed) < offsets
+    return error
 
 
 def from_rpc(error: grpc.RpcError, address: str) -> JangadaError:
@@ -29,7 +58,8 @@ def from_rpc(error: grpc.RpcError, address: str) -> JangadaError:
             detail = common_pb2.ErrorDetail()
             if any(packed.Unpack(detail) for packed in common_pb2.RpcStatus.FromString(entry.value).details):
                 return from_detail(detail)
-    if code := _BROKEN_CONNECTION.get(error.code()):
+    is_reset = any(words in (error.details() or "") for words in _RESET_STREAM)
+    if code := _BROKEN_CONNECTION.get(error.code(), "UNAVAILABLE" if is_reset else None):
         return JangadaError(f"{address} does not answer ({error.details()}); check that a node runs with this gRPC "
                             "address", code, retriable=True, maybe_done=True)
     return JangadaError(f"{address}: {error.details()}", error.code().name, maybe_done=True)

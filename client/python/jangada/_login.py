@@ -10,7 +10,7 @@ from ._errors import JangadaError, from_rpc
 from .v1 import auth_pb2, auth_pb2_grpc
 
 
-class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor):
+class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor, grpc.StreamStreamClientInterceptor):
     """Safe to share between threads."""
 
     def __init__(self, address: str, channel: grpc.Channel, user: str, password: str) -> None:
@@ -48,3 +48,6 @@ class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor)
                             request)
 
     intercept_unary_stream = intercept_unary_unary
+
+    def intercept_stream_stream(self, continuation: Any, client_call_details: Any, request_iterator: Any) -> Any:
+        return self.intercept_unary_unary(continuation, client_call_details, request_iterator)

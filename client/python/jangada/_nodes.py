@@ -1,16 +1,18 @@
 """Connections to some nodes, and retries over them. Any node serves any call, so one that lives is enough."""
 
+import atexit
 import time
-from collections.abc import Callable, Sequence
-from typing import TypeVar
+import weakref
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any, TypeVar
 
 import grpc
 
-from ._errors import JangadaError, from_rpc
+from ._errors import JangadaError, closed, from_rpc
 from ._login import Login
 from ._security import Security
 from ._tls import diagnose
-from .v1 import admin_pb2, admin_pb2_grpc, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc
+from .v1 import admin_pb2, admin_pb2_grpc, auth_pb2, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc, transaction_pb2_grpc
 
 ATTEMPT_SECONDS = 10.0  # a node that hangs is passed over after this long, or after a third of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
@@ -50,6 +52,7 @@ class Node:
         self.admin = admin_pb2_grpc.AdminStub(channel)
         self.auth = auth_pb2_grpc.AuthStub(channel)
         self.groups = group_pb2_grpc.ConsumerGroupStub(channel)
+        self.transactions = transaction_pb2_grpc.TransactionsStub(channel)
 
     def error_of(self, failure: grpc.RpcError) -> JangadaError:
         if self.login and failure.code() == grpc.StatusCode.UNAUTHENTICATED:
@@ -57,26 +60,62 @@ class Node:
         return from_rpc(failure, self.address)
 
 
+class StreamHandle:
+    """Lets any thread cancel the streams of another, also those that have yet to begin."""
+
+    def __init__(self) -> None:
+        self.is_cancelled = False
+        self._call: Any = None
+
+    def hold(self, call: Iterator[T]) -> Iterator[T]:
+        self._call = call
+        if self.is_cancelled:
+            self.interrupt()
+        return call
+
+    def interrupt(self) -> None:
+        """Ends the present stream only."""
+        if (call := self._call) is not None:
+            call.cancel()
+
+    def cancel(self) -> None:
+        self.is_cancelled = True
+        self.interrupt()
+
+
 class Nodes:
     """Safe to share between threads."""
 
     def __init__(self, addresses: Sequence[str], timeout: float, security: Security) -> None:
         self._tls = security.tls
-        self._reached_a_node = False
+        self.reached_a_node = False
+        self.is_closed = False
         self._all = [Node(address, security) for address in addresses]
         self.current = self._all[0]
         self.timeout = timeout
         self.attempt_seconds = min(ATTEMPT_SECONDS, timeout / 3)
+        _ALL.add(self)
 
     def close(self) -> None:
+        self.is_closed = True
         for node in self._all:
             node.channel.close()
 
+    def explain(self, failure: Exception) -> JangadaError:
+        """For threads in the background, whose failures must reach whoever waits for them."""
+        if isinstance(failure, JangadaError):
+            return failure
+        return closed("client") if self.is_closed else JangadaError(f"the client failed: {failure!r}", maybe_done=True)
+
+    def leave(self, node: Node) -> None:
+        if self.current is node:
+            self.current = self._all[(self._all.index(node) + 1) % len(self._all)]
+
     def pass_over(self, node: Node) -> None:
-        self.current = self._all[(self._all.index(node) + 1) % len(self._all)]
+        self.leave(node)
         time.sleep(PAUSE_SECONDS)
 
-    def call(self, attempt: Callable[[Node, float], T]) -> T:
+    def call(self, attempt: Callable[[Node, float], T], on_retry: Callable[[JangadaError], None] | None = None) -> T:
         """Repeats attempt(node, seconds) until it succeeds, is refused for good, or the timeout is over."""
         deadline = time.monotonic() + self.timeout
         maybe_done = False
@@ -87,24 +126,53 @@ class Nodes:
                 if node.login:
                     node.login.refresh(min(self.attempt_seconds, deadline - time.monotonic()))
                 answer = attempt(node, min(self.attempt_seconds, deadline - time.monotonic()))
-                self._reached_a_node = True
+                self.reached_a_node = True
                 return answer
             except grpc.RpcError as failure:
                 error = node.error_of(failure)
             except JangadaError as failure:
                 error = failure
+            except ValueError:  # as which gRPC refuses calls on a closed channel
+                if not self.is_closed:
+                    raise
+                raise closed("client").copy(maybe_done) from None
+            if self.is_closed:
+                raise closed("client").copy(maybe_done or error.maybe_done)
             if error.code == "UNAVAILABLE" and "(failed to connect" in str(error):
                 if node not in faults:
                     faults[node] = diagnose(node.address, self._tls)
                 if fault := faults[node]:
                     # One node's bad certificate must not stop a client.
-                    may_pass = self._reached_a_node or len(faults) < len(self._all)
+                    may_pass = self.reached_a_node or len(faults) < len(self._all)
                     error = JangadaError(fault, "PERMISSION_DENIED", retriable=may_pass)
             error.maybe_done = maybe_done = maybe_done or error.maybe_done
             if not error.retriable or time.monotonic() + 2 * PAUSE_SECONDS >= deadline:
                 raise error
+            if on_retry:
+                on_retry(error)
             self.pass_over(node)
 
+    def reach(self, on_retry: Callable[[JangadaError], None] | None = None) -> Node:
+        """A node that answers, and at which the user is logged in: where to begin a stream."""
+        def attempt(node: Node, seconds: float) -> Node:
+            node.auth.WhoAmI(auth_pb2.WhoAmIRequest(), timeout=seconds)
+            return node
+
+        return self.call(attempt, on_retry)
+
     def describe(self, topic: str) -> admin_pb2.Topic:
-        request = admin_pb2.DescribeTopicsRequest(names=[topic])
-        return self.call(lambda node, seconds: node.admin.DescribeTopics(request, timeout=seconds)).topics[0]
+        return self.describe_all([topic])[0]
+
+    def describe_all(self, topics: Iterable[str]) -> Sequence[admin_pb2.Topic]:
+        request = admin_pb2.DescribeTopicsRequest(names=topics)
+        return self.call(lambda node, seconds: node.admin.DescribeTopics(request, timeout=seconds)).topics
+
+
+_ALL: weakref.WeakSet[Nodes] = weakref.WeakSet()
+
+
+@atexit.register
+def _close_all() -> None:
+    """gRPC's threads must not be in a stream while the interpreter ends."""
+    for nodes in list(_ALL):
+        nodes.close()

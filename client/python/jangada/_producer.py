@@ -1,20 +1,25 @@
-"""An idempotent producer: each batch has a sequence number, so a retry after a lost answer is written once."""
+"""The front of a producer: it checks records, chooses their partitions, and waits for the sender."""
 
+import contextlib
+import functools
+import operator
 import random
-import threading
-import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
-from ._errors import JangadaError
+from ._delivery import Receipt, wait_for_producer
+from ._errors import JangadaError, closed
 from ._nodes import Nodes
-from ._records import Data, Message, Position
-from .v1 import common_pb2, log_pb2
+from ._records import Data, Headers, Message, Position
+from ._sender import Sender, SenderOptions
+from ._topics import PartitionCounts
+from ._waiting import Deadline, Signal, Waiter
+from .v1 import common_pb2
 
-BATCH_BYTES = 256 << 10  # well below a topic's usual max.message.bytes
 RECORD_OVERHEAD_BYTES = 16  # in a stored batch
-METADATA_SECONDS = 10.0  # new partitions are used after this long
+MAX_RECORD_BYTES = (16 << 20) - (64 << 10)  # a larger one would break the stream that all records share
+MAX_REMEMBERED_KEY_BYTES = 128
 _INT31 = 0x7FFFFFFF
-_FORGOTTEN = {"UNKNOWN_PRODUCER", "OUT_OF_ORDER_SEQUENCE", "PRODUCER_FENCED"}
 
 
 def murmur2(data: bytes) -> int:
@@ -40,93 +45,118 @@ def _bytes(data: Data) -> bytes | None:
     raise TypeError(f"keys, values and headers are bytes, str or None, not {type(data).__name__}; serialize it first")
 
 
-def _encode(message: Message) -> common_pb2.Record:
-    pairs = message.headers.items() if isinstance(message.headers, Mapping) else message.headers
-    return common_pb2.Record(key=_bytes(message.key), value=_bytes(message.value), timestamp_ms=message.timestamp_ms,
-                             headers=[common_pb2.RecordHeader(key=key, value=_bytes(value)) for key, value in pairs])
+_remembered_murmur2 = functools.lru_cache(maxsize=1 << 14)(murmur2)
 
 
-def _batches(records: Sequence[common_pb2.Record], partitions: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
-    """(partition, indexes of records), in the order of the records within each partition."""
-    batches: dict[int, list[int]] = {}
-    sizes: dict[int, int] = {}
-    for index, partition in enumerate(partitions):
-        size = records[index].ByteSize() + RECORD_OVERHEAD_BYTES
-        if partition in batches and sizes[partition] + size > BATCH_BYTES:
-            yield partition, batches.pop(partition)
-            del sizes[partition]
-        batches.setdefault(partition, []).append(index)
-        sizes[partition] = sizes.get(partition, 0) + size
-    yield from batches.items()
+class Checked(NamedTuple):
+    """A record that Sender.offer takes."""
+
+    key: bytes | None
+    value: bytes | None
+    whole: common_pb2.Record | None  # if it has more than key and value
+    size: int
+    partition: int | None
 
 
-class Producer:
-    """Safe to share between threads, which take turns."""
+def check(value: Data, key: Data, headers: Headers, timestamp_ms: int | None, partition: int | None) -> Checked:
+    key, value, whole = _bytes(key), _bytes(value), None
+    size = RECORD_OVERHEAD_BYTES + len(key or b"") + len(value or b"")
+    if headers or timestamp_ms is not None:
+        pairs = headers.items() if isinstance(headers, Mapping) else headers
+        whole = common_pb2.Record(key=key, value=value, timestamp_ms=timestamp_ms,
+                                  headers=[common_pb2.RecordHeader(key=name, value=_bytes(one)) for name, one in pairs])
+        size = RECORD_OVERHEAD_BYTES + whole.ByteSize()
+    if size > MAX_RECORD_BYTES:
+        raise JangadaError(f"a record has {size} bytes; split it into records of at most {MAX_RECORD_BYTES}",
+                           "RECORD_TOO_LARGE")
+    if partition is not None and not 0 <= operator.index(partition) <= _INT31:
+        raise JangadaError(f"partitions count from 0, so there is no partition {partition}", "INVALID_ARGUMENT")
+    return Checked(key, value, whole, size, partition)
 
-    def __init__(self, nodes: Nodes) -> None:
-        self._nodes = nodes
-        self._lock = threading.Lock()
-        self._identity: log_pb2.InitProducerResponse | None = None
-        self._sequences: dict[tuple[str, int], int] = {}
-        self._partition_counts: dict[str, int] = {}
-        self._counts_expire = 0.0
-        self._turn = random.randrange(_INT31)
 
-    def forget_topics(self) -> None:
-        self._counts_expire = 0.0
+class Writer:
+    """Safe to share between threads."""
 
-    def send(self, topic: str, messages: Sequence[Message]) -> list[Position]:
-        records = [_encode(message) for message in messages]
-        written: dict[int, Position] = {}
-        with self._lock:
-            count = self._count_partitions(topic)
-            self._turn += 1
-            partitions = [self._partition_of(message, count) for message in messages]
-            for partition, indexes in _batches(records, partitions):
-                try:
-                    base = self._append(topic, partition, [records[index] for index in indexes])
-                except JangadaError as error:
-                    error.maybe_done |= bool(written)
-                    self.forget_topics()
-                    raise
-                written.update((index, Position(partition, offset)) for offset, index in enumerate(indexes, base))
-        return [written[index] for index in range(len(records))]
+    def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions) -> None:
+        self.sender = Sender(nodes, counts, options)
+        self._counts = counts
+        self._counts_in_use: dict[str, int] = {}  # as they were when the topic's last batch was begun
+        self._turns: dict[str, int] = {}  # where each topic's records without a key go
 
-    def _count_partitions(self, topic: str) -> int:
-        if time.monotonic() >= self._counts_expire:
-            self._partition_counts.clear()
-            self._counts_expire = time.monotonic() + METADATA_SECONDS
-        if topic not in self._partition_counts:
-            self._partition_counts[topic] = len(self._nodes.describe(topic).partitions)
-        return self._partition_counts[topic]
+    def _next_turn(self, topic: str, count: int) -> int:
+        last = self._turns.get(topic, random.randrange(count))
+        turns = (step % count for step in range(last + 1, last + 1 + count))
+        turn = next((one for one in turns if not self.sender.is_troubled(topic, one)), (last + 1) % count)
+        self._turns[topic] = turn
+        return turn
 
-    def _partition_of(self, message: Message, count: int) -> int:
-        if message.partition is not None:
-            return message.partition
-        key = _bytes(message.key)
-        return (self._turn if key is None else murmur2(key) & _INT31) % count
+    def _partition_of(self, topic: str, count: int, record: Checked) -> int:
+        key, _, _, size, partition = record
+        if partition is not None:
+            return partition
+        if key is not None:
+            return ((_remembered_murmur2 if len(key) <= MAX_REMEMBERED_KEY_BYTES else murmur2)(key) & _INT31) % count
+        turn = self._turns.get(topic, count)
+        return turn if turn < count and self.sender.fills(topic, turn, size) else self._next_turn(topic, count)
 
-    def _append(self, topic: str, partition: int, records: list[common_pb2.Record]) -> int:
-        """The offset of the first record."""
+    def join(self, topic: str, value: Data, key: Data, partition: int | None) -> tuple[Receipt, int] | None:
+        """The usual case of `send`, at half its cost: a plain record joins a batch that is there. None: it did not."""
+        if (count := self._counts_in_use.get(topic)) is None:
+            return None
+        if type(value) is not bytes and (value := _bytes(value)) is None:
+            return None
+        size = RECORD_OVERHEAD_BYTES + len(value)
+        if key is not None:
+            key = key if type(key) is bytes else _bytes(key) or b""
+            size += len(key)
+        if partition is None:
+            if key is None:
+                partition = self._turns.get(topic, count)
+            else:
+                hashed = _remembered_murmur2(key) if len(key) <= MAX_REMEMBERED_KEY_BYTES else murmur2(key)
+                partition = (hashed & _INT31) % count
+        return self.sender.join(topic, partition, key, value, size)
+
+    async def send(self, waiter: Waiter, topic: str, record: Checked) -> tuple[Receipt, int]:
+        count = self._counts_in_use[topic] = await self._counts.count(waiter, topic)
+        return await self._place(waiter, topic, self._partition_of(topic, count, record), record)
+
+    async def _place(self, waiter: Waiter, topic: str, partition: int, record: Checked) -> tuple[Receipt, int]:
+        while isinstance(placed := self.sender.offer(topic, partition, *record[:4]), Signal):
+            await waiter.wait(placed)
+        return placed
+
+    async def write(self, waiter: Waiter, topic: str, messages: Iterable[Message]) -> list[Position]:
+        """Sends and waits. The records without a key stay together, in their order."""
+        records = [check(one.value, one.key, one.headers, one.timestamp_ms, one.partition) for one in messages]
+        count = await self._counts.count(waiter, topic)
+        turn = self._next_turn(topic, count)
+        placed: list[tuple[Receipt, int]] = []
+        errors: list[JangadaError] = []
         try:
-            return self._append_numbered(topic, partition, records)
+            for record in records:
+                is_free = record.key is None and record.partition is None
+                partition = turn if is_free else self._partition_of(topic, count, record)
+                placed.append(await self._place(waiter, topic, partition, record))
         except JangadaError as error:
-            if error.code not in _FORGOTTEN or error.maybe_done:
-                raise
-        # The partition does not know this producer any more, and certainly lacks the batch.
-        return self._append_numbered(topic, partition, records)
+            errors.append(error)
+        for receipt in {receipt for receipt, _ in placed}:
+            await wait_for_producer(waiter, receipt.done, Deadline(None))
+        outcomes = [receipt.outcome(index) for receipt, index in placed]
+        positions = [outcome for outcome in outcomes if isinstance(outcome, Position)]
+        if errors := [outcome for outcome in outcomes if isinstance(outcome, JangadaError)] + errors:
+            raise errors[0].copy(maybe_done=bool(positions) or any(error.maybe_done for error in errors))
+        return positions
 
-    def _append_numbered(self, topic: str, partition: int, records: list[common_pb2.Record]) -> int:
-        # The id is kept only after a success: a failed batch may be in the log, and its number must not be used again.
-        identity, self._identity = self._identity, None
-        if identity is None:
-            self._sequences.clear()
-            identity = self._nodes.call(
-                lambda node, seconds: node.log.InitProducer(log_pb2.InitProducerRequest(), timeout=seconds))
-        sequence = self._sequences.get((topic, partition), 0)
-        request = log_pb2.ProduceRequest(topic=topic, partition=partition, records=records, base_sequence=sequence,
-                                         producer_id=identity.producer_id, producer_epoch=identity.producer_epoch)
-        ack = self._nodes.call(lambda node, seconds: node.log.Produce(request, timeout=seconds))
-        self._sequences[topic, partition] = (sequence + len(records)) & _INT31
-        self._identity = identity
-        return ack.base_offset
+    async def drain(self, waiter: Waiter, timeout: float | None) -> None:
+        deadline = Deadline(timeout)
+        for receipt in self.sender.hurry():
+            await wait_for_producer(waiter, receipt.reported, deadline)
+
+    async def close(self, waiter: Waiter, timeout: float | None) -> None:
+        self.sender.refuse(closed("producer"), closes=True)
+        try:
+            with contextlib.suppress(TimeoutError):
+                await self.drain(waiter, timeout)
+        finally:
+            self.sender.fail_all(JangadaError("the producer was closed before the record was acknowledged", "CLOSED"))

@@ -1,7 +1,7 @@
 """What is written to a topic, and what is read from it."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 Data = bytes | str | None
@@ -15,7 +15,7 @@ class Message:
     value: Data
     key: Data = None
     headers: Headers = ()
-    timestamp_ms: int | None = None  # since 1970; None: the node's clock
+    timestamp_ms: int | None = None  # since 1970; None: the node's clock, or with compression this machine's
     partition: int | None = None  # None: where Kafka's clients put the key; without a key, the partitions in turn
 
 
@@ -24,6 +24,11 @@ class Position(NamedTuple):
 
     partition: int
     offset: int
+
+
+class TopicPartition(NamedTuple):
+    topic: str
+    partition: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,3 +41,4 @@ class Record:
     value: bytes | None
     headers: tuple[tuple[str, bytes | None], ...]
     timestamp_ms: int
+    topic: str = field(default="", compare=False)

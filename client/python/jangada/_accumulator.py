@@ -1,0 +1,102 @@
+"""The records that a producer holds: a queue for each partition, within a bound of bytes.
+
+The sender's lock guards all of it.
+"""
+
+import collections
+import time
+from typing import NamedTuple
+
+from ._delivery import Receipt
+from ._errors import JangadaError
+from ._partition_queue import FORGOTTEN, Batch, PartitionQueue
+from ._topics import PartitionCounts
+from ._waiting import Signal
+
+BATCHES_BEYOND_BOUND = 2  # a partition may always hold so many, so that one that is down does not stop the others
+MAX_KEPT_FAILURES = 1024
+
+
+class _Failure(NamedTuple):
+    error: JangadaError
+    receipt: Receipt
+    records: range
+
+    def is_known(self) -> bool:
+        return self.receipt.watched.issuperset(self.records)
+
+
+def aborted(cause: object) -> JangadaError:
+    return JangadaError(f"the transaction is aborted; do its work again ({cause})", "TRANSACTION_ABORTED",
+                        retriable=True)
+
+
+class Accumulator:
+    def __init__(self, counts: PartitionCounts, batch_bytes: int, buffer_bytes: int, transactional: bool) -> None:
+        self.queues: dict[tuple[str, int], PartitionQueue] = {}
+        self.active: dict[PartitionQueue, None] = {}  # those with batches; the one that has waited longest first
+        self.size = 0
+        self.room = Signal()  # is set and replaced whenever bytes become free
+        self.unreported: set[Receipt] = set()
+        self.finished: list[Receipt] = []
+        self.doom: JangadaError | None = None  # why the transaction cannot be committed
+        self._counts = counts
+        self._batch_bytes = batch_bytes
+        self._buffer_bytes = buffer_bytes
+        self._transactional = transactional
+        self._failures: collections.deque[_Failure] = collections.deque()
+
+    def open_batch(self, topic: str, partition: int, beyond_bound: bool) -> Batch | None:
+        """None: wait for `room`."""
+        if (queue := self.queues.get((topic, partition))) is None:
+            queue = PartitionQueue(topic, partition, self._batch_bytes, may_renumber=not self._transactional)
+            self.queues[topic, partition] = queue
+        queue.open = None
+        if self.size >= self._buffer_bytes and len(queue.batches) >= BATCHES_BEYOND_BOUND and not beyond_bound:
+            return None
+        queue.open = Batch(Receipt(partition), time.monotonic(), time.time_ns() // 1_000_000)
+        queue.batches.append(queue.open)
+        self.active[queue] = None
+        self.unreported.add(queue.open.receipt)
+        return queue.open
+
+    def free_waiters(self) -> None:
+        room, self.room = self.room, Signal()
+        room.set()
+
+    def collect(self, queue: PartitionQueue) -> None:
+        """Moves what the queue has finished into the receipts."""
+        finished = queue.take_finished()
+        for batch in finished:
+            outcome = batch.outcome
+            assert outcome is not None
+            if isinstance(outcome, JangadaError):
+                outcome = self._note_failure(queue, batch, outcome)
+            batch.receipt.add(batch.first, outcome)
+            self.size -= batch.size
+            if batch.is_last:
+                self.finished.append(batch.receipt)
+        if not queue.batches:
+            self.active.pop(queue, None)
+        if finished:
+            self.free_waiters()
+
+    def _note_failure(self, queue: PartitionQueue, batch: Batch, error: JangadaError) -> JangadaError:
+        if error.code == "UNKNOWN_TOPIC":
+            self._counts.forget(queue.topic)
+        if self._transactional:
+            if error.code != "TRANSACTION_ABORTED" and (error.retriable or error.code in FORGOTTEN):
+                error = aborted(error)
+            error = error.copy(maybe_done=False)
+            error.retriable |= error.code == "TRANSACTION_ABORTED"
+            self.doom = self.doom or error
+        while self._failures and self._failures[0].is_known():
+            self._failures.popleft()
+        if len(self._failures) < MAX_KEPT_FAILURES:
+            self._failures.append(_Failure(error, batch.receipt, range(batch.first, batch.first + len(batch.records))))
+        return error
+
+    def take_unknown_failure(self) -> JangadaError | None:
+        """The first failure since the last call that the program has not learned of from a delivery."""
+        failures, self._failures = self._failures, collections.deque()
+        return next((failure.error.copy() for failure in failures if not failure.is_known()), None)

@@ -1,0 +1,69 @@
+"""The client's single calls, which block: topics, and the offsets of groups without members."""
+
+from collections.abc import Mapping
+
+from ._errors import JangadaError, from_failures
+from ._nodes import Nodes
+from ._reading import Isolation, ReadOptions, list_offsets
+from ._records import TopicPartition
+from .v1 import admin_pb2, auth_pb2, group_pb2
+
+Settings = Mapping[str, str | int | float | bool]
+
+
+def _text(key: str, value: str | int | float | bool) -> str:
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if not isinstance(value, str | int | float):
+        raise TypeError(f"the value of {key} is text, a number or a bool, not {type(value).__name__}")
+    return str(int(value) if isinstance(value, float) and value.is_integer() else value)
+
+
+def whoami(nodes: Nodes) -> str:
+    request = auth_pb2.WhoAmIRequest()
+    return nodes.call(lambda node, seconds: node.auth.WhoAmI(request, timeout=seconds)).principal
+
+
+def create_topic(nodes: Nodes, name: str, partitions: int, replicas: int | None, configs: Settings | None,
+                 exist_ok: bool) -> None:
+    request = admin_pb2.CreateTopicRequest(name=name, partitions=partitions, replication_factor=replicas or 0,
+                                           configs={key: _text(key, value) for key, value in (configs or {}).items()})
+    try:
+        nodes.call(lambda node, seconds: node.admin.CreateTopic(request, timeout=seconds))
+    except JangadaError as error:
+        if not (exist_ok and error.code == "ALREADY_EXISTS"):
+            raise
+
+
+def delete_topic(nodes: Nodes, name: str) -> None:
+    request = admin_pb2.DeleteTopicRequest(name=name)
+    nodes.call(lambda node, seconds: node.admin.DeleteTopic(request, timeout=seconds))
+
+
+def topics(nodes: Nodes) -> dict[str, int]:
+    request = admin_pb2.ListTopicsRequest()
+    answer = nodes.call(lambda node, seconds: node.admin.ListTopics(request, timeout=seconds))
+    return {topic.name: topic.partitions for topic in answer.topics}
+
+
+def end_offsets(nodes: Nodes, topic: str, isolation: Isolation) -> dict[int, int]:
+    partitions = [TopicPartition(topic, one.partition) for one in nodes.describe(topic).partitions]
+    ends = list_offsets(nodes, partitions, "end", ReadOptions(isolation=isolation).isolation)
+    return {where.partition: offset for where, offset in ends.items()}
+
+
+def commit(nodes: Nodes, group: str, topic: str, offsets: Mapping[int, int]) -> None:
+    if not offsets:
+        return
+    request = group_pb2.CommitOffsetsRequest(group=group)
+    for partition, offset in offsets.items():
+        request.offsets.add(topic=topic, partition=partition, offset=offset)
+    answer = nodes.call(lambda node, seconds: node.groups.CommitOffsets(request, timeout=seconds))
+    if answer.failed:
+        raise from_failures(answer.failed, len(offsets))
+
+
+def committed(nodes: Nodes, group: str, topic: str) -> dict[int, int]:
+    request = group_pb2.FetchOffsetsRequest(group=group)
+    answer = nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds))
+    return {one.partition: one.offset for one in answer.offsets if one.topic == topic and one.offset >= 0}

@@ -1,0 +1,195 @@
+"""What the blocking classes and asyncio's have in common: their arguments, and all that does not wait."""
+
+import math
+import os
+import re
+from collections.abc import Sequence
+from datetime import datetime
+
+from ._consumer import GroupOptions, Listener, Subscription
+from ._errors import JangadaError, closed
+from ._member import Request
+from ._nodes import Nodes
+from ._producer import Writer
+from ._reading import Isolation, OutOfRange, Place, ReadOptions
+from ._record_batch import Compression, codec_named
+from ._records import TopicPartition
+from ._security import File, choose
+from ._sender import SenderOptions
+from ._topics import PartitionCounts
+from ._transactions import Transactions
+from ._waiting import Deadline, Waiter
+
+MAX_BATCH_BYTES = 4 << 20
+MAX_SECONDS = 86_400
+GRACE_SECONDS = 1.0  # for the `produce` calls of other threads to end before the client does
+
+
+def _check_range(name: str, value: float, least: float, most: float, unit: str) -> None:
+    if isinstance(value, bool) or not isinstance(value, int | float) or not least <= value <= most:
+        limit = "on" if most == math.inf else f"to {most}"
+        raise ValueError(f"{name} is a number of {unit} from {least} {limit}, not {value!r}")
+
+
+class BaseClient:
+    def __init__(self, bootstrap: str | Sequence[str] | None = None, *, timeout: float = 30.0, tls: bool | None = None,
+                 tls_dir: File = None, tls_ca: File = None, tls_cert: File = None, tls_key: File = None,
+                 tls_server_name: str | None = None, user: str | None = None, password: str | None = None,
+                 password_file: File = None) -> None:
+        """`bootstrap` names the gRPC addresses of nodes, as a list or as "host:port,host:port"; by default those of
+        $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client uses these nodes only, so name several. Calls retry at the
+        next node for `timeout` seconds, then raise JangadaError.
+
+        The other arguments are the command line's options for TLS and the user, and default to the same variables, such
+        as $JANGADA_TLS_CA. Any of them turns TLS on, unless `tls` is False. Files are read once, here.
+        """
+        if bootstrap is None:
+            bootstrap = os.environ.get("JANGADA_BOOTSTRAP") or "127.0.0.1:7092"
+        addresses = [one.strip() for one in (bootstrap.split(",") if isinstance(bootstrap, str) else bootstrap)]
+        if not addresses or not all(re.fullmatch(r"[^\s/,]+:\d{1,5}", address) for address in addresses):
+            raise ValueError(f"bootstrap is host:port of one or more nodes, such as 127.0.0.1:7092, not {bootstrap!r}")
+        if not timeout > 0:
+            raise ValueError(f"timeout is a number of seconds above 0, not {timeout!r}")
+        security = choose(tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, server_name=tls_server_name,
+                          user=user, password=password, password_file=password_file)
+        self._nodes = Nodes(addresses, timeout, security)
+        self._counts = PartitionCounts(self._nodes)
+        self._writer = Writer(self._nodes, self._counts, SenderOptions())
+        self._users: set[BaseProducer | BaseConsumer] = set()  # those that are open
+
+    def _adopt(self, user: "BaseProducer | BaseConsumer") -> None:
+        if self._nodes.is_closed:
+            raise closed("client")
+        self._users.add(user)
+
+    async def _close(self, waiter: Waiter, timeout: float | None, is_failing: bool = False,
+                     has_finished_work: bool = False) -> None:
+        deadline = Deadline(timeout)
+        errors: list[Exception] = []
+        try:
+            await self._writer.close(waiter, GRACE_SECONDS if timeout is None else min(timeout, GRACE_SECONDS))
+            # Producers come first: what a consumer commits may count on their records.
+            for user in sorted(self._users.copy(), key=lambda user: isinstance(user, BaseConsumer)):
+                try:
+                    if isinstance(user, BaseProducer):
+                        await user._close(waiter, deadline.left(), is_failing)
+                    else:
+                        await user._close(waiter, deadline.left(), has_finished_work and not errors)
+                except Exception as error:
+                    errors.append(error)
+        finally:
+            self._nodes.close()
+        if errors:
+            raise errors[0]
+
+
+class BaseProducer:
+    def __init__(self, client: BaseClient, *, compression: Compression = "none", linger: float = 0.0,
+                 batch_bytes: int = SenderOptions.batch_bytes, buffer_bytes: int = SenderOptions.buffer_bytes,
+                 transactional_id: str | None = None, transaction_timeout: float = 60.0) -> None:
+        """A batch waits `linger` seconds for more records. `send` waits while `buffer_bytes` are unacknowledged.
+
+        With a `transactional_id`, which stays the same when the program is restarted, all records are sent in
+        transactions; the cluster aborts one that takes longer than `transaction_timeout` seconds.
+        """
+        _check_range("linger", linger, 0, MAX_SECONDS, "seconds")
+        _check_range("batch_bytes", batch_bytes, 1, MAX_BATCH_BYTES, "bytes")
+        _check_range("buffer_bytes", buffer_bytes, 1, math.inf, "bytes")
+        _check_range("transaction_timeout", transaction_timeout, 0.001, MAX_SECONDS, "seconds")
+        if transactional_id is not None and not (isinstance(transactional_id, str) and transactional_id):
+            raise ValueError(f"transactional_id is a name or None, not {transactional_id!r}")
+        self._client = client
+        self._writer = Writer(client._nodes, client._counts, SenderOptions(
+            linger, batch_bytes, buffer_bytes, codec_named(compression), transactional_id or ""))
+        self._transactions = None if transactional_id is None else Transactions(
+            client._nodes, self._writer.sender, transactional_id, transaction_timeout)
+        self._on_made()
+        client._adopt(self)
+
+    def _on_made(self) -> None:
+        pass
+
+    def _transactional(self) -> Transactions:
+        if self._transactions is None:
+            raise ValueError("transactions need a producer with a transactional_id")
+        return self._transactions
+
+    async def _begin(self, waiter: Waiter, consumer: "BaseConsumer | None") -> None:
+        await self._transactional().begin(waiter, consumer._subscription if consumer else None)
+
+    async def _flush(self, waiter: Waiter, timeout: float | None) -> None:
+        await self._writer.drain(waiter, timeout)
+        if error := self._writer.sender.take_failure():
+            raise error
+
+    async def _close(self, waiter: Waiter, timeout: float | None, is_failing: bool = False) -> None:
+        """While another exception is on its way, it raises none of its own."""
+        error: JangadaError | None = None
+        try:
+            if self._transactions:
+                self._writer.sender.refuse(closed("producer"), closes=True)
+                await self._transactions.abort(waiter)
+        except JangadaError as failure:
+            error = failure
+        finally:
+            await self._writer.close(waiter, timeout)
+            self._client._users.discard(self)
+        if not self._transactions:
+            error = self._writer.sender.take_failure()
+        if error and not is_failing:
+            raise error
+
+
+class BaseConsumer:
+    def __init__(self, client: BaseClient, group: str, topics: str | Sequence[str], *, start: Place = "beginning",
+                 out_of_range: OutOfRange = "error", isolation: Isolation = "read_committed", auto_commit: bool = True,
+                 on_assign: Listener | None = None, on_revoke: Listener | None = None, on_lost: Listener | None = None,
+                 session_timeout: float = 45.0, max_poll_interval: float = 300.0, instance_id: str | None = None,
+                 client_id: str = "jangada-python") -> None:
+        """It joins `group` with its first poll. `start` counts where the group has no offset, and `out_of_range` where
+        the log no longer has it. With `auto_commit`, to poll again says that the records of the last poll are done.
+
+        The callbacks run within `poll` and get a list of partitions: `on_assign` before their first record, `on_revoke`
+        while their offsets can still be committed, `on_lost` when that is too late.
+        """
+        names = [topics] if isinstance(topics, str) else list(topics)
+        if not group or not names:
+            raise ValueError("a consumer needs the name of a group and at least one topic")
+        if not isinstance(start, datetime) and start not in ("beginning", "end"):
+            raise ValueError(f"start is 'beginning', 'end' or a datetime, not {start!r}")
+        _check_range("session_timeout", session_timeout, 6, 1800, "seconds")
+        _check_range("max_poll_interval", max_poll_interval, 1, 1800, "seconds")
+        subscribe = Request.Subscribe(group=group, topics=names, client_id=client_id, instance_id=instance_id or "",
+                                      session_timeout_ms=round(session_timeout * 1000),
+                                      rebalance_timeout_ms=round(max_poll_interval * 1000))
+        self._client = client
+        self._subscription = Subscription(client._nodes, GroupOptions(
+            subscribe, start, ReadOptions(out_of_range, isolation), auto_commit, on_assign, on_revoke, on_lost))
+        client._adopt(self)
+
+    @property
+    def closed(self) -> bool:
+        return self._subscription.is_closed
+
+    def assignment(self) -> list[TopicPartition]:
+        return self._subscription.assignment()
+
+    def positions(self) -> dict[TopicPartition, int]:
+        """The offset to read next, of the assigned partitions in which it is known."""
+        return self._subscription.positions()
+
+    def seek(self, partition: tuple[str, int], offset: int) -> None:
+        self._subscription.seek(partition, offset)
+
+    def pause(self, *partitions: tuple[str, int]) -> None:
+        """Polls return none of their records until `resume`, or until the next rebalance."""
+        self._subscription.set_paused(partitions, True)
+
+    def resume(self, *partitions: tuple[str, int]) -> None:
+        self._subscription.set_paused(partitions, False)
+
+    async def _close(self, waiter: Waiter, timeout: float | None, has_finished_work: bool = False) -> None:
+        try:
+            await self._subscription.close(waiter, timeout, has_finished_work)
+        finally:
+            self._client._users.discard(self)

@@ -1,0 +1,251 @@
+"""A membership in a consumer group: Join streams, heartbeats and commits. A broken stream moves no partitions."""
+
+import atexit
+import itertools
+import queue
+import threading
+import time
+import weakref
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+
+import grpc
+
+from ._errors import LOG, JangadaError, from_detail, from_failures
+from ._nodes import Node, Nodes, StreamHandle
+from ._records import TopicPartition
+from ._waiting import BLOCKING, Signal, run, start_thread
+from .v1 import group_pb2
+
+Request = group_pb2.GroupMemberRequest
+HEARTBEAT_SECONDS = 0.5  # their acks tell of a rebalance
+LEAVE_AT_EXIT_SECONDS = 1.0
+
+
+@dataclass(eq=False)
+class Lease:
+    """One assignment. The group revokes it and the consumer releases it, or it is lost: others may read already."""
+
+    member_id: str
+    generation: int
+    partitions: list[TopicPartition]
+    is_revoked: bool = False
+    is_released: bool = False
+    is_lost: bool = False
+
+
+@dataclass
+class Commit:
+    offsets: int
+    done: Signal = field(default_factory=Signal)
+    error: JangadaError | None = None
+
+    def finish(self, error: JangadaError | None) -> "Commit":
+        self.error = error
+        self.done.set()
+        return self
+
+
+class _Stream:
+    def __init__(self) -> None:
+        self.outbox: queue.SimpleQueue[Request | None] = queue.SimpleQueue()
+        self.heard_at = time.monotonic()
+        self.is_settled = False  # the node has said what the member holds
+        self.owes_release = False
+        self.commits: dict[int, Commit] = {}
+
+
+class Member:
+    """Safe to share between threads. It calls `on_news` when `lease` has changed, and at its end."""
+
+    def __init__(self, nodes: Nodes, subscribe: Request.Subscribe, on_news: Callable[[], object]) -> None:
+        self.lease: Lease | None = None  # the newest
+        self.polled_at: float | None = None  # when the program's last poll ended; None: it is in one
+        self.ended = Signal()
+        self.error: JangadaError | None = None  # why it has ended, unless it has left
+        self._nodes = nodes
+        self._subscribe = subscribe  # names member id and generation once they are known
+        self._on_news = on_news
+        self._handle = StreamHandle()
+        self._lock = threading.RLock()  # guards the leases, and all below
+        self._held: list[Lease] = []
+        self._stream: _Stream | None = None
+        self._is_leaving = False
+        self._numbers = itertools.count()
+        _ALL.add(self)
+        start_thread("member", self._run)
+
+    def commit(self, lease: Lease, offsets: Sequence[group_pb2.GroupOffset]) -> Commit:
+        """One try."""
+        commit = Commit(len(offsets))
+        with self._lock:
+            if lease.is_lost or lease.is_released:
+                return commit.finish(JangadaError("the group went on without this member, and others read its records "
+                                                  "again; poll to join it anew", "FAILED_PRECONDITION"))
+            if self._stream is None or not self._stream.is_settled:
+                return commit.finish(JangadaError("the group's coordinator does not answer", "UNAVAILABLE", True))
+            number = next(self._numbers)
+            self._stream.commits[number] = commit
+            self._stream.outbox.put(Request(commit=Request.Commit(number=number, offsets=offsets)))
+        return commit
+
+    def release(self, lease: Lease) -> None:
+        with self._lock:
+            lease.is_released = True
+            self._held = [one for one in self._held if one is not lease]
+            self._answer_revoke()
+
+    def leave(self) -> None:
+        """A static member only falls silent, so that its successor gets its partitions without a rebalance."""
+        with self._lock:
+            if self._is_leaving:
+                return
+            self._is_leaving = True
+            self._lose()
+            if self._subscribe.instance_id or not (self._stream or self._subscribe.member_id):
+                self.cancel()
+            elif self._stream:
+                self._stream.outbox.put(Request(leave=Request.Leave()))
+        self._on_news()
+
+    def cancel(self) -> None:
+        self._handle.cancel()
+
+    def _lose(self) -> None:
+        for lease in self._held:
+            lease.is_lost = True
+        self._held = []
+
+    def _answer_revoke(self) -> None:
+        if (stream := self._stream) and stream.owes_release and not self._held and not self._is_leaving:
+            stream.owes_release = stream.is_settled = False
+            stream.outbox.put(Request(released=Request.Released()))
+
+    def _run(self) -> None:
+        try:
+            while not self._handle.is_cancelled:
+                try:
+                    node = self._nodes.reach()
+                except JangadaError as error:
+                    if not (error.retriable and self._nodes.reached_a_node) or self._is_leaving:
+                        raise
+                    LOG.warning("the member of group %s goes on trying: %s", self._subscribe.group, error)
+                    continue
+                if self._talk(node):
+                    break
+                self._nodes.pass_over(node)
+        except Exception as failure:
+            self.error = self._nodes.explain(failure)
+        with self._lock:
+            self._lose()
+        self.ended.set()
+        self._on_news()
+
+    def _talk(self, node: Node) -> bool:
+        """One stream. True: the member has left."""
+        stream = _Stream()
+        with self._lock:
+            stream.outbox.put(Request(subscribe=self._subscribe))
+            if self._is_leaving:
+                stream.outbox.put(Request(leave=Request.Leave()))
+            self._stream = stream
+        try:
+            for response in self._handle.hold(node.groups.Join(self._requests(stream))):
+                stream.heard_at = time.monotonic()
+                self._hear(stream, response)
+            return self._is_leaving
+        except grpc.RpcError as failure:
+            if not (error := node.error_of(failure)).retriable:
+                raise error from None
+            return self._handle.is_cancelled
+        finally:
+            with self._lock:
+                self._stream = None
+            stream.outbox.put(None)
+            for commit in stream.commits.values():
+                commit.finish(JangadaError("the stream to the group's coordinator broke", "UNAVAILABLE", True, True))
+
+    def _requests(self, stream: _Stream) -> Iterator[Request]:
+        beat_at = time.monotonic() + HEARTBEAT_SECONDS
+        while True:
+            try:
+                if (request := stream.outbox.get(timeout=max(beat_at - time.monotonic(), 0))) is None:
+                    return
+                yield request
+            except queue.Empty:
+                pass
+            if (now := time.monotonic()) >= beat_at:
+                beat_at = now + HEARTBEAT_SECONDS
+                self._watch(stream, now)
+                if not self._is_leaving:
+                    yield Request(heartbeat=Request.Heartbeat())
+
+    def _watch(self, stream: _Stream, now: float) -> None:
+        """Leaves a node that hangs, and leaves the group if the program does."""
+        patience = self._nodes.attempt_seconds
+        if self._subscribe.member_id:
+            patience = min(patience, self._subscribe.session_timeout_ms / 2000)
+        with self._lock:
+            if stream is self._stream and now - stream.heard_at > max(patience, 4 * HEARTBEAT_SECONDS):
+                self._handle.interrupt()
+        limit = self._subscribe.rebalance_timeout_ms / 1000
+        if (polled_at := self.polled_at) is not None and now - polled_at > limit and not self._is_leaving:
+            LOG.warning("the consumer leaves group %s, since it has not polled for %g s (max_poll_interval)",
+                        self._subscribe.group, limit)
+            self.leave()
+
+    def _hear(self, stream: _Stream, response: group_pb2.GroupMemberResponse) -> None:
+        kind = response.WhichOneof("message")
+        if kind == "commit_ack":
+            ack = response.commit_ack
+            with self._lock:
+                commit = stream.commits.pop(ack.number)
+            commit.finish(from_detail(ack.error) if ack.HasField("error") else
+                          from_failures(ack.failed, commit.offsets) if ack.failed else None)
+            return
+        with self._lock:
+            if kind == "joined":
+                if response.joined.member_id != self._subscribe.member_id:
+                    self._lose()
+                self._subscribe.member_id = response.joined.member_id
+            elif kind == "assignment" and not self._is_leaving:
+                stream.is_settled = True
+                self._assign(response.assignment)
+            elif kind == "revoke":
+                stream.is_settled = stream.owes_release = True
+                if response.revoke.lost:
+                    self._lose()
+                for lease in self._held:
+                    lease.is_revoked = True
+                self._answer_revoke()
+            else:
+                return
+        self._on_news()
+
+    def _assign(self, assignment: group_pb2.GroupMemberResponse.Assignment) -> None:
+        if assignment.generation != self._subscribe.generation:
+            self._lose()
+        elif self._held and not self._held[-1].is_revoked:
+            return  # a new stream has taken the place of a broken one
+        self._subscribe.generation = assignment.generation
+        self.lease = Lease(self._subscribe.member_id, assignment.generation,
+                           sorted(TopicPartition(one.topic, one.partition) for one in assignment.partitions))
+        self._held.append(self.lease)
+
+    def skip_revoked(self) -> None:
+        """For a consumer that holds no lease: releases those that were revoked before it saw them."""
+        with self._lock:
+            for lease in [one for one in self._held if one.is_revoked]:
+                self.release(lease)
+
+
+_ALL: weakref.WeakSet[Member] = weakref.WeakSet()
+
+
+@atexit.register
+def _leave_all() -> None:
+    members = list(_ALL)
+    for member in members:
+        member.leave()
+    for member in members:
+        run(BLOCKING.wait(member.ended, LEAVE_AT_EXIT_SECONDS))

@@ -1,0 +1,161 @@
+"""Client, Producer and Consumer for asyncio. Arguments and rules are those of the blocking classes of the same names.
+
+    async with jangada.aio.Client("127.0.0.1:7092") as client:
+        await client.produce("events", "logged in", key="alice")
+"""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping, Sequence
+from typing import TypeVar
+
+from . import _admin
+from ._base import BaseClient, BaseConsumer, BaseProducer
+from ._delivery import AsyncDelivery as Delivery
+from ._errors import JangadaError
+from ._producer import check
+from ._read_ahead import ReadAhead
+from ._reading import Isolation, OutOfRange, ReadOptions, Start, read_topic
+from ._records import Data, Headers, Message, Position, Record, TopicPartition
+from ._waiting import ASYNCIO, Signal
+
+__all__ = ["Client", "Consumer", "Delivery", "Producer"]
+
+Self = TypeVar("Self")
+_RECORDS_PER_TURN = 500  # then other tasks run
+
+
+class Client(BaseClient):
+    """A connection to a cluster; tasks may share it."""
+
+    async def close(self, timeout: float | None = None) -> None:
+        await self._close(ASYNCIO, timeout)
+
+    async def __aenter__(self: Self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        await self._close(ASYNCIO, None, is_failing=kind is not None, has_finished_work=kind is None)
+
+    async def whoami(self) -> str:
+        return await asyncio.to_thread(_admin.whoami, self._nodes)
+
+    async def create_topic(self, name: str, *, partitions: int = 1, replicas: int | None = None,
+                           configs: _admin.Settings | None = None, exist_ok: bool = False) -> None:
+        await asyncio.to_thread(_admin.create_topic, self._nodes, name, partitions, replicas, configs, exist_ok)
+        self._counts.forget(name)
+
+    async def delete_topic(self, name: str) -> None:
+        await asyncio.to_thread(_admin.delete_topic, self._nodes, name)
+
+    async def topics(self) -> dict[str, int]:
+        return await asyncio.to_thread(_admin.topics, self._nodes)
+
+    async def produce(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
+                      timestamp_ms: int | None = None, partition: int | None = None) -> Position:
+        return (await self.produce_many(topic, [Message(value, key, headers, timestamp_ms, partition)]))[0]
+
+    async def produce_many(self, topic: str, messages: Iterable[Message]) -> list[Position]:
+        return await self._writer.write(ASYNCIO, topic, messages)
+
+    async def consume(self, topic: str, *, start: Start = "beginning", partitions: Sequence[int] | None = None,
+                      follow: bool = False, out_of_range: OutOfRange = "error",
+                      isolation: Isolation = "read_committed") -> AsyncGenerator[Record, None]:
+        """Start and end are fixed when the iteration begins."""
+        options = ReadOptions(out_of_range, isolation)
+        reading = await asyncio.to_thread(read_topic, self._nodes, topic, start, partitions, follow, options)
+        news = Signal()
+        ahead = ReadAhead(self._nodes, [reading.pieces], lambda: news.set())
+        try:
+            while True:
+                news = Signal()
+                pieces = ahead.take(_RECORDS_PER_TURN)
+                for piece in pieces:
+                    for record in piece.records:
+                        yield record
+                if ahead.has_ended():
+                    return
+                await (asyncio.sleep(0) if pieces else ASYNCIO.wait(news))
+        except JangadaError as error:
+            if not (follow and error.code == "CLOSED"):
+                raise
+        finally:
+            ahead.cancel()
+
+    async def end_offsets(self, topic: str, *, isolation: Isolation = "read_committed") -> dict[int, int]:
+        return await asyncio.to_thread(_admin.end_offsets, self._nodes, topic, isolation)
+
+    async def commit(self, group: str, topic: str, offsets: Mapping[int, int]) -> None:
+        await asyncio.to_thread(_admin.commit, self._nodes, group, topic, offsets)
+
+    async def committed(self, group: str, topic: str) -> dict[int, int]:
+        return await asyncio.to_thread(_admin.committed, self._nodes, group, topic)
+
+
+class Consumer(BaseConsumer):
+    """A member of a consumer group. Its callbacks may be coroutines. A poll that is cancelled loses no record."""
+
+    async def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record]:
+        await asyncio.sleep(0)  # other tasks run even while records never run out
+        return await self._subscription.poll(ASYNCIO, timeout, max_records)
+
+    async def __aiter__(self) -> AsyncIterator[Record]:
+        while not self.closed:
+            for record in await self.poll(max_records=1):
+                yield record
+
+    async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
+        await self._subscription.commit(ASYNCIO, offsets)
+
+    async def close(self, timeout: float | None = None) -> None:
+        await self._close(ASYNCIO, timeout)
+
+    async def __aenter__(self: Self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        await self._close(ASYNCIO, None, has_finished_work=kind is None)
+
+
+class Producer(BaseProducer):
+    """It takes its transactional id over in `async with`, or at its first transaction."""
+
+    async def send(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
+                   timestamp_ms: int | None = None, partition: int | None = None) -> Delivery:
+        """Returns once the record is queued. Await the delivery for its position."""
+        if headers or timestamp_ms is not None or not (placed := self._writer.join(topic, value, key, partition)):
+            placed = await self._writer.send(ASYNCIO, topic, check(value, key, headers, timestamp_ms, partition))
+        return Delivery(placed)
+
+    async def flush(self, timeout: float | None = None) -> None:
+        await self._flush(ASYNCIO, timeout)
+
+    @contextlib.asynccontextmanager
+    async def transaction(self, consumer: Consumer | None = None) -> AsyncIterator[None]:
+        await self.begin_transaction(consumer)
+        try:
+            yield
+        except BaseException:
+            await self.abort_transaction()
+            raise
+        await self.commit_transaction()
+
+    async def begin_transaction(self, consumer: Consumer | None = None) -> None:
+        await self._begin(ASYNCIO, consumer)
+
+    async def commit_transaction(self) -> None:
+        await self._transactional().commit(ASYNCIO)
+
+    async def abort_transaction(self) -> None:
+        await self._transactional().abort(ASYNCIO)
+
+    async def close(self, timeout: float | None = None) -> None:
+        await self._close(ASYNCIO, timeout)
+
+    async def __aenter__(self) -> "Producer":
+        if self._transactions:
+            await self._transactions.prepare(ASYNCIO)
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        await self._close(ASYNCIO, None, is_failing=kind is not None)

@@ -1,0 +1,171 @@
+"""The installed Python consumer against three nodes. python_package_test.py runs this file."""
+
+import asyncio
+import itertools
+import unittest
+from typing import Any
+
+import jangada
+from jangada import Consumer, JangadaError, Message, Record
+
+from tests.packages.python_support import WAIT, ClusterCase
+from tests.packages.support import wait_until
+
+
+class ConsumerTest(ClusterCase):
+    """A test's group has the name of its topic."""
+
+    def consumer(self, **options: Any) -> Consumer:
+        return Consumer(self.client, self.topic, self.topic, **options)
+
+    def write(self, count: int, partition: int = 0) -> None:
+        self.client.produce_many(self.topic, [Message(str(number), partition=partition) for number in range(count)])
+
+    def read(self, consumer: Consumer, count: int) -> list[Record]:
+        records: list[Record] = []
+        wait_until(lambda: records.extend(consumer.poll(1, count - len(records))) or len(records) == count, WAIT,
+                   f"{count} records")
+        return records
+
+    def committed(self) -> dict[int, int]:
+        return self.client.committed(self.topic, self.topic)
+
+    def test_members_share_several_topics_and_hand_over_without_doubles(self) -> None:
+        self.client.create_topic("second")
+        topics, events, read = [self.topic, "second"], [], []
+        first = Consumer(self.client, self.topic, topics, on_assign=lambda some: events.append(("assign", len(some))),
+                         on_revoke=lambda some: events.append(("revoke", len(some))))
+        second, numbers = Consumer(self.client, self.topic, topics), itertools.count()
+
+        def turn(*consumers: Consumer) -> list[int]:
+            self.client.produce(topics[(number := next(numbers)) % 2], str(number))
+            read.extend(record for consumer in consumers for record in consumer.poll(0.02))
+            return [len(consumer.assignment()) for consumer in consumers]
+
+        wait_until(lambda: turn(first) and read, WAIT, "the first records")
+        wait_until(lambda: turn(first, second) == [2, 2], WAIT, "an even share")
+        with first:
+            turn(first, second)
+        wait_until(lambda: turn(second) == [4], WAIT, "the rest")
+        count = next(numbers)
+        read += self.read(second, count - len(read)) if len(read) < count else []
+        self.assertEqual(sorted((int(record.value), record.topic) for record in read),
+                         [(number, topics[number % 2]) for number in range(count)])
+        self.assertEqual(events, [("assign", 4), ("revoke", 4), ("assign", 2), ("revoke", 2)])
+
+    def test_only_records_that_are_done_are_committed(self) -> None:
+        self.write(9)
+        with self.assertRaises(KeyError), self.consumer() as consumer:
+            for record in consumer:
+                if record.offset == 3:
+                    raise KeyError
+        self.assertEqual(self.committed(), {0: 3})
+        with self.consumer() as consumer:
+            self.assertEqual([record.offset for record in self.read(consumer, 2)], [3, 4])
+        self.assertEqual(self.committed(), {0: 5})
+        with self.consumer() as consumer:
+            self.read(consumer, 4)
+            wait_until(lambda: not consumer.poll(0.1) and self.committed() == {0: 9}, WAIT, "a commit by polling")
+
+    def test_the_program_steers_positions_and_commits(self) -> None:
+        self.write(5)
+        here = jangada.TopicPartition(self.topic, 0)
+        with self.consumer(auto_commit=False, start="end") as consumer:
+            wait_until(lambda: not consumer.poll(0.1) and consumer.positions().get(here) == 5, WAIT, "the start")
+            consumer.pause(here)
+            consumer.seek(here, 1)
+            self.write(1, partition=1)
+            self.assertEqual((self.read(consumer, 1)[0].partition, consumer.poll(0.1)), (1, []))
+            consumer.resume(here)
+            self.assertEqual(self.read(consumer, 1)[0].offset, 1)
+            consumer.commit()
+            self.assertEqual(self.committed(), {0: 2, 1: 1, 2: 0})
+            consumer.commit({here: 4})
+            self.refused("FAILED_PRECONDITION", consumer.seek, ("another", 0), 0)
+        self.assertEqual(self.committed()[0], 4)
+
+    def test_offsets_that_retention_has_passed_follow_the_policy(self) -> None:
+        self.write(9)
+        self.client.commit(self.topic, self.topic, {0: 2})
+        self.cluster.run("topic", "trim", self.topic, "--partition", "0", "--before", "7", "--yes")
+        self.assertRaisesRegex(JangadaError, "out_of_range='beginning'", self.values, start={0: 2})
+        with self.consumer() as consumer:
+            self.assertIn("out_of_range=", str(self.refused("OFFSET_OUT_OF_RANGE", consumer.poll, WAIT)))
+        with self.assertLogs("jangada") as logged:
+            self.assertEqual(self.values(start={0: 2}, out_of_range="beginning"), [b"7", b"8"])
+            self.assertEqual(self.values(start={0: 2}, out_of_range="end"), [])
+            self.assertEqual(self.read(self.consumer(out_of_range="beginning"), 1)[0].offset, 7)
+        self.assertIn("has no offset 2; reading goes on at 7", logged.output[0])
+
+    def test_the_death_of_each_node_moves_no_partitions(self) -> None:
+        events = []
+        consumer = self.consumer(on_assign=events.append, on_revoke=events.append, on_lost=events.append)
+        self.write(1)
+        self.read(consumer, 1)
+        for node in (1, 2, 3):
+            self.cluster.kill(node)
+            try:
+                self.write(1)
+                self.assertEqual(self.read(consumer, 1)[0].offset, node)
+                consumer.commit()
+            finally:
+                self.cluster.start(node)
+        self.assertEqual((self.committed(), len(events)), ({0: 4}, 1))
+
+    def test_a_member_that_stops_polling_loses_its_partitions_and_cannot_commit(self) -> None:
+        self.write(3)
+        lost = []
+        slow = self.consumer(max_poll_interval=1, auto_commit=False, on_lost=lost.extend)
+        with self.assertLogs("jangada"):
+            self.read(slow, 1)
+            with self.consumer() as other:
+                self.assertEqual([record.offset for record in self.read(other, 2)], [0, 1])
+        self.refused("FAILED_PRECONDITION", slow.commit)
+        self.assertEqual((self.read(slow, 1)[0].offset, len(lost)), (2, 3))
+
+    def test_a_static_member_is_replaced_for_good(self) -> None:
+        self.write(1)
+        former = self.consumer(instance_id="one", auto_commit=False)
+        self.read(former, 1)
+        self.read(self.consumer(instance_id="one"), 1)
+        for _ in range(2):
+            self.assertRaisesRegex(JangadaError, "same instance_id", former.poll, WAIT)
+
+    def test_another_thread_closes(self) -> None:
+        self.write(1)
+        consumer, followed = self.consumer(), self.client.consume(self.topic, follow=True)
+        loops = [self.threads.submit(list, consumer), self.threads.submit(list, followed)]
+        wait_until(self.committed, WAIT, "a commit")
+        self.client.close()
+        self.assertEqual(len(loops[0].result(WAIT)), 1)
+        self.assertIsNone(loops[1].exception(WAIT))
+        self.refused("CLOSED", consumer.poll)
+        self.refused("CLOSED", self.client.topics)
+        self.assertRegex(self.cluster.run("group", "list"), rf"(?i){self.topic} .*empty")
+
+    def test_a_wrong_address_is_an_error(self) -> None:
+        with jangada.Client(self.proxy(lambda call: True), timeout=0.5) as client:
+            self.assertRaisesRegex(JangadaError, "does not answer", Consumer(client, "group", "topic").poll, WAIT)
+
+    def test_asyncio_awaits_callbacks_and_survives_cancelled_polls(self) -> None:
+        async def work() -> None:
+            async def on_revoke(partitions: object) -> None:
+                await consumer.commit()
+
+            async with (jangada.aio.Client(self.cluster.addresses(), timeout=WAIT) as client,
+                        jangada.aio.Consumer(client, self.topic, self.topic, auto_commit=False,
+                                             on_revoke=on_revoke) as consumer):
+                while not consumer.assignment():
+                    with self.assertRaises(TimeoutError):
+                        await asyncio.wait_for(consumer.poll(), 0.05)
+                await client.produce_many(self.topic, [Message("", partition=0)] * 3)
+                async for record in consumer:
+                    if record.offset == 1:
+                        break
+
+        asyncio.run(asyncio.wait_for(work(), WAIT))
+        self.assertEqual(self.committed(), {0: 2})
+
+
+if __name__ == "__main__":
+    unittest.main()
