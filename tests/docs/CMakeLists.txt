@@ -10,5 +10,6 @@ if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)
   set_tests_properties(examples_test grpc_api_test kafka_examples_test readme_test
     PROPERTIES FIXTURES_REQUIRED installed)
 
+  jangada_python_test(go_example_test TIMEOUT 600 LABELS docs)
   jangada_python_test(pages_test TIMEOUT 60)
 endif()

@@ -79,6 +79,17 @@ class ServiceTest(unittest.TestCase):
             headings = {call for heading, _, _, _ in self.of(language) for call in heading.split(", ")}
             self.assertEqual(set(calls()) - headings, NOT_IN_THE_LIBRARY if language == "cpp" else set(), language)
 
+    def test_every_service_and_call_is_named_where_it_is_shown(self):
+        page = PAGE.read_text()
+        sections = dict(part.split("\n", 1) for part in page.split("\n## "))
+        for file in (workshop.ROOT / "proto/jangada/v1").glob("*.proto"):
+            for service, body in re.findall(r"(?ms)^service (\w+) {(.*?)^}", file.read_text()):
+                self.assertIn(f"[`{service}`](../proto/jangada/v1/{file.name})", sections["# The gRPC API"])
+                if file.stem not in ("log", "admin", "group", "peer"):
+                    rows = "".join(re.findall(rf"(?m)^\| `{service}` \|.*", sections["The other calls"]))
+                    for call in re.findall(r"(?m)^  rpc (\w+)", body):
+                        self.assertIn(f"`{call}`", sections.get(service, rows), service)
+
     def test_expectations_can_fail(self):
         self.assertTrue(agrees({"a": "...", "b": [1]}, {"a": 7, "b": [1], "c": 0}))
         self.assertFalse(agrees({"a": 1}, {"a": 2}))

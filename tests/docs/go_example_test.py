@@ -1,0 +1,74 @@
+"""The Go example is generated and built by the commands of docs/grpc.md, and its programs go on while a node dies.
+
+The first run needs Go's module proxy.
+"""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from tests.fixture.local_cluster import ROOT, Cluster, wait_until
+
+COUNT, WAIT = 1000, 90
+
+
+class GoExampleTest(unittest.TestCase):
+    def setUp(self) -> None:
+        checkout = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = checkout / "docs" / "examples" / "go"
+        shutil.copytree(ROOT / "docs" / "examples" / "go", self.folder, ignore=shutil.ignore_patterns("bin", "jangada"))
+        (checkout / "proto").symlink_to(ROOT / "proto")
+        section = (ROOT / "docs" / "grpc.md").read_text().partition("\n## Go and other languages\n")[2]
+        commands = re.findall(r"(?ms)^```bash\n(.*?)^```$", section)[0]
+        built = subprocess.run(["bash", "-euc", f"{commands}go build ./..."], cwd=checkout, capture_output=True,
+                               text=True, timeout=450, check=False)
+        self.assertEqual(built.returncode, 0, built.stderr)
+        self.cluster = self.enterContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
+
+    def start(self, name: str, program: str, *words: str) -> subprocess.Popen[bytes]:
+        with open(self.folder / f"{name}.out", "wb") as out, open(self.folder / f"{name}.err", "wb") as errors:
+            process = subprocess.Popen([self.folder / "bin" / program, self.cluster.addresses(), *words], stdout=out,
+                                       stderr=errors)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def lines(self, file: str) -> list[str]:
+        return (self.folder / file).read_text().split("\n")[:-1]
+
+    def finish(self, name: str, process: subprocess.Popen[bytes]) -> None:
+        self.assertEqual(process.wait(WAIT), 0, self.lines(f"{name}.err"))
+
+    def test_two_members_share_the_payments_and_print_each_once(self) -> None:
+        members = {name: self.start(name, "member") for name in "ab"}
+
+        def shares() -> list[str]:
+            return sorted(line.split()[-2] for name in members for line in self.lines(f"{name}.err")[-1:])
+
+        def printed() -> list[str]:
+            return self.lines("a.out") + self.lines("b.out")
+
+        wait_until(lambda: shares() == ["1", "2"], WAIT, "the members to divide the partitions")
+        producer = self.start("producer", "producer", str(COUNT))
+        wait_until(lambda: len(printed()) >= COUNT // 10, WAIT, "the first payments")
+        self.cluster.kill(1)
+        self.finish("producer", producer)
+        wait_until(lambda: len(printed()) >= COUNT, WAIT, "all payments")
+        for name, member in members.items():
+            member.terminate()
+            self.finish(name, member)
+            self.assertTrue(self.lines(f"{name}.out"))
+        self.assertEqual(sorted(json.loads(line.split(" ", 3)[3])["id"] for line in printed()), list(range(COUNT)))
+
+        # The group goes on where they have stopped.
+        self.finish("producer", self.start("producer", "producer", "1"))
+        self.finish("c", self.start("c", "member", "1"))
+        self.assertEqual(self.lines("c.out")[0].split()[:2], ["0", str(sum(line[0] == "0" for line in printed()))])
+
+
+if __name__ == "__main__":
+    unittest.main()
