@@ -6,9 +6,11 @@
 
 namespace jangada::client {
 
-std::optional<Bytes> BatchWithin(size_t max_bytes, std::span<const Record> records) {
+std::optional<Bytes> BatchWithin(size_t max_bytes, std::span<const Record> records,
+                                 bool transactional) {
   for (const auto compression : {Compression::kNone, Compression::kGzip, Compression::kZstd}) {
     storage::BatchBuilder builder(compression);
+    if (transactional) builder.SetTransactional();
     for (const Record& record : records) builder.Add(record);
     if (builder.records_bytes() / kMostExpansion >= max_bytes) break;
     Result<Bytes> batch = builder.Build();

@@ -16,6 +16,7 @@ inline constexpr size_t kMostExpansion = 16;
 
 /// The records as one batch of at most `max_bytes`, in the first form that fits: plain, gzip, which
 /// every client reads, or zstd. nullopt: none does. REQUIRES: there are records.
-std::optional<Bytes> BatchWithin(size_t max_bytes, std::span<const Record> records);
+std::optional<Bytes> BatchWithin(size_t max_bytes, std::span<const Record> records,
+                                 bool transactional = false);
 
 }  // namespace jangada::client

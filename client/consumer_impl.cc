@@ -11,6 +11,8 @@ namespace {
 
 /// With very many partitions each may still fetch so much at a time.
 constexpr size_t kLeastFetchBytes = 64 << 10;
+/// A piece counts as so many bytes at least, so that pieces without batches have a bound too.
+constexpr size_t kLeastPieceBytes = 64;
 
 Error Missing(const TopicPartition& where, int64_t offset, int64_t instead) {
   return {ErrorCode::kDataCorrupt, "the record at offset " + std::to_string(offset) + " of '" +
@@ -19,11 +21,11 @@ Error Missing(const TopicPartition& where, int64_t offset, int64_t instead) {
                                        " is missing: the node answered " + std::to_string(instead)};
 }
 
-/// Where `batches` end, by their headers. Offsets have no holes in Jangada, so that a hole here
-/// means that records were lost on the way.
-Result<int64_t> EndOf(const TopicPartition& where, const std::vector<Bytes>& batches,
-                      int64_t next_offset) {
-  for (const Bytes& batch : batches) {
+/// Where reading goes on after an answer. A hole in that of a node without transactions means that
+/// records were lost on the way.
+Result<int64_t> EndOf(const TopicPartition& where, const Fetched& fetched, int64_t next_offset) {
+  if (fetched.may_have_holes) return std::max(next_offset, fetched.next_offset);
+  for (const Bytes& batch : fetched.batches) {
     TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch.view()));
     if (header.base_offset > next_offset) return Missing(where, next_offset, header.base_offset);
     next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
@@ -44,6 +46,7 @@ Result<std::vector<Record>> Decode(const ReadAhead::Piece& piece) {
                        piece.where.topic + "' partition " + std::to_string(piece.where.partition) +
                        " is damaged: " + decoded.error().message};
     }
+    if (piece.may_have_holes) next_offset = std::max(next_offset, header.base_offset);
     if (decoded->empty()) {  // its records were lost, and an operator has given them up
       next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
     }
@@ -54,7 +57,9 @@ Result<std::vector<Record>> Decode(const ReadAhead::Piece& piece) {
       records.push_back(std::move(record));
     }
   }
-  if (next_offset != piece.end) return Missing(piece.where, next_offset, piece.end);
+  if (next_offset > piece.end || (next_offset < piece.end && !piece.may_have_holes)) {
+    return Missing(piece.where, next_offset, piece.end);
+  }
   return records;
 }
 
@@ -90,11 +95,13 @@ Result<ConsumedRecords> Consumer::Impl::Poll(int64_t timeout_ms) {
     core_.loop.Post([self = shared_from_this(), where = piece->where,
                      generation = piece->generation,
                      bytes = piece->bytes] { self->Polled(where, generation, bytes); });
-    if (!ahead_.IsShown(piece->where, piece->generation)) continue;
+    // An answer without records would tell the caller that there are none, where more may follow.
+    if (piece->batches.empty() || !ahead_.IsShown(piece->where, piece->generation)) continue;
     return ConsumedRecords{.where = std::move(piece->where),
                            .records = std::move(records).value(),
                            .high_watermark = piece->high_watermark,
-                           .log_start_offset = piece->log_start_offset};
+                           .log_start_offset = piece->log_start_offset,
+                           .next_offset = piece->end};
   }
 }
 
@@ -230,7 +237,7 @@ void Consumer::Impl::AskStart(const TopicPartition& where, Partition* partition)
                     .at = partition->start->at(),
                     .timestamp_ms = partition->start->timestamp_ms()};
   if (MustAskEnd(*partition)) query = {.where = where, .at = OffsetQuery::At::kLatest};
-  core_.wire->ListOffsets(node, {query}, core_.options.try_timeout_ms,
+  core_.wire->ListOffsets(node, {query}, options_.isolation, core_.options.try_timeout_ms,
                           [self = weak_from_this(), where, generation = partition->generation,
                            node](const Reply<std::vector<Reply<OffsetAnswer>>>& reply) {
                             const auto impl = self.lock();
@@ -296,8 +303,12 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
   partition->asking = true;
   partition->asked_us = core_.loop.NowUs();
   if (partition->backoff_us == 0) ahead_.set_trouble(where, {});
-  core_.wire->Fetch(leader, where, partition->next_offset, FetchBytes(), options_.max_wait_ms,
-                    options_.max_wait_ms + options_.try_timeout_ms,
+  const FetchQuery query{.where = where,
+                         .offset = partition->next_offset,
+                         .max_bytes = FetchBytes(),
+                         .max_wait_ms = options_.max_wait_ms,
+                         .isolation = options_.isolation};
+  core_.wire->Fetch(leader, query, options_.max_wait_ms + options_.try_timeout_ms,
                     [self = weak_from_this(), where, generation = partition->generation,
                      leader](Reply<Fetched> reply) {
                       const auto impl = self.lock();
@@ -315,10 +326,10 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
   partition->backoff_us = 0;
   ahead_.set_trouble(where, {});
   Fetched& fetched = reply.value();
-  const auto end = EndOf(where, fetched.batches, partition->next_offset);
+  const auto end = EndOf(where, fetched, partition->next_offset);
   if (!end.ok()) return Fail(where, end.error());
   if (*end > partition->next_offset) {
-    const size_t bytes = BytesOf(fetched.batches);
+    const size_t bytes = std::max(kLeastPieceBytes, BytesOf(fetched.batches));
     partition->buffered_bytes += bytes;
     buffered_bytes_ += bytes;
     ahead_.Push({.where = where,
@@ -328,7 +339,8 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
                  .batches = std::move(fetched.batches),
                  .high_watermark = fetched.high_watermark,
                  .log_start_offset = fetched.log_start_offset,
-                 .bytes = bytes});
+                 .bytes = bytes,
+                 .may_have_holes = fetched.may_have_holes});
   } else {
     // Who is told at once that there is nothing must not ask at once again.
     const int64_t next_us = partition->asked_us + options_.retry_backoff_ms * 1000;

@@ -9,6 +9,7 @@
 #include "client/metadata.h"
 #include "client/node_ring.h"
 #include "client/tls_settings.h"
+#include "client/transaction_wire.h"
 #include "client/wire.h"
 #include "jangada/options.h"
 
@@ -23,6 +24,7 @@ struct Core {
       : options(std::move(client_options)),
         channels(MakeChannels(loop, options, std::move(tls))),
         wire(MakeGrpcWire(loop, *channels)),
+        transactions(MakeGrpcTransactionWire(loop, *channels)),
         nodes(options.bootstrap),
         metadata(loop, *wire, nodes, options) {}
 
@@ -33,6 +35,7 @@ struct Core {
   ThreadExecutor loop{"jangada-client"};
   const std::shared_ptr<Channels> channels;
   std::unique_ptr<Wire> wire;
+  std::unique_ptr<TransactionWire> transactions;
   NodeRing nodes;
   Metadata metadata;
 };

@@ -171,13 +171,14 @@ class GrpcProduceStream final : public ProduceStream {
   ~GrpcProduceStream() override { reactor_->Abandon(); }
 
   void Send(int64_t number, const TopicPartition& where, const Bytes& batch,
-            int64_t timeout_ms) override {
+            const std::string& transactional_id, int64_t timeout_ms) override {
     v1::ProduceStreamRequest request;
     request.set_number(number);
     v1::ProduceRequest* produce = request.mutable_produce();
     produce->set_topic(where.topic);
     produce->set_partition(where.partition);
     produce->set_batch(batch.data(), batch.size());
+    if (!transactional_id.empty()) produce->set_transactional_id(transactional_id);
     produce->set_timeout_ms(static_cast<int32_t>(std::min(timeout_ms, kMostProduceMs)));
     reactor_->Send(std::move(request));
   }

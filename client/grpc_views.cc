@@ -97,6 +97,12 @@ PartitionStateView ToView(const v1::PartitionState& state) {
       .health = ToView(state.health()),
       .problems = {},
       .why = state.why()};
+  if (state.has_holding_transaction()) {
+    const v1::HoldingTransaction& holding = state.holding_transaction();
+    view.holding_transaction = {.transactional_id = holding.transactional_id(),
+                                .last_stable_offset = holding.last_stable_offset(),
+                                .start_ms = holding.start_ms()};
+  }
   for (const v1::ReplicaProblem& problem : state.problems()) {
     view.problems.push_back({.node = problem.node_id(),
                              .condition = ToView(problem.condition()),
@@ -129,7 +135,8 @@ Fetched ToFetched(v1::FetchResponse& response) {
   Fetched fetched{.batches = {},
                   .next_offset = response.next_offset(),
                   .high_watermark = response.high_watermark(),
-                  .log_start_offset = response.log_start_offset()};
+                  .log_start_offset = response.log_start_offset(),
+                  .may_have_holes = response.has_last_stable_offset()};
   for (std::string& batch : *response.mutable_batches()) {
     fetched.batches.emplace_back(std::move(batch));
   }

@@ -7,7 +7,7 @@
 #include <functional>
 #include <utility>
 
-#include "client/grpc_channels.h"
+#include "client/grpc_unary.h"
 #include "client/grpc_views.h"
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/group.grpc.pb.h"
@@ -15,17 +15,6 @@
 
 namespace jangada::client {
 namespace {
-
-/// What a call needs until gRPC is done with it.
-template <class Request, class Response, class T>
-struct Call {
-  grpc::ClientContext context;
-  Request request;
-  Response response;
-  std::string node;
-  int64_t timeout_ms = 0;
-  Done<T> done;
-};
 
 // The longest waits that nodes take (admin.proto).
 constexpr int64_t kMostCreateMs = 120'000;
@@ -36,29 +25,33 @@ int32_t WithinDeadline(int64_t timeout_ms, int64_t most_ms) {
   return static_cast<int32_t>(std::clamp<int64_t>(timeout_ms / 10 * 9, 1, most_ms));
 }
 
+v1::Isolation ToProto(Isolation isolation) {
+  return isolation == Isolation::kReadCommitted ? v1::ISOLATION_READ_COMMITTED
+                                                : v1::ISOLATION_READ_UNCOMMITTED;
+}
+
 std::vector<Reply<OffsetAnswer>> ToOffsets(const v1::ListOffsetsResponse& response) {
   std::vector<Reply<OffsetAnswer>> offsets;
   for (const v1::ListOffsetsResponse::Answer& answer : response.answers()) {
     if (answer.has_error()) {
       offsets.emplace_back(FailureOf(answer.error()));
     } else {
-      offsets.emplace_back(OffsetAnswer{.offset = answer.offset(),
-                                        .timestamp_ms = answer.timestamp_ms(),
-                                        .leader_epoch = answer.leader_epoch()});
+      offsets.emplace_back(OffsetAnswer{
+          .offset = answer.offset(),
+          .timestamp_ms = answer.timestamp_ms(),
+          .leader_epoch = answer.leader_epoch(),
+          .last_stable_offset =
+              answer.has_last_stable_offset() ? answer.last_stable_offset() : answer.offset(),
+          .records_end_offset =
+              answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset()});
     }
   }
   return offsets;
 }
 
-template <class Response>
-Nothing ToNothing(const Response&) {
-  return {};
-}
-
-class GrpcWire final : public Wire {
+class GrpcWire final : public Wire, private UnaryCalls {
  public:
-  GrpcWire(Executor& events, Channels& channels) : events_(events), channels_(channels) {}
-  ~GrpcWire() override { calls_.CancelAndWait(); }
+  GrpcWire(Executor& events, Channels& channels) : UnaryCalls(events, channels) {}
 
   std::unique_ptr<ProduceStream> OpenProduceStream(const std::string& node,
                                                    ProduceStreamEvents events) override {
@@ -76,25 +69,27 @@ class GrpcWire final : public Wire {
                    });
   }
 
-  void Fetch(const std::string& node, const TopicPartition& where, int64_t offset,
-             int32_t max_bytes, int64_t max_wait_ms, int64_t timeout_ms,
+  void Fetch(const std::string& node, const FetchQuery& query, int64_t timeout_ms,
              Done<Fetched> done) override {
     auto call = NewCall<v1::FetchRequest, v1::FetchResponse>(node, timeout_ms, std::move(done));
     ForbidForwarding(&call->context);
-    call->request.set_topic(where.topic);
-    call->request.set_partition(where.partition);
-    call->request.set_offset(offset);
-    call->request.set_max_bytes(max_bytes);
-    call->request.set_min_bytes(max_wait_ms > 0 ? 1 : 0);
-    call->request.set_max_wait_ms(static_cast<int32_t>(max_wait_ms));
+    call->request.set_topic(query.where.topic);
+    call->request.set_partition(query.where.partition);
+    call->request.set_offset(query.offset);
+    call->request.set_max_bytes(query.max_bytes);
+    call->request.set_min_bytes(query.max_wait_ms > 0 ? 1 : 0);
+    call->request.set_max_wait_ms(static_cast<int32_t>(query.max_wait_ms));
+    call->request.set_isolation(ToProto(query.isolation));
     call->request.set_format(v1::RECORD_FORMAT_BATCHES);
     Start<v1::Log>(call, &v1::Log::Stub::async_interface::Fetch, ToFetched);
   }
 
   void ListOffsets(const std::string& node, const std::vector<OffsetQuery>& queries,
-                   int64_t timeout_ms, Done<std::vector<Reply<OffsetAnswer>>> done) override {
+                   Isolation isolation, int64_t timeout_ms,
+                   Done<std::vector<Reply<OffsetAnswer>>> done) override {
     auto call =
         NewCall<v1::ListOffsetsRequest, v1::ListOffsetsResponse>(node, timeout_ms, std::move(done));
+    call->request.set_isolation(ToProto(isolation));
     for (const OffsetQuery& query : queries) {
       v1::ListOffsetsRequest::Query* out = call->request.add_queries();
       out->set_topic(query.where.topic);
@@ -380,56 +375,6 @@ class GrpcWire final : public Wire {
                      Finish(call, status, call->response.value() == kServing);
                    });
   }
-
- private:
-  template <class Request, class Response, class T>
-  std::shared_ptr<Call<Request, Response, T>> NewCall(const std::string& node, int64_t timeout_ms,
-                                                      Done<T> done) {
-    auto call = std::make_shared<Call<Request, Response, T>>();
-    SetDeadline(&call->context, timeout_ms);
-    call->node = node;
-    call->timeout_ms = timeout_ms;
-    call->done = std::move(done);
-    return call;
-  }
-
-  /// Starts `call`; its answer goes through `convert` on gRPC's thread and is posted.
-  template <class Service, class Request, class Response, class T, class Convert>
-  void Start(const std::shared_ptr<Call<Request, Response, T>>& call,
-             void (Service::Stub::async_interface::*method)(grpc::ClientContext*, const Request*,
-                                                            Response*,
-                                                            std::function<void(grpc::Status)>),
-             Convert convert) {
-    const auto start = [this, call, method, convert](const Reply<Nothing>& authenticated) {
-      if (!authenticated.ok()) return Post<T>(std::move(call->done), authenticated.failure());
-      calls_.Add(&call->context, call);
-      const auto stub = Service::NewStub(channels_.To(call->node));
-      (stub->async()->*method)(&call->context, &call->request, &call->response,
-                               [this, call = call.get(), convert](const grpc::Status& status) {
-                                 Finish(call, status,
-                                        status.ok() ? T(convert(call->response)) : T());
-                               });
-    };
-    channels_.Authenticate(call->node, &call->context, call->timeout_ms, start);
-  }
-
-  template <class T>
-  void Post(Done<T> done, Reply<T> reply) {
-    events_.Post(
-        [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); });
-  }
-
-  /// On gRPC's thread, once.
-  template <class Request, class Response, class T>
-  void Finish(Call<Request, Response, T>* call, const grpc::Status& status, T value) {
-    const std::optional<Failure> failure = channels_.Outcome(call->node, status);
-    Post(std::move(call->done), failure ? Reply<T>(*failure) : Reply<T>(std::move(value)));
-    calls_.Remove(&call->context);  // after this the Wire may go
-  }
-
-  Executor& events_;
-  Channels& channels_;
-  CallsUnderWay calls_;
 };
 
 }  // namespace

@@ -22,6 +22,12 @@ class IdentitySource : public std::enable_shared_from_this<IdentitySource> {
   /// Begins to ask, unless that is under way.
   void Ask();
 
+  /// In place of asking: the identity of a transaction comes from its coordinator.
+  void Give(const ProducerIdentity& identity) {
+    identity_ = identity;
+    ++generation_;
+  }
+
   /// nullopt: none was given yet.
   const std::optional<ProducerIdentity>& identity() const { return identity_; }
   /// Of the identity: they count from 1.

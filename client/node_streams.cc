@@ -51,7 +51,7 @@ void NodeStreams::Send(const std::string& node, const TopicPartition& where,
                                              .sent_us = loop_.NowUs(),
                                              .timeout_us = what.timeout_ms * 1000});
   if (to_node.watch == 0) WatchAfter(node, kMinOverdueUs);
-  to_node.stream->Send(number, where, what.batch, what.timeout_ms);
+  to_node.stream->Send(number, where, what.batch, transactional_id_, what.timeout_ms);
 }
 
 void NodeStreams::OnAnswer(const std::string& node, int64_t stream_number,

@@ -28,8 +28,12 @@ class NodeStreams {
     std::function<void(const TopicPartition&)> on_overdue;
   };
 
-  NodeStreams(Executor& loop, Wire& wire, Events events)
-      : loop_(loop), wire_(wire), events_(std::move(events)) {}
+  /// `transactional_id` is empty outside transactions.
+  NodeStreams(Executor& loop, Wire& wire, std::string transactional_id, Events events)
+      : loop_(loop),
+        wire_(wire),
+        transactional_id_(std::move(transactional_id)),
+        events_(std::move(events)) {}
   ~NodeStreams();
 
   void Send(const std::string& node, const TopicPartition& where, const PartitionQueue::Try& what);
@@ -71,6 +75,7 @@ class NodeStreams {
 
   Executor& loop_;
   Wire& wire_;
+  const std::string transactional_id_;
   const Events events_;
   std::map<std::string, NodeStream> streams_;
   int64_t last_number_ = 0;

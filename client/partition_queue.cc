@@ -60,8 +60,18 @@ void PartitionQueue::SetIdentity(const ProducerIdentity& identity) {
   next_sequence_ = 0;
 }
 
+void PartitionQueue::BeginTransaction() {
+  CHECK(batches_.empty());
+  identity_.reset();
+  stopped_ = false;
+  retry_at_us_ = 0;
+  backoff_us_ = 0;
+  last_error_ = {};
+}
+
 bool PartitionQueue::Encode(Batch* batch) {
   if (batch == &batches_.back()) flushing_ = false;
+  if (transactional_) batch->builder.SetTransactional();
   Result<Bytes> built = batch->builder.Build();
   batch->builder = storage::BatchBuilder(options_.compression);
   batch->state = State::kWaiting;
@@ -75,7 +85,8 @@ bool PartitionQueue::Encode(Batch* batch) {
   // What fits in no form goes as it is: the limit may have been raised, and else the node says so.
   const auto records = storage::DecodeRecords(batch->encoded.view(), 0, limit * kMostExpansion);
   if (!records.ok()) return true;
-  if (auto fitted = BatchWithin(limit, *records)) batch->encoded = *std::move(fitted);
+  if (auto fitted = BatchWithin(limit, *records, transactional_))
+    batch->encoded = *std::move(fitted);
   return true;
 }
 
@@ -147,7 +158,7 @@ std::optional<Error> PartitionQueue::Verdict(const Batch& batch, const Failure& 
   if (code == ErrorCode::kOutOfOrderSequence || code == ErrorCode::kUnknownProducer) {
     // Behind a batch that failed this is only its echo, and says that this one was not written.
     if (!IsOldestUnfinished(batch) || renumber_) return std::nullopt;
-    if (batch.maybe_written) return failure.error;
+    if (batch.maybe_written || transactional_) return failure.error;
     renumber_ = true;  // the log forgot us; surely nothing of this batch is in it
     return std::nullopt;
   }

@@ -8,7 +8,7 @@
 // nothing is sent until everything under way is answered, and then the oldest goes first again,
 // with its old sequence. When a batch is given up, the sequences after it would have a hole: those
 // whose fate is unknown fail with it (they may be in the log, so they can't be renumbered), and the
-// rest go on under a new producer id.
+// rest go on under a new producer id. In a transaction nothing goes on after a failure.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +37,9 @@ using DeliveryCallback = Callback<Result<int64_t>>;
 
 class PartitionQueue {
  public:
-  explicit PartitionQueue(const ProducerOptions& options) : options_(options) {}
+  /// REQUIRES: in transactions, the options are idempotent and stop at a failure.
+  explicit PartitionQueue(const ProducerOptions& options, bool transactional = false)
+      : options_(options), transactional_(transactional) {}
 
   // ---- in ----
   /// A batch expires with its first record.
@@ -46,6 +48,8 @@ class PartitionQueue {
   /// The open batch need not wait for more.
   void Flush();
   void SetIdentity(const ProducerIdentity& identity);
+  /// Forgets the identity and the failures of the last transaction. REQUIRES: empty().
+  void BeginTransaction();
   void OnAck(int64_t number, const ProduceAck& ack);
   void OnFailure(int64_t number, const Failure& failure, int64_t now_us);
   /// If it is another one, the backoff that the last one caused shrinks to the shortest.
@@ -129,6 +133,7 @@ class PartitionQueue {
   void Renumber();
 
   const ProducerOptions options_;
+  const bool transactional_;
   // Invariants:
   //  1. Only the last batch is kOpen; only it may be unencoded.
   //  2. In-flight batches have numbers in the order of the queue.

@@ -13,7 +13,10 @@ constexpr int kLastRounds = 1'000;
 }  // namespace
 
 Producer::Producer(Client& client, ProducerOptions options)
-    : loop_(client.core().loop), impl_(std::make_shared<Impl>(client.core(), options)) {
+    : Producer(std::make_shared<Impl>(client.core(), options), client.core().loop) {}
+
+Producer::Producer(std::shared_ptr<Impl> impl, ThreadExecutor& loop)
+    : loop_(loop), impl_(std::move(impl)) {
   loop_.RunAndWait([this] { impl_->Open(); });
 }
 

@@ -86,6 +86,24 @@ bool Producer::Impl::Flush(int64_t timeout_ms) {
   return intake_.AwaitAllThrough(timeout_ms);
 }
 
+void Producer::Impl::BeginTransaction(const ProducerIdentity& identity) {
+  core_.loop.RunAndWait([this, &identity] {
+    given_up_.reset();
+    identities_->Give(identity);
+    for (auto& [name, topic] : topics_) {
+      for (const auto& partition : topic.partitions) partition->queue.BeginTransaction();
+    }
+  });
+}
+
+void Producer::Impl::GiveUpTransaction(const Error& why) {
+  core_.loop.Post([self = shared_from_this(), why] {
+    if (self->closed_) return;
+    self->given_up_ = why;
+    self->FailAll(why);
+  });
+}
+
 void Producer::Impl::Open() {
   listener_ = core_.metadata.Listen([this](const std::string& topic) { OnMetadata(topic); });
 }
@@ -95,8 +113,10 @@ void Producer::Impl::Close() {
   closed_ = true;
   core_.metadata.StopListening(listener_);
   for (const auto& [name, topic] : topics_) core_.metadata.Unfollow(name);
-  const Error error{ErrorCode::kShuttingDown,
-                    "the producer was closed before the record was acknowledged"};
+  FailAll({ErrorCode::kShuttingDown, "the producer was closed before the record was acknowledged"});
+}
+
+void Producer::Impl::FailAll(const Error& error) {
   TakeIn();
   for (auto& [name, topic] : topics_) {
     FailWaiting(&topic, std::numeric_limits<int64_t>::max(), error);
@@ -112,6 +132,11 @@ void Producer::Impl::TakeIn() {
   Intake::Taken taken = intake_.TakeAll();
   std::set<std::string> touched;
   for (Intake::Pending& pending : taken.records) {
+    if (given_up_.has_value()) {
+      pending.done(*given_up_);
+      intake_.Through(1, pending.charged_bytes);
+      continue;
+    }
     if (pending.charged_bytes + kRequestOverhead > options_.max_request_bytes) {
       pending.done(Error{ErrorCode::kRecordTooLarge,
                          "the record has " + std::to_string(pending.charged_bytes) +
@@ -158,7 +183,7 @@ void Producer::Impl::PlaceWaiting(const std::string& name, Topic* topic) {
     topic->count = static_cast<size_t>(*count);
     for (auto i = static_cast<int32_t>(topic->partitions.size()); i < *count; ++i) {
       topic->partitions.push_back(std::make_unique<Partition>(
-          TopicPartition{name, i}, core_.metadata.TopicId(name), options_));
+          TopicPartition{name, i}, core_.metadata.TopicId(name), options_, transactional_));
     }
     std::deque<Intake::Pending> waiting;
     waiting.swap(topic->waiting);
@@ -332,7 +357,10 @@ void Producer::Impl::OnAnswer(const TopicPartition& where, int64_t number,
 }
 
 void Producer::Impl::GiveIdentity(Partition* partition) {
-  if (identities_->generation() == partition->identity_generation) return identities_->Ask();
+  if (identities_->generation() == partition->identity_generation) {
+    if (!transactional_) identities_->Ask();
+    return;
+  }
   partition->identity_generation = identities_->generation();
   partition->queue.SetIdentity(*identities_->identity());
 }

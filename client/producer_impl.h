@@ -22,15 +22,17 @@ namespace jangada::client {
 
 class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
  public:
-  Impl(Core& core, ProducerOptions options)
+  /// With a `transactional_id`, records may come only after BeginTransaction.
+  Impl(Core& core, ProducerOptions options, const std::string& transactional_id = {})
       : core_(core),
         options_(options),
         options_are_good_(Check(options)),
+        transactional_(!transactional_id.empty()),
         intake_(options.buffer_bytes),
         identities_(std::make_shared<IdentitySource>(core, options.max_retry_backoff_ms,
                                                      [this] { OnIdentity(); })),
         streams_(
-            core.loop, *core.wire,
+            core.loop, *core.wire, transactional_id,
             {.on_answer = [this](
                               const TopicPartition& where, int64_t number,
                               const Reply<ProduceAck>& reply) { OnAnswer(where, number, reply); },
@@ -48,7 +50,13 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   void Submit(Intake::Pending pending);
   /// False: there is no room, and `pending` is as it was.
   bool TrySubmit(Intake::Pending* pending);
+  /// Tells it why it is not taken.
+  void Refuse(Intake::Pending pending, Error error);
   bool Flush(int64_t timeout_ms);
+  /// From now on, records go under this identity. REQUIRES: none is under way; not on the loop.
+  void BeginTransaction(const ProducerIdentity& identity);
+  /// Fails the records that are under way, and all that come before the next transaction.
+  void GiveUpTransaction(const Error& why);
   void Shut() { intake_.Shut(); }
   int64_t under_way() const { return intake_.under_way(); }
   int64_t acknowledged_requests() const { return acknowledged_requests_.load(); }
@@ -59,8 +67,11 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
 
  private:
   struct Partition {
-    Partition(TopicPartition its_where, std::string its_topic_id, const ProducerOptions& options)
-        : where(std::move(its_where)), topic_id(std::move(its_topic_id)), queue(options) {}
+    Partition(TopicPartition its_where, std::string its_topic_id, const ProducerOptions& options,
+              bool transactional)
+        : where(std::move(its_where)),
+          topic_id(std::move(its_topic_id)),
+          queue(options, transactional) {}
     const TopicPartition where;
     const std::string topic_id;  // when it was met first
     PartitionQueue queue;
@@ -76,7 +87,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   };
 
   bool Admit(Intake::Pending* pending, int64_t wait_ms);
-  void Refuse(Intake::Pending pending, Error error);
+  void FailAll(const Error& error);
   void TakeIn();
   void OnMetadata(const std::string& name);
   void PlaceWaiting(const std::string& name, Topic* topic);
@@ -97,6 +108,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   Core& core_;
   const ProducerOptions options_;
   const Status options_are_good_;
+  const bool transactional_;
 
   Intake intake_;
   std::atomic<int64_t> acknowledged_requests_ = 0;
@@ -106,6 +118,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
   const std::shared_ptr<IdentitySource> identities_;
   Metadata::ListenerId listener_ = 0;
   bool closed_ = false;
+  std::optional<Error> given_up_;  // why the transaction takes no more records
   NodeStreams streams_;
 };
 

@@ -24,12 +24,13 @@ class ReadAhead {
   struct Piece {
     TopicPartition where;
     uint64_t generation = 0;  // of the assignment that it was fetched for; 0: of a whole topic
-    int64_t from = 0;         // the first record is this one; the first batch may begin before
-    int64_t end = 0;          // the last record is the one before this
+    int64_t from = 0;         // no record lies before this offset; the first batch may begin before
+    int64_t end = 0;          // reading goes on here
     std::vector<Bytes> batches;
     int64_t high_watermark = 0;
     int64_t log_start_offset = 0;
     size_t bytes = 0;
+    bool may_have_holes = false;  // between batches, and around them
     std::optional<Error> error = {};
   };
 

@@ -21,6 +21,7 @@
 #include "base/result.h"
 #include "jangada/cluster.h"
 #include "jangada/group.h"
+#include "jangada/options.h"
 
 namespace jangada::client {
 
@@ -75,11 +76,20 @@ struct ProduceAck {
   bool duplicate = false;
 };
 
+struct FetchQuery {
+  TopicPartition where;
+  int64_t offset = 0;
+  int32_t max_bytes = 0;
+  int64_t max_wait_ms = 0;
+  Isolation isolation = Isolation::kReadCommitted;
+};
+
 struct Fetched {
   std::vector<Bytes> batches;  // RecordBatch v2, offsets filled in
   int64_t next_offset = 0;
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
+  bool may_have_holes = false;  // between batches: the node knows transactions
 };
 
 /// A pipelined produce to one node. Dropping it cancels what is under way; no callback comes after
@@ -87,8 +97,9 @@ struct Fetched {
 class ProduceStream {
  public:
   /// `number` comes back with the answer. Answers of one partition come in the order of the sends.
+  /// `transactional_id` is empty outside transactions.
   virtual void Send(int64_t number, const TopicPartition& where, const Bytes& batch,
-                    int64_t timeout_ms) = 0;
+                    const std::string& transactional_id, int64_t timeout_ms) = 0;
   virtual ~ProduceStream() = default;
 };
 
@@ -111,12 +122,12 @@ class Wire {
   virtual void InitProducer(const std::string& node, int64_t timeout_ms,
                             Done<ProducerIdentity> done) = 0;
   /// Only from the leader itself; never forwarded.
-  virtual void Fetch(const std::string& node, const TopicPartition& where, int64_t offset,
-                     int32_t max_bytes, int64_t max_wait_ms, int64_t timeout_ms,
+  virtual void Fetch(const std::string& node, const FetchQuery& query, int64_t timeout_ms,
                      Done<Fetched> done) = 0;
   /// One answer a query, in their order.
   virtual void ListOffsets(const std::string& node, const std::vector<OffsetQuery>& queries,
-                           int64_t timeout_ms, Done<std::vector<Reply<OffsetAnswer>>> done) = 0;
+                           Isolation isolation, int64_t timeout_ms,
+                           Done<std::vector<Reply<OffsetAnswer>>> done) = 0;
 
   // ---- Admin ----
   virtual void CreateTopic(const std::string& node, const NewTopic& topic, int64_t timeout_ms,

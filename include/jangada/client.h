@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "jangada/group.h"
 #include "jangada/options.h"
 #include "jangada/result.h"
+#include "jangada/transaction.h"
 
 namespace jangada::client {
 
@@ -102,6 +104,21 @@ class Client {
   /// Sets a group without members to these offsets; each of 0 or more. kUnknownTopic: of one of the
   /// partitions, while all others may have been set; kFailedPrecondition: it has members.
   Status CommitOffsets(std::string group, std::vector<GroupOffset> offsets, int64_t timeout_ms);
+  /// Where the group resumes, in every partition for which it has committed an offset. Waits for
+  /// open transactions that commit offsets of the group.
+  Result<std::map<TopicPartition, int64_t>> CommittedOffsets(const std::string& group,
+                                                             int64_t timeout_ms);
+
+  // ---- transactions: proto/jangada/v1/transaction.proto says more of what each does ----
+  /// Of all nodes, and of both APIs.
+  Result<TransactionListView> ListTransactions(TransactionFilter filter, int64_t timeout_ms);
+  /// kNotFound.
+  Result<TransactionView> DescribeTransaction(const std::string& transactional_id,
+                                              int64_t timeout_ms);
+  /// Aborts the id's ongoing transaction; with `start_ms`, only the one that began then. Its
+  /// producer may go on. kNotFound; kFailedPrecondition: no such transaction is ongoing.
+  Status AbortTransaction(const std::string& transactional_id, std::optional<int64_t> start_ms,
+                          int64_t timeout_ms);
 
   // ---- what concerns one node: `node` is its id; 0: whichever answers first ----
   // kNotFound: the cluster has no such node. A node that is named is tried once, and no other.

@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -110,6 +111,13 @@ struct ReplicaProblemView {
 
 enum class PartitionHealth { kUnspecified, kHealthy, kShortOfReplicas, kReadOnly, kWithoutLeader };
 
+/// The oldest open transaction of a partition, at which readers of committed records wait.
+struct HoldingTransaction {
+  std::string transactional_id;  // empty: an ACL is missing
+  int64_t last_stable_offset = 0;
+  int64_t start_ms = 0;  // when it first wrote to the partition, since 1970 UTC
+};
+
 struct PartitionStateView {
   TopicPartition where;
   uint64_t group = 0;
@@ -124,6 +132,7 @@ struct PartitionStateView {
   PartitionHealth health = PartitionHealth::kUnspecified;
   std::vector<ReplicaProblemView> problems;  // desired replicas that are not in sync
   std::string why;                           // one sentence; empty where it is healthy
+  std::optional<HoldingTransaction> holding_transaction = {};  // nullopt: none is open
 };
 
 struct LogLevelView {
@@ -177,6 +186,10 @@ struct OffsetAnswer {
   int64_t offset = -1;        // -1: no record at or after the timestamp
   int64_t timestamp_ms = -1;  // of that record; -1 where the question was not about a time
   int32_t leader_epoch = 0;
+  /// For kLatest: where readers of committed records end, before the oldest open transaction.
+  int64_t last_stable_offset = -1;
+  /// For kLatest: the offset after the last record that is committed or outside transactions.
+  int64_t records_end_offset = -1;
 };
 
 }  // namespace jangada::client

@@ -1,7 +1,7 @@
 // Consumer: reads partitions, each from a start of its own, straight from their leaders, and reads
-// ahead of Poll. It continues across changes of leaders; it checks every batch's CRC, and that
-// offsets have neither holes nor repeats: of each partition Poll returns every record once, in
-// order.
+// ahead of Poll. It continues across changes of leaders; it checks every batch's CRC and its
+// offsets: of each partition Poll returns every record once, in order. Offsets have holes where
+// transactions wrote, since their markers and aborted records are left out.
 //
 // Threads: safe to share; pieces of one partition that several threads poll at once go to them in
 // order. No call may be made from a producer's callback.
@@ -59,6 +59,7 @@ struct ConsumedRecords {
   std::vector<Record> records;
   int64_t high_watermark = 0;  // as the leader reported with these records
   int64_t log_start_offset = 0;
+  int64_t next_offset = 0;  // where reading goes on after these records: the offset to commit
 };
 
 class Consumer {
@@ -95,8 +96,8 @@ class Consumer {
   /// The partitions that are read now. Those of a topic come a moment after AssignTopic.
   std::vector<TopicPartition> assignment() const;
 
-  /// The offset of the next record that Poll will return of this partition. nullopt: it is not
-  /// assigned, or its start is being asked for.
+  /// The offset from which Poll goes on in this partition; it passes holes also while Poll returns
+  /// no record. nullopt: the partition is not assigned, or its start is being asked for.
   std::optional<int64_t> Position(const TopicPartition& where) const;
 
   /// The next records of some partition; none when the timeout passed. Blocks up to `timeout_ms`.

@@ -85,6 +85,13 @@ enum class OutOfRangePolicy {
   kLatest,    // continue at the end
 };
 
+/// What a consumer sees of transactions.
+enum class Isolation {
+  /// No record of an aborted transaction. A partition ends before its oldest open transaction.
+  kReadCommitted,
+  kReadUncommitted,  // every record, as soon as it is acknowledged
+};
+
 struct ConsumerOptions {
   int32_t fetch_bytes = 1 << 20;                // of one partition in one answer; at most 4 MiB
   size_t buffer_bytes_per_partition = 4 << 20;  // read ahead of Poll, as stored (compressed)
@@ -94,6 +101,7 @@ struct ConsumerOptions {
   int64_t retry_backoff_ms = 20;
   int64_t max_retry_backoff_ms = 100;
   OutOfRangePolicy out_of_range = OutOfRangePolicy::kFail;
+  Isolation isolation = Isolation::kReadCommitted;
 };
 
 /// kInvalidArgument says which option is invalid: ten years are the longest time. No

@@ -1,6 +1,7 @@
 // Producer: sends records to topics. It batches, partitions as Kafka does by default, routes to the
 // leaders, and retries under the same sequences, so that a record is written once though leaders
-// die. Records of one partition are written in the order of Send.
+// die. Records of one partition are written in the order of Send. For transactions, see
+// transactional_producer.h.
 //
 // Threads: safe to share. Callbacks run on the client's thread: they must not block, and may call
 // nothing that blocks but Send and TrySend (there Send never waits for buffer space).
@@ -79,7 +80,10 @@ class Producer {
   int64_t acknowledged_requests() const;
 
  private:
+  friend class TransactionalProducer;
   class Impl;
+  Producer(std::shared_ptr<Impl> impl, ThreadExecutor& loop);
+
   ThreadExecutor& loop_;
   std::shared_ptr<Impl> impl_;
 };

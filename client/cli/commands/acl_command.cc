@@ -110,8 +110,8 @@ Command WithAclOptions(Command command, const std::shared_ptr<AclArguments>& giv
                "alter-configs, cluster-action, idempotent-write",
        .comma_separated = true}};
   if (given->permission != "deny") {
-    options.push_back(
-        {"--producer", "", &given->producer, "Write, describe and create the topics"});
+    options.push_back({"--producer", "", &given->producer,
+                       "Write, describe and create the topics, and use the transactional ids"});
     options.push_back(
         {"--consumer", "", &given->consumer, "Read and describe the topics, and read the groups"});
   }
@@ -134,7 +134,7 @@ Command AllowRow() {
   given->permission = "allow";
   const Command command = {
       .name = "allow",
-      .about = "Allow operations on topics, groups or the cluster",
+      .about = "Allow operations on topics, groups, transactional ids or the cluster",
       .more =
           "It creates one ACL for each combination, all or none. Whoever may read, write, delete "
           "or alter a resource may also describe it.",

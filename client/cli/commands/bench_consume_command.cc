@@ -68,7 +68,11 @@ class Worker {
         error_ = polled.error();
         return;
       }
-      if (polled->where.topic.empty()) continue;
+      if (polled->where.topic.empty()) {
+        // The last offsets of a partition may hold markers, or aborted records.
+        for (const TopicPartition& where : consumer.assignment()) LetGoAtEnd(where, &consumer);
+        continue;
+      }
       Take(*polled, asked_us, &consumer);
       asked_us = NowUs();
     }
@@ -100,10 +104,14 @@ class Worker {
       for (const Record& record : polled.records) Measure(record);
       if (!plan_.options.follow) latency_.Add(now_us - asked_us);
     }
-    const auto range = ranges_.find(polled.where);
+    LetGoAtEnd(polled.where, consumer);
+  }
+
+  void LetGoAtEnd(const TopicPartition& where, Consumer* consumer) {
+    const auto range = ranges_.find(where);
     if (plan_.options.follow || range == ranges_.end()) return;
-    if (consumer->Position(polled.where).value_or(-1) < range->second.end) return;
-    consumer->Unassign(polled.where);
+    if (consumer->Position(where).value_or(-1) < range->second.end) return;
+    consumer->Unassign(where);
     ranges_.erase(range);
   }
 
@@ -140,7 +148,7 @@ Result<std::map<TopicPartition, Range>> FindRanges(const Context& context,
   TRY_ASSIGN(const auto answers, context.client.ListOffsets(queries, context.timeout_ms));
   std::map<TopicPartition, Range> ranges;
   for (size_t i = 0; i < queries.size(); i += 2) {
-    ranges[queries[i].where] = {answers[i].offset, answers[i + 1].offset};
+    ranges[queries[i].where] = {answers[i].offset, answers[i + 1].last_stable_offset};
   }
   return ranges;
 }

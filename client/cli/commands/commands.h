@@ -18,6 +18,7 @@ Command UserCommands();
 Command AclCommands();
 Command PartitionCommands();
 Command GroupCommands();
+Command TransactionCommands();
 Command NodeCommands();
 Command NodeEraseRow();
 Command NodeScrubRow();

@@ -37,8 +37,23 @@ OffsetQuery QueryOf(const TopicPartition& where, const StartPosition& position) 
 /// A partition as it is when the command begins.
 struct Ends {
   int64_t first = 0;
-  int64_t end = 0;
+  int64_t end = 0;          // for this reader, which an open transaction may hold back
+  int64_t records_end = 0;  // before the markers and aborted records that follow the last record
+  int64_t high_watermark = 0;
 };
+
+Isolation IsolationOf(const ConsumeOptions& options) {
+  return options.isolation == kReadCommitted ? Isolation::kReadCommitted
+                                             : Isolation::kReadUncommitted;
+}
+
+Ends EndsOf(const OffsetAnswer& earliest, const OffsetAnswer& latest, Isolation isolation) {
+  if (isolation == Isolation::kReadUncommitted) {
+    return {earliest.offset, latest.offset, latest.offset, latest.offset};
+  }
+  const int64_t end = latest.last_stable_offset;
+  return {earliest.offset, end, std::min(end, latest.records_end_offset), latest.offset};
+}
 
 /// Where `position` lies. `at_time`: what the partition answered, if it is a time.
 int64_t OffsetOf(const StartPosition& position, const Ends& ends, const OffsetAnswer& at_time) {
@@ -46,14 +61,15 @@ int64_t OffsetOf(const StartPosition& position, const Ends& ends, const OffsetAn
     case Kind::kBeginning: return ends.first;
     case Kind::kEnd: return ends.end;
     case Kind::kOffset: return position.offset;
-    case Kind::kLast: return std::max(ends.first, ends.end - position.offset);
-    case Kind::kTime: return at_time.offset < 0 ? ends.end : at_time.offset;
+    case Kind::kLast: return std::max(ends.first, ends.records_end - position.offset);
+    case Kind::kTime: return at_time.offset < 0 ? ends.end : std::min(at_time.offset, ends.end);
   }
   return ends.first;
 }
 
 Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPartition>& partitions,
-                              const StartPosition& from, const StartPosition& until) {
+                              const StartPosition& from, const StartPosition& until,
+                              const ConsumeOptions& options) {
   std::vector<OffsetQuery> both_ends;
   std::vector<OffsetQuery> positions;
   for (const TopicPartition& where : partitions) {
@@ -66,20 +82,26 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
   TRY_ASSIGN(const auto known, context.client.ListOffsets(both_ends, context.timeout_ms));
   TRY_ASSIGN(const auto found, context.client.ListOffsets(positions, context.timeout_ms));
   ReadRanges ranges;
+  std::vector<int32_t> held_back;
   for (size_t i = 0; i < partitions.size(); ++i) {
-    const Ends ends{known[2 * i].offset, known[2 * i + 1].offset};
+    const Ends ends = EndsOf(known[2 * i], known[2 * i + 1], IsolationOf(options));
+    if (ends.end < ends.high_watermark) held_back.push_back(partitions[i].partition);
     const ReadRange range{.start = OffsetOf(from, ends, found[2 * i]),
                           .end = OffsetOf(until, ends, found[2 * i + 1])};
     const bool is_found =
         from.kind == Kind::kTime;  // perhaps behind an end that was asked for before
-    if (!is_found && (range.start < ends.first || range.start > ends.end)) {
+    if (!is_found && (range.start < ends.first || range.start > ends.high_watermark)) {
       return Error{ErrorCode::kOffsetOutOfRange,
                    "partition " + std::to_string(partitions[i].partition) + " holds offsets " +
-                       std::to_string(ends.first) + " to " + std::to_string(ends.end) + "; " +
-                       std::to_string(range.start) +
+                       std::to_string(ends.first) + " to " + std::to_string(ends.high_watermark) +
+                       "; " + std::to_string(range.start) +
                        " is not among them; begin at one of them, or with --from beginning or end"};
     }
     ranges[partitions[i]] = range;
+  }
+  if (!held_back.empty() && !options.follow && options.count == 0 && options.until.empty()) {
+    std::cerr << "jangada: warning: open transactions hold back the last records of partition "
+              << JoinNumbers(held_back) << "; `jangada transaction list` shows them\n";
   }
   return ranges;
 }
@@ -92,13 +114,15 @@ class Printer {
       : context_(context),
         options_(options),
         format_(std::move(format)),
-        consumer_(context.client, {.out_of_range = out_of_range}),
+        consumer_(context.client,
+                  {.out_of_range = out_of_range, .isolation = IsolationOf(options)}),
         progress_({.progress = context.output.progress && !StdoutIsTerminal()}) {}
 
   Status Run(const ReadRanges& ranges) {
     for (const auto& [where, range] : ranges) {
       if (StopsAtEnd() && range.start >= range.end) continue;
       ends_[where] = range.end;
+      offsets_left_ += std::max<int64_t>(0, range.end - range.start);
       consumer_.Assign(where, range.start);
     }
     const int64_t patience_us = context_.timeout_ms * 1000;
@@ -114,6 +138,8 @@ class Printer {
         // What was there when we began may take longer, and so may who reads our output.
         const bool waits = options_.count > 0 && !IsOld(polled);
         give_up_us = waits ? give_up_us + NowUs() - taken_us : NowUs() + patience_us;
+      } else if (PassedHoles()) {
+        give_up_us = NowUs() + patience_us;
       } else if (LetGoOfDeleted()) {
         continue;
       }
@@ -165,6 +191,17 @@ class Printer {
     const auto end = ends_.find(where);
     if (!StopsAtEnd() || end == ends_.end()) return;
     if (consumer_.Position(where).value_or(-1) >= end->second) LetGo(where);
+  }
+
+  /// Reading advances without records over markers and aborted transactions. True: it did, in what
+  /// was there when we began.
+  bool PassedHoles() {
+    int64_t left = 0;
+    for (const auto& [where, end] : std::map(ends_)) {
+      left += std::max<int64_t>(0, end - consumer_.Position(where).value_or(end));
+      LetGoAtEnd(where);
+    }
+    return left < std::exchange(offsets_left_, left);
   }
 
   void LetGo(const TopicPartition& where) {
@@ -240,6 +277,7 @@ class Printer {
   Progress progress_;
   std::map<TopicPartition, int64_t> ends_;  // partitions that are still read
   int64_t printed_ = 0;
+  int64_t offsets_left_ = 0;          // before those ends, when no record came the last time
   int64_t quiet_since_us_ = NowUs();  // no record since; or when we looked last
   int64_t looked_for_new_us_ = NowUs();
   int64_t troubled_since_us_ = 0;  // 0: nothing is wrong
@@ -278,7 +316,7 @@ Status ConsumeCommand(const Context& context, const ConsumeOptions& options) {
   TRY_ASSIGN(const auto numbers, PartitionsOf(context, options.topic, options.partitions));
   std::vector<TopicPartition> partitions;
   for (const int32_t number : numbers) partitions.push_back({options.topic, number});
-  TRY_ASSIGN(const ReadRanges ranges, FindRanges(context, partitions, from, until));
+  TRY_ASSIGN(const ReadRanges ranges, FindRanges(context, partitions, from, until, options));
   return PrintRanges(context, options, ranges, from.kind == Kind::kBeginning);
 }
 
@@ -297,7 +335,8 @@ Command ConsumeRow() {
           {{.names = "--from",
             .value = "PLACE",
             .target = &options->from,
-            .help = "beginning, end, an offset, -N (the last N of each partition), @milliseconds "
+            .help = "beginning, end, an offset, -N (the last N offsets of each partition), "
+                    "@milliseconds "
                     "since 1970, or a time such as 2026-11-22T04:00:00Z"},
            {.names = "--until",
             .value = "PLACE",
@@ -314,6 +353,11 @@ Command ConsumeRow() {
            {.names = "--follow",
             .target = &options->follow,
             .help = "Print new records until interrupted"},
+           {.names = "--isolation",
+            .value = "LEVEL",
+            .target = &options->isolation,
+            .help = "Whether records of open and aborted transactions are left out, or printed",
+            .one_of = {kReadCommitted, "read-uncommitted"}},
            {.names = "--format",
             .value = "FORMAT",
             .target = &options->format,

@@ -11,6 +11,8 @@
 
 namespace jangada::client {
 
+inline constexpr const char* kReadCommitted = "read-committed";
+
 struct ConsumeOptions {
   std::string topic;
   std::string from = "beginning";
@@ -19,6 +21,7 @@ struct ConsumeOptions {
   int64_t count = 0;                // 0: no limit
   bool follow = false;
   std::string format;  // empty: %v\n
+  std::string isolation = kReadCommitted;
 };
 
 Status ConsumeCommand(const Context& context, const ConsumeOptions& options);

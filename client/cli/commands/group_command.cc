@@ -222,6 +222,8 @@ struct Place {
   int64_t start = 0;
   int64_t end = 0;
   int64_t at_time = -1;
+  int64_t stable_end = 0;   // a group that began later would miss a part of an open transaction
+  int64_t records_end = 0;  // before the markers and aborted records that follow the last record
 };
 
 Result<std::vector<Place>> FindPlaces(const Context& context, const ResetOptions& options,
@@ -243,7 +245,9 @@ Result<std::vector<Place>> FindPlaces(const Context& context, const ResetOptions
   for (size_t i = 0; i < answers.size(); i += by_time ? 3 : 2) {
     places.push_back({.start = answers[i].offset,
                       .end = answers[i + 1].offset,
-                      .at_time = by_time ? answers[i + 2].offset : -1});
+                      .at_time = by_time ? answers[i + 2].offset : -1,
+                      .stable_end = answers[i + 1].last_stable_offset,
+                      .records_end = answers[i + 1].records_end_offset});
   }
   return places;
 }
@@ -251,9 +255,10 @@ Result<std::vector<Place>> FindPlaces(const Context& context, const ResetOptions
 Result<int64_t> OffsetAt(const StartPosition& to, const Place& place, const TopicPartition& where) {
   switch (to.kind) {
     case StartPosition::Kind::kBeginning: return place.start;
-    case StartPosition::Kind::kEnd: return place.end;
-    case StartPosition::Kind::kLast: return std::max(place.start, place.end - to.offset);
-    case StartPosition::Kind::kTime: return place.at_time < 0 ? place.end : place.at_time;
+    case StartPosition::Kind::kEnd: return place.stable_end;
+    case StartPosition::Kind::kLast:
+      return std::max(place.start, std::min(place.stable_end, place.records_end) - to.offset);
+    case StartPosition::Kind::kTime: return place.at_time < 0 ? place.stable_end : place.at_time;
     case StartPosition::Kind::kOffset: break;
   }
   if (to.offset >= place.start && to.offset <= place.end) return to.offset;
@@ -296,13 +301,13 @@ Command ResetRow() {
       .about = "Reset a group's committed offsets in a topic",
       .more =
           "The group must have no members, and need not have existed. A time without a record at "
-          "or after it means the end.",
+          "or after it means the end. The end lies before the records of open transactions.",
       .arguments = {GroupArgument(&options->group), TopicArgument(&options->topic)},
       .options = {{.names = "--to",
                    .value = "WHERE",
                    .target = &options->to,
                    .help =
-                       "beginning, end, an offset, -N (the last N records), @milliseconds since "
+                       "beginning, end, an offset, -N (the last N offsets), @milliseconds since "
                        "1970, or a time such as 2026-11-22T04:00:00Z",
                    .required = true},
                   PartitionOption(&options->partitions),

@@ -101,7 +101,8 @@ Command OffsetsRow() {
       .more =
           "Without --at: both ends, and how many records lie between them. LATEST is the offset "
           "that the next record will have. A partition without a record at or after the time "
-          "shows none.",
+          "shows none. Where transactions wrote, RECORDS also counts their markers, and records "
+          "that are open or aborted.",
       .arguments = {TopicArgument(&options->topic)},
       .options = {{.names = "--at",
                    .value = "WHEN",

@@ -19,6 +19,7 @@
 
 #include "client/batch_fit.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/produce_transaction.h"
 #include "client/cli/commands/producing.h"
 #include "client/cli/input/record_source.h"
 #include "client/cli/output/json.h"
@@ -234,7 +235,7 @@ Status CheckOptions(const ProduceOptions& options) {
     return Error{ErrorCode::kInvalidArgument,
                  "--value and a file exclude each other; give one of them"};
   }
-  return {};
+  return CheckTransactionOptions(options);
 }
 
 ProducerOptions ProducerOptionsFor(const Context& context, const TopicView& topic,
@@ -347,10 +348,14 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);
   RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop);
+  const ProducerOptions producer_options = ProducerOptionsFor(context, topic, compression);
+  if (options.transaction) {
+    return ProduceInTransaction(context, options, producer_options, {records, input.fd(), stop});
+  }
   // Not where it would stand among the offsets.
   const bool shares_terminal = options.print_offsets && StdoutIsTerminal();
   Progress progress({.progress = context.output.progress && !shares_terminal});
-  Producer producer(context.client, ProducerOptionsFor(context, topic, compression));
+  Producer producer(context.client, producer_options);
   Pace pace(options.rate);
   const int64_t started_us = NowUs();
   int64_t sent = 0;
@@ -391,6 +396,8 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
 Command ProduceRow() {
   const auto options = std::make_shared<ProduceOptions>();
   const auto key = std::make_shared<std::vector<std::string>>();
+  std::vector<Option> rows = OptionRows(options.get(), key.get());
+  for (Option& row : TransactionOptionRows(options.get())) rows.push_back(std::move(row));
   return {
       .name = "produce",
       .about = "Append records, one a line; exits with 0 only if all were acknowledged",
@@ -407,10 +414,11 @@ Command ProduceRow() {
                      .help = "Where the lines come from",
                      .default_text = "stdin",
                      .completion = Completion::kFiles}},
-      .options = OptionRows(options.get(), key.get()),
+      .options = std::move(rows),
       .examples = {{"The lines of a file", "jangada produce events events.txt"},
                    {"Keys before a colon", "jangada produce logins --key-separator : <logins.txt"},
                    {"One record", "jangada produce events --key alice --value 'logged in'"},
+                   {"A whole file or nothing", "jangada produce events events.txt --transaction"},
                    {"Restore what `consume -o json` wrote",
                     "jangada produce events --json events.jsonl"}},
       .json =

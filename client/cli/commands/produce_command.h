@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cli/context.h"
+#include "client/cli/parser/command.h"
 #include "jangada/record.h"
 
 namespace jangada::client {
@@ -28,6 +29,9 @@ struct ProduceOptions {
   bool create = false;       // the topic, if there is none
   bool print_offsets = false;
   std::string compression = "none";
+  bool transaction = false;
+  std::string transactional_id;  // empty: one of its own
+  Duration transaction_timeout;  // 0: by the input
 };
 
 Status ProduceCommand(const Context& context, const ProduceOptions& options);

@@ -5,6 +5,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/erasing_changes.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/maintenance_json.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
 #include "client/grpc_trash.h"

@@ -135,7 +135,7 @@ Status CheckName(const AclView& acl) {
 
 Status CheckCanApply(const AclView& acl) {
   if (acl.resource_type.empty())
-    return Mistake("name a resource with --topic, --group or --cluster");
+    return Mistake("name a resource with --topic, --group, --transactional-id or --cluster");
   const Words operations = OperationsOn(acl.resource_type);
   if (std::ranges::find(operations, acl.operation) == operations.end()) {
     return Mistake("--" + acl.resource_type + " needs an --operation among " +

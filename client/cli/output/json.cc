@@ -9,7 +9,6 @@
 #include "client/cli/output/group_names.h"
 #include "client/cli/parser/values.h"
 #include "client/grpc_cluster_config.h"
-#include "client/grpc_trash.h"
 
 namespace jangada::client::json {
 namespace {
@@ -52,18 +51,24 @@ Json ReplicasOf(const PartitionStateView& state) {
 Json PartitionOf(const PartitionReport& report) {
   const PartitionStateView& state = *report.state;
   const bool known = state.from_leader;
-  return {{"topic", state.where.topic},
-          {"partition", state.where.partition},
-          {"state", NameOf(report.standing)},
-          {"why", TextOrNull(report.why)},
-          {"leader", known ? NodeOrNull(state.leader) : Json()},
-          {"leader_epoch", known ? Json(state.leader_epoch) : Json()},
-          {"desired_replicas", state.desired_replicas},
-          {"voters", VotersOf(state)},
-          {"caught_up", CaughtUpIn(state)},
-          {"start", known ? Json(state.log_start_offset) : Json()},
-          {"end", known ? Json(state.high_watermark) : Json()},
-          {"replicas", ReplicasOf(state)}};
+  Json partition = {{"topic", state.where.topic},
+                    {"partition", state.where.partition},
+                    {"state", NameOf(report.standing)},
+                    {"why", TextOrNull(report.why)},
+                    {"leader", known ? NodeOrNull(state.leader) : Json()},
+                    {"leader_epoch", known ? Json(state.leader_epoch) : Json()},
+                    {"desired_replicas", state.desired_replicas},
+                    {"voters", VotersOf(state)},
+                    {"caught_up", CaughtUpIn(state)},
+                    {"start", known ? Json(state.log_start_offset) : Json()},
+                    {"end", known ? Json(state.high_watermark) : Json()},
+                    {"replicas", ReplicasOf(state)}};
+  if (const auto& holding = state.holding_transaction; holding.has_value()) {
+    partition["holding_transaction"] = {{"transactional_id", TextOrNull(holding->transactional_id)},
+                                        {"last_stable_offset", holding->last_stable_offset},
+                                        {"start_ms", holding->start_ms}};
+  }
+  return partition;
 }
 
 Json PartitionsOf(const std::vector<PartitionReport>& reports) {
@@ -140,18 +145,6 @@ std::string AlteredTopic(const std::string& name, const ConfigChanges& changes,
 
 std::string DeletedTopic(const std::string& name) {
   return Document({{"topic", name}, {"deleted", true}});
-}
-
-std::string Trash(const TrashView& trash) {
-  Json topics = Json::array();
-  for (const TrashView::Topic& topic : trash.topics) {
-    topics.push_back({{"topic", topic.name},
-                      {"id", topic.id},
-                      {"partitions", topic.partitions},
-                      {"replicas", topic.replicas},
-                      {"deleted_at_ms", topic.deleted_at_ms}});
-  }
-  return Document({{"topics", topics}, {"retention_ms", trash.retention_ms}});
 }
 
 std::string UndeletedTopic(const std::string& name) {

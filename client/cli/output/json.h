@@ -19,7 +19,6 @@
 
 namespace jangada::client {
 struct ClusterOption;
-struct TrashView;
 }  // namespace jangada::client
 
 namespace jangada::client::json {
@@ -33,7 +32,6 @@ std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& pa
 std::string AlteredTopic(const std::string& name, const ConfigChanges& changes,
                          std::optional<int32_t> partitions, std::optional<int32_t> replicas);
 std::string DeletedTopic(const std::string& name);
-std::string Trash(const TrashView& trash);
 std::string UndeletedTopic(const std::string& name);
 /// Partition -> its first offset.
 std::string Trimmed(const std::string& topic, const std::map<int32_t, int64_t>& starts);

@@ -40,6 +40,18 @@ std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes
   return Document({{"topics", std::move(topics)}});
 }
 
+std::string Trash(const TrashView& trash) {
+  Json topics = Json::array();
+  for (const TrashView::Topic& topic : trash.topics) {
+    topics.push_back({{"topic", topic.name},
+                      {"id", topic.id},
+                      {"partitions", topic.partitions},
+                      {"replicas", topic.replicas},
+                      {"deleted_at_ms", topic.deleted_at_ms}});
+  }
+  return Document({{"topics", topics}, {"retention_ms", trash.retention_ms}});
+}
+
 std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles) {
   return Document({{"node", node},
                    {"drained", drained},

@@ -1,4 +1,5 @@
-// What -o json prints for `cluster balance`, `topic sizes` and `node drain`; see json.h. Pure.
+// What -o json prints for `cluster balance`, `topic sizes`, `topic trash` and `node drain`; see
+// json.h. Pure.
 #pragma once
 
 #include <string>
@@ -6,11 +7,13 @@
 #include <vector>
 
 #include "client/cli/balance/balance_plan.h"
+#include "client/grpc_trash.h"
 
 namespace jangada::client::json {
 
 std::string Balance(const BalancePlan& plan, bool applied);
 std::string TopicSizes(const std::vector<std::pair<std::string, int64_t>>& sizes);
+std::string Trash(const TrashView& trash);
 std::string Drained(int32_t node, bool drained, const std::vector<std::string>& obstacles);
 
 }  // namespace jangada::client::json

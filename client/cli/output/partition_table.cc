@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/printable.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
 
@@ -13,6 +14,20 @@ Error NoSuchPartition(const std::string& topic, int32_t partition, size_t count)
   return {ErrorCode::kNotFound,
           "topic '" + topic + "' has " + Counted(static_cast<int64_t>(count), "partition") +
               ", counted from 0; " + std::to_string(partition) + " is none of them"};
+}
+
+std::string HoldingLines(const std::vector<PartitionReport>& reports) {
+  std::string lines;
+  for (const PartitionReport& report : reports) {
+    const std::optional<HoldingTransaction>& holding = report.state->holding_transaction;
+    if (!holding.has_value()) continue;
+    const std::string& id = holding->transactional_id;
+    lines += Shown(report.state->where) + ": readers wait at offset " +
+             std::to_string(holding->last_stable_offset) + " for " +
+             (id.empty() ? "a transaction" : "the transaction of '" + Printable(id) + "'") +
+             ", open since " + TimeText(holding->start_ms) + "\n";
+  }
+  return lines.empty() ? "" : "\n" + lines;
 }
 
 }  // namespace
@@ -77,7 +92,7 @@ std::string PartitionTable(const std::vector<PartitionReport>& reports, bool wit
     if (with_topic) row.insert(row.begin(), state.where.topic);
     table.Add(std::move(row));
   }
-  return table.ToString(color);
+  return table.ToString(color) + HoldingLines(reports);
 }
 
 Result<PartitionStateView> DescribePartition(const Context& context, const TopicPartition& where,

@@ -22,7 +22,7 @@ Result<std::vector<int32_t>> PartitionsOf(const Context& context, const std::str
 /// In which colour it is shown.
 Tone ToneOf(Standing standing);
 
-/// A row a partition.
+/// A row a partition; then a line for each whose readers wait for an open transaction.
 std::string PartitionTable(const std::vector<PartitionReport>& reports, bool with_topic,
                            bool color);
 
@@ -37,6 +37,8 @@ inline constexpr const char* kPartitionShape = R"(
    "leader": "integer|null", "leader_epoch": "integer|null",
    "desired_replicas": ["integer"], "voters": ["integer"], "caught_up": ["integer"],
    "start": "integer|null", "end": "integer|null",
+   "holding_transaction?": {"transactional_id": "string|null", "last_stable_offset": "integer",
+                            "start_ms": "integer"},
    "replicas": [{"node": "integer", "voter": "boolean", "live": "boolean",
                  "caught_up": "boolean", "lag_entries": "integer"}]})";
 

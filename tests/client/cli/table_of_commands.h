@@ -9,12 +9,13 @@
 namespace jangada::client {
 
 inline Command WholeTable() {
-  return {.name = "jangada",
-          .about = "",
-          .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
-                       ClusterCommands(), PartitionCommands(), GroupCommands(), NodeCommands(),
-                       ConfigCommands(), UserCommands(), AclCommands(), LogLevelRow(), WaitRow(),
-                       RecoverRow(), BenchCommands(), ProfileCommands(), WhoAmIRow()}};
+  return {
+      .name = "jangada",
+      .about = "",
+      .commands = {CausesRow(), TopicCommands(), ProduceRow(), ConsumeRow(), OffsetsRow(),
+                   ClusterCommands(), PartitionCommands(), GroupCommands(), TransactionCommands(),
+                   NodeCommands(), ConfigCommands(), UserCommands(), AclCommands(), LogLevelRow(),
+                   WaitRow(), RecoverRow(), BenchCommands(), ProfileCommands(), WhoAmIRow()}};
 }
 
 /// Every command and group below `group`, with its path.
