@@ -326,7 +326,7 @@ void Coordinator::Abort(AbortTransaction request, Callback<Status> done) {
 void Coordinator::AbortOngoing(std::string transactional_id, TransactionNumber number,
                                Callback<Status> done) {
   ProposeRaising(AbortCommand{SubjectOf(transactional_id), number},
-                 [group = options_.replica.group, id = std::move(transactional_id),
+                 [group = options_.replica.group, id = transactional_id,
                   done = std::move(done)](const Result<const KeptId*>& kept) mutable {
                    if (!kept.ok()) return done(kept.error());
                    log::Info("aborted a transaction for its producer group={} id=\"{}\"",
