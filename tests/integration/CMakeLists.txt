@@ -45,6 +45,9 @@ foreach(test trash_test cluster_config_test access_control_test produce_json_tes
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
 
+# Files that are written whole or not at all. With JANGADA_RELEASED=FOLDER that release's command line reads too.
+jangada_python_test(transactions_integration_test FILE transactions_test.py TIMEOUT 300 LABELS integration)
+
 # Settings that delete records, groups that miss them, and input that a topic refuses.
 jangada_python_test(slips_test TIMEOUT 300 LABELS integration)
 

@@ -1,6 +1,6 @@
 """Upgrades. The data folders that each release wrote are read in full. Where JANGADA_RELEASED names a folder with the
 two programs of a release, three nodes are also upgraded one by one under load, taken back and upgraded again, and a
-released node and a new one replicate over TLS.
+released node and a new one replicate over TLS. Transactions are refused before an upgrade is finalized, and run after it.
 
 `released/COMMIT` holds the folders of three nodes of that release, and what the release reported of them.
 
@@ -25,7 +25,7 @@ import unittest
 from typing import Any, Iterator
 
 from tests.fixture.closed_cluster import ClosedCluster
-from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, feature_level
+from tests.fixture.releases import NEWEST_LEVEL, RELEASED, SKIP_REASON, TRANSACTIONS_LEVEL, feature_level
 from tests.integration.cli_harness import Cli, harness
 
 DATA = pathlib.Path(__file__).with_name("released")
@@ -61,6 +61,26 @@ class UpgradeTest(unittest.TestCase):
         ran = self.cli.run("cluster", "finalize-upgrade")
         self.assertEqual(ran.code, 5, ran)
         self.assertIn(sentence, ran.err)
+
+    def check_transactions_are_refused(self, topic: str) -> None:
+        """At once, by every node: a command that retried would outlast the patience of `run`."""
+        for node in self.cluster.members:
+            ran = Cli(self.cluster.address(node)).run("produce", topic, "--transaction", "--value", "refused",
+                                                      "--timeout", "10m")
+            self.assertEqual(ran.code, 5, ran)
+            self.assertIn("finalize-upgrade", ran.err)
+
+    def check_transactions_run(self, topic: str) -> None:
+        """In partitions that the released program wrote."""
+        def produce(*values: str, last: str = "") -> int:
+            lines = "".join(json.dumps({"key": value, "value": value}) + "\n" for value in values) + last
+            return int(self.cli.run("produce", topic, "--transaction", "--json", "--timeout", PATIENCE, data=lines).code)
+        before = self.do("consume", topic).splitlines()
+        committed = [f"committed {number}" for number in range(20)]
+        self.assertEqual(produce(*(f"aborted {number}" for number in range(20_000)), last="no record\n"), 2)
+        self.assertEqual(produce(*committed), 0)
+        harness.wait_until(lambda: not self.json("transaction", "list")["transactions"], 30, "both transactions to end")
+        self.assertEqual(sorted(self.do("consume", topic).splitlines()), sorted(before + committed))
 
     def wait_for_upgrade(self, from_level: int) -> None:
         """Until nothing is in the way of finalizing it."""
@@ -176,6 +196,7 @@ class Format2DataTest(ReleasedDataTest):
         expected = (self.data / "fingerprint.txt").read_text().splitlines()
         self.assertEqual(self.fingerprint(), expected)
         self.assertEqual(feature_level(self.cluster), 6)
+        self.check_transactions_are_refused("solo")
         self.do("cluster", "finalize-upgrade")
         self.do("topic", "create", "new", "--partitions", "1", "--replicas", "3")
         self.do("produce", "new", "--value", "after the upgrade")
@@ -184,6 +205,7 @@ class Format2DataTest(ReleasedDataTest):
         self.assertEqual(feature_level(self.cluster), NEWEST_LEVEL)
         self.assertEqual(self.do("consume", "new", "--format", "%v"), "after the upgrade")
         self.assertEqual(self.fingerprint(), expected)
+        self.check_transactions_run("payments")
 
 
 class NewClusterTest(UpgradeTest):
@@ -213,7 +235,9 @@ class RollingUpgradeTest(UpgradeTest):
         self.cluster.start(programs=self.old)
         self.cli = Cli(self.cluster.addresses())
         self.old_level = feature_level(self.cluster)
-        self.do("topic", "create", "load", "--partitions", str(PARTITIONS), "--replicas", "3")
+        for topic in ("load", "transfers"):
+            self.do("topic", "create", topic, "--partitions", str(PARTITIONS), "--replicas", "3")
+        self.do("produce", "transfers", "--value", "before the upgrade")
 
     def change(self, node: int, programs: pathlib.Path) -> None:
         self.cluster.restart(node, programs)
@@ -259,6 +283,8 @@ class RollingUpgradeTest(UpgradeTest):
             if level_rises and node < 3:
                 self.refused_upgrade("node 3 still runs an older program")
             self.change_something(f"up-{node}")
+            if self.old_level < TRANSACTIONS_LEVEL:
+                self.check_transactions_are_refused("load")
             if self.old_level == 1:
                 self.check_features_wait_for_finalizing()
         if level_rises:
@@ -276,6 +302,7 @@ class RollingUpgradeTest(UpgradeTest):
         if self.old_level == 1:
             self.check_old_program_is_refused()
         self.change_something("after")
+        self.check_transactions_run("transfers")
 
         for producer in producers:
             harness.wait_until(lambda: len(producer.acks) > 10 * RATE, 60, "ten seconds of acknowledged records")
