@@ -21,7 +21,8 @@
 //   end-went-back          a listed end below an end, or not above an offset, known before the
 //                          question was asked
 //
-// What members of groups must not do stands in members.h, Jepsen's consume-counts too.
+// What members of groups must not do stands in members.h, Jepsen's consume-counts too. Logs with
+// transactions are judged by transactions.h.
 //
 // Offsets have no holes here, so any gap that retention does not explain is a skip. What it may
 // have deleted the history says itself (Function::kLogStart): not reading that is no loss.

@@ -4,12 +4,15 @@ find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
 
 jangada_library(jangada_sim
-  SOURCES cluster.cc consumer.cc disk.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc group_member.cc group_member_commits.cc
-    group_member_reads.cc group_watch.cc growth.cc leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc
-    network.cc node.cc node_dialing.cc node_network.cc operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc raft_checker.cc raft_observer.cc
-    raft_promises.cc rot.cc rule_checker.cc run.cc swarm.cc world.cc
+  SOURCES cluster.cc committed_reader.cc committed_reads.cc consumer.cc dead_nodes.cc disk.cc disk_replacement.cc disk_segments.cc
+    driver.cc executor.cc ghost_machines.cc group_member.cc group_member_commits.cc group_member_reads.cc group_watch.cc growth.cc
+    leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc network.cc node.cc node_dialing.cc node_network.cc
+    operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc pipeline_member.cc raft_checker.cc raft_observer.cc
+    raft_promises.cc rot.cc routes.cc rule_checker.cc run.cc swarm.cc transaction_bystanders.cc transaction_calls.cc
+    transaction_calls_kafka.cc transaction_watch.cc transaction_workload.cc transactional_producer.cc transactional_producer_end.cc
+    transactional_program.cc world.cc
   PUBLIC jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
-  PRIVATE jangada_proto RocksDB::rocksdb-shared jangada_log)
+  PRIVATE jangada_proto jangada_visible_batches RocksDB::rocksdb-shared jangada_log)
 
 add_library(jangada_sim_main OBJECT main.cc)
 target_link_libraries(jangada_sim_main PRIVATE jangada_options jangada_test_options jangada_sim CLI11::CLI11 spdlog::spdlog)

@@ -38,8 +38,13 @@ struct ClientContext {
   int64_t NowMs() const { return NodeClock::kEpochMs + world.now_us() / 1000; }
 };
 
+/// Adds some records with new values to a batch; returns the values.
+std::vector<history::Value> AddRecords(ClientContext& context, Random& random,
+                                       storage::BatchBuilder* builder);
 /// The value that a producer of these put into the record.
 history::Value ValueOf(const storage::Record& record);
+/// Of the record of a control batch, by its key alone, as Kafka's client tells it.
+bool IsAbortMarker(const storage::Record& record);
 
 /// Where a client believes a partition's leader to be: where it was last found, or sent.
 class LeaderGuess {

@@ -26,6 +26,10 @@ history::Value ValueOf(const storage::Record& record) {
   return value;
 }
 
+bool IsAbortMarker(const storage::Record& record) {
+  return record.key == std::string(4, '\0');  // version 0, type 0
+}
+
 Consumer::Consumer(ClientContext& context, std::vector<server::TopicPartition> partitions,
                    uint64_t number)
     : context_(context), random_(context.world.Stream(0x636f6e73'00 + number)) {

@@ -10,6 +10,7 @@
 #include "server/groups/coordinator_state.h"
 #include "server/partition/partition_state.h"
 #include "server/replication/state_machine.h"
+#include "server/transactions/transaction_table.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/reached.h"
 
@@ -21,6 +22,8 @@ class GhostMachine : public server::StateMachine {
   Status RestoreState(std::string_view, int64_t, int64_t) override { return {}; }
   void OnLeaderReady(raft::Term) override {}
   void OnLeadershipLost() override {}
+  /// See RaftChecker::open_transactions.
+  virtual size_t open_transactions() const { return 0; }
 };
 
 class GhostPartition final : public GhostMachine {
@@ -35,6 +38,7 @@ class GhostPartition final : public GhostMachine {
   }
   Bytes EncodeState() const override { return state_.Encode(); }
   int64_t log_start_offset() const override { return state_.log_start_offset(); }
+  size_t open_transactions() const override { return state_.transactions().all().size(); }
 
  private:
   server::PartitionState state_;
@@ -75,11 +79,25 @@ class GhostCoordinator final : public GhostMachine {
     if (on_command_) on_command_(command);
   }
   Bytes EncodeState() const override { return state_.Encode(); }
+  size_t open_transactions() const override { return state_.transactions().all().size(); }
 
  private:
   const OnCommand& on_command_;
   Judge& judge_;
   server::groups::CoordinatorState state_;
+};
+
+/// A shard of transactional ids. What its checkpoints would hold must bring all of it back.
+class GhostTransactions final : public GhostMachine {
+ public:
+  explicit GhostTransactions(Judge& judge) : judge_(judge) {}
+  void Apply(const raft::Entry& entry) override;
+  Bytes EncodeState() const override { return table_.Encode(); }
+  size_t open_transactions() const override;
+
+ private:
+  Judge& judge_;
+  server::transactions::TransactionTable table_;
 };
 
 }  // namespace jangada::sim

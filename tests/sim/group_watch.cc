@@ -3,6 +3,8 @@
 #include <sstream>
 #include <variant>
 
+#include "tests/sim/swarm.h"
+
 namespace jangada::sim {
 
 using history::GroupEvent;
@@ -33,6 +35,7 @@ void GroupWatch::JudgeWhatIsNew() {
 
 void GroupWatch::OnCommand(const groups::Command& command) {
   if (const auto* set = std::get_if<groups::SetGroup>(&command)) {
+    if (set->group == kPipelineGroup) return;  // TransactionWatch judges its offsets
     if (!set->record.members.empty()) reached_.Count(Rare::kGroupRebalanced);
     GroupEvent event;
     event.kind = Kind::kBootstrapped;

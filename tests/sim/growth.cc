@@ -115,7 +115,7 @@ void Growth::Spread(const server::ClusterMetadata& metadata) {
         }
       }
       const server::TopicPartition where{name, partition.partition};
-      const bool is_shard = topic->kind == server::TopicKind::kGroups;
+      const bool is_shard = topic->kind != server::TopicKind::kRecords;
       return Ask(
           [where, replicas](server::Broker& broker, Callback<Status> reply) {
             broker.MovePartition(where, replicas, std::move(reply));

@@ -47,11 +47,12 @@ Result<typename Request::Response> DecodeFrame(const Bytes& frame, int16_t versi
 }
 
 /// `done`: once. Errors are the client network's: kUnavailable, kTimeout; kDataCorrupt where one of
-/// both sides doesn't understand the other.
+/// both sides doesn't understand the other. `outlives_caller`: see ClientNetwork::AskNode.
 template <class Request>
 void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
               const std::string& client_id, int16_t version, const Request& request,
-              std::function<void(Result<typename Request::Response>)> done) {
+              std::function<void(Result<typename Request::Response>)> done,
+              bool outlives_caller = true) {
   // When nobody waits any more the connection is closed.
   auto gone = std::make_shared<CancellationToken>();
   client_network.AskNode<Bytes>(
@@ -75,7 +76,7 @@ void AskKafka(ClientNetwork& client_network, NodeId to, int64_t timeout_us,
         if (!frame.ok()) return done(frame.error());
         done(DecodeFrame<Request>(*frame, version));
       },
-      /*outlives_caller=*/true);
+      outlives_caller);
 }
 
 }  // namespace jangada::sim

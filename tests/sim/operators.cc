@@ -25,7 +25,7 @@ bool Nemesis::StrikeCluster(const Fault& fault, Random random) {
     case FaultKind::kMove:
     case FaultKind::kTrim: return StrikePartition(fault.kind, random);
     case FaultKind::kChurnTopics: {
-      const std::string name = "churn-" + std::to_string(random.Below(3));
+      const std::string name = kChurnPrefix + std::to_string(random.Below(3));
       ChurnTopic(name, kChurnSteps, random);
       return true;
     }
@@ -82,7 +82,7 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
   return true;
 }
 
-/// Topics that no client uses come, grow, go and come back, so that groups begin and end among all
+/// Topics that no client reads come, grow, go and come back, so that groups begin and end among all
 /// the rest.
 void Nemesis::ChurnTopic(const std::string& name, int steps, Random random) {
   if (over_ || steps == 0) return;

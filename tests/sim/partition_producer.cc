@@ -17,7 +17,6 @@ using server::ProduceResult;
 constexpr int64_t kRetryUs = 100'000;
 constexpr int64_t kIdentityPatienceUs = 5'000'000;
 constexpr int64_t kEpochs = 1 << 16;
-constexpr size_t kCrowd = 1'000;  // more producers than that has no run
 
 bool IsSurelyNotDone(ErrorCode code) {
   switch (code) {
@@ -31,6 +30,22 @@ bool IsSurelyNotDone(ErrorCode code) {
 }
 
 }  // namespace
+
+std::vector<history::Value> AddRecords(ClientContext& context, Random& random,
+                                       storage::BatchBuilder* builder) {
+  std::vector<history::Value> values;
+  const uint64_t records = 1 + random.Below(static_cast<uint64_t>(context.swarm.max_records));
+  for (uint64_t i = 0; i < records; ++i) {
+    values.push_back(context.recorder.NewValue());
+    const auto padding = random.Below(static_cast<uint64_t>(context.swarm.max_value_bytes));
+    builder->Add({.offset = 0,
+                  .timestamp_ms = context.NowMs(),
+                  .key = std::nullopt,
+                  .value = std::to_string(values.back()) + ":" + std::string(padding, 'x'),
+                  .headers = {}});
+  }
+  return values;
+}
 
 PartitionProducer::PartitionProducer(ClientContext& context, Options options)
     : context_(context),
@@ -80,17 +95,8 @@ void PartitionProducer::MakeBatch() {
     batch.producer = (identity_->producer_id + 1) * kEpochs + identity_->epoch;
     builder.SetProducer(identity_->producer_id, identity_->epoch, batch.sequence);
   }
-  const uint64_t records = 1 + random_.Below(static_cast<uint64_t>(context_.swarm.max_records));
-  for (uint64_t i = 0; i < records; ++i) {
-    batch.values.push_back(context_.recorder.NewValue());
-    const auto padding = random_.Below(static_cast<uint64_t>(context_.swarm.max_value_bytes));
-    builder.Add({.offset = 0,
-                 .timestamp_ms = context_.NowMs(),
-                 .key = std::nullopt,
-                 .value = std::to_string(batch.values.back()) + ":" + std::string(padding, 'x'),
-                 .headers = {}});
-  }
-  next_sequence_ += static_cast<int32_t>(records);
+  batch.values = AddRecords(context_, random_, &builder);
+  next_sequence_ += builder.count();
   batch.bytes = builder.Build().value();
   batches_.push_back(std::move(batch));
   context_.recorder.Add(OperationOf(batches_.back(), Type::kInvoke));
@@ -197,7 +203,7 @@ void PartitionProducer::OnAcknowledged(Batch& batch, NodeId asked, const Produce
   acknowledged_at_us_ = context_.world.now_us();
 }
 
-bool PartitionProducer::IsCrowded() const { return context_.swarm.base.max_producers < kCrowd; }
+bool PartitionProducer::IsCrowded() const { return context_.swarm.IsCrowded(); }
 
 /// So lately, and in so small a crowd, that it must be remembered.
 bool PartitionProducer::WasBusy() const {

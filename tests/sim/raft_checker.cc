@@ -8,7 +8,6 @@
 #include "base/coding.h"
 #include "server/replication/checkpoint_state.h"
 #include "storage/rocks/db/rows.h"
-#include "tests/sim/ghost_machines.h"
 #include "tests/sim/majority.h"
 
 namespace jangada::sim {
@@ -68,7 +67,8 @@ class RaftChecker::Disk final : public RowObserver {
   }
   void OnDeleteRange(Family family, std::string_view begin, std::string_view end) override {
     if (family == Family::kEntries) checker_.OnEntriesGone(watched_, begin, end);
-    if (family == Family::kMeta) checker_.OnGroupErased(watched_, storage::GroupOfKey(begin));
+    const bool all_rows = family == Family::kMeta && begin.size() == kGroupKeySize;
+    if (all_rows) checker_.OnGroupErased(watched_, storage::GroupOfKey(begin));
   }
   void OnLoss() override { checker_.Rescan(watched_); }
 
@@ -135,15 +135,6 @@ uint64_t StateHash(const server::StateMachine& machine) {
   return StateHash(machine.EncodeState().view(), machine.log_start_offset());
 }
 
-std::unique_ptr<server::StateMachine> RaftChecker::MakeGhostMachine(GroupId group) {
-  if (group == kControllerGroup) return std::make_unique<GhostController>(decided_);
-  // Nobody bootstraps a group before the metadata that names it was committed.
-  const auto topic = decided_->FindTopicOfGroup(group);
-  const bool is_shard = topic && topic->kind == server::TopicKind::kGroups;
-  if (is_shard) return std::make_unique<GhostCoordinator>(on_group_command_, judge_);
-  return std::make_unique<GhostPartition>(max_producers_, reached_);
-}
-
 bool RaftChecker::IsQuorum(const raft::Membership& membership, uint32_t holders) const {
   return IsMajority(membership,
                     [holders](NodeId node) { return (holders >> node.value() & 1) != 0; });
@@ -202,6 +193,7 @@ void RaftChecker::ApplyToGhost(GroupId group, SimNode& holder) {
     ghost.ends.push_back(ghost.end);
     ghost.machine->Apply(entry);
     ghost.states[index] = StateHash(*ghost.machine);
+    if (on_entry_) on_entry_(group, *decided_, entry);
   }
 }
 

@@ -57,6 +57,8 @@ class RaftChecker final : public SimNode::Observer {
   int64_t log_start(GroupId group) const;
   /// The offset after the last record that is committed.
   int64_t end(GroupId group) const;
+  /// Transactions that have begun in the group's log and have not ended, by what is committed.
+  size_t open_transactions(GroupId group) const;
   /// In which the group has had a leader.
   raft::Term newest_term(GroupId group) const;
   uint64_t total_committed() const { return total_committed_; }
@@ -87,6 +89,12 @@ class RaftChecker final : public SimNode::Observer {
   /// of each one's log. Before the first node starts.
   using OnGroupCommand = std::function<void(const server::groups::Command&)>;
   void SetGroupsHook(OnGroupCommand hook) { on_group_command_ = std::move(hook); }
+
+  /// Called with each committed entry of any group, in the order of its log, and with the metadata
+  /// that is committed by then. Before the first node starts.
+  using OnCommitted =
+      std::function<void(GroupId, const server::ClusterMetadata&, const raft::Entry&)>;
+  void SetEntryHook(OnCommitted hook) { on_entry_ = std::move(hook); }
 
  private:
   class Disk;
@@ -232,6 +240,7 @@ class RaftChecker final : public SimNode::Observer {
   OnInstalled on_installed_;
   OnTrimmed on_trimmed_;
   OnGroupCommand on_group_command_;
+  OnCommitted on_entry_;
   /// What group 0's log results in.
   server::ClusterMetadataPtr decided_ = std::make_shared<const server::ClusterMetadata>();
   std::map<NodeId, Watched> nodes_;

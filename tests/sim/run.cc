@@ -11,6 +11,7 @@
 #include "tests/sim/choice.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/dead_nodes.h"
 #include "tests/sim/group_member.h"
 #include "tests/sim/group_watch.h"
 #include "tests/sim/leader_prober.h"
@@ -18,6 +19,7 @@
 #include "tests/sim/nemesis.h"
 #include "tests/sim/recorder.h"
 #include "tests/sim/rot.h"
+#include "tests/sim/transaction_workload.h"
 
 namespace jangada::sim {
 namespace {
@@ -60,7 +62,8 @@ class SimRun final : public Judge {
                    const GroupId group = GroupOf(where);
                    return group == GroupId() ? std::numeric_limits<int64_t>::max()
                                              : cluster_.checker().end(group);
-                 }} {
+                 }},
+        transactions_(clients_, cluster_) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });
@@ -104,11 +107,11 @@ class SimRun final : public Judge {
   bool Converge(const char* when);
   void StartGroups(uint64_t* number);
   bool SettleGroups();
+  bool SettleTransactions();
   std::string WhyGroupsNotSettled();
   GroupId GroupOf(const server::TopicPartition& where);
   void CreateTopic(size_t number);
-  std::vector<server::TopicPartition> Partitions() const;
-  std::set<NodeId> ChooseDead();
+  std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(swarm_.topics); }
   void JudgeHistory();
   void JudgeMetadata();
 
@@ -123,6 +126,8 @@ class SimRun final : public Judge {
   MetadataRecorder metadata_;
   GroupWatch group_watch_;
   ClientContext clients_;
+  TransactionWorkload transactions_;
+  const std::vector<TopicPlan> topics_ = swarm_.AllTopics();
   size_t topics_made_ = 0;
   std::vector<std::unique_ptr<PartitionProducer>> producers_;
   std::vector<std::unique_ptr<Consumer>> consumers_;
@@ -149,19 +154,11 @@ bool SimRun::RunUntil(int64_t limit_us, const std::function<bool()>& condition) 
   return false;
 }
 
-std::vector<server::TopicPartition> SimRun::Partitions() const {
-  std::vector<server::TopicPartition> partitions;
-  for (const TopicPlan& topic : swarm_.topics) {
-    for (int32_t i = 0; i < topic.partitions; ++i) partitions.push_back({topic.name, i});
-  }
-  return partitions;
-}
-
 // ---- the phases ----
 
 void SimRun::CreateTopic(size_t number) {
-  if (number == swarm_.topics.size()) return;
-  const TopicPlan& topic = swarm_.topics[number];
+  if (number == topics_.size()) return;
+  const TopicPlan& topic = topics_[number];
   const auto ids = cluster_.ids();
   server::CreateTopic request;
   request.name = topic.name;
@@ -189,7 +186,7 @@ bool SimRun::SetUp() {
     });
   }
   world_.After(kSecond, [this] { CreateTopic(0); });
-  const bool made = RunUntil(kSetupUs, [this] { return topics_made_ == swarm_.topics.size(); });
+  const bool made = RunUntil(kSetupUs, [this] { return topics_made_ == topics_.size(); });
   if (!made) Fail("liveness", "no cluster and topics within a minute of the first start");
   nemesis_.growth().Begin();
   if (!made || !swarm_.grows_in_peace) return made;
@@ -223,44 +220,11 @@ bool SimRun::Safety() {
     metadata_clients_.back()->Start();
   }
   StartGroups(&number);
+  transactions_.Start();
   prober_.emplace(clients_, cluster_, partitions);
   prober_->Start();
   nemesis_.Start(options_.without);
   return RunFor(swarm_.safety_us, kSafetyEvents);
-}
-
-/// Nodes that may stay dead although everybody else must go on: each group keeps a majority.
-std::set<NodeId> SimRun::ChooseDead() {
-  std::set<NodeId> dead;
-  if (!options_.faults) return dead;
-  if (random_.Chance(1, 2) || !nemesis_.Unfinished().empty()) return dead;
-  for (const NodeId id : cluster_.ids()) {
-    if (cluster_.checker().IsDamaged(id)) return dead;  // it waits for the others to be filled
-  }
-  const server::ClusterMetadataPtr metadata = cluster_.Metadata();
-  for (const TopicPlan& topic : swarm_.topics) {
-    if (metadata->FindTopic(topic.name) == nullptr) return dead;  // nobody up knows of it yet
-  }
-  std::vector<std::vector<NodeId>> electorates;
-  for (const GroupId group : metadata->StoredGroups()) {
-    electorates.push_back(metadata->FindGroup(group)->replicas);
-    std::sort(electorates.back().begin(), electorates.back().end());
-    if (cluster_.VotersOf(group) != electorates.back()) return dead;  // a change is under way
-  }
-  const auto controllers = cluster_.VotersOf(kControllerGroup);
-  if (!controllers) return dead;
-  electorates.push_back(*controllers);
-  for (size_t tries = 0; tries < 4; ++tries) {
-    const NodeId next = OneOf(cluster_.ids(), random_);
-    if (!dead.insert(next).second) continue;
-    const bool fits = std::all_of(electorates.begin(), electorates.end(), [&](const auto& voters) {
-      const auto lost = std::count_if(voters.begin(), voters.end(),
-                                      [&](NodeId voter) { return dead.contains(voter); });
-      return static_cast<size_t>(lost) * 2 < voters.size();
-    });
-    if (!fits) dead.erase(next);
-  }
-  return dead;
 }
 
 /// Once the last disk moves again, and dead connections can be known to be dead, ten election
@@ -311,10 +275,14 @@ bool SimRun::Converge(const char* when) {
 }
 
 bool SimRun::Liveness() {
-  const std::set<NodeId> dead = ChooseDead();
+  std::set<NodeId> dead;
+  if (options_.faults && !random_.Chance(1, 2) && nemesis_.Unfinished().empty()) {
+    dead = ChooseDead(cluster_, swarm_, random_);
+  }
   nemesis_.HealAllBut(dead);
   log::Warn("==== all is mended; {} nodes stay dead", dead.size());
   for (const auto& member : members_) member->Settle();
+  transactions_.Settle();
   if (!Elect()) return false;
   // Clients go on for a while: everything must be served again.
   const auto acknowledged_by_all = [this](const std::vector<uint64_t>& before) {
@@ -346,10 +314,25 @@ bool SimRun::Liveness() {
                        [](const auto& producer) { return producer->IsIdle(); });
   });
   if (!idle) Fail("liveness", "a batch was not answered after everything was mended");
-  if (!idle || !SettleGroups() || !Converge("on the nodes that live")) return false;
+  if (!idle || !SettleTransactions() || !SettleGroups()) return false;
+  if (!Converge("on the nodes that live")) return false;
   if (dead.empty()) return true;
   nemesis_.HealAllBut({});
   return Converge("after the last nodes came back");
+}
+
+bool SimRun::SettleTransactions() {
+  if (!swarm_.transactions.IsOn()) return true;
+  if (!RunUntil(kConvergeUs, [this] { return transactions_.WhoIsNotServed().empty(); })) {
+    Fail("liveness", "no commit after everything was mended: " + transactions_.WhoIsNotServed());
+    return false;
+  }
+  transactions_.Finish();
+  // What the programs have sent last may still open a transaction.
+  const bool rests = RunFor(swarm_.transactions.call_timeout_us + kNoticeUs) &&
+                     RunUntil(kConvergeUs, [this] { return transactions_.WhyNotAtRest().empty(); });
+  if (!rests) Fail("hanging-transaction", transactions_.WhyNotAtRest());
+  return rests;
 }
 
 // ---- consumer groups ----
@@ -429,7 +412,8 @@ bool SimRun::End() {
   Consumer last(clients_, Partitions(), 1'000'000);
   bool read = false;
   last.ReadToTheEnd([&read] { read = true; });
-  if (!RunUntil(kReadUs, [&read] { return read; })) {
+  transactions_.BeginEnd();
+  if (!RunUntil(kReadUs, [&] { return read && transactions_.HasEnded(); })) {
     Fail("liveness", "what was written could not be read to its end");
     return false;
   }

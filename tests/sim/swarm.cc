@@ -237,6 +237,35 @@ void ChooseGroups(Random random, bool faults, Swarm* swarm) {
   config.min_session_timeout_ms = 300;
 }
 
+/// Transactions, in a third of the worlds. From a stream of its own.
+void ChooseTransactions(Random random, bool faults, Swarm* swarm) {
+  if (!random.Chance(1, 3)) return;
+  TransactionPlan& plan = swarm->transactions;
+  for (const char* name : {"orders", "ledger"}) {
+    TopicPlan topic = swarm->topics[random.Below(swarm->topics.size())];
+    topic.name = name;
+    topic.partitions = static_cast<int32_t>(1 + random.Below(2));
+    topic.replicas = std::min(swarm->nodes, 3);
+    plan.topics.push_back(topic);
+  }
+  plan.writers = static_cast<int>(1 + random.Below(3));
+  plan.processors = random.Chance(1, 3) ? 0 : static_cast<int>(1 + random.Below(3));
+  plan.timeout_ms = LogUniform(random, 500, 8'000);
+  plan.think_us = LogUniform(random, 10 * kMs, 100 * kMs);
+  plan.call_timeout_us = LogUniform(random, 200 * kMs, 6 * kSecond);
+  plan.mishap_every_us = faults ? LogUniform(random, kSecond / 4, 4 * kSecond) : 0;
+  // A run has only so many events.
+  if (random.Chance(2, 3)) swarm->think_us = std::max(swarm->think_us, 100 * kMs);
+  if (random.Chance(1, 3)) swarm->base.max_producers = 4;
+  if (random.Chance(4, 5)) swarm->base.max_recent_aborts = random.Below(3);
+  swarm->config.transactions.partitions = static_cast<int64_t>(1 + random.Below(2));
+  if (swarm->groups > 0) return;
+  server::Config::Groups& groups = swarm->config.groups;
+  groups.partitions = 1;
+  groups.initial_rebalance_delay_ms = 0;
+  groups.min_session_timeout_ms = 300;
+}
+
 /// Most clusters are bootstrapped by all their nodes; others grow, or lose the nodes that
 /// bootstrapped them. From a stream of its own.
 void ChooseOrigin(Random random, Swarm* swarm) {
@@ -289,7 +318,26 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   // A few groups then wait in line and slow their heartbeats as thousands do on a real node.
   if (later.Chance(1, 3)) swarm.base.replica.max_elections = 1 + later.Below(2);
   ChooseGroups(Random(seed * 0x9e3779b97f4a7c15 + 0x67726f757073), faults, &swarm);
+  ChooseTransactions(Random(seed * 0x9e3779b97f4a7c15 + 0x74786e34), faults, &swarm);
   return swarm;
+}
+
+std::vector<server::TopicPartition> PartitionsOf(const std::vector<TopicPlan>& topics) {
+  std::vector<server::TopicPartition> partitions;
+  for (const TopicPlan& topic : topics) {
+    for (int32_t i = 0; i < topic.partitions; ++i) partitions.push_back({topic.name, i});
+  }
+  return partitions;
+}
+
+bool TransactionPlan::Has(const std::string& topic) const {
+  return std::ranges::find(topics, topic, &TopicPlan::name) != topics.end();
+}
+
+std::vector<TopicPlan> Swarm::AllTopics() const {
+  std::vector<TopicPlan> all = topics;
+  all.insert(all.end(), transactions.topics.begin(), transactions.topics.end());
+  return all;
 }
 
 std::string Swarm::Describe() const {
@@ -303,7 +351,7 @@ std::string Swarm::Describe() const {
     out += "  founded by " + std::to_string(seed_nodes) + ", of whom " + std::to_string(replaced) +
            " are replaced " + (grows_in_peace ? "before" : "during") + " the faults\n";
   }
-  for (const TopicPlan& topic : topics) {
+  for (const TopicPlan& topic : AllTopics()) {
     out += "  " + topic.name + ": " + std::to_string(topic.partitions) + " partitions, " +
            std::to_string(topic.replicas) + " replicas";
     for (const auto& [key, value] : topic.configs) out += ", " + key + "=" + value;
@@ -323,6 +371,14 @@ std::string Swarm::Describe() const {
            std::to_string(commit_every_us / kMs) + " ms, mishaps every " +
            std::to_string(mishap_every_us / kMs) + " ms" +
            (kafka_producers ? "; half of the producers by Kafka's door" : "") + "\n";
+  }
+  if (transactions.IsOn()) {
+    out += "  transactions: " + std::to_string(transactions.writers) + " writers, " +
+           std::to_string(transactions.processors) + " processors, time-out " +
+           std::to_string(transactions.timeout_ms) + " ms, mishaps every " +
+           std::to_string(transactions.mishap_every_us / kMs) + " ms; a partition remembers " +
+           std::to_string(base.max_producers) + " producers and " +
+           std::to_string(base.max_recent_aborts) + " aborts\n";
   }
   return out;
 }

@@ -65,6 +65,8 @@ enum class Theme : uint8_t {
 };
 inline constexpr std::array<const char*, static_cast<size_t>(Theme::kCount)> kThemeNames = {
     "none", "falling-behind", "elections", "changes", "forgetting"};
+/// Where a theme is asked for, this stands for the worlds with transactions, of whatever theme.
+inline constexpr const char* kTransactionWorlds = "transactions";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
 inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
@@ -90,6 +92,30 @@ struct TopicPlan {
   int32_t partitions = 1;
   int32_t replicas = 3;
   std::map<std::string, std::string> configs;
+};
+std::vector<server::TopicPartition> PartitionsOf(const std::vector<TopicPlan>& topics);
+
+/// The topics that the nemesis makes and deletes have names that begin so.
+inline constexpr const char* kChurnPrefix = "churn-";
+/// Of the programs that commit its offsets in their transactions.
+inline constexpr const char* kPipelineGroup = "pipeline";
+
+/// The clients with transactions. They have topics of their own, so that all others can be held to
+/// logs without holes.
+struct TransactionPlan {
+  std::vector<TopicPlan> topics;  // none: the world has no transactions
+  int writers = 0;
+  int processors = 0;  // members of kPipelineGroup
+  int64_t timeout_ms = 0;
+  int64_t think_us = 0;
+  int64_t call_timeout_us = 0;
+  int64_t mishap_every_us = 0;  // 0: never
+
+  bool IsOn() const { return !topics.empty(); }
+  bool Has(const std::string& topic) const;
+  /// What the processors read.
+  const TopicPlan& input() const { return topics.front(); }
+  std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(topics); }
 };
 
 struct Swarm {
@@ -135,6 +161,12 @@ struct Swarm {
   int64_t commit_every_us = 500'000;
   int64_t mishap_every_us = 5'000'000;  // a member leaves, dies or stands still; 0: never
 
+  TransactionPlan transactions;
+
+  /// Whether partitions remember so few producers that they may forget any idle one.
+  bool IsCrowded() const { return base.max_producers < 1'000; }
+  /// Those of `transactions` too.
+  std::vector<TopicPlan> AllTopics() const;
   /// All that ever belong to the cluster: their ids are 1 to this.
   int machines() const { return nodes + replaced; }
   std::string Describe() const;
