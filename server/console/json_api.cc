@@ -89,6 +89,9 @@ constexpr Method kMethods[] = {
     {"Security/ListAcls"},
     {"Security/ListUsers"},
     {"Security/SetPassword", kSecretChange},
+    {"Transactions/Abort", kChange},
+    {"Transactions/Describe"},
+    {"Transactions/List"},
     {"Trash/ListTrash"},
     {"Trash/UndeleteTopic", kChange},
 };
