@@ -14,7 +14,8 @@ from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
 class ConsumeInGroupTest(ClusterCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(new_cluster(3, "shards=1", "groups.initial_rebalance_delay_ms=0"))
+        settings = ["shards=1", "transactions.partitions=1", "groups.initial_rebalance_delay_ms=0"]
+        cls.cluster = cls.enterClassContext(new_cluster(3, *settings))
 
     def produce(self, topic: str, numbers: range, node: int = 1) -> None:
         lines = "".join(f"{number}\n" for number in numbers).encode()
@@ -61,6 +62,21 @@ class ConsumeInGroupTest(ClusterCase):
         self.do("topic", "trim", "late", "--before", "end")
         self.assertEqual(self.jangada("consume", "late", "--group", "late").returncode, 0)
         self.assertEqual(self.group("late")["partitions"][0]["committed"], 12)
+
+    def test_aborted_records_are_passed_and_leave_no_lag(self) -> None:
+        self.do("topic", "create", "holes")
+        self.do("produce", "holes", "--transaction", data=b"1\n2\n")
+        aborted = self.enterContext(subprocess.Popen([*self.cluster.command(), "produce", "holes", "--transaction",
+                                                      "--timeout", str(PATIENCE)], stdin=subprocess.PIPE, bufsize=0))
+        self.addCleanup(aborted.kill)
+        aborted.stdin.write(b"3\n")
+        everything = ("consume", "holes", "--isolation", "read-uncommitted")
+        self.eventually(lambda: "3" in self.do(*everything), "the record of the open transaction")
+        aborted.send_signal(signal.SIGINT)
+        self.eventually(lambda: not self.jangada("consume", "holes").stderr, "the abort")
+        self.assertEqual(self.consume("holes"), [1, 2])
+        self.assertEqual(self.group("holes")["partitions"][0]["committed"], 5)
+        self.assertEqual(self.do(*everything, "--group", "all").split(), ["1", "2", "3"])
 
     def test_mistakes_get_one_sentence_and_what_was_not_printed_is_not_committed(self) -> None:
         self.do("topic", "create", "kept")

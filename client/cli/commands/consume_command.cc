@@ -43,11 +43,6 @@ struct Ends {
   int64_t high_watermark = 0;
 };
 
-Isolation IsolationOf(const ConsumeOptions& options) {
-  return options.isolation == kReadCommitted ? Isolation::kReadCommitted
-                                             : Isolation::kReadUncommitted;
-}
-
 Ends EndsOf(const OffsetAnswer& earliest, const OffsetAnswer& latest, Isolation isolation) {
   if (isolation == Isolation::kReadUncommitted) {
     return {earliest.offset, latest.offset, latest.offset, latest.offset};
@@ -299,6 +294,11 @@ Status CheckOptions(const Context& context, const ConsumeOptions& options) {
 }
 
 }  // namespace
+
+Isolation IsolationOf(const ConsumeOptions& options) {
+  return options.isolation == kReadCommitted ? Isolation::kReadCommitted
+                                             : Isolation::kReadUncommitted;
+}
 
 Status PrintRanges(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
                    bool from_beginning) {

@@ -25,6 +25,8 @@ struct ConsumeOptions {
   std::string isolation = kReadCommitted;
 };
 
+Isolation IsolationOf(const ConsumeOptions& options);
+
 Status ConsumeCommand(const Context& context, const ConsumeOptions& options);
 
 /// Where a partition is read from and to.

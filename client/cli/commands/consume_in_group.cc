@@ -37,7 +37,8 @@ class Share {
         options_(options),
         ranges_(ranges),
         generation_(generation),
-        consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest}) {}
+        consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest,
+                                   .isolation = IsolationOf(options)}) {}
 
   void Assign(const GroupOffset& committed) {
     const ReadRange range = RangeOf(committed.where);
@@ -89,6 +90,8 @@ class Share {
   }
 
   bool at_end() const { return StopsAtEnd() && unfinished_.empty(); }
+  /// How many offsets it has passed before the ends that the partitions had at the start.
+  int64_t passed_offsets() const { return passed_offsets_; }
   std::string trouble() const { return consumer_.trouble(); }
 
  private:
@@ -108,7 +111,9 @@ class Share {
   /// Where all that was polled is printed, the position counts: offsets may hold no record.
   void Advance(const TopicPartition& where, std::optional<int64_t> first_unprinted) {
     int64_t& printed = offsets_[where].printed;
+    const int64_t before = printed;
     printed = first_unprinted ? *first_unprinted : consumer_.Position(where).value_or(printed);
+    if (before < RangeOf(where).end) passed_offsets_ += printed - before;
     if (!StopsAtEnd() || printed < RangeOf(where).end) return;
     unfinished_.erase(where);
     consumer_.Unassign(where);
@@ -130,6 +135,7 @@ class Share {
   Consumer consumer_;
   std::map<TopicPartition, Offsets> offsets_;
   std::set<TopicPartition> unfinished_;
+  int64_t passed_offsets_ = 0;
 };
 
 /// The loop of the command: follows the group, and knows when it is done.
@@ -172,9 +178,10 @@ class GroupPrinter {
     if (membership.version != version_) return Follow(membership);
     if (reads && share_) {
       const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
+      const int64_t passed = share_->passed_offsets();
       TRY_ASSIGN(const int64_t count, share_->PrintNext(format_, limit));
       printed_ += count;
-      if (count > 0) waits_since_us_ = NowUs();
+      if (count > 0 || share_->passed_offsets() > passed) waits_since_us_ = NowUs();
       if (NowUs() >= commit_at_us_ && !Done()) TRY(CommitMeanwhile());
     }
     return Done() ? Status() : CheckPatience();

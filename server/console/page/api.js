@@ -3,6 +3,16 @@
 const MAX_BODY_BYTES = 2 << 20;
 const TIMEOUT_MS = 40_000; // longer than the node's own limit
 
+export const COMMITTED = "ISOLATION_READ_COMMITTED";
+export const UNCOMMITTED = "ISOLATION_READ_UNCOMMITTED";
+
+let isClosed = false;
+
+/** From now on every call fails without being sent. */
+export function endCalls() {
+  isClosed = true;
+}
+
 /** Relative to the page, for a proxy that adds a prefix; without user:password@, which fetch refuses. */
 export const urlOf = (path) => new URL(path, location.origin + location.pathname);
 
@@ -11,6 +21,7 @@ export const urlOf = (path) => new URL(path, location.origin + location.pathname
  * to ask, for the methods that concern one node.
  */
 export async function call(method, request = {}, { timeoutMs = TIMEOUT_MS, node } = {}) {
+  if (isClosed) throw new Error("You have signed out.");
   const body = JSON.stringify(request);
   if (body.length > MAX_BODY_BYTES) throw new Error("This is too large for the console; use the command line.");
   const url = urlOf(`api/v1/${method}`);
@@ -37,10 +48,10 @@ export async function describePartitions(topics, waitMs = 1000) {
 }
 
 /** The offset of each partition at `position`, which is {at} or {timestamp_ms}; -1 where no record is that late. */
-export async function listOffsets(partitions, position) {
+export async function listOffsets(partitions, position, isolation = COMMITTED) {
   if (partitions.length === 0) return [];
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, ...position }));
-  const { answers } = await call("Log/ListOffsets", { queries });
+  const { answers } = await call("Log/ListOffsets", { queries, isolation });
   const failed = answers.find((answer) => answer.error);
   if (failed) throw new Error(failed.error.message);
   return answers.map((answer) => Number(answer.offset));

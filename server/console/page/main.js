@@ -4,7 +4,7 @@
 // and shows its data, and optionally what to do when status.js has news or is refused, and when the user leaves.
 
 import { accessView } from "./access.js";
-import { urlOf } from "./api.js";
+import { endCalls, urlOf } from "./api.js";
 import { badge, h, show, titleBar } from "./dom.js";
 import { plural } from "./format.js";
 import { groupView } from "./group.js";
@@ -18,6 +18,7 @@ import { isSignedIn, signOut, userName } from "./session.js";
 import { refreshStatus, status } from "./status.js";
 import { topicView } from "./topic.js";
 import { topicsView } from "./topics.js";
+import { transactionsView } from "./transactions.js";
 
 const main = document.querySelector("main");
 const failures = { status: null, view: null };
@@ -42,6 +43,8 @@ function viewAt({ section, name, tab, query }) {
       return name ? topicView(name, tab, query) : topicsView();
     case "groups":
       return name ? groupView(name) : groupsView();
+    case "transactions":
+      return transactionsView();
     case "nodes":
       return name ? nodeView(name) : nodesView();
     case "access":
@@ -92,6 +95,7 @@ async function showUser() {
 /** Ends all calls first, each of which would make the browser ask for the password, and leaves nothing on the page. */
 async function leave() {
   stopAllPolling();
+  endCalls();
   removeEventListener("hashchange", navigate);
   view.close?.();
   for (const element of document.querySelectorAll("header > :not(.brand), #failure, #toast")) element.remove();

@@ -5,6 +5,7 @@ import { badge, button, h } from "./dom.js";
 import { input, openDialog, select } from "./form.js";
 import { UNKNOWN, count, ifKnown, sum } from "./format.js";
 import { Table } from "./table.js";
+import { heldBack } from "./transactions.js";
 
 /** The worst first. */
 const PROBLEMS = [
@@ -97,7 +98,11 @@ export function partitionsTab() {
       {
         title: "State",
         wide: true,
-        cell: (state) => [healthOf([state]), h("small", {}, state.why.replace(/^Short of replicas: /, ""))],
+        cell: (state) => [
+          healthOf([state]),
+          h("small", {}, state.why.replace(/^Short of replicas: /, "")),
+          state.holding_transaction && h("small", {}, heldBack(state)),
+        ],
         sort: (state) => state.health,
       },
       {

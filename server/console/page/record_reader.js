@@ -1,5 +1,6 @@
 // RecordReader: reads ranges of several partitions as one sequence, forwards or backwards. Each partition keeps the
 // order of its offsets; between partitions the timestamps decide. It fetches only as far as it is asked to read.
+// Offsets have holes where transactions wrote, so a fetch may advance without a record.
 
 import { call, forEachLimited } from "./api.js";
 import { sum } from "./format.js";
@@ -20,8 +21,8 @@ class Cursor {
   buffer = [];
   #step = FIRST_FETCH;
 
-  constructor({ topic, partition, start, end }) {
-    Object.assign(this, { topic, partition, start, end });
+  constructor({ topic, partition, start, end }, isolation) {
+    Object.assign(this, { topic, partition, start, end, isolation });
   }
 
   get needsFetch() {
@@ -59,8 +60,8 @@ class Cursor {
   }
 
   async #fetch(offset) {
-    const { topic, partition } = this;
-    const response = await call("Log/Fetch", { topic, partition, offset, max_bytes: this.#step.bytes });
+    const { topic, partition, isolation } = this;
+    const response = await call("Log/Fetch", { topic, partition, offset, isolation, max_bytes: this.#step.bytes });
     const next = Number(response.next_offset);
     if (next <= offset)
       throw new Error(`Partition ${partition} has no record at offset ${offset} now; press Show again.`);
@@ -83,9 +84,9 @@ export class RecordReader {
   #cursors;
   #options;
 
-  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, search, signal}. */
+  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, isolation, search, signal}. */
   constructor(ranges, options) {
-    this.#cursors = ranges.map((range) => new Cursor(range));
+    this.#cursors = ranges.map((range) => new Cursor(range, options.isolation));
     this.#options = options;
   }
 

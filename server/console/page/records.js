@@ -1,32 +1,48 @@
 // The Records tab of a topic: where to read and what to search for, and the list of what was found.
 
-import { describePartitions, listOffsets } from "./api.js";
+import { COMMITTED, UNCOMMITTED, describePartitions, listOffsets } from "./api.js";
 import { button, h, route, show } from "./dom.js";
 import { input, numberInput, onlyFor, select, timeInput, valuesOf } from "./form.js";
 import { count, plural } from "./format.js";
 import { RecordReader } from "./record_reader.js";
 import { recordHeading, recordRow } from "./record_row.js";
 import { Search } from "./search.js";
+import { heldBack } from "./transactions.js";
 
 const PAGE_RECORDS = 50;
 const LEADER_WAIT_MS = 5000; // outlasts an election
 const MAX_ROWS = 500;
 const MAX_MERGED_PARTITIONS = 256; // each takes a fetch before the first record can be shown
+const MAX_NAMED_HOLDERS = 3;
+
+const isolationOf = (query) => (query.isolation === "uncommitted" ? UNCOMMITTED : COMMITTED);
+
+function heldBackNotes(states) {
+  const held = states.filter((state) => state.holding_transaction);
+  const more = held.length - MAX_NAMED_HOLDERS;
+  return [
+    held.slice(0, MAX_NAMED_HOLDERS).map((state) => [`Partition ${state.partition} is `, heldBack(state), ". "]),
+    more > 0 && `Transactions hold back ${count(more)} more.`,
+  ];
+}
 
 /** The ranges of offsets that `query` asks for in partitions with these states. */
 async function rangesOf(states, query) {
-  const atTime = query.from === "time" && (await listOffsets(states, { timestamp_ms: Math.max(0, query.time) }));
-  return states.map(({ topic, partition, log_start_offset, high_watermark }, i) => {
-    const end = Number(high_watermark);
+  const isolation = isolationOf(query);
+  const atTime =
+    query.from === "time" && (await listOffsets(states, { timestamp_ms: Math.max(0, query.time) }, isolation));
+  return states.map(({ topic, partition, log_start_offset, high_watermark, holding_transaction: holder }, i) => {
+    const end = Number(holder && isolation === COMMITTED ? holder.last_stable_offset : high_watermark);
     const wanted = atTime ? atTime[i] : Number(query.offset ?? 0);
     return { topic, partition, start: wanted < 0 ? end : Math.max(wanted, log_start_offset), end };
   });
 }
 
-/** The answer to one query: {from, offset, time, partition, search}. */
+/** The answer to one query: {from, offset, time, partition, isolation, search}. */
 class Results {
   #rows = h("div");
   #error = h("p", { class: "error", role: "alert" });
+  #held = h("p", { class: "warning" });
   #summary = h("span", { class: "muted grow", role: "status" });
   #more = button("More", () => this.#run(() => this.#readPage()), { hidden: true });
   #abort = new AbortController();
@@ -41,6 +57,7 @@ class Results {
     "div",
     {},
     this.#error,
+    this.#held,
     h("div", { class: "card" }, recordHeading(), this.#rows),
     h("div", { class: "bar below" }, this.#summary, this.#more),
   );
@@ -85,6 +102,7 @@ class Results {
     const missing = chosen.filter((state) => !state.from_leader).map((state) => state.partition);
     this.#isPartial = missing.length > 0;
     show(this.#error, this.#isPartial && `Partitions without a leader are left out: ${missing.join(", ")}.`);
+    show(this.#held, isolationOf(this.#query) === COMMITTED && heldBackNotes(chosen));
     return rangesOf(
       chosen.filter((state) => state.from_leader),
       this.#query,
@@ -93,7 +111,8 @@ class Results {
 
   #readerOf(ranges) {
     const backwards = this.#query.from === "end";
-    return new RecordReader(ranges, { backwards, search: this.#search, signal: this.#abort.signal });
+    const isolation = isolationOf(this.#query);
+    return new RecordReader(ranges, { backwards, isolation, search: this.#search, signal: this.#abort.signal });
   }
 
   async #readPage() {
@@ -135,6 +154,10 @@ function queryFields(partitions, address) {
     ["offset", "An offset"],
     ["time", "A time"],
   ];
+  const isolations = [
+    ["", "Committed only"],
+    ["uncommitted", "Open and aborted too"],
+  ];
   const from = select("From", "from", starts, address.get("from"));
   const choices = partitions.map(({ partition }) => [partition, partition]);
   if (partitions.length <= MAX_MERGED_PARTITIONS) choices.unshift(["", "All"]);
@@ -143,6 +166,7 @@ function queryFields(partitions, address) {
     from,
     onlyFor(from, ["offset"], numberInput("Offset", "offset", { min: 0, value: address.get("offset") ?? 0 })),
     onlyFor(from, ["time"], timeInput("time", address.get("time") ?? undefined)),
+    select("Transactions", "isolation", isolations, address.get("isolation")),
     input("Search", "search", {
       type: "search",
       placeholder: "in keys, values and headers",

@@ -13,9 +13,9 @@ const MAX_ASKED_AT_ONCE = 200;
 /** The group's row, or null if it does not read the topic. */
 async function rowOf(topic, { group, state }) {
   if (state === "GROUP_STATE_EMPTY") {
-    // This is much cheaper than measuring the group's lag.
-    const { offsets } = await call("ConsumerGroup/FetchOffsets", { group });
-    if (!offsets.some((offset) => offset.topic === topic)) return null;
+    // This is much cheaper than measuring the group's lag, but fails while a transaction holds the group's offsets.
+    const { offsets } = await call("ConsumerGroup/FetchOffsets", { group }).catch(() => ({}));
+    if (offsets && !offsets.some((offset) => offset.topic === topic)) return null;
   }
   const described = await call("ConsumerGroup/DescribeGroup", { group });
   const partitions = described.partitions.filter((row) => row.topic === topic);

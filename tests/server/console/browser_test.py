@@ -3,6 +3,7 @@
 import contextlib
 import http.server
 import json
+import subprocess
 import threading
 import time
 import unittest
@@ -30,7 +31,8 @@ class OtherSite(http.server.BaseHTTPRequestHandler):
 class ConsoleTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(Cluster(settings=["groups.partitions=1", "shards=1"]))
+        settings = ["groups.partitions=1", "transactions.partitions=1", "shards=1"]
+        cls.cluster = cls.enterClassContext(Cluster(settings=settings))
         cls.api = Client(cls.cluster.port("http"))
         cls.url = f"http://{cls.cluster.address(1, 'http')}/"
         cls.api.call("Admin/CreateTopic", name="orders", partitions=3, configs={"retention.ms": "-1"})
@@ -232,6 +234,42 @@ class ConsoleTest(unittest.TestCase):
         page.press("Undelete")
         self.confirm("Undelete", "Undeleted topic new")
         page.expect("[aria-label=topics] a", "new")
+
+    def test_an_open_transaction_is_named_where_it_holds_readers_back_and_is_aborted(self) -> None:
+        page = self.page
+        self.topic("paid")
+        produce = ["produce", "paid", "--transaction", "--timeout", "60"]
+        self.cluster.run(*produce, "--value", "before")
+        producer = self.enterContext(subprocess.Popen(
+            [*self.cluster.command(), *produce, "--transactional-id", MARKUP], stdin=subprocess.PIPE, bufsize=0))
+        self.addCleanup(producer.kill)
+        producer.stdin.write(b"undecided\n" * 200)  # more than the first fetches of the page span
+        wait_until(lambda: self.api.call("Admin/DescribePartitions", topics=["paid"])["partitions"][0]["high_watermark"]
+                   == "202", 60, "the records of the open transaction")
+        self.api.call("Log/Produce", topic="paid", records=[{"value": encoded("after")}])
+        self.open("topics/paid", "paid")
+        page.expect_all(VALUES, ["before"])
+        page.expect("main", f"Partition 0 is held back at offset 2 by transaction {MARKUP} since 2")
+        page.choose("Transactions", "Open and aborted")
+        page.press("Show")
+        page.expect_all(VALUES, ["after"] + ["undecided"] * 49)
+        page.press("Partitions")
+        page.press(f"transaction {MARKUP}")
+        page.expect("tr", f"{MARKUP} open")
+        page.expect("td", "paid 0")
+        page.assert_fits_a_phone()
+        page.press(f"Abort {MARKUP}")
+        self.confirm("Abort", "Aborted the transaction")
+        page.expect("td", "No transaction is open.")
+        page.press("Show ended ones")
+        page.expect("tr", f"{MARKUP} aborted")
+        for query, values in (("from=end", ["after", "before"]), ("from=start", ["before", "after"]),
+                              ("from=offset&offset=1", ["after"])):
+            self.open(f"topics/paid/records?{query}", "paid")
+            page.expect_all(VALUES, values)
+            page.expect("main", "There are no more.")
+        page.press("Topics")
+        page.expect("td", "__transaction_state internal")
 
     def test_a_leader_and_replicas_are_moved(self) -> None:
         self.api.call("Admin/CreateTopic", name="led", assignment=[{"node_ids": [1, 2]}])
