@@ -26,7 +26,9 @@ class _Failure(NamedTuple):
         return self.receipt.watched.issuperset(self.records)
 
 
-def aborted(cause: object) -> JangadaError:
+def aborted(cause: JangadaError | str) -> JangadaError:
+    if isinstance(cause, JangadaError) and cause.code == "TRANSACTION_ABORTED":
+        return JangadaError(str(cause), cause.code, retriable=True)
     return JangadaError(f"the transaction is aborted; do its work again ({cause})", "TRANSACTION_ABORTED",
                         retriable=True)
 
@@ -85,10 +87,8 @@ class Accumulator:
         if error.code == "UNKNOWN_TOPIC":
             self._counts.forget(queue.topic)
         if self._transactional:
-            if error.code != "TRANSACTION_ABORTED" and (error.retriable or error.code in FORGOTTEN):
-                error = aborted(error)
-            error = error.copy(maybe_done=False)
-            error.retriable |= error.code == "TRANSACTION_ABORTED"
+            may_pass = error.retriable or error.code in FORGOTTEN or error.code == "TRANSACTION_ABORTED"
+            error = aborted(error) if may_pass else error.copy(maybe_done=False)
             self.doom = self.doom or error
         while self._failures and self._failures[0].is_known():
             self._failures.popleft()
