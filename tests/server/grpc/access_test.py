@@ -11,11 +11,12 @@ from tests.fixture.local_cluster import wait_until
 from tests.server.console.console_client import Client as Console
 from tests.server.grpc.raw_client import METHODS, RawClient
 
-SMALL = ["groups.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0"]
+SMALL = ["groups.partitions=1", "transactions.partitions=1", "shards=1", "groups.initial_rebalance_delay_ms=0"]
 RECORDS = [{"value": "aGk="}]
 DENIED = "PERMISSION_DENIED"
 # The rights that each RPC needs, all of them, and a request that changes nothing. Topics t and u do not exist.
 T, NAME, G = {"topic": "t"}, {"name": "t"}, {"group": "g"}
+X = {"transactional_id": "x"}
 NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Auth/WhoAmI": ("", {}),
     "Log/InitProducer": ("write:t", {}),
@@ -47,6 +48,12 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "ConsumerGroup/DeleteGroup": ("delete:@g", G),
     "ConsumerGroup/CommitOffsets": ("read:@g read:t", {**G, "offsets": [T]}),
     "ConsumerGroup/FetchOffsets": ("describe:@g describe:t", {**G, "partitions": [T]}),
+    "Transactions/Init": ("write:#x", {**X, "transaction_timeout_ms": -1}),
+    "Transactions/CommitOffsets": ("write:#x read:@g read:t", {**X, **G, "offsets": [T]}),
+    "Transactions/End": ("write:#x", X),
+    "Transactions/List": ("", {}),
+    "Transactions/Describe": ("describe:#x", X),
+    "Transactions/Abort": ("alter", X),
     "ClusterConfig/ListClusterConfig": ("describe_configs", {}),
     "ClusterConfig/AlterClusterConfig": ("alter_configs", {}),
     "Trash/ListTrash": ("", {}),
@@ -77,10 +84,10 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def acl(who: Identity, right: str, permission: str, host: str) -> dict[str, str]:
-    """`right` is OPERATION on the cluster, OPERATION:TOPIC or OPERATION:@GROUP."""
+    """`right` is OPERATION on the cluster, OPERATION:TOPIC, OPERATION:@GROUP or OPERATION:#TRANSACTIONAL_ID."""
     operation, _, name = right.partition(":")
-    return {"resource_type": "GROUP" if name.startswith("@") else "TOPIC" if name else "CLUSTER",
-            "resource_name": name.lstrip("@") or "kafka-cluster", "pattern_type": "LITERAL", "host": host,
+    return {"resource_type": {"@": "GROUP", "#": "TRANSACTIONAL_ID", "": "CLUSTER"}.get(name[:1], "TOPIC"),
+            "resource_name": name.lstrip("@#") or "kafka-cluster", "pattern_type": "LITERAL", "host": host,
             "principal": who.principal, "operation": operation.upper(), "permission": permission}
 
 
@@ -266,6 +273,33 @@ class ForwardingTest(AccessCase):
         _, client = self.user("far", "write:spread")
         self.assertEqual(client.status("Log/Produce", topic="spread", partition=1, records=RECORDS), "OK")
         self.assertEqual(client.status("Log/Fetch", topic="spread", partition=1), DENIED)
+
+    def test_a_transaction_needs_its_id_and_is_named_only_to_those_who_may_describe_it(self) -> None:
+        self.admin.call("Admin/CreateTopic", name="held", assignment=[{"node_ids": [2]}])
+        self.addCleanup(self.admin.call, "Admin/DeleteTopic", name="held")
+        who, client = self.user("payer", "write:held write:#secret")
+        secret = {"transactional_id": "secret"}
+        producer = client.call("Transactions/Init", **secret).producer
+        produce = {"topic": "held", "partition": 0, "records": RECORDS, "producer_id": producer.producer_id,
+                   "producer_epoch": producer.producer_epoch, "base_sequence": 0}
+        self.assertEqual(client.status("Log/Produce", **produce, **X), DENIED)
+        self.assertEqual(client.call("Log/ProduceStream", produce={**produce, **X}).error.code, DENIED)
+        client.call("Log/Produce", **produce, **secret)
+        self.admin.call("Transactions/Init", transactional_id="visible")
+
+        self.grant(who, "describe:held describe:#visible alter")
+        for asker, name in ((self.admin, "secret"), (client, "")):
+            [state] = asker.call("Admin/DescribePartitions", topics=["held"]).partitions
+            self.assertEqual(state.holding_transaction.transactional_id, name)
+            self.assertGreater(state.holding_transaction.start_ms, 0)
+        listed = client.call("Transactions/List", include_ended=True, limit=1)
+        self.assertEqual(([one.transactional_id for one in listed.transactions], listed.truncated),
+                         (["visible"], False))
+        self.grant(who, "describe:#secret alter")
+        for info in (client.call("Transactions/Describe", **secret), *client.call("Transactions/List").transactions):
+            self.assertEqual((list(info.partitions), info.partition_count), ([], 1))
+        client.call("Transactions/Abort", **secret)
+        self.audited("audit.log", "User:payer", "Abort", "transactional-id", "secret")
 
     def test_an_anonymous_call_does_not_gain_the_rights_of_the_node_that_forwards_it(self) -> None:
         who = Identity(ca_file=self.cluster.ca_file)

@@ -26,6 +26,7 @@ HEALTHY = {
     "jangada_sync_duration_seconds_count": "0+100x30", "jangada_damage_found_total": ZERO,
     "jangada_clock_ahead_seconds": ONE, "jangada_group_lag_seconds": "5x30", "jangada_groups_missed_records": ZERO,
     "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO, "jangada_store_lost_entries": ZERO,
+    "jangada_oldest_transaction_seconds": "59x30",
 }
 # On how many of three nodes which series differ, and the alerts that fire at the end.
 INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
@@ -57,6 +58,7 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (1, {"jangada_tls_files_refused": ONE}, ["CertificateFilesRefused"]),
     (1, {"jangada_group_lag_seconds": "600+60x30"}, ["GroupLagging"]),
     (1, {"jangada_groups_missed_records": "0x29 600"}, ["GroupMissedRecords"]),
+    (1, {"jangada_oldest_transaction_seconds": "0x20 60+60x9"}, ["TransactionOpen"]),
 ]
 
 
