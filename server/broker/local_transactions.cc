@@ -9,6 +9,7 @@
 #include "server/broker/group_broker.h"
 #include "server/broker/local_groups.h"
 #include "server/broker/partition_access.h"
+#include "server/controller/upgrade.h"
 #include "server/transactions/transactional_id.h"
 
 namespace jangada::server {
@@ -16,6 +17,15 @@ namespace {
 
 Error NoCoordinator() {
   return {ErrorCode::kUnavailable, "no node coordinates the transactional id just now; try again"};
+}
+
+/// A new cluster raises its feature level by itself, once it has heard from all its nodes.
+bool IsAboutToFinalize(const Broker& broker) {
+  return NeverHeldATopic(*broker.metadata()) &&
+         std::ranges::none_of(broker.Nodes(), [](const auto& node) {
+           return node.second.live &&
+                  node.second.condition.feature_level < kTransactionsFeatureLevel;
+         });
 }
 
 }  // namespace
@@ -51,7 +61,8 @@ void LocalTransactions::FindCoordinator(std::string transactional_id,
   }
   topic_.Make(
       [this, id = std::move(transactional_id), done = std::move(done)](const Status& made) mutable {
-        if (made.ok() || made.error().code != ErrorCode::kFailedPrecondition) {
+        if (made.ok() || made.error().code != ErrorCode::kFailedPrecondition ||
+            IsAboutToFinalize(context_.broker)) {
           return done(KnownCoordinator(id));
         }
         done(Error{ErrorCode::kFailedPrecondition,

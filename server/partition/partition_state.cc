@@ -266,7 +266,9 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   fields::Reader rest(in.Take(in.remaining()));
   rest(records_end_offset_), rest(last_abort_offset_);
   transactions_.DecodeFrom(&rest);
-  const bool fits = transactions_.StableOffset(next_offset) <= next_offset;
+  const bool fits = std::ranges::all_of(transactions_.all(), [next_offset](const auto& open) {
+    return open.second.first_offset < next_offset;
+  });
   return rest.AtEnd() && fits ? Status() : Damaged();
 }
 

@@ -10,6 +10,7 @@ if(JANGADA_FUZZ)
       ${CMAKE_SOURCE_DIR}/storage/segments/frame_writer.cc
       ${sources}/replication/checkpoint_state.cc ${sources}/replication/message_check.cc ${sources}/partition/partition_state.cc
       ${sources}/partition/producers.cc ${sources}/replication/batched_heartbeats.cc
+      ${sources}/partition/open_transactions.cc ${CMAKE_SOURCE_DIR}/storage/markers.cc
     PUBLIC jangada_raft jangada_record_batch PRIVATE jangada_log)
   jangada_library(fuzzed_controller
     SOURCES ${sources}/controller/apply_record.cc ${sources}/controller/bootstrap.cc ${sources}/controller/records.cc ${sources}/controller/requests.cc
@@ -19,6 +20,8 @@ if(JANGADA_FUZZ)
     PUBLIC jangada_raft jangada_cluster jangada_security_state PRIVATE jangada_controller_records)
   jangada_library(fuzzed_groups
     SOURCES ${sources}/groups/consumer_protocol.cc ${sources}/groups/records.cc ${sources}/groups/coordinator_state.cc
+      ${sources}/groups/staged_offsets.cc ${sources}/partition/open_transactions.cc
+      ${sources}/transactions/records.cc ${sources}/transactions/transaction_table.cc
     PUBLIC jangada_raft)
   add_custom_target(fuzzers)
 else()
@@ -29,7 +32,7 @@ else()
   add_library(fuzzed_controller INTERFACE)
   target_link_libraries(fuzzed_controller INTERFACE jangada_controller jangada_broker)
   add_library(fuzzed_groups INTERFACE)
-  target_link_libraries(fuzzed_groups INTERFACE jangada_groups)
+  target_link_libraries(fuzzed_groups INTERFACE jangada_groups jangada_transactions)
 endif()
 
 # fuzz_target(NAME LIBS libs... [SOURCES more...])
@@ -66,6 +69,7 @@ fuzz_target(controller_records LIBS fuzzed_controller)
 fuzz_target(authentication LIBS jangada_authentication)
 fuzz_target(pem LIBS jangada_x509)
 fuzz_target(groups LIBS fuzzed_groups)
+fuzz_target(transactions LIBS fuzzed_groups)
 fuzz_target(config LIBS jangada_config DEFINITIONS JANGADA_YAML="${CMAKE_SOURCE_DIR}/deploy/jangada.yaml")
 fuzz_target(kafka_frame SOURCES instant_broker.cc LIBS jangada_kafka_protocol jangada_record_batch
             DEFINITIONS KAFKA_GOLDEN="${CMAKE_SOURCE_DIR}/tests/server/kafka/golden")

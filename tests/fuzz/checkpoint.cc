@@ -99,6 +99,16 @@ PartitionState SomePartition() {
   return state;
 }
 
+std::string SomeBeginning() {
+  return server::EncodeCommand(server::BeginTransaction{"x", {3, 1}, {2, 5}, 1000, 7}).ToString();
+}
+
+std::string PartitionInTransaction() {
+  PartitionState state = SomePartition();
+  Use(&state, SomeBeginning());
+  return state.Encode().ToString();
+}
+
 storage::Checkpoint SomeCheckpoint() {
   CheckpointState contents;
   contents.base.meta = {{7, 2}, {3, {{NodeId(1), NodeId(2), NodeId(3)}, {NodeId(2)}, {NodeId(4)}}}};
@@ -151,6 +161,8 @@ std::vector<std::string> Seeds() {
           with_command(trim),
           with_command(expire),
           Seed(kMembership, raft::EncodeMembership(checkpoint.meta.membership.membership).view()),
+          Seed(kPartition, Seed(0, PartitionInTransaction())),
+          Seed(kCommand, SomeBeginning()),
           Seed(kCommand, trim),
           Seed(kCommand, expire)};
 }

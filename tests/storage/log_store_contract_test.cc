@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "storage/record_batch/marker.h"
 #include "storage/sparse_index.h"
 
 namespace jangada::storage {
@@ -47,6 +48,44 @@ TYPED_TEST(LogStoreContract, TheBytesOfALogAreThoseOfTheEntriesThatItHolds) {
   erase.erase = true;
   ASSERT_TRUE(this->call().Persist(std::move(erase)).ok());
   EXPECT_EQ(this->store().LogBytes(kGroup), std::nullopt);
+}
+
+/// Entry `index` has offset index - 1.
+raft::Entry MarkerAt(raft::Index index, raft::Term term, const Marker& marker) {
+  const Bytes batch = EncodeMarker(marker);
+  EXPECT_EQ(DecodeMarker(batch.view()), marker);
+  return {index, term, raft::EntryType::kRecords, static_cast<int64_t>(index) - 1, 1, batch};
+}
+
+TYPED_TEST(LogStoreContract, AbortedTransactionsComeAndGoWithTheirMarkers) {
+  using Aborted = std::vector<AbortedTransaction>;
+  std::vector<raft::Entry> entries = MakeEntries(1, 60, 1, 0, 1, 10'000);
+  entries[4] = MarkerAt(5, 1, {.producer_id = 1, .first_offset = 2, .stable_offset = 1});
+  entries[5] = MarkerAt(6, 1, {.producer_id = 2, .commit = true, .first_offset = 3});
+  entries[6] = MarkerAt(7, 1, {.producer_id = 3, .first_offset = -1});
+  entries[39] = MarkerAt(40, 1, {.producer_id = 4, .first_offset = 1, .stable_offset = 40});
+  entries[49] = MarkerAt(50, 1, {.producer_id = 5, .first_offset = 45, .stable_offset = 50});
+  const Aborted all = {{1, 2, 4, 1}, {4, 1, 39, 40}, {5, 45, 49, 50}};
+  ASSERT_TRUE(this->call().Append(kGroup, entries).ok());
+  ASSERT_TRUE(this->call().Append(kOther, entries).ok());
+  this->Restart();
+  ASSERT_EQ(this->store().Load().value().size(), 2U);
+  EXPECT_EQ(*this->call().ReadAborted(kGroup, 0, 60), all);
+  EXPECT_EQ(*this->call().ReadAborted(kGroup, 1, 2), Aborted{all[1]});
+  EXPECT_EQ(*this->call().ReadAborted(kGroup, 40, 45), Aborted());
+
+  ASSERT_TRUE(this->call().Append(kGroup, MakeEntries(50, 52, 2, 49)).ok());
+  EXPECT_EQ(*this->call().ReadAborted(kGroup, 0, 60), (Aborted{all[0], all[1]}));
+  GroupWrite trim{kGroup};
+  trim.checkpoint = CheckpointAt({45, 1}, 45);
+  trim.trim_below = 31;
+  ASSERT_TRUE(this->call().Persist(std::move(trim)).ok());
+  EXPECT_EQ(*this->call().ReadAborted(kGroup, 0, 60), Aborted{all[1]});
+  GroupWrite install{kGroup};
+  install.install = {CheckpointAt({70, 3}, 30), /*keep_suffix=*/false};
+  ASSERT_TRUE(this->call().Persist(std::move(install)).ok());
+  EXPECT_EQ(*this->call().ReadAborted(kGroup, 0, 60), Aborted());
+  EXPECT_EQ(*this->call().ReadAborted(kOther, 0, 60), all);
 }
 
 TYPED_TEST(LogStoreContract, ANewStoreHoldsNothing) {

@@ -19,7 +19,7 @@ namespace jangada::storage {
 /// The format of the real store in this run of a test: the newest, or JANGADA_STORE_FORMAT.
 inline uint32_t TestedFormat() {
   const char* const format = std::getenv("JANGADA_STORE_FORMAT");
-  return format == nullptr ? 3 : static_cast<uint32_t>(std::atoi(format));
+  return format == nullptr ? 4 : static_cast<uint32_t>(std::atoi(format));
 }
 
 /// A batch of `count` records of `value_bytes` each, at timestamps first_ms, first_ms + 1, ...
@@ -114,6 +114,12 @@ class Caller {
   Result<std::vector<SparseRow>> ReadSparse(GroupId group) {
     return Wait<Result<std::vector<SparseRow>>>(
         [&](auto done) { store_.ReadSparse(group, reply_to_, std::move(done)); });
+  }
+  Result<std::vector<AbortedTransaction>> ReadAborted(GroupId group, int64_t offset,
+                                                      int64_t end_offset) {
+    return Wait<Result<std::vector<AbortedTransaction>>>([&](auto done) {
+      store_.ReadAborted(group, offset, end_offset, reply_to_, std::move(done));
+    });
   }
   Result<Checkpoint> ReadCheckpoint(GroupId group) {
     return Wait<Result<Checkpoint>>(

@@ -1,0 +1,357 @@
+// Transactions where they write: what a partition admits and its readers see, and staged offsets.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+#include "server/partition/visible_batches.h"
+#include "tests/server/partition/test_cluster.h"
+#include "tests/server/transactions/transactions_cluster.h"
+
+namespace jangada::server::transactions::testing {
+namespace {
+
+using Cluster = TransactionsCluster;
+using jangada::testing::BatchFrom;
+using jangada::testing::BatchOf;
+constexpr GroupId kFirst = Cluster::kFirst;
+constexpr int64_t kSecondUs = Cluster::kSecondUs;
+constexpr int64_t kSettleUs = 20'000;
+
+const GroupMembership kNoMember{.group = "g"};
+
+Result<ProduceResult> Append(Cluster& cluster, const Bytes& batch) {
+  return cluster.Await(Cluster::Begin<Result<ProduceResult>>(
+      [&](auto done) { cluster.partition(kFirst).Append({.batch = batch}, std::move(done)); }));
+}
+
+ListedOffset List(Cluster& cluster, int64_t timestamp_ms) {
+  return cluster
+      .Await(Cluster::Begin<Result<ListedOffset>>(
+          [&](auto done) { cluster.partition(kFirst).ListOffset(timestamp_ms, std::move(done)); }))
+      .value();
+}
+
+void EndEverywhere(Cluster& cluster, Producer& producer, bool commit) {
+  ASSERT_TRUE(cluster.End(producer, commit).ok());
+  cluster.RunFor(kSettleUs);
+}
+
+void RestartFromCheckpoints(Cluster& cluster) {
+  for (int node = 1; node <= Cluster::kNodes; ++node) {
+    cluster.MoveLeader(kFirst, node);
+    cluster.MoveLeader(Cluster::kGroups, node);
+    cluster.partition(kFirst).replica().TakeCheckpoint(nullptr);
+    cluster.groups().replica().TakeCheckpoint(nullptr);
+    cluster.RunFor(kSettleUs);
+  }
+  for (int node = 1; node <= Cluster::kNodes; ++node) cluster.Crash(node);
+  for (int node = 1; node <= Cluster::kNodes; ++node) cluster.Start(node);
+}
+
+// ---- what a partition admits ----
+
+TEST(Participant, ALateBatchOpensNoTransactionThatNobodyWouldEnd) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  cluster.HoldAnswers(true);
+  const auto late = cluster.BeginProduce(producer, kFirst, {"late"});
+  cluster.RunFor(kSettleUs);
+  cluster.HoldAnswers(false);
+  EndEverywhere(cluster, producer, false);
+  cluster.Release();
+  EXPECT_EQ(CodeOf(cluster.Await(late)), ErrorCode::kProducerFenced);
+  EXPECT_EQ(cluster.partition(kFirst).high_watermark(), 1) << "the marker alone";
+  EXPECT_FALSE(cluster.partition(kFirst).participant().HasOpen(producer.identity.producer_id));
+}
+
+TEST(Participant, OnlyTheBatchesOfAProducerWhoseCoordinatorIsAskedWait) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  cluster.HoldAnswers(true);
+  const auto first = cluster.BeginProduce(producer, kFirst, {"a"});
+  const auto second = cluster.BeginProduce(producer, kFirst, {"b"});
+  EXPECT_EQ(Append(cluster, BatchOf({"plain"}))->base_offset, 0);
+  cluster.RunFor(kSettleUs);
+  cluster.Release();
+  EXPECT_EQ(cluster.Await(first)->base_offset, 1);
+  EXPECT_EQ(cluster.Await(second)->base_offset, 2);
+}
+
+TEST(Participant, ABatchMustMatchWhatItsCoordinatorKnows) {
+  Cluster cluster;
+  Producer old = cluster.Init("old", /*v2=*/false);
+  EXPECT_EQ(CodeOf(cluster.Await(cluster.BeginProduce(old, kFirst, {"not added"}))),
+            ErrorCode::kInvalidTransactionState);
+
+  Producer producer = cluster.Init("x");
+  Producer skipping = producer;
+  skipping.sequences[kFirst] = 1;
+  EXPECT_EQ(CodeOf(cluster.Produce(skipping, kFirst, {"second"})), ErrorCode::kOutOfOrderSequence);
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"first"}).ok());
+  Producer impostor = producer;
+  impostor.id = "old";
+  EXPECT_EQ(CodeOf(cluster.Produce(impostor, kFirst, {"another id"})), ErrorCode::kProducerFenced);
+  EXPECT_EQ(CodeOf(Append(cluster, BatchFrom(producer.identity.producer_id, 0, 1, {"plain"}))),
+            ErrorCode::kInvalidTransactionState);
+  EXPECT_EQ(cluster.partition(kFirst).high_watermark(), 1);
+}
+
+TEST(Participant, AProducerWithAnOpenTransactionIsNeverEvicted) {
+  Cluster cluster({.max_producers = 4});
+  Producer producer = cluster.Init("x");
+  Producer repeating = producer;
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+  for (int other = 100; other < 110; ++other) {
+    ASSERT_TRUE(Append(cluster, BatchFrom(other, 0, 0, {"other"})).ok());
+  }
+  EXPECT_TRUE(cluster.Await(cluster.BeginProduce(repeating, kFirst, {"a"}))->duplicate);
+  EXPECT_TRUE(cluster.Produce(producer, kFirst, {"b"}).ok());
+  EXPECT_EQ(cluster.partition(kFirst).DescribeProducers()->size(), 4U);
+}
+
+TEST(Participant, ATransactionThatNoCoordinatorKnowsIsAbortedAndCounted) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x", true, 1'000);
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"orphan"}).ok());
+  cluster.HoldMarkers(true);
+  cluster.RunFor(20 * kSecondUs);
+  EXPECT_EQ(cluster.partition(kFirst).last_stable_offset(), 0) << "its coordinator knows it";
+  cluster.ForgetTransactions();
+  cluster.RunFor(10 * kSecondUs);
+  EXPECT_EQ(cluster.partition(kFirst).last_stable_offset(), 2);
+  EXPECT_EQ(cluster.partition(kFirst).counters().orphans_aborted, 1U);
+  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
+}
+
+// ---- what its readers see ----
+
+TEST(Participant, ReadersOfCommittedRecordsWaitAtTheLastStableOffset) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  ASSERT_TRUE(Append(cluster, BatchOf({"before"})).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
+  ASSERT_TRUE(Append(cluster, BatchOf({"behind"}, 2000)).ok());
+  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"before"});
+  EXPECT_EQ(cluster.ReadCommitted(kFirst, 2), Values());
+  EXPECT_EQ(AsCommitted(List(cluster, kLatestOffset), kLatestOffset).offset, 1);
+  EXPECT_EQ(AsCommitted(List(cluster, 1500), 1500).offset, -1);
+  EXPECT_EQ(cluster.partition(kFirst).View().holding.at(0).transactional_id, "x");
+
+  const auto polled = cluster.BeginFetch(
+      kFirst, {.offset = 1, .min_bytes = 1, .max_wait_us = 50 * kSecondUs, .read_committed = true});
+  ASSERT_TRUE(Append(cluster, BatchOf({"further"})).ok());
+  cluster.RunFor(kSecondUs);
+  EXPECT_FALSE(polled->has_value());
+  EndEverywhere(cluster, producer, true);
+  ASSERT_TRUE(polled->has_value());
+  EXPECT_EQ(cluster.Await(polled)->last_stable_offset, 5);
+  EXPECT_EQ(cluster.ReadCommitted(kFirst, 1), (Values{"open", "behind", "further"}));
+}
+
+TEST(Participant, MarkersAndAbortedRecordsAreNoLagAndNoAnswerToATime) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  for (const bool commit : {true, false}) {
+    ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a", "b"}).ok());
+    EndEverywhere(cluster, producer, commit);
+  }
+  RestartFromCheckpoints(cluster);
+  EXPECT_EQ(List(cluster, kLatestOffset).offset, 6);
+  EXPECT_EQ(List(cluster, kLatestOffset).records_end_offset, 2);
+  EXPECT_EQ(List(cluster, 1001).offset, -1);
+  EXPECT_EQ(List(cluster, kMaxTimestampOffset).timestamp_ms, 1000);
+}
+
+TEST(Participant, AReaderThatKnowsNoTransactionsStopsBeforeTheFirst) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  ASSERT_TRUE(Append(cluster, BatchOf({"a", "b"})).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"c"}).ok());
+  EndEverywhere(cluster, producer, true);
+  const auto read = [&](int64_t offset) {
+    return BeforeTransactions(cluster.Await(cluster.BeginFetch(kFirst, {.offset = offset})).value(),
+                              offset);
+  };
+  EXPECT_EQ(read(1)->batches.size(), 1U);
+  EXPECT_EQ(read(1)->next_offset, 2);
+  EXPECT_EQ(CodeOf(read(2)), ErrorCode::kFailedPrecondition);
+  EXPECT_EQ(CodeOf(read(3)), ErrorCode::kFailedPrecondition) << "the marker";
+}
+
+/// What interleaved transactions have written, told without the partition's help.
+struct Model {
+  struct Aborted {
+    AbortedRecords records;
+    int64_t marker_offset = 0;
+  };
+  std::vector<Aborted> aborted;
+  std::map<int64_t, std::string> committed;  // by offset
+  int64_t end = 0;
+};
+
+Model WriteInterleaved(Cluster& cluster) {
+  Model model;
+  Random random(7);
+  std::vector<Producer> producers = {cluster.Init("a"), cluster.Init("b", false), cluster.Init("c"),
+                                     cluster.Init("d", false)};
+  std::vector<std::vector<int64_t>> open(producers.size());
+  const auto end = [&](size_t who, bool commit) {
+    Producer& producer = producers[who];
+    EXPECT_TRUE(cluster.Await(cluster.BeginAdd(producer, kFirst)).ok());  // it may be empty
+    EndEverywhere(cluster, producer, commit);
+    const std::vector<int64_t> offsets = std::exchange(open[who], {});
+    if (!commit && !offsets.empty()) {
+      model.aborted.push_back({{producer.identity.producer_id, offsets.front()}, model.end});
+    }
+    for (const int64_t offset : offsets) {
+      if (commit) model.committed[offset] = std::to_string(offset);
+    }
+    ++model.end;
+  };
+  for (int step = 0; step < 150; ++step) {
+    const size_t who = random.Below(producers.size());
+    if (random.Below(3) == 0) {
+      end(who, random.Below(2) == 0);
+      continue;
+    }
+    EXPECT_TRUE(cluster.Produce(producers[who], kFirst, {std::to_string(model.end)}).ok());
+    open[who].push_back(model.end++);
+  }
+  for (size_t who = 0; who < producers.size(); ++who) end(who, true);
+  return model;
+}
+
+TEST(Participant, EveryFetchNamesExactlyTheAbortsThatReachIntoIt) {
+  for (const size_t in_memory : {0, 3, 1000}) {
+    Cluster cluster({.max_recent_aborts = in_memory});
+    const Model model = WriteInterleaved(cluster);
+    ASSERT_GT(model.aborted.size(), 10U);
+    for (int64_t offset = 0; offset < model.end; ++offset) {
+      for (const size_t max_bytes : {1, 400}) {
+        const FetchRequest request{
+            .offset = offset, .max_bytes = max_bytes, .read_committed = true};
+        const FetchResult fetched = cluster.Await(cluster.BeginFetch(kFirst, request)).value();
+        std::vector<AbortedRecords> expected;
+        for (const Model::Aborted& one : model.aborted) {
+          if (one.marker_offset >= offset &&
+              one.records.first_offset <= fetched.batches.back().base_offset) {
+            expected.push_back(one.records);
+          }
+        }
+        ASSERT_EQ(fetched.aborted, expected) << offset;
+      }
+      Values expected;
+      for (auto at = model.committed.lower_bound(offset); at != model.committed.end(); ++at) {
+        expected.push_back(at->second);
+      }
+      ASSERT_EQ(cluster.ReadCommitted(kFirst, offset, 1000), expected) << offset;
+    }
+  }
+}
+
+TEST(Participant, ALeaderWithASlowDiskServesNoRecordWithoutItsAbort) {
+  Cluster cluster({.max_recent_aborts = 0});
+  cluster.MoveLeader(Cluster::kCoordinator, 2);
+  cluster.store(1).LetRowsPassWrites();
+  Producer producer = cluster.Init("x");
+  cluster.SetSyncDelay(1, 200'000);
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"aborted"}).ok());
+  EndEverywhere(cluster, producer, false);
+  ASSERT_EQ(cluster.partition(kFirst).last_stable_offset(), 2);
+  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
+}
+
+TEST(Participant, CheckpointsKeepWhatIsOpenAndDoNotGrowWithAborts) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  const auto size_after_aborts = [&](int aborts) {
+    for (int i = 0; i < aborts; ++i) {
+      EXPECT_TRUE(cluster.Produce(producer, kFirst, {"aborted"}).ok());
+      EndEverywhere(cluster, producer, false);
+    }
+    return cluster.partition(kFirst).replica().machine().EncodeState().size();
+  };
+  const size_t few = size_after_aborts(130);  // as many as a checkpoint keeps peaks of time
+  EXPECT_LT(size_after_aborts(500), few + 10);
+
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, kNoMember, 7)).ok());
+  RestartFromCheckpoints(cluster);
+  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
+  EXPECT_TRUE(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).unstable);
+  EndEverywhere(cluster, producer, true);
+  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"open"});
+  EXPECT_EQ(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset, 7);
+}
+
+// ---- offsets ----
+
+TEST(Participant, AStableReadWaitsForTheEndOfTheTransaction) {
+  for (const bool commit : {true, false}) {
+    Cluster cluster;
+    Producer producer = cluster.Init("x");
+    ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, kNoMember, 7)).ok());
+    const CommittedOffset impatient = cluster.Await(cluster.BeginFetchOffset(1000)).offsets.at(0);
+    EXPECT_TRUE(impatient.unstable);
+    EXPECT_EQ(impatient.offset, -1);
+
+    const auto patient = cluster.BeginFetchOffset(50 * kSecondUs);
+    cluster.RunFor(kSecondUs);
+    EndEverywhere(cluster, producer, commit);
+    ASSERT_TRUE(patient->has_value());
+    EXPECT_FALSE(cluster.Await(patient).offsets.at(0).unstable);
+    EXPECT_EQ(cluster.Await(patient).offsets.at(0).offset, commit ? 7 : -1);
+  }
+}
+
+TEST(Participant, OfTwoCommitsOfAnOffsetTheLaterInTheLogWins) {
+  Cluster cluster;
+  Producer first = cluster.Init("first");
+  Producer second = cluster.Init("second");
+  const auto offset = [&] {
+    return cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset;
+  };
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, kNoMember, 1)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, kNoMember, 2)).ok());
+  EndEverywhere(cluster, second, true);
+  EndEverywhere(cluster, first, true);
+  EXPECT_EQ(offset(), 2);
+
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, kNoMember, 3)).ok());
+  cluster.groups().Commit({kNoMember, {{.where = {"t", 0}, .offset = 4}}}, [](const auto&) {});
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, kNoMember, 5)).ok());
+  EndEverywhere(cluster, first, true);
+  EXPECT_EQ(offset(), 4);
+  EndEverywhere(cluster, second, true);
+  EXPECT_EQ(offset(), 5);
+  EXPECT_EQ(cluster.groups().state().staged().bytes(), 0U);
+}
+
+TEST(Participant, AMemberThatLeavesWhileItsCoordinatorIsAskedStagesNothing) {
+  Cluster cluster;
+  const JoinedGroup joined = cluster.Await(Cluster::Begin<JoinedGroup>([&](auto done) {
+    cluster.groups().Join({.group = "g",
+                           .session_timeout_ms = 30'000,
+                           .rebalance_timeout_ms = 30'000,
+                           .protocol_type = "consumer",
+                           .protocols = {{"range", ""}}},
+                          std::move(done));
+  }));
+  const GroupMembership member{"g", joined.generation, joined.member_id};
+  Producer producer = cluster.Init("x");
+  ASSERT_EQ(cluster.Await(cluster.BeginStage(producer, member, 1))->error, GroupError::kNone);
+  EndEverywhere(cluster, producer, true);
+
+  cluster.HoldAnswers(true);
+  const auto staged = cluster.BeginStage(producer, member, 2);
+  cluster.RunFor(kSettleUs);
+  cluster.groups().Leave({"g", {{joined.member_id}}}, [](const auto&) {});
+  cluster.Release();
+  EXPECT_EQ(cluster.Await(staged)->error, GroupError::kUnknownMember);
+  EndEverywhere(cluster, producer, true);
+  EXPECT_EQ(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset, 1);
+}
+
+}  // namespace
+}  // namespace jangada::server::transactions::testing
