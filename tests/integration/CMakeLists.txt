@@ -17,6 +17,7 @@ target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.
 jangada_python_test(cli_integration_test FILE cli_test.py TIMEOUT 300 LABELS integration)
+jangada_python_test(consume_group_test TIMEOUT 300 LABELS integration)
 jangada_python_test(mistakes_test TIMEOUT 300 LABELS integration)
 if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
   jangada_python_test(garbage_test LABELS integration)
@@ -44,6 +45,9 @@ jangada_python_test(status_test TIMEOUT 300 LABELS integration)
 foreach(test trash_test cluster_config_test access_control_test produce_json_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
+
+# Files that are written whole or not at all. With JANGADA_RELEASED=FOLDER that release's command line reads too.
+jangada_python_test(transactions_integration_test FILE transactions_test.py TIMEOUT 300 LABELS integration)
 
 # Settings that delete records, groups that miss them, and input that a topic refuses.
 jangada_python_test(slips_test TIMEOUT 300 LABELS integration)

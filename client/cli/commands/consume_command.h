@@ -11,15 +11,21 @@
 
 namespace jangada::client {
 
+inline constexpr const char* kReadCommitted = "read-committed";
+
 struct ConsumeOptions {
   std::string topic;
+  std::string group;  // empty: none
   std::string from = "beginning";
   std::string until;                // empty: the end, as it is at the start
   std::vector<int32_t> partitions;  // none: all
   int64_t count = 0;                // 0: no limit
   bool follow = false;
   std::string format;  // empty: %v\n
+  std::string isolation = kReadCommitted;
 };
+
+Isolation IsolationOf(const ConsumeOptions& options);
 
 Status ConsumeCommand(const Context& context, const ConsumeOptions& options);
 

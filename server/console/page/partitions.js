@@ -5,6 +5,7 @@ import { badge, button, h } from "./dom.js";
 import { input, openDialog, select } from "./form.js";
 import { UNKNOWN, count, ifKnown, sum } from "./format.js";
 import { Table } from "./table.js";
+import { heldBack } from "./transactions.js";
 
 /** The worst first. */
 const PROBLEMS = [
@@ -96,7 +97,12 @@ export function partitionsTab() {
       { title: "Partition", cell: (state) => state.partition, sort: (state) => state.partition },
       {
         title: "State",
-        cell: (state) => [healthOf([state]), h("small", {}, state.why.replace(/^Short of replicas: /, ""))],
+        wide: true,
+        cell: (state) => [
+          healthOf([state]),
+          h("small", {}, state.why.replace(/^Short of replicas: /, "")),
+          state.holding_transaction && h("small", {}, heldBack(state)),
+        ],
         sort: (state) => state.health,
       },
       {

@@ -1,8 +1,8 @@
 // RecordReader: reads ranges of several partitions as one sequence, forwards or backwards. Each partition keeps the
 // order of its offsets; between partitions the timestamps decide. It fetches only as far as it is asked to read.
+// Offsets have holes where transactions wrote, so a fetch may advance without a record.
 
 import { call, forEachLimited } from "./api.js";
-import { fromBase64, toText } from "./bytes.js";
 import { sum } from "./format.js";
 
 // Where one read() gives up; the next one continues from there.
@@ -16,20 +16,13 @@ const MAX_BUFFERED_BYTES = 2 << 20; // of one partition; one record may be large
 const partsOf = (record) => [record.key, record.value, ...record.headers.map((header) => header.value)].filter(Boolean);
 const bytesOf = (record) => sum(partsOf(record), (base64) => (base64.length * 3) / 4);
 
-function contains(record, lowerCaseText) {
-  const matches = (text) => text.toLowerCase().includes(lowerCaseText);
-  return (
-    partsOf(record).some((part) => matches(toText(fromBase64(part)))) || record.headers.some(({ key }) => matches(key))
-  );
-}
-
 /** The unread part of one partition: `buffer`, whose last record comes next, and then the offsets [start, end). */
 class Cursor {
   buffer = [];
   #step = FIRST_FETCH;
 
-  constructor({ topic, partition, start, end }) {
-    Object.assign(this, { topic, partition, start, end });
+  constructor({ topic, partition, start, end }, isolation) {
+    Object.assign(this, { topic, partition, start, end, isolation });
   }
 
   get needsFetch() {
@@ -67,8 +60,8 @@ class Cursor {
   }
 
   async #fetch(offset) {
-    const { topic, partition } = this;
-    const response = await call("Log/Fetch", { topic, partition, offset, max_bytes: this.#step.bytes });
+    const { topic, partition, isolation } = this;
+    const response = await call("Log/Fetch", { topic, partition, offset, isolation, max_bytes: this.#step.bytes });
     const next = Number(response.next_offset);
     if (next <= offset)
       throw new Error(`Partition ${partition} has no record at offset ${offset} now; press Show again.`);
@@ -91,9 +84,9 @@ export class RecordReader {
   #cursors;
   #options;
 
-  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, search, signal}. */
+  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, isolation, search, signal}. */
   constructor(ranges, options) {
-    this.#cursors = ranges.map((range) => new Cursor(range));
+    this.#cursors = ranges.map((range) => new Cursor(range, options.isolation));
     this.#options = options;
   }
 
@@ -103,7 +96,6 @@ export class RecordReader {
 
   /** Yields the next records that match the search, up to `limit`, each with its `partition`. */
   async *read(limit) {
-    const search = this.#options.search.toLowerCase();
     const scanEnd = this.scanned + MAX_SCANNED_RECORDS;
     let found = 0;
     let bytes = 0;
@@ -114,9 +106,9 @@ export class RecordReader {
       const record = cursor.buffer.pop();
       this.scanned++;
       bytes += bytesOf(record);
-      if (search && !contains(record, search)) continue;
+      if (!this.#options.search.matches(record)) continue;
       found++;
-      yield { ...record, partition: cursor.partition };
+      yield { ...record, topic: cursor.topic, partition: cursor.partition };
     }
   }
 
