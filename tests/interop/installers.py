@@ -33,6 +33,10 @@ class Client:
         return [name for name in features
                 if not name.startswith("tools-") and (name != "example" or self.example() is not None)]
 
+    def is_written_for(self, feature):
+        """Whether its program can play a feature that the client has."""
+        return True
+
     def example(self):
         """How its pair of docs/examples is played (see examples.py); None: it has none."""
         return None
@@ -50,10 +54,10 @@ class Client:
 
 
 class Kcat(Client):
-    """Debian's kcat, which scripts/setup.sh installs. It knows no administration."""
+    """Debian's kcat, which scripts/setup.sh installs. It knows no administration, and no offsets in transactions."""
 
     def features(self, features):
-        return [name for name in super().features(features) if name not in ("create", "admin")]
+        return [name for name in super().features(features) if name not in ("create", "admin", "exactly-once")]
 
     def install(self):
         super().install()
@@ -81,10 +85,18 @@ class PythonClient(Client):
 class KafkaPython(PythonClient):
     """Its example's topic is made when the first payment comes."""
 
+    def is_written_for(self, feature):
+        return feature != "exactly-once"
+
     def example(self):
         python, folder = str(self.folder / "venv" / "bin" / "python"), EXAMPLES / "kafka-python"
         return {"topic": "payments", "partitions": 0, "producer": [python, str(folder / "payments_producer.py")],
                 "consumer": [python, str(folder / "payments_consumer.py")]}
+
+
+class Aiokafka(PythonClient):
+    def is_written_for(self, feature):
+        return feature in ("group", "read-committed", "exactly-once")
 
 
 class NodeClient(Client):
@@ -95,8 +107,8 @@ class NodeClient(Client):
 
     def install(self):
         super().install()
-        for name in ("package.json", "client.js"):
-            shutil.copy(self.source() / name, self.folder)
+        for path in self.source().iterdir():
+            shutil.copy(path, self.folder)
         self.run("npm", "install", "--silent", "--no-audit", "--no-fund")
         self.version = next(iter(json.loads((self.source() / "package.json").read_text())["dependencies"].values()))
         self.words = ["node", self.folder / "client.js"]
@@ -119,6 +131,9 @@ class RustClient(Client):
     """A crate; the first dependency of Cargo.toml is the client, and Cargo.lock pins all others. rdkafka brings
     librdkafka's source, and builds it with the C compiler that is there anyway."""
 
+    def is_written_for(self, feature):
+        return feature != "exactly-once"
+
     def install(self):
         super().install()
         for path in self.source().iterdir():
@@ -128,7 +143,20 @@ class RustClient(Client):
         self.words = [self.folder / "target" / "release" / "client"]
 
 
-class JavaClient(Client):
+class MavenClient(Client):
+    """The jars of pom.xml, with `version` as that of Kafka."""
+
+    def fetch_jars(self):
+        shutil.copy(self.source() / "pom.xml", self.folder)
+        mark = self.folder / "installed.txt"
+        if not mark.exists() or mark.read_text() != self.version:
+            shutil.rmtree(self.folder / "lib", ignore_errors=True)  # the jars of another version
+            self.run("mvn", "-q", "-B", "dependency:copy-dependencies", f"-Dkafka.version={self.version}",
+                     "-DoutputDirectory=lib")
+            mark.write_text(self.version)
+
+
+class JavaClient(MavenClient):
     """clients/java with one version of kafka-clients, which is the end of the client's name in PINNED."""
 
     PINNED = {"java-3.9": "3.9.1", "java-4": "4.4.0"}
@@ -139,14 +167,8 @@ class JavaClient(Client):
     def install(self):
         super().install()
         self.version = self.PINNED[self.name]
-        shutil.copy(self.source() / "pom.xml", self.folder)
-        mark = self.folder / "installed.txt"
-        if not mark.exists() or mark.read_text() != self.version:
-            shutil.rmtree(self.folder / "lib", ignore_errors=True)  # the jars of another version
-            self.run("mvn", "-q", "-B", "dependency:copy-dependencies", f"-Dkafka.version={self.version}",
-                     "-DoutputDirectory=lib")
-            mark.write_text(self.version)
-        self.run("javac", "-d", "classes", "-cp", "lib/*", self.source() / "Client.java")
+        self.fetch_jars()
+        self.run("javac", "-d", "classes", "-cp", "lib/*", *self.source().glob("*.java"))
         self.words = ["java", "-XX:TieredStopAtLevel=1", "-cp",
                       f"{self.folder}/classes{os.pathsep}{self.folder}/lib/*", "Client"]
 
@@ -157,7 +179,7 @@ class JavaClient(Client):
                 "consumer": [*java, str(folder / "PaymentsConsumer.java")]}
 
 
-class KafkaTools(Client):
+class KafkaTools(MavenClient):
     """Kafka's own command-line tools, which are no clients to write programs with."""
 
     PINNED = "4.4.0"
@@ -168,25 +190,58 @@ class KafkaTools(Client):
     def install(self):
         super().install()
         self.version = self.PINNED
-        shutil.copy(self.source() / "pom.xml", self.folder)
-        mark = self.folder / "installed.txt"
-        if not mark.exists() or mark.read_text() != self.version:
-            shutil.rmtree(self.folder / "lib", ignore_errors=True)  # the jars of another version
-            self.run("mvn", "-q", "-B", "dependency:copy-dependencies", f"-Dkafka.version={self.version}",
-                     "-DoutputDirectory=lib")
-            mark.write_text(self.version)
+        self.fetch_jars()
         self.words = ["env", f"KAFKA_LIB={self.folder}/lib", self.source() / "client.sh"]
+
+
+class Framework(MavenClient):
+    """A program that uses Kafka's client in its own way, and is asked for nothing but exactly-once results."""
+
+    PINNED = ""
+
+    def features(self, features):
+        return [name for name in features if name == "exactly-once"]
+
+    def install(self):
+        super().install()
+        self.version = self.PINNED
+        self.fetch_jars()
+        scratch = self.folder / "tmp"  # a killed Java leaves the native libraries that it unpacked
+        shutil.rmtree(scratch, ignore_errors=True)
+        scratch.mkdir()
+        self.words = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={scratch}",
+                      "-cp", f"{self.folder}/classes{os.pathsep}{self.folder}/lib/*"]
+
+
+class KafkaStreams(Framework):
+    PINNED = "4.4.0"
+
+    def install(self):
+        super().install()
+        self.run("javac", "-d", "classes", "-cp", "lib/*", self.source() / "Client.java")
+        self.words += ["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "Client"]
+
+
+class KafkaConnect(Framework):
+    PINNED = "4.1.0"
+
+    def install(self):
+        super().install()
+        self.words = ["python3", self.source() / "client.py", *self.words]
 
 
 CLIENTS = {
     "kcat": Kcat,
     "kafka-python": KafkaPython,
     "confluent-kafka": PythonClient,
+    "aiokafka": Aiokafka,
     "kafkajs": NodeClient,
     "franz-go": GoClient,
     "sarama": GoClient,
     "rust-rdkafka": RustClient,
     "java-3.9": JavaClient,
     "java-4": JavaClient,
+    "kafka-streams": KafkaStreams,
+    "kafka-connect": KafkaConnect,
     "kafka-tools": KafkaTools,
 }

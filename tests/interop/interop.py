@@ -6,7 +6,8 @@ and TOPIC in its environment, TOPIC naming a topic of its own that does not exis
 works and with one sentence on stderr if not. On stdout it may ask for help, a word a line, and waits for "done" on
 stdin: `@kill-leader` kills the node that leads partition 0 of TOPIC (it is started again after the program).
 The feature `group` is played by several processes (see play_group), `example` is a pair of docs/examples (see
-examples.py), and secured.py plays those of a closed cluster. Python 3, standard library only.
+examples.py), exactly_once.py and read_committed.py play those of transactions, and secured.py those of a closed
+cluster. Python 3, standard library only.
 """
 
 import argparse
@@ -14,19 +15,20 @@ import json
 import os
 import pathlib
 import queue
-import signal
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 
+from tests.interop import exactly_once
 from tests.interop import examples
 from tests.fixture import harness
 from tests.interop import installers
 from tests.interop import matrix
+from tests.interop import read_committed
 from tests.interop import secured
 from tests.interop import transcripts
+from tests.interop.program import SECONDS, Failed, Program
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -48,6 +50,8 @@ FEATURES = {
     "failover": "a leader killed in the middle",
     "commit": "commit and resume",
     "group": "a group: a member joins, one is killed",
+    "read-committed": "`read_committed` among committed, aborted and open transactions",
+    "exactly-once": "exactly once, while nodes and the program are killed in its transactions",
     "example": "its pair in `docs/examples`, unchanged, with `localhost:9092`",
     "tools-topics": "`kafka-topics`: create, list, describe, more partitions, delete",
     "tools-configs": "`kafka-configs`: set, show, take back",
@@ -56,68 +60,9 @@ FEATURES = {
     "tools-moves": "`kafka-reassign-partitions`, `kafka-leader-election`",
     "tools-perf": "`kafka-producer-perf-test`, `kafka-consumer-perf-test`",
     "tools-verifiable": "`kafka-verifiable-producer`, `kafka-verifiable-consumer`",
+    "tools-transactions": "`kafka-transactions`: list, describe, describe producers, find hanging, abort",
     **secured.FEATURES,
 }
-SECONDS = 240  # for one feature: Kafka's tools start Java twenty times in some
-
-
-class Failed(Exception):
-    """The feature does not work; the sentence says how."""
-
-
-class Program:
-    """A client's program while it runs; its lines come out of a queue."""
-
-    def __init__(self, words, feature, environment):
-        self.process = subprocess.Popen([*words, feature], env=dict(os.environ, **environment), text=True,
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                        start_new_session=True)
-        self.lines = queue.Queue()
-        self.errors = []
-        self.readers = [threading.Thread(target=self._read_lines, daemon=True),
-                        threading.Thread(target=self._read_errors, daemon=True)]
-        for reader in self.readers:
-            reader.start()
-
-    def _read_lines(self):
-        for line in self.process.stdout:
-            self.lines.put(line.strip())
-        self.lines.put(None)
-
-    def _read_errors(self):
-        self.errors.extend(self.process.stderr)
-
-    def next_line(self, deadline):
-        """None: it ended."""
-        try:
-            return self.lines.get(timeout=max(0.0, deadline - time.monotonic()))
-        except queue.Empty:
-            raise Failed(f"did not end within {SECONDS} s; last on stderr: {self.last_error()}") from None
-
-    def answer(self):
-        self.process.stdin.write("done\n")
-        self.process.stdin.flush()
-
-    def last_error(self):
-        said = [line.strip() for line in self.errors if line.strip()]
-        return said[-1] if said else "nothing"
-
-    def end(self):
-        """Its exit code."""
-        try:
-            code = self.process.wait(10)
-        except subprocess.TimeoutExpired:
-            code = None
-        self.kill()
-        for reader in self.readers:
-            reader.join(5)
-        return code
-
-    def kill(self):
-        """With what it started: Kafka's tools hang as children of a script."""
-        if self.process.poll() is None:
-            os.killpg(self.process.pid, signal.SIGKILL)
-            self.process.wait()
 
 
 class Stage:
@@ -131,10 +76,12 @@ class Stage:
     def bootstrap(self):
         return self.cluster.addresses("kafka")
 
-    def kill_leader(self, topic):
-        leader = harness.wait_until(lambda: self.cluster.leaders(topic).get(0), 30, f"a leader of {topic}")
-        self.cluster.kill(leader)
-        self.killed.append(leader)
+    def kill(self, node):
+        self.cluster.kill(node)
+        self.killed.append(node)
+
+    def kill_leader(self, topic, partition=0):
+        self.kill(harness.wait_until(lambda: self.cluster.leaders(topic).get(partition), 30, f"a leader of {topic}"))
 
     def start(self, node):
         self.cluster.start(node)
@@ -224,13 +171,17 @@ def play_client(stage, client, features, closed_stage=None):
         if feature not in client.features(FEATURES):
             results[feature] = matrix.NOT_A_FEATURE
             continue
-        if not secured.is_written_for(client, feature):
+        if not client.is_written_for(feature) or not secured.is_written_for(client, feature):
             continue
         started = time.monotonic()
         topic = f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}"
         try:
             if feature == "example":
                 examples.play(client.example())
+            elif feature == "exactly-once":
+                exactly_once.play(stage, client.name, client.words, topic)
+            elif feature == "read-committed":
+                read_committed.play(stage, client.words, topic)
             elif feature in secured.FEATURES:
                 closed_stage.play(client, feature, topic, stage.transcript)
             else:

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+from tests.interop import exactly_once
 from tests.interop import examples
 from tests.interop import installers
 from tests.interop import interop
@@ -92,6 +93,28 @@ class ClientsTest(unittest.TestCase):
         with self.assertRaises(SystemExit) as refused:
             interop.parse(["kafka-pyhton"])
         self.assertEqual(refused.exception.code, 2)
+
+
+class ExactlyOnceTest(unittest.TestCase):
+    def setUp(self):
+        self.expected = exactly_once.counted(itertools.islice(exactly_once.payments(), 60))
+
+    def refused(self, got, sentence):
+        with self.assertRaisesRegex(interop.Failed, sentence):
+            exactly_once.judge(self.expected, got)
+
+    def test_accounts_may_come_in_any_order(self):
+        exactly_once.judge(self.expected, sorted(self.expected, key=lambda pair: pair[0], reverse=True))
+
+    def test_a_result_that_is_missing_or_there_twice_is_seen(self):
+        self.refused(self.expected[1:], "1 of 60 results are missing.*payment-0 1")
+        self.refused(self.expected[1:] + self.expected[-1:], "1 of 60 results came twice.*payment-59 3")
+
+    def test_a_payment_that_was_counted_twice_is_seen(self):
+        self.refused(self.expected[:-1] + [("account-19", "payment-59 4")], "should not be there.*payment-59 4")
+
+    def test_an_account_out_of_order_is_seen(self):
+        self.refused(self.expected[1:] + self.expected[:1], "'account-0' are out of order")
 
 
 class ExamplesTest(unittest.TestCase):

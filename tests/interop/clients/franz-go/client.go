@@ -272,6 +272,7 @@ func member() {
 	reader := client(kgo.ConsumerGroup(topic+"-group"), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RangeBalancer()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(6*time.Second),
 		kgo.HeartbeatInterval(500*time.Millisecond), kgo.AutoCommitInterval(200*time.Millisecond),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, now map[string][]int32) {
 			fmt.Println("assigned", len(now[topic]))
 		}))
@@ -289,7 +290,7 @@ func main() {
 	features := map[string]func(){
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-		"commit": commit, "member": member, "send": send, "receive": receive,
+		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
 		"produce-none":   produceWith(kgo.NoCompression()),
 		"produce-gzip":   produceWith(kgo.GzipCompression()),
 		"produce-snappy": produceWith(kgo.SnappyCompression()),

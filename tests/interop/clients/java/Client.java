@@ -286,6 +286,7 @@ public class Client {
 
   static void member() {
     KafkaConsumer<String, String> consumer = consumer("group.id", TOPIC + "-group", "session.timeout.ms", 6000, "heartbeat.interval.ms", 500,
+        "isolation.level", "read_committed",
         "partition.assignment.strategy", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor");
     consumer.subscribe(List.of(TOPIC), new ConsumerRebalanceListener() {
       public void onPartitionsRevoked(Collection<TopicPartition> gone) {
@@ -355,6 +356,7 @@ public class Client {
         "assignment", Client::assignment, "timestamps", Client::timestamps, "headers", Client::headers, "nulls", Client::nulls,
         "large", Client::large, "admin", Client::administer, "failover", Client::failover, "commit", Client::commit));
     features.put("member", Client::member);
+    features.put("transform", Transform::run);
     features.put("send", Client::send);
     features.put("receive", Client::receive);
     features.put("reauthenticate", Client::reauthenticate);

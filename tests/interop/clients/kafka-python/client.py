@@ -231,7 +231,8 @@ class Tell(ConsumerRebalanceListener):
 
 
 def member():
-    reader = consumer(TOPIC + "-group", session_timeout_ms=6000, heartbeat_interval_ms=500)
+    reader = consumer(TOPIC + "-group", session_timeout_ms=6000, heartbeat_interval_ms=500,
+                      isolation_level="read_committed")
     reader.subscribe([TOPIC], listener=Tell())
     while True:
         for batch in reader.poll(500).values():

@@ -5,7 +5,7 @@
 set -euo pipefail
 
 scratch="$(mktemp -d)"
-member=""  # a consumer that runs beside the tools
+member=""  # a consumer or a producer that runs beside the tools
 trap 'rm -rf "$scratch"; [[ -z "$member" ]] || kill "$member" 2>/dev/null || true' EXIT
 
 fail() {
@@ -37,6 +37,7 @@ groups() { at_cluster kafka-consumer-groups org.apache.kafka.tools.consumer.grou
 offsets() { at_cluster kafka-get-offsets org.apache.kafka.tools.GetOffsetShell "$@"; }
 reassign() { at_cluster kafka-reassign-partitions org.apache.kafka.tools.reassign.ReassignPartitionsCommand "$@"; }
 elect() { at_cluster kafka-leader-election org.apache.kafka.tools.LeaderElectionCommand "$@"; }
+transactions() { at_cluster kafka-transactions org.apache.kafka.tools.TransactionsCommand "$@"; }
 
 # $1: an extended regular expression that a line of the output must match
 says() {
@@ -176,6 +177,39 @@ case "$1" in
     groups --describe --group "$TOPIC" | says "$TOPIC +$TOPIC +1 .*127.0.0.1"
     kill "$member" && wait "$member" || true
     groups --describe --group "$TOPIC" --state | says "Empty +0"
+    ;;
+  tools-transactions)
+    create 1
+    tool kafka-producer-perf-test org.apache.kafka.tools.ProducerPerformance --topic "$TOPIC" --num-records 10 --record-size 100 \
+      --throughput -1 --transactional-id "$TOPIC-done" --transaction-duration-ms 600000 --bootstrap-server "$BOOTSTRAP" |
+      says "10 records sent"
+    # This producer dies in its first transaction, which begins behind ten records and their marker.
+    java -XX:TieredStopAtLevel=1 -cp "$KAFKA_LIB/*" org.apache.kafka.tools.ProducerPerformance --topic "$TOPIC" --num-records 10000 \
+      --record-size 100 --throughput 5 --transactional-id "$TOPIC-open" --transaction-duration-ms 600000 \
+      --bootstrap-server "$BOOTSTRAP" --command-property transaction.timeout.ms=600000 >/dev/null 2>&1 &
+    member=$!
+    partition=(--topic "$TOPIC" --partition 0)
+    until TRANSCRIPT="" transactions describe-producers "${partition[@]}" | grep -E "\s11\s*\$" >/dev/null; do kill -0 "$member"; done
+    kill -KILL "$member" && wait "$member" 2>/dev/null || true
+    transactions list >"$scratch/listed"
+    says "^$TOPIC-done\s+[123]\s+[0-9]+\s+CompleteCommit" <"$scratch/listed"
+    says "^$TOPIC-open\s+[123]\s+[0-9]+\s+Ongoing" <"$scratch/listed"
+    producer="$(awk -v id="$TOPIC-open" '$1 == id { print $3 }' "$scratch/listed")"
+    transactions list --duration-filter 1 | says "^$TOPIC-open\s"
+    transactions list --duration-filter 3600000 | says_not "^$TOPIC-open\s"
+    transactions describe --transactional-id "$TOPIC-open" | says "$TOPIC-open\s+$producer\s+[0-9]+\s+Ongoing\s+600000\s.*$TOPIC-0"
+    transactions describe-producers "${partition[@]}" | says "^$producer\s.*\s11\s*\$"
+    # However old the transaction is, it does not hang: its coordinator knows it.
+    transactions find-hanging "${partition[@]}" --max-transaction-timeout 0 >"$scratch/hanging"
+    says "^Topic\s+Partition\s+ProducerId" <"$scratch/hanging"
+    says_not "$TOPIC" <"$scratch/hanging"
+    transactions find-hanging --broker-id 1 --max-transaction-timeout 0 | says_not "$TOPIC"
+    transactions abort "${partition[@]}" --start-offset 11 >/dev/null
+    until TRANSCRIPT="" transactions describe --transactional-id "$TOPIC-open" | grep "CompleteAbort" >/dev/null; do :; done
+    transactions describe-producers "${partition[@]}" | says "^$producer\s.*\sNone\s*\$"
+    transactions forceTerminateTransaction --transactionalId "$TOPIC-done" >/dev/null
+    transactions describe --transactional-id "$TOPIC-done" | says "\sEmpty\s"
+    refused TransactionalIdNotFoundException transactions describe --transactional-id "$TOPIC-none"
     ;;
   tools-users)
     user=(--entity-type users --entity-name "$TOPIC")

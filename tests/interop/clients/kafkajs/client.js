@@ -232,7 +232,7 @@ const withCodec = (type, load) => () => {
 }
 const FEATURES = {
   create, idempotent, timestamps, headers, nulls, large, admin: administer, failover, commit, member,
-  send: () => produce(plain(100)), receive,
+  send: () => produce(plain(100)), receive, transform: require('./transform'),
   'produce-none': withCodec(CompressionTypes.None),
   'produce-gzip': withCodec(CompressionTypes.GZIP),
   'produce-snappy': withCodec(CompressionTypes.Snappy, () => require('kafkajs-snappy')),

@@ -301,6 +301,7 @@ func inGroup(name string, takes int) []*sarama.ConsumerMessage {
 	config.Consumer.Group.Session.Timeout = 6 * time.Second
 	config.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
 	config.Consumer.Offsets.AutoCommit.Interval = 200 * time.Millisecond
+	config.Consumer.IsolationLevel = sarama.ReadCommitted
 	config.Consumer.Return.Errors = true
 	group := must(sarama.NewConsumerGroup(brokers, name, config))
 	go endAtRefusal(group)
@@ -329,7 +330,7 @@ func main() {
 	features := map[string]func(){
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-		"commit": commit, "member": member, "send": send, "receive": receive,
+		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
 		"produce-none":   produceWith(sarama.CompressionNone),
 		"produce-gzip":   produceWith(sarama.CompressionGZIP),
 		"produce-snappy": produceWith(sarama.CompressionSnappy),

@@ -1,0 +1,63 @@
+"""aiokafka against a broker: see tests/interop/interop.py and exactly_once.py for how this is run."""
+
+import asyncio
+import os
+import sys
+
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
+
+BOOTSTRAP, TOPIC = os.environ["BOOTSTRAP"], os.environ["TOPIC"]
+GROUP = f"{TOPIC}-group"
+
+
+class Tell(ConsumerRebalanceListener):
+    def on_partitions_revoked(self, revoked: set[TopicPartition]) -> None:
+        pass
+
+    def on_partitions_assigned(self, assigned: set[TopicPartition]) -> None:
+        print("assigned", len(assigned), flush=True)
+
+
+class WaitForTransaction(Tell):
+    """Partitions are given up only between transactions."""
+
+    def __init__(self) -> None:
+        self.working = asyncio.Lock()
+
+    async def on_partitions_revoked(self, revoked: set[TopicPartition]) -> None:
+        async with self.working:
+            pass
+
+
+def consumer(listener: ConsumerRebalanceListener, auto_commit: bool) -> AIOKafkaConsumer:
+    reader = AIOKafkaConsumer(bootstrap_servers=BOOTSTRAP, group_id=GROUP, enable_auto_commit=auto_commit,
+                              auto_offset_reset="earliest", isolation_level="read_committed",
+                              session_timeout_ms=6000, heartbeat_interval_ms=500)
+    reader.subscribe([TOPIC], listener=listener)
+    return reader
+
+
+async def member() -> None:
+    async with consumer(Tell(), auto_commit=True) as reader:
+        async for record in reader:
+            print("got", record.value.decode(), flush=True)
+
+
+async def transform() -> None:
+    listener = WaitForTransaction()
+    async with (AIOKafkaProducer(bootstrap_servers=BOOTSTRAP, transactional_id=f"{TOPIC}-id") as producer,
+                consumer(listener, auto_commit=False) as reader):
+        while True:
+            batches = await reader.getmany(timeout_ms=1000)
+            if not batches:
+                continue
+            async with listener.working, producer.transaction():
+                sent = [await producer.send(f"{TOPIC}-out", payment.value.upper(), payment.key)
+                        for batch in batches.values() for payment in batch]
+                await asyncio.gather(*sent)
+                offsets = {partition: batch[-1].offset + 1 for partition, batch in batches.items()}
+                await producer.send_offsets_to_transaction(offsets, GROUP)
+
+
+if __name__ == "__main__":
+    asyncio.run({"member": member, "transform": transform}[sys.argv[1]]())

@@ -1,0 +1,41 @@
+// Kafka Streams with exactly_once_v2: see tests/interop/exactly_once.py for how this is run.
+// It counts each account's payments through a repartition topic, in a store that is restored from its changelog.
+
+import java.util.Map;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.*;
+import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
+
+public class Client {
+  /** `last` is the account's previous result: a payment and a count. */
+  static String count(String account, String payment, String last) {
+    return payment + " " + (Long.parseLong(last.split(" ")[1]) + 1);
+  }
+
+  public static void main(String[] arguments) {
+    String topic = System.getenv("TOPIC");
+    StreamsBuilder builder = new StreamsBuilder();
+    builder.<String, String>stream(topic)
+        .groupBy((account, payment) -> account)
+        .aggregate(() -> "none 0", Client::count)
+        .toStream()
+        .to(topic + "-out");
+    StreamsConfig config = new StreamsConfig(Map.of(
+        "bootstrap.servers", System.getenv("BOOTSTRAP"),
+        "application.id", topic + "-group",
+        "processing.guarantee", "exactly_once_v2",
+        "state.dir", System.getenv("FOLDER"),
+        "statestore.cache.max.bytes", 0,  // Every payment has a result of its own.
+        "default.key.serde", Serdes.StringSerde.class,
+        "default.value.serde", Serdes.StringSerde.class,
+        "session.timeout.ms", 6000,
+        "heartbeat.interval.ms", 500));
+    KafkaStreams streams = new KafkaStreams(builder.build(), config);
+    streams.setUncaughtExceptionHandler(error -> {
+      System.err.println(error + ", caused by " + error.getCause());
+      Runtime.getRuntime().halt(1);
+      return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
+    });
+    streams.start();
+  }
+}
