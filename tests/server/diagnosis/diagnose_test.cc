@@ -89,6 +89,32 @@ TEST_F(DiagnoseTest, GroupsWhoseUnreadRecordsWereDeletedAreNamedOnceAndAsPlainTe
   EXPECT_THAT(FirstLine(), HasSubstr("groups billing (1,200 records) and ?id?? (1 record): "));
 }
 
+TEST_F(DiagnoseTest, WhoHoldsReadersBackIsNamedAndWarnedOfOnceItShouldHaveEnded) {
+  v1::NodeReport::LongTransaction& held = *Report(2).add_transactions();
+  held.set_transactional_id("payments");
+  held.set_open_for_ms(5 * kMinuteMs);
+  held.set_timeout_ms(15 * kMinuteMs);
+  held.set_partition_count(3);
+  held.add_partitions()->set_topic("orders");
+  EXPECT_EQ(Causes(), "NOTICE transaction_open");
+  EXPECT_EQ(FirstLine(),
+            "transaction payments has been open since 17:25: readers of committed records wait for "
+            "it in orders/0 and 2 more partitions; its producer or its time-out of 900 s ends it, "
+            "or: jangada transaction abort payments");
+  *Report(3).add_transactions() = held;
+  held.set_open_for_ms(6 * kMinuteMs);
+  held.set_transactional_id("{id}; rm\n");
+  EXPECT_THAT(FirstLine(), HasSubstr("transaction ?id?; rm? has been open since 17:24"));
+  EXPECT_THAT(FirstLine(), HasSubstr("and for 1 more like it"));
+  EXPECT_THAT(FirstLine(), ::testing::EndsWith("abort ID"));
+  held.set_timeout_ms(kMinuteMs);
+  held.clear_transactional_id();
+  EXPECT_EQ(Causes(), "WARNING transaction_overdue, NOTICE transaction_open");
+  EXPECT_THAT(FirstLine(), HasSubstr("a transaction has outlived its time-out"));
+  held.set_decided(true);
+  EXPECT_EQ(Causes(), "WARNING transaction_unfinished, NOTICE transaction_open");
+}
+
 TEST_F(DiagnoseTest, NodesWithTheSameTroubleShareALineWhateverItIs) {
   for (const int32_t node : {2, 3}) {
     v1::NodeReport::Trouble& trouble = *Report(node).add_troubles();

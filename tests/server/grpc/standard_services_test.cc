@@ -99,8 +99,8 @@ TEST_F(StandardServicesTest, ReflectionListsTheServicesAndShowsTheirFiles) {
   std::string answer;
   ASSERT_TRUE(Ask(method, Field(7, ""), &answer).ok());  // list_services
   for (const char* service :
-       {"jangada.v1.Log", "jangada.v1.Admin", "jangada.v1.ConsumerGroup", "grpc.health.v1.Health",
-        "grpc.reflection.v1alpha.ServerReflection"}) {
+       {"jangada.v1.Log", "jangada.v1.Admin", "jangada.v1.ConsumerGroup", "jangada.v1.Transactions",
+        "grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}) {
     EXPECT_THAT(answer, HasSubstr(service));
   }
   ASSERT_TRUE(Ask(method, Field(4, "jangada.v1.Admin"), &answer).ok());  // file_containing_symbol

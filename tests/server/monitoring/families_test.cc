@@ -26,6 +26,8 @@ NodeStats Sample(int partitions) {
   stats.cluster.live_nodes = 2;
   stats.shards.resize(2);
   stats.replicas.peers = {{NodeId(2), {.replicas = 5, .max_lag_entries = 7}}, {NodeId(3), {}}};
+  stats.replicas.Count({.open_transactions = 2, .oldest_transaction_us = 2'500'000});
+  stats.replicas.Count({.open_transactions = 1, .oldest_transaction_us = 1'000'000});
   stats.transport.peers = {{NodeId(2), {.connected = 3, .sent_bytes = 9}}, {NodeId(3), {}}};
   MethodStats method{.service = "Log", .method = "Produce"};
   method.by_code[0] = 5;
@@ -57,6 +59,8 @@ TEST(FamiliesTest, AScraperCanReadThem) {
   EXPECT_EQ(scrape.Value("jangada_grpc_requests_total{code=\"NOT_FOUND\",method=\"Produce\","
                          "service=\"Log\"}"),
             1);
+  EXPECT_EQ(scrape.Value("jangada_open_transactions"), 3);
+  EXPECT_EQ(scrape.Value("jangada_oldest_transaction_seconds"), 2.5);
   EXPECT_EQ(scrape.Value("jangada_groups"), 2);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_records"), 12);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_seconds"), 1.5);
@@ -72,7 +76,7 @@ TEST(FamiliesTest, WithoutPerPartitionTheirNumberDoesNotGrowWithPartitions) {
   EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(Sample(500))))), few);
   NodeStats asked = Sample(500);
   asked.per_partition = true;
-  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 4 * 500);
+  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 5 * 500);
 }
 
 TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {

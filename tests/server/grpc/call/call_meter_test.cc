@@ -7,6 +7,7 @@
 #include "jangada/v1/admin.pb.h"
 #include "jangada/v1/group.pb.h"
 #include "jangada/v1/log.pb.h"
+#include "jangada/v1/transaction.pb.h"
 #include "tests/server/grpc/service_fixture.h"
 
 namespace jangada::server::testing {
@@ -36,7 +37,7 @@ TEST_F(CallMeterTest, ItsMethodsAreThoseOfTheServices) {
   }
   for (const auto* file :
        {v1::ProduceRequest::descriptor()->file(), v1::CreateTopicRequest::descriptor()->file(),
-        v1::ListGroupsRequest::descriptor()->file()}) {
+        v1::ListGroupsRequest::descriptor()->file(), v1::TransactionInfo::descriptor()->file()}) {
     for (int i = 0; i < file->service(0)->method_count(); ++i) {
       theirs.emplace_back(file->service(0)->name(), file->service(0)->method(i)->name());
     }

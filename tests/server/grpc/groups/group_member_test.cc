@@ -122,6 +122,18 @@ class GroupMemberTest : public ::testing::Test {
   std::shared_ptr<grpc_api::GroupMember> member_;
 };
 
+TEST_F(GroupMemberTest, GetsItsPartitionsOnlyOnceTheirOffsetsAreStableAndStaysAMemberMeanwhile) {
+  const FetchedOffsets staged{.offsets = {{.where = {"t", 0}, .offset = 3, .unstable = true}}};
+  groups().fetch.answers.assign(150, staged);
+  BecomeReader();
+  EXPECT_THAT(said_, SizeIs(1));
+  EXPECT_EQ(groups().fetch.asked.at(0).wait_for_stable_us, 1'000'000);
+  RunLater();
+  EXPECT_THAT(groups().sync.asked, SizeIs(151));
+  ASSERT_THAT(said_, SizeIs(2));
+  EXPECT_EQ(said_[1].assignment().partitions(0).offset(), 10);
+}
+
 TEST_F(GroupMemberTest, IsToldItsIdThenItsPartitionsWithTheirCommittedOffsets) {
   BecomeReader();
   ASSERT_THAT(groups().join.asked, SizeIs(2));
