@@ -7,6 +7,8 @@ the copies of each partition are compared.
 There are three workloads: grpc, our own client; kafka, librdkafka with idempotent producers and a group of three members
 that leave, die, stand still and come again; and busy, one producer without idempotence that writes as fast as it is answered
 and whose records must stand in the order in which they were sent.
+With --bank there are transactions in their place: money moves among 10,000 accounts through both APIs, a third of the
+transactions is aborted, and every committed transfer must be there once.
 """
 
 import argparse
@@ -21,6 +23,7 @@ import sys
 import threading
 import time
 
+from tests.chaos import bank_check
 from tests.chaos import copies
 from tests.chaos import faults
 from tests.chaos.faults import ALONE, FAULTS, OVERLAPPING, stands_alone
@@ -50,15 +53,22 @@ def parse_arguments(arguments):
     parser.add_argument("--grown", action="store_true",
                         help="the cluster begins with one node; the others are admitted, and partitions get more replicas, under load")
     parser.add_argument("--seed", type=int, default=None, help="of the choice of faults (default: drawn, and printed)")
-    parser.add_argument("--workload", choices=(*WORKLOADS, "both", "all"), default="all",
-                        help="who writes and reads meanwhile; both: grpc and kafka (default: all, each on a topic of its own)")
+    who = parser.add_mutually_exclusive_group()
+    who.add_argument("--bank", action="store_const", dest="workload", const="bank", default="all",
+                     help="the workload of transactions, in place of the others")
+    who.add_argument("--workload", choices=(*WORKLOADS, "both", "all"), default="all",
+                     help="who writes and reads meanwhile; both: grpc and kafka (default: all, each on a topic of its own)")
     parser.add_argument("--rate", type=float, default=300, help="records a second of grpc and of kafka (default: 300)")
-    parser.add_argument("--partitions", type=int, default=6)
+    parser.add_argument("--partitions", type=int, help="of each topic (default: 6; with --bank 12)")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build" / "chaos",
                         help="where logs, history and picture go (default: build/chaos); emptied first")
     options = parser.parse_args(arguments)
     options.faults = options.faults.split(",")
     options.workloads = {"all": tuple(WORKLOADS), "both": ("grpc", "kafka")}.get(options.workload, (options.workload,))
+    if options.partitions is None:
+        options.partitions = 12 if options.workload == "bank" else 6
+    if options.workload == "bank" and options.partitions < 2:
+        parser.error("--bank needs --partitions 2 or more")
     for word in options.faults:
         if word not in FAULTS:
             parser.error(f"{word!r} is not a class of faults; there are: {', '.join(FAULTS)}")
@@ -215,7 +225,7 @@ def load_in_peace(workload):
 def run(options):
     seconds = options.minutes * 60
     say(f"chaos: {options.nodes} nodes{' grown from one' if options.grown else ''}, {options.minutes:g} minutes of {','.join(options.faults)}, "
-        f"--workload {options.workload}, --seed {options.seed}")
+        f"{'--bank' if options.workload == 'bank' else '--workload ' + options.workload}, --seed {options.seed}")
     try:
         lab = Lab(options.dir, options.nodes, options.seed, options.faults, options.partitions, options.rate,
                   options.workloads, options.grown)
@@ -258,7 +268,7 @@ def run(options):
     good = True
     told = [workload for workload in lab.workloads if workload.history]  # busy judges itself
     for workload in told:
-        well, findings = judge(workload.history)
+        well, findings = (bank_check.judge if workload.name == "bank" else judge)(workload.history)
         say(f"{workload.name}: {findings}")
         good = good and well
     folder = keep(options) if problems or not good else options.dir  # until this seed fails again

@@ -50,6 +50,11 @@ class PartsTest(unittest.TestCase):
         self.assertEqual(chaos.parse_arguments(["--workload", "both"]).workloads, ("grpc", "kafka"))
         self.assertEqual(chaos.parse_arguments(["--workload", "kafka"]).workloads, ("kafka",))
 
+    def test_the_bank_runs_alone_on_twelve_partitions(self):
+        options = chaos.parse_arguments(["--bank"])
+        self.assertEqual((options.workloads, options.partitions), (("bank",), 12))
+        self.assertEqual(chaos.parse_arguments([]).partitions, 6)
+
     def test_a_cluster_grows_only_where_that_is_asked_for(self):
         self.assertFalse(chaos.parse_arguments([]).grown)
         self.assertTrue(chaos.parse_arguments(["--grown"]).grown)

@@ -7,6 +7,7 @@ import json
 import subprocess
 import time
 
+from tests.chaos import bank_check
 from tests.chaos.lab import LabError
 
 LEAD_SECONDS = 60
@@ -46,7 +47,8 @@ def differences_of(lab, topic, partition):
                 copies[node] = copy
     told = describe(lab, topic, partition)
     start, end = told["start"], told["end"]
-    if len(set(copies.values())) == 1 and copies[replicas[0]][0] == end - start:
+    has_holes = topic in bank_check.TOPICS  # markers and aborted records are not read
+    if len(set(copies.values())) == 1 and (has_holes or copies[replicas[0]][0] == end - start):
         return []
     counts = ", ".join(f"node {node} has {count} records" for node, (count, _) in copies.items())
     return [f"the copies of {topic}/{partition}, which goes from {start} to {end}, are not alike or not whole: {counts}"]

@@ -14,6 +14,7 @@ import time
 
 from tests.fixture import local_cluster
 from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
+from tests.chaos import bank_check
 from tests.chaos.disk import Disk
 from tests.chaos.network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
 
@@ -214,6 +215,12 @@ class Lab:
         return {topic["topic"]: topic["partitions"] for topic in listed["topics"]}
 
     def _start_workload(self, name):
+        if name == "bank":
+            history = self.folder / "history-bank.txt"
+            return Workload(name, [*self.network.inside(CLIENTS), BIN / "bank_client", "--grpc", self.addresses(),
+                                   "--kafka", self.addresses(9092), "--partitions", str(self.partitions),
+                                   "--history", history, "--rate", str(self.rate), "--seed", str(self.seed)],
+                            history, self.folder / "workload-bank.errors")
         if name == "busy":
             return Workload(name, [*self.network.inside(CLIENTS), BIN / "busy_client", "-b", self.addresses(9092),
                                    "--topic", WORKLOADS[name], "--partitions", str(self.partitions)],
@@ -242,7 +249,7 @@ class Lab:
 
     @property
     def topics(self):
-        return [WORKLOADS[name] for name in self.names]
+        return [topic for name in self.names for topic in (bank_check.TOPICS if name == "bank" else [WORKLOADS[name]])]
 
     def acked(self):
         return sum(workload.acked() for workload in self.workloads)

@@ -1,0 +1,203 @@
+#include "tests/chaos/bank_kafka.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <iostream>
+#include <utility>
+
+#include "tests/chaos/kafka_settings.h"
+#include "tests/chaos/progress.h"
+
+namespace jangada::chaos {
+namespace {
+
+constexpr const char* kName = "kafka";
+constexpr size_t kMostPolled = 500;
+/// librdkafka keeps one epoch for many transactions, so a request that it gave up on may fall into
+/// a later one (KAFKA-17754). A transaction that took so long may have left such a request behind,
+/// and its writer is replaced.
+constexpr int64_t kSuspectMs = 1'000;
+
+using KafkaError = std::unique_ptr<RdKafka::Error>;
+
+bool Succeeded(const std::string& what, const KafkaError& error) {
+  if (error != nullptr) std::cerr << "kafka: " + what + ": " + error->str() + "\n";
+  return error == nullptr;
+}
+
+template <class Handle>
+std::unique_ptr<Handle> Create(const KafkaOptions& options, const Settings& settings) {
+  std::string why;
+  std::unique_ptr<Handle> handle(Handle::create(KafkaConf(options, settings).get(), why));
+  if (handle != nullptr) return handle;
+  std::cerr << "bank_client: " + why + "\n";
+  std::exit(2);
+}
+
+class Writer final : public BankWriter {
+ public:
+  Writer(std::unique_ptr<RdKafka::Producer> producer, const RdKafka::ConsumerGroupMetadata& group)
+      : producer_(std::move(producer)), group_(group) {}
+
+  void Send(const std::string& topic, int32_t partition, const std::string& value) override {
+    Begin();
+    std::string payload = value;
+    const RdKafka::ErrorCode error =
+        producer_->produce(topic, partition, RdKafka::Producer::RK_MSG_COPY, payload.data(),
+                           payload.size(), nullptr, 0, 0, nullptr);
+    whole_ = whole_ && error == RdKafka::ERR_NO_ERROR;
+  }
+
+  void AddOffsets(const std::string& topic, const Offsets& offsets) override {
+    Begin();
+    Partitions list(topic, {offsets.begin(), offsets.end()});
+    const KafkaError error(
+        producer_->send_offsets_to_transaction(list.list(), &group_, kBankCallMs));
+    if (!Succeeded("offsets", error)) whole_ = usable_ = false;
+  }
+
+  void Flush() override { producer_->flush(kBankCallMs); }
+
+  Fate Commit() override {
+    if (!whole_) {
+      Abort();
+      return Fate::kAborted;
+    }
+    for (int tries = 0; tries < kBankCommitTries; ++tries) {
+      const KafkaError error(producer_->commit_transaction(kBankCallMs));
+      if (Succeeded("commit", error)) {
+        End();
+        return Fate::kCommitted;
+      }
+      if (!error->is_retriable()) break;
+    }
+    usable_ = false;  // librdkafka's abort succeeds also where the commit had
+    return Fate::kUnknown;
+  }
+
+  void Abort() override {
+    if (!Succeeded("abort", KafkaError(producer_->abort_transaction(kBankCallMs)))) usable_ = false;
+    End();
+  }
+
+  bool usable() const override { return usable_; }
+
+ private:
+  void Begin() {
+    if (std::exchange(open_, true)) return;
+    began_ms_ = MonotonicMs();
+    whole_ = Succeeded("begin", KafkaError(producer_->begin_transaction()));
+  }
+
+  void End() {
+    open_ = false;
+    usable_ = usable_ && MonotonicMs() - began_ms_ < kSuspectMs;
+    producer_->poll(0);
+  }
+
+  const std::unique_ptr<RdKafka::Producer> producer_;
+  const RdKafka::ConsumerGroupMetadata& group_;
+  int64_t began_ms_ = 0;
+  bool open_ = false;
+  bool whole_ = true;  // the library took everything of the transaction
+  bool usable_ = true;
+};
+
+class Reader final : public BankReader {
+ public:
+  Reader(std::unique_ptr<RdKafka::KafkaConsumer> consumer, std::string topic)
+      : consumer_(std::move(consumer)), topic_(std::move(topic)) {}
+  ~Reader() override { consumer_->close(); }
+
+  void ReadFrom(const Offsets& offsets) override {
+    positions_ = offsets;
+    Partitions list(topic_, {offsets.begin(), offsets.end()});
+    consumer_->assign(list.list());
+  }
+
+  std::optional<Offsets> Committed(const Offsets& partitions) override {
+    std::map<int64_t, int64_t> committed(partitions.begin(), partitions.end());
+    std::string why;
+    if (!AskCommitted(*consumer_, topic_, kBankCallMs, &committed, &why)) {
+      std::cerr << "kafka: committed offsets: " + why + "\n";
+      return std::nullopt;
+    }
+    Offsets offsets = partitions;
+    for (auto& [partition, offset] : offsets) offset = std::max<int64_t>(committed[partition], 0);
+    return offsets;
+  }
+
+  std::optional<std::vector<SeenRecord>> Poll() override {
+    std::vector<SeenRecord> seen;
+    while (seen.size() < kMostPolled) {
+      const std::unique_ptr<RdKafka::Message> message(consumer_->consume(seen.empty() ? 200 : 0));
+      if (message->err() == RdKafka::ERR_NO_ERROR) {
+        seen.push_back({message->partition(), message->offset(),
+                        std::string(static_cast<const char*>(message->payload()), message->len())});
+        positions_[message->partition()] = message->offset() + 1;
+      } else if (message->err() == RdKafka::ERR__PARTITION_EOF) {
+        int64_t& position = positions_[message->partition()];
+        position = std::max(position, message->offset());
+      } else if (message->err() == RdKafka::ERR__BAD_MSG) {
+        std::cerr << "kafka: poll: " + message->errstr() + "\n";
+        return std::nullopt;
+      } else {
+        break;  // nothing came, or the library tries again by itself
+      }
+    }
+    return seen;
+  }
+
+  Offsets Positions() const override { return positions_; }
+
+ private:
+  const std::unique_ptr<RdKafka::KafkaConsumer> consumer_;
+  const std::string topic_;
+  Offsets positions_;
+};
+
+class Api final : public BankApi {
+ public:
+  explicit Api(const std::string& bootstrap) {
+    options_.bootstrap = bootstrap;
+    options_.group = kName;
+    const std::unique_ptr<RdKafka::KafkaConsumer> consumer = NewConsumer();
+    group_.reset(consumer->groupMetadata());
+    consumer->close();
+  }
+
+  std::string name() const override { return kName; }
+
+  std::unique_ptr<BankWriter> NewWriter(const std::string& transactional_id) override {
+    auto producer = Create<RdKafka::Producer>(
+        options_, {{"transactional.id", transactional_id},
+                   {"transaction.timeout.ms", std::to_string(kBankTransactionMs)},
+                   {"linger.ms", "2"}});
+    if (!Succeeded("init", KafkaError(producer->init_transactions(2 * kBankCallMs))))
+      return nullptr;
+    return std::make_unique<Writer>(std::move(producer), *group_);
+  }
+
+  std::unique_ptr<BankReader> NewReader(const std::string& topic) override {
+    return std::make_unique<Reader>(NewConsumer(), topic);
+  }
+
+ private:
+  std::unique_ptr<RdKafka::KafkaConsumer> NewConsumer() const {
+    Settings settings = GroupSettings(options_);
+    settings["isolation.level"] = "read_committed";
+    settings["enable.partition.eof"] = "true";
+    return Create<RdKafka::KafkaConsumer>(options_, settings);
+  }
+
+  KafkaOptions options_;
+  std::unique_ptr<RdKafka::ConsumerGroupMetadata> group_;  // of a reader that is no member
+};
+
+}  // namespace
+
+std::unique_ptr<BankApi> MakeKafkaBankApi(const std::string& bootstrap) {
+  return std::make_unique<Api>(bootstrap);
+}
+
+}  // namespace jangada::chaos
