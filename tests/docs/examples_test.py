@@ -97,6 +97,36 @@ class ExamplesTest(unittest.TestCase):
     def test_payments_of_the_python_producer_reach_both_consumers_though_a_node_dies(self):
         self.payments_flow("python")
 
+    def test_each_payment_is_settled_once_though_settlers_and_a_node_die(self):
+        with workshop.three_nodes(self.folder / "nodes-settler") as cluster:
+            def start(name, *words):
+                reader = Reader(self.program("cpp", name) + [cluster.addresses(), *words], self.folder, name)
+                self.addCleanup(reader.end)
+                return reader
+
+            def settled(topic):
+                return cluster.run("consume", topic, check=False).splitlines()
+
+            def await_more(count):
+                least = min(len(settled("ledger")) + count, COUNT)
+                harness.wait_until(lambda: len(settled("ledger")) >= least, 60, f"{least} entries of the ledger")
+
+            cluster.run("topic", "create", "payments", "--partitions", "3")
+            producer = start("payments_producer", COUNT, PER_SECOND // 2)
+            for _ in range(3):
+                settler = start("payments_settler")
+                await_more(100)
+                settler.end()
+            start("payments_settler")
+            await_more(100)
+            cluster.signal(1, harness.KILL)
+            self.assertEqual(producer.finish(60), 0, producer.errors.read_text())
+            for topic, prefix in (("ledger", ""), ("receipts", "settled ")):
+                def numbers(topic=topic, prefix=prefix):
+                    return sorted(json.loads(line.removeprefix(prefix))["id"] for line in settled(topic))
+                harness.wait_until(lambda: len(set(numbers())) == COUNT, 60, f"every payment in {topic}")
+                self.assertEqual(numbers(), list(range(COUNT)))
+
     def test_the_python_package_puts_keys_where_kafkas_clients_do(self):
         hashes = workshop.run(self.python, "-c", "import jangada._producer as j; "
                               "print([j.murmur2(k) for k in (b'21', b'foobar', b'a-little-bit-longer-string', b'abc')])")
