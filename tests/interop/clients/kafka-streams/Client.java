@@ -24,6 +24,7 @@ public class Client {
         "bootstrap.servers", System.getenv("BOOTSTRAP"),
         "application.id", topic + "-group",
         "processing.guarantee", "exactly_once_v2",
+        "commit.interval.ms", 1000,  // Records are sent long before their commit, where a kill can find them.
         "state.dir", System.getenv("FOLDER"),
         "statestore.cache.max.bytes", 0,  // Every payment has a result of its own.
         "default.key.serde", Serdes.StringSerde.class,

@@ -52,7 +52,7 @@ says_not() {
   ! grep -Eq -- "$1" <<<"$out" || fail "something like '$1' in: $(tr '\n\t' '| ' <<<"$out" | head -c 400)"
 }
 
-# $1: the exception that a tool must end with; the rest: the tool and its words
+# $1: the exception or the words that a tool must end with; the rest: the tool and its words
 refused() {
   ! ("${@:2}") >/dev/null 2>&1 || fail "not refused: ${*:2}"
   cat "$scratch/out" "$scratch/err" | says "$1"
@@ -209,7 +209,7 @@ case "$1" in
     transactions describe-producers "${partition[@]}" | says "^$producer\s.*\sNone\s*\$"
     transactions forceTerminateTransaction --transactionalId "$TOPIC-done" >/dev/null
     transactions describe --transactional-id "$TOPIC-done" | says "\sEmpty\s"
-    refused TransactionalIdNotFoundException transactions describe --transactional-id "$TOPIC-none"
+    refused "the ID could not be found" transactions describe --transactional-id "$TOPIC-none"
     ;;
   tools-users)
     user=(--entity-type users --entity-name "$TOPIC")
