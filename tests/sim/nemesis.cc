@@ -197,6 +197,25 @@ void Nemesis::OnMembership(NodeId leader, const raft::Membership& to) {
   });
 }
 
+void Nemesis::AmbushLeader(GroupId group) {
+  const std::optional<NodeId> leader = cluster_.LeaderOf(group);
+  const Fault* const fault = leader ? TakeAmbush() : nullptr;
+  if (fault == nullptr) return;
+  Random random(fault->random);
+  const bool is_heard = random.Chance(1, 2);
+  std::vector<std::pair<NodeId, NodeId>> links;
+  for (const NodeId other : cluster_.ids()) {
+    if (other == *leader) continue;
+    links.emplace_back(other, *leader);
+    if (!is_heard) links.emplace_back(*leader, other);
+  }
+  cluster_.world().After(static_cast<int64_t>(random.Below(kMs / 2)), [this, fault, links] {
+    if (over_) return;
+    Note(*fault);
+    CutFor(links, *fault);
+  });
+}
+
 // ---- processes ----
 
 bool Nemesis::StrikeProcess(const Fault& fault, Random random) {

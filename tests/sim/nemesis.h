@@ -49,6 +49,10 @@ class Nemesis {
   /// Up to where somebody asked for records to be deleted.
   const std::map<server::TopicPartition, int64_t>& trims() const { return trims_; }
 
+  /// A request is on its way to the group's leader. If an ambush lies in wait, the leader hears no
+  /// other node from about its arrival on, and perhaps no other hears the leader.
+  void AmbushLeader(GroupId group);
+
   /// Keeps nodes running that ended themselves, until all is over (and after).
   void Revive();
 

@@ -63,7 +63,7 @@ class SimRun final : public Judge {
                    return group == GroupId() ? std::numeric_limits<int64_t>::max()
                                              : cluster_.checker().end(group);
                  }},
-        transactions_(clients_, cluster_) {
+        transactions_(clients_, cluster_, nemesis_) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });

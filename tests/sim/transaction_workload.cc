@@ -12,6 +12,8 @@ namespace {
 
 constexpr int kReaders = 2;
 constexpr int64_t kLookEveryUs = 50'000;
+/// A leader that is replaced soon finds that out.
+constexpr int64_t kLookAtCoordinatorsUs = 10'000;
 
 server::ReplicatedLog* FindLog(SimNode& node, GroupId group) {
   return node.services().replicas().HostOf(group).Find(group);
@@ -19,9 +21,10 @@ server::ReplicatedLog* FindLog(SimNode& node, GroupId group) {
 
 }  // namespace
 
-TransactionWorkload::TransactionWorkload(ClientContext& context, Cluster& cluster)
+TransactionWorkload::TransactionWorkload(ClientContext& context, Cluster& cluster, Nemesis& nemesis)
     : context_(context),
       cluster_(cluster),
+      nemesis_(nemesis),
       plan_(context.swarm.transactions),
       random_(context.world.Stream(0x74786e)),
       watch_(context, cluster.checker()) {
@@ -54,7 +57,8 @@ void TransactionWorkload::Start() {
     const TransactionalProducer::Options producer{.incarnation = {"program-" + std::to_string(i)},
                                                   .v2 = random_.Chance(1, 2),
                                                   .by_kafka = random_.Chance(1, 3),
-                                                  .may_be_aborted = random_.Chance(1, 3)};
+                                                  .may_be_aborted = random_.Chance(1, 3),
+                                                  .on_commit = [this] { AmbushCoordinator(); }};
     if (producer.may_be_aborted) abortable.push_back(producer.incarnation.transactional_id);
     programs_.push_back(std::make_unique<TransactionalProgram>(
         context_, watch_,
@@ -71,7 +75,8 @@ void TransactionWorkload::Start() {
   plain_writer_.emplace(context_, watch_, Random(random_.Next())).Start();
   operator_.emplace(context_, std::move(abortable), Random(random_.Next())).Start();
   FinalizeUpgrade();
-  Look();
+  LookForOrphans();
+  LookAtCoordinators();
 }
 
 std::optional<server::TopicPartition> TransactionWorkload::FindFleeting() {
@@ -98,17 +103,15 @@ void TransactionWorkload::FinalizeUpgrade() {
       });
 }
 
-void TransactionWorkload::Look() {
-  context_.world.After(kLookEveryUs, [this] { Look(); });
+/// Only `jangada recover` may leave a transaction that no coordinator knows, and no run calls it.
+void TransactionWorkload::LookForOrphans() {
+  context_.world.After(kLookEveryUs, [this] { LookForOrphans(); });
   const std::vector<GroupId> groups = cluster_.Metadata()->StoredGroups();
   for (const NodeId id : cluster_.Up()) {
     SimNode& node = cluster_.node(id);
     for (const GroupId group : groups) {
       server::ReplicatedLog* const log = FindLog(node, group);
-      if (log == nullptr) continue;
-      AskIfReplaced(node, group, *log);
-      // Only `jangada recover` may leave a transaction that no coordinator knows; no run calls it.
-      if (log->counters().orphans_aborted == 0) continue;
+      if (log == nullptr || log->counters().orphans_aborted == 0) continue;
       context_.judge.Fail("orphan", "node " + std::to_string(id.value()) +
                                         " has aborted a transaction in group " +
                                         std::to_string(group.value()) + " that nobody knew");
@@ -116,14 +119,35 @@ void TransactionWorkload::Look() {
   }
 }
 
+std::vector<GroupId> TransactionWorkload::Shards() {
+  std::vector<GroupId> shards;
+  if (const auto topic = cluster_.Metadata()->FindTopic(server::kTransactionsTopic)) {
+    for (const server::PartitionInfo& shard : topic->partitions) shards.push_back(shard.group);
+  }
+  return shards;
+}
+
+/// So that decisions are lost, or committed by a successor while their producer is in doubt.
+void TransactionWorkload::AmbushCoordinator() {
+  const std::vector<GroupId> shards = Shards();
+  if (!shards.empty()) nemesis_.AmbushLeader(OneOf(shards, random_));
+}
+
+void TransactionWorkload::LookAtCoordinators() {
+  context_.world.After(kLookAtCoordinatorsUs, [this] { LookAtCoordinators(); });
+  for (const GroupId shard : Shards()) {
+    for (const NodeId id : cluster_.Up()) AskIfReplaced(cluster_.node(id), shard);
+  }
+}
+
 /// A coordinator that was replaced and does not know it is asked, as by a participant, about each
 /// transaction that it takes for ongoing. Its successor may have ended them: it confirms none.
-void TransactionWorkload::AskIfReplaced(SimNode& node, GroupId group, server::ReplicatedLog& log) {
+void TransactionWorkload::AskIfReplaced(SimNode& node, GroupId group) {
   using server::transactions::Coordinator;
-  const auto* const coordinator = dynamic_cast<const Coordinator*>(&log);
-  if (coordinator == nullptr || !log.replica().IsReadyLeader()) return;
+  const auto* const coordinator = dynamic_cast<const Coordinator*>(FindLog(node, group));
+  if (coordinator == nullptr || !coordinator->replica().IsReadyLeader()) return;
   const raft::Term newest = cluster_.checker().newest_term(group);
-  if (log.replica().status().term >= newest) return;
+  if (coordinator->replica().status().term >= newest) return;
   for (const auto& [id, kept] : coordinator->table().ids()) {
     if (!kept.ongoing) continue;
     const server::TransactionQuestion question{server::TransactionQuestion::Kind::kVerify, id,

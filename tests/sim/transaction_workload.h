@@ -10,6 +10,7 @@
 
 #include "tests/sim/cluster.h"
 #include "tests/sim/committed_reader.h"
+#include "tests/sim/nemesis.h"
 #include "tests/sim/transaction_bystanders.h"
 #include "tests/sim/transactional_program.h"
 
@@ -18,7 +19,7 @@ namespace jangada::sim {
 class TransactionWorkload {
  public:
   /// Before the first node starts.
-  TransactionWorkload(ClientContext& context, Cluster& cluster);
+  TransactionWorkload(ClientContext& context, Cluster& cluster, Nemesis& nemesis);
 
   // In this order.
   void Start();
@@ -37,13 +38,18 @@ class TransactionWorkload {
  private:
   void OnEntry(GroupId group, const server::ClusterMetadata& metadata, const raft::Entry& entry);
   void FinalizeUpgrade();
-  void Look();
-  void AskIfReplaced(SimNode& node, GroupId group, server::ReplicatedLog& log);
+  void LookForOrphans();
+  void LookAtCoordinators();
+  void AmbushCoordinator();
+  /// The groups of the coordinators.
+  std::vector<GroupId> Shards();
+  void AskIfReplaced(SimNode& node, GroupId group);
   std::optional<server::TopicPartition> FindFleeting();
   void JudgeEnd();
 
   ClientContext& context_;
   Cluster& cluster_;
+  Nemesis& nemesis_;
   const TransactionPlan& plan_;
   Random random_;
   TransactionWatch watch_;

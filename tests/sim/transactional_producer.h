@@ -46,7 +46,8 @@ class TransactionalProducer {
     history::Incarnation incarnation;
     bool v2 = true;
     bool by_kafka = false;
-    bool may_be_aborted = false;  // by an operator
+    bool may_be_aborted = false;      // by an operator
+    std::function<void()> on_commit;  // called whenever it asks for one
   };
   /// Called when it has an identity, after each transaction, and when it is fenced.
   using OnIdle = std::function<void(bool committed)>;

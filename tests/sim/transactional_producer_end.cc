@@ -68,6 +68,7 @@ void TransactionalProducer::OnFenced(const Error& error) {
 void TransactionalProducer::Commit() {
   transaction_.ending = true;
   watch_.Tell(&TransactionChecker::OnAsksToCommit, transaction_.number, options_.incarnation);
+  options_.on_commit();
   const EndTransaction request{id(), identity_.value(), /*commit=*/true, options_.v2};
   Send<ProducerIdentity>(Target::OfId(id()), request, [this](const Result<ProducerIdentity>& next) {
     if (!next.ok()) return OnCommitFailed(next.error());
