@@ -27,6 +27,11 @@
 #include "server/kafka/protocol/messages/21_delete_records.h"
 #include "server/kafka/protocol/messages/22_init_producer_id.h"
 #include "server/kafka/protocol/messages/23_offset_for_leader_epoch.h"
+#include "server/kafka/protocol/messages/24_add_partitions_to_txn.h"
+#include "server/kafka/protocol/messages/25_add_offsets_to_txn.h"
+#include "server/kafka/protocol/messages/26_end_txn.h"
+#include "server/kafka/protocol/messages/27_write_txn_markers.h"
+#include "server/kafka/protocol/messages/28_txn_offset_commit.h"
 #include "server/kafka/protocol/messages/29_describe_acls.h"
 #include "server/kafka/protocol/messages/30_create_acls.h"
 #include "server/kafka/protocol/messages/31_delete_acls.h"
@@ -45,6 +50,9 @@
 #include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/60_describe_cluster.h"
+#include "server/kafka/protocol/messages/61_describe_producers.h"
+#include "server/kafka/protocol/messages/65_describe_transactions.h"
+#include "server/kafka/protocol/messages/66_list_transactions.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 #include "tests/server/kafka/golden.h"
 
@@ -94,18 +102,22 @@ std::map<int16_t, Try> AddAll() {
 
 /// Of every key that is served.
 inline const std::map<int16_t, Try>& Tries() {
-  static const std::map<int16_t, Try> tries = AddAll<
-      ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
-      OffsetFetchRequest, FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest,
-      LeaveGroupRequest, SyncGroupRequest, DescribeGroupsRequest, ListGroupsRequest,
-      ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DeleteRecordsRequest,
-      InitProducerIdRequest, OffsetForLeaderEpochRequest, DescribeConfigsRequest,
-      AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest, ElectLeadersRequest,
-      DeleteGroupsRequest, OffsetDeleteRequest, IncrementalAlterConfigsRequest,
-      AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, DescribeClusterRequest,
-      DescribeTopicPartitionsRequest, SaslHandshakeRequest, DescribeAclsRequest, CreateAclsRequest,
-      DeleteAclsRequest, SaslAuthenticateRequest, DescribeClientQuotasRequest,
-      DescribeUserScramCredentialsRequest, AlterUserScramCredentialsRequest>();
+  static const std::map<int16_t, Try> tries =
+      AddAll<ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
+             OffsetFetchRequest, FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest,
+             LeaveGroupRequest, SyncGroupRequest, DescribeGroupsRequest, ListGroupsRequest,
+             ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DeleteRecordsRequest,
+             InitProducerIdRequest, OffsetForLeaderEpochRequest, DescribeConfigsRequest,
+             AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest,
+             ElectLeadersRequest, DeleteGroupsRequest, OffsetDeleteRequest,
+             IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
+             ListPartitionReassignmentsRequest, DescribeClusterRequest,
+             DescribeTopicPartitionsRequest, SaslHandshakeRequest, DescribeAclsRequest,
+             CreateAclsRequest, DeleteAclsRequest, SaslAuthenticateRequest,
+             DescribeClientQuotasRequest, DescribeUserScramCredentialsRequest,
+             AlterUserScramCredentialsRequest, AddPartitionsToTxnRequest, AddOffsetsToTxnRequest,
+             EndTxnRequest, WriteTxnMarkersRequest, TxnOffsetCommitRequest,
+             DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest>();
   return tries;
 }
 

@@ -234,5 +234,35 @@ TEST(KafkaMessages, CommittedOffsetsLandWhereTheirNamesSay) {
   EXPECT_EQ(found.error_message, "s7");
 }
 
+TEST(KafkaMessages, TransactionFieldsLandWhereTheirNamesSay) {
+  const auto staged = ReadFull<TxnOffsetCommitRequest>(28, true, 5);
+  EXPECT_EQ(staged.transactional_id, "s1");
+  EXPECT_EQ(staged.group_id, "s2");
+  EXPECT_EQ(staged.producer_id, Long(3));
+  EXPECT_EQ(staged.producer_epoch, Short(4));
+  EXPECT_EQ(staged.generation_id, Int(5));
+  EXPECT_EQ(staged.member_id, "s6");
+  EXPECT_EQ(staged.group_instance_id, "s7");
+  EXPECT_EQ(ReadFull<AddOffsetsToTxnRequest>(25, true, 4).group_id, "s4");
+  EXPECT_EQ(ReadFull<EndTxnResponse>(26, false, 5).producer_epoch, Short(4));
+
+  const auto producers = ReadFull<DescribeProducersResponse>(61, false, 0);
+  const auto& producer = producers.topics.at(0).partitions.at(0).producers.at(0);
+  EXPECT_EQ(producer.producer_id, Long(6));
+  EXPECT_EQ(producer.producer_epoch, Int(7));
+  EXPECT_EQ(producer.last_sequence, Int(8));
+  EXPECT_EQ(producer.last_timestamp_ms, Long(9));
+  EXPECT_EQ(producer.coordinator_epoch, Int(10));
+  EXPECT_EQ(producer.transaction_first_offset, Long(11));
+
+  const auto described = ReadFull<DescribeTransactionsResponse>(65, false, 0).transactions.at(0);
+  EXPECT_EQ(described.transactional_id, "s3");
+  EXPECT_EQ(described.state, "s4");
+  EXPECT_EQ(described.timeout_ms, Int(5));
+  EXPECT_EQ(described.start_ms, Long(6));
+  EXPECT_EQ(described.producer_id, Long(7));
+  EXPECT_EQ(ReadFull<ListTransactionsResponse>(66, false, 1).transactions.at(0).state, "s7");
+}
+
 }  // namespace
 }  // namespace jangada::server::kafka

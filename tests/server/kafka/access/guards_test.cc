@@ -15,6 +15,7 @@ using Type = security::ResourceType;
 constexpr Code kNoTopic = Code::kTopicAuthorizationFailed;
 constexpr Code kNoGroup = Code::kGroupAuthorizationFailed;
 constexpr Code kNoCluster = Code::kClusterAuthorizationFailed;
+constexpr Code kNoId = Code::kTransactionalIdAuthorizationFailed;
 
 Acl On(Type type, Op operation, const char* name) {
   return {
@@ -22,6 +23,7 @@ Acl On(Type type, Op operation, const char* name) {
 }
 Acl Topic(Op operation, const char* name = "t") { return On(Type::kTopic, operation, name); }
 Acl Group(Op operation, const char* name = "g") { return On(Type::kGroup, operation, name); }
+Acl Id(Op operation) { return On(Type::kTransactionalId, operation, "x"); }
 Acl Cluster(Op operation) { return On(Type::kCluster, operation, "kafka-cluster"); }
 
 /// Collects the error codes of a response, at any depth.
@@ -66,8 +68,10 @@ class KafkaGuards : public AccessFixture {
   }
   void Expect(const Api& api, const std::vector<Acl>& needed, int16_t first,
               CallbackOf<Codes(int16_t)> ask) {
-    const std::map<Type, Code> codes = {
-        {Type::kTopic, kNoTopic}, {Type::kGroup, kNoGroup}, {Type::kCluster, kNoCluster}};
+    const std::map<Type, Code> codes = {{Type::kTopic, kNoTopic},
+                                        {Type::kGroup, kNoGroup},
+                                        {Type::kCluster, kNoCluster},
+                                        {Type::kTransactionalId, kNoId}};
     covered_.insert(api.key);
     for (int16_t version = std::max(first, api.min_version); version <= api.max_version;
          ++version) {
@@ -92,6 +96,22 @@ class KafkaGuards : public AccessFixture {
     return request;
   }
   static MetadataRequest MetadataOf(MetadataRequest::Topic topic) { return {std::vector{topic}}; }
+
+  void ExpectOfTransactions() {
+    Expect(FindCoordinatorRequest{"x", 1, {"x"}}, {Id(Op::kDescribe)}, 1);
+    Expect(InitProducerIdRequest{"x"}, {Id(Op::kWrite)});
+    Expect(About("t", ProduceRequest{"x", 1}), {Id(Op::kWrite), Topic(Op::kWrite)});
+    Expect(About("t", AddPartitionsToTxnRequest{"x"}), {Id(Op::kWrite), Topic(Op::kWrite)});
+    Expect(AddOffsetsToTxnRequest{"x", 1, 0, "g"}, {Id(Op::kWrite), Group(Op::kRead)});
+    Expect(About("t", TxnOffsetCommitRequest{"x", "g"}),
+           {Id(Op::kWrite), Group(Op::kRead), Topic(Op::kRead)});
+    Expect(EndTxnRequest{"x"}, {Id(Op::kWrite)});
+    Expect(WriteTxnMarkersRequest{{About<WriteTxnMarkersRequest::Marker>("t")}},
+           {Cluster(Op::kAlter)});
+    Expect(About<DescribeProducersRequest>("t"), {Topic(Op::kRead)});
+    Expect(DescribeTransactionsRequest{{"x"}}, {Id(Op::kDescribe)});
+    covered_.insert(ListTransactionsRequest::kKey);  // refuses nobody
+  }
 
   const Uuid id_ = desk_.broker().metadata()->FindTopic("t")->id;
   std::set<int16_t> covered_;
@@ -143,6 +163,8 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
   Expect(DescribeUserScramCredentialsRequest(), {Cluster(Op::kDescribe)});
   Expect(AlterUserScramCredentialsRequest{{{"alice", 1}}}, {Cluster(Op::kAlter)});
 
+  ExpectOfTransactions();
+
   covered_.insert({ListGroupsRequest::kKey, ApiVersionsRequest::kKey, SaslHandshakeRequest::kKey,
                    SaslAuthenticateRequest::kKey, DescribeClusterRequest::kKey});  // refuse nobody
   for (const Api& api : Apis()) EXPECT_TRUE(covered_.contains(api.key)) << api.name;
@@ -170,6 +192,14 @@ TEST_F(KafkaGuards, TheAllowedPartOfARequestIsServed) {
   EXPECT_TRUE(Send(About("t", ProduceRequest{.acks = 0}), 9).close);
 }
 
+TEST_F(KafkaGuards, OneDeniedTopicKeepsAllOutOfATransaction) {
+  security_.SetAcls({Id(Op::kWrite), Topic(Op::kWrite)});
+  const auto topics = Ask(About("u", About("t", AddPartitionsToTxnRequest{"x"})), 3).topics;
+  EXPECT_EQ(topics.at(0).name, "t");
+  EXPECT_EQ(topics.at(0).partitions.at(0).error_code, Code::kOperationNotAttempted);
+  EXPECT_EQ(topics.at(1).partitions.at(0).error_code, kNoTopic);
+}
+
 TEST_F(KafkaGuards, AnswersAboutAnUnseenTopicAndAMissingOneAreTheSame) {
   security_.SetAcls({Group(Op::kAll)});
   const auto answers = [this](const char* name) {
@@ -183,6 +213,7 @@ TEST_F(KafkaGuards, AnswersAboutAnUnseenTopicAndAMissingOneAreTheSame) {
     add(About<FetchRequest>(name), 12);
     add(About<ListOffsetsRequest>(name), 7);
     add(About(name, OffsetCommitRequest{"g"}), 9);
+    add(About<DescribeProducersRequest>(name), 0);
     add(CreateTopicsRequest{{{name, 0, 0}}}, 7);
     add(DeleteTopicsRequest{{{.name = name}}}, 6);
     add(CreatePartitionsRequest{{{name, 3}}}, 3);
@@ -212,6 +243,16 @@ TEST_F(KafkaGuards, ListsHoldOnlyWhatMayBeDescribed) {
     EXPECT_EQ(member.member_metadata.size() + member.member_assignment.size() > 0, seen == 1);
   }
   EXPECT_EQ(security_.get()->stats().denied_requests, 0U) << "filtering is no refusal";
+}
+
+TEST_F(KafkaGuards, TransactionsShowOnlyTheIdsAndTopicsThatMayBeDescribed) {
+  const DescribeTransactionsRequest describe{{"x"}};
+  EXPECT_TRUE(Ask(ListTransactionsRequest(), 1).transactions.empty());
+  security_.SetAcls({Id(Op::kDescribe)});
+  EXPECT_EQ(Ask(ListTransactionsRequest(), 1).transactions.size(), 1U);
+  EXPECT_TRUE(Ask(describe, 0).transactions.at(0).topics.empty());
+  security_.SetAcls({Id(Op::kDescribe), Topic(Op::kDescribe)});
+  EXPECT_EQ(Ask(describe, 0).transactions.at(0).topics.size(), 1U);
 }
 
 TEST_F(KafkaGuards, AuthorizedOperationsAreTheCallers) {

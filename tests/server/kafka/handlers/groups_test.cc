@@ -38,11 +38,11 @@ TEST_F(GroupApiTest, ManyCoordinatorsAreFoundAtOnce) {
   EXPECT_EQ(found[1].node_id, -1);
 }
 
-TEST_F(GroupApiTest, ACoordinatorThatIsNotHeardFromIsNoneAndTransactionsHaveNone) {
+TEST_F(GroupApiTest, ACoordinatorThatIsNotHeardFromIsNoneAndShareGroupsHaveNone) {
   groups().find.answer = {.node = NodeId(2)};
   broker_.SetDead(NodeId(2));
   EXPECT_EQ(Ask(FindCoordinatorRequest{.key = "g"}, 1).error_code, Code::kCoordinatorNotAvailable);
-  EXPECT_EQ(Ask(FindCoordinatorRequest{.key = "g", .key_type = 1}, 1).error_code,
+  EXPECT_EQ(Ask(FindCoordinatorRequest{.key = "g", .key_type = 2}, 1).error_code,
             Code::kInvalidRequest);
 }
 

@@ -334,14 +334,12 @@ TEST_F(KafkaTopics, TopicsAreDeletedByNameAndById) {
 
 TEST_F(KafkaTopics, EveryIdempotentProducerGetsAnIdOfItsOwn) {
   std::set<int64_t> ids;
-  for (int16_t version = 0; version <= 4; ++version) {
+  for (int16_t version = 0; version <= 5; ++version) {
     const auto response = Ask(InitProducerIdRequest{}, version);
     EXPECT_EQ(response.error_code, Code::kNone);
     EXPECT_TRUE(ids.insert(response.producer_id).second);
     EXPECT_EQ(response.producer_epoch, 0);
   }
-  EXPECT_EQ(Ask(InitProducerIdRequest{.transactional_id = "x"}, 4).error_code,
-            Code::kInvalidRequest);
 }
 
 TEST_F(KafkaTopics, AnIdempotentProducerAsksAgainWhileNoControllerAnswers) {

@@ -32,7 +32,7 @@ TEST(KafkaErrors, IdempotentProducersGetKafkasNumbers) {
 }
 
 TEST(KafkaErrors, EveryErrorOfOursHasACodeThatIsNotSuccess) {
-  for (int i = 0; i <= static_cast<int>(ErrorCode::kInternal); ++i) {
+  for (int i = 0; i <= static_cast<int>(kLastErrorCode); ++i) {
     EXPECT_NE(CodeOf(static_cast<ErrorCode>(i)), Code::kNone) << static_cast<ErrorCode>(i);
     EXPECT_NE(AdminCodeOf(static_cast<ErrorCode>(i)), Code::kNone) << static_cast<ErrorCode>(i);
   }
