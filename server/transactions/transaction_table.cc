@@ -158,8 +158,9 @@ Status TransactionTable::Do(const AddCommand& command, TransactionNumber place) 
     }
     if (!kept.ongoing) kept.ongoing = Transaction{place, command.subject.at_ms, {}};
     std::vector<GroupId>& all = kept.ongoing->participants;
-    const auto middle = all.insert(all.end(), added.begin(), added.end());
-    std::ranges::inplace_merge(all, middle);
+    std::vector<GroupId> merged;
+    std::ranges::merge(all, added, std::back_inserter(merged));
+    all = std::move(merged);
     return {};
   });
 }

@@ -14,7 +14,7 @@ constexpr GroupId kFirst = Cluster::kFirst;
 constexpr GroupId kSecond = Cluster::kSecond;
 constexpr int64_t kSecondUs = Cluster::kSecondUs;
 
-const GroupMembership kNoMember{.group = "g"};
+GroupMembership NoMember() { return {.group = "g"}; }
 
 Result<TransactionDescription> Describe(Cluster& cluster, const std::string& id) {
   return cluster.Await(Cluster::Begin<Result<TransactionDescription>>(
@@ -64,7 +64,7 @@ TEST(Transactions, ACrashAtAnyMomentOfACommitLeavesAllOrNothing) {
       Producer producer = cluster.Init("x", true, 3'000);
       ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
       ASSERT_TRUE(cluster.Produce(producer, kSecond, {"b"}).ok());
-      ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, kNoMember, 7)).ok());
+      ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, NoMember(), 7)).ok());
       bool answered = false;
       cluster.coordinator().End({"x", producer.identity, true},
                                 [&answered](const auto& ended) { answered = ended.ok(); });

@@ -18,7 +18,7 @@ constexpr GroupId kFirst = Cluster::kFirst;
 constexpr int64_t kSecondUs = Cluster::kSecondUs;
 constexpr int64_t kSettleUs = 20'000;
 
-const GroupMembership kNoMember{.group = "g"};
+GroupMembership NoMember() { return {.group = "g"}; }
 
 Result<ProduceResult> Append(Cluster& cluster, const Bytes& batch) {
   return cluster.Await(Cluster::Begin<Result<ProduceResult>>(
@@ -276,7 +276,7 @@ TEST(Participant, CheckpointsKeepWhatIsOpenAndDoNotGrowWithAborts) {
   EXPECT_LT(size_after_aborts(500), few + 10);
 
   ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, kNoMember, 7)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, NoMember(), 7)).ok());
   RestartFromCheckpoints(cluster);
   EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
   EXPECT_TRUE(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).unstable);
@@ -291,7 +291,7 @@ TEST(Participant, AStableReadWaitsForTheEndOfTheTransaction) {
   for (const bool commit : {true, false}) {
     Cluster cluster;
     Producer producer = cluster.Init("x");
-    ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, kNoMember, 7)).ok());
+    ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, NoMember(), 7)).ok());
     const CommittedOffset impatient = cluster.Await(cluster.BeginFetchOffset(1000)).offsets.at(0);
     EXPECT_TRUE(impatient.unstable);
     EXPECT_EQ(impatient.offset, -1);
@@ -312,15 +312,15 @@ TEST(Participant, OfTwoCommitsOfAnOffsetTheLaterInTheLogWins) {
   const auto offset = [&] {
     return cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset;
   };
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, kNoMember, 1)).ok());
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, kNoMember, 2)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, NoMember(), 1)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, NoMember(), 2)).ok());
   EndEverywhere(cluster, second, true);
   EndEverywhere(cluster, first, true);
   EXPECT_EQ(offset(), 2);
 
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, kNoMember, 3)).ok());
-  cluster.groups().Commit({kNoMember, {{.where = {"t", 0}, .offset = 4}}}, [](const auto&) {});
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, kNoMember, 5)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, NoMember(), 3)).ok());
+  cluster.groups().Commit({NoMember(), {{.where = {"t", 0}, .offset = 4}}}, [](const auto&) {});
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, NoMember(), 5)).ok());
   EndEverywhere(cluster, first, true);
   EXPECT_EQ(offset(), 4);
   EndEverywhere(cluster, second, true);
