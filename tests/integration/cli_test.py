@@ -9,6 +9,7 @@ import unittest
 from tests.integration.cli_harness import PRINTED, SHAPES
 from tests.integration.cli_one_node import OneNodeTest
 from tests.integration.cli_three_nodes import ThreeNodesTest
+from tests.integration.cli_transactions import TransactionCommandsTest
 
 
 class EveryCommandTest(unittest.TestCase):
@@ -21,7 +22,7 @@ class EveryCommandTest(unittest.TestCase):
 
 def load_tests(loader, _, __):
     suite = unittest.TestSuite()
-    for case in (OneNodeTest, ThreeNodesTest, EveryCommandTest):
+    for case in (OneNodeTest, ThreeNodesTest, TransactionCommandsTest, EveryCommandTest):
         suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 
