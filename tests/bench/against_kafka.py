@@ -47,6 +47,8 @@ class Comparison:
 
     def on_memory_disk(self, name: str, loads: Loads) -> None:
         self.step(f"{name}: produce to the memory disk", loads.produce, "memory")
+        if name == OURS:
+            self.step(f"{name}: produce in transactions", loads.produce_in_transactions)
         self.step(f"{name}: 20000 records/s to the memory disk", loads.latency, "memory", 20000, 5)
         self.step(f"{name}: consume", loads.consume)
 
@@ -60,6 +62,8 @@ class Comparison:
         else:
             self.step(f"{name}: 2000 records/s", loads.latency, "disk", 2000, 0)
             self.step(f"{name}: one record a request", loads.small_requests)
+        if name != RELEASED:  # which may have none
+            self.step(f"{name}: transactions", loads.transactions)
         self.step(f"{name}: produce to the disk", loads.produce, "disk")
         self.step(f"{name}: 1,000 partitions", loads.many_partitions)
         if self.options.extras:
@@ -84,6 +88,27 @@ class Comparison:
             self.on_memory_disk(KAFKA, loads)
             self.on_disk(KAFKA, loads)
 
+    def transactions_alone(self, jars: pathlib.Path | None) -> None:
+        def measure(name: str, system: rival_kafka.Jangada | rival_kafka.Kafka, topic: str,
+                    folder: pathlib.Path) -> None:
+            with system:
+                loads = Loads(system, self.figures[name], self.options)
+                loads.start({topic: folder})
+                if topic == "disk":
+                    loads.transactions()
+                else:
+                    loads.fill(topic)
+                    loads.produce_in_transactions()
+
+        offset, logs = self.options.offset, self.options.dir
+        for topic, folder in (("disk", self.disk / OURS), ("memory", self.memory / OURS)):
+            self.step(f"{OURS}: transactions, {topic}", measure, OURS, rival_kafka.Jangada(folder, offset, BIN, logs),
+                      topic, folder)
+        if jars:
+            folder = self.disk / KAFKA
+            self.step(f"{KAFKA}: transactions", measure, KAFKA, rival_kafka.Kafka([folder], offset, jars, logs), "disk",
+                      folder)
+
     def disk_speed(self) -> None:
         piece = 8 << 20
         seconds = statistics.mean(sync_times(self.disk, piece, self.options.seconds))
@@ -102,6 +127,9 @@ class Comparison:
             self.figures[system]["store cpu"] = [report[key]["cpu_s_per_gb"]]
 
     def measure(self, jars: pathlib.Path | None) -> None:
+        if self.options.only:
+            self.transactions_alone(jars)
+            return
         self.step("a plain fdatasync", self.sync_time)
         self.step(OURS, self.jangada, OURS, BIN)
         self.step("the disk alone", self.disk_speed)
@@ -115,10 +143,13 @@ class Comparison:
         options, figures = self.options, self.figures
         (options.dir / "figures.json").write_text(json.dumps(figures, indent=1) + "\n")
         print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
-              f"1 KiB; medians of {options.rounds} times {options.seconds:g} s. The disk alone writes "
-              f"{comparison_table.shown(figures, PLAIN, 'disk speed')} MB/s.\n")
-        rows = comparison_table.ROWS + (comparison_table.EXTRA_ROWS if options.extras else [])
-        print(comparison_table.table(figures, rows), "", *comparison_table.requirements(figures), sep="\n")
+              f"1 KiB; medians of {options.rounds} times {options.seconds:g} s.")
+        if options.only:
+            print("", comparison_table.table(figures, comparison_table.TRANSACTION_ROWS), "", sep="\n")
+        else:
+            print(f"The disk alone writes {comparison_table.shown(figures, PLAIN, 'disk speed')} MB/s.\n")
+            rows = comparison_table.ROWS + (comparison_table.EXTRA_ROWS if options.extras else [])
+            print(comparison_table.table(figures, rows), "", *comparison_table.requirements(figures), sep="\n")
         costs = figures[KAFKA].get("warm-up cpu")
         if costs is not None and not rival_kafka.Kafka.is_warm(costs):
             print(f"Kafka may NOT have been warm: its gigabytes cost {[round(cost, 1) for cost in costs]} s; "
@@ -140,6 +171,7 @@ def parse_options() -> argparse.Namespace:
     add("--warmup-gb", type=int, default=30, help="the most that Kafka is warmed up with (%(default)s)")
     add("--warmup-seconds", type=float, default=300, help="the longest that Kafka is warmed up (%(default)s)")
     add("--without-kafka", action="store_true", help="measure Jangada only")
+    add("--only", choices=["transactions"], help="measure these rows alone")
     add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
@@ -148,6 +180,8 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.rounds < 1 or options.seconds <= 0 or options.space_gb <= 0:
         parser.error("--rounds, --seconds and --space-gb must be above 0")
+    if options.only and (options.released or options.extras):
+        parser.error("--only goes with neither --released nor --extras")
     if options.released and not (options.released / "jangada-server").is_file():
         parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
     options.dir = options.dir.resolve()

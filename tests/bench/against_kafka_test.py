@@ -9,6 +9,7 @@ from tests.bench.comparison_table import (
     PLAIN,
     RELEASED,
     ROWS,
+    TRANSACTION_ROWS,
     Figures,
     requirements,
     table,
@@ -38,6 +39,13 @@ class TableTest(unittest.TestCase):
         for ours, expected in ((86, "met: 86 %"), (84, "MISSED: 84 %")):
             figures = of("disk produce", ours, 100) | {PLAIN: {"disk speed": [300.0]}}
             self.assertEqual(verdict(figures, ROWS[1]), f"{expected} of the disk's speed")
+
+    def test_transactions_are_set_against_kafkas_rate_and_our_own_throughput(self) -> None:
+        figures: Figures = {OURS: {"transactions": [300], "transactional produce": [178], "idempotent produce": [200]},
+                            KAFKA: {"transactions": [150], "idempotent produce": [10]}}
+        lines = table(figures, ROWS).splitlines()
+        self.assertIn(f"| {TRANSACTION_ROWS[0].title} | 300 | Kafka: 150 | 2.00 | - | at least 2 | met |", lines)
+        self.assertIn(f"| {TRANSACTION_ROWS[1].title} | 178 | Jangada: 200 | 0.89 | - | at least 0.9 | MISSED |", lines)
 
     def test_what_was_not_measured_neither_holds_nor_fails(self) -> None:
         for figures in ({}, of("memory produce", 90, 0)):

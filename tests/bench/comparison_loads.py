@@ -24,6 +24,8 @@ PARTITIONS = 6
 RETENTION = ("--config", "retention.bytes", 64 << 20)  # of a partition
 FILL_SECONDS = 14  # until retention frees as much as is written
 ROOM_SECONDS = 20  # for retention to make room
+COMMIT_MS = 100
+COMMIT_IN_FLIGHT = ("--in-flight-bytes", 8 << 20)  # a commit waits for all of it; that must be far below COMMIT_MS
 LOAD_SECONDS = 150  # that a load may take beyond its own duration
 
 
@@ -130,9 +132,12 @@ class Loads:
             costs.append(self.flood("memory", "--records", GIGA // RECORD_BYTES,
                                     "--seconds", deadline - time.monotonic())[1])
 
-    def produce(self, topic: str) -> None:
-        """The first run fills the caches and starts retention."""
+    def fill(self, topic: str) -> None:
+        """Fills the caches and starts retention."""
         self.flood(topic, "--seconds", FILL_SECONDS)
+
+    def produce(self, topic: str) -> None:
+        self.fill(topic)
         for _ in range(self.options.rounds):
             speed, cost = self.flood(topic, "--seconds", self.options.seconds)
             self.note(f"{topic} produce", speed)
@@ -143,6 +148,21 @@ class Loads:
             speed, _cost = self.flood("disk", "--seconds", self.options.seconds, "--linger-ms", 0,
                                       "--batch-records", 1, "--in-flight-bytes", 1000 * RECORD_BYTES)
             self.note("small", speed * 1e6 / RECORD_BYTES)
+
+    def transactions(self) -> None:
+        """Of one record each. The first run warms up; Kafka's compiler needs longer."""
+        os.sync()
+        words = ("--commit-ms", 0, "--linger-ms", 0, "--seconds")
+        self.run("produce", "disk", *words, 3 * self.options.seconds if isinstance(self.system, Kafka) else 1)
+        for _ in range(self.options.rounds):
+            self.note("transactions", self.run("produce", "disk", *words, self.options.seconds)["transactions_per_s"])
+
+    def produce_in_transactions(self) -> None:
+        """In turns with the same producer outside transactions, so that a change of the machine's load hits both."""
+        for _ in range(self.options.rounds):
+            for figure, words in (("idempotent produce", ("--idempotent",)),
+                                  ("transactional produce", ("--commit-ms", COMMIT_MS))):
+                self.note(figure, self.flood("memory", "--seconds", self.options.seconds, *COMMIT_IN_FLIGHT, *words)[0])
 
     def latency(self, topic: str, rate: int, linger_ms: int) -> None:
         os.sync()  # or it would wait for what earlier loads have left unwritten

@@ -30,6 +30,11 @@ class Row:
         return f"{'at least' if self.more_is_better else 'at most'} {value:g}"
 
 
+TRANSACTION_ROWS = [
+    Row("transactions of one record each, disk, a second", "transactions", KAFKA, 2, more_is_better=True),
+    Row("produce with a commit every 100 ms, against idempotent produce, memory disk, MB/s", "transactional produce",
+        OURS, 0.9, more_is_better=True, their_figure="idempotent produce"),
+]
 ROWS = [
     Row("produce in batches of 128 KiB, memory disk, MB/s", "memory produce", KAFKA, 2, 1.5, more_is_better=True),
     Row("the same, one disk for all nodes, MB/s", "disk produce", KAFKA, 1.5, more_is_better=True),
@@ -47,6 +52,7 @@ ROWS = [
     Row("the store alone, MB/s", "store", PLAIN, 1, more_is_better=True),
     Row("processor of the store alone, s/GB", "store cpu", PLAIN, 2),
     Row("memory of a node with 1,000 partitions, after the load, MiB", "memory", KAFKA, 0.15),
+    *TRANSACTION_ROWS,
 ]
 EXTRA_ROWS = [
     Row("kill -9 of a leader to the next acknowledgement, ms", "failover", KAFKA, 0.2),

@@ -4,7 +4,8 @@
 //   create    a topic; leaders    who leads its partitions
 //   produce   records of random bytes: as fast as they are acknowledged (closed loop), or at a rate
 //             (open loop: the latency of a record counts from the moment at which it was to be
-//             sent, whether or not the generator was late); SIGUSR1 ends it early
+//             sent, whether or not the generator was late); SIGUSR1 ends it early. In a closed
+//             loop also in transactions
 //   consume   everything of a topic from its beginning, by assignment
 //
 // Exit: 0 everything was acknowledged or read, 1 not, 2 wrong arguments.
@@ -52,6 +53,12 @@ double OwnCpuSeconds() {
   std::exit(1);
 }
 
+/// Takes what a call of transactions returns.
+void Require(const char* call, RdKafka::Error* returned) {
+  const std::unique_ptr<RdKafka::Error> error(returned);
+  if (error != nullptr) GiveUp(std::string(call) + ": " + error->str());
+}
+
 using Settings = std::map<std::string, std::string>;
 
 std::unique_ptr<RdKafka::Conf> ConfOf(const Settings& settings) {
@@ -85,10 +92,17 @@ struct ProduceOptions {
   int64_t batch_records = 1'000'000;
   size_t in_flight_bytes = 32 << 20;
   int32_t round_robin = 0;  // records go to so many partitions in turn; 0: librdkafka chooses
+  bool idempotent = false;
+  /// A transaction is committed when it is so old; 0: after one record; below 0: there are none.
+  double commit_ms = -1;
+
+  bool transactional() const { return commit_ms >= 0; }
 };
 
 /// Shorter times between two acknowledgements of a partition are not listed.
 constexpr int64_t kPauseUs = 30'000;
+
+constexpr int kTransactionCallMs = 60'000;
 
 std::atomic<bool> stop_asked = false;
 
@@ -186,12 +200,15 @@ class Load {
          {"queue.buffering.max.messages", "1000000"},
          {"queue.buffering.max.kbytes", std::to_string(options.in_flight_bytes >> 10)},
          {"message.timeout.ms", "120000"},
+         {"transaction.timeout.ms", "120000"},
+         {"enable.idempotence", options.idempotent || options.transactional() ? "true" : "false"},
          // Pauses are measured with the default: a refresh that falls into one cuts it short by
          // luck.
          {"topic.metadata.refresh.interval.ms", options.round_robin > 0 ? "300000" : "1000"},
          // As a record would otherwise stick to one partition for a whole batch, and only so long.
          {"sticky.partitioning.linger.ms", "10"}});
     std::string error;
+    if (options.transactional()) conf->set("transactional.id", "kafka_load", error);
     conf->set("dr_cb", &deliveries_, error);
     producer_.reset(RdKafka::Producer::create(conf.get(), error));
     if (producer_ == nullptr) GiveUp(error);
@@ -199,20 +216,18 @@ class Load {
 
   int Run() {
     LearnTopic();
+    if (options_.transactional()) Require("init", producer_->init_transactions(kTransactionCallMs));
     deliveries_.TimeFrom(NowUs() + static_cast<int64_t>(options_.warmup_seconds * 1e6));
-    std::atomic<bool> over = false;
-    std::thread poller([&] {
-      while (!over) producer_->poll(10);
-    });
     const double cpu_before = OwnCpuSeconds();
     const int64_t began_us = NowUs();
-    options_.rate > 0 ? SendAtRate(began_us) : SendAsAcknowledged(began_us);
-    over = true;
-    poller.join();  // flush tells of deliveries itself, and one thread at a time may
+    options_.transactional() ? SendInTransactions(began_us) : SendWhilePolling(began_us);
     const bool flushed = producer_->flush(120'000) == RdKafka::ERR_NO_ERROR;
     const double seconds = static_cast<double>(NowUs() - began_us) / 1e6;
     Json report = deliveries_.Report(seconds, options_.record_bytes);
     if (options_.round_robin > 0) report["pauses"] = deliveries_.pauses();
+    if (options_.transactional()) {
+      report["transactions_per_s"] = static_cast<double>(transactions_) / seconds;
+    }
     report["client_cpu_seconds"] = OwnCpuSeconds() - cpu_before;
     std::printf("%s\n", report.dump().c_str());
     return flushed && deliveries_.all_well() ? 0 : 1;
@@ -238,6 +253,29 @@ class Load {
            static_cast<double>(NowUs() - began_us) / 1e6 >= options_.seconds;
   }
 
+  void SendWhilePolling(int64_t began_us) {
+    std::atomic<bool> over = false;
+    std::thread poller([&] {
+      while (!over) producer_->poll(10);
+    });
+    options_.rate > 0 ? SendAtRate(began_us) : SendAsAcknowledged(began_us);
+    over = true;
+    poller.join();  // flush tells of deliveries itself, and one thread at a time may
+  }
+
+  /// Without a second thread: a commit flushes, and would wait for deliveries that the other took.
+  void SendInTransactions(int64_t began_us) {
+    for (int64_t sent = 0; !IsOver(began_us, sent); ++transactions_) {
+      Require("begin", producer_->begin_transaction());
+      const int64_t commit_us = NowUs() + static_cast<int64_t>(options_.commit_ms * 1000);
+      do {
+        Send(NowUs());
+        ++sent;
+      } while (NowUs() < commit_us && !IsOver(began_us, sent));
+      Require("commit", producer_->commit_transaction(kTransactionCallMs));
+    }
+  }
+
   void SendAsAcknowledged(int64_t began_us) {
     // Blocks while as much is under way as may be.
     for (int64_t sent = 0; !IsOver(began_us, sent); ++sent) Send(NowUs());
@@ -256,14 +294,20 @@ class Load {
   void Send(int64_t due_us) {
     if (options_.round_robin > 0) partition_ = (partition_ + 1) % options_.round_robin;
     // Not copied, for the generator shares the processor with what it measures.
-    const RdKafka::ErrorCode error = producer_->produce(
-        options_.topic, partition_, RdKafka::Producer::RK_MSG_BLOCK, payloads_.Next(),
-        options_.record_bytes, nullptr, 0, 0, reinterpret_cast<void*>(due_us));
+    const auto produce = [&] {
+      return producer_->produce(options_.topic, partition_,
+                                options_.transactional() ? 0 : RdKafka::Producer::RK_MSG_BLOCK,
+                                payloads_.Next(), options_.record_bytes, nullptr, 0, 0,
+                                reinterpret_cast<void*>(due_us));
+    };
+    RdKafka::ErrorCode error = produce();
+    for (; error == RdKafka::ERR__QUEUE_FULL; error = produce()) producer_->poll(10);
     if (error != RdKafka::ERR_NO_ERROR) GiveUp("produce: " + RdKafka::err2str(error));
   }
 
   const ProduceOptions options_;
   int32_t partition_ = RdKafka::Topic::PARTITION_UA;
+  int64_t transactions_ = 0;  // that are committed
   Payloads payloads_;
   Deliveries deliveries_;
   std::unique_ptr<RdKafka::Producer> producer_;
@@ -351,6 +395,10 @@ int main(int argc, char** argv) {
   produce->add_option("--in-flight-bytes", options.in_flight_bytes);
   produce->add_option("--round-robin", options.round_robin,
                       "over so many partitions, and list their pauses");
+  produce->add_flag("--idempotent", options.idempotent);
+  produce->add_option("--commit-ms", options.commit_ms, "in transactions; 0: of one record each")
+      ->check(CLI::NonNegativeNumber)
+      ->excludes("--rate");
   CLI::App* leaders = add("leaders", "Prints the node that leads each partition, -1 for none");
   CLI::App* consume = add("consume", "Reads a topic from its beginning");
   try {
