@@ -25,7 +25,9 @@ RETENTION = ("--config", "retention.bytes", 64 << 20)  # of a partition
 FILL_SECONDS = 14  # until retention frees as much as is written
 ROOM_SECONDS = 20  # for retention to make room
 COMMIT_MS = 100
-COMMIT_IN_FLIGHT = ("--in-flight-bytes", 8 << 20)  # a commit waits for all of it; that must be far below COMMIT_MS
+# A commit waits for all that is in flight, so that is little. With idempotence librdkafka has one batch of a partition
+# under way, so batches are large.
+COMMIT_LOAD = ("--in-flight-bytes", 8 << 20, "--batch-bytes", 1_000_000)
 LOAD_SECONDS = 150  # that a load may take beyond its own duration
 
 
@@ -162,7 +164,7 @@ class Loads:
         for _ in range(self.options.rounds):
             for figure, words in (("idempotent produce", ("--idempotent",)),
                                   ("transactional produce", ("--commit-ms", COMMIT_MS))):
-                self.note(figure, self.flood("memory", "--seconds", self.options.seconds, *COMMIT_IN_FLIGHT, *words)[0])
+                self.note(figure, self.flood("memory", "--seconds", self.options.seconds, *COMMIT_LOAD, *words)[0])
 
     def latency(self, topic: str, rate: int, linger_ms: int) -> None:
         os.sync()  # or it would wait for what earlier loads have left unwritten
