@@ -3,12 +3,12 @@
     begin TRANSACTION API                       its number, and grpc or kafka
     write TOPIC PARTITION VALUE
     end TRANSACTION committed|aborted|unknown   as its producer was told
-    seen READER TOPIC PARTITION OFFSET VALUE    by a reader of committed records; last-grpc and last-kafka read everything
+    seen READER TOPIC PARTITION OFFSET VALUE    as a committed record; last-grpc and last-kafka read everything
     ends TOPIC PARTITION STABLE_END HIGH_WATERMARK
     offset PARTITION OFFSET                     what the clerks' groups have committed in the ledger at the end
     finished                                    the last readers have come to the end
 
-An entry of the ledger is TRANSACTION.INDEX,ACCOUNT,CENTS. A statement is TRANSACTION.INDEX and the entry that it copies.
+An entry of the ledger is TRANSACTION.INDEX,ACCOUNT,CENTS. A statement is TRANSACTION.INDEX and a copy of an entry.
 """
 
 import collections
@@ -18,6 +18,7 @@ from collections.abc import Iterable, Iterator
 
 LEDGER, STATEMENTS = TOPICS = ("chaos-ledger", "chaos-statements")
 APIS = ("grpc", "kafka")
+FATES = ("committed", "aborted", "unknown")
 ACCOUNTS = 10_000
 OPENING_CENTS = 1_000_000  # of each account
 MOST_SHOWN = 3  # findings of one kind
@@ -127,7 +128,7 @@ def check_all_or_nothing(history: History) -> Iterator[Finding]:
 
 
 def check_offsets(history: History) -> Iterator[Finding]:
-    """Offsets without their statements would leave entries out, and statements without their offsets copy them again."""
+    """Offsets without their statements leave entries out, and statements without their offsets copy them again."""
     copies = collections.Counter(one.value.partition(",")[2] for one in history.final(STATEMENTS))
     last: dict[int, int] = {}
     for one in history.final(LEDGER):
@@ -139,7 +140,7 @@ def check_offsets(history: History) -> Iterator[Finding]:
     for partition, offset in last.items():
         committed = history.offsets.get(partition, -1)
         if not offset < committed <= history.ends[LEDGER, partition][1]:
-            yield "wrong offset", f"the group is at {committed} in partition {partition}, whose last entry is at {offset}"
+            yield "wrong offset", f"the group is at {committed} in {partition}, whose last entry is at {offset}"
 
 
 def check_sum(history: History) -> Iterator[Finding]:
@@ -149,7 +150,8 @@ def check_sum(history: History) -> Iterator[Finding]:
 
 
 def check_it_proves_something(history: History) -> Iterator[Finding]:
-    done = {(one.api, history.written[one.values[0]][0], one.fate) for one in history.transactions.values() if one.values}
+    done = {(one.api, history.written[one.values[0]][0], one.fate)
+            for one in history.transactions.values() if one.values}
     for api in APIS:
         for topic in TOPICS:
             for fate in ("committed", "aborted"):
@@ -167,8 +169,7 @@ def findings(history: History) -> list[Finding]:
 
 def summary(history: History) -> str:
     fates = collections.Counter((one.api, one.fate) for one in history.transactions.values())
-    shares = "; ".join(f"{api} " + ", ".join(f"{fates[api, fate]} {fate}" for fate in ("committed", "aborted", "unknown"))
-                       for api in APIS)
+    shares = "; ".join(f"{api} " + ", ".join(f"{fates[api, fate]} {fate}" for fate in FATES) for api in APIS)
     return (f"{len(history.final(LEDGER)) // 2} transfers among {ACCOUNTS} accounts, which hold "
             f"{history.total_cents(LEDGER)} cents; transactions: {shares}")
 
@@ -180,5 +181,6 @@ def judge(path: pathlib.Path) -> tuple[bool, str]:
     by_kind = collections.defaultdict(list)
     for kind, sentence in findings(history):
         by_kind[kind].append(sentence)
-    said = [f"{kind}, {len(sentences)} times: {'; '.join(sentences[:MOST_SHOWN])}" for kind, sentences in by_kind.items()]
+    said = [f"{kind}, {len(sentences)} times: {'; '.join(sentences[:MOST_SHOWN])}"
+            for kind, sentences in by_kind.items()]
     return not by_kind, "\n".join([summary(history), *said])

@@ -56,11 +56,13 @@ class Model:
                       *(f"write {one.topic} {partition} {value}" for partition, value in one.records),
                       f"end {number} {one.fate}"]
             for partition, value in one.shown:
-                lines += [f"seen last-{api} {one.topic} {partition} {ends[one.topic, partition]} {value}" for api in APIS]
+                lines += [f"seen last-{api} {one.topic} {partition} {ends[one.topic, partition]} {value}"
+                          for api in APIS]
                 ends[one.topic, partition] += 2  # a marker follows
         for topic, partition in itertools.product(TOPICS, range(PARTITIONS)):
             lines.append(f"ends {topic} {partition} {ends[topic, partition]} {ends[topic, partition]}")
-        return [*lines, *(f"offset {partition} {ends[LEDGER, partition]}" for partition in range(PARTITIONS)), "finished"]
+        lines += [f"offset {partition} {ends[LEDGER, partition]}" for partition in range(PARTITIONS)]
+        return [*lines, "finished"]
 
 
 def kinds(lines: list[str]) -> set[str]:

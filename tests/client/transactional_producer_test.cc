@@ -11,7 +11,7 @@
 namespace jangada::client {
 namespace {
 
-using Values = std::vector<std::string>;
+using Texts = std::vector<std::string>;
 
 constexpr int64_t kShortMs = 300;
 
@@ -109,7 +109,7 @@ class TransactionTest : public ClientTest {
   }
 
   /// All of the topic, once no transaction is open in it.
-  Values Read(const std::string& topic = "t", Isolation isolation = Isolation::kReadCommitted) {
+  Texts Read(const std::string& topic = "t", Isolation isolation = Isolation::kReadCommitted) {
     OffsetAnswer end;
     EXPECT_TRUE(Eventually([&] {
       end = EndOf(topic);
@@ -117,7 +117,7 @@ class TransactionTest : public ClientTest {
     }));
     Consumer consumer(*client_, {.isolation = isolation});
     consumer.Assign({topic, 0}, 0);
-    Values values;
+    Texts values;
     EXPECT_TRUE(Eventually([&] {
       const ConsumedRecords polled = *consumer.Poll(10);
       for (const Record& record : polled.records) values.push_back(record.value.value_or(""));
@@ -140,7 +140,7 @@ class TransactionTest : public ClientTest {
 
 TEST_F(TransactionTest, RecordsOfSeveralTopicsAndOffsetsTakeEffectTogetherOrNotAtAll) {
   CreateTopic("u", 1, NodeId(2));
-  Values committed;
+  Texts committed;
   for (int i = 0; i < 30; ++i) {
     const std::string value = std::to_string(i);
     if (i % 2 == 0) {
@@ -163,7 +163,7 @@ TEST_F(TransactionTest, RecordsOfSeveralTopicsAndOffsetsTakeEffectTogetherOrNotA
 }
 
 TEST_F(TransactionTest, ATransactionGoesOnAcrossLeadersWithoutLossOrRepeat) {
-  Values sent;
+  Texts sent;
   for (int i = 0; i < 1000; ++i) {
     sent.push_back(std::to_string(i));
     producer_->Send("t", {.value = sent.back()});
@@ -182,7 +182,7 @@ TEST_F(TransactionTest, AfterAFailedRecordOnlyAnAbortLetsTheProducerGoOn) {
   ASSERT_EQ(Abort(), std::nullopt);
   producer_->Send("t", {.value = "next"});
   ASSERT_EQ(Commit(), std::nullopt);
-  EXPECT_EQ(Read(), Values{"next"});
+  EXPECT_EQ(Read(), Texts{"next"});
 }
 
 TEST_F(TransactionTest, ACommitWaitsForRecordsWithoutALeaderAndAnAbortDoesNot) {
@@ -195,14 +195,14 @@ TEST_F(TransactionTest, ACommitWaitsForRecordsWithoutALeaderAndAnAbortDoesNot) {
   producer_->Send("t", {.value = "patient"});
   SetLeader(At("t", 0), NodeId(2));
   ASSERT_EQ(Commit(), std::nullopt);
-  EXPECT_EQ(Read(), Values{"patient"});
+  EXPECT_EQ(Read(), Texts{"patient"});
 }
 
 TEST_F(TransactionTest, WhatACallbackSendsBelongsToTheTransactionThatIsBeingCommitted) {
   producer_->Send("t", {.value = "first"},
                   [&](const Result<Delivery>&) { producer_->Send("t", {.value = "second"}); });
   ASSERT_EQ(Commit(), std::nullopt);
-  EXPECT_EQ(Read(), (Values{"first", "second"}));
+  EXPECT_EQ(Read(), (Texts{"first", "second"}));
 }
 
 TEST_F(TransactionTest, ACommitOfUnknownFateIsRepeatedAndNeverTakenForAnAbort) {
@@ -214,7 +214,7 @@ TEST_F(TransactionTest, ACommitOfUnknownFateIsRepeatedAndNeverTakenForAnAbort) {
   ASSERT_EQ(Abort(), std::nullopt);
   producer_->Send("t", {.value = "next"});
   ASSERT_EQ(Commit(), std::nullopt);
-  EXPECT_EQ(Read(), (Values{"lost", "next"}));
+  EXPECT_EQ(Read(), (Texts{"lost", "next"}));
 }
 
 TEST_F(TransactionTest, AnAbortOfUnknownFateCannotBecomeACommit) {
@@ -224,7 +224,7 @@ TEST_F(TransactionTest, AnAbortOfUnknownFateCannotBecomeACommit) {
   wire_->loses_answers = false;
   EXPECT_EQ(Commit(), ErrorCode::kTransactionAborted);
   ASSERT_EQ(Abort(), std::nullopt);
-  EXPECT_EQ(Read(), Values{});
+  EXPECT_EQ(Read(), Texts{});
 }
 
 TEST_F(TransactionTest, FencingIsFinal) {
@@ -235,7 +235,7 @@ TEST_F(TransactionTest, FencingIsFinal) {
   EXPECT_EQ(CodeOf(Write("later")), ErrorCode::kProducerFenced);
   newer->Send("t", {.value = "newer"});
   ASSERT_TRUE(newer->Commit(kCallTimeoutMs).ok());
-  EXPECT_EQ(Read(), Values{"newer"});
+  EXPECT_EQ(Read(), Texts{"newer"});
 }
 
 TEST_F(TransactionTest, WhoIsFencedAfterALostAnswerIsToldThatItMayHaveCommitted) {
@@ -245,7 +245,7 @@ TEST_F(TransactionTest, WhoIsFencedAfterALostAnswerIsToldThatItMayHaveCommitted)
   ASSERT_EQ(CodeOf(committed), ErrorCode::kProducerFenced);
   EXPECT_NE(committed.error().message.find("may have been committed"), std::string::npos);
   EXPECT_EQ(Abort(), ErrorCode::kProducerFenced);
-  EXPECT_EQ(Read(), Values{"lost"});
+  EXPECT_EQ(Read(), Texts{"lost"});
 }
 
 TEST_F(TransactionTest, AProducerWhoseIdWasForgottenGoesOnAfterAnAbort) {
@@ -254,7 +254,7 @@ TEST_F(TransactionTest, AProducerWhoseIdWasForgottenGoesOnAfterAnAbort) {
   ASSERT_EQ(Abort(), std::nullopt);
   producer_->Send("t", {.value = "again"});
   ASSERT_EQ(Commit(), std::nullopt);
-  EXPECT_EQ(Read(), Values{"again"});
+  EXPECT_EQ(Read(), Texts{"again"});
 }
 
 TEST_F(TransactionTest, AnOperatorSeesAndAbortsWhatHoldsReadersBack) {
@@ -272,7 +272,7 @@ TEST_F(TransactionTest, AnOperatorSeesAndAbortsWhatHoldsReadersBack) {
   ASSERT_EQ(Abort(), std::nullopt);
   producer_->Send("t", {.value = "again"});
   ASSERT_EQ(Commit(), std::nullopt);
-  EXPECT_EQ(Read(), Values{"again"});
+  EXPECT_EQ(Read(), Texts{"again"});
   EXPECT_EQ(client_->DescribeTransaction("other", kCallTimeoutMs).error().code,
             ErrorCode::kNotFound);
 }
@@ -282,14 +282,14 @@ TEST_F(TransactionTest, OffsetsOfSomebodyWhoIsNoMemberAnyMoreFailTheCommit) {
   producer_->AddOffsets({.group = "g", .member_id = "gone", .generation = 3}, {{{"t", 0}, 7}});
   EXPECT_EQ(Commit(), ErrorCode::kFailedPrecondition);
   ASSERT_EQ(Abort(), std::nullopt);
-  EXPECT_EQ(Read(), Values{});
+  EXPECT_EQ(Read(), Texts{});
   EXPECT_TRUE(client_->CommittedOffsets("g", kCallTimeoutMs)->empty());
 }
 
 TEST_F(TransactionTest, AProducerThatEndsAbortsWhatIsOpen) {
   ASSERT_TRUE(Write("left open").ok());
   producer_.reset();
-  EXPECT_EQ(Read(), Values{});
+  EXPECT_EQ(Read(), Texts{});
 }
 
 TEST_F(TransactionTest, APollDoesNotComeBackEmptyFromAnswersThatHoldOnlyAbortedRecords) {

@@ -66,7 +66,8 @@ class TransactionsTest(ClusterCase):
         data = lines("payment", 5000)
         path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "payments"
         path.write_bytes(data)
-        answer = self.json("produce", self.topic, str(path), "--transaction", "--key-field", "2", "--compression", "zstd")
+        answer = self.json("produce", self.topic, str(path), "--transaction", "--key-field", "2",
+                           "--compression", "zstd")
         self.assertEqual(answer["acknowledged"], 5000)
         self.assertEqual(self.read(), sorted(data.splitlines()))
         self.assertEqual(sorted(self.run_kcat("-C", "-t", self.topic, "-e", "-q").encode().splitlines()), self.read())
@@ -107,7 +108,8 @@ class TransactionsTest(ClusterCase):
         self.assertIn(f"readers wait at offset 0 for the transaction of '{self.topic}'", self.do("partition", "list"))
         (listed,) = [one for one in self.json("transaction", "list", node=2)["transactions"]
                      if one["transactional_id"] == self.topic]
-        self.assertEqual((listed["state"], listed["partition_count"], listed["timeout_ms"]), ("ongoing", 3, MAX_TIMEOUT_MS))
+        self.assertEqual((listed["state"], listed["partition_count"], listed["timeout_ms"]),
+                         ("ongoing", 3, MAX_TIMEOUT_MS))
         reset = self.json("group", "reset-offsets", "late", self.topic, "--to", "end", "--dry-run")
         self.assertEqual([one["offset"] for one in reset["partitions"]], [0, 0, 0])
         self.do("transaction", "abort", self.topic, node=3)

@@ -1,6 +1,6 @@
 """Upgrades. The data folders that each release wrote are read in full. Where JANGADA_RELEASED names a folder with the
 two programs of a release, three nodes are also upgraded one by one under load, taken back and upgraded again, and a
-released node and a new one replicate over TLS. Transactions are refused before an upgrade is finalized, and run after it.
+released node and a new one replicate over TLS. Transactions are refused until an upgrade is finalized.
 
 `released/COMMIT` holds the folders of three nodes of that release, and what the release reported of them.
 
@@ -74,7 +74,8 @@ class UpgradeTest(unittest.TestCase):
         """In partitions that the released program wrote."""
         def produce(*values: str, last: str = "") -> int:
             lines = "".join(json.dumps({"key": value, "value": value}) + "\n" for value in values) + last
-            return int(self.cli.run("produce", topic, "--transaction", "--json", "--timeout", PATIENCE, data=lines).code)
+            ran = self.cli.run("produce", topic, "--transaction", "--json", "--timeout", PATIENCE, data=lines)
+            return int(ran.code)
         before = self.do("consume", topic).splitlines()
         committed = [f"committed {number}" for number in range(20)]
         self.assertEqual(produce(*(f"aborted {number}" for number in range(20_000)), last="no record\n"), 2)
