@@ -140,6 +140,11 @@ void Participant::OnAnswer(int64_t producer_id, const Result<Admission>& answer)
 
 Status Participant::Begin(const TransactionClaim& claim, const Admission& admission,
                           TransactionNumber ended) {
+  // An old client keeps its epoch, so what waited here may belong to the transaction that has just
+  // ended. Only a client that still waits for it sends it again.
+  if (!claim.adds && ended != TransactionNumber()) {
+    return TryAgain("a transaction of the producer has ended meanwhile");
+  }
   // No second marker would come (KIP-890). Asked anew, the coordinator says what has happened.
   if (admission.number <= ended) return {};
   if (HasOpen(claim.producer.producer_id)) {

@@ -65,6 +65,22 @@ TEST(Participant, ALateBatchOpensNoTransactionThatNobodyWouldEnd) {
   EXPECT_FALSE(cluster.partition(kFirst).participant().HasOpen(producer.identity.producer_id));
 }
 
+TEST(Participant, WhatAnOldClientLeftWaitingFallsIntoNoLaterTransaction) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x", /*v2=*/false);
+  ASSERT_TRUE(cluster.Await(cluster.BeginAdd(producer, Cluster::kGroups)).ok());
+  cluster.HoldAnswers(true);
+  const auto given_up = cluster.BeginStage(producer, NoMember(), 7);
+  cluster.RunFor(kSettleUs);
+  cluster.HoldAnswers(false);
+  EndEverywhere(cluster, producer, false);
+  ASSERT_TRUE(cluster.Await(cluster.BeginAdd(producer, Cluster::kGroups)).ok());
+  cluster.Release();
+  EXPECT_EQ(CodeOf(cluster.Await(given_up)), ErrorCode::kThrottled);
+  EndEverywhere(cluster, producer, true);
+  EXPECT_EQ(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset, -1);
+}
+
 TEST(Participant, OnlyTheBatchesOfAProducerWhoseCoordinatorIsAskedWait) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
