@@ -91,8 +91,9 @@ void Partition::ReadAborted(int64_t offset, int64_t end_offset, AbortedDone done
   });
 }
 
+/// A follower answers too, with what it has applied: Kafka's tools ask a node about all its
+/// replicas.
 Result<std::vector<ProducerDescription>> Partition::DescribeProducers() const {
-  TRY(replica_.CheckReadyLeader());
   std::vector<ProducerDescription> described;
   for (const auto& [producer_id, producer] : state_.producers().all()) {
     const OpenTransaction* open = state_.transactions().Find(producer_id);

@@ -1,4 +1,4 @@
-// DescribeProducers, key 61, v0, at the leader of each partition. The coordinator's epoch is -1.
+// DescribeProducers, key 61, v0, at any replica of each partition. The coordinator's epoch is -1.
 // The cluster's own topics have no producers: `kafka-transactions find-hanging` asks for them too.
 #include <utility>
 #include <vector>

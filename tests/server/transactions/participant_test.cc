@@ -126,6 +126,18 @@ TEST(Participant, AProducerWithAnOpenTransactionIsNeverEvicted) {
   EXPECT_EQ(cluster.partition(kFirst).DescribeProducers()->size(), 4U);
 }
 
+TEST(Participant, AFollowerDescribesItsProducers) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x");
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+  const Partition& first_leader = cluster.partition(kFirst);
+  cluster.MoveLeader(kFirst, 2);
+  ASSERT_NE(&cluster.partition(kFirst), &first_leader);
+  const auto described = first_leader.DescribeProducers();
+  ASSERT_TRUE(described.ok());
+  EXPECT_EQ(described->at(0).transaction_first_offset, 0);
+}
+
 TEST(Participant, ATransactionThatNoCoordinatorKnowsIsAbortedAndCounted) {
   Cluster cluster;
   Producer producer = cluster.Init("x", true, 1'000);

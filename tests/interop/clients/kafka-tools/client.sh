@@ -203,7 +203,10 @@ case "$1" in
     transactions find-hanging "${partition[@]}" --max-transaction-timeout 0 >"$scratch/hanging"
     says "^Topic\s+Partition\s+ProducerId" <"$scratch/hanging"
     says_not "$TOPIC" <"$scratch/hanging"
-    transactions find-hanging --broker-id 1 --max-transaction-timeout 0 | says_not "$TOPIC"
+    for node in 1 2 3; do  # Two of them are followers.
+      transactions describe-producers "${partition[@]}" --broker-id "$node" | says "^$producer\s.*\s11\s*\$"
+      transactions find-hanging --broker-id "$node" --max-transaction-timeout 0 | says_not "$TOPIC"
+    done
     transactions abort "${partition[@]}" --start-offset 11 >/dev/null
     until TRANSCRIPT="" transactions describe --transactional-id "$TOPIC-open" | grep "CompleteAbort" >/dev/null; do :; done
     transactions describe-producers "${partition[@]}" | says "^$producer\s.*\sNone\s*\$"
