@@ -66,6 +66,7 @@ inline Error Closed() { return {ErrorCode::kShuttingDown, "the client is closed"
 /// Why a change failed. That the last try was surely not carried out says nothing of those before.
 template <class T>
 Error ErrorOf(const Outcome<T>& outcome) {
+  if (!outcome.reply.has_value()) return Closed();
   const Failure& last = outcome.reply->failure();
   const bool not_done =
       last.error.code == ErrorCode::kUnavailable || last.error.code == ErrorCode::kNotLeader;

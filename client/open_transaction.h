@@ -32,7 +32,7 @@ class OpenTransaction {
   void Close(const Error& why);
 
   struct CommitStep {
-    enum class Kind { kSendOffsets, kAwaitRecords, kSendDecision };
+    enum class Kind : uint8_t { kSendOffsets, kAwaitRecords, kSendDecision };
     Kind kind = Kind::kSendDecision;
     std::vector<OffsetsOfGroup> offsets = {};  // kSendOffsets: one entry a call
     uint64_t offsets_version = 0;
@@ -53,7 +53,7 @@ class OpenTransaction {
   bool has_begun() const;
 
  private:
-  enum class Phase { kOpen, kCommitting, kAborting, kClosed };
+  enum class Phase : uint8_t { kOpen, kCommitting, kAborting, kClosed };
   using Member = std::tuple<std::string, int32_t, std::string>;  // group, generation, member id
 
   // REQUIRES of these: mutex_ is held.

@@ -10,7 +10,7 @@
 
 namespace jangada::client {
 
-enum class TransactionState {
+enum class TransactionState : uint8_t {
   kUnspecified,
   kEmpty,  // none has begun since the producer started
   kOngoing,

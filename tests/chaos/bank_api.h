@@ -18,7 +18,7 @@ inline constexpr int kBankCommitTries = 4;
 
 using Offsets = std::map<int32_t, int64_t>;  // by partition
 
-enum class Fate { kCommitted, kAborted, kUnknown };
+enum class Fate : uint8_t { kCommitted, kAborted, kUnknown };
 
 class BankWriter {
  public:
