@@ -19,8 +19,14 @@ func transform() {
 		kgo.ConsumerGroup(topic+"-group"), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(500*time.Millisecond)))
 	// This aborts what a predecessor left open, whose offsets the group would otherwise wait for.
-	_, _, err := session.Client().ProducerID(forever)
-	check(err == nil, "no producer id: %v", err)
+	// franz-go leaves it to its caller to ask again if the coordinator has just died.
+	eventually(func() bool {
+		_, _, err := session.Client().ProducerID(forever)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "asking again:", err)
+		}
+		return err == nil
+	}, "no producer id came")
 	for {
 		fetches := session.PollFetches(forever)
 		fetches.EachError(func(_ string, _ int32, err error) { fmt.Fprintln(os.Stderr, "reading:", err) })
