@@ -175,7 +175,10 @@ TEST(RecordBatch, EveryCutIsNoticed) {
 TEST(RecordBatch, WhatAClientMayNotSayIsRefused) {
   EXPECT_EQ(CodeOf(With<int8_t>(16, 1)), ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(CodeOf(With<int16_t>(21, 32)), ErrorCode::kInvalidArgument) << "control";
-  EXPECT_EQ(CodeOf(With<int16_t>(21, 16)), ErrorCode::kInvalidArgument) << "transactional";
+  std::string transactional = With<int16_t>(21, 16);
+  EXPECT_TRUE(ValidateBatch(transactional, {}, true).ok());
+  StoreBig<int64_t>(transactional.data() + 43, kNoProducerId);
+  EXPECT_EQ(CodeOf(Resealed(transactional)), ErrorCode::kInvalidArgument) << "without a producer";
   EXPECT_EQ(CodeOf(With<int16_t>(21, 8)), ErrorCode::kInvalidArgument) << "append time";
   EXPECT_EQ(CodeOf(With<int16_t>(21, 5)), ErrorCode::kInvalidArgument) << "unknown codec";
   EXPECT_EQ(CodeOf(With<int16_t>(51, -1)), ErrorCode::kInvalidArgument) << "id without epoch";
