@@ -237,6 +237,18 @@ void ChooseGroups(Random random, bool faults, Swarm* swarm) {
   config.min_session_timeout_ms = 300;
 }
 
+/// For coordinators (Nemesis::AmbushLeader); each lasts until another one is elected.
+void AddAmbushes(Random& random, Swarm* swarm) {
+  const int64_t for_us = 3 * swarm->config.raft.election_timeout_ms * kMs;
+  for (int64_t at_us = kSecond; at_us < swarm->safety_us; at_us += 3 * for_us) {
+    swarm->faults.push_back({.id = static_cast<int>(swarm->faults.size()) + 1,
+                             .at_us = at_us,
+                             .kind = FaultKind::kAmbush,
+                             .for_us = for_us,
+                             .random = random.Next()});
+  }
+}
+
 /// Transactions, in a third of the worlds. From a stream of its own.
 void ChooseTransactions(Random random, bool faults, Swarm* swarm) {
   if (!random.Chance(1, 3)) return;
@@ -259,6 +271,7 @@ void ChooseTransactions(Random random, bool faults, Swarm* swarm) {
   if (random.Chance(1, 3)) swarm->base.max_producers = 4;
   if (random.Chance(4, 5)) swarm->base.max_recent_aborts = random.Below(3);
   swarm->config.transactions.partitions = static_cast<int64_t>(1 + random.Below(2));
+  if (faults && random.Chance(1, 3)) AddAmbushes(random, swarm);
   if (swarm->groups > 0) return;
   server::Config::Groups& groups = swarm->config.groups;
   groups.partitions = 1;
