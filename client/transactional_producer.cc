@@ -213,8 +213,10 @@ class TransactionalProducer::Impl {
     const bool aborted = error.code == ErrorCode::kTransactionAborted ||
                          error.code == ErrorCode::kInvalidTransactionState;
     if (aborted || (!commit_in_doubt_ && !ended.may_pass)) {
-      Fail(error);
-      return error;
+      const bool fenced = error.code == ErrorCode::kProducerFenced;
+      const Error refusal{error.code, (fenced ? "nothing was committed: " : "") + error.message};
+      Fail(refusal);
+      return refusal;
     }
     if (!commit_in_doubt_) {
       transaction_.Reopen();

@@ -117,10 +117,11 @@ class TransactionsTest(ClusterCase):
         self.assertEqual(self.read(), [b"behind it"])
 
     def test_a_second_run_under_the_same_id_fences_the_first(self) -> None:
-        first = self.begin(lines("first", 100))
-        self.do("produce", self.topic, "--transaction", "--transactional-id", self.topic, "--value", "second")
-        self.ends(first, 5, "nothing was committed", data=b"late 1\n")
-        self.assertEqual(self.read(), [b"second"])
+        for runs, late in enumerate((b"late 1\n", b""), start=1):
+            first = self.begin(lines("first", 100))
+            self.do("produce", self.topic, "--transaction", "--transactional-id", self.topic, "--value", "second")
+            self.ends(first, 5, "nothing was committed", data=late)
+            self.assertEqual(self.read(), [b"second"] * runs)
 
     def test_a_transaction_outlives_the_death_of_its_coordinator(self) -> None:
         producer = self.begin(lines("before", 100))

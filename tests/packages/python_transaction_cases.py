@@ -73,6 +73,16 @@ class TransactionTest(ClusterCase):
             producer.send(self.topic, "next")
         self.expect(b"next")
 
+    def test_a_record_that_is_refused_at_once_aborts_all_though_its_error_was_caught(self) -> None:
+        producer = self.producer()
+        producer.begin_transaction()
+        producer.send(self.topic, "debit")
+        self.refused("UNKNOWN_TOPIC", lambda: producer.send(self.topic + "-missing", "credit"))
+        self.refused("UNKNOWN_TOPIC", producer.commit_transaction)
+        with producer.transaction():
+            producer.send(self.topic, "next")
+        self.expect(b"next")
+
     def test_a_successor_fences_its_predecessor(self) -> None:
         former = self.producer()
         former.begin_transaction()

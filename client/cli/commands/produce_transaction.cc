@@ -115,6 +115,8 @@ class InputTransaction {
     // Only an abort that succeeds shows that the commit had no effect.
     const Error& why = committed.error();
     if (producer_->Abort(context_.timeout_ms).ok()) return NothingCommitted(why);
+    // The id's state is its new producer's by now, and the error says what is known of this one.
+    if (why.code == ErrorCode::kProducerFenced) return why;
     return Error{why.code, Sentence(why.message) + "; all records are committed or none is, and " +
                                CommandFor("describe") + " says which"};
   }

@@ -10,7 +10,6 @@ from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._delivery import Delivery, in_callback
 from ._errors import JangadaError
 from ._nodes import StreamHandle
-from ._producer import check
 from ._reading import Isolation, OutOfRange, Reading, ReadOptions, Start, read_topic
 from ._records import Data, Headers, Message, Position, Record, TopicPartition
 from ._waiting import BLOCKING, run
@@ -142,7 +141,8 @@ class Producer(BaseProducer):
              timestamp_ms: int | None = None, partition: int | None = None) -> Delivery:
         """Queues a record; see Message. It waits only to look a topic up, and while the buffer is full."""
         if headers or timestamp_ms is not None or not (placed := self._writer.join(topic, value, key, partition)):
-            placed = run(self._writer.send(BLOCKING, topic, check(value, key, headers, timestamp_ms, partition)))
+            message = Message(value, key=key, headers=headers, timestamp_ms=timestamp_ms, partition=partition)
+            placed = run(self._writer.send(BLOCKING, topic, message))
         return Delivery(placed)
 
     def flush(self, timeout: float | None = None) -> None:

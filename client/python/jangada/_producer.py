@@ -117,9 +117,14 @@ class Writer:
                 partition = (hashed & _INT31) % count
         return self.sender.join(topic, partition, key, value, size)
 
-    async def send(self, waiter: Waiter, topic: str, record: Checked) -> tuple[Receipt, int]:
-        count = self._counts_in_use[topic] = await self._counts.count(waiter, topic)
-        return await self._place(waiter, topic, self._partition_of(topic, count, record), record)
+    async def send(self, waiter: Waiter, topic: str, message: Message) -> tuple[Receipt, int]:
+        try:
+            record = check(message.value, message.key, message.headers, message.timestamp_ms, message.partition)
+            count = self._counts_in_use[topic] = await self._counts.count(waiter, topic)
+            return await self._place(waiter, topic, self._partition_of(topic, count, record), record)
+        except BaseException as error:
+            self.sender.note_unqueued(error)
+            raise
 
     async def _place(self, waiter: Waiter, topic: str, partition: int, record: Checked) -> tuple[Receipt, int]:
         while isinstance(placed := self.sender.offer(topic, partition, *record[:4]), Signal):

@@ -11,7 +11,7 @@ import time
 import weakref
 from dataclasses import dataclass
 
-from ._accumulator import Accumulator
+from ._accumulator import Accumulator, aborted
 from ._delivery import Receipt, in_callback
 from ._errors import LOG, JangadaError, closed, from_detail
 from ._nodes import PAUSE_SECONDS, Nodes
@@ -120,6 +120,12 @@ class Sender:
         with self._lock:
             unknown = self._held.take_unknown_failure()
             return self._held.doom.copy() if self._held.doom else unknown
+
+    def note_unqueued(self, why: BaseException) -> None:
+        """A record was refused before it joined a batch. Its transaction must not commit without it."""
+        with self._lock:
+            if self._options.transactional_id and not self._refusal and not self._held.doom:
+                self._held.doom = why if isinstance(why, JangadaError) and not why.retriable else aborted(repr(why))
 
     def refuse(self, why: JangadaError, closes: bool = False) -> None:
         with self._lock:

@@ -13,7 +13,6 @@ from . import _admin
 from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._delivery import AsyncDelivery as Delivery
 from ._errors import JangadaError
-from ._producer import check
 from ._read_ahead import ReadAhead
 from ._reading import Isolation, OutOfRange, ReadOptions, Start, read_topic
 from ._records import Data, Headers, Message, Position, Record, TopicPartition
@@ -124,7 +123,8 @@ class Producer(BaseProducer):
                    timestamp_ms: int | None = None, partition: int | None = None) -> Delivery:
         """Returns once the record is queued. Await the delivery for its position."""
         if headers or timestamp_ms is not None or not (placed := self._writer.join(topic, value, key, partition)):
-            placed = await self._writer.send(ASYNCIO, topic, check(value, key, headers, timestamp_ms, partition))
+            message = Message(value, key=key, headers=headers, timestamp_ms=timestamp_ms, partition=partition)
+            placed = await self._writer.send(ASYNCIO, topic, message)
         return Delivery(placed)
 
     async def flush(self, timeout: float | None = None) -> None:
