@@ -49,9 +49,9 @@ void TransactionalProducer::RetryLater(std::function<void()> task) {
 }
 
 void TransactionalProducer::Init() {
-  const server::InitTransactions request{.transactional_id = id(),
-                                         .timeout_ms = context_.swarm.transactions.timeout_ms,
-                                         .current = identity_};
+  server::InitTransactions request{.transactional_id = id(),
+                                   .timeout_ms = context_.swarm.transactions.timeout_ms};
+  if (has_identity()) request.current = identity_;
   Send<ProducerIdentity>(Target::OfId(id()), request, [this](const Result<ProducerIdentity>& next) {
     if (next.ok()) {
       watch_.Tell(&TransactionChecker::OnInitialized, options_.incarnation);
@@ -71,9 +71,10 @@ void TransactionalProducer::Init() {
 
 void TransactionalProducer::Run(Work work) {
   transaction_.number = watch_.NewTransaction();
+  transaction_.input = work.input.value_or(Input());
   transaction_.work = std::move(work);
   if (open_since_us_ < 0) open_since_us_ = context_.world.now_us();
-  const ProducerIdentity identity = identity_.value();
+  const ProducerIdentity identity = identity_;
   log::Debug("transaction {} of {} begins as producer {}/{}", transaction_.number, id(),
              identity.producer_id, identity.epoch);
   MakeBatches();
@@ -114,15 +115,15 @@ void TransactionalProducer::NextStep() {
       return;
     case Step::kEnd:
       // The older protocol has no empty transaction.
-      if (!options_.v2 && !transaction_.added) return Finish(identity_.value(), false);
+      if (!options_.v2 && !transaction_.added) return Finish(identity_, false);
       return transaction_.work.commit ? Commit() : Abort(/*by_init=*/false);
   }
 }
 
 void TransactionalProducer::Add(bool group) {
-  server::AddToTransaction request{.transactional_id = id(), .producer = identity_.value()};
+  server::AddToTransaction request{.transactional_id = id(), .producer = identity_};
   if (group) {
-    request.group = transaction_.work.input.value().member.group;
+    request.group = transaction_.input.member.group;
   } else {
     std::set<server::TopicPartition> partitions;
     for (const Batch& batch : transaction_.batches) partitions.insert(batch.request.where);
@@ -142,7 +143,7 @@ void TransactionalProducer::Add(bool group) {
 
 void TransactionalProducer::MakeBatches() {
   const Swarm& swarm = context_.swarm;
-  const ProducerIdentity identity = identity_.value();
+  const ProducerIdentity identity = identity_;
   std::vector<server::TopicPartition> places = transaction_.work.batches;
   if (transaction_.work.fleeting) places.push_back(*transaction_.work.fleeting);
   for (const server::TopicPartition& where : places) {
@@ -196,13 +197,13 @@ void TransactionalProducer::OnRefused(size_t at, Turn turn, const Error& error) 
 }
 
 void TransactionalProducer::Stage() {
-  const Input& input = transaction_.work.input.value();
+  const Input& input = transaction_.input;
   watch_.Tell(&TransactionChecker::OnStages, transaction_.number, input.consumed);
   const server::OffsetToCommit offset{.where = input.where,
                                       .offset = input.consumed.to,
                                       .metadata = std::to_string(transaction_.number)};
   const server::StageOffsets request{.transaction = {id(), /*adds=*/options_.v2},
-                                     .producer = identity_.value(),
+                                     .producer = identity_,
                                      .commit = {input.member, {offset}}};
   Send<Unit>(Target::OfGroup(input.member.group), request, [this](const Result<Unit>& staged) {
     if (staged.ok()) return NextStep();

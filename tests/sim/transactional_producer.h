@@ -64,7 +64,7 @@ class TransactionalProducer {
   /// It says nothing more.
   void Kill();
 
-  bool has_identity() const { return identity_.has_value(); }
+  bool has_identity() const { return identity_.producer_id >= 0; }
   bool is_dead() const { return dead_; }
   const std::string& last_error() const { return last_error_; }
 
@@ -84,6 +84,7 @@ class TransactionalProducer {
   struct Transaction {
     history::TransactionNumber number = 0;  // 0: none is under way
     Work work;
+    Input input;  // that of `work`, if it has one
     std::deque<Step> steps;
     std::vector<Batch> batches;
     bool added = false;            // the coordinator has acknowledged a participant
@@ -129,7 +130,7 @@ class TransactionalProducer {
   const Options options_;
   Random random_;
   OnIdle on_idle_;
-  std::optional<server::ProducerIdentity> identity_;
+  server::ProducerIdentity identity_;
   std::map<server::TopicPartition, int32_t> sequences_;  // the next of each, in this epoch
   Transaction transaction_;
   uint64_t round_ = 0;  // grows when the answers and timers that are under way count no more

@@ -69,7 +69,7 @@ void TransactionalProducer::Commit() {
   transaction_.ending = true;
   watch_.Tell(&TransactionChecker::OnAsksToCommit, transaction_.number, options_.incarnation);
   options_.on_commit();
-  const EndTransaction request{id(), identity_.value(), /*commit=*/true, options_.v2};
+  const EndTransaction request{id(), identity_, /*commit=*/true, options_.v2};
   Send<ProducerIdentity>(Target::OfId(id()), request, [this](const Result<ProducerIdentity>& next) {
     if (!next.ok()) return OnCommitFailed(next.error());
     context_.reached.Count(options_.v2 ? Rare::kCommittedByV2 : Rare::kCommittedByOlderProtocol);
@@ -101,7 +101,7 @@ void TransactionalProducer::Abort(bool by_init) {
 }
 
 void TransactionalProducer::AskToAbort() {
-  const EndTransaction request{id(), identity_.value(), /*commit=*/false, options_.v2};
+  const EndTransaction request{id(), identity_, /*commit=*/false, options_.v2};
   Send<ProducerIdentity>(Target::OfId(id()), request, [this](const Result<ProducerIdentity>& next) {
     if (next.ok()) {
       NoteFate(/*committed=*/false);
