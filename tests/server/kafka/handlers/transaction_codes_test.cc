@@ -22,7 +22,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::Pair;
 
-enum Key : int16_t {
+enum Key : uint8_t {
   kProduce = 0,
   kFind = 10,
   kInit = 22,
