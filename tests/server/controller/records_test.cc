@@ -164,7 +164,7 @@ TEST(Records, AKindThatWeDoNotKnowIsRefused) {
 
 TEST(Records, AKindOfTopicThatWeDoNotKnowIsRefused) {
   record::CreateTopic create = MakeTopic("t", {Nodes({1})});
-  create.kind = static_cast<TopicKind>(2);
+  create.kind = static_cast<TopicKind>(3);
   const auto command = record::DecodeCommand(record::EncodeCommand({1, create}).view());
   ASSERT_FALSE(command.ok());
   EXPECT_EQ(command.error().code, ErrorCode::kUnsupportedVersion);
