@@ -50,7 +50,7 @@ class TransactionBroker {
   /// By an operator. kNotFound; kFailedPrecondition: no such transaction is ongoing.
   virtual void Abort(AbortTransaction request, Callback<Status> done) = 0;
 
-  // ---- at a partition's leader, with the errors of Broker's partition calls ----
+  // ---- at a partition, with the errors of Broker's calls; a follower describes too ----
   virtual void DescribeProducers(TopicPartition where,
                                  Callback<Result<std::vector<ProducerDescription>>> done) = 0;
   /// Aborts the producer's open transaction there, and through its coordinator everywhere else.
