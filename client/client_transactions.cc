@@ -4,6 +4,7 @@
 #include "client/blocking_call.h"
 #include "client/transaction_checks.h"
 #include "jangada/client.h"
+#include "jangada/transaction.h"
 
 namespace jangada::client {
 

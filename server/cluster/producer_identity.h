@@ -1,6 +1,7 @@
 // Who numbers a batch: a producer id that the controller gave, and its epoch. A plain value.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 
 namespace jangada::server {
