@@ -282,6 +282,12 @@ Index Raft::known_commit() const {
   return std::max(log_.commit(), follower == nullptr ? 0 : follower->leader_commit);
 }
 
+std::optional<Ticks> Raft::LeaderHeardAt() const {
+  const auto* follower = std::get_if<FollowerState>(&role_);
+  if (follower == nullptr || !follower->leader.has_value()) return std::nullopt;
+  return follower->heard_at;
+}
+
 Index Raft::durable() const { return log_.durable(); }
 Index Raft::last() const { return log_.last().index; }
 std::optional<NodeId> Raft::leader() const { return CurrentRole().leader; }

@@ -165,6 +165,8 @@ class Raft {
   /// Starts a (pre-vote) election now, unless leading, repairing or no voter. One that is under way
   /// asks for its pre-votes again.
   void Campaign();
+  /// While this leadership lasts, `node` is told of each new commit index at once.
+  void TellCommitsEagerly(NodeId node);
   /// The election timeout that runs ends so much later, for another member is about to campaign.
   void PostponeElection(Ticks ticks) { election_deadline_ += ticks; }
 
@@ -206,6 +208,8 @@ class Raft {
   Index durable() const;
   Index last() const;
   std::optional<NodeId> leader() const;
+  /// When this follower last heard its leader; nullopt: it follows none.
+  std::optional<Ticks> LeaderHeardAt() const;
   const Membership& membership() const { return memberships_.InForce().membership; }
   /// Of the entry that put membership() into force.
   Index membership_index() const { return memberships_.InForce().index; }

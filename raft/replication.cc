@@ -208,7 +208,11 @@ bool Raft::OwesCommit(const PeerState& peer) const {
   const Index commit = std::min(peer.progress.match(), log_.commit());
   const Index first = leading()->first_of_term;
   const bool is_first = options_.eager_first_commit && peer.commit_told < first && commit >= first;
-  return is_first || (options_.eager_commit && commit > peer.commit_told);
+  return is_first || ((options_.eager_commit || peer.eager_commit) && commit > peer.commit_told);
+}
+
+void Raft::TellCommitsEagerly(NodeId node) {
+  if (PeerState* peer = PeerOf(node)) peer->eager_commit = true;
 }
 
 void Raft::OrderAppends(LeaderState& leader) {

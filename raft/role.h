@@ -40,6 +40,7 @@ struct PeerState {
   std::optional<Index> removed_by{};
   Ticks give_up_at = 0;
   Index commit_told = 0;
+  bool eager_commit = false;  // as Options::eager_commit, for this peer
   /// When it last said, by no message of the group, that it follows and lacks nothing.
   std::optional<Ticks> vouched_at{};
   /// What this peer lost while this leader knew it. It is repaired once it holds the entry at

@@ -59,7 +59,7 @@ class Broker {
   /// Transactions (transaction_broker.h).
   virtual TransactionBroker& transactions() = 0;
 
-  // ---- partitions (only the leader answers) ----
+  // ---- partitions (only the leader answers, but see FetchRequest::follower_may_serve) ----
   virtual void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) = 0;
   virtual void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) = 0;
   /// Fetch for each, with one hand-over to each shard that owns any of the partitions.
@@ -83,6 +83,8 @@ class Broker {
   // ---- partitions, asked of any node: one hop to the leader where that is another. Also
   // kUnavailable: nobody leads it, or its leader cannot be reached ----
   virtual void InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) = 0;
+  /// The same of the controller's log, with indexes in the place of offsets.
+  virtual void InspectController(Callback<Result<PartitionView>> done) = 0;
   /// The leader hands over to `to`; answered when that has begun.
   virtual void HandOver(TopicPartition where, NodeId to, Callback<Status> done) = 0;
 

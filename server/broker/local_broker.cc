@@ -17,6 +17,53 @@ Error NoLeader(const TopicPartition& where) {
                                        where.topic + "\" has no leader; retry"};
 }
 
+PartitionView ViewOfController(const raft::RaftStatus& status, NodeId self) {
+  PartitionView view{.group = kControllerGroup,
+                     .leader = self,
+                     .leader_epoch = status.term,
+                     .from_leader = true,
+                     .high_watermark = static_cast<int64_t>(status.commit)};
+  view.replicas.push_back({.node = self,
+                           .voter = status.membership.membership.IsVoter(self),
+                           .live = true,
+                           .caught_up = true,
+                           .match_index = status.last.index});
+  for (const raft::PeerStatus& peer : status.peers) {
+    if (peer.node == self) continue;
+    view.replicas.push_back({.node = peer.node,
+                             .voter = peer.voter,
+                             .live = peer.recently_active,
+                             .caught_up = peer.recently_active && peer.match >= status.commit,
+                             .match_index = peer.match});
+  }
+  return view;
+}
+
+/// Only the controller's leader answers. `controller` is null while the node has no cluster.
+void DescribeController(Controller* controller, NodeId self, Callback<Result<PartitionView>> done) {
+  if (controller == nullptr) {
+    return done(Error{ErrorCode::kUnavailable, "this node has not found its cluster yet"});
+  }
+  controller->DescribeGroup(
+      [self, done = std::move(done)](const Result<raft::RaftStatus>& status) mutable {
+        if (!status.ok()) return done(status.error());
+        done(ViewOfController(*status, self));
+      });
+}
+
+/// Runs on the shard of `host`.
+void FetchAt(ShardReplicas& host, GroupId group, PartitionFetch fetch) {
+  constexpr int64_t kLongestEmptyWaitUs = 1'000'000;
+  if (Partition* partition = host.FindPartition(group)) {
+    return partition->Read(std::move(fetch.request), std::move(fetch.done));
+  }
+  if (!fetch.request.internal_is_empty) {
+    return fetch.done(NoPartition(host, group, fetch.request.where));
+  }
+  host.shard().After(std::clamp<int64_t>(fetch.request.max_wait_us, 0, kLongestEmptyWaitUs),
+                     [done = std::move(fetch.done)]() mutable { done(FetchResult{}); });
+}
+
 bool SameNodes(std::vector<NodeId> a, std::vector<NodeId> b) {
   std::sort(a.begin(), a.end());
   std::sort(b.begin(), b.end());
@@ -73,12 +120,13 @@ void LocalBroker::Produce(ProduceRequest request, Callback<Result<ProduceResult>
 }
 
 void LocalBroker::Fetch(FetchRequest request, Callback<Result<FetchResult>> done) {
-  const TopicPartition where = request.where;
-  OnPartition(where, std::move(done),
-              [request = std::move(request)](Partition& partition,
-                                             Callback<Result<FetchResult>> reply) mutable {
-                partition.Read(std::move(request), std::move(reply));
-              });
+  const Result<GroupId> group = GroupOf(request.where);
+  if (!group.ok()) return done(group.error());
+  ShardReplicas& host = replicas_.HostOf(*group);
+  host.shard().RunOrPost([&host, group = *group,
+                          fetch = PartitionFetch{std::move(request), std::move(done)}]() mutable {
+    FetchAt(host, group, std::move(fetch));
+  });
 }
 
 void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
@@ -101,13 +149,7 @@ void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
   for (OfShard& shard : shards) {
     Executor& executor = shard.host->shard();
     executor.RunOrPost([shard = std::move(shard)]() mutable {
-      for (auto& [group, fetch] : shard.fetches) {
-        if (Partition* partition = shard.host->FindPartition(group)) {
-          partition->Read(std::move(fetch.request), std::move(fetch.done));
-        } else {
-          fetch.done(NoPartition(*shard.host, group, fetch.request.where));
-        }
-      }
+      for (auto& [group, fetch] : shard.fetches) FetchAt(*shard.host, group, std::move(fetch));
     });
   }
 }
@@ -196,6 +238,20 @@ void LocalBroker::InspectPartition(TopicPartition where, Callback<Result<Partiti
   });
 }
 
+void LocalBroker::InspectController(Callback<Result<PartitionView>> done) {
+  const std::optional<NodeId> leader = ControllerLeader();
+  if (!leader || *leader == self_) return DescribeController(controller_, self_, std::move(done));
+  transport_.Call(*leader, peer_calls::Inspect(peer_calls::ControllerLog()), kForwardTryUs,
+                  [done = std::move(done)](const Result<Bytes>& answer) mutable {
+                    Result<PartitionView> view = peer_calls::InspectAnswer(answer);
+                    if (!view.ok() && view.error().code == ErrorCode::kUnknownTopic) {
+                      view = Error{ErrorCode::kFailedPrecondition,
+                                   "the controller's leader runs an older program; upgrade it"};
+                    }
+                    done(std::move(view));
+                  });
+}
+
 void LocalBroker::HandOver(TopicPartition where, NodeId to, Callback<Status> done) {
   if (const auto leader = LeaderElsewhere(where)) {
     transport_.Call(*leader, peer_calls::HandOver(where, to), kForwardTryUs,
@@ -217,10 +273,13 @@ void LocalBroker::AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply
                        });
     return;
   }
-  DescribePartition(question->where,
-                    [reply = std::move(reply)](const Result<PartitionView>& view) mutable {
-                      reply(peer_calls::EncodeAnswer(view));
-                    });
+  auto answer = [reply = std::move(reply)](const Result<PartitionView>& view) mutable {
+    reply(peer_calls::EncodeAnswer(view));
+  };
+  if (question->where == peer_calls::ControllerLog()) {
+    return DescribeController(controller_, self_, std::move(answer));
+  }
+  DescribePartition(question->where, std::move(answer));
 }
 
 std::optional<KnownLeader> LocalBroker::KnownLeaderOf(const TopicPartition& where) const {

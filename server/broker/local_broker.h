@@ -57,6 +57,7 @@ class LocalBroker final : public Broker {
   NodeId self() const override { return self_; }
   void FindEpochEnd(TopicPartition where, int32_t epoch, Callback<Result<EpochEnd>> done) override;
   void InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) override;
+  void InspectController(Callback<Result<PartitionView>> done) override;
   void HandOver(TopicPartition where, NodeId to, Callback<Status> done) override;
 
   /// A question of another node about a partition that it believes to be led here

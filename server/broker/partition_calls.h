@@ -14,6 +14,9 @@ namespace jangada::server::peer_calls {
 
 bool IsOne(const PeerCall& call);
 
+/// Stands for the controller's log in a question: no topic has that name.
+inline TopicPartition ControllerLog() { return {.topic = "", .partition = -1}; }
+
 PeerCall Inspect(const TopicPartition& where);
 PeerCall HandOver(const TopicPartition& where, NodeId to);
 

@@ -32,6 +32,8 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 2},  // 6: a replication factor is set without a move
     {.peer_protocol = 1, .store_format = 3},  // 7: entries replaced in place; ACL ranges; stand-ins
     {.peer_protocol = 1, .store_format = 4},  // 8: transactions
+    {.peer_protocol = 1, .store_format = 5},  // 9: compaction
+    {.peer_protocol = 1, .store_format = 5},  // 10: groups that the server assigns; quotas
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -48,6 +50,19 @@ inline constexpr uint32_t kAclRangeFeatureLevel = 7;
 inline constexpr uint32_t kStandInFeatureLevel = 7;
 /// The topic of transactions, and with it their commands, markers and checkpoints in other logs.
 inline constexpr uint32_t kTransactionsFeatureLevel = 8;
+/// Topics that are compacted, and with them their commands, checkpoints and cleaned entries.
+inline constexpr uint32_t kCompactionFeatureLevel = 9;
+/// The records and checkpoints of groups whose partitions the server assigns (KIP-848).
+inline constexpr uint32_t kConsumerProtocolFeatureLevel = 10;
+/// The metadata holds quotas.
+inline constexpr uint32_t kQuotaFeatureLevel = 10;
+/// The metadata lists the disks that were replaced without an operator.
+inline constexpr uint32_t kLostDiskFeatureLevel = 10;
+/// Followers serve readers. Nothing is stored for it, so a reader is sent to each node whose
+/// program knows the level, whatever the cluster's is.
+inline constexpr uint32_t kFollowerReadsFeatureLevel = 10;
+/// Topics may have the settings and values of Kafka 4 that earlier programs refuse.
+inline constexpr uint32_t kKafka4SettingsFeatureLevel = 10;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -81,6 +96,10 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Acl.set_as_range", .level = 7},
     {.field = "jangada.v1.controller.CreateTopic.kind", .value = 2, .level = 8},
     {.field = "jangada.v1.controller.Topic.kind", .value = 2, .level = 8},
+    {.field = "jangada.v1.controller.Command.alter_quotas", .level = 10},
+    {.field = "jangada.v1.controller.Image.quotas", .level = 10},
+    {.field = "jangada.v1.controller.RemoveNode.lost_disk", .level = 10},
+    {.field = "jangada.v1.controller.Image.lost_disks", .level = 10},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

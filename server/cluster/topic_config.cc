@@ -5,11 +5,14 @@
 #include <charconv>
 #include <limits>
 
+#include "server/cluster/feature_level.h"
+
 namespace jangada::server {
 namespace {
 
 constexpr int64_t kMaxBatchBytes = 16 << 20;  // a batch must fit the window to one follower
 constexpr int64_t kInt64Max = std::numeric_limits<int64_t>::max();
+constexpr int64_t kInt32Max = std::numeric_limits<int32_t>::max();
 
 /// One key: how its text becomes a part of TopicConfig, and what it means.
 struct Key {
@@ -72,7 +75,7 @@ bool SetCleanupPolicy(std::string_view text, TopicConfig* config) {
   const std::string_view second = comma < text.size() ? Trimmed(text.substr(comma + 1)) : first;
   config->deletes_old = first == "delete" || second == "delete";
   const auto is_known = [](std::string_view one) { return one == "delete" || one == "compact"; };
-  return is_known(first) && is_known(second);
+  return text.empty() || (is_known(first) && is_known(second));
 }
 
 // ---- keys of Kafka that tools set, and that change nothing here ----
@@ -125,11 +128,13 @@ constexpr std::array kKeys = {
     IgnoredText("local.retention.bytes", "-2"),
     IgnoredText("local.retention.ms", "-2"),
     IgnoredNumber("max.compaction.lag.ms", "9223372036854775807"),
-    Key{"max.message.bytes", "1048588", "a number of bytes from 128 to 16777216",
+    Key{"max.message.bytes", "1048588", "a number of bytes from 0 to 2147483647",
         [](std::string_view text, TopicConfig* config) {
-          return SetNumber(text, 128, kMaxBatchBytes, &config->max_message_bytes);
+          const bool valid = SetNumber(text, 0, kInt32Max, &config->max_message_bytes);
+          config->max_message_bytes = std::min(config->max_message_bytes, kMaxBatchBytes);
+          return valid;
         },
-        "Largest record batch that is accepted, in bytes, as it was sent."},
+        "Largest record batch that is accepted, in bytes, as it was sent; never more than 16 MiB."},
     IgnoredFlag("message.downconversion.enable", "true"),
     IgnoredText("message.format.version", "3.0-IV1"),
     Key{"message.timestamp.after.max.ms", "3600000", "a number of milliseconds of 0 or more",
@@ -169,11 +174,15 @@ constexpr std::array kKeys = {
           return SetNumber(text, 1, kInt64Max, &config->producer_id_expiration_ms);
         },
         "An idempotent producer that sent nothing for so long is forgotten, in milliseconds."},
+    IgnoredFlag("remote.log.copy.disable"),
+    IgnoredFlag("remote.log.delete.on.disable"),
     Key{"remote.storage.enable", "false", "false: there is no tiered storage",
         [](std::string_view text, TopicConfig*) { return IsFlag(text, "false"); }, kNoEffect},
     Key{"retention.bytes", "-1", "a number of bytes per partition, or -1 for no limit",
         [](std::string_view text, TopicConfig* config) {
-          return SetNumber(text, -1, kInt64Max, &config->retention_bytes);
+          const bool valid = SetNumber(text, -kInt64Max, kInt64Max, &config->retention_bytes);
+          config->retention_bytes = std::max<int64_t>(config->retention_bytes, -1);
+          return valid;
         },
         "The oldest records of a partition beyond this size are removed, in bytes; -1: no limit."},
     Key{"retention.ms", "604800000", "a number of milliseconds, or -1 for no limit",
@@ -209,7 +218,28 @@ Status SetOne(std::string_view name, std::string_view value, TopicConfig* config
                "unknown topic config '" + std::string(name) + "'; there are: " + KnownKeys()};
 }
 
+/// Whether programs before kKafka4SettingsFeatureLevel refuse it. REQUIRES: it is valid.
+bool CameWithKafka4(std::string_view name, std::string_view value) {
+  int64_t ignored = 0;
+  if (name == "max.message.bytes") return !SetNumber(value, 128, kMaxBatchBytes, &ignored);
+  if (name == "retention.bytes") return !SetNumber(value, -1, kInt64Max, &ignored);
+  return name.starts_with("remote.log.") || (name == "cleanup.policy" && value.empty());
+}
+
 }  // namespace
+
+Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overrides,
+                                uint32_t feature_level) {
+  if (feature_level >= kKafka4SettingsFeatureLevel) return {};
+  const auto is_new = [](const auto& one) {
+    return CameWithKafka4(one.first, Trimmed(one.second));
+  };
+  const auto found = std::ranges::find_if(overrides, is_new);
+  if (found == overrides.end()) return {};
+  return Error{ErrorCode::kFailedPrecondition,
+               "older programs refuse this value of topic config " + found->first +
+                   "; upgrade all nodes and run `jangada cluster finalize-upgrade` first"};
+}
 
 Status CheckTopicName(std::string_view name) {
   const auto is_legal = [](char c) {
@@ -246,6 +276,10 @@ Status CheckMinInsyncReplicas(int32_t wanted, int32_t replication_factor) {
                    ", but records are acknowledged when a majority of the " +
                    std::to_string(replication_factor) + " replicas has them: set at most " +
                    std::to_string(majority)};
+}
+
+int32_t EffectiveMinInsyncReplicas(int32_t wanted, int32_t replication_factor) {
+  return wanted == 2 && replication_factor == 1 ? 1 : wanted;
 }
 
 std::vector<TopicConfigRow> DescribeTopicConfig(

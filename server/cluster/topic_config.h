@@ -39,6 +39,16 @@ struct TopicConfig {
   /// any case.
   int32_t min_insync_replicas = 1;
   int64_t producer_id_expiration_ms = 86'400'000;  // 24 hours
+  /// The policy includes `compact`, and the topic is not one from before compaction that still
+  /// keeps every record. Never true below kCompactionFeatureLevel.
+  bool compacts = false;
+  int64_t delete_retention_ms = 86'400'000;
+  int64_t min_compaction_lag_ms = 0;
+  int64_t max_compaction_lag_ms = std::numeric_limits<int64_t>::max();
+  double min_cleanable_dirty_ratio = 0.5;
+  /// There are no segments of a partition. Less than 1 MiB of dirty records is compacted once it is
+  /// this old, and the newest records are spared for so long, but for a minute at most.
+  int64_t segment_ms = 604'800'000;
 
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
 };
@@ -50,9 +60,18 @@ Result<TopicConfig> ParseTopicConfig(const std::map<std::string, std::string>& o
 /// Whether one key may be set to that value; the same errors as ParseTopicConfig.
 Status ValidateTopicConfig(std::string_view key, std::string_view value);
 
+/// Whether every program of a cluster of that level reads these values, which are valid.
+/// kFailedPrecondition.
+Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overrides,
+                                uint32_t feature_level);
+
 /// Whether a topic of so many replicas may ask for so many in sync: no more than a majority, by
 /// which records are acknowledged. kInvalidArgument.
 Status CheckMinInsyncReplicas(int32_t wanted, int32_t replication_factor);
+/// What a value that is being set counts as. Scripts set 2 whatever the replicas, and Kafka asks
+/// for no more than there are. A majority of any more replicas is at least 2, so such a topic may
+/// grow.
+int32_t EffectiveMinInsyncReplicas(int32_t wanted, int32_t replication_factor);
 
 /// One row of `topic describe`.
 struct TopicConfigRow {

@@ -214,6 +214,15 @@ void Controller::Submit(request::Request asked, Callback<Status> done) {
   });
 }
 
+void Controller::DescribeGroup(Callback<Result<raft::RaftStatus>> done) {
+  impl_->Post([done = std::move(done)](Impl& self) mutable {
+    if (self.stopped || self.group == nullptr || !self.group->IsReadyLeader()) {
+      return done(Error{ErrorCode::kUnavailable, "the controller has no leader; try again"});
+    }
+    done(self.group->status());
+  });
+}
+
 void Controller::CreateTopic(server::CreateTopic create, Callback<Result<Uuid>> done) {
   impl_->Post([create = std::move(create), done = std::move(done)](Impl& self) mutable {
     const bool by_default = create.kind == TopicKind::kRecords && create.assignment.empty() &&

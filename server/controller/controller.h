@@ -118,6 +118,8 @@ class Controller final : public MachineListener, public ReconcilerFront {
   /// Answers when the node is out of every group, or with kTimeout while the removal goes on.
   void RemoveNode(NodeId node, Callback<Status> done);
   void FinalizeUpgrade(Callback<Result<uint32_t>> done);
+  /// How group 0 stands. kUnavailable unless this node is its ready leader.
+  void DescribeGroup(Callback<Result<raft::RaftStatus>> done);
 
   // ---- from the node; on the executor ----
   /// Peer calls whose method begins with kCallPrefix.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/cluster/topic_config.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/controller_leader.h"
 #include "server/controller/placement.h"
@@ -101,6 +102,12 @@ Result<std::vector<Uuid>> FindInTrash(const ClusterMetadata& metadata, const std
   return Error{ErrorCode::kNotFound, "the trash holds no topic '" + name + "'" +
                                          (wanted ? " with that id" : "") +
                                          "; `jangada topic trash` shows what it holds"};
+}
+
+/// A topic does not lose replicas that its min.insync.replicas counts on.
+Status CheckFewerReplicas(const TopicInfo& topic, size_t replicas) {
+  TRY_ASSIGN(const TopicConfig config, ParseTopicConfig(topic.configs));
+  return CheckMinInsyncReplicas(config.min_insync_replicas, static_cast<int32_t>(replicas));
 }
 
 }  // namespace
@@ -268,8 +275,7 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterTopicConfigs& re
   if (request.changes.size() == 1 && request.changes.contains(kReplicationFactor)) {
     TRY_ASSIGN(record::ChangeReplicas keep,
                KeepPresentReplicas(*topic, request.changes.begin()->second));
-    TRY(context_.host.ValidateTopicConfigs(
-        topic->configs, static_cast<int32_t>(keep.changes.front().replicas.size())));
+    TRY(CheckFewerReplicas(*topic, keep.changes.front().replicas.size()));
     return record::Body(std::move(keep));
   }
   std::map<std::string, std::string> changed;  // what is taken back needs no check of its value
@@ -289,8 +295,7 @@ Result<record::Body> ControllerLeader::Plan(const request::MovePartition& reques
   }
   const PartitionInfo& partition = topic->partitions[number];
   if (request.replicas.size() < partition.replicas.size()) {
-    TRY(context_.host.ValidateTopicConfigs(topic->configs,
-                                           static_cast<int32_t>(request.replicas.size())));
+    TRY(CheckFewerReplicas(*topic, request.replicas.size()));
   }
   TRY(CheckReplicas(metadata(), request.replicas, partition.replicas));
   for (const NodeId node : request.replicas) {

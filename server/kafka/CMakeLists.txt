@@ -4,7 +4,7 @@ find_package(Boost 1.81 CONFIG REQUIRED)
 # What is said: frames in, frames out.
 jangada_library(jangada_kafka_protocol
   SOURCES
-    apis.cc dispatcher.cc net/frame_cutter.cc produce_order.cc request_meter.cc sequence_gaps.cc
+    apis.cc dispatcher.cc name_topics.cc net/frame_cutter.cc produce_order.cc request_meter.cc sequence_gaps.cc
     access/audit.cc access/cluster_guards.cc access/connection.cc access/gate.cc access/group_guards.cc access/topic_guards.cc
     access/transaction_guards.cc
     protocol/codec.cc protocol/errors.cc
@@ -21,14 +21,16 @@ jangada_library(jangada_kafka_protocol
     handlers/47_offset_delete.cc handlers/60_describe_cluster.cc handlers/75_describe_topic_partitions.cc
     handlers/17_sasl_handshake.cc handlers/29_describe_acls.cc handlers/30_create_acls.cc handlers/31_delete_acls.cc
     handlers/36_sasl_authenticate.cc handlers/48_describe_client_quotas.cc
+    handlers/49_alter_client_quotas.cc handlers/throttling.cc
     handlers/50_describe_user_scram_credentials.cc handlers/51_alter_user_scram_credentials.cc
     handlers/24_add_partitions_to_txn.cc handlers/25_add_offsets_to_txn.cc handlers/26_end_txn.cc
     handlers/27_write_txn_markers.cc handlers/28_txn_offset_commit.cc handlers/61_describe_producers.cc
     handlers/65_describe_transactions.cc handlers/66_list_transactions.cc
     handlers/aborted_list.cc handlers/cluster_view.cc handlers/config_resources.cc handlers/fetch_work.cc
+    handlers/55_describe_quorum.cc handlers/76_share_group_heartbeat.cc handlers/nearest_replica.cc
     handlers/group_codes.cc handlers/transaction_codes.cc
-  PUBLIC jangada_base jangada_log jangada_security
-  PRIVATE jangada_record_batch jangada_cluster jangada_consumer_protocol)
+  PUBLIC jangada_base jangada_log jangada_quotas jangada_security
+  PRIVATE re2 jangada_record_batch jangada_cluster jangada_consumer_protocol)
 
 # The sockets that carry it.
 jangada_library(jangada_kafka

@@ -26,7 +26,7 @@ struct Needs {
   Operation transactional_id = {};
   Operation or_cluster = {};  // on the cluster, it suffices for every topic and group
   Checked checked = Checked::kByGuard;
-  bool audited = false;  // its changes; those of users and ACLs are audited by SecurityAdmin
+  bool audited = false;  // its changes; those of users, ACLs and quotas are audited below the API
 };
 
 constexpr std::optional<Needs> NeedsOfTransactions(int16_t key) {
@@ -96,8 +96,11 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
       return Needs{.cluster = kDescribe, .topic = kDescribe};
     case OffsetDeleteRequest::kKey: return Needs{.group = kDelete, .topic = kRead, .audited = true};
     case DescribeClientQuotasRequest::kKey: return Needs{.cluster = kDescribeConfigs};
+    case AlterClientQuotasRequest::kKey: return Needs{.cluster = kAlterConfigs};
     case DescribeUserScramCredentialsRequest::kKey: return Needs{.cluster = kDescribe};
     case AlterUserScramCredentialsRequest::kKey: return Needs{.cluster = kAlter};
+    case DescribeQuorumRequest::kKey: return Needs{.cluster = kDescribe};
+    case ShareGroupHeartbeatRequest::kKey: return Needs{.checked = Checked::kNever};
     case DescribeClusterRequest::kKey: return Needs{.checked = Checked::kNever};
     case DescribeTopicPartitionsRequest::kKey:
       return Needs{.topic = kDescribe, .checked = Checked::kByHandler};

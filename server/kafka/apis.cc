@@ -7,6 +7,7 @@
 #include "server/kafka/access/guards.h"
 #include "server/kafka/api_access.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/kafka/name_topics.h"
 #include "server/security/security.h"
 
 namespace jangada::server::kafka {
@@ -44,6 +45,7 @@ void Serve(Incoming incoming) {
     return;
   }
   Call<Request> call(std::move(incoming), std::move(request));
+  if constexpr (requires { Request::kTopicIdsSince; }) NameTopics(call);
   const security::Security* security = call.shared().options.security;
   if (security == nullptr || ControlAccess(call, *security)) kHandle(std::move(call));
 }
@@ -71,21 +73,21 @@ Api Row(const char* name, Versions versions) {
 std::vector<Api> LowerRows() {
   return {
       // librdkafka before 2.11 turns compression off where Produce does not begin at 0.
-      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 12, .advertised_min = 0}),
-      Row<FetchRequest, HandleFetch>("Fetch", {.min = 4, .max = 16}),
-      Row<ListOffsetsRequest, HandleListOffsets>("ListOffsets", {.min = 1, .max = 7}),
-      Row<MetadataRequest, HandleMetadata>("Metadata", {.min = 0, .max = 12}),
-      Row<OffsetCommitRequest, HandleOffsetCommit>("OffsetCommit", {.min = 1, .max = 9}),
-      Row<OffsetFetchRequest, HandleOffsetFetch>("OffsetFetch", {.min = 1, .max = 9}),
-      Row<FindCoordinatorRequest, HandleFindCoordinator>("FindCoordinator", {.min = 0, .max = 4}),
+      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 13, .advertised_min = 0}),
+      Row<FetchRequest, HandleFetch>("Fetch", {.min = 4, .max = 18}),
+      Row<ListOffsetsRequest, HandleListOffsets>("ListOffsets", {.min = 1, .max = 11}),
+      Row<MetadataRequest, HandleMetadata>("Metadata", {.min = 0, .max = 13}),
+      Row<OffsetCommitRequest, HandleOffsetCommit>("OffsetCommit", {.min = 1, .max = 10}),
+      Row<OffsetFetchRequest, HandleOffsetFetch>("OffsetFetch", {.min = 1, .max = 10}),
+      Row<FindCoordinatorRequest, HandleFindCoordinator>("FindCoordinator", {.min = 0, .max = 6}),
       Row<JoinGroupRequest, HandleJoinGroup>("JoinGroup", {.min = 0, .max = 9, .parks = true}),
       Row<HeartbeatRequest, HandleHeartbeat>("Heartbeat", {.min = 0, .max = 4}),
       Row<LeaveGroupRequest, HandleLeaveGroup>("LeaveGroup", {.min = 0, .max = 5}),
       Row<SyncGroupRequest, HandleSyncGroup>("SyncGroup", {.min = 0, .max = 5, .parks = true}),
-      Row<DescribeGroupsRequest, HandleDescribeGroups>("DescribeGroups", {.min = 0, .max = 5}),
+      Row<DescribeGroupsRequest, HandleDescribeGroups>("DescribeGroups", {.min = 0, .max = 6}),
       Row<ListGroupsRequest, HandleListGroups>("ListGroups", {.min = 0, .max = 5}),
       Row<SaslHandshakeRequest, HandleSaslHandshake>("SaslHandshake", {.min = 0, .max = 1}),
-      Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 4}),
+      Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 5}),
       Row<CreateTopicsRequest, HandleCreateTopics>("CreateTopics", {.min = 0, .max = 7}),
       Row<DeleteTopicsRequest, HandleDeleteTopics>("DeleteTopics", {.min = 0, .max = 6}),
       Row<DeleteRecordsRequest, HandleDeleteRecords>("DeleteRecords", {.min = 0, .max = 2}),
@@ -96,8 +98,8 @@ std::vector<Api> LowerRows() {
                                                                {.min = 0, .max = 3}),
       Row<AddOffsetsToTxnRequest, HandleAddOffsetsToTxn>("AddOffsetsToTxn", {.min = 0, .max = 4}),
       Row<EndTxnRequest, HandleEndTxn>("EndTxn", {.min = 0, .max = 5}),
-      Row<WriteTxnMarkersRequest, HandleWriteTxnMarkers>("WriteTxnMarkers", {.min = 1, .max = 1}),
-      Row<TxnOffsetCommitRequest, HandleTxnOffsetCommit>("TxnOffsetCommit", {.min = 0, .max = 5}),
+      Row<WriteTxnMarkersRequest, HandleWriteTxnMarkers>("WriteTxnMarkers", {.min = 1, .max = 2}),
+      Row<TxnOffsetCommitRequest, HandleTxnOffsetCommit>("TxnOffsetCommit", {.min = 0, .max = 6}),
   };
 }
 
@@ -108,35 +110,40 @@ std::vector<Api> UpperRows() {
       Row<DeleteAclsRequest, HandleDeleteAcls>("DeleteAcls", {.min = 0, .max = 3}),
       Row<DescribeConfigsRequest, HandleDescribeConfigs>("DescribeConfigs", {.min = 0, .max = 4}),
       Row<AlterConfigsRequest, HandleAlterConfigs>("AlterConfigs", {.min = 0, .max = 2}),
-      Row<DescribeLogDirsRequest, HandleDescribeLogDirs>("DescribeLogDirs", {.min = 0, .max = 4}),
+      Row<DescribeLogDirsRequest, HandleDescribeLogDirs>("DescribeLogDirs", {.min = 0, .max = 5}),
       Row<SaslAuthenticateRequest, HandleSaslAuthenticate>("SaslAuthenticate",
                                                            {.min = 0, .max = 2}),
       Row<CreatePartitionsRequest, HandleCreatePartitions>("CreatePartitions",
                                                            {.min = 0, .max = 3}),
-      Row<DeleteGroupsRequest, HandleDeleteGroups>("DeleteGroups", {.min = 0, .max = 2}),
+      Row<DeleteGroupsRequest, HandleDeleteGroups>("DeleteGroups", {.min = 0, .max = 3}),
       Row<ElectLeadersRequest, HandleElectLeaders>("ElectLeaders", {.min = 0, .max = 2}),
       Row<IncrementalAlterConfigsRequest, HandleIncrementalAlterConfigs>("IncrementalAlterConfigs",
                                                                          {.min = 0, .max = 1}),
       Row<AlterPartitionReassignmentsRequest, HandleAlterPartitionReassignments>(
-          "AlterPartitionReassignments", {.min = 0, .max = 0}),
+          "AlterPartitionReassignments", {.min = 0, .max = 1}),
       Row<ListPartitionReassignmentsRequest, HandleListPartitionReassignments>(
           "ListPartitionReassignments", {.min = 0, .max = 0}),
       Row<OffsetDeleteRequest, HandleOffsetDelete>("OffsetDelete", {.min = 0, .max = 0}),
       Row<DescribeClientQuotasRequest, HandleDescribeClientQuotas>("DescribeClientQuotas",
                                                                    {.min = 0, .max = 1}),
+      Row<AlterClientQuotasRequest, HandleAlterClientQuotas>("AlterClientQuotas",
+                                                             {.min = 0, .max = 1}),
       Row<DescribeUserScramCredentialsRequest, HandleDescribeUserScramCredentials>(
           "DescribeUserScramCredentials", {.min = 0, .max = 0}),
       Row<AlterUserScramCredentialsRequest, HandleAlterUserScramCredentials>(
           "AlterUserScramCredentials", {.min = 0, .max = 0}),
-      Row<DescribeClusterRequest, HandleDescribeCluster>("DescribeCluster", {.min = 0, .max = 1}),
+      Row<DescribeQuorumRequest, HandleDescribeQuorum>("DescribeQuorum", {.min = 0, .max = 2}),
+      Row<DescribeClusterRequest, HandleDescribeCluster>("DescribeCluster", {.min = 0, .max = 2}),
       Row<DescribeProducersRequest, HandleDescribeProducers>("DescribeProducers",
                                                              {.min = 0, .max = 0}),
       Row<DescribeTransactionsRequest, HandleDescribeTransactions>("DescribeTransactions",
                                                                    {.min = 0, .max = 0}),
       Row<ListTransactionsRequest, HandleListTransactions>("ListTransactions",
-                                                           {.min = 0, .max = 1}),
+                                                           {.min = 0, .max = 2}),
       Row<DescribeTopicPartitionsRequest, HandleDescribeTopicPartitions>("DescribeTopicPartitions",
                                                                          {.min = 0, .max = 0}),
+      Row<ShareGroupHeartbeatRequest, HandleShareGroupHeartbeat>("ShareGroupHeartbeat",
+                                                                 {.min = 1, .max = 1}),
   };
 }
 

@@ -96,7 +96,7 @@ class Call {
   }
   /// For requests that want no response, where only closing can report an amendment.
   void AnswerNothing() {
-    if (!amendments_.empty()) return Close("a request without a response was not authorized");
+    if (!amendments_.empty()) return Close("a part of a request without a response was refused");
     Finish({}, false);
   }
   void AnswerAndClose(const Response& response, std::string why) {

@@ -13,9 +13,15 @@
 #include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
+#include "server/kafka/referrals.h"
 #include "server/kafka/request_meter.h"
 #include "server/kafka/sequence_gaps.h"
 #include "server/kafka/topic_ids.h"
+
+namespace jangada::server::quotas {
+class QuotaAdmin;
+class Throttle;
+}  // namespace jangada::server::quotas
 
 namespace jangada::server::security {
 class Security;
@@ -39,6 +45,9 @@ struct KafkaOptions {
   /// Null: there are no users, ACLs or audit log, and no listener has TLS or SASL.
   security::Security* security = nullptr;
   size_t max_fetch_bytes_in_flight = kMaxKafkaFetchBytesInFlight;
+  /// Null: there are no quotas.
+  quotas::Throttle* throttle = nullptr;
+  quotas::QuotaAdmin* quota_admin = nullptr;
 };
 
 struct HandlerContext {
@@ -58,6 +67,7 @@ struct HandlerContext {
   RequestMeter meter;
   TopicIds topic_ids;
   SequenceGaps sequence_gaps;
+  Referrals referrals;
   LogRateLimiter refusals;  // of transactions
 };
 

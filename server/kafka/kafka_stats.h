@@ -23,6 +23,9 @@ struct KafkaStats {
   uint64_t unserved = 0;   // requests of another key or version, and what was no request
   uint64_t anonymous = 0;  // requests without a name, where only allow_anonymous admits them
   uint64_t plaintext = 0;  // requests without TLS on a listener in transition mode
+  // Of readers that name their rack, once for each partition.
+  uint64_t sent_to_followers = 0;
+  uint64_t sent_on = 0;  // from this node in their rack, which could not serve them
 };
 
 }  // namespace jangada::server

@@ -26,6 +26,8 @@ class RequestMeter {
   void Unserved() { unserved_.fetch_add(1, std::memory_order_relaxed); }
   void Anonymous() { anonymous_.fetch_add(1, std::memory_order_relaxed); }
   void Plaintext() { plaintext_.fetch_add(1, std::memory_order_relaxed); }
+  void SentToFollower() { sent_to_followers_.fetch_add(1, std::memory_order_relaxed); }
+  void SentOn() { sent_on_.fetch_add(1, std::memory_order_relaxed); }
 
   KafkaStats Stats() const;
 
@@ -39,6 +41,8 @@ class RequestMeter {
   std::atomic<uint64_t> unserved_ = 0;
   std::atomic<uint64_t> anonymous_ = 0;
   std::atomic<uint64_t> plaintext_ = 0;
+  std::atomic<uint64_t> sent_to_followers_ = 0;
+  std::atomic<uint64_t> sent_on_ = 0;
 };
 
 }  // namespace jangada::server::kafka

@@ -4,6 +4,8 @@
 #include <string>
 
 #include "base/version.h"
+#include "server/monitoring/fetch_families.h"
+#include "server/monitoring/quota_families.h"
 #include "server/monitoring/transaction_families.h"
 
 namespace jangada::server {
@@ -140,12 +142,6 @@ void AddTraffic(const ReplicaCounters& counters, Families& out) {
       .Add(Number(counters.applied_entries));
   Counter(out, "jangada_applied_bytes_total", "Bytes of those entries.")
       .Add(Number(counters.applied_bytes));
-  Counter(out, "jangada_fetches_total", "Fetches that leaders here answered.")
-      .Add(Number(counters.fetches));
-  Counter(out, "jangada_fetched_batches_total", "Batches in those answers.")
-      .Add(Number(counters.fetched_batches));
-  Counter(out, "jangada_fetched_bytes_total", "Bytes of those batches: what consumers took out.")
-      .Add(Number(counters.fetched_bytes));
 }
 
 void AddDamage(const NodeStats& stats, Families& out) {
@@ -475,6 +471,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddCluster(stats.cluster, out);
   AddReplicas(stats.replicas, out);
   AddTraffic(stats.replicas.counters, out);
+  AddFetchFamilies(stats.replicas.counters, stats.kafka, out);
   AddDamage(stats, out);
   AddPeerLag(stats.replicas.peers, out);
   AddStore(stats, out);
@@ -488,6 +485,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   Gauge(out, "jangada_kafka_oldest_produce_seconds",
         "For how long the oldest Produce of a Kafka client has waited for its answer.")
       .Add(stats.oldest_produce_seconds);
+  AddQuotaFamilies(stats.quotas, stats.names_clients, out);
   AddSecurity(stats.security, out);
   AddTls(stats.tls, out);
   AddHttp(stats.http, out);

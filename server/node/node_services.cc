@@ -124,12 +124,13 @@ void NodeServices::FindCluster() {
     StartController(known);
     return;
   }
-  bootstrap_ =
-      std::make_unique<BootstrapDriver>(controller_shard(), *network_, identity_, known,
-                                        config_.cluster.seed_nodes, [this](const SeedNode& member) {
-                                          peers_.OnHeard(member.node, member.peer);
-                                          network_->SetPeers(peers_.Addresses());
-                                        });
+  bootstrap_ = std::make_unique<BootstrapDriver>(
+      controller_shard(), *network_, identity_, known, config_.cluster.seed_nodes,
+      [this](const SeedNode& member) {
+        peers_.OnHeard(member.node, member.peer);
+        network_->SetPeers(peers_.Addresses());
+      },
+      AdmissionPolicyOf(config_));
   const bool has_default_host =
       config_.peer.advertised.value_or(config_.peer.listen).host == Config().peer.listen.host;
   const int64_t listen_us =
@@ -325,7 +326,10 @@ bool NodeServices::HasReadyLeader(GroupId group) const {
 Status NodeServices::ValidateTopicConfigs(const std::map<std::string, std::string>& configs,
                                           int32_t replication_factor) const {
   TRY_ASSIGN(const TopicConfig parsed, ParseTopicConfig(configs));
-  return CheckMinInsyncReplicas(parsed.min_insync_replicas, replication_factor);
+  TRY(CheckClusterKnowsConfigs(configs, metadata_.Get()->feature_level));
+  return CheckMinInsyncReplicas(
+      EffectiveMinInsyncReplicas(parsed.min_insync_replicas, replication_factor),
+      replication_factor);
 }
 
 // These two do not use running_config(): a node may lead the controller before it is current.
@@ -350,6 +354,13 @@ void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
   // older program still stops at the record that raised the level, and the next version retries.
   if (const Status saved = identity_.SaveFeatureLevel(metadata->feature_level); !saved.ok()) {
     log::Warn("cannot record the feature level reason=\"{}\"", saved.error().message);
+  }
+  if (metadata->lost_disks != metadata_.Get()->lost_disks) {
+    // After a crash a node knows only its checkpoint until the controller has a leader, and a lost
+    // disk must not help to elect that one.
+    controller_shard().Post([this] {
+      if (!closed_) controller_services_->replica().TakeCheckpoint({});
+    });
   }
   metadata_.Set(metadata);
   controller_services_->NoteCurrency();

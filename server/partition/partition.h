@@ -1,7 +1,8 @@
 // Partition: one partition of a topic on this node: a Replica whose state machine gives records
 // offsets from 0 without holes. Producers append batches, consumers read below the high watermark,
 // and what is removed (retention, DeleteRecords) is removed by replicated decisions. Only the ready
-// leader serves: it leads, and this term's no-op is committed and applied.
+// leader serves: it leads, and this term's no-op is committed and applied. A follower serves only
+// fetches that allow it (partition_followers.cc).
 //
 // All calls on the shard that owns it; each ends in one call of its `done`, there too, possibly
 // before it returns. A `done` must not destroy the partition. Errors of all calls: kNotLeader
@@ -53,6 +54,8 @@ struct PartitionOptions {
   size_t max_waiting_bytes = 64 << 20;  // of batches that wait for others to be committed
   size_t max_recent_aborts = 64;  // in a leader's memory; earlier ones are read from the store
   TransactionCalls* transaction_calls = nullptr;  // see Participant
+  int64_t compaction_check_us = 5'000'000;        // how often a leader looks what is dirty
+  int64_t min_dirty_bytes = 1 << 20;              // less is compacted only when it is old
 };
 
 using ProduceDone = ProduceCall::Done;
@@ -111,8 +114,14 @@ class Partition final : public ReplicatedLog {
   void FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done);
 
   /// Records below `offset` (-1: below the high watermark) go; answers the new log start offset.
-  /// kOffsetOutOfRange above the high watermark; kTimeout.
+  /// kOffsetOutOfRange above the high watermark; kTimeout. kFailedPrecondition: the topic is
+  /// compacted, and its policy does not include `delete`.
   void DeleteRecords(int64_t offset, Callback<Result<int64_t>> done);
+
+  /// Has every replica clean all that may be cleaned now, however little of it is dirty. Answers
+  /// the clean point once that is committed; View tells how far the replicas are.
+  /// kFailedPrecondition: the topic is not compacted. kTimeout.
+  void Compact(Callback<Result<int64_t>> done);
 
   /// Gives up the batches within these offsets of which no replica has a sound copy; answers once
   /// that is committed. Others stay as they are. kUnavailable: a member has yet to say whether it
@@ -146,6 +155,9 @@ class Partition final : public ReplicatedLog {
     std::shared_ptr<const CancellationToken> abandoned;
     bool read_committed = false;
     FetchDone done;
+    /// Where a follower may serve: Replica::log_generation() when the fetch came.
+    std::optional<uint64_t> follower_log = {};
+    int64_t catch_up_until_us = 0;  // a follower waits for the offset until then; 0: not begun
     bool IsAbandoned() const { return abandoned != nullptr && abandoned->cancelled(); }
   };
   /// The long polls at one end of the log: the high watermark, or the last stable offset.
@@ -225,6 +237,14 @@ class Partition final : public ReplicatedLog {
   void FindGreatest(int64_t offset, ListDone done);
   void ListByTime(int64_t timestamp_ms, ListDone done);
   void ScanForTime(int64_t from_offset, int64_t timestamp_ms, ListDone done);
+
+  // ---- partition_followers.cc ----
+  bool SendToFollower(const FetchRequest& request, FetchDone& done);
+  Status CheckServes(const Fetch& fetch) const;
+  void AwaitOffset(Fetch fetch);
+  void NoteFollowerRead(size_t bytes);
+  int64_t DeadlineFor(const Fetch& fetch) const;
+  static Error AskTheLeader();
 
   // ---- partition_retention.cc ----
   void ProposeTrim(int64_t offset, Callback<Result<int64_t>> done);

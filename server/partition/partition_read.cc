@@ -26,6 +26,7 @@ Error Partition::Gone() {
 }
 
 void Partition::Read(FetchRequest request, Callback<Result<FetchResult>> done) {
+  if (SendToFollower(request, done)) return;
   const int64_t wait_us = std::clamp<int64_t>(request.max_wait_us, 0, kLongestWaitUs);
   StartFetch({.offset = request.offset,
               .max_bytes = request.max_bytes,
@@ -34,12 +35,16 @@ void Partition::Read(FetchRequest request, Callback<Result<FetchResult>> done) {
               .deadline_us = context_.executor.NowUs() + wait_us,
               .abandoned = std::move(request.abandoned),
               .read_committed = request.read_committed,
-              .done = std::move(done)});
+              .done = std::move(done),
+              .follower_log = request.follower_may_serve ? std::optional(replica_.log_generation())
+                                                         : std::nullopt});
 }
 
 // ---- fetch ----
 
+/// A consumer that hears it begins anew, so only a leader says it.
 Error Partition::OutOfRange(int64_t offset) const {
+  if (!replica_.IsReadyLeader()) return AskTheLeader();
   return {ErrorCode::kOffsetOutOfRange, "offset " + std::to_string(offset) +
                                             " is not in the partition, which holds offsets " +
                                             std::to_string(state_.log_start_offset()) + " to " +
@@ -56,9 +61,7 @@ Partition::Waiters& Partition::WaitersFor(const Fetch& fetch) {
 
 void Partition::StartFetch(Fetch fetch) {
   if (in_trash_) return fetch.done(Gone());
-  if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
-    return fetch.done(ready.error());
-  }
+  if (const Status serves = CheckServes(fetch); !serves.ok()) return fetch.done(serves.error());
   if (fetch.offset < state_.log_start_offset()) return fetch.done(OutOfRange(fetch.offset));
   if (fetch.offset > state_.high_watermark()) return StartFetchBeyondEnd(std::move(fetch));
   const bool wants_nothing = fetch.max_bytes == 0 && !fetch.at_least_one_batch;
@@ -77,6 +80,7 @@ void Partition::StartFetch(Fetch fetch) {
 /// Whoever was replaced and does not know it misses what others have acknowledged since. And a
 /// consumer that is told "out of range" begins anew: it must hear that only of who surely leads.
 void Partition::StartFetchBeyondEnd(Fetch fetch) {
+  if (!replica_.IsReadyLeader()) return AwaitOffset(std::move(fetch));
   replica_.ReadBarrier([this, alive = std::weak_ptr<bool>(life_),
                         fetch = std::move(fetch)](const Status& barrier) mutable {
     if (!barrier.ok()) return fetch.done(barrier.error());
@@ -88,11 +92,9 @@ void Partition::StartFetchBeyondEnd(Fetch fetch) {
 
 void Partition::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
   if (in_trash_) return fetch.done(Gone());
-  if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
-    return fetch.done(ready.error());
-  }
+  if (const Status serves = CheckServes(fetch); !serves.ok()) return fetch.done(serves.error());
   if (fetch.offset < state_.log_start_offset()) return fetch.done(OutOfRange(fetch.offset));
-  if (!read.ok()) return fetch.done(read.error());
+  if (!read.ok()) return fetch.done(replica_.IsReadyLeader() ? read.error() : AskTheLeader());
   const int64_t end = EndFor(fetch);
   if (fetch.offset >= end) read->clear();
   while (!read->empty() && read->back().base_offset >= end) read->pop_back();
@@ -108,6 +110,7 @@ void Partition::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
 }
 
 void Partition::WaitForMore(Fetch fetch, size_t missing_bytes) {
+  fetch.deadline_us = DeadlineFor(fetch);
   const int64_t deadline_us = fetch.deadline_us;
   // Bytes applied and not yet told to the waiters are in what was read: they must not be counted
   // again.
@@ -129,6 +132,7 @@ void Partition::AnswerFetch(Fetch fetch, const std::vector<raft::Entry>& entries
   ++fetched_.fetches;
   fetched_.fetched_batches += entries.size();
   fetched_.fetched_bytes += PayloadBytes(entries);
+  if (!replica_.IsReadyLeader()) NoteFollowerRead(PayloadBytes(entries));
   result.batches.reserve(entries.size());
   for (const raft::Entry& entry : entries) {
     if (!fetch.at_least_one_batch && entry.payload.size() > fetch.max_bytes) break;
@@ -153,12 +157,14 @@ void Partition::AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_o
                 if (alive.expired()) return fetch.done(Gone());
                 // Meanwhile the store may have dropped the rows, with the log or with its
                 // beginning.
-                if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
-                  return fetch.done(ready.error());
+                if (const Status serves = CheckServes(fetch); !serves.ok()) {
+                  return fetch.done(serves.error());
                 }
                 if (fetch.offset < state_.log_start_offset())
                   return fetch.done(OutOfRange(fetch.offset));
-                if (!aborted.ok()) return fetch.done(aborted.error());
+                if (!aborted.ok()) {
+                  return fetch.done(replica_.IsReadyLeader() ? aborted.error() : AskTheLeader());
+                }
                 for (const storage::AbortedTransaction& one : *aborted) {
                   result.aborted.push_back({one.producer_id, one.first_offset});
                 }

@@ -79,9 +79,11 @@ Result<BatchVerdict> Partition::CheckInTransactions(const ValidBatch& batch,
 
 // ---- what can be seen ----
 
-/// REQUIRES: this replica is the ready leader, and `end_offset` is at most the last stable offset.
+/// REQUIRES: this replica serves, and `end_offset` is at most the last stable offset.
 void Partition::ReadAborted(int64_t offset, int64_t end_offset, AbortedDone done) {
-  if (recent_aborts_.Covers(offset)) return done(recent_aborts_.Read(offset, end_offset));
+  if (replica_.IsReadyLeader() && recent_aborts_.Covers(offset)) {
+    return done(recent_aborts_.Read(offset, end_offset));
+  }
   // The followers alone may have committed a marker: the store knows it once it is synced here.
   replica_.WhenSynced(replica_.applied(), [&store = context_.store, &shard = context_.executor,
                                            group = options_.replica.group, offset, end_offset,

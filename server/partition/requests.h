@@ -36,6 +36,8 @@ struct ProduceRequest {
   /// a batch may also get kTransactionAborted and kInvalidTransactionState, and kThrottled where
   /// its coordinator cannot be asked.
   std::optional<InTransaction> transaction = {};
+  /// As `mistimed`, for the records that a compacted topic refuses because they have no key.
+  std::shared_ptr<std::vector<int32_t>> keyless = {};
 };
 
 struct ProduceResult {
@@ -56,6 +58,14 @@ struct FetchRequest {
   std::shared_ptr<const CancellationToken> abandoned;
   /// The log ends at the last stable offset, and FetchResult::aborted is filled in.
   bool read_committed = false;
+  /// A follower may answer, if it is in sync. Where it cannot, for whatever reason, it says
+  /// kNotLeader; only a leader says kOffsetOutOfRange. It waits no longer than a second.
+  bool follower_may_serve = false;
+  /// The nodes that are nearer to the reader than this one, the best first. A leader that has a
+  /// follower in sync on one of them answers no batches, and names it in FetchResult::read_from.
+  std::vector<NodeId> nearer = {};
+  /// An internal topic is read as an empty one, of which no answer waits longer than a second.
+  bool internal_is_empty = false;
 };
 
 struct FetchedBatch {
@@ -82,6 +92,7 @@ struct FetchResult {
   std::vector<AbortedRecords> aborted = {};
   /// Where reading goes on, once batches were taken out (visible_batches.h); -1: behind the last.
   int64_t next_offset = -1;
+  std::optional<NodeId> read_from = {};  // see FetchRequest::nearer
 };
 
 struct ListedOffset {

@@ -10,6 +10,7 @@ namespace {
 // Of one turn; the rest waits for the next, so that a long log holds up no other group.
 constexpr size_t kApplyEntries = 512;
 constexpr size_t kApplyBytes = 4 << 20;
+constexpr int64_t kReadersPeriodUs = 2'000'000;
 
 }  // namespace
 
@@ -17,6 +18,7 @@ void Applier::Start(const AppliedState& state) {
   state_ = state;
   apply_to_ = state.applied;
   reading_ = false;
+  readers_ = Readers::kNone;  // the timer of WatchReaders went with the last session
 }
 
 Status Applier::Install(const CheckpointState& contents, raft::Index last,
@@ -125,9 +127,28 @@ void Applier::ApplyOne(const raft::Entry& entry) {
   listener_.OnEntryApplied(entry);
 }
 
+void Applier::ExpectReaders() {
+  if (readers_ == Readers::kNone) WatchReaders();
+  readers_ = Readers::kLately;
+}
+
+void Applier::WatchReaders() {
+  readers_ = Readers::kEarlier;
+  auto look = [this] {
+    if (readers_ == Readers::kLately) return WatchReaders();
+    readers_ = Readers::kNone;
+    if (core_.running() && !core_->IsLeader()) {
+      core_.context().cache.Release(core_.group(), state_.applied);
+    }
+  };
+  core_.executor().After(kReadersPeriodUs, core_.InSession(look));
+}
+
 void Applier::EndSlice() {
-  // Only a leader is asked for applied entries, and a follower's keep read buffers in memory.
-  if (!core_->IsLeader()) core_.context().cache.Release(core_.group(), state_.applied);
+  // Most followers are not asked for applied entries, and theirs keep read buffers in memory.
+  if (!core_->IsLeader() && readers_ == Readers::kNone) {
+    core_.context().cache.Release(core_.group(), state_.applied);
+  }
   core_->OnApplied(state_.applied);
   listener_.OnApplied(state_.applied);
 }

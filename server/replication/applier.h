@@ -51,6 +51,9 @@ class Applier {
   void OnCheckpoint() { state_.replay_bytes = 0; }
   void OnTrimmed(const LogBase& base) { state_.base = base; }
 
+  /// For the next seconds a follower leaves applied entries in the cache, as a leader does.
+  void ExpectReaders();
+
   /// Applies one slice, or starts to read it from the store.
   void Apply();
   /// Whether another call of Apply would do something.
@@ -64,6 +67,7 @@ class Applier {
   void OnRead(const Result<std::vector<raft::Entry>>& read);
   void ApplyOne(const raft::Entry& entry);
   void EndSlice();
+  void WatchReaders();
 
   ReplicaCore& core_;
   ReplicaDriver& driver_;
@@ -74,7 +78,9 @@ class Applier {
   // 1. state_.applied <= apply_to_: committed entries up to there may be applied.
   AppliedState state_;
   raft::Index apply_to_ = 0;
-  bool reading_ = false;  // from the store
+  bool reading_ = false;                                      // from the store
+  enum class Readers : uint8_t { kNone, kEarlier, kLately };  // lately: since the last look
+  Readers readers_ = Readers::kNone;
 };
 
 }  // namespace jangada::server

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/callback.h"
 #include "server/replication/applier.h"
@@ -145,6 +146,18 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void Donate(const RepairRequest& request, Callback<Result<RepairAnswer>> done) {
     repairer_.Donate(request, std::move(done));
   }
+
+  // ---- readers at followers: replica_readers.cc ----
+  /// Whether this replica follows a leader that it hears, and has a whole log that reaches as far
+  /// as its machine and nearly as far as what it knows to be committed.
+  bool IsFollowerInSync() const;
+  /// Changes when the log is loaded again or a leader's checkpoint is installed.
+  uint64_t log_generation() const;
+  /// A reader was served at this follower: for a while what it applies stays in the cache.
+  void ExpectReaders() { applier_.ExpectReaders(); }
+  /// The first of `nodes` on which this leader has a follower in sync. That one learns of commits
+  /// at once from now on.
+  std::optional<NodeId> ChooseFollowerToRead(const std::vector<NodeId>& nodes);
 
   bool IsReadyLeader() const;
   /// kNotLeader or kUnavailable with a sentence, or OK for the ready leader.

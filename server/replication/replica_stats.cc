@@ -20,10 +20,13 @@ void ReplicaCounters::Add(const ReplicaCounters& other) {
   fetches += other.fetches;
   fetched_batches += other.fetched_batches;
   fetched_bytes += other.fetched_bytes;
+  follower_fetched_bytes += other.follower_fetched_bytes;
   transactions_committed += other.transactions_committed;
   transactions_aborted += other.transactions_aborted;
   transactions_timed_out += other.transactions_timed_out;
   orphans_aborted += other.orphans_aborted;
+  group_rebalances += other.group_rebalances;
+  group_members_expired += other.group_members_expired;
 }
 
 void PeerLag::Add(const PeerLag& other) {

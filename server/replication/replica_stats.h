@@ -33,12 +33,22 @@ struct ReplicaCounters {
   uint64_t fetches = 0;  // answered
   uint64_t fetched_batches = 0;
   uint64_t fetched_bytes = 0;
+  uint64_t follower_fetched_bytes = 0;  // of those: served while it did not lead
   // Of transactions, as the leader: at their coordinator ...
   uint64_t transactions_committed = 0;
   uint64_t transactions_aborted = 0;    // for whatever reason
   uint64_t transactions_timed_out = 0;  // of those
   // ... and where they wrote: aborted there alone, because no coordinator knew them.
   uint64_t orphans_aborted = 0;
+  // Of compaction, in any role.
+  uint64_t cleaner_passes = 0;  // finished
+  uint64_t cleaner_failures = 0;
+  uint64_t cleaner_read_bytes = 0;
+  uint64_t cleaner_written_bytes = 0;
+  uint64_t cleaner_removed_records = 0;
+  // Of consumer groups, at their coordinator.
+  uint64_t group_rebalances = 0;
+  uint64_t group_members_expired = 0;
 
   void Add(const ReplicaCounters& other);
 };
@@ -55,6 +65,15 @@ struct ReplicaVitals {
   size_t transactional_ids = 0;
   size_t open_transactions = 0;  // ongoing, or decided and not yet ended everywhere
   int64_t oldest_transaction_us = 0;
+  // Of compaction.
+  int64_t dirty_bytes = 0;          // where it leads
+  int64_t cleaning_pending_us = 0;  // since when a pass is due here; 0: none is
+  int64_t last_cleaned_ms = 0;      // the end of its last pass, since 1970; 0: there was none
+  bool cleaning_failed = false;
+  // Of a coordinator of consumer groups that leads: those with members, by their type.
+  size_t classic_groups = 0;
+  size_t consumer_groups = 0;
+  size_t group_members = 0;
 };
 
 /// What leaders on this node know of the replicas on one other node.

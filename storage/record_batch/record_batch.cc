@@ -129,7 +129,8 @@ Result<BatchHeader> ValidateBatch(std::string_view batch, const BatchLimits& lim
                    std::to_string(header.last_offset_delta));
   }
   const std::string_view records = batch.substr(kBatchHeaderSize);
-  const size_t max_decompressed = limits.max_batch_bytes * kMaxCompressionRatio;
+  const size_t max_decompressed =
+      std::max(limits.max_expanded_bytes, limits.max_batch_bytes * kMaxCompressionRatio);
   if (header.compression() == Compression::kNone) {
     TRY(CheckRecords(records, header, stamps));
   } else if (decompress) {

@@ -54,6 +54,8 @@ Result<BatchHeader> ReadBatchHeader(std::string_view batch);
 
 struct BatchLimits {
   size_t max_batch_bytes = 1048588;  // Kafka's default for message.max.bytes
+  /// The records may expand to this, or to 16 times max_batch_bytes if that is more.
+  size_t max_expanded_bytes = 64 << 20;
 };
 
 /// Looks for records whose timestamps lie too far from the present.
@@ -73,7 +75,7 @@ struct StampCheck {
 /// that agrees, CRC32C, count = last_offset_delta + 1 > 0, no control or append-time bit, known
 /// compression, an epoch and a sequence beside every producer id, a producer id in a transaction,
 /// and for uncompressed batches every record's length, deltas 0..n-1 and field bounds. Compressed
-/// records are checked too when `decompress` is set (bounded by max_batch_bytes * 16).
+/// records are checked too when `decompress` is set (bounded by `limits`).
 /// kCorruptRecord, kRecordTooLarge, kInvalidArgument, kUnsupportedVersion. `stamps` (optional) is
 /// filled from the same records.
 Result<BatchHeader> ValidateBatch(std::string_view batch, const BatchLimits& limits,

@@ -108,6 +108,10 @@ void InstantBroker::InspectPartition(TopicPartition where,
   DescribePartition(std::move(where), std::move(done));
 }
 
+void InstantBroker::InspectController(Callback<Result<server::PartitionView>> done) {
+  done(ViewOf({}));
+}
+
 void InstantBroker::DeleteRecords(TopicPartition where, int64_t offset,
                                   Callback<Result<int64_t>> done) {
   if (auto error = Refuse(where)) return done(*error);

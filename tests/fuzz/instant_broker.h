@@ -42,6 +42,7 @@ class InstantBroker final : public server::Broker {
   void TransferLeadership(server::TopicPartition where, NodeId to, Callback<Status> done) override;
   void FindEpochEnd(server::TopicPartition where, int32_t epoch,
                     Callback<Result<server::EpochEnd>> done) override;
+  void InspectController(Callback<Result<server::PartitionView>> done) override;
   void InspectPartition(server::TopicPartition where,
                         Callback<Result<server::PartitionView>> done) override;
   void HandOver(server::TopicPartition where, NodeId to, Callback<Status> done) override;

@@ -14,7 +14,8 @@ namespace {
 constexpr uint8_t kSealed = 1;      // length and checksum are made right
 constexpr uint8_t kDecompress = 2;  // compressed records are checked, too
 constexpr size_t kMaxExpanded = 1 << 20;
-constexpr storage::BatchLimits kLimits{.max_batch_bytes = kMaxExpanded / 16};
+constexpr storage::BatchLimits kLimits{.max_batch_bytes = kMaxExpanded / 16,
+                                       .max_expanded_bytes = kMaxExpanded};
 
 void Seal(std::string* batch) {
   if (batch->size() < storage::kBatchHeaderSize) return;

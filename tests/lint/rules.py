@@ -24,8 +24,8 @@ GENERATED = "jangada/v1/"  # from proto/jangada/v1; WALLS says who may see it
 
 # Each folder includes itself and those above it, and none below it.
 SERVER_ORDER = [
-    "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/replication/",
-    "server/peer/", "server/partition/", "server/groups/", "server/transactions/", "server/controller/", "server/broker/",
+    "base/", "raft/", "storage/", "server/net/", "server/cluster/", "server/config/", "server/security/", "server/quotas/",
+    "server/replication/", "server/peer/", "server/partition/", "server/groups/", "server/transactions/", "server/controller/", "server/broker/",
     "server/kafka/", DIAGNOSIS, "server/reports/", "server/grpc/", "server/monitoring/", "server/console/", "server/node/", "server/main.cc",
 ]
 CLIENT_ORDER = ["include/jangada/", "base/", RECORD_BATCH, DIAGNOSIS, "client/"]
@@ -51,10 +51,10 @@ WALLS = {
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
-                    "server/controller/security_records", "client/"],
+                    "server/controller/security_records", "server/controller/quota_records", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
-    "re2/": ["server/security/principal_mapper.cc"],
+    "re2/": ["server/kafka/handlers/66_list_transactions.cc", "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/settings/password.cc"],
     "absl/": ["server/node/process/monotonic_waits"],

@@ -73,6 +73,8 @@ bool Guard(Call<ListPartitionReassignmentsRequest>& call, Gate& gate) {
   return GuardWhole(call, gate);
 }
 
+bool Guard(Call<DescribeQuorumRequest>& call, Gate& gate) { return GuardWhole(call, gate); }
+
 bool Guard(Call<DescribeAclsRequest>& call, Gate& gate) { return GuardWhole(call, gate); }
 
 bool Guard(Call<CreateAclsRequest>& call, Gate& gate) {
@@ -84,6 +86,15 @@ bool Guard(Call<DeleteAclsRequest>& call, Gate& gate) {
 }
 
 bool Guard(Call<DescribeClientQuotasRequest>& call, Gate& gate) { return GuardWhole(call, gate); }
+
+bool Guard(Call<AlterClientQuotasRequest>& call, Gate& gate) {
+  if (gate.AllowsCluster()) return true;
+  AlterClientQuotasResponse response;
+  for (const auto& asked : call.request.entries) {
+    response.entries.push_back({kDenied, kDeniedMessage, asked.entity});
+  }
+  return Refuse(call, response);
+}
 
 bool Guard(Call<DescribeUserScramCredentialsRequest>& call, Gate& gate) {
   return GuardWhole(call, gate);

@@ -35,6 +35,7 @@ void RemoveDenied(Call<Request>& call, std::vector<Asked>& asked,
 template <class Answer>
 Answer RefusePartitions(const auto& topic, Code code) {
   Answer answer{.name = topic.name};
+  if constexpr (requires { answer.id = topic.id; }) answer.id = topic.id;
   for (const auto& asked : topic.partitions) {
     auto& partition = answer.partitions.emplace_back();
     partition.error_code = code;

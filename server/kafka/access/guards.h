@@ -50,10 +50,12 @@ bool Guard(Call<DescribeLogDirsRequest>& call, Gate& gate);
 bool Guard(Call<ElectLeadersRequest>& call, Gate& gate);
 bool Guard(Call<AlterPartitionReassignmentsRequest>& call, Gate& gate);
 bool Guard(Call<ListPartitionReassignmentsRequest>& call, Gate& gate);
+bool Guard(Call<DescribeQuorumRequest>& call, Gate& gate);
 bool Guard(Call<DescribeAclsRequest>& call, Gate& gate);
 bool Guard(Call<CreateAclsRequest>& call, Gate& gate);
 bool Guard(Call<DeleteAclsRequest>& call, Gate& gate);
 bool Guard(Call<DescribeClientQuotasRequest>& call, Gate& gate);
+bool Guard(Call<AlterClientQuotasRequest>& call, Gate& gate);
 bool Guard(Call<DescribeUserScramCredentialsRequest>& call, Gate& gate);
 bool Guard(Call<AlterUserScramCredentialsRequest>& call, Gate& gate);
 

@@ -87,7 +87,6 @@ bool Guard(Call<FetchRequest>& call, Gate& gate) {
     if (name != nullptr && gate.AllowsTopic(*name)) return std::nullopt;
     auto answer =
         RefusePartitions<Answer>(topic, name == nullptr ? Code::kUnknownTopicId : kDenied);
-    answer.id = topic.id;
     for (FetchResponse::Partition& partition : answer.partitions) partition.records.emplace();
     return answer;
   };

@@ -1,9 +1,10 @@
-// Produce, key 0, v3 to v12 (0 to 2 are told and refused: see apis.cc). One batch for each
+// Produce, key 0, v3 to v13 (0 to 2 are told and refused: see apis.cc). One batch for each
 // partition, handed to the log as it came. acks=1 and all mean the same: a majority has synced it;
 // acks=0 is not answered, and an error closes the connection, as with Kafka. From v10 on
 // NOT_LEADER names the leader. A batch whose predecessor is still to come is refused that way, too
 // (sequence_gaps.h), and with a batch that will come again those behind it (produce_order.h).
 // In v12 (transactions v2) a batch adds its partition to its transaction; before, key 24 must have.
+// From v13 on topics are named by id.
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/kafka/handlers/throttling.h"
 #include "server/kafka/handlers/transaction_codes.h"
 #include "server/transactions/requests.h"
 #include "storage/record_batch/record_batch.h"
@@ -88,6 +90,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     size_t partitions = 0;
     for (size_t t = 0; t < request.topics.size(); ++t) {
       response_.topics[t].name = request.topics[t].name;
+      response_.topics[t].id = request.topics[t].id;
       response_.topics[t].partitions.resize(request.topics[t].partitions.size());
       partitions += request.topics[t].partitions.size();
     }
@@ -170,6 +173,10 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     if (code == Code::kUnknownProducerId)
       return RefuseUnknownProducer(part, result.error().message);
     if (!part.mistimed.empty()) return RefuseMistimed(part, result.error().message);
+    if (code == Code::kOutOfOrderSequence || code == Code::kInvalidProducerEpoch ||
+        code == Code::kInvalidRecord) {
+      return RefuseWithLogStart(part, {code, result.error().message});
+    }
     if (!result.ok()) return Refuse(part, {code, result.error().message});
     // The log knows the batches of an idempotent producer when they come again.
     if (part.place.IsOvertaken() && part.batch.producer_id < 0) {
@@ -200,7 +207,18 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
           {.batch_index = place,
            .message = "its timestamp is too far from the leader's clock for this topic"});
     }
-    Refuse(part, {Code::kInvalidTimestamp, std::move(message)});
+    RefuseWithLogStart(part, {Code::kInvalidTimestamp, std::move(message)});
+  }
+
+  /// By the log's start franz-go tells whether its earlier records were deleted or lost.
+  void RefuseWithLogStart(Part& part, Refusal refusal) {
+    call_.broker().DescribePartition(
+        part.where, [self = shared_from_this(), &part,
+                     refusal = std::move(refusal)](const Result<PartitionView>& view) mutable {
+          if (view.ok() && view->from_leader)
+            part.answer->log_start_offset = view->log_start_offset;
+          self->Refuse(part, std::move(refusal));
+        });
   }
 
   void Refuse(Part& part, Refusal refusal) {
@@ -250,6 +268,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
 }  // namespace
 
 void HandleProduce(Call<ProduceRequest> call) {
+  ApplyQuota(call);
   std::make_shared<ProduceWork>(std::move(call))->Start();
 }
 

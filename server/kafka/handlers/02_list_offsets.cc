@@ -1,7 +1,9 @@
-// ListOffsets, key 2, v1 to v7. -1: the high watermark; -2: the log start offset; -3 (from v7 on):
+// ListOffsets, key 2, v1 to v11. -1: the high watermark; -2: the log start offset; -3 (from v7 on):
 // the record with the greatest timestamp; a time: the first record at or after it. For
 // read_committed (from v2 on) the log ends at the last stable offset. Every answer is confirmed
-// with a quorum.
+// with a quorum. There is no tiered storage: -4, the first local offset, is the log start offset,
+// and -5 and -6 find nothing. The cluster's own topics are empty.
+#include <array>
 #include <utility>
 
 #include "server/kafka/handlers/cluster_view.h"
@@ -11,14 +13,20 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr int16_t kFirstWithMaxTimestamp = 7;
+constexpr int64_t kEarliestLocalOffset = -4;
+constexpr int64_t kEarliestPendingUploadOffset = -6;
+
+/// The first version in which a request may have `timestamp`.
+int16_t FirstVersionWith(int64_t timestamp) {
+  constexpr auto kFromMinusThree = std::to_array<int16_t>({7, 8, 9, 11});
+  if (timestamp > kMaxTimestampOffset) return 0;
+  if (timestamp < kEarliestPendingUploadOffset) return kNoVersion;
+  return kFromMinusThree.at(static_cast<size_t>(kMaxTimestampOffset - timestamp));
+}
 
 Code Check(const Call<ListOffsetsRequest>& call, const TopicPartition& where,
            const ListOffsetsRequest::Partition& asked) {
-  if (asked.timestamp < kMaxTimestampOffset) return Code::kInvalidRequest;
-  if (asked.timestamp == kMaxTimestampOffset && call.version() < kFirstWithMaxTimestamp) {
-    return Code::kUnsupportedVersion;
-  }
+  if (call.version() < FirstVersionWith(asked.timestamp)) return Code::kUnsupportedVersion;
   return CheckLeaderEpoch(call.broker(), where, asked.current_leader_epoch);
 }
 
@@ -32,25 +40,35 @@ void Take(const Result<ListedOffset>& listed, ListOffsetsResponse::Partition* an
   if (listed->offset >= 0) answer->leader_epoch = listed->leader_epoch;
 }
 
+void ListOne(const Call<ListOffsetsRequest>& call, const TopicPartition& where,
+             const ListOffsetsRequest::Partition& asked, ListOffsetsResponse::Partition* answer,
+             Callback<> done) {
+  answer->error_code = Check(call, where, asked);
+  if (answer->error_code != Code::kNone) return done();
+  const bool of_tiers = asked.timestamp < kEarliestLocalOffset;
+  const int64_t timestamp =
+      asked.timestamp <= kEarliestLocalOffset ? kEarliestOffset : asked.timestamp;
+  if (IsInternalPartition(*call.broker().metadata(), where)) {
+    if (!of_tiers && (timestamp == kEarliestOffset || timestamp == kLatestOffset)) {
+      answer->offset = 0;
+    }
+    return done();
+  }
+  call.broker().ListOffset(
+      where, timestamp,
+      [answer, timestamp, of_tiers, committed = call.request.isolation_level == kReadCommitted,
+       done = std::move(done)](Result<ListedOffset> listed) mutable {
+        if (listed.ok() && committed) listed = AsCommitted(*listed, timestamp);
+        if (listed.ok() && of_tiers) listed = ListedOffset{};
+        Take(listed, answer);
+        done();
+      });
+}
+
 }  // namespace
 
 void HandleListOffsets(Call<ListOffsetsRequest> call) {
-  AnswerEachPartition<ListOffsetsResponse>(
-      std::move(call), [](const Call<ListOffsetsRequest>& call, const TopicPartition& where,
-                          const ListOffsetsRequest::Partition& asked,
-                          ListOffsetsResponse::Partition* answer, Callback<> done) {
-        answer->error_code = Check(call, where, asked);
-        if (answer->error_code != Code::kNone) return done();
-        call.broker().ListOffset(where, asked.timestamp,
-                                 [answer, timestamp = asked.timestamp,
-                                  committed = call.request.isolation_level == kReadCommitted,
-                                  done = std::move(done)](Result<ListedOffset> listed) mutable {
-                                   if (listed.ok() && committed)
-                                     listed = AsCommitted(*listed, timestamp);
-                                   Take(listed, answer);
-                                   done();
-                                 });
-      });
+  AnswerEachPartition<ListOffsetsResponse>(std::move(call), ListOne);
 }
 
 }  // namespace jangada::server::kafka

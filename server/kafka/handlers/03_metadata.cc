@@ -1,4 +1,4 @@
-// Metadata, key 3, v0 to v12. Topics by name; from v12 on also by id. No list (v0: an empty one)
+// Metadata, key 3, v0 to v13. Topics by name; from v12 on also by id. No list (v0: an empty one)
 // asks for all. A topic that is not there is created, if the client and the operator allow it, once
 // as many nodes live as it is to have replicas; until it is served its client is told
 // LEADER_NOT_AVAILABLE and asks again. A partition's leader epoch is the Raft term of its leader.

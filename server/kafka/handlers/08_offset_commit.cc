@@ -1,7 +1,7 @@
-// OffsetCommit, key 8, v1 to v9, at the group's coordinator. A member commits under its generation;
-// whoever keeps offsets without joining names neither (-1, ""), and may do so while the group has
-// no members. The time to keep offsets that versions 2 to 4 name is not looked at: offsets are kept
-// as the operator says (groups.offsets_retention_minutes).
+// OffsetCommit, key 8, v1 to v10, at the group's coordinator. A member commits under its
+// generation; whoever keeps offsets without joining names neither (-1, ""), and may do so while the
+// group has no members. The time to keep offsets that versions 2 to 4 name is not looked at:
+// offsets are kept as the operator says (groups.offsets_retention_minutes).
 #include <memory>
 
 #include "server/kafka/handlers/group_codes.h"
@@ -11,6 +11,9 @@ namespace jangada::server::kafka {
 
 void HandleOffsetCommit(Call<OffsetCommitRequest> call) {
   OffsetCommitRequest& asked = call.request;
+  if (asked.topics.empty() && call.version() >= OffsetCommitRequest::kTopicIdsSince) {
+    return call.Answer({});  // none of their ids is known
+  }
   CommitOffsets commit{.member = {.group = asked.group_id,
                                   .generation = asked.generation_id,
                                   .member_id = asked.member_id,
@@ -31,6 +34,7 @@ void HandleOffsetCommit(Call<OffsetCommitRequest> call) {
     for (const OffsetCommitRequest::Topic& topic : call.request.topics) {
       OffsetCommitResponse::Topic& line = response.topics.emplace_back();
       line.name = topic.name;
+      line.id = topic.id;
       for (const OffsetCommitRequest::Partition& partition : topic.partitions) {
         const GroupError error = each == errors.each.end() ? errors.error : *each++;
         line.partitions.push_back({partition.index, CodeOf(error)});

@@ -1,4 +1,4 @@
-// OffsetFetch, key 9, v1 to v9, at the coordinator of each group. What was never committed, or was
+// OffsetFetch, key 9, v1 to v10, at the coordinator of each group. What was never committed, or was
 // of a topic that is gone, is -1. Version 8 on asks for many groups. With `require_stable` an
 // offset that an open transaction may yet replace is UNSTABLE_OFFSET_COMMIT. The member that
 // version 9 names is not looked at: classic groups give their offsets to anybody.

@@ -1,4 +1,4 @@
-// FindCoordinator, key 10, v0 to v4, on any node: which node coordinates a group or, from version 1
+// FindCoordinator, key 10, v0 to v6, on any node: which node coordinates a group or, from version 1
 // on, a transactional id. Version 4 asks for many. The first call for either kind makes the topic
 // that keeps it, and is answered when that is there.
 #include <memory>

@@ -1,5 +1,5 @@
-// DescribeGroups, key 15, v0 to v5, at the coordinator of each group. A group that is not there is
-// described as "Dead", without an error.
+// DescribeGroups, key 15, v0 to v6, at the coordinator of each group. A group that is not there is
+// described as "Dead"; from version 6 on with GROUP_ID_NOT_FOUND.
 #include <memory>
 
 #include "base/latch.h"
@@ -11,10 +11,16 @@
 namespace jangada::server::kafka {
 namespace {
 
-void Take(GroupDescription description, DescribeGroupsResponse::Group* group) {
+constexpr int16_t kFirstWithNotFound = 6;
+
+void Take(GroupDescription description, int16_t version, DescribeGroupsResponse::Group* group) {
   group->error_code = CodeOf(description.error);
   if (description.error != GroupError::kNone) return;
   group->group_state = NameOf(description.state);
+  if (description.state == GroupState::kDead && version >= kFirstWithNotFound) {
+    group->error_code = Code::kGroupIdNotFound;
+    group->error_message = "there is no such group";
+  }
   group->protocol_type = std::move(description.protocol_type);
   group->protocol_data = std::move(description.protocol);
   for (GroupDescription::Member& member : description.members) {
@@ -49,11 +55,11 @@ void HandleDescribeGroups(Call<DescribeGroupsRequest> call) {
     if (work->call.request.include_authorized_operations) {
       group->authorized_operations = gate.OperationsOn(security::Resource::Group(names[i]));
     }
-    work->call.broker().groups().Describe(names[i],
-                                          [work, left, group](GroupDescription description) {
-                                            Take(std::move(description), group);
-                                            left->Done();
-                                          });
+    work->call.broker().groups().Describe(
+        names[i], [work, left, group](GroupDescription description) {
+          Take(std::move(description), work->call.version(), group);
+          left->Done();
+        });
   }
   left->Done();
 }

@@ -1,7 +1,8 @@
-// ApiVersions, key 18, v0 to v4: the table of apis.cc. (What another version gets: dispatcher.cc.)
-// From v3 on a client names its software, in a form that Kafka insists on, and is told the one
-// feature `transaction.version`, once the cluster has transactions. A probe of `jangada status` is
-// also told who answers.
+// ApiVersions, key 18, v0 to v5: the table of apis.cc. (What another version gets: dispatcher.cc.)
+// From v3 on a client names its software, in a form that Kafka insists on, and is told the
+// features `transaction.version` and `group.version`, once the cluster has them. In v5 a client
+// that expects another node or cluster at this address is told to bootstrap again. A probe of
+// `jangada status` is also told who answers.
 #include <algorithm>
 
 #include "server/kafka/access/connection.h"
@@ -15,6 +16,7 @@ namespace {
 constexpr int16_t kFirstWithSoftware = 3;
 constexpr const char* kTransactionFeature = "transaction.version";
 constexpr int16_t kTransactionVersion = 2;
+constexpr const char* kGroupFeature = "group.version";
 
 bool IsLetterOrDigit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -34,6 +36,18 @@ void AddFeatures(uint32_t feature_level, ApiVersionsResponse* response) {
   response->supported_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion}};
   response->finalized_features = {{kTransactionFeature, kTransactionVersion, kTransactionVersion}};
   response->finalized_features_epoch = feature_level;
+  if (feature_level < kConsumerProtocolFeatureLevel) return;
+  response->supported_features.push_back({kGroupFeature, 1, 1});
+  response->finalized_features.push_back({kGroupFeature, 1, 1});
+}
+
+/// KIP-1242.
+Code CheckAddressee(const ApiVersionsRequest& request, const Broker& broker) {
+  if (request.cluster_id.has_value() != (request.node_id != -1)) return Code::kInvalidRequest;
+  if (!request.cluster_id) return Code::kNone;
+  const bool is_meant = request.node_id == broker.self().value() &&
+                        *request.cluster_id == broker.metadata()->cluster_id.ToString();
+  return is_meant ? Code::kNone : Code::kRebootstrapRequired;
 }
 
 }  // namespace
@@ -43,6 +57,9 @@ void HandleApiVersions(Call<ApiVersionsRequest> call) {
       (!IsSoftwareName(call.request.client_software_name) ||
        !IsSoftwareName(call.request.client_software_version))) {
     return call.Answer({.error_code = Code::kInvalidRequest});
+  }
+  if (const Code code = CheckAddressee(call.request, call.broker()); code != Code::kNone) {
+    return call.Answer({.error_code = code});
   }
   ApiVersionsResponse response = AdvertisedVersions();
   AddFeatures(call.broker().metadata()->feature_level, &response);

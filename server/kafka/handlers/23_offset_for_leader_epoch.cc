@@ -18,6 +18,11 @@ void HandleOffsetForLeaderEpoch(Call<OffsetForLeaderEpochRequest> call) {
          OffsetForLeaderEpochResponse::Partition* answer, Callback<> done) {
         answer->error_code = CheckLeaderEpoch(call.broker(), where, asked.current_leader_epoch);
         if (answer->error_code != Code::kNone) return done();
+        if (IsInternalPartition(*call.broker().metadata(), where)) {
+          answer->leader_epoch = asked.leader_epoch;
+          answer->end_offset = 0;
+          return done();
+        }
         call.broker().FindEpochEnd(
             where, asked.leader_epoch,
             [answer, done = std::move(done)](const Result<EpochEnd>& end) mutable {

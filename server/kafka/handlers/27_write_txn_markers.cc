@@ -1,6 +1,6 @@
-// WriteTxnMarkers, key 27, v1, at the leader of each partition: what `kafka-transactions abort`
-// sends. It only aborts, and through the coordinator, so that the transaction is aborted in all its
-// partitions. The coordinator's epoch is not looked at.
+// WriteTxnMarkers, key 27, v1 and v2, at the leader of each partition: what `kafka-transactions
+// abort` sends. It only aborts, and through the coordinator, so that the transaction is aborted in
+// all its partitions. The coordinator's epoch is not looked at.
 #include <memory>
 #include <utility>
 

@@ -1,6 +1,6 @@
-// TxnOffsetCommit, key 28, v0 to v5, at the group's coordinator. From version 3 on the producer
+// TxnOffsetCommit, key 28, v0 to v6, at the group's coordinator. From version 3 on the producer
 // names the member whose work it commits (KIP-447). Version 5 (transactions v2) adds the group to
-// the transaction; before, key 25 must have done so.
+// the transaction; before, key 25 must have done so. Version 6 names topics by id.
 #include <utility>
 
 #include "server/broker/group_broker.h"
@@ -37,7 +37,7 @@ StageOffsets QuestionOf(TxnOffsetCommitRequest& asked, int16_t version) {
 Code StagedCodeOf(GroupError error) {
   // Producers take REBALANCE_IN_PROGRESS for fatal. After this code they ask again.
   if (error == GroupError::kRebalanceInProgress) return Code::kCoordinatorLoadInProgress;
-  return error == GroupError::kTimeout ? Code::kCoordinatorNotAvailable : CodeOf(error);
+  return CodeOf(error);
 }
 
 /// `whole`: the code of the offsets that have none in `each`.
@@ -46,8 +46,9 @@ TxnOffsetCommitResponse ResponseOf(const TxnOffsetCommitRequest& request, Code w
   TxnOffsetCommitResponse response;
   auto next = each.begin();
   for (const TxnOffsetCommitRequest::Topic& topic : request.topics) {
-    TopicErrors& line = response.topics.emplace_back();
+    TxnOffsetCommitResponse::Topic& line = response.topics.emplace_back();
     line.name = topic.name;
+    line.id = topic.id;
     for (const TxnOffsetCommitRequest::Partition& partition : topic.partitions) {
       line.partitions.push_back(
           {partition.index, next == each.end() ? whole : StagedCodeOf(*next++)});
@@ -59,6 +60,9 @@ TxnOffsetCommitResponse ResponseOf(const TxnOffsetCommitRequest& request, Code w
 }  // namespace
 
 void HandleTxnOffsetCommit(Call<TxnOffsetCommitRequest> call) {
+  if (call.request.topics.empty() && call.version() >= TxnOffsetCommitRequest::kTopicIdsSince) {
+    return call.Answer({});  // none of their ids is known
+  }
   StageOffsets stage = QuestionOf(call.request, call.version());
   GroupBroker& groups = call.broker().groups();
   groups.Stage(

@@ -1,7 +1,9 @@
 // DescribeConfigs, key 32, v0 to v4, on any node. A topic's settings, each with where its value
 // comes from; of a node only what tells clients about its APIs.
 #include <algorithm>
+#include <array>
 #include <map>
+#include <string_view>
 #include <utility>
 
 #include "server/cluster/topic_config.h"
@@ -17,7 +19,13 @@ using Resource = DescribeConfigsRequest::Resource;
 using Config = DescribeConfigsResponse::Config;
 
 /// As Kafka numbers them.
-enum ConfigType : int8_t { kUnknownType = 0, kString = 2, kLong = 5, kList = 7 };
+enum ConfigType : int8_t { kBoolean = 1, kString = 2, kInt = 3, kLong = 5, kDouble = 6, kList = 7 };
+
+/// The numbers that have 32 bits in Kafka.
+constexpr auto kInts = std::to_array<std::string_view>(
+    {"compression.gzip.level", "compression.lz4.level", "compression.zstd.level",
+     "default.replication.factor", "index.interval.bytes", "max.message.bytes", "message.max.bytes",
+     "min.insync.replicas", "num.partitions", "segment.bytes", "segment.index.bytes"});
 
 bool IsWanted(const Resource& asked, const std::string& name) {
   return !asked.keys || asked.keys->empty() ||
@@ -25,9 +33,14 @@ bool IsWanted(const Resource& asked, const std::string& name) {
 }
 
 int8_t TypeOf(const std::string& name, const std::string& value) {
-  if (name == "cleanup.policy") return kList;
+  if (IsListConfig(name)) return kList;
+  if (name == "min.cleanable.dirty.ratio") return kDouble;
+  if (value == "true" || value == "false") return kBoolean;
   const bool number = !value.empty() && value.find_first_not_of("-0123456789") == std::string::npos;
-  return number ? kLong : kString;
+  if (!number) return kString;
+  // Some of them may be greater here than that type allows.
+  const bool fits = value.size() < 10 || (value.size() == 10 && value <= "2147483647");
+  return fits && std::ranges::count(kInts, name) > 0 ? kInt : kLong;
 }
 
 Config Describe(TopicConfigRow row, const DescribeConfigsRequest& request) {

@@ -1,4 +1,4 @@
-// DescribeLogDirs, key 35, v0 to v4: the data folder of the node that is asked, as its one log
+// DescribeLogDirs, key 35, v0 to v5: the data folder of the node that is asked, as its one log
 // directory, with the size of each replica's log in it. A size counts the entries of the log as
 // they were appended; what the store compresses, and what it has not yet given back, the disk knows
 // only as a whole. There is no lag between a log's end and the high watermark: a replica knows as

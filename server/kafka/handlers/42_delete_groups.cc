@@ -1,4 +1,4 @@
-// DeleteGroups, key 42, v0 to v2, at the coordinator of each group: the group goes with its
+// DeleteGroups, key 42, v0 to v3, at the coordinator of each group: the group goes with its
 // offsets. Refused while it has members.
 #include <memory>
 

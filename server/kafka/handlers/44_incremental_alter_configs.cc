@@ -1,7 +1,8 @@
 // IncrementalAlterConfigs, key 44, v0 and v1, on any node. SET and DELETE; APPEND and SUBTRACT
-// change lists, of which cleanup.policy is the only one.
+// change lists: cleanup.policy and the throttled replicas.
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "server/cluster/topic_config.h"
 #include "server/kafka/handlers/config_resources.h"
@@ -12,9 +13,7 @@ namespace {
 
 using Operation = IncrementalAlterConfigsRequest::Operation;
 
-constexpr std::string_view kListConfig = "cleanup.policy";
-/// Longer than any value that it may have.
-constexpr size_t kLongList = 100;
+constexpr size_t kLongestList = 64 << 10;
 
 std::vector<std::string> Split(const std::string& list) {
   std::vector<std::string> words;
@@ -27,11 +26,12 @@ std::vector<std::string> Split(const std::string& list) {
 }
 
 std::string ChangedList(const std::string& now, Operation operation, const std::string& named) {
-  if (named.size() > kLongList) return named;  // refused as it stands
   std::vector<std::string> words = Split(now);
-  for (const std::string& word : Split(named)) {
-    std::erase(words, word);
-    if (operation == Operation::kAppend) words.push_back(word);
+  const std::vector<std::string> changes = Split(named);
+  std::set<std::string> changed(changes.begin(), changes.end());
+  std::erase_if(words, [&changed](const std::string& word) { return changed.contains(word); });
+  for (const std::string& word : changes) {
+    if (operation == Operation::kAppend && changed.erase(word) > 0) words.push_back(word);
   }
   std::string list;
   for (const std::string& word : words) list += (list.empty() ? "" : ",") + word;
@@ -72,12 +72,16 @@ ConfigChanger::Resource Read(const Broker& broker,
     }
     const bool known =
         config.operation == Operation::kAppend || config.operation == Operation::kSubtract;
-    if (!known || config.name != kListConfig) {
+    if (!known || !IsListConfig(config.name)) {
       return refuse(Code::kInvalidConfig,
                     "'" + config.name + "' is not a list: it can be set and deleted only");
     }
-    resource.changes[config.name] =
-        ChangedList(ValueNow(broker, asked.name, config.name), config.operation, *config.value);
+    const std::string now = ValueNow(broker, asked.name, config.name);
+    if (config.value->size() + (config.operation == Operation::kAppend ? now.size() : 0) >
+        kLongestList) {
+      return refuse(Code::kInvalidConfig, "'" + config.name + "' would be longer than 64 KiB");
+    }
+    resource.changes[config.name] = ChangedList(now, config.operation, *config.value);
   }
   return resource;
 }

@@ -1,5 +1,6 @@
-// AlterPartitionReassignments, key 45, v0, on any node: each partition moves by joint consensus,
-// and the answer comes when the move is decided, not when it is done (ListPartitionReassignments).
+// AlterPartitionReassignments, key 45, v0 and v1, on any node: each partition moves by joint
+// consensus, and the answer comes when the move is decided, not when it is done
+// (ListPartitionReassignments).
 #include <algorithm>
 #include <memory>
 #include <vector>
@@ -48,6 +49,14 @@ constexpr char kOtherNumber[] =
     "this move changes how many replicas the partition has; reassign it to those that it shall "
     "have";
 
+/// Whether the partition exists, and has another number of replicas than `count`.
+bool HasOtherNumber(const Broker& broker, const TopicPartition& where, size_t count) {
+  const auto topic = broker.metadata()->FindTopic(where.topic);
+  const auto number = static_cast<size_t>(where.partition);
+  return topic != nullptr && number < topic->partitions.size() &&
+         topic->partitions[number].replicas.size() != count;
+}
+
 /// Undoes the move under way. `done` once the answer says how that went.
 void GiveUpMove(Broker& broker, const TopicPartition& where, Answer* answer, Callback<> done) {
   broker.InspectPartition(where, [&broker, where, answer, done = std::move(done)](
@@ -80,6 +89,8 @@ void GiveUpMove(Broker& broker, const TopicPartition& where, Answer* answer, Cal
 void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> call) {
   auto work = std::make_shared<AlterReassignmentsWork>(std::move(call));
   const auto& topics = work->call.request.topics;
+  const bool any_number = work->call.request.allow_replication_factor_change;
+  work->response.allow_replication_factor_change = any_number;
   int partitions = 0;
   work->response.topics.resize(topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
@@ -97,6 +108,12 @@ void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> 
       answer->index = asked.index;
       if (!asked.replicas) {
         GiveUpMove(work->call.broker(), where, answer, [work, left] { left->Done(); });
+        continue;
+      }
+      if (!any_number && HasOtherNumber(work->call.broker(), where, asked.replicas->size())) {
+        answer->error_code = Code::kInvalidReplicationFactor;
+        answer->error_message = "this changes the number of replicas, which the request forbids";
+        left->Done();
         continue;
       }
       std::vector<NodeId> replicas(asked.replicas->begin(), asked.replicas->end());

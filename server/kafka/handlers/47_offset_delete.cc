@@ -21,12 +21,18 @@ void HandleOffsetDelete(Call<OffsetDeleteRequest> call) {
     response.error_code = CodeOf(errors.error);
     if (errors.error != GroupError::kNone) return call.Answer(response);
     auto each = errors.each.begin();
+    const ClusterMetadataPtr metadata = call.broker().metadata();
     for (const OffsetDeleteRequest::Topic& topic : call.request.topics) {
       OffsetDeleteResponse::Topic& line = response.topics.emplace_back();
       line.name = topic.name;
+      const auto known = metadata->FindTopic(topic.name);
       for (const OffsetDeleteRequest::Partition& partition : topic.partitions) {
         const GroupError error = each == errors.each.end() ? errors.error : *each++;
-        line.partitions.push_back({partition.index, CodeOf(error)});
+        const bool exists = known != nullptr && partition.index >= 0 &&
+                            static_cast<size_t>(partition.index) < known->partitions.size();
+        const bool unknown = error == GroupError::kNone && !exists;
+        line.partitions.push_back(
+            {partition.index, unknown ? Code::kUnknownTopicOrPartition : CodeOf(error)});
       }
     }
     call.Answer(response);

@@ -66,6 +66,16 @@ std::vector<NodeEndpoint> ClusterView::Nodes() const {
   return nodes;
 }
 
+std::vector<NodeEndpoint> ClusterView::AbsentNodes() const {
+  std::vector<NodeEndpoint> nodes;
+  for (const auto& [id, node] : metadata_->nodes) {
+    if (!only_live_ || live_.contains(id)) continue;
+    auto endpoint = RegisteredEndpoint(&node, connection_, broker_.self());
+    if (endpoint) nodes.push_back(*std::move(endpoint));
+  }
+  return nodes;
+}
+
 std::optional<NodeEndpoint> ClusterView::EndpointOf(NodeId node) const {
   if (!live_.contains(node)) return std::nullopt;
   return RegisteredEndpoint(metadata_->FindNode(node), connection_, broker_.self());
@@ -132,6 +142,13 @@ Code CheckLeaderEpoch(const Broker& broker, const TopicPartition& where, int32_t
   if (!leader || leader->node != broker.self()) return Code::kNone;
   if (epoch < leader->epoch) return Code::kFencedLeaderEpoch;
   return epoch > leader->epoch ? Code::kUnknownLeaderEpoch : Code::kNone;
+}
+
+bool IsInternalPartition(const ClusterMetadata& metadata, const TopicPartition& where) {
+  if (!IsInternalTopic(where.topic)) return false;
+  const auto topic = metadata.FindTopic(where.topic);
+  return topic != nullptr && topic->kind != TopicKind::kRecords && where.partition >= 0 &&
+         static_cast<size_t>(where.partition) < topic->partitions.size();
 }
 
 int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& metadata) {

@@ -48,6 +48,8 @@ class ClusterView {
   /// may be cut off: it names all, for clients forget whom they are not told, and would stay with
   /// it.
   std::vector<NodeEndpoint> Nodes() const;
+  /// The others that told it, which are not heard from.
+  std::vector<NodeEndpoint> AbsentNodes() const;
   /// nullopt: it is not heard from, or never told where.
   std::optional<NodeEndpoint> EndpointOf(NodeId node) const;
   /// One of Nodes() in any case: librdkafka waits minutes for a controller that it is not told how
@@ -81,6 +83,9 @@ void AddEndpoint(const NodeEndpoint& endpoint, std::vector<NodeEndpoint>* endpoi
 /// kNone, or what a client must be told whose knowledge of the leader is older or newer than this
 /// node's. -1: it knows nothing.
 Code CheckLeaderEpoch(const Broker& broker, const TopicPartition& where, int32_t epoch);
+
+/// Whether it is a partition of one of the cluster's own topics, which clients read as empty.
+bool IsInternalPartition(const ClusterMetadata& metadata, const TopicPartition& where);
 
 /// How many replicas a topic gets whose maker says nothing, or -1.
 int32_t DefaultReplicas(const HandlerContext& shared, const ClusterMetadata& metadata);

@@ -47,7 +47,8 @@ bool IsIgnoredBrokerConfig(const std::string& name) {
 ConfigRefusal CheckMinInSync(int32_t replication_factor, const std::string& value) {
   int32_t wanted = 0;
   std::from_chars(value.data(), value.data() + value.size(), wanted);
-  const Status valid = CheckMinInsyncReplicas(wanted, replication_factor);
+  const Status valid = CheckMinInsyncReplicas(
+      EffectiveMinInsyncReplicas(wanted, replication_factor), replication_factor);
   if (valid.ok()) return {};
   return {Code::kInvalidConfig, valid.error().message};
 }

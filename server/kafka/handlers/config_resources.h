@@ -54,4 +54,9 @@ class ConfigChanger : public std::enable_shared_from_this<ConfigChanger> {
   AlterConfigsResponse response_;
 };
 
+/// Whether a topic's setting is a list with commas.
+inline bool IsListConfig(const std::string& name) {
+  return name == "cleanup.policy" || name.ends_with(".replication.throttled.replicas");
+}
+
 }  // namespace jangada::server::kafka

@@ -12,6 +12,7 @@
 namespace jangada::server::kafka {
 namespace {
 
+constexpr int16_t kFirstWithStorageError = 6;
 constexpr int16_t kFirstWithIds = 13;
 /// Read ahead by one partition that a fetch waited for.
 constexpr size_t kWaitReadBytes = 1 << 20;
@@ -35,7 +36,8 @@ void FetchWork::Start() {
       std::clamp<int64_t>(int64_t{request.max_wait_ms} * 1000, 0, kMaxFetchWaitUs);
   deadline_us_ = call_.shared().NowUs() + wait_us;
   min_bytes_ = static_cast<size_t>(std::max(request.min_bytes, 0));
-  max_bytes_ = std::min(static_cast<size_t>(std::max(request.max_bytes, 0)), kMaxKafkaFetchBytes);
+  // A limit of 0 lets the first batch pass, as any other does.
+  max_bytes_ = std::min(static_cast<size_t>(std::max(request.max_bytes, 1)), kMaxKafkaFetchBytes);
   min_bytes_ = std::min(min_bytes_, max_bytes_);
   read_committed_ = request.isolation_level == kReadCommitted;
   Prepare();
@@ -52,6 +54,7 @@ void FetchWork::Start() {
 void FetchWork::Prepare() {
   const ClusterView view(call_);
   const bool by_id = call_.version() >= kFirstWithIds;
+  if (!call_.request.rack_id.empty()) nearest_.emplace(call_, view);
   response_.topics.reserve(call_.request.topics.size());
   for (const FetchRequest::Topic& topic : call_.request.topics) {
     FetchResponse::Topic& answer = response_.topics.emplace_back();
@@ -64,29 +67,40 @@ void FetchWork::Prepare() {
                 .place = answer.partitions.size(),
                 .where = {name, asked.index},
                 .offset = asked.fetch_offset,
-                .max_bytes = static_cast<size_t>(std::max(asked.max_bytes, 0))};
+                .max_bytes = static_cast<size_t>(std::max(asked.max_bytes, 1))};
       FetchResponse::Partition& partition = answer.partitions.emplace_back();
       partition.index = asked.index;
       partition.records.emplace();
       if (read_committed_) partition.aborted_transactions.emplace();
-      const Code code =
-          by_id && known == nullptr ? Code::kUnknownTopicId : Check(part.where, asked);
-      if (code != Code::kNone) {
-        Fail(part, code);
+      if (by_id && known == nullptr) {
+        Fail(part, Code::kUnknownTopicId);
       } else {
-        parts_.push_back(std::move(part));
+        Admit(std::move(part), asked, view);
       }
     }
   }
 }
 
-Code FetchWork::Check(const TopicPartition& where, const FetchRequest::Partition& asked) const {
-  return CheckLeaderEpoch(call_.broker(), where, asked.current_leader_epoch);
+void FetchWork::Admit(Part part, const FetchRequest::Partition& asked, const ClusterView& view) {
+  const Code code = CheckLeaderEpoch(call_.broker(), part.where, asked.current_leader_epoch);
+  if (code != Code::kNone) return Fail(part, code);
+  if (IsInternalPartition(view.metadata(), part.where)) {
+    if (part.offset != 0) return Fail(part, Code::kOffsetOutOfRange);
+    FetchResponse::Partition& answer = AnswerOf(part);
+    answer.high_watermark = answer.last_stable_offset = answer.log_start_offset = 0;
+    internal_ = std::move(part.where);
+    return;
+  }
+  if (nearest_) part.route = nearest_->RouteOf(part.where, asked);
+  if (part.route.refusal != Code::kNone) return Fail(part, part.route.refusal);
+  parts_.push_back(std::move(part));
 }
 
 void FetchWork::Fail(const Part& part, Code code) {
-  failed_ = true;
-  AnswerOf(part).error_code = code;
+  urgent_ = true;
+  const bool unknown_to_client =
+      code == Code::kKafkaStorageError && call_.version() < kFirstWithStorageError;
+  AnswerOf(part).error_code = unknown_to_client ? Code::kNotLeaderOrFollower : code;
 }
 
 /// Replaces what the part had. REQUIRES: the lock, or nobody else yet.
@@ -98,6 +112,11 @@ void FetchWork::Take(Part* part, Result<FetchResult> result) {
   answer.high_watermark = result->high_watermark;
   answer.last_stable_offset = result->last_stable_offset;
   answer.log_start_offset = result->log_start_offset;
+  if (result->read_from && nearest_) {
+    urgent_ = true;
+    answer.preferred_read_replica = result->read_from->value();
+    nearest_->OnSentToFollower(part->where, part->offset);
+  }
   part->batches = std::move(result->batches);
   part->aborted = std::move(result->aborted);
   for (const FetchedBatch& batch : part->batches) part->bytes += batch.bytes.size();
@@ -127,14 +146,17 @@ std::vector<PartitionFetch> FetchWork::PlanRound() {
     if (room > 0) next_ = index + 1;
     const FetchResponse::Partition& known = AnswerOf(part);
     const int64_t end = read_committed_ ? known.last_stable_offset : known.high_watermark;
-    const bool has_records = known.error_code == Code::kNone && end > part.offset;
+    const bool has_records =
+        known.error_code == Code::kNone && known.preferred_read_replica < 0 && end > part.offset;
     if (!first_round_ && !has_records) continue;
     const size_t bytes = std::min(part.max_bytes, room);
     reads.push_back({{.where = part.where,
                       .offset = part.offset,
                       .max_bytes = bytes,
                       .at_least_one_batch = room > 0,
-                      .read_committed = read_committed_},
+                      .read_committed = read_committed_,
+                      .follower_may_serve = part.route.follower_may_serve,
+                      .nearer = first_round_ ? part.route.nearer : std::vector<NodeId>()},
                      [work = shared_from_this(), index](Result<FetchResult> result) {
                        work->OnRead(index, std::move(result));
                      }});
@@ -159,10 +181,12 @@ void FetchWork::AfterReading() {
   bool wait = false;
   {
     const std::lock_guard lock(mutex_);
-    wait = !failed_ && bytes_ < min_bytes_ && left_us > 0 && !parts_.empty();
+    wait = !urgent_ && bytes_ < min_bytes_ && left_us > 0;
     share_.ShrinkTo(bytes_);
   }
-  wait ? Wait(left_us) : Finish();
+  if (wait && !parts_.empty()) return Wait(left_us);
+  if (wait && internal_) return WaitForNothing(*internal_, left_us);
+  Finish();
 }
 
 // ---- waiting for more ----
@@ -185,13 +209,20 @@ void FetchWork::Wait(int64_t left_us) {
             .min_bytes = part.awaited,
             .max_wait_us = left_us,
             .abandoned = waiters_,
-            .read_committed = read_committed_},
+            .read_committed = read_committed_,
+            .follower_may_serve = part.route.follower_may_serve},
            [work = shared_from_this(), wait, index = asks.size()](Result<FetchResult> result) {
              work->OnWaited(wait, index, std::move(result));
            }});
     }
   }
   call_.broker().FetchAll(std::move(asks));
+}
+
+/// A reader of internal topics alone would ask again at once.
+void FetchWork::WaitForNothing(const TopicPartition& internal, int64_t left_us) {
+  call_.broker().Fetch({.where = internal, .max_wait_us = left_us, .internal_is_empty = true},
+                       [work = shared_from_this()](const Result<FetchResult>&) { work->Finish(); });
 }
 
 void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result) {
@@ -206,7 +237,7 @@ void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result
     Take(&part, std::move(result));
     // With less than it was asked for it can't wait: the next batch is too large, or too many wait.
     const bool waits_no_more = part.bytes < part.awaited || left_us <= 0;
-    done = failed_ || bytes_ >= min_bytes_ || waits_no_more || call_.gone()->cancelled();
+    done = urgent_ || bytes_ >= min_bytes_ || waits_no_more || call_.gone()->cancelled();
   }
   done ? Finish() : Wait(left_us);
 }
@@ -247,6 +278,7 @@ void FetchWork::NameLeaders() {
   for (const Part& part : parts_) {
     FetchResponse::Partition& answer = AnswerOf(part);
     if (answer.error_code != Code::kNotLeaderOrFollower) continue;
+    if (nearest_) answer.preferred_read_replica = nearest_->SendOn(part.where);
     const auto hint = HintFor(call_.broker(), call_.connection(), part.where);
     if (!hint) continue;
     answer.current_leader = hint->leader;

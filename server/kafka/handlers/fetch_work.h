@@ -8,9 +8,11 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "server/kafka/call.h"
+#include "server/kafka/handlers/nearest_replica.h"
 #include "server/kafka/protocol/messages/01_fetch.h"
 
 namespace jangada::server::kafka {
@@ -32,11 +34,12 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     std::vector<AbortedRecords> aborted;
     size_t bytes = 0;    // of its batches
     size_t awaited = 0;  // bytes that the wait under way asked it for
+    NearestReplica::Route route = {};
   };
 
   void Prepare();
-  /// A partition that the broker need not be asked about.
-  Code Check(const TopicPartition& where, const FetchRequest::Partition& asked) const;
+  /// Keeps the part if the broker must be asked about it, and else answers it.
+  void Admit(Part part, const FetchRequest::Partition& asked, const ClusterView& view);
   FetchResponse::Partition& AnswerOf(const Part& part) {
     return response_.topics[part.topic].partitions[part.place];
   }
@@ -49,6 +52,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void AfterReading();
 
   void Wait(int64_t left_us);
+  void WaitForNothing(const TopicPartition& internal, int64_t left_us);
   void OnWaited(uint64_t wait, size_t index, Result<FetchResult> result);
 
   void Finish();
@@ -59,12 +63,14 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   size_t max_bytes_ = 0;
   size_t min_bytes_ = 0;
   bool read_committed_ = false;
+  std::optional<NearestReplica> nearest_;   // if the reader names its rack
+  std::optional<TopicPartition> internal_;  // one of the cluster's own partitions, if any is read
 
   std::mutex mutex_;  // guards the rest
   FetchResponse response_;
   std::vector<Part> parts_;
   AnswerBudget::Share share_;
-  bool failed_ = false;
+  bool urgent_ = false;    // a partition has failed, or is to be read elsewhere
   size_t bytes_ = 0;       // of all batches taken
   size_t next_ = 0;        // the first part that was not given any bytes yet
   size_t unanswered_ = 0;  // reads of this round, and one while ReadMore hands them over

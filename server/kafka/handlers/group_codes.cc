@@ -8,8 +8,9 @@ Code CodeOf(GroupError error) {
     case GroupError::kNotCoordinator: return Code::kNotCoordinator;
     case GroupError::kLoading: return Code::kCoordinatorLoadInProgress;
     case GroupError::kNotAvailable: return Code::kCoordinatorNotAvailable;
-    // Only of commits and deletions, which all clients repeat after it.
-    case GroupError::kTimeout: return Code::kRequestTimedOut;
+    // Of commits and deletions, which may be repeated. All clients do so after this code, while
+    // franz-go and Java's admin client hand REQUEST_TIMED_OUT to the program.
+    case GroupError::kTimeout: return Code::kCoordinatorNotAvailable;
     case GroupError::kUnknownMember: return Code::kUnknownMemberId;
     case GroupError::kIllegalGeneration: return Code::kIllegalGeneration;
     case GroupError::kRebalanceInProgress: return Code::kRebalanceInProgress;

@@ -43,13 +43,16 @@
 #include "server/kafka/protocol/messages/46_list_partition_reassignments.h"
 #include "server/kafka/protocol/messages/47_offset_delete.h"
 #include "server/kafka/protocol/messages/48_describe_client_quotas.h"
+#include "server/kafka/protocol/messages/49_alter_client_quotas.h"
 #include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
+#include "server/kafka/protocol/messages/55_describe_quorum.h"
 #include "server/kafka/protocol/messages/60_describe_cluster.h"
 #include "server/kafka/protocol/messages/61_describe_producers.h"
 #include "server/kafka/protocol/messages/65_describe_transactions.h"
 #include "server/kafka/protocol/messages/66_list_transactions.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
+#include "server/kafka/protocol/messages/76_share_group_heartbeat.h"
 
 namespace jangada::server::kafka {
 
@@ -93,12 +96,15 @@ void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> 
 void HandleListPartitionReassignments(Call<ListPartitionReassignmentsRequest> call);
 void HandleOffsetDelete(Call<OffsetDeleteRequest> call);
 void HandleDescribeClientQuotas(Call<DescribeClientQuotasRequest> call);
+void HandleAlterClientQuotas(Call<AlterClientQuotasRequest> call);
 void HandleDescribeUserScramCredentials(Call<DescribeUserScramCredentialsRequest> call);
 void HandleAlterUserScramCredentials(Call<AlterUserScramCredentialsRequest> call);
+void HandleDescribeQuorum(Call<DescribeQuorumRequest> call);
 void HandleDescribeCluster(Call<DescribeClusterRequest> call);
 void HandleDescribeProducers(Call<DescribeProducersRequest> call);
 void HandleDescribeTransactions(Call<DescribeTransactionsRequest> call);
 void HandleListTransactions(Call<ListTransactionsRequest> call);
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call);
+void HandleShareGroupHeartbeat(Call<ShareGroupHeartbeatRequest> call);
 
 }  // namespace jangada::server::kafka

@@ -86,8 +86,15 @@ enum class Code : int16_t {
   kUnknownTopicId = 100,
   kInconsistentTopicId = 103,
   kTransactionalIdNotFound = 105,
+  kFencedMemberEpoch = 110,
+  kUnreleasedInstanceId = 111,
+  kUnsupportedAssignor = 112,
+  kStaleMemberEpoch = 113,
+  kMismatchedEndpointType = 114,
   kUnsupportedEndpointType = 115,
   kTransactionAbortable = 120,
+  kRebootstrapRequired = 129,
+  kInvalidRegularExpression = 128,
 };
 
 /// What a call of the broker on a partition ended in (produce, fetch, offsets).

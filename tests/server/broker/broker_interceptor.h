@@ -107,6 +107,9 @@ class BrokerInterceptor final : public Broker {
     real_.FindEpochEnd(std::move(where), epoch, std::move(done));
   }
   void InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) override;
+  void InspectController(Callback<Result<PartitionView>> done) override {
+    real_.InspectController(std::move(done));
+  }
   void HandOver(TopicPartition where, NodeId to, Callback<Status> done) override;
 
   ClusterMetadataPtr metadata() const override;

@@ -49,11 +49,13 @@
 #include "server/kafka/protocol/messages/48_describe_client_quotas.h"
 #include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
+#include "server/kafka/protocol/messages/55_describe_quorum.h"
 #include "server/kafka/protocol/messages/60_describe_cluster.h"
 #include "server/kafka/protocol/messages/61_describe_producers.h"
 #include "server/kafka/protocol/messages/65_describe_transactions.h"
 #include "server/kafka/protocol/messages/66_list_transactions.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
+#include "server/kafka/protocol/messages/76_share_group_heartbeat.h"
 #include "tests/server/kafka/golden.h"
 
 namespace jangada::server::kafka::testing {
@@ -111,9 +113,9 @@ inline const std::map<int16_t, Try>& Tries() {
              AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest,
              ElectLeadersRequest, DeleteGroupsRequest, OffsetDeleteRequest,
              IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
-             ListPartitionReassignmentsRequest, DescribeClusterRequest,
-             DescribeTopicPartitionsRequest, SaslHandshakeRequest, DescribeAclsRequest,
-             CreateAclsRequest, DeleteAclsRequest, SaslAuthenticateRequest,
+             ListPartitionReassignmentsRequest, DescribeClusterRequest, DescribeQuorumRequest,
+             ShareGroupHeartbeatRequest, DescribeTopicPartitionsRequest, SaslHandshakeRequest,
+             DescribeAclsRequest, CreateAclsRequest, DeleteAclsRequest, SaslAuthenticateRequest,
              DescribeClientQuotasRequest, DescribeUserScramCredentialsRequest,
              AlterUserScramCredentialsRequest, AddPartitionsToTxnRequest, AddOffsetsToTxnRequest,
              EndTxnRequest, WriteTxnMarkersRequest, TxnOffsetCommitRequest,

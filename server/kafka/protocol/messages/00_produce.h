@@ -34,7 +34,10 @@ struct ProduceResponse {
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 12}), v(m.id, {.since = 13}), v(m.partitions);
+    }
   };
 
   std::vector<Topic> topics;
@@ -49,6 +52,7 @@ struct ProduceResponse {
 struct ProduceRequest {
   static constexpr int16_t kKey = 0;
   static constexpr int16_t kFlexibleSince = 9;
+  static constexpr int16_t kTopicIdsSince = 13;
   using Response = ProduceResponse;
 
   struct Partition {
@@ -59,7 +63,10 @@ struct ProduceRequest {
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 12}), v(m.id, {.since = 13}), v(m.partitions);
+    }
   };
 
   std::optional<std::string> transactional_id;

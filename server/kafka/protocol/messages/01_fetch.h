@@ -88,6 +88,8 @@ struct FetchRequest {
     int32_t last_fetched_epoch = -1;
     int64_t log_start_offset = -1;  // of a follower
     int32_t max_bytes = 0;
+    std::optional<Uuid> replica_directory_id = {};  // of a follower
+    std::optional<int64_t> high_watermark = {};     // of a follower
     static void Fields(auto& m, auto& v) {
       v(m.index);
       v(m.current_leader_epoch, {.since = 9});
@@ -95,6 +97,8 @@ struct FetchRequest {
       v(m.last_fetched_epoch, {.since = 12});
       v(m.log_start_offset, {.since = 5});
       v(m.max_bytes);
+      v.Tagged(0, m.replica_directory_id, {.since = 17});
+      v.Tagged(1, m.high_watermark, {.since = 18});
     }
   };
   struct Topic {

@@ -54,8 +54,10 @@ struct ListOffsetsRequest {
   int32_t replica_id = -1;
   int8_t isolation_level = 0;
   std::vector<Topic> topics;
+  int32_t timeout_ms = 0;  // for tiered storage
   static void Fields(auto& m, auto& v) {
     v(m.replica_id), v(m.isolation_level, {.since = 2}), v(m.topics);
+    v(m.timeout_ms, {.since = 10});
   }
 };
 

@@ -55,6 +55,7 @@ struct MetadataResponse {
   int32_t controller_id = -1;
   std::vector<Topic> topics;
   int32_t cluster_authorized_operations = kOperationsNotAsked;
+  Code error_code = Code::kNone;
   static void Fields(auto& m, auto& v) {
     v(m.throttle_time_ms, {.since = 3});
     v(m.brokers);
@@ -62,6 +63,7 @@ struct MetadataResponse {
     v(m.controller_id, {.since = 1});
     v(m.topics);
     v(m.cluster_authorized_operations, {.since = 8, .until = 10});
+    v(m.error_code, {.since = 13});
   }
 };
 

@@ -17,7 +17,10 @@ struct OffsetCommitResponse {
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 9}), v(m.id, {.since = 10}), v(m.partitions);
+    }
   };
 
   int32_t throttle_time_ms = 0;
@@ -28,6 +31,7 @@ struct OffsetCommitResponse {
 struct OffsetCommitRequest {
   static constexpr int16_t kKey = 8;
   static constexpr int16_t kFlexibleSince = 8;
+  static constexpr int16_t kTopicIdsSince = 10;
   using Response = OffsetCommitResponse;
 
   struct Partition {
@@ -46,7 +50,10 @@ struct OffsetCommitRequest {
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 9}), v(m.id, {.since = 10}), v(m.partitions);
+    }
   };
 
   std::string group_id;

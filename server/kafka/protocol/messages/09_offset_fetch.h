@@ -25,7 +25,10 @@ struct OffsetFetchResponse {
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 9}), v(m.id, {.since = 10}), v(m.partitions);
+    }
   };
   struct Group {
     std::string group_id;
@@ -49,12 +52,16 @@ struct OffsetFetchResponse {
 struct OffsetFetchRequest {
   static constexpr int16_t kKey = 9;
   static constexpr int16_t kFlexibleSince = 6;
+  static constexpr int16_t kTopicIdsSince = 10;
   using Response = OffsetFetchResponse;
 
   struct Topic {
     std::string name;
     std::vector<int32_t> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 9}), v(m.id, {.since = 10}), v(m.partitions);
+    }
   };
   struct Group {
     std::string group_id;

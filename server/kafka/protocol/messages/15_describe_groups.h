@@ -28,8 +28,10 @@ struct DescribeGroupsResponse {
     std::string protocol_data;  // the protocol that was chosen
     std::vector<Member> members;
     int32_t authorized_operations = kOperationsNotAsked;
+    std::optional<std::string> error_message = {};
     static void Fields(auto& m, auto& v) {
-      v(m.error_code), v(m.group_id), v(m.group_state), v(m.protocol_type), v(m.protocol_data);
+      v(m.error_code), v(m.error_message, {.since = 6, .nullable_since = 6});
+      v(m.group_id), v(m.group_state), v(m.protocol_type), v(m.protocol_data);
       v(m.members), v(m.authorized_operations, {.since = 3});
     }
   };

@@ -55,8 +55,12 @@ struct ApiVersionsRequest {
 
   std::string client_software_name;
   std::string client_software_version;
+  // Whom the client believes it has reached; both or neither.
+  std::optional<std::string> cluster_id = {};
+  int32_t node_id = -1;
   static void Fields(auto& m, auto& v) {
     v(m.client_software_name, {.since = 3}), v(m.client_software_version, {.since = 3});
+    v(m.cluster_id, {.since = 5, .nullable_since = 5}), v(m.node_id, {.since = 5});
   }
 };
 

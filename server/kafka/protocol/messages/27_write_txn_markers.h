@@ -31,8 +31,10 @@ struct WriteTxnMarkersRequest {
     bool commit = false;
     std::vector<TopicIndexes> topics;
     int32_t coordinator_epoch = -1;
+    int8_t transaction_version = 0;
     static void Fields(auto& m, auto& v) {
       v(m.producer_id), v(m.producer_epoch), v(m.commit), v(m.topics), v(m.coordinator_epoch);
+      v(m.transaction_version, {.since = 2});
     }
   };
 

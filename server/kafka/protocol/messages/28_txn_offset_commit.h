@@ -8,7 +8,15 @@
 namespace jangada::server::kafka {
 
 struct TxnOffsetCommitResponse {
-  using Topic = TopicErrors;
+  struct Topic {
+    using Partition = TopicErrors::Partition;
+    std::string name;
+    std::vector<Partition> partitions;
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 5}), v(m.id, {.since = 6}), v(m.partitions);
+    }
+  };
 
   int32_t throttle_time_ms = 0;
   std::vector<Topic> topics;
@@ -18,6 +26,7 @@ struct TxnOffsetCommitResponse {
 struct TxnOffsetCommitRequest {
   static constexpr int16_t kKey = 28;
   static constexpr int16_t kFlexibleSince = 3;
+  static constexpr int16_t kTopicIdsSince = 6;
   using Response = TxnOffsetCommitResponse;
 
   struct Partition {
@@ -34,7 +43,10 @@ struct TxnOffsetCommitRequest {
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;
-    static void Fields(auto& m, auto& v) { v(m.name), v(m.partitions); }
+    Uuid id = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.name, {.until = 5}), v(m.id, {.since = 6}), v(m.partitions);
+    }
   };
 
   std::string transactional_id;

@@ -26,9 +26,11 @@ struct DescribeLogDirsResponse {
     std::vector<Topic> topics;
     int64_t total_bytes = -1;
     int64_t usable_bytes = -1;
+    bool is_cordoned = false;
     static void Fields(auto& m, auto& v) {
       v(m.error_code), v(m.log_dir), v(m.topics);
       v(m.total_bytes, {.since = 4}), v(m.usable_bytes, {.since = 4});
+      v(m.is_cordoned, {.since = 5});
     }
   };
 

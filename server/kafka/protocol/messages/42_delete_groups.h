@@ -11,7 +11,10 @@ struct DeleteGroupsResponse {
   struct Result {
     std::string group_id;
     Code error_code = Code::kNone;
-    static void Fields(auto& m, auto& v) { v(m.group_id), v(m.error_code); }
+    std::optional<std::string> error_message = {};
+    static void Fields(auto& m, auto& v) {
+      v(m.group_id), v(m.error_code), v(m.error_message, {.since = 3, .nullable_since = 3});
+    }
   };
 
   int32_t throttle_time_ms = 0;

@@ -26,9 +26,10 @@ struct AlterPartitionReassignmentsResponse {
   Code error_code = Code::kNone;
   std::optional<std::string> error_message;
   std::vector<Topic> topics;
+  bool allow_replication_factor_change = true;
   static void Fields(auto& m, auto& v) {
-    v(m.throttle_time_ms), v(m.error_code), v(m.error_message, {.nullable_since = 0});
-    v(m.topics);
+    v(m.throttle_time_ms), v(m.allow_replication_factor_change, {.since = 1});
+    v(m.error_code), v(m.error_message, {.nullable_since = 0}), v(m.topics);
   }
 };
 
@@ -50,7 +51,10 @@ struct AlterPartitionReassignmentsRequest {
 
   int32_t timeout_ms = 60'000;
   std::vector<Topic> topics;
-  static void Fields(auto& m, auto& v) { v(m.timeout_ms), v(m.topics); }
+  bool allow_replication_factor_change = true;
+  static void Fields(auto& m, auto& v) {
+    v(m.timeout_ms), v(m.allow_replication_factor_change, {.since = 1}), v(m.topics);
+  }
 };
 
 }  // namespace jangada::server::kafka

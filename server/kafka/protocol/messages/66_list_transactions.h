@@ -33,8 +33,10 @@ struct ListTransactionsRequest {
   std::vector<std::string> state_filters;
   std::vector<int64_t> producer_id_filters;
   int64_t duration_filter_ms = -1;
+  std::optional<std::string> transactional_id_pattern = {};
   static void Fields(auto& m, auto& v) {
     v(m.state_filters), v(m.producer_id_filters), v(m.duration_filter_ms, {.since = 1});
+    v(m.transactional_id_pattern, {.since = 2, .nullable_since = 2});
   }
 };
 

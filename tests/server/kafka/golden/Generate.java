@@ -20,7 +20,6 @@ import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
 import org.apache.kafka.common.protocol.types.*;
-import org.apache.kafka.common.record.MemoryRecords;
 
 public class Generate {
   static boolean full;
@@ -64,13 +63,14 @@ public class Generate {
     }
   }
 
-  /** Field by field: the schemas do not show that a struct may be null (a byte before it says whether it is). */
+  /** Field by field: older schemas do not show that a struct may be null (a byte before it says whether it is). */
   static ByteBuffer write(Schema schema) {
     ByteBuffer buffer = ByteBuffer.allocate(1 << 16);
     for (BoundField field : schema.fields()) {
       Type type = field.def.type;
-      if (type instanceof Schema) buffer.put((byte) (full ? 1 : -1));
-      if (!(type instanceof Schema) || full) type.write(buffer, type.validate(value(type)));
+      boolean unmarked = type instanceof Schema && !type.isNullable();
+      if (unmarked) buffer.put((byte) (full ? 1 : -1));
+      if (!unmarked || full) type.write(buffer, type.validate(value(type)));
     }
     buffer.flip();
     return buffer;
@@ -107,6 +107,13 @@ public class Generate {
     return ByteBuffer.wrap(content);
   }
 
+  /** Their class is in another package from Kafka 4.3 on, so the type reads them. */
+  static Object records() {
+    ByteBuffer sized = ByteBuffer.allocate(1 << 16);
+    Type.BYTES.write(sized, bytes());
+    return Type.RECORDS.read(sized.flip());
+  }
+
   static Object value(Type type) {
     if (!full && type.isNullable()) return null;
     if (type instanceof Schema) return fill((Schema) type);
@@ -120,7 +127,7 @@ public class Generate {
                   : new Object[] {};
     }
     String name = type.toString();
-    if (name.endsWith("RECORDS")) return MemoryRecords.readableRecords((ByteBuffer) bytes());
+    if (name.endsWith("RECORDS")) return records();
     if (name.endsWith("BYTES")) return bytes();
     if (name.endsWith("STRING")) return text();
     if (!full) next = -1;

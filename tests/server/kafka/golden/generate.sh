@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the golden bytes in this folder anew, with the message classes of kafka-clients (3.9 for versions that
-# Kafka 4 dropped; where both have one they must agree). Needs Java 17 and Maven; no test runs it.
+# Kafka 4 dropped; where several have one they must agree). Needs Java 17 and Maven; no test runs it.
 #
 #   tests/server/kafka/golden/generate.sh [KEY|heads]...
 #
@@ -10,26 +10,27 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 
 messages=(
-  "0 00_produce 3 12" "1 01_fetch 4 16" "2 02_list_offsets 1 7" "3 03_metadata 0 12"
-  "8 08_offset_commit 1 9" "9 09_offset_fetch 1 9" "10 10_find_coordinator 0 4"
+  "0 00_produce 3 13" "1 01_fetch 4 18" "2 02_list_offsets 1 11" "3 03_metadata 0 13"
+  "8 08_offset_commit 1 10" "9 09_offset_fetch 1 10" "10 10_find_coordinator 0 6"
   "11 11_join_group 0 9" "12 12_heartbeat 0 4" "13 13_leave_group 0 5" "14 14_sync_group 0 5"
-  "15 15_describe_groups 0 5" "16 16_list_groups 0 5"
-  "18 18_api_versions 0 4" "19 19_create_topics 0 7" "20 20_delete_topics 0 6" "22 22_init_producer_id 0 5"
+  "15 15_describe_groups 0 6" "16 16_list_groups 0 5"
+  "18 18_api_versions 0 5" "19 19_create_topics 0 7" "20 20_delete_topics 0 6" "22 22_init_producer_id 0 5"
   "21 21_delete_records 0 2" "23 23_offset_for_leader_epoch 2 4" "32 32_describe_configs 0 4"
-  "33 33_alter_configs 0 2" "35 35_describe_log_dirs 0 4" "37 37_create_partitions 0 3"
-  "42 42_delete_groups 0 2"
+  "33 33_alter_configs 0 2" "35 35_describe_log_dirs 0 5" "37 37_create_partitions 0 3"
+  "42 42_delete_groups 0 3"
   "43 43_elect_leaders 0 2" "44 44_incremental_alter_configs 0 1"
-  "45 45_alter_partition_reassignments 0 0" "46 46_list_partition_reassignments 0 0"
-  "47 47_offset_delete 0 0" "60 60_describe_cluster 0 1" "75 75_describe_topic_partitions 0 0"
+  "45 45_alter_partition_reassignments 0 1" "46 46_list_partition_reassignments 0 0"
+  "47 47_offset_delete 0 0" "60 60_describe_cluster 0 2" "75 75_describe_topic_partitions 0 0"
   "17 17_sasl_handshake 0 1" "36 36_sasl_authenticate 0 2" "48 48_describe_client_quotas 0 1"
   "29 29_describe_acls 0 3" "30 30_create_acls 0 3" "31 31_delete_acls 0 3"
   "50 50_describe_user_scram_credentials 0 0" "51 51_alter_user_scram_credentials 0 0"
   "24 24_add_partitions_to_txn 0 3" "25 25_add_offsets_to_txn 0 4" "26 26_end_txn 0 5"
-  "27 27_write_txn_markers 1 1" "28 28_txn_offset_commit 0 5" "61 61_describe_producers 0 0"
-  "65 65_describe_transactions 0 0" "66 66_list_transactions 0 1"
+  "27 27_write_txn_markers 1 2" "28 28_txn_offset_commit 0 6" "61 61_describe_producers 0 0"
+  "65 65_describe_transactions 0 0" "66 66_list_transactions 0 2"
+  "55 55_describe_quorum 0 2" "76 76_share_group_heartbeat 1 1"
   "heads heads 0 2"
 )
-releases=(3.9.1 4.1.0)
+releases=(3.9.1 4.1.0 4.4.0)
 
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
