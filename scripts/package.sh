@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # Builds Jangada and packs it, into build/packages. docs/install.md says how each package is used.
 #
-#   scripts/package.sh [deb] [image] [python] [--test]
+#   scripts/package.sh [deb] [tarball] [image] [python] [--test]
 #
 #   deb      jangada_*.deb (server, command line, systemd unit) and libjangada-dev_*.deb (C++ library)
+#   tarball  jangada-*.tar.gz, both programs with all their libraries, for any Linux
 #   image    jangada_*.oci.tar, a container image; making it needs neither Docker nor root
 #   python   jangada-*.whl, the Python client; pip fetches the tools that generate its code
-#   --test   makes all three, then installs and uses them on bare systems of this Debian release, each in
+#   --test   makes them all, then installs and uses them on bare Debian systems, each in
 #            namespaces of its own. Needs root and Debian's and Python's package registries; takes minutes.
 #
-# Without a word all three are made. Earlier packages of the same kind are replaced.
+# Without a word all are made. Earlier packages of the same kind are replaced.
 # Exit: 0 made, 1 not, 2 wrong arguments.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
@@ -18,13 +19,13 @@ kinds=()
 run_test=false
 for argument in "$@"; do
   case "$argument" in
-    deb | image | python) kinds+=("$argument") ;;
+    deb | tarball | image | python) kinds+=("$argument") ;;
     --test) run_test=true ;;
     -h | --help) print_help; exit 0 ;;
     *) usage_error "$argument is not a kind of package or an option of this command." ;;
   esac
 done
-if $run_test || ((${#kinds[@]} == 0)); then kinds=(deb image python); fi
+if $run_test || ((${#kinds[@]} == 0)); then kinds=(deb tarball image python); fi
 if $run_test && ((EUID != 0)); then die "--test boots systems in namespaces, which needs root."; fi
 
 umask 022
@@ -42,6 +43,8 @@ make_deb() {
     -D CPACK_DEBIAN_PACKAGE_RELEASE="$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)"
 }
 
+make_tarball() { python3 "$ROOT/scripts/lib/tarball.py" "$build/bin" "$work"; }
+
 make_image() { python3 "$ROOT/scripts/lib/oci_image.py" "$build/bin" "$work"; }
 
 make_python() {
@@ -50,7 +53,7 @@ make_python() {
 
 "$ROOT/scripts/setup.sh" --package
 [[ "${kinds[*]}" == python ]] || "$ROOT/scripts/build.sh" release installable
-declare -A suffix=([deb]=.deb [image]=.oci.tar [python]=.whl)
+declare -A suffix=([deb]=.deb [tarball]=.tar.gz [image]=.oci.tar [python]=.whl)
 for kind in "${kinds[@]}"; do
   "make_$kind" >"$work/log" 2>&1 || { cat "$work/log" >&2; die "could not make the $kind package, see above."; }
   rm -f "$packages"/*"${suffix[$kind]}"

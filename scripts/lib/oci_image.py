@@ -7,69 +7,26 @@ no user root. The same programs, libraries and SOURCE_DATE_EPOCH give the same b
 import argparse
 import gzip
 import hashlib
-import io
 import json
-import os
 import pathlib
-import re
-import subprocess
-import tarfile
-import tempfile
 import time
-from typing import NamedTuple
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-PROGRAMS = ("jangada", "jangada-server")
+from bundle import EPOCH, PROGRAMS, ROOT, Entry, archive, libraries_of, notices, output_of, packages_of, stripped
+
 USER = 10001  # a number, so that Kubernetes can tell that it is not root
 DATA = "/var/lib/jangada"
 CONFIG = "/etc/jangada/jangada.yaml"
+SECOND_NS = 10**9
 MEDIA_TYPE = "application/vnd.oci.image."
-EPOCH = int(os.environ.get("SOURCE_DATE_EPOCH", time.time()))
-
-
-class Entry(NamedTuple):
-    """A file of an archive; without content a folder."""
-
-    content: bytes | None = None
-    mode: int = 0o644
-    owner: int = 0
-
-
-def output_of(*words: str | pathlib.Path) -> str:
-    return subprocess.run(words, stdout=subprocess.PIPE, text=True, check=True).stdout
-
-
-def archive(entries: dict[str, Entry]) -> bytes:
-    """A tar file of the entries and the folders above them."""
-    named = {pathlib.PurePosixPath(path.lstrip("/")): entry for path, entry in entries.items()}
-    folders = {folder: Entry(mode=0o755) for path in named for folder in path.parents[:-1]}
-    buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w") as tar:
-        for path, entry in sorted((folders | named).items()):
-            info = tarfile.TarInfo(str(path))
-            info.type = tarfile.DIRTYPE if entry.content is None else tarfile.REGTYPE
-            info.size, info.mode, info.mtime = len(entry.content or b""), entry.mode, EPOCH
-            info.uid = info.gid = entry.owner
-            tar.addfile(info, io.BytesIO(entry.content or b""))
-    return buffer.getvalue()
 
 
 def library_layer(programs: pathlib.Path) -> dict[str, Entry]:
     """The libraries, with their licences and with the records of their packages, which security scanners read."""
-    listing = output_of("ldd", *(programs / name for name in PROGRAMS))
-    if missing := re.search(r"(\S+) => not found", listing):
-        raise SystemExit(f"{missing[1]} is not installed; run scripts/setup.sh")
-    libraries = {pathlib.Path(path) for path in re.findall(r"(/\S+) \(0x", listing)}
-    entries = {str(path): Entry(path.read_bytes(), 0o755) for path in libraries}
-    # dpkg knows a file under /lib or under /usr/lib, and fails for the other name.
-    names = [prefix + str(path.resolve()).removeprefix("/usr") for path in libraries for prefix in ("", "/usr")]
-    owners = subprocess.run(["dpkg-query", "--search", *names], capture_output=True, text=True, check=False).stdout
-    packages = set(re.findall(r"^(\S+): /", owners, re.MULTILINE))
-    for record in output_of("dpkg-query", "--status", *packages).strip().split("\n\n"):
+    libraries = libraries_of(programs)
+    entries = {str(path): Entry(path.read_bytes(), 0o755) for path in libraries} | notices(libraries, "/usr/share")
+    for record in output_of("dpkg-query", "--status", *packages_of(libraries)).strip().split("\n\n"):
         package = record.split()[1]
         entries[f"/var/lib/dpkg/status.d/{package}"] = Entry(f"{record}\n".encode())
-        if (licence := pathlib.Path(f"/usr/share/doc/{package}/copyright")).exists():
-            entries[str(licence)] = Entry(licence.read_bytes())
     entries["/etc/os-release"] = Entry(pathlib.Path("/etc/os-release").read_bytes())
     return entries
 
@@ -77,17 +34,12 @@ def library_layer(programs: pathlib.Path) -> dict[str, Entry]:
 def jangada_layer(programs: pathlib.Path) -> dict[str, Entry]:
     entries = {
         CONFIG: Entry((ROOT / "deploy" / "image" / "jangada.yaml").read_bytes()),
-        DATA: Entry(mode=0o700, owner=USER),
+        DATA: Entry(mode=0o1777, owner=USER),  # a new volume gets this mode, and any user id may run the node
         "/etc/passwd": Entry(f"jangada:x:{USER}:{USER}::{DATA}:/usr/sbin/nologin\n".encode()),
         "/etc/group": Entry(f"jangada:x:{USER}:\n".encode()),
         "/etc/nsswitch.conf": Entry(b"hosts: files dns\n"),
     }
-    with tempfile.TemporaryDirectory() as folder:
-        for name in PROGRAMS:
-            stripped = pathlib.Path(folder, name)
-            output_of("strip", "-o", stripped, programs / name)
-            entries[f"/usr/bin/{name}"] = Entry(stripped.read_bytes(), 0o755)
-    return entries
+    return entries | {f"/usr/bin/{name}": stripped(programs / name) for name in PROGRAMS}
 
 
 def digest(content: bytes) -> str:
@@ -117,6 +69,9 @@ def image(programs: pathlib.Path, version: str, architecture: str) -> bytes:
         "config": {
             "User": f"{USER}:{USER}",
             "Entrypoint": ["/usr/bin/jangada-server", "--config", CONFIG],
+            "Healthcheck": {"Test": ["CMD", "/usr/bin/jangada-server", "--config", CONFIG, "--check-ready"],
+                            "Interval": 10 * SECOND_NS, "Timeout": 10 * SECOND_NS, "StartPeriod": 300 * SECOND_NS},
+            "StopSignal": "SIGTERM",
             "Env": ["PATH=/usr/bin"],
             "ExposedPorts": {f"{port}/tcp": {} for port in (6092, 7092, 8092, 9092)},
             "Volumes": {DATA: {}},

@@ -217,6 +217,41 @@ class LibraryTest(unittest.TestCase):
                     run(f"{folder}/bin/python", HERE / f"python_{cases}_cases.py", cwd=folder)
 
 
+class TarballTest(unittest.TestCase):
+    def test_it_serves_in_a_root_that_holds_nothing_else(self) -> None:
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        run("tar", "-xf", *PACKAGES.glob("*.tar.gz"), "-C", root, "--strip-components=1")
+        node = self.enterContext(subprocess.Popen(
+            ["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec chroot "$0" /bin/jangada-server', root],
+            stderr=subprocess.PIPE, text=True))
+        try:
+            self.assertTrue(any("node is ready" in line for line in node.stderr))
+            jangada = ["nsenter", "--target", node.pid, "--net", "chroot", root, "/bin/jangada"]
+            run(*jangada, "produce", "events", "--create", "--value", "alone")
+            self.assertEqual(run(*jangada, "consume", "events"), "alone\n")
+        finally:
+            node.terminate()
+        self.assertEqual(node.wait(60), 0)
+
+    def test_it_is_a_service_of_a_bare_debian_13_and_resolves_names(self) -> None:
+        machine = self.enterContext(debian_machine.booted("trixie"))
+        debian_machine.connect([machine])
+        machine.sh("cd build/packages\n" + shown("docs/install.md", "tar -xf"))
+        machine.sh("jangada produce events --create --value unpacked")
+        machine.sh("jangada node listen 10.0.0.1 --allow-anonymous")
+        self.assertEqual(machine.sh("jangada consume events"), "unpacked\n")
+
+        # Names from a name server, on a system whose modules for looking them up belong to another C library.
+        machine.sh("apt update; apt install --no-install-recommends systemd-resolved libnss-resolve libnss-myhostname",
+                   online=True)
+        machine.sh("systemctl start systemd-resolved; grep -q 'hosts:.*resolve' /etc/nsswitch.conf\n"
+                   "systemd-run --unit=named --service-type=notify jangada-server --set data_dir=/srv/named "
+                   "--set grpc.listen=node.localhost:7093 --set peer.listen=node.localhost:6093 "
+                   "--set kafka.listen=node.localhost:9093 --set http.listen=node.localhost:8093\n"
+                   "jangada -b node.localhost:7093 produce events --create --value named")
+        self.assertEqual(machine.sh("jangada -b node.localhost:7093 consume events"), "named\n")
+
+
 class ImageTest(unittest.TestCase):
     def test_standard_tools_unpack_it_and_it_serves_without_root(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -1,21 +1,51 @@
-"""What the Debian packages and the image hold, and what FetchContent builds. acceptance.py installs and runs them."""
+"""What the Debian packages, the tarball and the image hold, and what FetchContent builds. acceptance.py runs them."""
 
 import hashlib
 import io
 import json
 import pathlib
 import re
+import shutil
 import sys
 import tarfile
 import tempfile
 import unittest
 
-from tests.packages.support import BIN, ROOT, run, write_fetching_project
+from tests.packages.support import BIN, ROOT, Cluster, run, write_fetching_project
 
 
 class ContentsTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def check_notices(self, share: pathlib.Path) -> None:
+        listed = re.findall(r"(?m)^([a-z]\S+) \S+=\S+$", (share / "doc" / "jangada" / "NOTICES").read_text())
+        for library in ("libc6", "librocksdb", "libgrpc", "libssl", "libboost", "libcli11", "nlohmann-json"):
+            self.assertTrue(any(package.startswith(library) for package in listed), library)
+        for package in listed:
+            self.assertIn(b"copyright", (share / "doc" / package / "copyright").read_bytes().lower(), package)
+        self.assertIn("Apache License", (share / "common-licenses" / "Apache-2.0").read_text())
+
+    def test_the_tarball_runs_from_any_folder_and_through_a_link_with_its_own_libraries(self) -> None:
+        run(sys.executable, ROOT / "scripts" / "lib" / "tarball.py", BIN, self.folder)
+        run("tar", "-xf", *self.folder.glob("*.tar.gz"), "-C", self.folder)
+        top = next(self.folder.glob("*/bin")).parent.rename(self.folder.resolve() / "a b:c;ç")
+        self.check_notices(top / "share")
+        self.assertIn("ExecStart=/opt/jangada/bin/jangada-server ", (top / "share/jangada/jangada.service").read_text())
+        links = self.folder / "links"
+        links.mkdir()
+        for name in ("jangada", "jangada-server"):
+            (links / name).symlink_to(top / "bin" / name)
+        with Cluster(nodes=1, programs=links) as cluster:
+            jangada = ["env", f"PATH={links}", "jangada", "-b", f"localhost:{cluster.port('grpc')}", "--timeout", "60s"]
+            run(*jangada, "produce", "events", "--create", "--value", "two words")
+            self.assertEqual(run(*jangada, "consume", "events"), "two words\n")
+            process = pathlib.Path("/proc", str(cluster.pid(1)))
+            self.assertEqual((process / "comm").read_text(), "jangada-server\n")
+            mapped = re.findall(r"(?m)^\S+ ..x. \S+ \S+ \S+ +(/.*)$", (process / "maps").read_text())
+            self.assertEqual({pathlib.Path(file).parent for file in mapped}, {top / "lib", top / "libexec"})
+        self.assertRaisesRegex(AssertionError, "(?s)exit 127.*link to it", run,
+                               shutil.copy(top / "bin" / "jangada", self.folder / "links" / "copy"))
 
     def test_the_debian_packages_have_their_files_where_the_system_looks(self) -> None:
         run("cpack", "--config", BIN.parent / "CPackConfig.cmake", "-B", self.folder,  # without the slow steps
@@ -46,6 +76,7 @@ class ContentsTest(unittest.TestCase):
         for layer in manifest["layers"]:
             with tarfile.open(fileobj=io.BytesIO(blob(layer))) as tar:
                 tar.extractall(root)
+        self.check_notices(root / "usr" / "share")
         config = json.loads(blob(manifest["config"]))["config"]
         self.assertEqual(config["User"], "10001:10001")
         self.assertNotIn(":0:", (root / "etc" / "passwd").read_text())

@@ -1,4 +1,4 @@
-"""Bare Debian systems of this machine's release, for tests, booted by systemd-nspawn. Needs root.
+"""Bare Debian systems, by default of this machine's release, for tests, booted by systemd-nspawn. Needs root.
 
 Each has namespaces and a network of its own, and writes to an overlay over one folder that debootstrap has filled. The
 folder is kept in build/debian-CODENAME for the next run.
@@ -16,8 +16,7 @@ from collections.abc import Iterator
 from tests.packages.support import ROOT, run, wait_until
 
 RELEASE = platform.freedesktop_os_release()["VERSION_CODENAME"]
-BASE = ROOT / "build" / f"debian-{RELEASE}"
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 # $1: the machine's folder; $2: the base; the rest: its control groups. The mounts end with the process.
 BOOT = """
 for group in "${@:3}"; do echo $$ >"$group/cgroup.procs"; done
@@ -29,17 +28,18 @@ exec systemd-nspawn --directory "$1/merged" --boot --private-network --register=
 """
 
 
-def make_base() -> None:
+def make_base(release: str) -> pathlib.Path:
     """Debian's required packages, systemd and sudo, from the mirror that this machine uses."""
-    if BASE.exists():
-        return
+    base = ROOT / "build" / f"debian-{release}"
+    if base.exists():
+        return base
     mirrors = run("apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)", f"Release: {RELEASE}")
-    draft = BASE.with_name(BASE.name + ".new")
+    draft = base.with_name(base.name + ".new")
     run("rm", "-rf", "--one-file-system", draft)
-    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,sudo", RELEASE, draft,
+    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,sudo", release, draft,
         *mirrors.split()[:1], timeout=1800)
     (draft / "etc" / "machine-id").write_text("")
-    draft.rename(BASE)
+    return draft.rename(base)
 
 
 @contextlib.contextmanager
@@ -93,14 +93,14 @@ def _await_init(process: subprocess.Popen[bytes], console: pathlib.Path) -> Mach
 
 
 @contextlib.contextmanager
-def booted() -> Iterator[Machine]:
+def booted(release: str = RELEASE) -> Iterator[Machine]:
     """A new system, with the Debian packages of build/packages in the same place below /srv."""
-    make_base()
+    base = make_base(release)
     with tempfile.TemporaryDirectory(prefix="jangada-") as name, control_groups(os.path.basename(name)) as groups:
         console = pathlib.Path(name, "console")
         with console.open("wb") as output:
             process = subprocess.Popen(["setpriv", "--pdeathsig", "TERM", "unshare", "--mount", "bash", "-ec", BOOT,
-                                        "boot", name, BASE, *groups],
+                                        "boot", name, base, *groups],
                                        stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         try:
             machine = _await_init(process, console)
