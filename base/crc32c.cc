@@ -6,6 +6,11 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#define JANGADA_CRC_TARGET "sse4.2"
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#define JANGADA_CRC_TARGET "+crc"
 #endif
 
 namespace jangada {
@@ -31,8 +36,30 @@ uint32_t ExtendByTable(uint32_t crc, std::string_view data) {
 }
 
 #if defined(__x86_64__)
-// The instruction takes three cycles but a new one can start in each: three lanes of the input run
-// side by side, and their CRCs are joined by the linear map "as many zero bytes follow".
+bool HasInstruction() { return __builtin_cpu_supports("sse4.2"); }
+
+[[gnu::target(JANGADA_CRC_TARGET)]] uint64_t AddWord(uint64_t crc, uint64_t word) {
+  return _mm_crc32_u64(crc, word);
+}
+
+[[gnu::target(JANGADA_CRC_TARGET)]] uint32_t AddByte(uint32_t crc, uint8_t byte) {
+  return _mm_crc32_u8(crc, byte);
+}
+#elif defined(__aarch64__)
+bool HasInstruction() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+
+[[gnu::target(JANGADA_CRC_TARGET)]] uint64_t AddWord(uint64_t crc, uint64_t word) {
+  return __crc32cd(static_cast<uint32_t>(crc), word);
+}
+
+[[gnu::target(JANGADA_CRC_TARGET)]] uint32_t AddByte(uint32_t crc, uint8_t byte) {
+  return __crc32cb(crc, byte);
+}
+#endif
+
+#if defined(JANGADA_CRC_TARGET)
+// The instruction takes up to three cycles but a new one can start in each: three lanes of the
+// input run side by side, and their CRCs are joined by the linear map "as many zero bytes follow".
 constexpr size_t kLane = 1024;
 constexpr size_t kCacheLine = 64;
 
@@ -68,8 +95,8 @@ uint64_t LoadWord(const char* at) {
   return word;
 }
 
-__attribute__((target("sse4.2"))) uint32_t ExtendByInstruction(uint32_t crc,
-                                                               std::string_view data) {
+[[gnu::target(JANGADA_CRC_TARGET)]] uint32_t ExtendByInstruction(uint32_t crc,
+                                                                 std::string_view data) {
   static const ZeroMap zeros = MakeZeroMap();
   const char* at = data.data();
   size_t left = data.size();
@@ -84,17 +111,17 @@ __attribute__((target("sse4.2"))) uint32_t ExtendByInstruction(uint32_t crc,
       for (size_t i = 0; i < 3; ++i) __builtin_prefetch(next + 3 * line + i * kCacheLine);
 #pragma GCC unroll 8
       for (size_t word = 0; word < kCacheLine; word += 8) {
-        wide = _mm_crc32_u64(wide, LoadWord(at + line + word));
-        second = _mm_crc32_u64(second, LoadWord(at + kLane + line + word));
-        third = _mm_crc32_u64(third, LoadWord(at + 2 * kLane + line + word));
+        wide = AddWord(wide, LoadWord(at + line + word));
+        second = AddWord(second, LoadWord(at + kLane + line + word));
+        third = AddWord(third, LoadWord(at + 2 * kLane + line + word));
       }
     }
     wide = AfterLaneOfZeros(zeros, wide) ^ second;
     wide = AfterLaneOfZeros(zeros, wide) ^ third;
   }
-  for (; left >= 8; at += 8, left -= 8) wide = _mm_crc32_u64(wide, LoadWord(at));
+  for (; left >= 8; at += 8, left -= 8) wide = AddWord(wide, LoadWord(at));
   auto narrow = static_cast<uint32_t>(wide);
-  for (; left > 0; ++at, --left) narrow = _mm_crc32_u8(narrow, static_cast<uint8_t>(*at));
+  for (; left > 0; ++at, --left) narrow = AddByte(narrow, static_cast<uint8_t>(*at));
   return narrow;
 }
 #endif
@@ -119,8 +146,8 @@ constexpr auto kShifts = [] {
 using Extend = uint32_t (*)(uint32_t, std::string_view);
 
 Extend Choose() {
-#if defined(__x86_64__)
-  if (__builtin_cpu_supports("sse4.2")) return ExtendByInstruction;
+#if defined(JANGADA_CRC_TARGET)
+  if (HasInstruction()) return ExtendByInstruction;
 #endif
   return ExtendByTable;
 }

@@ -2,7 +2,8 @@
 # Installs the packages that building and testing need. Quick (well under a second, no network)
 # when nothing is missing, so the other scripts call it every time.
 #
-#   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test] [--check]
+#   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test]
+#                    [--arm64] [--check] [--list]
 #
 #   --format  also clang-format, and Python's venv, into which a test installs the linter and the type checker of Python
 #   --lint    also these and clang-tidy
@@ -12,7 +13,9 @@
 #   --fuzz    also clang and its libFuzzer, which only scripts/fuzz.sh needs
 #   --package       also what scripts/package.sh packs with
 #   --package-test  also what its --test makes, boots and unpacks systems with
+#   --arm64   also the cross-compiler and the emulator of scripts/arm64.sh
 #   --check   installs nothing: lists what is missing and exits 1 if anything is
+#   --list    installs nothing: prints the packages, one a line
 #
 # We build and test on Debian 12 and 13. Where systems name a package differently, the first name that this one offers
 # is taken. Needs root, or sudo, only when a package is missing.
@@ -39,6 +42,7 @@ packages=(
 )
 formatter=(clang-format-19 python3-venv)  # each version lays out some code in its own way
 check_only=false
+list_only=false
 for argument in "$@"; do
   case "$argument" in
     --docs) packages+=(ca-certificates); command -v go >/dev/null || packages+=(golang-go) ;;
@@ -54,7 +58,9 @@ for argument in "$@"; do
     --fuzz) packages+=(clang libclang-rt-dev) ;;
     --package) packages+=(ca-certificates file python3-venv) ;;
     --package-test) packages+=(debootstrap git skopeo systemd-container umoci) ;;
+    --arm64) packages+=(g++-aarch64-linux-gnu qemu-user) ;;
     --check) check_only=true ;;
+    --list) list_only=true ;;
     -h | --help) print_help; exit 0 ;;
     *) usage_error "$argument is not an option of this command." ;;
   esac
@@ -90,6 +96,11 @@ choose() {
   fi
   echo "${1%%|*}"
 }
+
+if $list_only; then
+  for entry in "${packages[@]}"; do choose "$entry"; done
+  exit 0
+fi
 
 find_missing
 ((${#missing[@]})) || exit 0
