@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 
+from tests.interop import consumer_protocol
 from tests.interop import exactly_once
 from tests.interop import examples
 from tests.fixture import harness
@@ -50,6 +51,7 @@ FEATURES = {
     "failover": "a leader killed in the middle",
     "commit": "commit and resume",
     "group": "a group: a member joins, one is killed",
+    **consumer_protocol.FEATURES,
     "read-committed": "`read_committed` among committed, aborted and open transactions",
     "exactly-once": "exactly once, while nodes and the program are killed in its transactions",
     "example": "its pair in `docs/examples`, unchanged, with `localhost:9092`",
@@ -173,6 +175,8 @@ def play_client(stage, client, features, closed_stage=None):
             continue
         if not client.is_written_for(feature) or not secured.is_written_for(client, feature):
             continue
+        if not consumer_protocol.is_written_for(client.name, feature):
+            continue
         started = time.monotonic()
         topic = f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}"
         try:
@@ -182,6 +186,8 @@ def play_client(stage, client, features, closed_stage=None):
                 exactly_once.play(stage, client.name, client.words, topic)
             elif feature == "read-committed":
                 read_committed.play(stage, client.words, topic)
+            elif feature in consumer_protocol.FEATURES:
+                consumer_protocol.play(stage, client.words, feature, topic)
             elif feature in secured.FEATURES:
                 closed_stage.play(client, feature, topic, stage.transcript)
             else:

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+from tests.interop import consumer_protocol
 from tests.interop import exactly_once
 from tests.interop import examples
 from tests.interop import installers
@@ -115,6 +116,35 @@ class ExactlyOnceTest(unittest.TestCase):
 
     def test_an_account_out_of_order_is_seen(self):
         self.refused(self.expected[1:] + self.expected[:1], "'account-0' are out of order")
+
+
+class ConsumerProtocolTest(unittest.TestCase):
+    BEGINNING = ["a assigned 0", "a got 0 0", "a got 0 1"]
+
+    def judged(self, *lines):
+        judge = consumer_protocol.Judge(repeats_allowed=False)
+        for line in (*self.BEGINNING, *lines):
+            judge.take(line)
+        return judge
+
+    def refused(self, sentence, *lines):
+        with self.assertRaisesRegex(interop.Failed, sentence):
+            self.judged(*lines)
+
+    def test_a_partition_moves_after_its_release_or_a_kill(self):
+        self.assertEqual(self.judged("a revoked 0", "b assigned 0", "b got 0 2").ends[0], 3)
+        self.assertEqual(self.judged("a killed", "b assigned 0", "b got 0 1").owners, {0: "b"})
+
+    def test_two_owners_are_seen(self):
+        self.refused("two owners: a and b", "b assigned 0")
+        self.refused("a read partition 0, which belongs to b", "a revoked 0", "b assigned 0", "a got 0 2")
+
+    def test_a_skipped_or_repeated_record_is_seen(self):
+        self.refused("b skipped offsets 2 to 3", "a killed", "b assigned 0", "b got 0 4")
+        self.refused("offset 1 of partition 0 again", "a revoked 0", "b assigned 0", "b got 0 1")
+
+    def test_a_live_member_that_is_fenced_is_seen(self):
+        self.refused("went on without a", "a lost 0")
 
 
 class ExamplesTest(unittest.TestCase):

@@ -9,6 +9,7 @@ from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, Consumer, KafkaError, 
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions,
                                    NewTopic, ResourceType)
 
+import share
 import transform
 
 CONNECTION = {"bootstrap.servers": os.environ["BOOTSTRAP"]}
@@ -291,6 +292,7 @@ def receive():
 FEATURES = {"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
             "commit": commit, "member": member, "send": send, "receive": receive, "transform": transform.main,
+            "share": share.main,
             **{f"produce-{codec}": lambda codec=codec: produce_with(codec)
                for codec in ("none", "gzip", "snappy", "lz4", "zstd")}}
 

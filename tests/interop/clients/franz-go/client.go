@@ -291,6 +291,7 @@ func main() {
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
+		"share":          share,
 		"produce-none":   produceWith(kgo.NoCompression()),
 		"produce-gzip":   produceWith(kgo.GzipCompression()),
 		"produce-snappy": produceWith(kgo.SnappyCompression()),

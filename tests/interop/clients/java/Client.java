@@ -357,6 +357,7 @@ public class Client {
         "large", Client::large, "admin", Client::administer, "failover", Client::failover, "commit", Client::commit));
     features.put("member", Client::member);
     features.put("transform", Transform::run);
+    features.put("share", Share::run);
     features.put("send", Client::send);
     features.put("receive", Client::receive);
     features.put("reauthenticate", Client::reauthenticate);
