@@ -1,6 +1,6 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
-add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_security.cc grpc_trash.cc
-  grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_produce_stream.cc grpc_recovery.cc
+add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_quotas.cc grpc_security.cc grpc_trash.cc
+  grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_compaction.cc grpc_produce_stream.cc grpc_recovery.cc
   grpc_group_member.cc grpc_join_stream.cc grpc_transaction_wire.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
@@ -37,7 +37,7 @@ jangada_library(jangada_cli
     cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/produce_command.cc
     cli/commands/producing.cc cli/commands/profile_command.cc cli/commands/recover_command.cc
     cli/commands/topic_command.cc cli/commands/trash_command.cc cli/commands/user_command.cc
-    cli/commands/wait_command.cc cli/commands/whoami_command.cc
+    cli/commands/wait_command.cc cli/commands/whoami_command.cc cli/commands/quota_command.cc
     cli/commands/produce_transaction.cc cli/commands/transaction_command.cc cli/output/transaction_json.cc
     cli/input/acl_arguments.cc cli/input/json_records.cc cli/input/line_source.cc cli/input/record_source.cc
     cli/input/retention.cc cli/input/setting_units.cc cli/input/start_position.cc
@@ -67,4 +67,4 @@ add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
-set_source_files_properties(cli/parser/arguments.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc cli/output/transaction_json.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")
+set_source_files_properties(cli/commands/quota_command.cc cli/parser/arguments.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc cli/output/transaction_json.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")

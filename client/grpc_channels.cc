@@ -37,6 +37,7 @@ std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSetting
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are reached directly
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);     // retries are ours: only we know a call's fate
   arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, LookupTimeoutMs(address));
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookupAgainMs);
   if (!tls.enabled) {
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }
@@ -95,6 +96,7 @@ std::shared_ptr<grpc::Channel> Channels::To(const std::string& address) {
 
 void Channels::Authenticate(const std::string& node, grpc::ClientContext* context,
                             int64_t timeout_ms, Done<Nothing> ready) {
+  if (!options_.client_id.empty()) context->AddMetadata("jangada-client-id", options_.client_id);
   if (options_.security.user.empty()) return ready(Nothing());
   tokens_.Get(node, timeout_ms,
               [context, ready = std::move(ready)](const Reply<std::string>& token) mutable {

@@ -26,8 +26,8 @@ class Channels {
 
   std::shared_ptr<grpc::Channel> To(const std::string& address);
 
-  /// On the loop. Adds the user's token to a call, after a login if need be. `ready` may run before
-  /// this returns; after a failure the call must not be started.
+  /// On the loop. Adds the client id and the user's token to a call, after a login if need be.
+  /// `ready` may run before this returns; after a failure the call must not be started.
   void Authenticate(const std::string& node, grpc::ClientContext* context, int64_t timeout_ms,
                     Done<Nothing> ready);
 

@@ -133,9 +133,11 @@ class StreamReactor final
   void Answer(v1::ProduceStreamResponse response) {
     if (abandoned_) return;
     if (response.has_ack()) {
-      callbacks_.on_answer(response.number(),
-                           ProduceAck{.base_offset = response.ack().base_offset(),
-                                      .duplicate = response.ack().duplicate()});
+      callbacks_.on_answer(
+          response.number(),
+          ProduceAck{.base_offset = response.ack().base_offset(),
+                     .duplicate = response.ack().duplicate(),
+                     .throttle_us = int64_t{response.ack().throttle_time_ms()} * 1000});
     } else {
       callbacks_.on_answer(response.number(), FailureOf(response.error()));
     }

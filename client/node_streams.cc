@@ -23,7 +23,7 @@ constexpr int64_t kGraceUs = 500'000;
 }  // namespace
 
 int64_t NodeStreams::NodeStream::OverdueAtUs() const {
-  return under_way.begin()->second.sent_us + std::max(kMinOverdueUs, kOverdueFactor * usual_us);
+  return SinceUs(under_way.begin()->second) + std::max(kMinOverdueUs, kOverdueFactor * usual_us);
 }
 
 NodeStreams::~NodeStreams() {
@@ -63,12 +63,25 @@ void NodeStreams::OnAnswer(const std::string& node, int64_t stream_number,
   const UnderWay done = std::move(it->second);
   to_node->second.under_way.erase(it);
   int64_t& usual_us = to_node->second.usual_us;
-  usual_us += (loop_.NowUs() - done.sent_us - usual_us) / (usual_us == 0 ? 1 : kAverageOver);
+  if (const int64_t took_us = loop_.NowUs() - to_node->second.SinceUs(done); took_us >= 0) {
+    usual_us += (took_us - usual_us) / (usual_us == 0 ? 1 : kAverageOver);
+  }
+  if (reply.ok() && reply.value().throttle_us > 0) {
+    OnThrottled(&to_node->second, reply.value().throttle_us);
+  }
   if (!reply.ok() && reply.failure().error.code == ErrorCode::kNotLeader) {
     if (!to_node->second.HasDoubted()) WatchAfter(node, kDoubtIntervalUs);
     to_node->second.doubted_up_to = last_number_;
   }
   events_.on_answer(done.where, done.number, reply);
+}
+
+void NodeStreams::OnThrottled(NodeStream* to_node, int64_t pause_us) {
+  const int64_t now_us = loop_.NowUs();
+  to_node->resumes_us = now_us + pause_us;
+  if (to_node->resumes_us <= throttled_until_us_) return;
+  throttled_us_ += to_node->resumes_us - std::max(now_us, throttled_until_us_);
+  throttled_until_us_ = to_node->resumes_us;
 }
 
 void NodeStreams::Break(const std::string& node, const Failure& failure) {
@@ -87,7 +100,7 @@ void NodeStreams::LeaderIs(const TopicPartition& where, const std::string& node)
   for (const auto& [other, to_node] : streams_) {
     if (other == node) continue;
     for (const auto& [number, waiting] : to_node.under_way) {
-      if (waiting.where == where && loop_.NowUs() - waiting.sent_us > kSlowUs) {
+      if (waiting.where == where && loop_.NowUs() - to_node.SinceUs(waiting) > kSlowUs) {
         in_vain.push_back(other);
         break;
       }
@@ -147,7 +160,7 @@ void NodeStreams::Watch(const std::string& node) {
                               to_node.HasDoubted() ? kDoubtIntervalUs : kWatchIntervalUs));
   std::vector<TopicPartition> slow;
   for (const auto& [number, waiting] : to_node.under_way) {
-    const int64_t waited_us = now_us - waiting.sent_us;
+    const int64_t waited_us = now_us - to_node.SinceUs(waiting);
     if (waited_us <= kSlowUs && number > to_node.doubted_up_to) break;
     if (waited_us > waiting.timeout_us + kGraceUs) {
       Break(node, {.error = {ErrorCode::kTimeout, "node " + node + " did not answer in time"},

@@ -3,6 +3,7 @@
 // with unknown fate. Lives on the client's loop.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -46,6 +47,9 @@ class NodeStreams {
   /// with unknown fate. False: there were none.
   bool TakeBackDoubted(const TopicPartition& where, const std::string& node);
 
+  /// For how long, in all, nodes have made this producer pause for its quota.
+  int64_t throttled_us() const { return throttled_us_; }
+
  private:
   struct UnderWay {
     TopicPartition where;
@@ -59,7 +63,10 @@ class NodeStreams {
     Executor::TimerId watch = 0;            // 0: nothing was under way at the last look
     int64_t usual_us = 0;                   // from a try to its answer
     int64_t doubted_up_to = 0;  // what was under way when the node last refused as no leader
+    int64_t resumes_us = 0;     // over a quota: the node reads nothing before then
 
+    /// From when the node's silence counts against it.
+    int64_t SinceUs(const UnderWay& one) const { return std::max(one.sent_us, resumes_us); }
     /// Of the oldest try. REQUIRES: there is one.
     int64_t OverdueAtUs() const;
     bool HasDoubted() const {
@@ -69,6 +76,7 @@ class NodeStreams {
 
   NodeStream& StreamTo(const std::string& node);
   void OnAnswer(const std::string& node, int64_t stream_number, const Reply<ProduceAck>& reply);
+  void OnThrottled(NodeStream* to_node, int64_t pause_us);
   void Break(const std::string& node, const Failure& failure);
   void WatchAfter(const std::string& node, int64_t delay_us);
   void Watch(const std::string& node);
@@ -79,6 +87,8 @@ class NodeStreams {
   const Events events_;
   std::map<std::string, NodeStream> streams_;
   int64_t last_number_ = 0;
+  int64_t throttled_us_ = 0;
+  int64_t throttled_until_us_ = 0;  // at any node
 };
 
 }  // namespace jangada::client

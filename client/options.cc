@@ -1,5 +1,7 @@
 #include "jangada/options.h"
 
+#include <algorithm>
+
 #include "base/utf8.h"
 #include "client/partition_queue.h"
 #include "client/waits.h"
@@ -45,9 +47,19 @@ Status CheckSecurity(const SecurityOptions& options) {
   return {};
 }
 
+/// It travels as metadata of gRPC, which takes no other characters.
+Status CheckClientId(const std::string& id) {
+  constexpr size_t kMostBytes = 255;
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  if (id.size() <= kMostBytes && std::ranges::all_of(id, is_visible)) return {};
+  return Error{ErrorCode::kInvalidArgument,
+               "a client id has at most 255 characters of ASCII, and no spaces"};
+}
+
 }  // namespace
 
 Status Check(const ClientOptions& options) {
+  TRY(CheckClientId(options.client_id));
   TRY(CheckSecurity(options.security));
   TRY(CheckRetries(options));
   return CheckWait("metadata_refresh_ms", options.metadata_refresh_ms, 1);

@@ -213,6 +213,12 @@ void PartitionQueue::SetLeader(const std::string& address) {
   backoff_us_ = 0;
 }
 
+void PartitionQueue::SetThrottledUs(int64_t total_us) {
+  const int64_t more_us = total_us - std::exchange(throttled_us_, total_us);
+  if (more_us == 0) return;
+  for (Batch& batch : batches_) batch.expires_us += more_us;
+}
+
 void PartitionQueue::Expire(int64_t now_us) {
   for (Batch& batch : batches_) {
     if (batch.state == State::kDone) continue;

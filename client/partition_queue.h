@@ -58,6 +58,9 @@ class PartitionQueue {
   void SkipBackoff() { retry_at_us_ = 0; }
   /// Why nothing can be sent at present; told to those whose time runs out.
   void NoteTrouble(const Error& error) { last_error_ = error; }
+  /// For how long the producer has paused for its quota, in all. What that grows by does not count
+  /// towards the delivery timeout of the batches that are here.
+  void SetThrottledUs(int64_t total_us);
   /// Gives up what has waited longer than the delivery timeout.
   void Expire(int64_t now_us);
   /// Gives up what is not under way: it can't be sent any more.
@@ -151,6 +154,7 @@ class PartitionQueue {
   bool stopped_ = false;   // a batch has failed under stop_at_failure
   std::string leader_;
   int64_t retry_at_us_ = 0;
+  int64_t throttled_us_ = 0;
   int64_t backoff_us_ = 0;  // 0: the last try went well
   Error last_error_;
   std::vector<Finished> finished_;

@@ -265,6 +265,7 @@ void Producer::Impl::Place(Topic* topic, Intake::Pending pending) {
     intake_.Through(1, pending.charged_bytes);
     return;
   }
+  partition->queue.SetThrottledUs(streams_.throttled_us());
   partition->queue.Add(
       pending.record, pending.charged_bytes,
       [done = std::move(pending.done),
@@ -298,6 +299,7 @@ void Producer::Impl::Pump(Partition* partition) {
   if (closed_) return;
   PartitionQueue& queue = partition->queue;
   const int64_t now_us = core_.loop.NowUs();
+  queue.SetThrottledUs(streams_.throttled_us());
   queue.Expire(now_us);
   if (queue.needs_identity()) GiveIdentity(partition);
   const std::string leader = core_.metadata.LeaderOf(partition->where);

@@ -74,6 +74,7 @@ struct ProducerIdentity {
 struct ProduceAck {
   int64_t base_offset = -1;
   bool duplicate = false;
+  int64_t throttle_us = 0;  // over a quota: the node reads nothing of the stream for so long
 };
 
 struct FetchQuery {
@@ -89,7 +90,7 @@ struct Fetched {
   int64_t next_offset = 0;
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
-  bool may_have_holes = false;  // between batches: the node knows transactions
+  bool may_have_holes = false;  // the node knows transactions, and perhaps compaction
 };
 
 /// A pipelined produce to one node. Dropping it cancels what is under way; no callback comes after

@@ -127,8 +127,9 @@ class Run {
     const bool user_named = command.local && !globals_.security.user.empty();
     const auto security = Credentials(&connection, dials || user_named);
     if (!security.ok()) return Fail(security.error(), "");
-    auto client = Client::Make(
-        {.bootstrap = connection.bootstrap, .security = dials ? *security : SecurityOptions()});
+    auto client = Client::Make({.bootstrap = connection.bootstrap,
+                                .security = dials ? *security : SecurityOptions(),
+                                .client_id = globals_.client_id});
     if (!client.ok()) return Fail(client.error(), "");
     const bool given = globals_.timeout.ms > 0;
     const Context context{
@@ -138,7 +139,8 @@ class Run {
         .assume_yes = globals_.yes,
         .output = OutputFor(globals_.output == "json"),
         .connection = connection,
-        .security = *security};
+        .security = *security,
+        .client_id = globals_.client_id};
     const Status status = command.run(context);
     if (status.ok()) return kExitDone;
     return Fail(WithNextStep(status.error(), command, context), "");
@@ -263,6 +265,10 @@ std::vector<Option> OptionsOf(GlobalOptions* values) {
        .help = "When to give up: 10, 10s, 500ms, 2m",
        .at_least = 1,
        .default_text = "10s"},
+      {.names = "--client-id",
+       .value = "ID",
+       .target = &values->client_id,
+       .help = "The name by which quotas know this client"},
       {.names = "-o,--output",
        .value = "FORM",
        .target = &values->output,

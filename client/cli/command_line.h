@@ -30,6 +30,7 @@ struct GlobalOptions {
   std::vector<std::string> bootstrap;
   std::string profile;
   SecuritySettings security;
+  std::string client_id;
   Duration timeout;  // 0: not given
   std::string output = "table";
   bool yes = false;

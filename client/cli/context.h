@@ -21,6 +21,7 @@ struct Context {
   Output output = {};
   Connection connection = {};
   SecurityOptions security = {};  // of `client`, for commands that make further clients
+  std::string client_id = {};     // likewise
 };
 
 /// Whether somebody sits at a terminal, and has not answered beforehand.

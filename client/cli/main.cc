@@ -27,6 +27,7 @@ int main(int argc, char** argv) {
                                jangada::client::ConfigCommands(),
                                jangada::client::UserCommands(),
                                jangada::client::AclCommands(),
+                               jangada::client::QuotaCommands(),
                                jangada::client::LogLevelRow(),
                                jangada::client::WaitRow(),
                                jangada::client::RecoverRow(),

@@ -41,6 +41,9 @@ struct ClientOptions {
   /// Leaders that move are learnt at once, from the nodes' answers.
   int64_t metadata_refresh_ms = 10'000;
   SecurityOptions security = {};
+  /// The name by which quotas know this client, beside its user: up to 255 visible characters of
+  /// ASCII. Empty: it has none.
+  std::string client_id = {};
 };
 
 struct ProducerOptions {

@@ -18,6 +18,9 @@
 
 namespace jangada::server {
 
+namespace quotas {
+struct QuotaSet;
+}
 namespace security {
 struct SecurityState;
 }
@@ -110,8 +113,14 @@ struct TopicInfo {
   std::map<std::string, std::string> configs;  // only what was set; defaults: topic_config.h
   /// When it went into the trash, in milliseconds since 1970; nullopt: it is not deleted.
   std::optional<int64_t> deleted_at_ms = {};
+  /// Its policy includes `compact`, and somebody chose that while the cluster knew compaction.
+  bool compacts = false;
   friend bool operator==(const TopicInfo&, const TopicInfo&) = default;
 };
+
+/// Its policy includes `compact` since before the cluster knew compaction, so no record is removed
+/// for that until an operator starts it.
+bool AwaitsCompaction(const TopicInfo& topic);
 
 /// How many replicas a partition is to have.
 inline int32_t ReplicationFactorOf(const TopicInfo& topic, const PartitionInfo& partition) {
@@ -129,6 +138,8 @@ struct SeedDisk {
 
 /// More than anybody deletes while one creation is being repeated.
 inline constexpr size_t kMaxDeletedTopics = 1'024;
+/// More than a cluster loses while anybody keeps the oldest of them.
+inline constexpr size_t kMaxLostDisks = 1'024;
 
 /// Consecutive partitions of one topic whose groups have consecutive ids.
 struct GroupRange {
@@ -161,12 +172,17 @@ struct ClusterMetadata {
   /// The ids of the topics deleted last, newest last, kMaxDeletedTopics at most: a creation that a
   /// node repeats, for it does not know whether it was done, brings none of them back.
   std::vector<Uuid> deleted_topics;
+  /// The disks that empty ones have replaced (server/controller/admission.h), newest last. None of
+  /// them is ever a member again.
+  std::vector<Uuid> lost_disks;
   uint64_t next_group = 1;
   int64_t next_producer_id = 1;
   /// Options that `jangada config set` gave to all nodes (server/config/dynamic_config.h).
   std::map<std::string, std::string> cluster_configs;
   /// Users and ACLs; nullptr until the first is created. It holds secrets.
   std::shared_ptr<const security::SecurityState> security;
+  /// nullptr while there is no quota.
+  std::shared_ptr<const quotas::QuotaSet> quotas;
   /// Deleted topics that can still be undeleted, by id (server/controller/trash.h). Their replicas
   /// keep running, but they are not in `topics`, so clients do not see them.
   PersistentMap<Uuid, std::shared_ptr<const TopicInfo>> trash;
@@ -183,6 +199,9 @@ struct ClusterMetadata {
   }
   bool WasDeleted(const Uuid& topic) const {
     return std::find(deleted_topics.begin(), deleted_topics.end(), topic) != deleted_topics.end();
+  }
+  bool IsLost(const Uuid& disk) const {
+    return std::ranges::find(lost_disks, disk) != lost_disks.end();
   }
   const NodeInfo* FindNode(NodeId node) const {
     auto it = nodes.find(node);

@@ -96,6 +96,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Acl.set_as_range", .level = 7},
     {.field = "jangada.v1.controller.CreateTopic.kind", .value = 2, .level = 8},
     {.field = "jangada.v1.controller.Topic.kind", .value = 2, .level = 8},
+    {.field = "jangada.v1.controller.Command.start_compaction", .level = 9},
+    {.field = "jangada.v1.controller.Topic.compacts", .level = 9},
     {.field = "jangada.v1.controller.Command.alter_quotas", .level = 10},
     {.field = "jangada.v1.controller.Image.quotas", .level = 10},
     {.field = "jangada.v1.controller.RemoveNode.lost_disk", .level = 10},

@@ -82,6 +82,8 @@ constexpr Method kMethods[] = {
     {"Log/ListOffsets"},
     {"Log/Produce"},
     {"Maintenance/DescribeReplicas", kOfOneNode},
+    {"Quotas/AlterQuotas", kChange},
+    {"Quotas/ListQuotas"},
     {"Security/CreateAcls", kChange},
     {"Security/CreateUser", kSecretChange},
     {"Security/DeleteAcls", kChange},

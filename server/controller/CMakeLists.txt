@@ -24,12 +24,15 @@ jangada_library(jangada_controller
     controller_leader.cc
     controller_machine.cc
     controller_registration.cc
+    admission.cc
     apply_record.cc
     bootstrap.cc
     bootstrap_driver.cc
     liveness.cc
+    lost_disk.cc
     membership_driver.cc
     placement.cc
+    quota_records.cc
     removal.cc
     reconciler.cc
     records.cc
@@ -40,5 +43,5 @@ jangada_library(jangada_controller
     topic_requests.cc
     trash.cc
     upgrade.cc
-  PUBLIC jangada_base jangada_cluster jangada_security_state
+  PUBLIC jangada_base jangada_cluster jangada_quotas jangada_security_state
   PRIVATE jangada_controller_records jangada_log)

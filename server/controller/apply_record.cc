@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "server/cluster/topic_config.h"
+#include "server/controller/lost_disk.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
 
@@ -66,6 +68,7 @@ Result<int64_t> Apply(const record::FoundCluster& command, ClusterMetadata* meta
 Result<int64_t> Apply(const record::RegisterNode& command, ClusterMetadata* metadata) {
   const NodeInfo& node = command.node;
   const std::string number = std::to_string(node.id.value());
+  TRY(CheckDiskIsNotLost(*metadata, node.id, node.disk_id));
   auto it = metadata->nodes.find(node.id);
   if (it == metadata->nodes.end()) {
     return Error{ErrorCode::kPermissionDenied, Name(node.id) +
@@ -113,6 +116,10 @@ Result<int64_t> Apply(const record::RemoveNode& command, ClusterMetadata* metada
     return Error{ErrorCode::kNotFound,
                  "there is no " + Name(command.node) + ": see `jangada cluster nodes`"};
   }
+  const bool replaces = !command.lost_disk.IsZero();
+  if (replaces && (it->second.disk_id != command.lost_disk || it->second.removing)) {
+    return ChangedMeanwhile(Name(command.node));
+  }
   if (it->second.disk_id.IsZero()) {  // it never registered, so nothing can be on it
     metadata->nodes.erase(it);
     return 0;
@@ -125,6 +132,11 @@ Result<int64_t> Apply(const record::RemoveNode& command, ClusterMetadata* metada
                  Name(command.node) + " is the last node of the cluster and cannot be removed"};
   }
   it->second.removing = true;
+  if (replaces) {
+    std::vector<Uuid>& lost = metadata->lost_disks;
+    if (lost.size() == kMaxLostDisks) lost.erase(lost.begin());
+    lost.push_back(command.lost_disk);
+  }
   for (const Uuid& id : command.purge) TakeOutOfTrash(id, metadata);
   return 0;
 }
@@ -146,8 +158,9 @@ Result<int64_t> Apply(const record::ForgetNode& command, ClusterMetadata* metada
                                                        std::to_string(partition.partition)};
     }
   }
+  const bool is_replaced = metadata->IsLost(it->second.disk_id);
   metadata->nodes.erase(it);
-  return 0;
+  return is_replaced ? Apply(record::AdmitNode{command.node}, metadata) : 0;
 }
 
 // ---- topics ----
@@ -179,6 +192,13 @@ Status CheckNewPartitions(const ClusterMetadata& metadata, size_t present,
   return {};
 }
 
+/// Whether a topic compacts that gets its policy now. Below the level `compact` promised to keep
+/// every record.
+bool WouldCompact(const TopicInfo& topic, const ClusterMetadata& metadata) {
+  return metadata.feature_level >= kCompactionFeatureLevel && topic.kind == TopicKind::kRecords &&
+         CleanupPolicyOf(topic.configs).compacts;
+}
+
 Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* metadata) {
   TRY(CheckTopicName(command.name));
   if (metadata->WasDeleted(command.id))
@@ -196,6 +216,7 @@ Result<int64_t> Apply(const record::CreateTopic& command, ClusterMetadata* metad
   topic->kind = command.kind;
   topic->replication_factor = command.replication_factor;
   topic->configs = command.configs;
+  topic->compacts = WouldCompact(*topic, *metadata);
   AppendPartitions(command.assignment, topic.get(), metadata);
   metadata->PutTopic(std::move(topic));
   return 0;
@@ -241,7 +262,21 @@ Result<int64_t> Apply(const record::AlterTopicConfigs& command, ClusterMetadata*
              FindTopic(*metadata, command.topic, command.topic_id));
   auto altered = std::make_shared<TopicInfo>(*topic);
   ApplyChanges(command.changes, &altered->configs);
+  // Tools that manage topics send the same policy again and again.
+  if (CleanupPolicyOf(altered->configs) != CleanupPolicyOf(topic->configs)) {
+    altered->compacts = WouldCompact(*altered, *metadata);
+  }
   metadata->PutTopic(std::move(altered));
+  return 0;
+}
+
+Result<int64_t> Apply(const record::StartCompaction& command, ClusterMetadata* metadata) {
+  TRY_ASSIGN(const std::shared_ptr<const TopicInfo> topic,
+             FindTopic(*metadata, command.topic, command.topic_id));
+  if (!WouldCompact(*topic, *metadata)) return ChangedMeanwhile("topic '" + command.topic + "'");
+  auto started = std::make_shared<TopicInfo>(*topic);
+  started->compacts = true;
+  metadata->PutTopic(std::move(started));
   return 0;
 }
 
@@ -397,6 +432,16 @@ Result<int64_t> Apply(const record::AlterUser& command, ClusterMetadata* metadat
 
 Result<int64_t> Apply(const record::AlterAcls& command, ClusterMetadata* metadata) {
   return SetSecurity(OrEmpty(metadata->security).WithAcls(command.add, command.remove), metadata);
+}
+
+Result<int64_t> Apply(const record::AlterQuotas& command, ClusterMetadata* metadata) {
+  if (metadata->feature_level < kQuotaFeatureLevel) {
+    return NeedsFeatureLevel(kQuotaFeatureLevel, metadata->feature_level);
+  }
+  TRY_ASSIGN(quotas::QuotaSet next, quotas::OrEmpty(metadata->quotas).With(command.changes));
+  metadata->quotas =
+      next.rates.empty() ? nullptr : std::make_shared<const quotas::QuotaSet>(std::move(next));
+  return 0;
 }
 
 Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {

@@ -208,6 +208,11 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterAcls& request) c
   return record::Body(std::move(body));
 }
 
+Result<record::Body> ControllerLeader::Plan(const request::AlterQuotas& request) const {
+  TRY(CheckNotFinalizing(kQuotaFeatureLevel));
+  return record::Body(record::AlterQuotas{request.changes});
+}
+
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {
   record::RegisterNode body{request.node};
   const NodeInfo* known = metadata().FindNode(request.node.id);

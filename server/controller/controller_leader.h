@@ -57,6 +57,7 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::PurgeTopic& request) const;
   Result<record::Body> Plan(const request::CreatePartitions& request) const;
   Result<record::Body> Plan(const request::AlterTopicConfigs& request) const;
+  Result<record::Body> Plan(const request::StartCompaction& request) const;
   Result<record::Body> Plan(const request::MovePartition& request) const;
 
   // controller_leader.cc
@@ -68,6 +69,7 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::AlterClusterConfigs& request) const;
   Result<record::Body> Plan(const request::AlterUser& request) const;
   Result<record::Body> Plan(const request::AlterAcls& request) const;
+  Result<record::Body> Plan(const request::AlterQuotas& request) const;
   Result<record::Body> Plan(const request::RegisterNode& request) const;
   Result<record::Body> Plan(const request::SettleReplicas& request) const;
   Result<record::Body> Plan(const request::FinalizeUpgrade& request) const;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jangada/v1/controller_records.pb.h"
+#include "server/controller/quota_records.h"
 #include "server/controller/records_envelope.h"
 #include "server/controller/security_records.h"
 #include "server/controller/upgrade.h"
@@ -151,6 +152,8 @@ void Write(const AdmitNode& body, pb::Command* out) {
 void Write(const RemoveNode& body, pb::Command* out) {
   out->mutable_remove_node()->set_node(body.node.value());
   for (const Uuid& id : body.purge) ToProto(id, out->mutable_remove_node()->add_purge());
+  if (body.lost_disk.IsZero()) return;
+  ToProto(body.lost_disk, out->mutable_remove_node()->mutable_lost_disk());
 }
 void Write(const ForgetNode& body, pb::Command* out) {
   out->mutable_forget_node()->set_node(body.node.value());
@@ -223,6 +226,15 @@ Body Read(const pb::AlterTopicConfigs& in, bool* good) {
   return AlterTopicConfigs{in.topic(), ReadUuid(in.topic_id(), good), ReadChanges(in)};
 }
 
+void Write(const StartCompaction& body, pb::Command* out) {
+  out->mutable_start_compaction()->set_topic(body.topic);
+  ToProto(body.topic_id, out->mutable_start_compaction()->mutable_topic_id());
+}
+
+Body Read(const pb::StartCompaction& in, bool* good) {
+  return StartCompaction{in.topic(), ReadUuid(in.topic_id(), good)};
+}
+
 void Write(const ChangeReplicas& body, pb::Command* out) {
   pb::ChangeReplicas* changes = out->mutable_change_replicas();  // also without any
   for (const ReplicaChange& change : body.changes) {
@@ -292,7 +304,8 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kRegisterNode: return Read(in.register_node(), good);
     case pb::Command::kAdmitNode: return AdmitNode{NodeId(in.admit_node().node())};
     case pb::Command::kRemoveNode:
-      return RemoveNode{NodeId(in.remove_node().node()), ReadUuids(in.remove_node().purge(), good)};
+      return RemoveNode{NodeId(in.remove_node().node()), ReadUuids(in.remove_node().purge(), good),
+                        ReadUuid(in.remove_node().lost_disk(), good)};
     case pb::Command::kForgetNode: return ForgetNode{NodeId(in.forget_node().node())};
     case pb::Command::kCreateTopic: return Read(in.create_topic(), good);
     case pb::Command::kDeleteTopic: return Read(in.delete_topic(), good);
@@ -311,6 +324,8 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
       return AlterClusterConfigs{ReadChanges(in.alter_cluster_configs())};
     case pb::Command::kAlterUser: return ReadAlterUser(in.alter_user(), good);
     case pb::Command::kAlterAcls: return ReadAlterAcls(in.alter_acls(), good);
+    case pb::Command::kAlterQuotas: return ReadAlterQuotas(in.alter_quotas());
+    case pb::Command::kStartCompaction: return Read(in.start_compaction(), good);
     case pb::Command::BODY_NOT_SET: return std::nullopt;
   }
   return std::nullopt;
@@ -334,6 +349,7 @@ void ToProto(const TopicInfo& topic, pb::Topic* out) {
   }
   ToProto(topic.configs, out->mutable_configs());
   out->set_kind(static_cast<uint32_t>(topic.kind));
+  out->set_compacts(topic.compacts);
 }
 
 TopicInfo FromProto(const pb::Topic& in, bool* good) {
@@ -355,6 +371,7 @@ TopicInfo FromProto(const pb::Topic& in, bool* good) {
     topic.partitions.push_back(std::move(partition));
   }
   topic.configs = FromProtoMap(in.configs());
+  topic.compacts = in.compacts();
   return topic;
 }
 
@@ -403,6 +420,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   for (const auto& [id, node] : metadata.nodes) ToProto(node, out.add_nodes());
   for (const auto& [name, topic] : metadata.topics) ToProto(*topic, out.add_topics());
   for (const Uuid& id : metadata.deleted_topics) ToProto(id, out.add_deleted_topics());
+  for (const Uuid& id : metadata.lost_disks) ToProto(id, out.add_lost_disks());
   for (const auto& [id, topic] : metadata.trash) {
     pb::TrashedTopic* to = out.add_trash();
     ToProto(*topic, to->mutable_topic());
@@ -412,6 +430,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   out.set_next_producer_id(metadata.next_producer_id);
   ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
   if (metadata.security) WriteSecurity(*metadata.security, out.mutable_security());
+  if (metadata.quotas) WriteQuotas(*metadata.quotas, &out);
   // A record of an older kind was turned into something that older programs cannot read.
   DCHECK(LevelOf(out) <= metadata.feature_level);
   return Serialize(out);
@@ -445,10 +464,12 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
     metadata.PutTopic(std::make_shared<const TopicInfo>(std::move(topic)));
   }
   metadata.deleted_topics = ReadUuids(in.deleted_topics(), &good);
+  metadata.lost_disks = ReadUuids(in.lost_disks(), &good);
   metadata.next_group = in.next_group();
   metadata.next_producer_id = in.next_producer_id();
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());
   if (in.has_security()) metadata.security = ReadSecurity(in.security(), &good);
+  metadata.quotas = ReadQuotas(in, &good);
   if (!good || !metadata.HasDistinctGroups()) return Corrupt(kWhat);
   return metadata;
 }

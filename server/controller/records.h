@@ -18,6 +18,7 @@
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/cluster/feature_level.h"
+#include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
 
@@ -64,6 +65,9 @@ struct ReplicaChange {
 struct RemoveNode {
   NodeId node;
   std::vector<Uuid> purge = {};  // topics in the trash that could not release it
+  /// Not zero: the node is removed only if this is its disk. That disk is refused from here on, and
+  /// the id stays admitted for the one that replaces it.
+  Uuid lost_disk = {};
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
 
@@ -103,6 +107,13 @@ struct AlterTopicConfigs {
   Uuid topic_id;
   std::map<std::string, std::optional<std::string>> changes;  // nullopt: back to the default
   friend bool operator==(const AlterTopicConfigs&, const AlterTopicConfigs&) = default;
+};
+
+/// An operator lets a topic that awaits compaction be compacted.
+struct StartCompaction {
+  std::string topic;
+  Uuid topic_id;
+  friend bool operator==(const StartCompaction&, const StartCompaction&) = default;
 };
 
 /// Each change stands for itself: one whose partition moved on meanwhile is skipped. Answers how
@@ -172,11 +183,16 @@ struct AlterAcls {
   friend bool operator==(const AlterAcls&, const AlterAcls&) = default;
 };
 
+struct AlterQuotas {
+  std::vector<quotas::Change> changes;
+  friend bool operator==(const AlterQuotas&, const AlterQuotas&) = default;
+};
+
 using Body =
     std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
                  DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
                  AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
-                 AlterClusterConfigs, AlterUser, AlterAcls>;
+                 AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction>;
 
 /// One kCommand entry of group 0.
 struct Command {

@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
 
@@ -166,13 +167,26 @@ struct AlterAcls : Repeatable<false> {  // a late repetition could undo a later 
   static void Fields(auto& m, auto& v) { v(m.add), v(m.remove); }
 };
 
+struct AlterQuotas : Repeatable<false> {
+  static constexpr uint32_t kLevel = kQuotaFeatureLevel;
+  std::vector<quotas::Change> changes;
+  static void Fields(auto& m, auto& v) { v(m.changes); }
+};
+
+struct StartCompaction : Repeatable<true> {
+  static constexpr uint32_t kLevel = kCompactionFeatureLevel;
+  std::string topic;
+  static void Fields(auto& m, auto& v) { v(m.topic); }
+};
+
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
 using Request =
     std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs, AllotProducerIds,
                  MovePartition, AddNode, RemoveNode, RegisterNode, SettleReplicas,
                  CreateGroupsTopic, FinalizeUpgrade, EraseTopic, UndeleteTopic, PurgeTopic,
-                 AlterClusterConfigs, AlterUser, AlterAcls, CreateTransactionsTopic>;
+                 AlterClusterConfigs, AlterUser, AlterAcls, CreateTransactionsTopic, AlterQuotas,
+                 StartCompaction>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

@@ -62,5 +62,6 @@ void FindDifferentOptions(const Assessment& all, CauseList& causes);
 void FindClusterCauses(const Assessment& all, CauseList& causes);
 void FindTransactionCauses(const Assessment& all, CauseList& causes);
 void FindGroupCauses(const Assessment& all, CauseList& causes);
+void FindQuotaCauses(const Assessment& all, CauseList& causes);
 
 }  // namespace jangada::diagnosis

@@ -87,6 +87,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
     FindClusterCauses(all, causes);
     FindTransactionCauses(all, causes);
     FindGroupCauses(all, causes);
+    FindQuotaCauses(all, causes);
   }
   v1::GetStatusResponse status = causes.ToResponse();
   status.set_cluster_id(view.cluster_id());

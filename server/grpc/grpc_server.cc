@@ -22,6 +22,7 @@
 #include "server/grpc/admin/admin_service.h"
 #include "server/grpc/admin/cluster_config_service.h"
 #include "server/grpc/admin/maintenance_service.h"
+#include "server/grpc/admin/quota_service.h"
 #include "server/grpc/admin/recovery_service.h"
 #include "server/grpc/admin/status_service.h"
 #include "server/grpc/admin/trash_service.h"
@@ -142,6 +143,9 @@ struct GrpcServer::Impl {
       maintenance_service =
           grpc_api::MakeMaintenanceService(shared.gate, broker, *options.maintenance);
     }
+    if (options.quota_admin != nullptr) {
+      quota_service = grpc_api::MakeQuotaService(shared.gate, *options.quota_admin);
+    }
     if (options.recovery != nullptr) recovery_service.emplace(shared.gate, *options.recovery);
   }
 
@@ -160,6 +164,7 @@ struct GrpcServer::Impl {
   std::unique_ptr<grpc::Service> maintenance_service;
   std::optional<grpc_api::RecoveryService> recovery_service;
   std::unique_ptr<grpc::Service> status_service;
+  std::unique_ptr<grpc::Service> quota_service;
   std::vector<std::unique_ptr<grpc::Service>> raw_services;  // in front of those
   grpc_api::Health health{{"", v1::Log::service_full_name(), v1::Admin::service_full_name(),
                            v1::ConsumerGroup::service_full_name(),
@@ -182,7 +187,7 @@ void GrpcServer::Impl::RegisterServices(grpc::ServerBuilder& builder) {
            &log_service, &admin_service, &group_service, transaction_service.get(),
            if_any(auth_service), if_any(security_service), if_any(config_service),
            if_any(trash_service), if_any(maintenance_service), if_any(recovery_service),
-           if_any(status_service)}) {
+           if_any(status_service), if_any(quota_service)}) {
     if (typed == nullptr) continue;
     grpc_api::RawService raw = grpc_api::MakeRawService(shared, *typed);
     builder.RegisterService(raw.service.get());

@@ -16,6 +16,10 @@
 
 namespace jangada::server {
 
+namespace quotas {
+class QuotaAdmin;
+class Throttle;
+}  // namespace quotas
 namespace security {
 class Security;
 }
@@ -70,6 +74,9 @@ struct GrpcServerOptions {
   const TlsContext* certificate = nullptr;
   /// Outlives the server; without it every call is allowed, and none is audited.
   security::Security* security = nullptr;
+  /// They outlive the server; without them nobody is throttled, and there is no service Quotas.
+  quotas::Throttle* throttle = nullptr;
+  quotas::QuotaAdmin* quota_admin = nullptr;
   bool authentication = false;   // passwords and tokens are checked, and a call needs a name...
   bool allow_anonymous = false;  // ...unless this is set
   /// One sentence for whoever connects and speaks something else than gRPC.

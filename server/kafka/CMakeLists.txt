@@ -28,6 +28,7 @@ jangada_library(jangada_kafka_protocol
     handlers/65_describe_transactions.cc handlers/66_list_transactions.cc
     handlers/aborted_list.cc handlers/cluster_view.cc handlers/config_resources.cc handlers/fetch_work.cc
     handlers/55_describe_quorum.cc handlers/76_share_group_heartbeat.cc handlers/nearest_replica.cc
+    handlers/68_consumer_group_heartbeat.cc handlers/69_consumer_group_describe.cc
     handlers/group_codes.cc handlers/transaction_codes.cc
   PUBLIC jangada_base jangada_log jangada_quotas jangada_security
   PRIVATE re2 jangada_record_batch jangada_cluster jangada_consumer_protocol)

@@ -62,6 +62,8 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
     case HeartbeatRequest::kKey: return Needs{.group = kRead};
     case LeaveGroupRequest::kKey: return Needs{.group = kRead};
     case SyncGroupRequest::kKey: return Needs{.group = kRead};
+    case ConsumerGroupHeartbeatRequest::kKey: return Needs{.group = kRead, .topic = kDescribe};
+    case ConsumerGroupDescribeRequest::kKey: return Needs{.group = kDescribe, .topic = kDescribe};
     case DescribeGroupsRequest::kKey: return Needs{.group = kDescribe};
     case ListGroupsRequest::kKey: return Needs{.group = kDescribe, .or_cluster = kDescribe};
     case SaslHandshakeRequest::kKey: return Needs{.checked = Checked::kNever};

@@ -5,6 +5,7 @@
 
 #include "base/version.h"
 #include "server/monitoring/fetch_families.h"
+#include "server/monitoring/group_families.h"
 #include "server/monitoring/quota_families.h"
 #include "server/monitoring/transaction_families.h"
 
@@ -480,6 +481,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddTransport(stats.transport, out);
   AddGrpc(stats.grpc, out);
   AddGroups(stats, out);
+  AddGroupFamilies(stats.replicas, out);
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
   AddKafka(stats.kafka, out);
   Gauge(out, "jangada_kafka_oldest_produce_seconds",

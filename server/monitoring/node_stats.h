@@ -19,6 +19,7 @@
 #include "server/monitoring/process_stats.h"
 #include "server/net/tls_stats.h"
 #include "server/peer/transport_stats.h"
+#include "server/quotas/quota_stats.h"
 #include "server/reports/node_reporter.h"
 #include "server/security/security_stats.h"
 #include "storage/damage_table.h"
@@ -68,6 +69,7 @@ struct NodeStats {
   storage::StoreStats store;
   TransportStats transport;
   security::SecurityStats security;
+  quotas::QuotaStats quotas;
   std::map<std::string, uint64_t> troubles;  // by kind; see base/troubles.h
   GrpcStats grpc;
   KafkaStats kafka;
@@ -76,6 +78,7 @@ struct NodeStats {
   TlsStats tls;
   bool per_partition = false;  // replicas.partitions was asked for
   bool names_groups = true;    // series for each consumer group
+  bool names_clients = true;   // and for each client that is throttled
 };
 
 }  // namespace jangada::server

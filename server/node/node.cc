@@ -22,6 +22,7 @@
 #include "server/net/connection_table.h"
 #include "server/node/adapters/local_admin.h"
 #include "server/node/adapters/local_maintenance.h"
+#include "server/node/adapters/local_quotas.h"
 #include "server/node/adapters/local_recovery.h"
 #include "server/node/adapters/local_sampler.h"
 #include "server/node/adapters/local_security.h"
@@ -147,6 +148,7 @@ struct Node::Impl {
   std::unique_ptr<storage::RocksLogStore> store;
   std::unique_ptr<ThreadExecutor> writer;  // stops before the store goes
   std::unique_ptr<security::Security> security;
+  quotas::Throttle throttle;
   // Made with the APIs; but what partitions still hold of Kafka calls refers to it.
   std::unique_ptr<kafka::Dispatcher> kafka_dispatcher;
   const std::shared_ptr<kafka::ProduceWaits> produce_waits =
@@ -156,6 +158,7 @@ struct Node::Impl {
   std::unique_ptr<PeerTransport> transport;
   std::unique_ptr<LocalAdmin> admin;
   std::unique_ptr<LocalSecurity> local_security;
+  std::unique_ptr<LocalQuotas> local_quotas;
   std::unique_ptr<LocalMaintenance> maintenance;
   std::unique_ptr<LocalRecovery> recovery;
   std::unique_ptr<SelfCheck> self_check;
@@ -243,7 +246,11 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
             self_check->OnCurrent();
           },
       .on_config = [this](const Config& before, const Config& now) { Reconfigure(before, now); },
-      .on_current_metadata = [this](const ClusterMetadata& now) { local_security->Follow(now); },
+      .on_current_metadata =
+          [this](const ClusterMetadata& now) {
+            local_security->Follow(now);
+            local_quotas->Follow(now);
+          },
       .commit = Commit(),
       .upkeep_memory = {.scrub = NoteIn(storage::DataFolder::kScrubFile),
                         .erased = NoteIn(storage::DataFolder::kErasedFile)}};
@@ -254,6 +261,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
   }
   services->Assemble(surroundings, std::move(loaded));
   local_security = std::make_unique<LocalSecurity>(*security, services->broker());
+  local_quotas = std::make_unique<LocalQuotas>(throttle, *security, services->broker());
   self_check = std::make_unique<SelfCheck>(SelfCheck::Context{.config = config,
                                                               .services = *services,
                                                               .store = *store,
@@ -338,6 +346,8 @@ Status Node::Impl::OpenGrpcServer() {
   grpc_options.reporter = reporter.get();
   grpc_options.tls = grpc_tls.get();
   grpc_options.security = security.get();
+  grpc_options.throttle = &throttle;
+  grpc_options.quota_admin = local_quotas.get();
   grpc_options.authentication = config.security.authentication;
   grpc_options.allow_anonymous = config.allow_anonymous;
   if (grpc_tls) grpc_options.answer_to_others = "this is the gRPC port of a Jangada node, with TLS";
@@ -365,9 +375,11 @@ Status Node::Impl::OpenGrpcServer() {
 
 Status Node::Impl::OpenListeners() {
   kafka_dispatcher = std::make_unique<kafka::Dispatcher>(
-      services->broker(), kafka::KafkaOptions{.security = security.get(),
-                                              .max_fetch_bytes_in_flight =
-                                                  allowance.Scale(kMaxKafkaFetchBytesInFlight)});
+      services->broker(),
+      kafka::KafkaOptions{.security = security.get(),
+                          .max_fetch_bytes_in_flight = allowance.Scale(kMaxKafkaFetchBytesInFlight),
+                          .throttle = &throttle,
+                          .quota_admin = local_quotas.get()});
   SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;
@@ -392,6 +404,7 @@ Status Node::Impl::OpenListeners() {
                                                              .services = *services,
                                                              .shards = shards,
                                                              .security = *security,
+                                                             .throttle = throttle,
                                                              .grpc = *grpc,
                                                              .reporter = *reporter,
                                                              .kafka = *kafka_dispatcher,

@@ -35,6 +35,21 @@ bool MayNameGroups(const Config& config) {
           http.client_certificates == ClientCertificates::kRequired);
 }
 
+/// Whether a partition lacks a replica that `node` could hold.
+bool WillGetReplicas(const ClusterMetadata& metadata, NodeId node) {
+  if (metadata.partitions.short_of_replicas == 0) return false;
+  for (const auto& topic : metadata.StoredTopics()) {
+    for (const PartitionInfo& partition : topic->partitions) {
+      const bool is_short = std::ssize(partition.replicas) < ReplicationFactorOf(*topic, partition);
+      if (is_short && std::ranges::count(partition.replicas, node) == 0 &&
+          std::ranges::count(partition.leaving, node) == 0) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 /// One scrape. On the watch's thread.
@@ -66,6 +81,7 @@ NodeMonitor::NodeMonitor(const Context& context)
                 thread_.Post(
                     [this, done = std::move(done)]() mutable { MakeMetricsPage(std::move(done)); });
               }},
+             {"/readyz/node", [this](Callback<HttpAnswer> done) { done(OwnReadyPage()); }},
              {"/readyz",
               [this](Callback<HttpAnswer> done) {
                 HttpAnswer answer = ReadyPage();
@@ -77,6 +93,7 @@ NodeMonitor::NodeMonitor(const Context& context)
               }}},
             {.max_connections = descriptors::Current().http}) {
   reasons_ = readiness_.reasons();
+  own_reasons_ = own_readiness_.reasons();
 }
 
 NodeMonitor::~NodeMonitor() { Stop(); }
@@ -117,6 +134,10 @@ void NodeMonitor::Look() {
   look.controller_known = vitals.has_leader;
   look.controller_behind = vitals.repairing || vitals.lag_entries > kCaughtUpEntries;
   look.registered = controller_services->controller().registered();
+  look.awaits_replicas =
+      !own_readiness_.has_caught_up() &&
+      (!controller_services->controller().is_current() ||
+       WillGetReplicas(*context_.services.broker().metadata(), context_.config.self()));
   context_.services.replicas().Tally([this, look](const ReplicaTally& tally) mutable {
     look.replicas = tally;
     context_.services.replicas().controller_host().shard().Post([this, look] { Observe(look); });
@@ -127,19 +148,25 @@ void NodeMonitor::Observe(const NodeLook& look) {
   thread_.Post([this, empty_disks = context_.services.NodesWithEmptyDisks()] {
     context_.reporter.Observe(empty_disks);
   });
-  readiness_.Observe(look, context_.services.replicas().controller_host().shard().NowUs());
-  thread_.Post([this, ready = readiness_.ready(), reasons = readiness_.reasons()] {
-    Tell(ready, reasons);
+  const int64_t now_us = context_.services.replicas().controller_host().shard().NowUs();
+  readiness_.Observe(look, now_us);
+  own_readiness_.Observe(look, now_us);
+  thread_.Post([this, ready = readiness_.ready(), reasons = readiness_.reasons(),
+                own_reasons = own_readiness_.reasons()] {
+    Tell(ready, reasons, own_reasons);
     thread_.Cancel(overdue_);
     overdue_ = thread_.After(kHealthPatienceUs, [this] {
-      Tell(false, {"A thread of the node has not answered for 5 s; /healthz names it."});
+      const std::string why = "A thread of the node has not answered for 5 s; /healthz names it.";
+      Tell(false, {why}, {why});
     });
   });
 }
 
-void NodeMonitor::Tell(bool ready, const std::vector<std::string>& reasons) {
+void NodeMonitor::Tell(bool ready, const std::vector<std::string>& reasons,
+                       const std::vector<std::string>& own_reasons) {
   {
     const std::lock_guard lock(mutex_);
+    own_reasons_ = own_reasons;
     reasons_ = reasons;
     if (std::exchange(ready_, ready) == ready) return;
   }
@@ -155,6 +182,12 @@ HttpAnswer NodeMonitor::ReadyPage() const {
   if (draining_) return PlainAnswer(503, "The node is being stopped.\n");
   const std::lock_guard lock(mutex_);
   return ready_ ? PlainAnswer(200, "ready\n") : PlainAnswer(503, Lines(reasons_));
+}
+
+HttpAnswer NodeMonitor::OwnReadyPage() const {
+  if (draining_) return ReadyPage();
+  const std::lock_guard lock(mutex_);
+  return own_reasons_.empty() ? PlainAnswer(200, "ready\n") : PlainAnswer(503, Lines(own_reasons_));
 }
 
 // ---- alive? ----
@@ -297,6 +330,8 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   stats.kafka = context_.kafka.stats();
   stats.troubles = troubles::Counts();
   stats.security = context_.security.stats();
+  stats.quotas = context_.throttle.Stats(kafka::SteadyNowUs());
+  stats.names_clients = MayNameGroups(config);
   stats.oldest_produce_seconds = static_cast<double>(context_.produce_waits.LongestUs()) / 1e6;
   const ClusterMetadataPtr metadata = context_.services.broker().metadata();
   stats.cluster.nodes = metadata->nodes.size();

@@ -24,6 +24,7 @@
 #include "server/node/node_services.h"
 #include "server/node/process/memory_trimmer.h"
 #include "server/peer/peer_transport.h"
+#include "server/quotas/throttle.h"
 #include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {
@@ -42,6 +43,7 @@ class NodeMonitor {
     NodeServices& services;
     const std::vector<std::unique_ptr<Shard>>& shards;  // the services'
     const security::Security& security;
+    const quotas::Throttle& throttle;
     GrpcServer& grpc;
     NodeReporter& reporter;
     const kafka::Dispatcher& kafka;
@@ -72,12 +74,14 @@ class NodeMonitor {
   void Observe(const NodeLook& look);
   /// From now on /readyz, the metrics and grpc.health.v1 say so. On the watch's thread, which goes
   /// on where a shard hangs.
-  void Tell(bool ready, const std::vector<std::string>& reasons);
+  void Tell(bool ready, const std::vector<std::string>& reasons,
+            const std::vector<std::string>& own_reasons);
 
   // On the watch's thread.
   void MakeHealthPage(Callback<HttpAnswer> done);
   void MakeMetricsPage(Callback<HttpAnswer> done);
-  HttpAnswer ReadyPage() const;  // any thread
+  HttpAnswer ReadyPage() const;     // any thread
+  HttpAnswer OwnReadyPage() const;  // any thread
   void AskShards(const std::shared_ptr<Gathering>& gathering);
   void FinishMetrics(const std::shared_ptr<Gathering>& gathering);
   void FillRest(NodeStats& stats) const;
@@ -87,12 +91,14 @@ class NodeMonitor {
 
   // Group 0's shard.
   Readiness readiness_;
+  OwnReadiness own_readiness_;
 
   std::atomic<bool> draining_ = false;
   /// What was told last, for all threads.
   mutable std::mutex mutex_;
   bool ready_ = false;
   std::vector<std::string> reasons_;
+  std::vector<std::string> own_reasons_;  // of /readyz/node
 
   ThreadExecutor thread_{"watch"};
   const int64_t began_us_;

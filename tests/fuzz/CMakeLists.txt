@@ -15,9 +15,10 @@ if(JANGADA_FUZZ)
   jangada_library(fuzzed_controller
     SOURCES ${sources}/controller/apply_record.cc ${sources}/controller/bootstrap.cc ${sources}/controller/records.cc ${sources}/controller/requests.cc
       ${sources}/controller/liveness.cc ${sources}/controller/records_envelope.cc ${sources}/controller/security_records.cc
+      ${sources}/controller/quota_records.cc
       ${sources}/controller/upgrade.cc
       ${sources}/broker/partition_calls.cc
-    PUBLIC jangada_raft jangada_cluster jangada_security_state PRIVATE jangada_controller_records)
+    PUBLIC jangada_raft jangada_cluster jangada_quotas jangada_security_state PRIVATE jangada_controller_records)
   jangada_library(fuzzed_groups
     SOURCES ${sources}/groups/consumer_protocol.cc ${sources}/groups/records.cc ${sources}/groups/coordinator_state.cc
       ${sources}/groups/staged_offsets.cc ${sources}/partition/open_transactions.cc

@@ -89,6 +89,7 @@ std::vector<record::Body> Story() {
           record::AlterClusterConfigs{{{"log.level", "warn"}}},
           record::AlterUser{user, key},
           record::AlterAcls{{acl}, {acl}},
+          record::AlterQuotas{{{.entity = {"alice", ""}, .produce = 1000, .fetch = 0}}},
           record::PurgeTopics{{IdOf(10)}}};
 }
 
@@ -197,6 +198,7 @@ std::vector<std::string> Seeds() {
   add(request::AlterClusterConfigs{});
   add(request::AlterUser{{}, {.name = "alice", .set = {{.salt = "s"}}}, "key"});
   add(request::AlterAcls{{}, {{.resource_name = "t"}}, {}});
+  add(request::AlterQuotas{{}, {{.entity = {"alice", ""}, .produce = 1000}}});
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer(request::Refusal({})).view()));
   seeds.push_back(Seed(kAnswer, request::EncodeAnswer({.value = 7, .version = 3}).view()));
   const std::vector<server::SeedDisk> seed_nodes = {{NodeId(1), {"h", 6092}, IdOf(1)}};

@@ -195,7 +195,9 @@ Status BenchConsume(const Context& context, const ConsumeBenchOptions& options) 
   TRY(options.length.Check());
   TRY_ASSIGN(const auto ranges, FindRanges(context, options));
   Plan plan{.options = options,
-            .client = {.bootstrap = context.connection.bootstrap, .security = context.security}};
+            .client = {.bootstrap = context.connection.bootstrap,
+                       .security = context.security,
+                       .client_id = context.client_id}};
   std::optional<Error> error;
   const BenchReport report = Drive(context, ranges, &plan, &error);
   TRY(context.output.Print(context.output.json ? json::Bench(report) : TextOf(report)));

@@ -73,7 +73,7 @@ class Worker {
       if (due_us < 0) break;
       Send(&producer, due_us);
     }
-    producer.Flush(plan_.producer_options.delivery_timeout_ms + kFlushGraceMs);
+    FlushPatiently(producer, plan_.producer_options.delivery_timeout_ms + kFlushGraceMs);
     requests_ = producer.acknowledged_requests();
   }
 
@@ -239,7 +239,9 @@ Status BenchProduce(const Context& context, ProduceBenchOptions options) {
             .producer_options = {.linger_ms = options.linger.ms,
                                  .batch_bytes = static_cast<size_t>(options.batch_bytes.value),
                                  .delivery_timeout_ms = context.timeout_ms},
-            .client = {.bootstrap = context.connection.bootstrap, .security = context.security}};
+            .client = {.bootstrap = context.connection.bootstrap,
+                       .security = context.security,
+                       .client_id = context.client_id}};
   TRY_ASSIGN(plan.producer_options.compression, CompressionByName(options.compression));
   if (options.one_per_request) {
     plan.producer_options.batch_bytes = 1;  // the first record fills it

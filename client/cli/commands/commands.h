@@ -16,6 +16,7 @@ Command ClusterCommands();
 Command ConfigCommands();
 Command UserCommands();
 Command AclCommands();
+Command QuotaCommands();
 Command PartitionCommands();
 Command GroupCommands();
 Command TransactionCommands();

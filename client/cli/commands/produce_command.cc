@@ -380,7 +380,7 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
         placed.partition);
     if (progress.Due()) progress.Show(Grouped(outcome.acknowledged()) + " records acknowledged");
   }
-  producer.Flush(context.timeout_ms + kFlushGraceMs);
+  FlushPatiently(producer, context.timeout_ms + kFlushGraceMs);
   progress.Wipe();
   TRY(outcome.Verdict(sent, all_sent));
   if (!input_read.ok()) return AfterProducing(sent, input_read.error());

@@ -32,4 +32,11 @@ int64_t Pace::UntilNextUs() {
   return due_us - now_us;
 }
 
+void FlushPatiently(Producer& producer, int64_t patience_ms) {
+  int64_t before = producer.under_way();
+  while (!producer.Flush(patience_ms) && producer.under_way() < before) {
+    before = producer.under_way();
+  }
+}
+
 }  // namespace jangada::client

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "jangada/producer.h"
 #include "jangada/record.h"
 
 namespace jangada::client {
@@ -34,5 +35,9 @@ class Pace {
   int64_t started_us_ = 0;  // with the first
   int64_t count_ = 0;
 };
+
+/// Gives up after `patience_ms` in which no record was completed. A producer over its quota takes
+/// longer than that for all of them.
+void FlushPatiently(Producer& producer, int64_t patience_ms);
 
 }  // namespace jangada::client

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from datetime import datetime
 
+from ._client_id import ClientId
 from ._consumer import GroupOptions, Listener, Subscription
 from ._errors import JangadaError, closed
 from ._member import Request
@@ -35,10 +36,10 @@ class BaseClient:
     def __init__(self, bootstrap: str | Sequence[str] | None = None, *, timeout: float = 30.0, tls: bool | None = None,
                  tls_dir: File = None, tls_ca: File = None, tls_cert: File = None, tls_key: File = None,
                  tls_server_name: str | None = None, user: str | None = None, password: str | None = None,
-                 password_file: File = None) -> None:
+                 password_file: File = None, client_id: str | None = None) -> None:
         """`bootstrap` names the gRPC addresses of nodes, as a list or as "host:port,host:port"; by default those of
         $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client uses these nodes only, so name several. Calls retry at the
-        next node for `timeout` seconds, then raise JangadaError.
+        next node for `timeout` seconds, then raise JangadaError. Quotas know it by its user and its `client_id`.
 
         The other arguments are the command line's options for TLS and the user, and default to the same variables, such
         as $JANGADA_TLS_CA. Any of them turns TLS on, unless `tls` is False. Files are read once, here.
@@ -52,7 +53,7 @@ class BaseClient:
             raise ValueError(f"timeout is a number of seconds above 0, not {timeout!r}")
         security = choose(tls=tls, folder=tls_dir, ca=tls_ca, cert=tls_cert, key=tls_key, server_name=tls_server_name,
                           user=user, password=password, password_file=password_file)
-        self._nodes = Nodes(addresses, timeout, security)
+        self._nodes = Nodes(addresses, timeout, security, None if client_id is None else ClientId(client_id))
         self._counts = PartitionCounts(self._nodes)
         self._writer = Writer(self._nodes, self._counts, SenderOptions())
         self._users: set[BaseProducer | BaseConsumer] = set()  # those that are open

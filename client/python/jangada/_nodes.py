@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 import grpc
 
+from ._client_id import ClientId
 from ._errors import JangadaError, closed, from_rpc
 from ._login import Login
 from ._security import Security
@@ -19,6 +20,7 @@ PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a
 _CHANNEL_OPTIONS = [
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1000),
+    ("grpc.dns_min_time_between_resolutions_ms", 500),  # a container returns with another address
     ("grpc.max_receive_message_length", 16 << 20),  # what a node sends at most
     ("grpc.enable_http_proxy", 0),  # $http_proxy is meant for the web
 ]
@@ -38,7 +40,7 @@ def _is_in_hosts_file(address: str) -> bool:
 
 
 class Node:
-    def __init__(self, address: str, security: Security) -> None:
+    def __init__(self, address: str, security: Security, client_id: ClientId | None = None) -> None:
         self.address = address
         options = [*_CHANNEL_OPTIONS, *(_LISTED_HOST_OPTIONS if _is_in_hosts_file(address) else [])]
         if tls := security.tls:
@@ -47,7 +49,7 @@ class Node:
         else:
             self.channel = grpc.insecure_channel(address, options)
         self.login = Login(address, self.channel, security.user, security.password) if security.user else None
-        channel = grpc.intercept_channel(self.channel, self.login) if self.login else self.channel
+        channel = grpc.intercept_channel(self.channel, *(one for one in (self.login, client_id) if one))
         self.log = log_pb2_grpc.LogStub(channel)
         self.admin = admin_pb2_grpc.AdminStub(channel)
         self.auth = auth_pb2_grpc.AuthStub(channel)
@@ -86,11 +88,12 @@ class StreamHandle:
 class Nodes:
     """Safe to share between threads."""
 
-    def __init__(self, addresses: Sequence[str], timeout: float, security: Security) -> None:
+    def __init__(self, addresses: Sequence[str], timeout: float, security: Security,
+                 client_id: ClientId | None = None) -> None:
         self._tls = security.tls
         self.reached_a_node = False
         self.is_closed = False
-        self._all = [Node(address, security) for address in addresses]
+        self._all = [Node(address, security, client_id) for address in addresses]
         self.current = self._all[0]
         self.timeout = timeout
         self.attempt_seconds = min(ATTEMPT_SECONDS, timeout / 3)

@@ -210,7 +210,7 @@ class Sender:
     def _drop_stream(self) -> None:
         if self._stream:
             self._stream.cancel()
-        self._stream = None
+        self._stream, self._heard_at = None, 0.0
         self._sendable.notify_all()
 
     def _leave_node(self, error: JangadaError) -> None:
@@ -245,7 +245,7 @@ class Sender:
         batch, sequence = queue.take()
         self._held.active[queue] = self._held.active.pop(queue)
         if not self._flights:
-            self._heard_at = now
+            self._heard_at = max(self._heard_at, now)
         left = max(queue.waits_since(batch) + self._timeout - now, TICK_SECONDS)
         timeout_ms = math.ceil(min(self._nodes.attempt_seconds * TRY_SHARE, left) * 1000)
         attempt = Try(next(self._numbers), queue, batch, identity, sequence, timeout_ms)
@@ -260,7 +260,8 @@ class Sender:
         with self._lock:
             if stream is not self._stream or (flight := self._flights.pop(answer.number, None)) is None:
                 return
-            self._heard_at = now = time.monotonic()
+            now = time.monotonic()
+            self._heard_at = now + answer.ack.throttle_time_ms / 1000  # a node that throttles is silent, and alive
             if self._flight_bytes >= PIPELINE_BYTES:
                 self._sendable.notify_all()
             self._flight_bytes -= flight.batch.size

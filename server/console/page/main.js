@@ -13,6 +13,7 @@ import { nodeView } from "./node.js";
 import { fetchNodes, knowsNodesOf, otherConsoles } from "./node_list.js";
 import { nodesView } from "./nodes.js";
 import { overview } from "./overview.js";
+import { quotasView } from "./quotas.js";
 import { poll, stopAllPolling } from "./refresh.js";
 import { isSignedIn, signOut, userName } from "./session.js";
 import { refreshStatus, status } from "./status.js";
@@ -49,6 +50,8 @@ function viewAt({ section, name, tab, query }) {
       return name ? nodeView(name) : nodesView();
     case "access":
       return accessView();
+    case "quotas":
+      return quotasView();
     default:
       return { content: [titleBar("No such page", "Choose a section above.")], async refresh() {} };
   }

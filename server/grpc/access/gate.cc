@@ -76,6 +76,8 @@ Admission Gate::AdmitCaller(const grpc::CallbackServerContext& context,
     return admission;
   }
   if (security() != nullptr) admission.refusal_ = Identify(context, &admission);
+  admission.client_id_ = Header(context, kClientIdKey).value_or("");
+  admission.charged_elsewhere_ = IsChargedElsewhere(context, admission);
   if (admission.ok() && !admission.is_before_login()) Prove(context);
   if (!admission.ok() || !enforces_acls()) return admission;
   for (const Need& need : admission.rule_->needs) {
@@ -96,6 +98,15 @@ Admission Gate::Admit(const grpc::CallbackServerContext& context,
     admission.Refuse(allowed.error());
   }
   return admission;
+}
+
+/// Any client can say that it forwards. Without TLS a node cannot prove more, and has no name.
+bool Gate::IsChargedElsewhere(const grpc::CallbackServerContext& context,
+                              const Admission& admission) const {
+  if (admission.forwarded_by_node_) return true;
+  const bool nodes_are_known =
+      options_.tls != nullptr && options_.tls->mode(GrpcPortKind::kPeer) == TlsMode::kRequired;
+  return !nodes_are_known && admission.anonymous() && Header(context, kForwardedKey).has_value();
 }
 
 void Gate::Prove(const grpc::CallbackServerContext& context) const {

@@ -48,6 +48,10 @@ class Admission {
   /// "password", "certificate" or "none".
   std::string_view authenticated_by() const { return authenticated_by_; }
   bool anonymous() const { return authenticated_by_ == "none"; }
+  /// What the client calls itself; empty: nothing.
+  const std::string& client_id() const { return client_id_; }
+  /// Another node has passed the call on, and has applied its client's quota.
+  bool charged_elsewhere() const { return charged_elsewhere_; }
 
   // A stream asks again for each message. It outlives the expiry of its token, but not the
   // deletion of its user or a new password.
@@ -74,7 +78,9 @@ class Admission {
   security::Caller caller_;
   std::string_view authenticated_by_ = "none";
   std::string token_;
+  std::string client_id_;
   bool forwarded_by_node_ = false;  // which audits the call
+  bool charged_elsewhere_ = false;
 };
 
 class Gate {
@@ -101,6 +107,8 @@ class Gate {
   uint64_t anonymous_calls() const { return anonymous_calls_; }
 
  private:
+  bool IsChargedElsewhere(const grpc::CallbackServerContext& context,
+                          const Admission& admission) const;
   grpc::Status Identify(const grpc::CallbackServerContext& context, Admission* admission);
 
   const Broker& broker_;

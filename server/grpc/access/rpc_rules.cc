@@ -68,6 +68,8 @@ const RpcRule kRules[] = {
       {"topic", "topic"}},
   {"Admin.MovePartition", {Cluster(kAlter), Topic(kDescribe, "topic")}, {}, {"topic", "topic"}},
   {"Admin.DeleteRecords", {Topic(kDelete, "topic")}, {}, {"topic", "topic"}},
+  // Whoever may change the policy can start a compaction that way too.
+  {"Admin.CompactTopic", {Topic(kAlterConfigs, "topic")}, {}, {"topic", "topic"}},
   {"Admin.AddNode", {Cluster(kAlter)}, {}, {"node", "node_id"}},
   {"Admin.RemoveNode", {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node", "node_id"}},
   {"Admin.FinalizeUpgrade", {Cluster(kAlter)}, {}, {"cluster"}},
@@ -78,11 +80,13 @@ const RpcRule kRules[] = {
   {"ConsumerGroup.Join",
       {Group(kRead, "subscribe.group"), Topic(kDescribe, "subscribe.topics"),
        Topic(kRead, "commit.offsets.topic")},
-      {Topics("assignment.partitions.topic")}},
+      {Topics("assignment.partitions.topic"), Topics("assignment.kept.topic"),
+       Topics("revoke.partitions.topic")}},
   {"ConsumerGroup.FindCoordinator", {Group(kDescribe)}},
   {"ConsumerGroup.ListGroups", {}, {Groups("groups.group", kDropUnlessCluster)}},
   {"ConsumerGroup.DescribeGroup", {Group(kDescribe)},
-      {Topics("partitions.topic"), Topics("members.partitions.topic")}},
+      {Topics("partitions.topic"), Topics("members.partitions.topic"),
+       Topics("members.target_partitions.topic")}},
   {"ConsumerGroup.DeleteGroup", {Group(kDelete)}, {}, {"group", "group"}},
   {"ConsumerGroup.CommitOffsets", {Group(kRead), Topic(kRead, "offsets.topic")}, {},
       {"group", "group", /*routine=*/true}},
@@ -100,6 +104,10 @@ const RpcRule kRules[] = {
   {"ClusterConfig.ListClusterConfig", {Cluster(kDescribeConfigs)}},
   {"ClusterConfig.AlterClusterConfig", {Cluster(kAlterConfigs)}, {}, {"config"}},
 
+  // QuotaAdmin audits the changes itself.
+  {"Quotas.ListQuotas", {Cluster(kDescribeConfigs)}},
+  {"Quotas.AlterQuotas", {Cluster(kAlterConfigs)}},
+
   {"Trash.ListTrash", {}, {Topics("topics.name")}},
   // Under a new name the records come under other ACLs, so the caller must be able to read them.
   {"Trash.UndeleteTopic",
@@ -114,7 +122,8 @@ const RpcRule kRules[] = {
   {"ClusterStatus.GetNodeReport", {Cluster(kDescribe)},
       {Groups("groups.group"), Topics("partitions.topic", kMaskTopic),
        Topics("losses.topic", kMaskTopic), Ids("transactions.transactional_id", kClearId),
-       Topics("transactions.partitions.topic")}},
+       Topics("transactions.partitions.topic"), Topics("cleanings.topic", kMaskTopic),
+       Topics("awaiting_compaction.topic")}},
 
   {"Maintenance.SetDrained", {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
   {"Maintenance.CheckStop", {Cluster(kDescribe), EveryTopic(kDescribe)}},

@@ -18,8 +18,10 @@
 #include "server/grpc/call/plain_call.h"
 #include "server/grpc/call/timer.h"
 #include "server/grpc/forwarding/peers.h"
+#include "server/grpc/log/quota_pacer.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
+#include "server/reports/quota_report.h"
 #include "server/reports/transaction_report.h"
 
 namespace jangada::server::grpc_api {
@@ -99,6 +101,7 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
       : broker_(shared.broker),
         gate_(shared.gate),
         tls_(shared.options.tls),
+        throttle_(shared.options.throttle),
         reporter_(reporter),
         group_lags_(std::move(group_lags)),
         listener_checks_(shared.options.certificate, tls_) {}
@@ -150,6 +153,7 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
   void FillReport(const v1::GetNodeReportRequest& request, v1::NodeReport* report,
                   Callback<> done) {
     *report = reporter_.Report();
+    if (throttle_ != nullptr) AddThrottled(throttle_->Stats(QuotaNowUs()), *report);
     for (const GroupLagStats& stats : group_lags_()) {
       // A group with offsets outside the log is a cause, whether groups were asked for or not.
       if (!request.with_groups() && stats.missed_records + stats.beyond_end_records == 0) continue;
@@ -252,6 +256,7 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
   Broker& broker_;
   Gate& gate_;
   const GrpcTls* const tls_;
+  const quotas::Throttle* const throttle_;
   NodeReporter& reporter_;
   const std::function<std::vector<GroupLagStats>()> group_lags_;
 

@@ -18,6 +18,8 @@ inline constexpr char kNoForwardKey[] = "jangada-no-forward";
 inline constexpr char kAuthorizationKey[] = "authorization";
 /// From a node: the address of the client for which it calls. See access/gate.h.
 inline constexpr char kClientKey[] = "jangada-client";
+/// From a client: the name by which quotas know it.
+inline constexpr char kClientIdKey[] = "jangada-client-id";
 
 class Admission;
 

@@ -44,6 +44,8 @@ class UnaryCall final : public grpc::ServerUnaryReactor {
 
   ServiceContext& shared() { return shared_; }
   const std::string& client() const { return admission_->caller().host; }
+  /// REQUIRES: Admit was called.
+  const Admission& admission() const { return *admission_; }
   const CallScope& scope() const { return scope_; }
   /// Removes from a part of the answer what the caller may not see.
   void Hide(google::protobuf::Message* part) const {

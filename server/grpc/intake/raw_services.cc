@@ -6,6 +6,7 @@
 #include "jangada/v1/group.grpc.pb.h"
 #include "jangada/v1/log.grpc.pb.h"
 #include "jangada/v1/maintenance.grpc.pb.h"
+#include "jangada/v1/quota.grpc.pb.h"
 #include "jangada/v1/recovery.grpc.pb.h"
 #include "jangada/v1/security.grpc.pb.h"
 #include "jangada/v1/status.grpc.pb.h"
@@ -33,7 +34,7 @@ using grpc::CallbackServerContext;
   X(CreateTopic) X(DeleteTopic) X(ListTopics) X(DescribeTopics) X(AlterTopicConfigs) \
   X(CreatePartitions) X(DescribeCluster) X(DescribePartitions) X(TransferLeadership) \
   X(MovePartition) X(DeleteRecords) X(AddNode) X(RemoveNode) X(FinalizeUpgrade) \
-  X(GetLogLevel) X(SetLogLevel) X(DescribeConfig)
+  X(CompactTopic) X(GetLogLevel) X(SetLogLevel) X(DescribeConfig)
 #define JANGADA_AUTH_CALLS(X) \
   X(Login) X(WhoAmI)
 #define JANGADA_CLUSTER_CONFIG_CALLS(X) \
@@ -42,6 +43,8 @@ using grpc::CallbackServerContext;
   X(GetStatus) X(GetNodeReport)
 #define JANGADA_MAINTENANCE_CALLS(X) \
   X(SetDrained) X(CheckStop) X(DescribeReplicas) X(LimitCopyRate) X(Scrub) X(Erase)
+#define JANGADA_QUOTAS_CALLS(X) \
+  X(ListQuotas) X(AlterQuotas)
 #define JANGADA_RECOVERY_CALLS(X) \
   X(Survey) X(ContinueAlone) X(CheckReplica) X(GiveUpLost) X(PlaceReplicas)
 #define JANGADA_SECURITY_CALLS(X) \
@@ -94,6 +97,7 @@ JANGADA_RAW_SERVICE(Auth, JANGADA_AUTH_CALLS)
 JANGADA_RAW_SERVICE(ClusterConfig, JANGADA_CLUSTER_CONFIG_CALLS)
 JANGADA_RAW_SERVICE(ClusterStatus, JANGADA_CLUSTER_STATUS_CALLS)
 JANGADA_RAW_SERVICE(Maintenance, JANGADA_MAINTENANCE_CALLS)
+JANGADA_RAW_SERVICE(Quotas, JANGADA_QUOTAS_CALLS)
 JANGADA_RAW_SERVICE(Recovery, JANGADA_RECOVERY_CALLS)
 JANGADA_RAW_SERVICE(Security, JANGADA_SECURITY_CALLS)
 JANGADA_RAW_SERVICE(Transactions, JANGADA_TRANSACTIONS_CALLS)
@@ -146,9 +150,9 @@ RawService MakeFirst(ServiceContext& shared, grpc::Service& typed) {
 
 RawService MakeRawService(ServiceContext& shared, grpc::Service& typed) {
   return MakeFirst<RawLog, RawGroup, of_Admin::Unary<>, of_Auth::Unary<>, of_ClusterConfig::Unary<>,
-                   of_ClusterStatus::Unary<>, of_Maintenance::Unary<>, of_Recovery::Unary<>,
-                   of_Security::Unary<>, of_Transactions::Unary<>, of_Trash::Unary<>>(shared,
-                                                                                      typed);
+                   of_ClusterStatus::Unary<>, of_Maintenance::Unary<>, of_Quotas::Unary<>,
+                   of_Recovery::Unary<>, of_Security::Unary<>, of_Transactions::Unary<>,
+                   of_Trash::Unary<>>(shared, typed);
 }
 
 }  // namespace jangada::server::grpc_api

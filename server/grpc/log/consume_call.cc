@@ -11,6 +11,7 @@
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/cursor.h"
+#include "server/grpc/log/quota_pacer.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -75,6 +76,7 @@ class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
 
   void Pump();
   bool CutNext(size_t i);
+  void OnPauseOver();
 
   void BeginWork();
   void EndWork();
@@ -86,12 +88,14 @@ class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   const Admission admission_;
   CallScope scope_;  // constant after construction
   const v1::ConsumeRequest request_;
+  const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kFetch};
   std::shared_ptr<ConsumeCall> self_;
   uint64_t stopping_id_ = 0;
   size_t fetch_bytes_ = 0;       // constant once the cursors are there
   std::deque<Cursor> cursors_;   // the same
   grpc::ByteBuffer response_;    // the pump's, then the write's
   AnswerBudget::Share written_;  // the same: for what the response was cut from
+  QuotaPause pause_;             // the pump's: before the next response
 
   // Under mutex_.
   std::mutex mutex_;
@@ -110,6 +114,7 @@ void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
     return EndWork();
   }
   cursors_ = std::move(*cursors);
+  pause_ = pacer_.PauseFor(pacer_.DebtUs());
   for (Cursor& cursor : cursors_) cursor.share = NewShare();
   fetch_bytes_ = std::min(std::max(kMaxConsumeBytesAhead / cursors_.size(), kMinFetchBytes),
                           *FetchBytesOf("max_response_bytes", request_.max_response_bytes()));
@@ -185,7 +190,7 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
   BeginWork();
   server::FetchRequest fetch{.where = cursor->where,
                              .offset = cursor->next_offset,
-                             .max_bytes = max_bytes,
+                             .max_bytes = pacer_.LimitFetch(max_bytes),
                              .min_bytes = 1,
                              .max_wait_us = kConsumePollUs};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
@@ -255,20 +260,35 @@ void ConsumeCall::Enqueue(size_t i) {
 void ConsumeCall::Pump() {
   while (true) {
     size_t i = 0;
+    bool pauses = false;
     {
       const std::lock_guard lock(mutex_);
       if (writing_ || finished_ || failure_ || ready_.empty()) return;
       writing_ = true;
       i = ready_.front();
-      ready_.pop_front();
+      pauses = pacer_.LeftOf(pause_) > 0;
+      if (!pauses) ready_.pop_front();
     }
-    if (CutNext(i)) return StartWrite(&response_);
+    if (pauses) return pacer_.Await(pause_, [self = shared_from_this()] { self->OnPauseOver(); });
+    if (CutNext(i)) {
+      pause_ = pacer_.PauseFor(pacer_.Charge(response_.Length()).debt_us);
+      return StartWrite(&response_);
+    }
     {
       const std::lock_guard lock(mutex_);
       writing_ = false;
     }
     FinishIfOver();
   }
+}
+
+void ConsumeCall::OnPauseOver() {
+  {
+    const std::lock_guard lock(mutex_);
+    writing_ = false;
+  }
+  Pump();
+  FinishIfOver();
 }
 
 /// False: there is nothing to write of this cursor just now.

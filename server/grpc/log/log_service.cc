@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "base/latch.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/unary_call.h"
+#include "server/grpc/log/quota_pacer.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -43,6 +45,15 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
   return {};
 }
 
+/// Gives their memory back, too.
+void DropRecords(int64_t offset, v1::FetchResponse* response) {
+  v1::FetchResponse whole = std::exchange(*response, {});
+  whole.clear_records();
+  whole.clear_batches();
+  response->CopyFrom(whole);
+  response->set_next_offset(offset);
+}
+
 /// Takes room for the batches. Where there is little, all but the first may have to go. False:
 /// there is none.
 bool CutToRoom(AnswerBudget::Share& share, FetchResult* result) {
@@ -70,12 +81,17 @@ struct FetchCall {
     return call->shared().consume_bytes.ShareOf(call->client());
   }
 
+  QuotaPacer Pacer() const {
+    return {call->shared(), call->admission(), call->scope(), quotas::Direction::kFetch};
+  }
+
   void Read(int64_t wait_us) const {
     server::FetchRequest fetch{.where = where(),
                                .offset = request->offset(),
                                .max_bytes = *FetchBytesOf("max_bytes", request->max_bytes()),
                                .min_bytes = static_cast<size_t>(request->min_bytes()),
                                .max_wait_us = wait_us};
+    fetch.max_bytes = Pacer().LimitFetch(fetch.max_bytes);
     fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
     call->shared().forwarding.Fetch(std::move(fetch), request->isolation(), call->scope(),
                                     [*this](Result<FetchResult> result) {
@@ -103,8 +119,24 @@ struct FetchCall {
       return AwaitRoom();
     }
     share.GrowTo(bytes);
-    call->Hold(std::move(share));
-    call->Answer();
+    AnswerWithinQuota(bytes, std::move(share));
+  }
+
+  /// The answer waits for the debt of those before it, as far as its deadline allows.
+  void AnswerWithinQuota(size_t bytes, AnswerBudget::Share share) const {
+    const QuotaPacer pacer = Pacer();
+    const quotas::Receipt receipt = pacer.Charge(bytes, quotas::kMaxFetchDebtUs);
+    if (receipt.charged) {
+      call->Hold(std::move(share));
+    } else {
+      DropRecords(request->offset(), response);
+    }
+    if (receipt.earlier_debt_us == 0) return call->Answer();
+    const int64_t most_us =
+        std::clamp<int64_t>(call->scope().MicrosLeft() / 4 * 3, 0, quotas::kMaxFetchPauseUs);
+    const int64_t pause_us = std::min(receipt.earlier_debt_us, most_us);
+    response->set_throttle_time_ms(quotas::ToMillis(pause_us));
+    pacer.Await(pacer.PauseFor(pause_us), [call = call] { call->Answer(); });
   }
 
   void AwaitRoom() const {
@@ -156,6 +188,56 @@ void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& 
   call->shared().forwarding.Produce(std::move(produce), call->scope(), std::move(done));
 }
 
+void ProduceNow(UnaryCall* call, const v1::ProduceRequest* request, size_t bytes,
+                v1::ProduceResponse* response) {
+  ServiceContext& shared = call->shared();
+  if (!shared.produce_bytes.TryTake(bytes)) return call->Fail(Throttled(shared, call->client()));
+  auto finish = [&shared, call, bytes, response](const TopicPartition& where,
+                                                 const Result<ProduceResult>& result) {
+    shared.produce_bytes.Return(bytes);
+    if (!result.ok()) return call->Fail(result.error(), where);
+    ToProto(*result, where.partition, response);
+    call->Answer();
+  };
+  shared.forwarding.Resolve<int32_t>(
+      call->scope(),
+      [request, turn = shared.turn++](const ClusterMetadata& metadata) {
+        return PartitionFor(*request, metadata, turn);
+      },
+      [call, request, finish](Result<int32_t> partition) mutable {
+        if (!partition.ok())
+          return finish({request->topic(), request->partition()}, partition.error());
+        const TopicPartition where{request->topic(), *partition};
+        ProduceTo(call, where, *request,
+                  [where, finish](Result<ProduceResult> result) { finish(where, result); });
+      });
+}
+
+/// Each call is a new one, so it waits for the debt of those before it, for half of its time at
+/// most.
+void ProduceWithinQuota(UnaryCall* call, const v1::ProduceRequest* request,
+                        v1::ProduceResponse* response) {
+  const QuotaPacer pacer(call->shared(), call->admission(), call->scope(),
+                         quotas::Direction::kProduce);
+  const size_t bytes = request->ByteSizeLong();
+  const quotas::Receipt receipt =
+      pacer.Charge(bytes, std::max<int64_t>(call->scope().MicrosLeft() / 2, 0));
+  const int32_t debt_ms = quotas::ToMillis(receipt.earlier_debt_us);
+  if (!receipt.charged) {
+    return call->Fail(
+        {ErrorCode::kThrottled, "This client is over its quota of produced bytes: try again in " +
+                                    std::to_string(debt_ms) + " ms, or see `jangada quota list`."});
+  }
+  if (debt_ms == 0) return ProduceNow(call, request, bytes, response);
+  response->set_throttle_time_ms(debt_ms);
+  pacer.Await(pacer.PauseFor(receipt.earlier_debt_us), [call, request, bytes, response] {
+    if (call->scope().cancellation->cancelled()) {
+      return call->Fail({ErrorCode::kUnavailable, "The call was cancelled: nothing was appended."});
+    }
+    ProduceNow(call, request, bytes, response);
+  });
+}
+
 }  // namespace
 
 grpc::ServerUnaryReactor* LogService::InitProducer(grpc::CallbackServerContext* context,
@@ -183,30 +265,7 @@ grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* conte
     call->Fail(checked.error());
     return call;
   }
-  const size_t bytes = request->ByteSizeLong();
-  if (!shared_.produce_bytes.TryTake(bytes)) {
-    call->Fail(Throttled(shared_, call->client()));
-    return call;
-  }
-  auto finish = [this, call, bytes, response](const TopicPartition& where,
-                                              const Result<ProduceResult>& result) {
-    shared_.produce_bytes.Return(bytes);
-    if (!result.ok()) return call->Fail(result.error(), where);
-    ToProto(*result, where.partition, response);
-    call->Answer();
-  };
-  shared_.forwarding.Resolve<int32_t>(
-      call->scope(),
-      [request, turn = shared_.turn++](const ClusterMetadata& metadata) {
-        return PartitionFor(*request, metadata, turn);
-      },
-      [call, request, finish](Result<int32_t> partition) mutable {
-        if (!partition.ok())
-          return finish({request->topic(), request->partition()}, partition.error());
-        const TopicPartition where{request->topic(), *partition};
-        ProduceTo(call, where, *request,
-                  [where, finish](Result<ProduceResult> result) { finish(where, result); });
-      });
+  ProduceWithinQuota(call, request, response);
   return call;
 }
 

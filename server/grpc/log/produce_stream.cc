@@ -12,12 +12,16 @@
 #include "server/grpc/forwarding/produce_queue.h"
 #include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/wire_message.h"
+#include "server/grpc/log/quota_pacer.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
 /// A stream without a deadline lasts as long as its client likes.
 constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
+/// A new stream of a client in debt waits so long at most before its first request is read: no ack
+/// has told the client yet that the node is alive.
+constexpr int64_t kMaxFirstPauseUs = 1'000'000;
 
 class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                                 public std::enable_shared_from_this<ProduceStreamCall> {
@@ -36,7 +40,8 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
       if (auto call = weak.lock()) call->Stop();
     });
-    StartRead(&arrived_);
+    Pause(std::min(pacer_.DebtUs(), kMaxFirstPauseUs));
+    Taken();
   }
 
  private:
@@ -75,7 +80,9 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void Stop();
   void Refuse(const grpc::Status& status);
 
+  void Pause(int64_t pause_us);
   void Taken();
+  void OnPauseOver();
   void ReadOn();
   void WriteOn();
   void DropAcks();
@@ -84,6 +91,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   ServiceContext& shared_;
   const Admission admission_;
   CallScope scope_;  // constant after construction
+  const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kProduce};
   std::shared_ptr<ProduceStreamCall> self_;
   uint64_t stopping_id_ = 0;
   // These belong to the read, then to Take, never to both.
@@ -100,6 +108,8 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   size_t requests_ = 0;   // read, ack not written
   size_t bytes_ = 0;      // of those
   bool reading_ = true;   // a read is under way, or its request is being taken
+  QuotaPause pause_;      // before the next read
+  bool pausing_ = false;  // its timer runs
   bool writing_ = false;
   bool half_closed_ = false;  // no further request comes
   bool stopped_ = false;      // no further request is read
@@ -137,6 +147,7 @@ void ProduceStreamCall::OnReadDone(bool ok) {
   Status checked = admission_.Authorize(read_);
   if (checked.ok()) checked = CheckProduce(read_.produce());
   if (checked.ok()) {
+    Pause(pacer_.Charge(ticket.bytes).debt_us);
     ticket.until =
         AfterNow(*WaitOf("timeout_ms", read_.produce().timeout_ms(), kDefaultCallUs, kMaxCallUs));
     return TakeRoom(std::move(ticket));
@@ -225,6 +236,9 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
   shared_.meter.Answered(Method::kProduceStream, -MicrosUntil(ticket.read_at));
   {
     const std::lock_guard lock(mutex_);
+    if (result.ok()) {
+      ack.message.mutable_ack()->set_throttle_time_ms(quotas::ToMillis(pacer_.LeftOf(pause_)));
+    }
     acks_.push_back(std::move(ack));
     if (gone_ && !writing_) DropAcks();
   }
@@ -232,14 +246,33 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
   FinishIfOver();
 }
 
+void ProduceStreamCall::Pause(int64_t pause_us) {
+  if (pause_us == 0) return;
+  const std::lock_guard lock(mutex_);
+  pause_ = pacer_.PauseFor(pause_us);
+}
+
 void ProduceStreamCall::Taken() {
   read_ = v1::ProduceStreamRequest();  // an idle stream holds nothing of its last request
   waiting_.reset();
+  std::optional<QuotaPause> pause;
   {
     const std::lock_guard lock(mutex_);
     reading_ = false;
+    pausing_ = !finished_ && pacer_.LeftOf(pause_) > 0;
+    if (pausing_) pause = pause_;
+  }
+  if (!pause) return ReadOn();
+  pacer_.Await(*pause, [self = shared_from_this()] { self->OnPauseOver(); });
+}
+
+void ProduceStreamCall::OnPauseOver() {
+  {
+    const std::lock_guard lock(mutex_);
+    pausing_ = false;
   }
   ReadOn();
+  FinishIfOver();
 }
 
 /// Reads the next request, if there is room for it and somebody to answer to.
@@ -248,7 +281,7 @@ void ProduceStreamCall::ReadOn() {
   const std::lock_guard lock(mutex_);
   const bool room =
       bytes_ < shared_.options.max_stream_bytes_in_flight && requests_ < kMaxStreamRequestsInFlight;
-  if (reading_ || half_closed_ || stopped_ || gone_ || finished_ || !room) return;
+  if (reading_ || pausing_ || half_closed_ || stopped_ || gone_ || finished_ || !room) return;
   reading_ = true;
   StartRead(&arrived_);
 }
@@ -320,7 +353,8 @@ void ProduceStreamCall::FinishIfOver() {
   grpc::Status status = grpc::Status::OK;
   {
     const std::lock_guard lock(mutex_);
-    if (finished_ || writing_ || requests_ > 0 || !(half_closed_ || stopped_ || gone_)) return;
+    if (finished_ || writing_ || pausing_ || requests_ > 0) return;
+    if (!half_closed_ && !stopped_ && !gone_) return;
     finished_ = true;
     if (gone_) {
       status = grpc::Status::CANCELLED;

@@ -6,6 +6,7 @@
 #include "server/kafka/protocol/messages/17_sasl_handshake.h"
 #include "server/kafka/protocol/messages/18_api_versions.h"
 #include "server/kafka/protocol/messages/36_sasl_authenticate.h"
+#include "server/quotas/throttle.h"
 
 namespace jangada::server::kafka {
 
@@ -140,6 +141,18 @@ SaslOutcome Connection::Fail(Code code, std::string why) {
   state_ = State::kFailed;
   if (shared_.options.security != nullptr) shared_.options.security->NoteFailedLogin(*caller_, why);
   return {.code = code, .text = std::move(why)};
+}
+
+void Connection::Mute(int64_t for_us) {
+  if (for_us <= MutedUs()) return;
+  muted_at_revision_ = shared_.options.throttle->revision();
+  muted_until_us_ = shared_.NowUs() + for_us;
+}
+
+int64_t Connection::MutedUs() const {
+  const int64_t until_us = muted_until_us_;
+  if (until_us == 0 || muted_at_revision_ != shared_.options.throttle->revision()) return 0;
+  return std::max<int64_t>(until_us - shared_.NowUs(), 0);
 }
 
 }  // namespace jangada::server::kafka

@@ -2,9 +2,10 @@
 // no socket. A name comes from a certificate or from SASL, which wins. A SASL client renews its
 // session by another exchange for the same user and mechanism (KIP-368). Any failure is final.
 //
-// On the connection's thread; listener() on any.
+// On the connection's thread; listener(), Mute and MutedUs on any.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -62,6 +63,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// A SASL message is being checked, and the next frame must wait for the outcome.
   bool verifying() const { return state_ == State::kVerifying; }
 
+  /// The client is over a quota: no further request is read for so long, or until quotas change.
+  /// REQUIRES: the node has a Throttle.
+  void Mute(int64_t for_us);
+  /// What is left of that time.
+  int64_t MutedUs() const;
+
  private:
   enum class State : uint8_t { kIdle, kExchanging, kVerifying, kFailed };
   enum class Proof : uint8_t { kNone, kCertificate, kSasl };
@@ -84,6 +91,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string mechanism_;
   std::shared_ptr<security::SaslExchange> exchange_;
   std::optional<int64_t> expires_us_;
+  std::atomic<int64_t> muted_until_us_ = 0;      // 0: it never was
+  std::atomic<uint64_t> muted_at_revision_ = 0;  // of the quotas
 };
 
 }  // namespace jangada::server::kafka

@@ -29,6 +29,8 @@ bool Guard(Call<JoinGroupRequest>& call, Gate& gate);
 bool Guard(Call<HeartbeatRequest>& call, Gate& gate);
 bool Guard(Call<LeaveGroupRequest>& call, Gate& gate);
 bool Guard(Call<SyncGroupRequest>& call, Gate& gate);
+bool Guard(Call<ConsumerGroupHeartbeatRequest>& call, Gate& gate);
+bool Guard(Call<ConsumerGroupDescribeRequest>& call, Gate& gate);
 bool Guard(Call<DescribeGroupsRequest>& call, Gate& gate);
 bool Guard(Call<DeleteGroupsRequest>& call, Gate& gate);
 bool Guard(Call<ListGroupsRequest>& call, Gate& gate);

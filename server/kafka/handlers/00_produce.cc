@@ -118,6 +118,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     bool transactional = false;
     ProduceOrder::Place place;
     std::vector<int32_t> mistimed;  // the records that are refused for their timestamps
+    std::vector<int32_t> keyless;   // those that a compacted topic refuses
   };
 
   void ProduceOne(Part& part) {
@@ -148,7 +149,8 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
          .timeout_us = TimeoutUs(call_.request.timeout_ms),
          .abandoned = part.place.abandoned(),
          .mistimed = std::shared_ptr<std::vector<int32_t>>(self, &part.mistimed),
-         .transaction = TransactionOf(part)},
+         .transaction = TransactionOf(part),
+         .keyless = std::shared_ptr<std::vector<int32_t>>(self, &part.keyless)},
         [self, &part](const Result<ProduceResult>& result) { self->OnProduced(part, result); });
   }
 
@@ -173,6 +175,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
     if (code == Code::kUnknownProducerId)
       return RefuseUnknownProducer(part, result.error().message);
     if (!part.mistimed.empty()) return RefuseMistimed(part, result.error().message);
+    if (!part.keyless.empty()) return RefuseKeyless(part, result.error().message);
     if (code == Code::kOutOfOrderSequence || code == Code::kInvalidProducerEpoch ||
         code == Code::kInvalidRecord) {
       return RefuseWithLogStart(part, {code, result.error().message});
@@ -208,6 +211,14 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
            .message = "its timestamp is too far from the leader's clock for this topic"});
     }
     RefuseWithLogStart(part, {Code::kInvalidTimestamp, std::move(message)});
+  }
+
+  void RefuseKeyless(Part& part, std::string message) {
+    for (const int32_t place : part.keyless) {
+      part.answer->record_errors.push_back(
+          {.batch_index = place, .message = "it has no key, which a compacted topic needs"});
+    }
+    RefuseWithLogStart(part, {Code::kInvalidRecord, std::move(message)});
   }
 
   /// By the log's start franz-go tells whether its earlier records were deleted or lost.

@@ -51,6 +51,8 @@
 #include "server/kafka/protocol/messages/61_describe_producers.h"
 #include "server/kafka/protocol/messages/65_describe_transactions.h"
 #include "server/kafka/protocol/messages/66_list_transactions.h"
+#include "server/kafka/protocol/messages/68_consumer_group_heartbeat.h"
+#include "server/kafka/protocol/messages/69_consumer_group_describe.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 #include "server/kafka/protocol/messages/76_share_group_heartbeat.h"
 
@@ -104,6 +106,8 @@ void HandleDescribeCluster(Call<DescribeClusterRequest> call);
 void HandleDescribeProducers(Call<DescribeProducersRequest> call);
 void HandleDescribeTransactions(Call<DescribeTransactionsRequest> call);
 void HandleListTransactions(Call<ListTransactionsRequest> call);
+void HandleConsumerGroupHeartbeat(Call<ConsumerGroupHeartbeatRequest> call);
+void HandleConsumerGroupDescribe(Call<ConsumerGroupDescribeRequest> call);
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call);
 void HandleShareGroupHeartbeat(Call<ShareGroupHeartbeatRequest> call);
 

@@ -36,6 +36,8 @@ constexpr int kFramesInARow = 4;
 constexpr size_t kSmallReply = 4 << 10;
 /// A refusal waits so long at most for the answers to what was read with it.
 constexpr std::chrono::milliseconds kLongestHold{500};
+/// A muted connection looks so often whether the quotas have changed.
+constexpr int64_t kMutedCheckUs = 1'000'000;
 /// Replies that leave in one write.
 constexpr size_t kWriteBytes = 1 << 20;
 
@@ -140,7 +142,7 @@ void Session::Sweep(int64_t now_us) {
     return Refuse(
         "replies waited behind a member that joins, and there was no buffer space for others");
   }
-  if (HasEnough()) {
+  if (HasEnough() || MutedUs() > 0) {
     frame_since_us_ = still_since_us_ = now_us;  // nothing of it is read: it is not to blame
     return;
   }
@@ -220,6 +222,12 @@ bool Session::HoldsBack() const {
 asio::awaitable<void> Session::ReadLoop() {
   if (connection_->listener().tls != TlsMode::kOff) co_await Negotiate();
   while (!closed_ && !(draining_ && !cutter_.has_whole())) {
+    if (const int64_t muted_us = MutedUs(); muted_us > 0) {
+      reader_wake_.expires_after(std::chrono::microseconds(std::min(muted_us, kMutedCheckUs)));
+      co_await reader_wake_.async_wait(kAwait);
+      reader_wake_.expires_at(asio::steady_timer::time_point::max());
+      continue;
+    }
     if (MustPause()) {
       co_await reader_wake_.async_wait(kAwait);
       continue;
@@ -233,7 +241,7 @@ asio::awaitable<void> Session::ReadLoop() {
     // No memory is held for a connection that says nothing: first it becomes readable.
     const auto [error] = co_await socket_.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
     if (error) Close("the connection failed: " + error.message());
-    if (!closed_ && !draining_ && !MustPause()) ReadAvailable();
+    if (!closed_ && !draining_ && MutedUs() == 0 && !MustPause()) ReadAvailable();
   }
 }
 
@@ -243,7 +251,8 @@ void Session::ReadAvailable() {
     // next one would leave its connection in the middle of a frame for ever, never to pause.
     const bool full = cutter_.in_frame() && request_bytes_->full();
     const bool more = tls_ != nullptr ? ReadRecords(full) : ReadPlaintext(full);
-    if (!more || closed_ || tls_end_ || cutter_.has_whole() || MustPause()) return;
+    if (!more || closed_ || tls_end_ || cutter_.has_whole() || MutedUs() > 0) return;
+    if (MustPause()) return;
   }
 }
 
@@ -302,7 +311,7 @@ void Session::AfterBytes() {
 /// The first one in any case: it may be large, and counts as memory only from here on.
 void Session::HandOn() {
   for (int i = 0; i < kFramesInARow; ++i) {
-    if (i > 0 && (HasEnough() || request_bytes_->full())) return;
+    if (i > 0 && (HasEnough() || MutedUs() > 0 || request_bytes_->full())) return;
     std::optional<Bytes> frame = cutter_.Next();
     if (!frame || RefusesBeforeLogin(frame->size())) return;
     OnFrame(*std::move(frame));

@@ -89,6 +89,8 @@ class Session : public std::enable_shared_from_this<Session> {
   /// As much is under way as one connection may have: its socket is not read.
   bool HasEnough() const;
   bool MustPause();
+  /// For how long the client stays over its quota, and is not read.
+  int64_t MutedUs() const { return draining_ ? 0 : connection_->MutedUs(); }
   void OnRoom();
   std::vector<Slot> TakeReady();
   /// Whether the first answer, a refusal, waits for those of what was read with it: its client must
@@ -122,7 +124,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // The rest belongs to the group's thread.
   boost::asio::ip::tcp::socket socket_;
-  boost::asio::steady_timer reader_wake_;  // never expires: cancelled to wake
+  boost::asio::steady_timer reader_wake_;  // cancelled to wake; expires only while muted
   boost::asio::steady_timer writer_wake_;
   std::optional<int64_t> handshake_since_us_;
   std::shared_ptr<TlsStream> tls_;      // null: plaintext, or the handshake is not complete

@@ -47,6 +47,7 @@
 #include "server/kafka/protocol/messages/46_list_partition_reassignments.h"
 #include "server/kafka/protocol/messages/47_offset_delete.h"
 #include "server/kafka/protocol/messages/48_describe_client_quotas.h"
+#include "server/kafka/protocol/messages/49_alter_client_quotas.h"
 #include "server/kafka/protocol/messages/50_describe_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/51_alter_user_scram_credentials.h"
 #include "server/kafka/protocol/messages/55_describe_quorum.h"
@@ -116,10 +117,11 @@ inline const std::map<int16_t, Try>& Tries() {
              ListPartitionReassignmentsRequest, DescribeClusterRequest, DescribeQuorumRequest,
              ShareGroupHeartbeatRequest, DescribeTopicPartitionsRequest, SaslHandshakeRequest,
              DescribeAclsRequest, CreateAclsRequest, DeleteAclsRequest, SaslAuthenticateRequest,
-             DescribeClientQuotasRequest, DescribeUserScramCredentialsRequest,
-             AlterUserScramCredentialsRequest, AddPartitionsToTxnRequest, AddOffsetsToTxnRequest,
-             EndTxnRequest, WriteTxnMarkersRequest, TxnOffsetCommitRequest,
-             DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest>();
+             DescribeClientQuotasRequest, AlterClientQuotasRequest,
+             DescribeUserScramCredentialsRequest, AlterUserScramCredentialsRequest,
+             AddPartitionsToTxnRequest, AddOffsetsToTxnRequest, EndTxnRequest,
+             WriteTxnMarkersRequest, TxnOffsetCommitRequest, DescribeProducersRequest,
+             DescribeTransactionsRequest, ListTransactionsRequest>();
   return tries;
 }
 

@@ -22,6 +22,7 @@ messages=(
   "45 45_alter_partition_reassignments 0 1" "46 46_list_partition_reassignments 0 0"
   "47 47_offset_delete 0 0" "60 60_describe_cluster 0 2" "75 75_describe_topic_partitions 0 0"
   "17 17_sasl_handshake 0 1" "36 36_sasl_authenticate 0 2" "48 48_describe_client_quotas 0 1"
+  "49 49_alter_client_quotas 0 1"
   "29 29_describe_acls 0 3" "30 30_create_acls 0 3" "31 31_delete_acls 0 3"
   "50 50_describe_user_scram_credentials 0 0" "51 51_alter_user_scram_credentials 0 0"
   "24 24_add_partitions_to_txn 0 3" "25 25_add_offsets_to_txn 0 4" "26 26_end_txn 0 5"

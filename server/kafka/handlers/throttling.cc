@@ -1,0 +1,76 @@
+#include "server/kafka/handlers/throttling.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "server/kafka/access/connection.h"
+#include "server/quotas/throttle.h"
+
+namespace jangada::server::kafka {
+namespace {
+
+using quotas::Direction;
+
+size_t RecordBytesOf(const FetchResponse& response) {
+  size_t bytes = 0;
+  for (const FetchResponse::Topic& topic : response.topics) {
+    for (const FetchResponse::Partition& partition : topic.partitions) {
+      if (partition.records) bytes += partition.records->size();
+    }
+  }
+  return bytes;
+}
+
+void DropRecords(FetchResponse& response) {
+  for (FetchResponse::Topic& topic : response.topics) {
+    for (FetchResponse::Partition& partition : topic.partitions) {
+      if (partition.records) partition.records->parts.clear();
+      if (partition.aborted_transactions) partition.aborted_transactions->clear();
+    }
+  }
+}
+
+}  // namespace
+
+void ApplyQuota(Call<ProduceRequest>& call) {
+  quotas::Throttle* const throttle = call.shared().options.throttle;
+  if (throttle == nullptr || !throttle->HasQuotas(Direction::kProduce)) return;
+  Connection& connection = call.connection();
+  const quotas::Receipt receipt =
+      throttle->Charge(Direction::kProduce, {connection.caller()->principal, call.client_id()},
+                       call.frame_bytes(), call.shared().NowUs());
+  if (receipt.debt_us == 0) return;
+  connection.Mute(receipt.debt_us);
+  if (call.request.acks == 0) return;
+  call.BeforeAnswer([receipt](const ProduceRequest&, ProduceResponse& response) {
+    response.throttle_time_ms = quotas::ToMillis(receipt.debt_us);
+  });
+}
+
+void ApplyQuota(Call<FetchRequest>& call) {
+  HandlerContext& shared = call.shared();
+  quotas::Throttle* const throttle = shared.options.throttle;
+  if (throttle == nullptr || !throttle->HasQuotas(Direction::kFetch)) return;
+  const std::shared_ptr<const security::Caller>& caller = call.connection().caller();
+  const std::optional<quotas::Balance> balance =
+      throttle->BalanceOf(Direction::kFetch, {caller->principal, call.client_id()}, shared.NowUs());
+  if (!balance) return;
+  call.request.max_bytes =
+      std::min(call.request.max_bytes, static_cast<int32_t>(balance->fetch_bytes));
+  // The answer may come on any thread, and others may have used the account meanwhile.
+  call.BeforeAnswer([&shared, throttle, connection = call.connection().shared_from_this(),
+                     principal = caller->principal,
+                     client_id = call.client_id()](const FetchRequest&, FetchResponse& response) {
+    const quotas::Receipt receipt =
+        throttle->Charge(Direction::kFetch, {principal, client_id}, RecordBytesOf(response),
+                         shared.NowUs(), quotas::kMaxFetchDebtUs);
+    if (!receipt.charged) DropRecords(response);
+    if (receipt.debt_us == 0) return;
+    const int64_t pause_us = std::min(receipt.debt_us, quotas::kMaxFetchPauseUs);
+    connection->Mute(pause_us);
+    response.throttle_time_ms = std::max(response.throttle_time_ms, quotas::ToMillis(pause_us));
+  });
+}
+
+}  // namespace jangada::server::kafka

@@ -1,0 +1,149 @@
+#include "server/quotas/throttle.h"
+
+#include <algorithm>
+#include <cmath>
+#include <functional>
+#include <tuple>
+#include <utility>
+
+namespace jangada::server::quotas {
+namespace {
+
+constexpr double kMicrosPerSecond = 1e6;
+/// A full table is searched for accounts at rest only so often.
+constexpr int64_t kPurgeEveryUs = 1'000'000;
+/// More than any fetch takes.
+constexpr double kMostFetchBytes = 1 << 30;
+
+std::string_view UserOf(std::string_view principal) {
+  constexpr std::string_view kType = "User:";
+  return principal.substr(principal.starts_with(kType) ? kType.size() : 0);
+}
+
+}  // namespace
+
+double Throttle::Account::BytesOf(int64_t micros) const {
+  return static_cast<double>(bytes_per_second) * static_cast<double>(micros) / kMicrosPerSecond;
+}
+
+/// Threads read the clock before they take the lock, so `now_us` may be a little behind.
+double Throttle::Account::CreditAt(int64_t now_us) const {
+  const double earned = BytesOf(std::max<int64_t>(now_us - updated_us, 0));
+  return std::clamp(credit_bytes + earned, -BytesOf(kMaxDebtUs), BytesOf(kBurstUs));
+}
+
+int64_t Throttle::Account::DebtUs() const {
+  if (credit_bytes >= 0) return 0;
+  const double micros = -credit_bytes * kMicrosPerSecond / static_cast<double>(bytes_per_second);
+  return std::min<int64_t>(std::llround(micros), kMaxDebtUs);
+}
+
+void Throttle::Load(std::shared_ptr<const QuotaSet> quotas) {
+  const std::lock_guard lock(mutex_);
+  if (quotas == quotas_) return;
+  quotas_ = std::move(quotas);
+  for (const Direction direction : kDirections) {
+    Ledger& ledger = LedgerOf(direction);
+    ledger.has_quotas = std::ranges::any_of(
+        OrEmpty(quotas_).rates, [&](const auto& one) { return one.second.Of(direction) > 0; });
+    if (!ledger.has_quotas) ledger.accounts.clear();
+  }
+  ++revision_;
+}
+
+bool Throttle::MakeRoom(Ledger& ledger, int64_t now_us) {
+  if (ledger.accounts.size() < kMaxAccounts) return true;
+  if (ledger.purged_us && now_us - *ledger.purged_us < kPurgeEveryUs) return false;
+  ledger.purged_us = now_us;
+  // One that has saved up all that it can is as good as new.
+  std::erase_if(ledger.accounts, [now_us](const auto& one) {
+    return one.second.CreditAt(now_us) >= one.second.BytesOf(kBurstUs);
+  });
+  return ledger.accounts.size() < kMaxAccounts;
+}
+
+Throttle::Account* Throttle::AccountOf(Direction direction, const Client& client, int64_t now_us) {
+  const std::optional<Match> match =
+      OrEmpty(quotas_).Find(direction, UserOf(client.principal), client.client_id);
+  if (!match) return nullptr;
+  Ledger& ledger = LedgerOf(direction);
+  auto found = ledger.accounts.find(match->account);
+  bool is_new = false;
+  if (found == ledger.accounts.end()) {
+    // Clients choose their ids, but only operators the quotas: those bound the rest of the table.
+    const EntityView name = MakeRoom(ledger, now_us) ? match->account : match->quota;
+    std::tie(found, is_new) = ledger.accounts.try_emplace(Entity::Of(name));
+  }
+  Account& account = found->second;
+  account.bytes_per_second = match->bytes_per_second;
+  account.credit_bytes = is_new ? account.BytesOf(kBurstUs) : account.CreditAt(now_us);
+  account.updated_us = is_new ? now_us : std::max(account.updated_us, now_us);
+  return &account;
+}
+
+std::optional<Balance> Throttle::BalanceOf(Direction direction, const Client& client,
+                                           int64_t now_us) {
+  if (!HasQuotas(direction)) return std::nullopt;
+  const std::lock_guard lock(mutex_);
+  const Account* account = AccountOf(direction, client, now_us);
+  if (account == nullptr) return std::nullopt;
+  const int64_t debt_us = account->DebtUs();
+  if (debt_us > kMaxFetchDebtUs) return Balance{.debt_us = debt_us};
+  const double bytes = std::max(account->credit_bytes, account->BytesOf(kFetchShareUs));
+  return Balance{debt_us, static_cast<size_t>(std::clamp(bytes, 1.0, kMostFetchBytes))};
+}
+
+Receipt Throttle::Charge(Direction direction, const Client& client, size_t bytes, int64_t now_us,
+                         int64_t max_debt_us) {
+  if (!HasQuotas(direction)) return {};
+  const std::lock_guard lock(mutex_);
+  Account* account = AccountOf(direction, client, now_us);
+  if (account == nullptr) return {};
+  Receipt receipt{.earlier_debt_us = account->DebtUs()};
+  receipt.charged = receipt.earlier_debt_us <= max_debt_us;
+  if (receipt.charged) {
+    account->bytes += bytes;
+    account->credit_bytes -= static_cast<double>(bytes);
+  }
+  receipt.debt_us = account->DebtUs();
+  if (receipt.debt_us == 0) return receipt;
+
+  if (account->throttled_us == 0 || now_us - account->debt_ends_us > kRememberedUs) {
+    account->debt_began_us = now_us;
+  }
+  account->debt_ends_us = now_us + receipt.debt_us;
+  const int64_t added_us = receipt.debt_us - receipt.earlier_debt_us;
+  account->throttled_us += added_us;
+  QuotaStats::Totals& totals = LedgerOf(direction).totals;
+  totals.throttled_us += added_us;
+  ++totals.throttled_requests;
+  return receipt;
+}
+
+QuotaStats Throttle::Stats(int64_t now_us) const {
+  QuotaStats stats;
+  std::unique_lock lock(mutex_);
+  stats.quotas = OrEmpty(quotas_).rates.size();
+  for (const Direction direction : kDirections) {
+    const Ledger& ledger = LedgerOf(direction);
+    stats.totals.at(static_cast<size_t>(direction)) = ledger.totals;
+    for (const auto& [name, account] : ledger.accounts) {
+      const int64_t ended_ago_us = std::max<int64_t>(now_us - account.debt_ends_us, 0);
+      if (account.throttled_us == 0 || ended_ago_us > kRememberedUs) continue;
+      stats.throttled.push_back(
+          {.direction = direction,
+           .account = name,
+           .bytes_per_second = account.bytes_per_second,
+           .bytes = account.bytes,
+           .throttled_us = account.throttled_us,
+           .began_ago_us = std::max<int64_t>(now_us - account.debt_began_us, 0),
+           .ended_ago_us = ended_ago_us});
+    }
+  }
+  lock.unlock();
+  std::ranges::stable_sort(stats.throttled, std::greater(), &ThrottledAccount::throttled_us);
+  stats.throttled.resize(std::min(stats.throttled.size(), kMaxNamedAccounts));
+  return stats;
+}
+
+}  // namespace jangada::server::quotas
