@@ -26,6 +26,9 @@ endif()
 # Names in /etc/hosts while the name server is down.
 jangada_python_test(hosts_file_test TIMEOUT 240 LABELS integration)
 
+# A consumer reads at the follower in its rack.
+jangada_python_test(nearest_replica_test TIMEOUT 300 LABELS integration)
+
 # Several Kafka listeners, with TLS and SASL.
 jangada_python_test(kafka_listeners_test TIMEOUT 300 LABELS integration)
 

@@ -31,7 +31,8 @@ class Client:
     def features(self, features):
         """Those that the client has."""
         return [name for name in features
-                if not name.startswith("tools-") and (name != "example" or self.example() is not None)]
+                if not name.startswith("tools-") and (name != "example" or self.example() is not None)
+                and (name != "lacking" or self.name in ("confluent-kafka", "franz-go"))]
 
     def is_written_for(self, feature):
         """Whether its program can play a feature that the client has."""
@@ -215,6 +216,9 @@ class Framework(MavenClient):
 
 class KafkaStreams(Framework):
     PINNED = "4.4.0"
+
+    def features(self, features):
+        return [name for name in features if name in ("exactly-once", "lacking")]
 
     def install(self):
         super().install()

@@ -26,6 +26,7 @@ from tests.interop import examples
 from tests.fixture import harness
 from tests.interop import installers
 from tests.interop import matrix
+from tests.interop import nearest_replica
 from tests.interop import read_committed
 from tests.interop import secured
 from tests.interop import transcripts
@@ -54,6 +55,8 @@ FEATURES = {
     **consumer_protocol.FEATURES,
     "read-committed": "`read_committed` among committed, aborted and open transactions",
     "exactly-once": "exactly once, while nodes and the program are killed in its transactions",
+    **nearest_replica.FEATURES,
+    "lacking": "a share group or a streams group ends at once, with an error",
     "example": "its pair in `docs/examples`, unchanged, with `localhost:9092`",
     "tools-topics": "`kafka-topics`: create, list, describe, more partitions, delete",
     "tools-configs": "`kafka-configs`: set, show, take back",
@@ -63,6 +66,8 @@ FEATURES = {
     "tools-perf": "`kafka-producer-perf-test`, `kafka-consumer-perf-test`",
     "tools-verifiable": "`kafka-verifiable-producer`, `kafka-verifiable-consumer`",
     "tools-transactions": "`kafka-transactions`: list, describe, describe producers, find hanging, abort",
+    "tools-cluster": "`kafka-features`, `kafka-metadata-quorum`, `kafka-cluster`",
+    "tools-lacking": "the tools of share groups and delegation tokens end at once, with an error",
     **secured.FEATURES,
 }
 
@@ -177,6 +182,8 @@ def play_client(stage, client, features, closed_stage=None):
             continue
         if not consumer_protocol.is_written_for(client.name, feature):
             continue
+        if feature in nearest_replica.FEATURES and client.name not in nearest_replica.CLIENTS:
+            continue
         started = time.monotonic()
         topic = f"{client.name.replace('.', '-')}-{feature}-{os.getpid()}"
         try:
@@ -184,6 +191,8 @@ def play_client(stage, client, features, closed_stage=None):
                 examples.play(client.example())
             elif feature == "exactly-once":
                 exactly_once.play(stage, client.name, client.words, topic)
+            elif feature in nearest_replica.FEATURES:
+                nearest_replica.play(client.words, topic)
             elif feature == "read-committed":
                 read_committed.play(stage, client.words, topic)
             elif feature in consumer_protocol.FEATURES:

@@ -13,6 +13,7 @@
 
 #include "storage/record_batch/record_batch.h"
 #include "tests/sim/client_network.h"
+#include "tests/sim/follower_reads.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/reached.h"
 #include "tests/sim/recorder.h"
@@ -164,6 +165,7 @@ class Consumer {
     LeaderGuess leader;
     int64_t position = 0;
     bool at_end = false;  // of ReadToTheEnd
+    FollowerReads followers;
   };
 
   void Think();

@@ -92,7 +92,12 @@ Result<FetchResult> ResultOf(const Result<FetchResponse>& response) {
 
 void CommittedReads::Fetch(server::FetchRequest request, Done<Offset> done) {
   request.read_committed = true;
-  Done<FetchResult> take = [this, request, done](const Result<FetchResult>& fetched) {
+  FollowerReads& followers =
+      followers_.try_emplace(request.where, context_.swarm.machines(), Random(random_.Next()))
+          .first->second;
+  const std::optional<NodeId> follower = followers.Route(&request);
+  Done<FetchResult> take = [this, &followers, request, done](const Result<FetchResult>& fetched) {
+    followers.OnAnswer(fetched, context_.reached);
     if (fetched.ok()) return done(Judge(request, *fetched));
     if (fetched.error().code != ErrorCode::kOffsetOutOfRange) return done(fetched.error());
     List(request.where, server::kEarliestOffset,
@@ -101,6 +106,15 @@ void CommittedReads::Fetch(server::FetchRequest request, Done<Offset> done) {
            done(std::max(offset, start->offset));
          });
   };
+  if (follower) {
+    return context_.client_network.Ask<FetchResult>(
+        *follower, context_.swarm.transactions.call_timeout_us + request.max_wait_us,
+        [this, request](Broker& broker, Callback<Result<FetchResult>> reply) {
+          FollowerReads::FetchAt(broker, request, context_.reached, context_.judge,
+                                 std::move(reply));
+        },
+        std::move(take));
+  }
   const Target leader = Target::Leader(request.where);
   if (random_.Chance(1, 3)) {
     return routes_.Call<FetchResult>(

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 
 #include "tests/sim/routes.h"
 #include "tests/sim/transaction_watch.h"
@@ -20,7 +21,7 @@ class CommittedReads {
         routes_(context, Random(random_.Next())) {}
 
   /// Answers where reading goes on: at the log's start, if `request.offset` is below that. It asks
-  /// the broker itself or comes by Kafka's protocol, as it likes.
+  /// the broker itself or comes by Kafka's protocol, and at the leader or a follower, as it likes.
   void Fetch(server::FetchRequest request, Done<history::Offset> done);
   /// Answers the high watermark, with the last stable offset.
   void ListEnd(const server::TopicPartition& where, Done<server::ListedOffset> done);
@@ -38,6 +39,7 @@ class CommittedReads {
   TransactionWatch& watch_;
   Random random_;
   Routes routes_;
+  std::map<server::TopicPartition, FollowerReads> followers_;
 };
 
 }  // namespace jangada::sim

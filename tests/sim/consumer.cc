@@ -36,7 +36,8 @@ Consumer::Consumer(ClientContext& context, std::vector<server::TopicPartition> p
   for (server::TopicPartition& where : partitions) {
     const history::Key key = context.recorder.KeyOf(where);
     places_.push_back({std::move(where), key,
-                       LeaderGuess(context.swarm.machines(), Random(random_.Next())), 0, false});
+                       LeaderGuess(context.swarm.machines(), Random(random_.Next())), 0, false,
+                       FollowerReads(context.swarm.machines(), Random(random_.Next()))});
   }
   Assign();
 }
@@ -80,17 +81,23 @@ void Consumer::Poll(Place& place, std::function<void()> then) {
     request.max_wait_us = kLongPollUs;
   }
   auto hint = std::make_shared<std::optional<NodeId>>();
+  // Only a leader says where the log ends, which the last reading goes by.
+  const std::optional<NodeId> follower =
+      finishing_ ? std::nullopt : place.followers.Route(&request);
   context_.client_network.Ask<FetchResult>(
-      place.leader.Get(), context_.swarm.call_timeout_us,
-      [request, hint](Broker& broker, Callback<Result<FetchResult>> reply) {
-        broker.Fetch(request, [&broker, where = request.where, hint,
-                               reply = std::move(reply)](Result<FetchResult> result) mutable {
-          if (!result.ok()) *hint = broker.LeaderOf(where);
-          reply(std::move(result));
-        });
+      follower.value_or(place.leader.Get()), context_.swarm.call_timeout_us,
+      [this, request, hint](Broker& broker, Callback<Result<FetchResult>> reply) {
+        FollowerReads::FetchAt(broker, request, context_.reached, context_.judge,
+                               [&broker, where = request.where, hint,
+                                reply = std::move(reply)](Result<FetchResult> result) mutable {
+                                 if (!result.ok()) *hint = broker.LeaderOf(where);
+                                 reply(std::move(result));
+                               });
       },
-      [this, &place, hint, then = std::move(then)](const Result<FetchResult>& fetched) {
+      [this, &place, hint, follower, then = std::move(then)](const Result<FetchResult>& fetched) {
         OnFetched(place, fetched);
+        place.followers.OnAnswer(fetched, context_.reached);
+        if (follower) place.at_end = false;
         if (fetched.ok()) return then();
         if (fetched.error().code == ErrorCode::kOffsetOutOfRange) {
           context_.reached.Count(Rare::kReadOutOfRange);
@@ -185,6 +192,7 @@ void Consumer::AskForEnd(Place& place, std::function<void()> then) {
 }
 
 void Consumer::ReadToTheEnd(std::function<void()> done) {
+  finishing_ = true;
   for (Place& place : places_) place.position = 0;
   Assign();
   ReadNext(0, std::move(done));

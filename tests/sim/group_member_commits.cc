@@ -124,7 +124,7 @@ void GroupMember::CommitOfThePast() {
       versions_.commit, request, [this, event](const Result<OffsetCommitResponse>& answer) mutable {
         if (!answer.ok()) return;
         const Code code = answer->topics.at(0).partitions.at(0).error_code;
-        if (code == Code::kRequestTimedOut) return;
+        if (code == Code::kCoordinatorNotAvailable) return;  // its fate is unknown
         if (code == Code::kIllegalGeneration) context_.reached.Count(Rare::kPastCommitRefused);
         event.kind = code == Code::kNone ? Kind::kDone : Kind::kRefused;
         watch_.Add(event);
@@ -133,10 +133,9 @@ void GroupMember::CommitOfThePast() {
 
 void GroupMember::OnCommitted(const GroupEvent& commit, Code code, bool then_join) {
   GroupEvent event = commit;
-  if (code == Code::kRequestTimedOut) {
+  if (code == Code::kCoordinatorNotAvailable) {
     context_.reached.Count(Rare::kCommitFateUnknown);
-    if (then_join) JoinAgain();
-    return;
+    return Handle(code);
   }
   event.kind = code == Code::kNone ? Kind::kDone : Kind::kRefused;
   watch_.Add(event);

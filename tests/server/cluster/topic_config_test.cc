@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "server/cluster/feature_level.h"
+
 namespace jangada::server {
 namespace {
 
@@ -89,8 +91,8 @@ TEST(TopicConfigTest, BadValueIsRefusedWithWhatWouldBeRight) {
                                                         {"retention.ms", "7d"},
                                                         {"retention.ms", "99999999999999999999"},
                                                         {"retention.bytes", "1.5"},
-                                                        {"max.message.bytes", "0"},
-                                                        {"max.message.bytes", "16777217"},
+                                                        {"max.message.bytes", "-1"},
+                                                        {"max.message.bytes", "2147483648"},
                                                         {"message.timestamp.type", "createtime"},
                                                         {"cleanup.policy", "compaction"},
                                                         {"segment.bytes", "-1"},
@@ -104,6 +106,23 @@ TEST(TopicConfigTest, BadValueIsRefusedWithWhatWouldBeRight) {
     EXPECT_NE(status.error().message.find("'" + value + "' but must be"), std::string::npos)
         << status.error();
   }
+}
+
+TEST(TopicConfigTest, WhatKafka4TakesIsTakenOnceEveryProgramReadsIt) {
+  const std::map<std::string, std::string> all = {{"max.message.bytes", "30000000"},
+                                                  {"retention.bytes", "-5"},
+                                                  {"cleanup.policy", ""},
+                                                  {"remote.log.copy.disable", "false"}};
+  const TopicConfig config = ParseTopicConfig(all).value();
+  EXPECT_EQ(config.max_message_bytes, 16 << 20);
+  EXPECT_EQ(config.retention_ms, -1);
+  EXPECT_EQ(ParseTopicConfig({{"retention.bytes", "-5"}})->retention_bytes, -1);
+  EXPECT_TRUE(CheckClusterKnowsConfigs(all, kKafka4SettingsFeatureLevel).ok());
+  for (const auto& one : all) {
+    EXPECT_FALSE(CheckClusterKnowsConfigs({one}, kKafka4SettingsFeatureLevel - 1).ok())
+        << one.first;
+  }
+  EXPECT_TRUE(CheckClusterKnowsConfigs({{"max.message.bytes", "16777216"}}, 1).ok());
 }
 
 TEST(TopicConfigTest, DescriptionIsSortedAndTellsWhatWasSet) {

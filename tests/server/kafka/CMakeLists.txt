@@ -6,6 +6,7 @@ jangada_test(kafka_api_test
   SOURCES
     dispatcher_test.cc net/listener_limits_test.cc net/listener_test.cc
     handlers/00_produce_test.cc handlers/01_fetch_test.cc handlers/admin_test.cc handlers/groups_test.cc
+    handlers/nearest_replica_test.cc handlers/newer_versions_test.cc
     handlers/topics_test.cc handlers/transaction_codes_test.cc handlers/transactions_test.cc
   LIBS jangada_kafka jangada_memory_cluster)
 jangada_test(kafka_access_test

@@ -31,7 +31,7 @@ class KafkaDispatcher : public testing::DispatchFixture {
 };
 
 TEST_F(KafkaDispatcher, ApiVersionsAdvertisesTheTableInEveryVersion) {
-  for (int16_t version = 0; version <= 4; ++version) {
+  for (int16_t version = 0; version <= 5; ++version) {
     const auto response = Ask(ApiVersionsRequest{"librdkafka", "2.0.2"}, version);
     EXPECT_EQ(response.error_code, Code::kNone);
     ASSERT_EQ(response.api_keys.size(), Apis().size());
@@ -63,7 +63,7 @@ TEST_F(KafkaDispatcher, AnUnknownVersionOfApiVersionsIsAnsweredInVersion0WithIts
   EXPECT_EQ(response.error_code, Code::kUnsupportedVersion);
   ASSERT_EQ(response.api_keys.size(), 1u);
   EXPECT_EQ(response.api_keys[0].key, 18);
-  EXPECT_EQ(response.api_keys[0].max_version, 4);
+  EXPECT_EQ(response.api_keys[0].max_version, 5);
 }
 
 TEST_F(KafkaDispatcher, ANamelessClientSoftwareIsAnInvalidRequest) {
@@ -77,7 +77,7 @@ TEST_F(KafkaDispatcher, UnknownKeysAndVersionsCloseTheConnection) {
   ExpectClosed(Raw(9999, 0), "key=9999");
   ExpectClosed(Raw(-1, 0), "key=-1");
   ExpectClosed(Raw(0, 2), "version=2");  // told, not served
-  ExpectClosed(Raw(1, 17), "version=17");
+  ExpectClosed(Raw(1, 19), "version=19");
   ExpectClosed(Raw(3, -1), "version=-1");
 }
 

@@ -3,7 +3,8 @@ jangada_library(jangada_test_cluster
   SOURCES test_cluster.cc virtual_world.cc
   PUBLIC jangada_partition jangada_mem_log_store jangada_record_batch)
 
-foreach(name idempotence partition partition_read partition_state partition_waiting producers retention timestamp_limits unknown_producers)
+foreach(name idempotence partition partition_state partition_waiting producers retention timestamp_limits unknown_producers)
   jangada_test(${name}_test SOURCES ${name}_test.cc LIBS jangada_test_cluster)
 endforeach()
+jangada_test(partition_read_test SOURCES partition_read_test.cc follower_read_test.cc LIBS jangada_test_cluster)
 jangada_test(partition_retention_test SOURCES partition_retention_test.cc retention_stamps_test.cc LIBS jangada_test_cluster)

@@ -290,6 +290,26 @@ TEST(Participant, ALeaderWithASlowDiskServesNoRecordWithoutItsAbort) {
   EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
 }
 
+TEST(Participant, AFollowerNamesAbortsAndEndsAtTheLastStableOffset) {
+  Cluster cluster;
+  Partition& follower = cluster.partition(kFirst);
+  cluster.MoveLeader(kFirst, 2);
+  Producer producer = cluster.Init("x");
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"aborted"}).ok());
+  const int64_t producer_id = producer.identity.producer_id;
+  EndEverywhere(cluster, producer, false);
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
+  cluster.RunFor(kSecondUs);
+  const auto answer = Cluster::Begin<Result<FetchResult>>([&](auto done) {
+    follower.Read({.read_committed = true, .follower_may_serve = true}, std::move(done));
+  });
+  const FetchResult fetched = cluster.Await(answer).value();
+  EXPECT_EQ(fetched.batches.size(), 2U);
+  EXPECT_EQ(fetched.high_watermark, 3);
+  EXPECT_EQ(fetched.last_stable_offset, 2);
+  EXPECT_EQ(fetched.aborted, (std::vector<AbortedRecords>{{producer_id, 0}}));
+}
+
 TEST(Participant, CheckpointsKeepWhatIsOpenAndDoNotGrowWithAborts) {
   Cluster cluster;
   Producer producer = cluster.Init("x");

@@ -282,6 +282,15 @@ INSTANTIATE_TEST_SUITE_P(All, Codec,
                          testing::Values(Compression::kNone, Compression::kGzip, Compression::kLz4,
                                          Compression::kZstd));
 
+TEST(RecordBatch, WhatASmallBatchMayExpandToDoesNotHangOnItsTopicsLimit) {
+  BatchBuilder builder(Compression::kZstd);
+  builder.Add({.timestamp_ms = 1, .value = std::string(20 << 20, 'x')});
+  const Bytes batch = *builder.Build();
+  EXPECT_TRUE(ValidateBatch(batch.view(), {}, true).ok());
+  EXPECT_EQ(ValidateBatch(batch.view(), {.max_expanded_bytes = 20 << 20}, true).error().code,
+            ErrorCode::kRecordTooLarge);
+}
+
 TEST(RecordBatchCodec, TruncatedStreamsAreCorrupt) {
   const std::string plain = "some text, some text, some text, some more text";
   for (const auto codec : {Compression::kGzip, Compression::kLz4, Compression::kZstd}) {

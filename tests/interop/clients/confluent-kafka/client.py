@@ -6,6 +6,7 @@ import sys
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import ShareConsumer
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions,
                                    NewTopic, ResourceType)
 
@@ -289,7 +290,29 @@ def receive():
     reader.close()
 
 
-FEATURES = {"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
+def near():
+    """See tests/interop/nearest_replica.py."""
+    reader = consumer(**{"client.rack": os.environ["RACK"], "auto.offset.reset": "error"})
+    reader.assign([TopicPartition(TOPIC, 0, 0)])
+    while True:
+        print("got", take(reader, 1, 3600)[0].offset(), flush=True)
+
+
+def lacking():
+    make_topic()
+    reader = ShareConsumer({**CONNECTION, "group.id": TOPIC})
+    reader.subscribe([TOPIC])
+    deadline = time.monotonic() + SECONDS
+    try:
+        while time.monotonic() < deadline:
+            reader.poll(1.0)
+    except KafkaException as error:
+        return check("not supported" in str(error), f"the share consumer says: {error}")
+    sys.exit("the share consumer said nothing")
+
+
+FEATURES = {"near": near, "lacking": lacking,
+            "create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
             "commit": commit, "member": member, "send": send, "receive": receive, "transform": transform.main,
             "share": share.main,

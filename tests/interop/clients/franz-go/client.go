@@ -283,11 +283,27 @@ func member() {
 	}
 }
 
+// See tests/interop/nearest_replica.py.
+func near() {
+	reader := client(at(0, kgo.NewOffset().At(0)), kgo.Rack(os.Getenv("RACK")), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	patient = context.Background()
+	for {
+		fmt.Println("got", take(reader, 1)[0].Offset)
+	}
+}
+
+func lacking() {
+	check(makeTopic(1) == nil, "the topic was not made")
+	err := client(kgo.ShareGroup(topic), kgo.ConsumeTopics(topic)).PollFetches(patient).Err()
+	check(err != nil && strings.Contains(err.Error(), "UNSUPPORTED_VERSION"), "the share consumer says: %v", err)
+}
+
 func main() {
 	var cancel context.CancelFunc
 	patient, cancel = context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	features := map[string]func(){
+		"near": near, "lacking": lacking,
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,

@@ -265,6 +265,15 @@ public class Client {
     checkSame(readAll(4000), all);
   }
 
+  /** See tests/interop/nearest_replica.py. */
+  static void near() {
+    try (KafkaConsumer<String, String> consumer = consumer("client.rack", System.getenv("RACK"), "auto.offset.reset", "none")) {
+      consumer.assign(List.of(FIRST));
+      consumer.seek(FIRST, 0);
+      while (true) consumer.poll(Duration.ofSeconds(1)).forEach(record -> System.out.println("got " + record.offset()));
+    }
+  }
+
   static void commit() throws Exception {
     makeTopic(1);
     produce(plain(0, 100));
@@ -355,6 +364,7 @@ public class Client {
     Map<String, Feature> features = new HashMap<>(Map.of("create", Client::create, "idempotent", Client::idempotent,
         "assignment", Client::assignment, "timestamps", Client::timestamps, "headers", Client::headers, "nulls", Client::nulls,
         "large", Client::large, "admin", Client::administer, "failover", Client::failover, "commit", Client::commit));
+    features.put("near", Client::near);
     features.put("member", Client::member);
     features.put("transform", Transform::run);
     features.put("share", Share::run);

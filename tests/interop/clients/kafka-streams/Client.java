@@ -12,8 +12,29 @@ public class Client {
     return payment + " " + (Long.parseLong(last.split(" ")[1]) + 1);
   }
 
+  /** There are no streams groups (KIP-1071): the program must be told so. */
+  static void lacking(String topic) {
+    StreamsBuilder builder = new StreamsBuilder();
+    builder.stream(topic).to(topic + "-out");
+    KafkaStreams streams = new KafkaStreams(builder.build(), new StreamsConfig(Map.of(
+        "bootstrap.servers", System.getenv("BOOTSTRAP"),
+        "application.id", topic,
+        "group.protocol", "streams")));
+    streams.setUncaughtExceptionHandler(error -> {
+      String said = error + ", caused by " + error.getCause();
+      System.err.println(said);
+      Runtime.getRuntime().halt(said.contains("does not support the STREAMS group protocol") ? 0 : 1);
+      return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
+    });
+    streams.start();
+  }
+
   public static void main(String[] arguments) {
     String topic = System.getenv("TOPIC");
+    if (arguments[0].equals("lacking")) {
+      lacking(topic);
+      return;
+    }
     StreamsBuilder builder = new StreamsBuilder();
     builder.<String, String>stream(topic)
         .groupBy((account, payment) -> account)

@@ -37,6 +37,9 @@ groups() { at_cluster kafka-consumer-groups org.apache.kafka.tools.consumer.grou
 offsets() { at_cluster kafka-get-offsets org.apache.kafka.tools.GetOffsetShell "$@"; }
 reassign() { at_cluster kafka-reassign-partitions org.apache.kafka.tools.reassign.ReassignPartitionsCommand "$@"; }
 elect() { at_cluster kafka-leader-election org.apache.kafka.tools.LeaderElectionCommand "$@"; }
+features() { at_cluster kafka-features org.apache.kafka.tools.FeatureCommand "$@"; }
+quorum() { at_cluster kafka-metadata-quorum org.apache.kafka.tools.MetadataQuorumCommand "$@"; }
+cluster() { tool kafka-cluster org.apache.kafka.tools.ClusterTool "$@" --bootstrap-server "$BOOTSTRAP"; }
 transactions() { at_cluster kafka-transactions org.apache.kafka.tools.TransactionsCommand "$@"; }
 
 # $1: an extended regular expression that a line of the output must match
@@ -132,6 +135,7 @@ case "$1" in
     offsets --topic "$TOPIC" --time max-timestamp | says "^$TOPIC:0:[0-9]+\$"
     offsets --topic "$TOPIC" --time -3 | says "^$TOPIC:0:[0-9]+\$"
     offsets --topic "$TOPIC" --time 1500000000000 | says "^$TOPIC:0:0\$"
+    offsets --topic "$TOPIC" --time earliest-local | says "^$TOPIC:0:0\$"
     offsets --exclude-internal-topics | says "^$TOPIC:0:100\$"
     ;;
   tools-moves)
@@ -195,6 +199,9 @@ case "$1" in
     says "^$TOPIC-done\s+[123]\s+[0-9]+\s+CompleteCommit" <"$scratch/listed"
     says "^$TOPIC-open\s+[123]\s+[0-9]+\s+Ongoing" <"$scratch/listed"
     producer="$(awk -v id="$TOPIC-open" '$1 == id { print $3 }' "$scratch/listed")"
+    transactions list --transactional-id-pattern "$TOPIC-o.*" >"$scratch/matching"
+    says "^$TOPIC-open\s" <"$scratch/matching"
+    says_not "^$TOPIC-done\s" <"$scratch/matching"
     transactions list --duration-filter 1 | says "^$TOPIC-open\s"
     transactions list --duration-filter 3600000 | says_not "^$TOPIC-open\s"
     transactions describe --transactional-id "$TOPIC-open" | says "$TOPIC-open\s+$producer\s+[0-9]+\s+Ongoing\s+600000\s.*$TOPIC-0"
@@ -213,6 +220,27 @@ case "$1" in
     transactions forceTerminateTransaction --transactionalId "$TOPIC-done" >/dev/null
     transactions describe --transactional-id "$TOPIC-done" | says "\sEmpty\s"
     refused "the ID could not be found" transactions describe --transactional-id "$TOPIC-none"
+    ;;
+  tools-cluster)
+    features describe >"$scratch/features"
+    says "transaction.version\s.*FinalizedVersionLevel: 2" <"$scratch/features"
+    says "group.version\s.*FinalizedVersionLevel: 1" <"$scratch/features"
+    quorum describe --status >"$scratch/quorum"
+    says "^LeaderId: +[123]\$" <"$scratch/quorum"
+    says '^CurrentVoters: .*("id": [123].*PEER://.*){3}' <"$scratch/quorum"
+    quorum describe --replication --human-readable | says "^[123]\s.*ms ago.*Follower"
+    cluster cluster-id | says "Cluster ID: $(sed -n 's/^ClusterId: *//p' "$scratch/quorum")"
+    cluster list-endpoints --include-fenced-brokers | says "^3\s+127.0.0.1\s.*unfenced"
+    refused "does not support UPDATE_FEATURES" features downgrade --feature transaction.version=1
+    ;;
+  tools-lacking)
+    create 1
+    # The console consumer ends with 0 whatever happened.
+    (at_cluster kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer --topic "$TOPIC") >/dev/null 2>&1 || true
+    cat "$scratch/out" "$scratch/err" | says "share group"
+    : >"$scratch/empty.properties"
+    refused "does not support CREATE_DELEGATION_TOKEN" at_cluster kafka-delegation-tokens org.apache.kafka.tools.DelegationTokenCommand \
+      --create --max-life-time-period -1 --command-config "$scratch/empty.properties"
     ;;
   tools-users)
     user=(--entity-type users --entity-name "$TOPIC")

@@ -89,6 +89,11 @@ member() {
     2> >(exec sed -un 's/.*rebalanced.*assigned: //p' | while read -r list; do echo "assigned $(grep -o '\[' <<<"$list" | wc -l)"; done)
 }
 
+# See tests/interop/nearest_replica.py.
+near() {
+  exec kcat -b "$BOOTSTRAP" -t "$TOPIC" -C -p 0 -o 0 -q -u -E -f 'got %o\n' -X client.rack="$RACK" -X auto.offset.reset=error
+}
+
 # A closed cluster: see tests/interop/secured.py.
 send() { plain 1 100 | produce -F "$RDKAFKA_PROPERTIES"; }
 receive() {

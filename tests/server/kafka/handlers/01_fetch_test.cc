@@ -52,7 +52,7 @@ TEST_F(KafkaFetch, RecordsComeWithTheirOffsetsAndEpochInEveryVersion) {
   Append(0, {"a", "b"});
   Append(0, {"c"});
   const int32_t epoch = cluster_.AwaitLeader({"t", 0}).epoch;
-  for (int16_t version = 4; version <= 16; ++version) {
+  for (int16_t version = 4; version <= 18; ++version) {
     const auto response = Ask(FetchOf({0}), version);
     const auto& partition = response.topics.at(0).partitions.at(0);
     EXPECT_THAT(Values(partition), ElementsAre("0=a", "1=b", "2=c")) << version;

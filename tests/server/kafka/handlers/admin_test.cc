@@ -92,8 +92,8 @@ TEST_F(KafkaAdmin, WrongConfigsChangeNothing) {
   EXPECT_EQ(Alter("retention.ms", "x"), Code::kInvalidConfig);
   EXPECT_EQ(Alter("retention.ms", {}), Code::kInvalidConfig);
   EXPECT_EQ(Alter("retention.ms", "5", Operation::kAppend), Code::kInvalidConfig);
-  EXPECT_EQ(Alter("min.insync.replicas", "2"), Code::kInvalidConfig) << "of one replica";
-  EXPECT_EQ(Alter("min.insync.replicas", "1"), Code::kNone);
+  EXPECT_EQ(Alter("min.insync.replicas", "3"), Code::kInvalidConfig) << "of one replica";
+  EXPECT_EQ(Alter("min.insync.replicas", "2"), Code::kNone);
   EXPECT_EQ(broker_.admin_calls().size(), 1u);
 }
 

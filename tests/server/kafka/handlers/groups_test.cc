@@ -202,12 +202,12 @@ TEST_F(GroupApiTest, EachCommittedOffsetHasItsOwnAnswer) {
   }
 }
 
-TEST_F(GroupApiTest, ACommitWhoseFateIsUnknownIsATimeOutEverywhere) {
+TEST_F(GroupApiTest, ACommitWhoseFateIsUnknownGetsTheCodeThatAllClientsRepeat) {
   groups().commit.answer = {.error = GroupError::kTimeout, .each = {}};
   const auto response = Ask(Commits(), 7);
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
-      EXPECT_EQ(partition.error_code, Code::kRequestTimedOut);
+      EXPECT_EQ(partition.error_code, Code::kCoordinatorNotAvailable);
     }
   }
 }
