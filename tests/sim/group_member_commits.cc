@@ -135,7 +135,8 @@ void GroupMember::OnCommitted(const GroupEvent& commit, Code code, bool then_joi
   GroupEvent event = commit;
   if (code == Code::kCoordinatorNotAvailable) {
     context_.reached.Count(Rare::kCommitFateUnknown);
-    return Handle(code);
+    Handle(code);
+    return;
   }
   event.kind = code == Code::kNone ? Kind::kDone : Kind::kRefused;
   watch_.Add(event);
