@@ -1,5 +1,6 @@
 #include "client/grpc_group_member.h"
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <future>
@@ -63,7 +64,8 @@ Reply<std::unique_ptr<grpc::ClientContext>> NewContext(Core& core, const std::st
 
 class GroupMember::Impl {
  public:
-  Impl(Core& core, std::string group, std::string topic) : core_(core) {
+  Impl(Core& core, std::string group, std::string topic, bool incremental) : core_(core) {
+    subscribe_.set_incremental(incremental);
     subscribe_.set_group(std::move(group));
     subscribe_.add_topics(std::move(topic));
     subscribe_.set_client_id("jangada-consume");
@@ -92,6 +94,7 @@ class GroupMember::Impl {
     changed_.wait_until(lock, After(timeout_ms),
                         [&] { return membership_.version != version || !ended_.ok(); });
     TRY(ended_);
+    losses_seen_ = membership_.losses;
     return membership_;
   }
 
@@ -104,6 +107,7 @@ class GroupMember::Impl {
     const Clock::time_point deadline = After(timeout_ms);
     v1::GroupMemberRequest request = CommitRequest(offsets);
     const auto owns = [&] {
+      if (subscribe_.incremental()) return HoldsAll(offsets);
       return membership_.generation == generation &&
              (membership_.phase == Phase::kReading || membership_.phase == Phase::kRevoking);
     };
@@ -132,7 +136,11 @@ class GroupMember::Impl {
   void Release(uint64_t version) {
     const std::lock_guard lock(mutex_);
     if (membership_.version != version) return;
-    Enter(Phase::kJoining);
+    if (subscribe_.incremental()) {
+      DropRevoked();
+    } else {
+      Enter(Phase::kJoining);
+    }
     if (!admitted_) return;  // the next stream is told to release, if that is still due
     v1::GroupMemberRequest request;
     request.mutable_released();
@@ -189,6 +197,12 @@ class GroupMember::Impl {
     stream_ = stream;
     v1::GroupMemberRequest request;
     *request.mutable_subscribe() = subscribe_;
+    for (const GroupOffset& held : membership_.partitions) {
+      if (!subscribe_.incremental()) break;
+      v1::PartitionId& owned = *request.mutable_subscribe()->add_owned();
+      owned.set_topic(held.where.topic);
+      owned.set_partition(held.where.partition);
+    }
     stream->Send(std::move(request));
     return true;
   }
@@ -205,8 +219,12 @@ class GroupMember::Impl {
     trouble_.clear();
     if (response.has_joined()) subscribe_.set_member_id(response.joined().member_id());
     if (response.has_commit_ack()) ack_ = response.commit_ack();
-    if (response.has_assignment()) OnAssignment(response.assignment());
-    if (response.has_revoke()) {
+    if (subscribe_.incremental()) {
+      if (response.has_assignment()) OnAddition(response.assignment());
+      if (response.has_revoke()) OnRevocation(response.revoke());
+    } else if (response.has_assignment()) {
+      OnAssignment(response.assignment());
+    } else if (response.has_revoke()) {
       admitted_ = true;
       Enter(response.revoke().lost() ? Phase::kLost : Phase::kRevoking);
     }
@@ -233,6 +251,63 @@ class GroupMember::Impl {
     ++membership_.version;
   }
 
+  // ---- of an incremental member, with `mutex_` held ----
+
+  void OnAddition(const v1::GroupMemberResponse::Assignment& assignment) {
+    admitted_ = true;
+    subscribe_.set_generation(assignment.generation());
+    std::set<TopicPartition> kept;
+    for (const v1::PartitionId& one : assignment.kept())
+      kept.insert({one.topic(), one.partition()});
+    std::erase_if(membership_.partitions,
+                  [&kept](const GroupOffset& held) { return !kept.contains(held.where); });
+    for (const v1::GroupOffset& one : assignment.partitions()) {
+      membership_.partitions.push_back({{one.topic(), one.partition()}, one.offset()});
+    }
+    membership_.generation = assignment.generation();
+    membership_.revoked.clear();
+    Change(Phase::kReading, assignment.awaits_more());
+  }
+
+  void OnRevocation(const v1::GroupMemberResponse::Revoke& revoke) {
+    admitted_ = true;
+    membership_.revoked.clear();
+    if (revoke.lost()) {
+      membership_.partitions.clear();
+      ++membership_.losses;
+      return Change(Phase::kLost, true);
+    }
+    for (const v1::PartitionId& one : revoke.partitions()) {
+      membership_.revoked.insert({one.topic(), one.partition()});
+    }
+    if (revoke.partitions().empty()) {
+      for (const GroupOffset& held : membership_.partitions) membership_.revoked.insert(held.where);
+    }
+    Change(Phase::kRevoking, true);
+  }
+
+  void DropRevoked() {
+    const std::set<TopicPartition> revoked = std::exchange(membership_.revoked, {});
+    std::erase_if(membership_.partitions,
+                  [&revoked](const GroupOffset& held) { return revoked.contains(held.where); });
+    Change(Phase::kReading, true);
+  }
+
+  void Change(Phase phase, bool awaits_more) {
+    membership_.phase = phase;
+    membership_.awaits_more = awaits_more;
+    ++membership_.version;
+  }
+
+  /// After a loss the offsets are older than the partitions, until the owner has heard of it.
+  bool HoldsAll(const std::vector<GroupOffset>& offsets) const {
+    std::set<TopicPartition> held;
+    for (const GroupOffset& one : membership_.partitions) held.insert(one.where);
+    return losses_seen_ == membership_.losses &&
+           std::ranges::all_of(
+               offsets, [&held](const GroupOffset& one) { return held.contains(one.where); });
+  }
+
   Core& core_;
   std::thread thread_;
 
@@ -243,6 +318,7 @@ class GroupMember::Impl {
   JoinStream* stream_ = nullptr;
   bool admitted_ = false;  // `stream_` has brought an assignment or a revoke
   Membership membership_;
+  uint64_t losses_seen_ = 0;  // by the owner
   int64_t commits_ = 0;
   v1::GroupMemberResponse::CommitAck ack_;  // the last one
   std::string trouble_;
@@ -250,8 +326,9 @@ class GroupMember::Impl {
   bool leaving_ = false;
 };
 
-GroupMember::GroupMember(Client& client, std::string group, std::string topic)
-    : impl_(std::make_unique<Impl>(client.core(), std::move(group), std::move(topic))) {}
+GroupMember::GroupMember(Client& client, std::string group, std::string topic, bool incremental)
+    : impl_(
+          std::make_unique<Impl>(client.core(), std::move(group), std::move(topic), incremental)) {}
 
 GroupMember::~GroupMember() = default;
 

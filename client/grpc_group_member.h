@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,19 +19,24 @@ struct Membership {
   enum class Phase : uint8_t {
     kJoining,   // it has no partitions
     kReading,   // it reads `partitions`
-    kRevoking,  // it is to stop reading, commit and call Release
+    kRevoking,  // it is to stop reading (`revoked`, if incremental), commit and call Release
     kLost,      // the same, but others may read its partitions already, and commits fail
   };
-  uint64_t version = 0;  // grows with each change of the next three fields
+  uint64_t version = 0;  // grows with each change of the other fields
   Phase phase = Phase::kJoining;
   int32_t generation = -1;
-  std::vector<GroupOffset> partitions = {};  // with their committed offsets; -1: none
+  std::vector<GroupOffset> partitions = {};  // with their offsets when they came; -1: none
+  // Of an incremental member, whose `partitions` stay until it has released them.
+  std::set<TopicPartition> revoked = {};
+  bool awaits_more = false;  // partitions may come that others have yet to give up
+  uint64_t losses = 0;       // how often it has lost all; an owner may miss the phase kLost
 };
 
 class GroupMember {
  public:
-  /// Begins to join. `client` outlives it.
-  GroupMember(Client& client, std::string group, std::string topic);
+  /// Begins to join. `client` outlives it. An `incremental` member gives up only the partitions
+  /// that move.
+  GroupMember(Client& client, std::string group, std::string topic, bool incremental = false);
   /// Leaves the group. Where no node takes that, the group waits for the session to time out.
   ~GroupMember();
   GroupMember(const GroupMember&) = delete;
@@ -42,8 +48,9 @@ class GroupMember {
   /// Why the group does not hear this member at present; empty: it does.
   std::string trouble() const;
 
-  /// Commits what was read in `generation`. kFailedPrecondition: the group has gone on without this
-  /// member. kUnavailable: no coordinator confirmed it in time.
+  /// Commits what was read in `generation`, which does not matter to an incremental member.
+  /// kFailedPrecondition: the group has gone on without this member. kUnavailable: no coordinator
+  /// confirmed it in time.
   Status Commit(int32_t generation, const std::vector<GroupOffset>& offsets, int64_t timeout_ms);
   /// Gives up the partitions that were revoked in `version`, unless a later one has come.
   void Release(uint64_t version);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,11 +22,23 @@ enum class GroupState {
 /// By which protocol a group's members came; kUnspecified: no member ever joined.
 enum class GroupDoor { kUnspecified, kGrpc, kKafka };
 
+/// Who divides a group's partitions: one of its members, or the coordinator.
+enum class GroupType { kClassic, kConsumer };
+
+/// Why a group last divided its partitions anew.
+struct GroupRebalance {
+  std::string cause;        // such as "member-joined"
+  std::string description;  // the same for people
+  std::string member_id;    // empty: no member caused it
+  int64_t at_ms = 0;        // since 1970
+};
+
 struct GroupEntry {
   std::string group;
   GroupState state = GroupState::kUnspecified;
   GroupDoor door = GroupDoor::kUnspecified;
   int32_t coordinator = 0;
+  GroupType type = GroupType::kClassic;
 };
 
 struct GroupListView {
@@ -39,6 +52,8 @@ struct GroupMemberView {
   std::string client_id;
   std::string client_host;
   std::vector<TopicPartition> partitions;
+  GroupType type = GroupType::kClassic;                // the protocol that it speaks
+  std::vector<TopicPartition> target_partitions = {};  // in a group of type kConsumer
 };
 
 struct GroupPartitionView {
@@ -61,6 +76,9 @@ struct GroupView {
   std::string assignor;
   std::vector<GroupMemberView> members;
   std::vector<GroupPartitionView> partitions;  // by topic and number
+  GroupType type = GroupType::kClassic;
+  int32_t epoch = 0;
+  std::optional<GroupRebalance> last_rebalance = {};
 };
 
 /// Where a group resumes in a partition.

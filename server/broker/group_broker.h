@@ -14,6 +14,7 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "server/broker/broker.h"
+#include "server/groups/consumer_requests.h"
 #include "server/groups/requests.h"
 
 namespace jangada::server {
@@ -29,6 +30,8 @@ class GroupBroker {
   virtual void Sync(SyncGroup request, Callback<SyncedGroup> done) = 0;
   virtual void Heartbeat(GroupMembership member, Callback<GroupError> done) = 0;
   virtual void Leave(LeaveGroup request, Callback<LeftGroup> done) = 0;
+  /// The one call of a member whose partitions the server assigns. It waits for no other member.
+  virtual void Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> done) = 0;
 
   /// Answered when the offsets are committed to the log and applied.
   virtual void Commit(CommitOffsets request, Callback<OffsetErrors> done) = 0;

@@ -128,6 +128,15 @@ void LocalGroups::Leave(LeaveGroup request, Callback<LeftGroup> done) {
       });
 }
 
+void LocalGroups::Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> done) {
+  const std::string group = request.group;
+  OnCoordinator(group, std::move(done),
+                [request = std::move(request)](groups::Coordinator& coordinator,
+                                               Callback<ConsumerAnswer> reply) mutable {
+                  coordinator.Reconcile(std::move(request), std::move(reply));
+                });
+}
+
 void LocalGroups::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
   const std::string group = request.member.group;
   OnCoordinator(group, std::move(done),

@@ -34,6 +34,7 @@ class LocalGroups final : public GroupBroker {
   void Sync(SyncGroup request, Callback<SyncedGroup> done) override;
   void Heartbeat(GroupMembership member, Callback<GroupError> done) override;
   void Leave(LeaveGroup request, Callback<LeftGroup> done) override;
+  void Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> done) override;
   void Commit(CommitOffsets request, Callback<OffsetErrors> done) override;
   void Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) override;
   void Fetch(FetchOffsets request, Callback<FetchedOffsets> done) override;

@@ -44,11 +44,18 @@ class Balance {
     }
   }
 
-  /// Each move lessens the sum of the squares of the counts, so it comes to an end.
+  /// Those above the average give first, so that nobody gives what it must get back from another.
   void Even() {
+    const size_t average = owners_.size() / std::max<size_t>(members_.size(), 1);
+    for (const size_t keep : {average + 1, average, size_t{0}}) TakeFromThoseAbove(keep);
+  }
+
+  /// Each move lessens the sum of the squares of the counts, so it comes to an end.
+  void TakeFromThoseAbove(size_t keep) {
     for (bool moved = true; moved;) {
       moved = false;
       for (auto& [where, owner] : owners_) {
+        if (counts_[*owner] <= keep) continue;
         const size_t least = LeastLoaded(where.topic);
         if (counts_[least] + 1 >= counts_[*owner]) continue;
         --counts_[*owner];
@@ -90,6 +97,29 @@ Assignments Assign(const std::vector<AssignedMember>& members,
   balance.GiveOutTheRest();
   balance.Even();
   return balance.Result();
+}
+
+Assignments AssignRanges(const std::vector<AssignedMember>& members,
+                         const std::map<std::string, int32_t>& partitions) {
+  Assignments assignments;
+  std::map<std::string, std::vector<std::string>> takers;
+  for (const AssignedMember& member : members) {
+    assignments[member.member_id];
+    const std::set<std::string> wanted(member.topics.begin(), member.topics.end());
+    for (const std::string& topic : wanted) takers[topic].push_back(member.member_id);
+  }
+  for (const auto& [topic, ids] : takers) {
+    const auto count = partitions.find(topic);
+    if (count == partitions.end()) continue;
+    auto left = static_cast<int32_t>(ids.size());
+    int32_t next = 0;
+    for (const std::string& id : ids) {
+      const int32_t end = next + (count->second - next + left - 1) / left;
+      for (; next < end; ++next) assignments[id].push_back({topic, next});
+      --left;
+    }
+  }
+  return assignments;
 }
 
 }  // namespace jangada::server::groups

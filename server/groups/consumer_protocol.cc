@@ -136,4 +136,10 @@ std::optional<std::vector<TopicPartition>> DecodeAssignment(std::string_view ass
   return TakePartitions(&in);
 }
 
+bool CarriesUserData(std::string_view assignment) {
+  ByteReader in(assignment);
+  in.Big<int16_t>();
+  return TakePartitions(&in) && !TakeBytes(&in).value_or("").empty();
+}
+
 }  // namespace jangada::server::groups

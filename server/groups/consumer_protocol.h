@@ -12,8 +12,8 @@
 
 namespace jangada::server::groups {
 
-/// Protocol types: of Kafka's consumers, and of members that came by the gRPC API. A group holds
-/// one of them.
+/// Protocol types: of Kafka's consumers, and of members that came by the gRPC API. A classic group
+/// holds one of them.
 inline constexpr const char* kConsumerProtocolType = "consumer";
 inline constexpr const char* kGrpcProtocolType = "jangada";
 
@@ -36,5 +36,7 @@ std::optional<std::vector<std::string>> SubscribedTopics(std::string_view metada
 std::string EncodeAssignment(const std::vector<TopicPartition>& partitions);
 /// Of any version. Empty bytes are an empty assignment; nullopt for bytes that are none.
 std::optional<std::vector<TopicPartition>> DecodeAssignment(std::string_view assignment);
+/// Whether the assignor has added data of its own.
+bool CarriesUserData(std::string_view assignment);
 
 }  // namespace jangada::server::groups

@@ -57,7 +57,17 @@ Coordinator::~Coordinator() {
 ReplicaCounters Coordinator::counters() const {
   ReplicaCounters counters = replica_.counters();
   counters.orphans_aborted = participant_.orphans_aborted();
+  counters.group_rebalances = counts_.rebalances;
+  counters.group_members_expired = counts_.members_expired;
   return counters;
+}
+
+ReplicaVitals Coordinator::vitals() const {
+  ReplicaVitals vitals = replica_.vitals();
+  vitals.classic_groups = totals_.classic_groups;
+  vitals.consumer_groups = totals_.consumer_groups;
+  vitals.group_members = totals_.members;
+  return vitals;
 }
 
 Status Coordinator::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
@@ -81,6 +91,8 @@ void Coordinator::Apply(const raft::Entry& entry) {
 void Coordinator::NoteUse(const Command& command) {
   if (const auto* set = std::get_if<SetGroup>(&command)) {
     used_us_[set->group] = context_.executor.NowUs();
+  } else if (const auto* change = std::get_if<ChangeConsumerGroup>(&command)) {
+    used_us_[change->group] = context_.executor.NowUs();
   } else if (const auto* commit = std::get_if<CommitCommand>(&command)) {
     used_us_[commit->group] = context_.executor.NowUs();
   } else if (const auto* stage = std::get_if<StageCommand>(&command)) {
@@ -97,15 +109,21 @@ void Coordinator::NoteUse(const Command& command) {
 void Coordinator::UpdateOptions(const GroupOptions& group, int64_t offsets_retention_ms) {
   options_.group = group;
   options_.offsets_retention_ms = offsets_retention_ms;
-  for (const auto& [id, live] : live_) live.group->set_options(group);
+  for (const auto& [id, live] : live_) live.With([&group](auto& one) { one.set_options(group); });
 }
 
 void Coordinator::OnLeaderReady() {
   size_t members = 0;
   for (const auto& [id, kept] : state_.groups()) {
-    if (kept.record.members.empty()) continue;
-    members += kept.record.members.size();
-    Bring(id);
+    if (kept.size() == 0) continue;
+    members += kept.size();
+    if (kept.consumers) {
+      live_[id].incarnation = ++last_incarnation_;
+      live_[id].consumers = std::make_unique<ConsumerGroup>(
+          options_.group, random_, *kept.consumers, context_.executor.NowUs());
+    } else {
+      Bring(id);
+    }
     SettleMembers(id);
   }
   if (!state_.groups().empty()) {
@@ -123,8 +141,10 @@ void Coordinator::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(timer_, 0));
   timer_at_us_ = kNever;
   dues_.clear();
-  live_bytes_ = 0;
-  for (auto& [id, live] : std::exchange(live_, {})) live.group->Kill(GroupError::kNotCoordinator);
+  totals_ = {};
+  for (auto& [id, live] : std::exchange(live_, {})) {
+    live.With([](auto& group) { group.Kill(GroupError::kNotCoordinator); });
+  }
   participant_.OnLeadershipLost();
   while (!stable_reads_.empty()) {
     AnswerStableRead(stable_reads_.begin()->first,
@@ -154,7 +174,8 @@ Group* Coordinator::FindLive(const std::string& group) {
   return found == live_.end() ? nullptr : found->second.group.get();
 }
 
-/// The live group, made of what the log says of it if it was none yet.
+/// The live group, made of what the log says of it if it was none yet. REQUIRES: no live group of
+/// that id is assigned by the server.
 Group& Coordinator::Bring(const std::string& id) {
   Live& live = live_[id];
   if (live.group) return *live.group;
@@ -190,31 +211,56 @@ void Coordinator::Settle(const std::string& id) {
   if (found == live_.end() || found->second.settling) return;
   Live& live = found->second;
   live.settling = true;
-  while (auto pending = live.group->TakeRecord()) {
+  CountRebalances(id, live);
+  live.group ? WriteRecords(id, &live) : WriteChanges(id, &live);
+  live.settling = false;
+  if (live.With([](const auto& group) { return group.IsIdle(); })) {
+    Reschedule(found, kNever);
+    totals_.Replace(live.counted, {});
+    live_.erase(found);
+  } else {
+    Reschedule(found, live.With([](auto& group) { return group.next_due_us(); }).value_or(kNever));
+  }
+}
+
+void Coordinator::WriteRecords(const std::string& id, Live* live) {
+  while (auto pending = live->group->TakeRecord()) {
     const GroupRecord& record = pending->record;
     log::Info("consumer group changed id=\"{}\" generation={} members={} protocol={}", ForLog(id),
               record.generation, record.members.size(), ForLog(record.protocol));
     Propose(SetGroup{id, context_.DateMs(), record},
-            [this, id, incarnation = live.incarnation, number = pending->number](GroupError fate) {
+            [this, id, incarnation = live->incarnation, number = pending->number](GroupError fate) {
               OnRecorded(id, incarnation, number, fate);
             });
   }
-  live.settling = false;
-  if (live.group->IsIdle()) {
-    Reschedule(found, kNever);
-    live_bytes_ -= live.bytes;
-    live_.erase(found);
-  } else {
-    Reschedule(found, live.group->next_due_us().value_or(kNever));
-  }
+}
+
+void Coordinator::CountRebalances(const std::string& id, const Live& live) {
+  RebalanceNotes& notes = live.group ? live.group->notes() : live.consumers->notes();
+  const RebalanceNotes::Counts counts = notes.Take(context_.DateMs());
+  counts_.rebalances += counts.rebalances;
+  counts_.members_expired += counts.members_expired;
+  if (counts.rebalances == 0) return;
+  log::Info("consumer group rebalances id=\"{}\" cause={} member=\"{}\"", ForLog(id),
+            WordsOf(notes.last().cause).name, ForLog(notes.last().member_id));
+}
+
+void Coordinator::Totals::Replace(const Totals& before, const Totals& now) {
+  bytes += now.bytes - before.bytes;
+  members += now.members - before.members;
+  classic_groups += now.classic_groups - before.classic_groups;
+  consumer_groups += now.consumer_groups - before.consumer_groups;
 }
 
 void Coordinator::SettleMembers(const std::string& id) {
   const auto found = live_.find(id);
   if (found == live_.end()) return;
-  const size_t before = std::exchange(found->second.bytes, found->second.group->bytes());
-  live_bytes_ += found->second.bytes;
-  live_bytes_ -= before;
+  Live& live = found->second;
+  if (live.consumers && !live.settling) MaybeBecomeClassic(id, &live);
+  Totals now = live.With(
+      [](const auto& group) { return Totals{.bytes = group.bytes(), .members = group.size()}; });
+  if (now.members > 0) ++(live.group ? now.classic_groups : now.consumer_groups);
+  totals_.Replace(std::exchange(live.counted, now), now);
   Settle(id);
 }
 
@@ -225,7 +271,11 @@ void Coordinator::OnRecorded(const std::string& id, uint64_t incarnation, uint64
   if (fate != GroupError::kNone) {
     log::Warn("a change of a consumer group was not written id=\"{}\"", ForLog(id));
   }
-  found->second.group->OnRecorded(number, fate, context_.executor.NowUs());
+  if (found->second.group) {
+    found->second.group->OnRecorded(number, fate, context_.executor.NowUs());
+  } else {
+    found->second.consumers->OnRecorded(fate, context_.executor.NowUs());
+  }
   SettleMembers(id);
 }
 
@@ -268,9 +318,9 @@ void Coordinator::OnTimer() {
     due.push_back(id);
   }
   for (const std::string& id : due) {
-    Group* group = FindLive(id);
-    if (group == nullptr) continue;
-    group->OnTime(now_us);
+    const auto found = live_.find(id);
+    if (found == live_.end()) continue;
+    found->second.With([now_us](auto& group) { group.OnTime(now_us); });
     SettleMembers(id);
   }
   ArmTimer();
@@ -279,7 +329,7 @@ void Coordinator::OnTimer() {
 // ---- members ----
 
 void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
-  GroupError error = CheckGroup(request.group);
+  GroupError error = CheckAssigning(request.group);
   if (error == GroupError::kNone && request.group.empty()) error = GroupError::kInvalidGroupId;
   const bool known = live_.contains(request.group) || state_.Find(request.group) != nullptr;
   if (error == GroupError::kNone && !known && !request.member_id.empty()) {
@@ -290,17 +340,25 @@ void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
     return done({.error = error, .member_id = request.member_id, .members = {}});
   }
   const std::string id = request.group;
-  const size_t room = kMaxLiveBytes - std::min(kMaxLiveBytes, live_bytes_);
+  const Moment now = Now();
   auto noting = [done = std::move(done)](JoinedGroup joined) mutable {
     if (joined.error == GroupError::kGroupFull) troubles::Note(kMembersRefused);
     done(std::move(joined));
   };
-  Bring(id).Join(std::move(request), context_.executor.NowUs(), std::move(noting), room);
+  if (ConsumerGroup* consumers = FindConsumers(id)) {
+    consumers->Join(std::move(request), now, std::move(noting));
+  } else {
+    Bring(id).Join(std::move(request), now.us, std::move(noting), now.room);
+  }
   SettleMembers(id);
 }
 
 void Coordinator::Sync(SyncGroup request, Callback<SyncedGroup> done) {
-  GroupError error = CheckGroup(request.group);
+  GroupError error = CheckAssigning(request.group);
+  ConsumerGroup* consumers = FindConsumers(request.group);
+  if (error == GroupError::kNone && consumers != nullptr) {
+    return consumers->Sync(request, Now(), std::move(done));
+  }
   Group* group = FindLive(request.group);
   if (error == GroupError::kNone && group == nullptr) error = GroupError::kUnknownMember;
   if (error != GroupError::kNone) return done({.error = error});
@@ -314,8 +372,12 @@ void Coordinator::Sync(SyncGroup request, Callback<SyncedGroup> done) {
 }
 
 void Coordinator::Heartbeat(const GroupMembership& member, Callback<GroupError> done) {
-  if (const GroupError error = CheckGroup(member.group); error != GroupError::kNone) {
+  if (const GroupError error = CheckAssigning(member.group); error != GroupError::kNone) {
     return done(error);
+  }
+  if (ConsumerGroup* consumers = FindConsumers(member.group)) {
+    done(consumers->Heartbeat(member, Now()));
+    return SettleMembers(member.group);
   }
   Group* group = FindLive(member.group);
   if (group == nullptr) return done(GroupError::kUnknownMember);
@@ -326,6 +388,10 @@ void Coordinator::Heartbeat(const GroupMembership& member, Callback<GroupError> 
 void Coordinator::Leave(const LeaveGroup& request, Callback<LeftGroup> done) {
   if (const GroupError error = CheckGroup(request.group); error != GroupError::kNone) {
     return done({.error = error, .members = {}});
+  }
+  if (ConsumerGroup* consumers = FindConsumers(request.group)) {
+    done(consumers->Leave(request));
+    return SettleMembers(request.group);
   }
   Group* group = FindLive(request.group);
   if (group == nullptr) {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/groups/consumer_group.h"
 #include "server/groups/coordinator_state.h"
 #include "server/groups/group.h"
 #include "server/groups/time_in_service.h"
@@ -67,7 +68,7 @@ class Coordinator final : public ReplicatedLog {
   void Remove(Callback<Status> done) override { replica_.Remove(std::move(done)); }
   void UpdateConfig(const TopicConfig&) override {}
   ReplicaCounters counters() const override;
-  ReplicaVitals vitals() const override { return replica_.vitals(); }
+  ReplicaVitals vitals() const override;
   PartitionGauges gauges() const override { return GaugesOf(options_.where); }
   PartitionView View() const override { return ViewOf(options_.where, options_.replica); }
   Replica& replica() override { return replica_; }
@@ -78,6 +79,8 @@ class Coordinator final : public ReplicatedLog {
   void Sync(SyncGroup request, Callback<SyncedGroup> done);
   void Heartbeat(const GroupMembership& member, Callback<GroupError> done);
   void Leave(const LeaveGroup& request, Callback<LeftGroup> done);
+  /// coordinator_consumers.cc
+  void Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> done);
 
   // ---- offsets, and what concerns whole groups: coordinator_offsets.cc ----
   void Commit(CommitOffsets request, Callback<OffsetErrors> done);
@@ -100,12 +103,27 @@ class Coordinator final : public ReplicatedLog {
 
  private:
   class Machine;
+  /// What live groups add up to.
+  struct Totals {
+    size_t bytes = 0;
+    size_t members = 0;
+    size_t classic_groups = 0;   // with members, as are
+    size_t consumer_groups = 0;  // these
+    void Replace(const Totals& before, const Totals& now);
+  };
   struct Live {
+    // One of the two.
     std::unique_ptr<Group> group;
+    std::unique_ptr<ConsumerGroup> consumers;
     uint64_t incarnation = 0;  // tells it from a group of the same id that was here before
     int64_t due_us = kNever;
-    size_t bytes = 0;
+    Totals counted;
     bool settling = false;
+
+    /// Calls `function` with the one that there is.
+    decltype(auto) With(auto function) const {
+      return group ? function(*group) : function(*consumers);
+    }
   };
   /// A read that waits until no open transaction has staged what it asks for.
   struct StableRead {
@@ -122,13 +140,15 @@ class Coordinator final : public ReplicatedLog {
 
   GroupError CheckServing() const;
   GroupError CheckGroup(const std::string& group) const;
-  /// nullptr: no such group has members here.
+  /// nullptr: no such classic group has members here.
   Group* FindLive(const std::string& group);
   Group& Bring(const std::string& id);
   bool HasRoomFor(const std::string& group) const;
   bool IsFull() const { return state_.bytes() >= kMaxShardBytes; }
   void NoteFull() const;
   void Settle(const std::string& id);
+  void WriteRecords(const std::string& id, Live* live);
+  void CountRebalances(const std::string& id, const Live& live);
   /// The same after calls that change who the members are, or what they say.
   void SettleMembers(const std::string& id);
   void Reschedule(std::map<std::string, Live>::iterator live, int64_t due_us);
@@ -137,7 +157,15 @@ class Coordinator final : public ReplicatedLog {
   void OnRecorded(const std::string& id, uint64_t incarnation, uint64_t number, GroupError fate);
   void Propose(const Command& command, Callback<GroupError> done);
 
-  GroupError CheckCommitter(const GroupMembership& member);
+  ConsumerGroup* FindConsumers(const std::string& group);
+  Moment Now() const;
+  /// CheckGroup, for calls that may move partitions.
+  GroupError CheckAssigning(const std::string& group) const;
+  void StartConsumers(ConsumerHeartbeat request, const Moment& now, Callback<ConsumerAnswer> done);
+  void WriteChanges(const std::string& id, Live* live);
+  void MaybeBecomeClassic(const std::string& id, Live* live);
+
+  GroupError CheckCommitter(const CommitOffsets& request);
   GroupError CheckOffset(const ClusterMetadata& metadata, const std::string& group,
                          const OffsetToCommit& offset) const;
   /// Proposes the offsets that pass their checks, as staged ones if there is a `producer_id`.
@@ -146,7 +174,7 @@ class Coordinator final : public ReplicatedLog {
   FetchedOffsets Read(const FetchOffsets& request) const;
 
   static Participant::Options ParticipantOptionsOf(const CoordinatorOptions& options);
-  GroupError CheckStager(const GroupMembership& member);
+  GroupError CheckStager(const CommitOffsets& request);
   void ReadWhenStable(FetchOffsets request, Callback<FetchedOffsets> done);
   /// Answers those that need not wait any longer.
   void AnswerStableReads();
@@ -180,15 +208,16 @@ class Coordinator final : public ReplicatedLog {
   /// that itself: the date may have been wrong then, also on most nodes.
   std::map<std::string, int64_t> used_us_;
   TimeInService in_service_;
+  RebalanceNotes::Counts counts_;
   Executor::TimerId housekeeping_timer_ = 0;
 
   // Where it leads; else empty.
   // 1. Every group with members in state_ is live. 2. dues_ holds each live group that is ever due.
-  // 3. live_bytes_ is the sum of the bytes noted in live_.
+  // 3. totals_ is the sum of what is counted in live_.
   std::map<std::string, Live> live_;
   std::set<std::pair<int64_t, std::string>> dues_;
   uint64_t last_incarnation_ = 0;
-  size_t live_bytes_ = 0;  // of all groups in live_
+  Totals totals_;
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = kNever;
   uint64_t metadata_looked_at_ = 0;  // version of the metadata whose topics were compared last

@@ -38,7 +38,11 @@ bool HasOffsetsInTrash(const ClusterMetadata& metadata, const KeptGroup* group,
 
 // ---- commits ----
 
-GroupError Coordinator::CheckCommitter(const GroupMembership& member) {
+GroupError Coordinator::CheckCommitter(const CommitOffsets& request) {
+  const GroupMembership& member = request.member;
+  if (ConsumerGroup* consumers = FindConsumers(member.group)) {
+    return consumers->CheckCommit(request, Now());
+  }
   if (Group* group = FindLive(member.group)) {
     const GroupError error = group->CheckCommit(member, context_.executor.NowUs());
     Settle(member.group);
@@ -66,7 +70,7 @@ void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
   if (error == GroupError::kNone && options_.metadata()->version < state_.metadata_version()) {
     error = GroupError::kLoading;
   }
-  if (error == GroupError::kNone) error = CheckCommitter(request.member);
+  if (error == GroupError::kNone) error = CheckCommitter(request);
   if (error != GroupError::kNone) return done({.error = error, .each = {}});
   WriteOffsets(std::move(request), std::nullopt, std::move(done));
 }
@@ -168,9 +172,10 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
 // ---- deletion ----
 
 void Coordinator::Delete(DeleteOffsets request, Callback<OffsetErrors> done) {
-  GroupError error = CheckGroup(request.group);
+  GroupError error = CheckAssigning(request.group);
   const Group* live = FindLive(request.group);
-  if (error == GroupError::kNone && live == nullptr && state_.Find(request.group) == nullptr) {
+  if (error == GroupError::kNone && !live_.contains(request.group) &&
+      state_.Find(request.group) == nullptr) {
     error = GroupError::kGroupNotFound;
   }
   // Whose members we can't read must have none.
@@ -185,6 +190,9 @@ void Coordinator::Delete(DeleteOffsets request, Callback<OffsetErrors> done) {
     }
   }
   if (error != GroupError::kNone) return done({.error = error, .each = {}});
+  if (ConsumerGroup* consumers = FindConsumers(request.group)) {
+    subscribed = consumers->SubscribedTopics(*options_.metadata());
+  }
 
   OffsetErrors answer;
   DeleteOffsetsCommand command{.group = request.group, .topics = {}};
@@ -202,8 +210,9 @@ void Coordinator::Delete(DeleteOffsets request, Callback<OffsetErrors> done) {
 
 void Coordinator::DeleteGroup(const std::string& group, Callback<GroupError> done) {
   if (const GroupError error = CheckGroup(group); error != GroupError::kNone) return done(error);
-  const Group* live = FindLive(group);
-  if (live != nullptr && live->size() > 0) return done(GroupError::kNonEmptyGroup);
+  const auto live = live_.find(group);
+  if (live != live_.end() && live->second.counted.members > 0)
+    return done(GroupError::kNonEmptyGroup);
   if (state_.Find(group) == nullptr) return done(GroupError::kGroupNotFound);
   log::Info("deleting consumer group id=\"{}\"", ForLog(group));
   Propose(DeleteGroupCommand{group}, std::move(done));
@@ -213,12 +222,21 @@ void Coordinator::DeleteGroup(const std::string& group, Callback<GroupError> don
 
 void Coordinator::Describe(const std::string& group, Callback<GroupDescription> done) {
   GroupDescription description{
-      .error = CheckGroup(group), .protocol_type = {}, .protocol = {}, .members = {}};
+      .error = CheckAssigning(group), .protocol_type = {}, .protocol = {}, .members = {}};
   if (description.error != GroupError::kNone) return done(std::move(description));
   if (const Group* live = FindLive(group)) return done(live->Describe());
+  if (ConsumerGroup* consumers = FindConsumers(group)) {
+    return done(consumers->Describe(*options_.metadata()));
+  }
   if (const KeptGroup* kept = state_.Find(group)) {
     description.state = GroupState::kEmpty;
     description.protocol_type = kept->record.protocol_type;
+    description.type = kept->type();
+    description.epoch = description.assignment_epoch = kept->record.generation;
+    if (kept->consumers) {
+      description.protocol = kept->consumers->head.assignor;
+      description.last_rebalance = kept->consumers->head.last_rebalance;
+    }
   }
   done(std::move(description));
 }
@@ -227,11 +245,14 @@ GroupList Coordinator::List() const {
   GroupList list{.error = CheckServing(), .groups = {}};
   if (list.error != GroupError::kNone) return list;
   for (const auto& [id, live] : live_) {
-    list.groups.push_back({id, live.group->protocol_type(), live.group->state()});
+    ListedGroup& line = list.groups.emplace_back(live.With(
+        [](const auto& group) { return ListedGroup{{}, group.protocol_type(), group.state()}; }));
+    line.id = id;
+    line.type = live.group ? GroupType::kClassic : GroupType::kConsumer;
   }
   for (const auto& [id, kept] : state_.groups()) {
     if (live_.contains(id)) continue;
-    list.groups.push_back({id, kept.record.protocol_type, GroupState::kEmpty});
+    list.groups.push_back({id, kept.record.protocol_type, GroupState::kEmpty, kept.type()});
   }
   return list;
 }
@@ -272,8 +293,7 @@ void Coordinator::ExpireIdleGroups() {
     const int64_t keep_ms = kept.topics.empty()
                                 ? std::min(kKeepWithoutOffsetsMs, options_.offsets_retention_ms)
                                 : options_.offsets_retention_ms;
-    const bool is_used =
-        !kept.record.members.empty() || live_.contains(id) || state_.staged().Has(id);
+    const bool is_used = kept.size() > 0 || live_.contains(id) || state_.staged().Has(id);
     if (is_used || now_ms - kept.idle_since_ms < keep_ms || WasUsedWithin(id, keep_ms)) continue;
     command.groups.push_back({id, kept.idle_since_ms});
     if (command.groups.size() == kExpireAtOnce) break;

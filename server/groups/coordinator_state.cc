@@ -12,11 +12,27 @@ namespace {
 constexpr uint8_t kStateVersion = 1;
 /// Only while a transaction is open, so that older programs read all other checkpoints.
 constexpr uint8_t kStateWithTransactionsVersion = 2;
+/// Only while a group is assigned by the server.
+constexpr uint8_t kStateWithConsumersVersion = 3;
 constexpr size_t kOverhead = 64;  // of a node of a map, about
 
 size_t SizeOf(const GroupRecord& record) {
   size_t bytes = kOverhead + record.protocol_type.size() + record.protocol.size();
   for (const MemberRecord& member : record.members) bytes += BytesOf(member);
+  return bytes;
+}
+
+size_t SizeOf(const ConsumerGroupHead& head) {
+  return sizeof head + head.last_rebalance.member_id.size();
+}
+
+size_t SizeOf(const std::string& id, const ConsumerRecord& member) {
+  return id.size() + BytesOf(member);
+}
+
+size_t SizeOf(const ConsumerGroupRecord& record) {
+  size_t bytes = SizeOf(record.head);
+  for (const auto& [id, member] : record.members) bytes += SizeOf(id, member);
   return bytes;
 }
 
@@ -58,10 +74,39 @@ KeptGroup& CoordinatorState::Touch(const std::string& group) {
 
 void CoordinatorState::Do(const SetGroup& command) {
   KeptGroup& group = Touch(command.group);
-  bytes_ += SizeOf(command.record);
-  bytes_ -= SizeOf(group.record);
-  group.record = command.record;
+  DropConsumers(&group);
+  SetRecord(&group, command.record);
   group.idle_since_ms = command.at_ms;
+}
+
+void CoordinatorState::Do(const ChangeConsumerGroup& command) {
+  KeptGroup& group = Touch(command.group);
+  metadata_version_ = std::max(metadata_version_, command.metadata_version);
+  group.idle_since_ms = command.at_ms;
+  SetRecord(&group,
+            {.generation = command.head.epoch, .protocol_type = command.head.protocol_type});
+  if (command.replaces) DropConsumers(&group);
+  if (group.consumers) bytes_ -= SizeOf(group.consumers->head);
+  ConsumerGroupRecord& record = group.consumers ? *group.consumers : group.consumers.emplace();
+  record.head = command.head;
+  bytes_ += SizeOf(record.head);
+  for (const auto& [id, member] : command.members) {
+    if (const auto former = record.members.extract(id)) bytes_ -= SizeOf(id, former.mapped());
+    if (!member) continue;
+    record.members.emplace(id, *member);
+    bytes_ += SizeOf(id, *member);
+  }
+}
+
+void CoordinatorState::SetRecord(KeptGroup* group, GroupRecord record) {
+  bytes_ += SizeOf(record);
+  bytes_ -= SizeOf(group->record);
+  group->record = std::move(record);
+}
+
+void CoordinatorState::DropConsumers(KeptGroup* group) {
+  if (group->consumers) bytes_ -= SizeOf(*group->consumers);
+  group->consumers.reset();
 }
 
 void CoordinatorState::Do(const CommitCommand& command) {
@@ -127,7 +172,7 @@ void CoordinatorState::Do(const DeleteGroupCommand& command) {
 void CoordinatorState::Do(const ExpireGroups& command) {
   for (const ExpireGroups::Idle& idle : command.groups) {
     const auto group = groups_.find(idle.group);
-    if (group == groups_.end() || !group->second.record.members.empty()) continue;
+    if (group == groups_.end() || group->second.size() > 0) continue;
     if (staged_.Has(idle.group)) continue;
     if (group->second.idle_since_ms == idle.idle_since_ms) Erase(group);
   }
@@ -161,6 +206,7 @@ void CoordinatorState::Do(const EndTransactionCommand& command) {
 
 void CoordinatorState::Erase(std::map<std::string, KeptGroup>::iterator group) {
   while (!group->second.topics.empty()) EraseTopic(&group->second, group->second.topics.begin());
+  DropConsumers(&group->second);
   bytes_ -= kOverhead + group->first.size() + SizeOf(group->second.record);
   groups_.erase(group);
 }
@@ -174,13 +220,33 @@ void CoordinatorState::EraseTopic(KeptGroup* group,
 Bytes CoordinatorState::Encode() const {
   fields::Writer writer;
   const bool has_transactions = !transactions_.all().empty();
-  writer(has_transactions ? kStateWithTransactionsVersion : kStateVersion);
+  const auto with_consumers = std::ranges::count_if(
+      groups_, [](const auto& entry) { return entry.second.consumers.has_value(); });
+  writer(with_consumers > 0 ? kStateWithConsumersVersion
+         : has_transactions ? kStateWithTransactionsVersion
+                            : kStateVersion);
   writer(metadata_version_), writer(groups_);
-  if (has_transactions) {
+  if (has_transactions || with_consumers > 0) {
     transactions_.EncodeTo(&writer);
     staged_.EncodeTo(&writer);
   }
+  if (with_consumers > 0) writer(with_consumers);
+  for (const auto& [id, group] : groups_) {
+    if (group.consumers) writer(id), writer(*group.consumers);
+  }
   return Bytes(std::move(writer.out));
+}
+
+void CoordinatorState::RestoreConsumers(fields::Reader* in) {
+  std::map<std::string, ConsumerGroupRecord> records;
+  (*in)(records);
+  if (records.empty()) in->Fail();
+  for (auto& [id, record] : records) {
+    const auto group = groups_.find(id);
+    if (group == groups_.end()) return in->Fail();
+    bytes_ += SizeOf(record);
+    group->second.consumers = std::move(record);
+  }
 }
 
 Status CoordinatorState::Restore(std::string_view state) {
@@ -192,17 +258,20 @@ Status CoordinatorState::Restore(std::string_view state) {
   fields::Reader reader(state);
   int64_t version = 0;
   reader(version);
-  if (version != kStateVersion && version != kStateWithTransactionsVersion) {
+  if (version < kStateVersion || version > kStateWithConsumersVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a checkpoint of consumer groups has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
   }
   reader(restored.metadata_version_), reader(restored.groups_);
-  if (version == kStateWithTransactionsVersion) {
+  if (version >= kStateWithTransactionsVersion) {
     restored.transactions_.DecodeFrom(&reader);
     restored.staged_.DecodeFrom(&reader);
-    if (restored.transactions_.all().empty()) reader.Fail();
   }
+  if (version == kStateWithTransactionsVersion && restored.transactions_.all().empty()) {
+    reader.Fail();
+  }
+  if (version == kStateWithConsumersVersion) restored.RestoreConsumers(&reader);
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,

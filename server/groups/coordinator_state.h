@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,12 @@ struct KeptGroup {
   /// When it was last used: left by its last member, or committed to while it was empty.
   int64_t idle_since_ms = 0;
   std::map<std::string, TopicOffsets> topics;
+  /// Where the server assigns. Then `record` has the epoch and the protocol type, and no members.
+  /// A checkpoint holds it apart from the other fields.
+  std::optional<ConsumerGroupRecord> consumers = {};
+
+  size_t size() const { return consumers ? consumers->members.size() : record.members.size(); }
+  GroupType type() const { return consumers ? GroupType::kConsumer : GroupType::kClassic; }
   static void Fields(auto& m, auto& v) { v(m.record), v(m.idle_since_ms), v(m.topics); }
   friend bool operator==(const KeptGroup&, const KeptGroup&) = default;
 };
@@ -37,8 +44,8 @@ class CoordinatorState {
                                  const Uuid& topic_id) const;
   const OpenTransactions& transactions() const { return transactions_; }
   const StagedOffsets& staged() const { return staged_; }
-  /// Of the newest metadata version that topics of commits were looked up in. Whoever serves
-  /// offsets must know it, or a later one: else a topic that it misses may merely be new.
+  /// Of the newest metadata version that topics of commits and groups were looked up in. Whoever
+  /// serves offsets must know it, or a later one: else a topic that it misses may merely be new.
   uint64_t metadata_version() const { return metadata_version_; }
   /// What the state takes in memory and in a checkpoint, about.
   size_t bytes() const { return bytes_ + staged_.bytes(); }
@@ -60,7 +67,11 @@ class CoordinatorState {
   void Do(const BeginTransaction& command);
   void Do(const StageCommand& command);
   void Do(const EndTransactionCommand& command);
+  void Do(const ChangeConsumerGroup& command);
   void Commit(const CommitCommand& command);
+  void SetRecord(KeptGroup* group, GroupRecord record);
+  void DropConsumers(KeptGroup* group);
+  void RestoreConsumers(fields::Reader* in);
   KeptGroup& Touch(const std::string& group);
   void Erase(std::map<std::string, KeptGroup>::iterator group);
   void EraseTopic(KeptGroup* group, std::map<std::string, TopicOffsets>::iterator topic);

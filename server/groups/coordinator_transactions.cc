@@ -32,9 +32,11 @@ Participant::Options Coordinator::ParticipantOptionsOf(const CoordinatorOptions&
 
 /// Kafka's rules: clients before KIP-447 name no member, and a member that has joined the present
 /// generation need not wait for its assignment.
-GroupError Coordinator::CheckStager(const GroupMembership& member) {
+GroupError Coordinator::CheckStager(const CommitOffsets& request) {
+  const GroupMembership& member = request.member;
   if (member.generation < 0 && member.member_id.empty()) return GroupError::kNone;
-  const GroupError error = CheckCommitter(member);
+  const GroupError error = CheckCommitter(request);
+  if (error == GroupError::kStaleEpoch) return GroupError::kIllegalGeneration;  // producers know it
   return error == GroupError::kRebalanceInProgress ? GroupError::kNone : error;
 }
 
@@ -64,7 +66,7 @@ void Coordinator::Stage(StageOffsets request, Callback<Result<OffsetErrors>> don
     });
   }
   // Only now: the group may have rebalanced while the coordinator was asked.
-  error = CheckStager(request.commit.member);
+  error = CheckStager(request.commit);
   if (error != GroupError::kNone) return done(OffsetErrors{.error = error, .each = {}});
   WriteOffsets(std::move(request.commit), request.producer.producer_id,
                [done = std::move(done)](OffsetErrors answer) mutable { done(std::move(answer)); });

@@ -104,17 +104,18 @@ GroupError Group::LeaveOne(const LeaveGroup::Member& leaving, int64_t now_us) {
     return GroupError::kNone;
   }
   const GroupError error = CheckMember(member_id, leaving.instance_id);
-  if (error == GroupError::kNone) RemoveMember(members_.find(member_id), now_us);
+  if (error == GroupError::kNone)
+    RemoveMember(members_.find(member_id), RebalanceCause::kMemberLeft, now_us);
   return error;
 }
 
-void Group::RemoveMember(Members::iterator member, int64_t now_us) {
+void Group::RemoveMember(Members::iterator member, RebalanceCause cause, int64_t now_us) {
   Answer(&member->second.joining, JoinedGroup{.error = GroupError::kUnknownMember});
   Answer(&member->second.syncing, SyncedGroup{.error = GroupError::kUnknownMember});
   if (const auto& instance = member->second.says.instance_id) statics_.erase(*instance);
   if (leader_ == member->first) leader_.clear();
-  members_.erase(member);
-  MaybePrepareRebalance(now_us);
+  notes_.NoteRemoval(cause);
+  StartRebalance(cause, now_us, members_.extract(member).key());
   MaybeCompleteJoin(now_us);
 }
 
@@ -151,7 +152,7 @@ void Group::TakeAssignments(std::vector<SyncGroup::Assignment> assignments, int6
   for (const SyncGroup::Assignment& assignment : assignments) total += assignment.assignment.size();
   if (total > kMaxGroupBytes) {
     FailSyncs(GroupError::kTooLarge);  // of all: nobody's part will come
-    return PrepareRebalance(now_us);
+    return StartRebalance(RebalanceCause::kAssignmentFailed, now_us);
   }
   assigned_ = true;
   for (auto& [id, member] : members_) member.says.assignment.clear();
@@ -184,10 +185,10 @@ int64_t Group::RebalanceTimeoutUs() const {
   return std::max(longest_ms * 1000, kMinRebalanceUs);
 }
 
-void Group::MaybePrepareRebalance(int64_t now_us) {
-  if (state_ != GroupState::kPreparingRebalance && state_ != GroupState::kDead) {
-    PrepareRebalance(now_us);
-  }
+void Group::StartRebalance(RebalanceCause cause, int64_t now_us, const std::string& member_id) {
+  if (state_ == GroupState::kPreparingRebalance || state_ == GroupState::kDead) return;
+  notes_.NoteRebalance(cause, member_id);
+  PrepareRebalance(now_us);
 }
 
 void Group::PrepareRebalance(int64_t now_us) {
@@ -238,9 +239,9 @@ bool Group::ElectLeader() {
 
 void Group::CompleteJoin(int64_t now_us) {
   // Static members stay until their session ends: they may be restarting.
-  std::erase_if(members_, [](const auto& entry) {
+  notes_.NoteExpired(std::erase_if(members_, [](const auto& entry) {
     return !entry.second.joining && !entry.second.says.instance_id;
-  });
+  }));
   if (!members_.empty() && !ElectLeader()) {
     rebalance_deadline_us_ = now_us + RebalanceTimeoutUs();  // only static ones, none of them here
     return;
@@ -297,21 +298,21 @@ std::string Group::ChooseProtocol() const {
 
 void Group::OnTime(int64_t now_us) {
   std::erase_if(pending_, [now_us](const auto& entry) { return entry.second <= now_us; });
-  std::vector<std::string> gone;
+  std::map<std::string, RebalanceCause> gone;
   const bool sync_is_late = sync_deadline_us_ != 0 && sync_deadline_us_ <= now_us;
   for (const auto& [id, member] : members_) {
     // Who waits for us needs no heartbeat. A new member does not know its id yet, and its client
     // may be gone.
     const bool waits = (member.joining && !member.is_new) || member.syncing;
     if (!waits && member.deadline_us <= now_us)
-      gone.push_back(id);
+      gone[id] = RebalanceCause::kSessionExpired;
     else if (sync_is_late && member.owes_sync)
-      gone.push_back(id);
+      gone[id] = RebalanceCause::kRebalanceTimedOut;
   }
   if (sync_is_late) sync_deadline_us_ = 0;
-  for (const std::string& id : gone) {
+  for (const auto& [id, cause] : gone) {
     const auto member = members_.find(id);
-    if (member != members_.end()) RemoveMember(member, now_us);
+    if (member != members_.end()) RemoveMember(member, cause, now_us);
   }
   if (state_ == GroupState::kPreparingRebalance && rebalance_deadline_us_ <= now_us) {
     OnRebalanceDeadline(now_us);
@@ -382,7 +383,7 @@ void Group::OnRecorded(uint64_t number, GroupError fate, int64_t now_us) {
       if (fate == GroupError::kTimeout) fate = GroupError::kNotAvailable;  // clients join again
       if (fate != GroupError::kNone) {
         Answer(&member->second.joining, JoinedGroup{.error = fate});
-        PrepareRebalance(now_us);
+        StartRebalance(RebalanceCause::kAssignmentFailed, now_us);
         break;
       }
       KeepAlive(&member->second, now_us);
@@ -400,7 +401,7 @@ void Group::OnAssignmentRecorded(const Writing& writing, GroupError fate, int64_
     if (fate == GroupError::kTimeout) fate = GroupError::kRebalanceInProgress;
     FailSyncs(fate);
     for (auto& [id, member] : members_) member.says.assignment.clear();
-    return PrepareRebalance(now_us);
+    return StartRebalance(RebalanceCause::kAssignmentFailed, now_us);
   }
   state_ = GroupState::kStable;
   for (auto& [id, member] : members_) {
@@ -432,6 +433,8 @@ bool Group::IsIdle() const {
 GroupDescription Group::Describe() const {
   GroupDescription description{
       .state = state_, .protocol_type = protocol_type_, .protocol = {}, .members = {}};
+  description.epoch = generation_;
+  description.last_rebalance = notes_.last();
   const bool stable = state_ == GroupState::kStable;
   if (stable) description.protocol = protocol_;
   for (const auto& [id, member] : members_) {

@@ -22,6 +22,7 @@
 
 #include "base/callback.h"
 #include "base/random.h"
+#include "server/groups/rebalance_notes.h"
 #include "server/groups/records.h"
 #include "server/groups/requests.h"
 
@@ -34,6 +35,8 @@ struct GroupOptions {
   /// meanwhile, up to its rebalance timeout.
   int64_t initial_delay_us = 3'000'000;
   size_t max_members = 1000;
+  /// Of Kafka members whose partitions the server assigns.
+  int64_t consumer_session_us = 45'000'000;
 };
 
 /// A member that was made by a join and never came back with its id stays so long at most.
@@ -45,6 +48,10 @@ inline constexpr size_t kMaxProtocolsOfMember = 64;
 inline constexpr size_t kMaxGroupBytes = 4 << 20;
 /// A record that could not be written is tried again after this long.
 inline constexpr int64_t kRecordRetryUs = 1'000'000;
+
+/// What a join must be like in any group.
+GroupError CheckTermsOfJoin(const JoinGroup& request, const GroupOptions& options);
+std::string MakeMemberId(const JoinGroup& request, Random& random);
 
 class Group {
  public:
@@ -66,6 +73,9 @@ class Group {
   LeftGroup Leave(const LeaveGroup& request, int64_t now_us);
   /// Whether this member may commit offsets. A sign of life, as a heartbeat is.
   GroupError CheckCommit(const GroupMembership& member, int64_t now_us);
+
+  /// Unless one is under way.
+  void StartRebalance(RebalanceCause cause, int64_t now_us, const std::string& member_id = {});
 
   // ---- time ----
   void OnTime(int64_t now_us);
@@ -94,6 +104,7 @@ class Group {
   size_t bytes() const;
   /// Without members, and with nothing under way: its last record says all there is to it.
   bool IsIdle() const;
+  RebalanceNotes& notes() { return notes_; }
   GroupRecord Record() const;
   GroupDescription Describe() const;
   /// What the members said of the protocol that was chosen: who reads what is in there.
@@ -134,17 +145,15 @@ class Group {
   void ReplaceStatic(JoinGroup request, int64_t now_us, Callback<JoinedGroup> done);
   void ReturnToStable(const std::string& old_id, Member* member, bool skip);
   JoinedGroup JoinAnswer(const Member& member) const;
-  std::string MakeMemberId(const JoinGroup& request);
 
   // group.cc
   GroupError CheckMember(const std::string& member_id,
                          const std::optional<std::string>& instance_id) const;
   GroupError CheckMembership(const GroupMembership& member) const;
   GroupError LeaveOne(const LeaveGroup::Member& leaving, int64_t now_us);
-  void RemoveMember(Members::iterator member, int64_t now_us);
+  void RemoveMember(Members::iterator member, RebalanceCause cause, int64_t now_us);
   void KeepAlive(Member* member, int64_t now_us);
   void PrepareRebalance(int64_t now_us);
-  void MaybePrepareRebalance(int64_t now_us);
   void MaybeCompleteJoin(int64_t now_us);
   void OnRebalanceDeadline(int64_t now_us);
   void CompleteJoin(int64_t now_us);
@@ -188,6 +197,8 @@ class Group {
   // CompletingRebalance, and Stable as long as somebody owes its sync.
   int64_t sync_deadline_us_ = 0;  // 0: none
   bool assigned_ = false;         // the leader has said who reads what
+
+  RebalanceNotes notes_;
 
   // Records.
   bool recorded_ = false;  // the log has one, or is about to

@@ -52,15 +52,22 @@ void Group::Join(JoinGroup request, int64_t now_us, Callback<JoinedGroup> done, 
   CheckInvariants();
 }
 
-GroupError Group::CheckJoin(const JoinGroup& request, size_t room) const {
-  if (state_ == GroupState::kDead) return GroupError::kNotAvailable;
+GroupError CheckTermsOfJoin(const JoinGroup& request, const GroupOptions& options) {
   const int64_t session_us = request.session_timeout_ms * 1000;
-  if (session_us < options_.min_session_us || session_us > options_.max_session_us) {
+  if (session_us < options.min_session_us || session_us > options.max_session_us) {
     return GroupError::kInvalidSessionTimeout;
   }
   if (request.protocol_type.empty() || request.protocols.empty() ||
       request.protocols.size() > kMaxProtocolsOfMember || NamesOneTwice(request.protocols)) {
     return GroupError::kInconsistentProtocol;
+  }
+  return GroupError::kNone;
+}
+
+GroupError Group::CheckJoin(const JoinGroup& request, size_t room) const {
+  if (state_ == GroupState::kDead) return GroupError::kNotAvailable;
+  if (const GroupError error = CheckTermsOfJoin(request, options_); error != GroupError::kNone) {
+    return error;
   }
   // Whoever takes the place of a member need not agree with it.
   std::string replaced = request.member_id;
@@ -105,7 +112,7 @@ void Group::JoinNew(JoinGroup request, int64_t now_us, Callback<JoinedGroup> don
   if (request.instance_id && statics_.contains(*request.instance_id)) {
     return ReplaceStatic(std::move(request), now_us, std::move(done));
   }
-  std::string member_id = MakeMemberId(request);
+  std::string member_id = MakeMemberId(request, random_);
   if (request.must_know_its_id && !request.instance_id) {
     // If its answer gets lost, no member is left behind that a rebalance would wait for.
     pending_[member_id] = now_us + request.session_timeout_ms * 1000;
@@ -131,7 +138,7 @@ void Group::JoinAgain(JoinGroup request, int64_t now_us, Callback<JoinedGroup> d
       KeepAlive(&member, now_us);
       return done(JoinAnswer(member));
     }
-    PrepareRebalance(now_us);
+    StartRebalance(RebalanceCause::kMemberRejoined, now_us, request.member_id);
   }
   UpdateMember(&member, std::move(request), now_us, std::move(done));
 }
@@ -145,7 +152,7 @@ void Group::AddMember(std::string member_id, JoinGroup request, int64_t now_us,
   KeepAlive(&member, now_us);
   member.joining = std::move(done);
   if (initial_ && state_ == GroupState::kPreparingRebalance) newcomers_ = true;
-  MaybePrepareRebalance(now_us);
+  StartRebalance(RebalanceCause::kMemberJoined, now_us, member.says.member_id);
 }
 
 void Group::UpdateMember(Member* member, JoinGroup request, int64_t now_us,
@@ -174,7 +181,7 @@ void Group::ReplaceStatic(JoinGroup request, int64_t now_us, Callback<JoinedGrou
   if (member.syncing) {
     std::exchange(member.syncing, nullptr)(SyncedGroup{.error = GroupError::kFencedInstance});
   }
-  node.key() = MakeMemberId(request);
+  node.key() = MakeMemberId(request, random_);
   member.says.member_id = node.key();
   statics_[*request.instance_id] = node.key();
   if (leader_ == old_id) leader_ = node.key();
@@ -184,7 +191,7 @@ void Group::ReplaceStatic(JoinGroup request, int64_t now_us, Callback<JoinedGrou
   if (state_ == GroupState::kStable && ChooseProtocol() == protocol_) {
     return ReturnToStable(old_id, &placed->second, skip);
   }
-  if (state_ != GroupState::kPreparingRebalance) PrepareRebalance(now_us);
+  StartRebalance(RebalanceCause::kMemberRejoined, now_us, placed->first);
 }
 
 /// What it was assigned is its own still. The new id is written down before it is told: after a
@@ -223,10 +230,10 @@ JoinedGroup Group::JoinAnswer(const Member& member) const {
   return answer;
 }
 
-std::string Group::MakeMemberId(const JoinGroup& request) {
+std::string MakeMemberId(const JoinGroup& request, Random& random) {
   const std::string& name = request.instance_id ? *request.instance_id : request.client_id;
   // Clients would not give back what is no text, such as half a letter.
-  return ToUtf8(name.substr(0, kMaxNameInMemberId)) + "-" + Uuid::Make(random_).ToString();
+  return ToUtf8(name.substr(0, kMaxNameInMemberId)) + "-" + Uuid::Make(random).ToString();
 }
 
 }  // namespace jangada::server::groups

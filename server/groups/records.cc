@@ -10,15 +10,17 @@ namespace jangada::server::groups {
 namespace {
 
 /// The feature level of each kind of command, by its place.
-constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {1,
-                                                                        1,
-                                                                        1,
-                                                                        1,
-                                                                        1,
-                                                                        1,
-                                                                        kTransactionsFeatureLevel,
-                                                                        kTransactionsFeatureLevel,
-                                                                        kTransactionsFeatureLevel};
+constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {
+    1,
+    1,
+    1,
+    1,
+    1,
+    1,
+    kTransactionsFeatureLevel,
+    kTransactionsFeatureLevel,
+    kTransactionsFeatureLevel,
+    kConsumerProtocolFeatureLevel};
 static_assert(kLevels.back() != 0, "a new kind of command needs a feature level");
 
 constexpr size_t kMaxIdInLog = 128;
@@ -32,6 +34,27 @@ size_t BytesOf(const MemberRecord& member) {
     bytes += sizeof protocol + protocol.name.size() + protocol.metadata.size();
   }
   return bytes;
+}
+
+size_t BytesOf(const std::vector<std::string>& topics) {
+  size_t bytes = 0;
+  for (const std::string& name : topics) bytes += sizeof(size_t) + name.size();
+  return bytes;
+}
+
+size_t BytesOf(const MemberProfile& profile) {
+  size_t bytes = sizeof(ConsumerRecord) + profile.instance_id.value_or("").size() +
+                 profile.rack.value_or("").size() + profile.client_id.size() +
+                 profile.client_host.size() + profile.pattern.size() + BytesOf(profile.topics);
+  for (const GroupProtocol& protocol : profile.protocols) {
+    bytes += sizeof protocol + protocol.name.size() + protocol.metadata.size();
+  }
+  return bytes;
+}
+
+size_t BytesOf(const ConsumerRecord& member) {
+  return BytesOf(member.says) +
+         kPartitionBytes * (member.assigned.size() + member.revoking.size() + member.target.size());
 }
 
 std::string ForLog(const std::string& group) {

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "server/groups/consumer_records.h"
 #include "server/groups/requests.h"
 #include "server/partition/open_transactions.h"
 
@@ -73,7 +74,7 @@ struct TopicOffsets {
 
 // ---- commands: what a kCommand entry holds ----
 
-/// A rebalance was completed, or the last member has left.
+/// A classic group has completed a rebalance, or its last member has left.
 struct SetGroup {
   std::string group;
   int64_t at_ms = 0;
@@ -145,9 +146,9 @@ struct EndTransactionCommand {
 };
 
 /// Never reorder: the place is the kind on disk.
-using Command =
-    std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand, ExpireGroups,
-                 DropTopics, BeginTransaction, StageCommand, EndTransactionCommand>;
+using Command = std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand,
+                             ExpireGroups, DropTopics, BeginTransaction, StageCommand,
+                             EndTransactionCommand, ChangeConsumerGroup>;
 
 /// A group's id as a line of the log may show it: clients choose it, of any bytes and length.
 std::string ForLog(const std::string& group);

@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/uuid.h"
 #include "server/cluster/partition_view.h"
 #include "server/cluster/producer_identity.h"
+#include "server/groups/rebalance.h"
 #include "server/partition/requests.h"
 
 namespace jangada::server {
@@ -39,6 +41,15 @@ enum class GroupError : uint8_t {
   kGroupNotFound,
   kNonEmptyGroup,
   kSubscribed,  // its members read the topic whose offsets are to go
+  // Of groups whose partitions the server assigns.
+  kFencedEpoch,         // the member is to give up its partitions and join again
+  kStaleEpoch,          // a commit names a partition that the member did not own in that epoch
+  kUnreleasedInstance,  // another member has this group.instance.id, and has not left
+  kUnsupportedAssignor,
+  kInvalidPattern,
+  kInvalidRequest,
+  kNotConvertible,  // its classic members can't share the group with others
+  kNotEnabled,      // the cluster's feature level is too low
 };
 
 /// Bounds of what clients name. Groups have ids as topics have names, but of any characters.
@@ -190,7 +201,19 @@ enum class GroupState : uint8_t {
   kCompletingRebalance,  // all have joined; the leader is to say who reads what
   kStable,
   kDead,  // there is no such group
+  // Where the server assigns.
+  kAssigning,    // the target assignment is outdated
+  kReconciling,  // members move towards it
 };
+
+/// Who divides a group's partitions: one of its members, or the server (KIP-848).
+enum class GroupType : uint8_t { kClassic, kConsumer };
+
+/// For those who know the states of classic groups only.
+inline GroupState ClassicStateOf(GroupState state) {
+  if (state == GroupState::kAssigning) return GroupState::kPreparingRebalance;
+  return state == GroupState::kReconciling ? GroupState::kCompletingRebalance : state;
+}
 
 /// As Kafka's tools write it.
 inline const char* NameOf(GroupState state) {
@@ -200,9 +223,20 @@ inline const char* NameOf(GroupState state) {
     case GroupState::kCompletingRebalance: return "CompletingRebalance";
     case GroupState::kStable: return "Stable";
     case GroupState::kDead: return "Dead";
+    case GroupState::kAssigning: return "Assigning";
+    case GroupState::kReconciling: return "Reconciling";
   }
   return "Dead";
 }
+
+/// The coordinator gives both id and name; the name is empty if it has forgotten a deleted topic. A
+/// member gives one of them.
+struct PartitionsOfTopic {
+  Uuid id;
+  std::string name;
+  std::vector<int32_t> partitions;
+  friend bool operator==(const PartitionsOfTopic&, const PartitionsOfTopic&) = default;
+};
 
 struct GroupDescription {
   struct Member {
@@ -210,20 +244,33 @@ struct GroupDescription {
     std::optional<std::string> instance_id;
     std::string client_id;
     std::string client_host;
-    std::string metadata;    // empty while the group rebalances, as is
+    std::string metadata;    // empty while a classic group rebalances, as is
     std::string assignment;  // this
+    // In a group of type kConsumer.
+    GroupType type = GroupType::kClassic;  // the protocol that the member speaks
+    int32_t epoch = 0;
+    std::optional<std::string> rack = {};
+    std::vector<std::string> topics = {};
+    std::string pattern = {};
+    std::vector<PartitionsOfTopic> assigned = {};
+    std::vector<PartitionsOfTopic> target = {};
   };
   GroupError error = GroupError::kNone;
   GroupState state = GroupState::kDead;
   std::string protocol_type;
-  std::string protocol;
+  std::string protocol;  // the assignor
   std::vector<Member> members;
+  GroupType type = GroupType::kClassic;
+  int32_t epoch = 0;  // a classic group's generation
+  int32_t assignment_epoch = 0;
+  Rebalance last_rebalance = {};
 };
 
 struct ListedGroup {
   std::string id;
   std::string protocol_type;
   GroupState state = GroupState::kDead;
+  GroupType type = GroupType::kClassic;
 };
 
 struct GroupList {

@@ -32,6 +32,13 @@ class InstantGroups final : public server::GroupBroker {
   void Heartbeat(server::GroupMembership, Callback<server::GroupError> done) override {
     done(error_);
   }
+  void Reconcile(server::ConsumerHeartbeat request,
+                 Callback<server::ConsumerAnswer> done) override {
+    if (request.pattern && (!request.may_see || request.may_see("t"))) {
+      request.owned = {{{{}, "t", {0}}}};
+    }
+    done({.error = error_, .member_id = "m", .epoch = 3, .assignment = std::move(request.owned)});
+  }
   void Leave(server::LeaveGroup request, Callback<server::LeftGroup> done) override {
     done({.error = error_, .members = Each(request.members.size())});
   }
@@ -57,7 +64,12 @@ class InstantGroups final : public server::GroupBroker {
           .state = server::GroupState::kStable,
           .protocol_type = "consumer",
           .protocol = "range",
-          .members = {{.member_id = "m", .client_id = "c", .metadata = of_t, .assignment = "y"}}});
+          .members = {{.member_id = "m",
+                       .client_id = "c",
+                       .metadata = of_t,
+                       .assignment = "y",
+                       .assigned = {{{}, "t", {0}}}}},
+          .type = server::GroupType::kConsumer});
   }
   void List(Callback<server::GroupList> done) override {
     done({.error = error_, .groups = {{.id = "g", .state = server::GroupState::kEmpty}}});

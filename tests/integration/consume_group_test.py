@@ -25,10 +25,10 @@ class ConsumeInGroupTest(ClusterCase):
         """In the group that has the topic's name."""
         return sorted(map(int, self.do("consume", topic, "--group", topic, *words).split()))
 
-    def follow(self, topic: str) -> tuple[subprocess.Popen[bytes], pathlib.Path]:
+    def follow(self, topic: str, *more: str, group: str = "") -> tuple[subprocess.Popen[bytes], pathlib.Path]:
         output = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "printed"
         with output.open("wb") as file:
-            words = ["consume", topic, "--group", topic, "--follow", "--timeout", str(PATIENCE)]
+            words = ["consume", topic, "--group", group or topic, "--follow", "--timeout", str(PATIENCE), *more]
             process = self.enterContext(subprocess.Popen([*self.cluster.command(), *words], stdout=file))
         self.addCleanup(process.kill)
         return process, output
@@ -90,10 +90,45 @@ class ConsumeInGroupTest(ClusterCase):
         self.assertIn(b"stdout can't be written", failed.stderr)
         self.assertEqual(self.consume("kept"), [0, 1, 2])
 
+    def test_incremental_members_join_a_classic_group_and_leave_it_as_it_was(self) -> None:
+        self.do("topic", "create", "mixed", "--partitions", "6")
+        self.refused(2, "--incremental needs --group", "consume", "mixed", "--incremental")
+        self.produce("mixed", range(100))
+        self.assertEqual(self.consume("mixed", "--incremental"), list(range(100)))
+        members: list[tuple[subprocess.Popen[bytes], pathlib.Path]] = []
+        produced = 100
+
+        def settles(kind: str, shares: list[int]) -> None:
+            nonlocal produced
+            self.eventually(lambda: (group := self.group("mixed"))["type"] == kind and group["state"] == "stable"
+                            and [len(one["partitions"]) for one in group["members"]] == shares, f"shares {shares}")
+            self.produce("mixed", range(produced, produced := produced + 100))
+            self.eventually(lambda: self.group("mixed")["lag_records"] == 0, "commits")
+
+        def stop(process: subprocess.Popen[bytes]) -> None:
+            process.send_signal(signal.SIGINT)
+            self.assertEqual(process.wait(PATIENCE), 0)
+        members.append(self.follow("mixed"))
+        settles("classic", [6])
+        members.append(self.follow("mixed", "--incremental"))
+        settles("consumer", [3, 3])
+        members.append(self.follow("mixed", "--incremental"))
+        settles("consumer", [2, 2, 2])
+        self.assertEqual(self.group("mixed")["last_rebalance"]["cause"], "member-joined")
+        self.assertIn("because a member joined", self.do("group", "describe", "mixed", "--members"))
+        self.assertRegex(self.do("group", "list"), r"mixed .* consumer")
+        stop(members[1][0])
+        stop(members[2][0])
+        settles("classic", [6])
+        stop(members[0][0])
+        printed = sorted(int(line) for _, output in members for line in output.read_text().split())
+        self.assertEqual(printed, list(range(100, produced)))
+
     def test_two_members_share_a_topic_while_a_node_dies(self) -> None:
         """The last test, by its name."""
         self.do("topic", "create", "shared", "--partitions", "4")
         members = [self.follow("shared")]
+        incremental, its_output = self.follow("shared", "--incremental", group="other")
 
         def printed() -> list[int]:
             return sorted(int(line) for _, output in members for line in output.read_text().split("\n")[:-1])
@@ -111,6 +146,10 @@ class ConsumeInGroupTest(ClusterCase):
             self.assertEqual(process.wait(PATIENCE), 0)
             self.assertTrue(output.read_text())
         self.assertEqual(printed(), list(range(300)))
+        self.eventually(lambda: its_output.read_text().count("\n") >= 300, "the records of the incremental member")
+        incremental.send_signal(signal.SIGINT)
+        self.assertEqual(incremental.wait(PATIENCE), 0)
+        self.assertEqual(sorted(map(int, its_output.read_text().split())), list(range(300)))
         self.assertEqual(self.group("shared", node=2)["lag_records"], 0)
 
 

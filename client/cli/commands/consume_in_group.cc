@@ -28,7 +28,7 @@ constexpr int64_t kTellTroubleUs = 3'000'000;
 
 void Tell(const std::string& text) { std::cerr << "jangada: " << Sentence(text) << "\n"; }
 
-/// How far a member has come in the partitions of one assignment.
+/// How far a member has come in its partitions: those of one assignment, unless it is incremental.
 class Share {
  public:
   Share(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
@@ -47,6 +47,16 @@ class Share {
     if (StopsAtEnd() && start >= range.end) return;
     unfinished_.insert(committed.where);
     consumer_.Assign(committed.where, start);
+  }
+
+  bool Has(const TopicPartition& where) const { return offsets_.contains(where); }
+
+  void KeepOnly(const std::set<TopicPartition>& kept) {
+    std::erase_if(offsets_, [&](const auto& entry) {
+      if (kept.contains(entry.first)) return false;
+      if (unfinished_.erase(entry.first) > 0) consumer_.Unassign(entry.first);
+      return true;
+    });
   }
 
   /// Prints the next records, at most `limit`, and answers how many.
@@ -147,7 +157,7 @@ class GroupPrinter {
         options_(options),
         ranges_(ranges),
         format_(std::move(format)),
-        member_(context.client, options.group, options.topic) {}
+        member_(context.client, options.group, options.topic, options.incremental) {}
 
   Status Run() {
     Status read;
@@ -163,7 +173,8 @@ class GroupPrinter {
  private:
   bool EndsOnlyByStop() const { return options_.follow && options_.count == 0; }
   bool Done() const {
-    return options_.count > 0 ? printed_ >= options_.count : share_ && share_->at_end();
+    return options_.count > 0 ? printed_ >= options_.count
+                              : share_ && share_->at_end() && !awaits_more_;
   }
 
   static Error Uncommitted(const Error& why) {
@@ -189,6 +200,7 @@ class GroupPrinter {
 
   Status Follow(const Membership& membership) {
     version_ = membership.version;
+    if (options_.incremental) return FollowIncrementally(membership);
     TRY(CommitMeanwhile());
     share_.reset();
     waits_since_us_ = NowUs();
@@ -198,6 +210,23 @@ class GroupPrinter {
     } else if (membership.phase != Phase::kJoining) {
       member_.Release(version_);
     }
+    return {};
+  }
+
+  Status FollowIncrementally(const Membership& membership) {
+    if (std::exchange(losses_, membership.losses) != membership.losses) share_.reset();
+    if (membership.phase == Phase::kRevoking) TRY(CommitMeanwhile());
+    Share& share = share_ ? *share_ : share_.emplace(context_, options_, ranges_, 0);
+    std::set<TopicPartition> kept;
+    for (const GroupOffset& held : membership.partitions) {
+      if (membership.revoked.contains(held.where)) continue;
+      kept.insert(held.where);
+      if (!share.Has(held.where)) share.Assign(held);
+    }
+    share.KeepOnly(kept);
+    awaits_more_ = membership.awaits_more;
+    waits_since_us_ = NowUs();
+    if (membership.phase != Phase::kReading) member_.Release(version_);
     return {};
   }
 
@@ -219,7 +248,7 @@ class GroupPrinter {
     std::string trouble = member_.trouble();
     if (trouble.empty() && share_) trouble = share_->trouble();
     // A rebalance may take longer than --timeout; the group bounds it.
-    if (trouble.empty() && (!share_ || EndsOnlyByStop())) {
+    if (trouble.empty() && (!share_ || awaits_more_ || EndsOnlyByStop())) {
       waits_since_us_ = NowUs();
       told_trouble_ = false;
     }
@@ -244,6 +273,8 @@ class GroupPrinter {
   GroupMember member_;
   uint64_t version_ = 0;        // of the membership that it follows
   std::optional<Share> share_;  // absent while it joins
+  uint64_t losses_ = 0;
+  bool awaits_more_ = false;
   int64_t printed_ = 0;
   int64_t commit_at_us_ = 0;
   int64_t waits_since_us_ = NowUs();

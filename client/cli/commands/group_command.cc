@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/printable.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/input/start_position.h"
@@ -63,6 +64,9 @@ std::vector<GroupLag> LagsOf(Client& client, const GroupListView& view, int64_t 
 
 Table GroupsTable(const GroupListView& view, const std::vector<GroupLag>& lags, bool with_missed) {
   std::vector<std::string> header = {"GROUP", "STATE", "DOOR", "COORDINATOR", "LAG", "LAG-SECONDS"};
+  const bool with_type =
+      std::ranges::count(view.groups, GroupType::kConsumer, &GroupEntry::type) > 0;
+  if (with_type) header.emplace_back("TYPE");
   if (with_missed) header.emplace_back("MISSED");
   Table table(header);
   for (const GroupEntry& group : view.groups) {
@@ -70,6 +74,7 @@ Table GroupsTable(const GroupListView& view, const std::vector<GroupLag>& lags, 
     std::vector<Table::Cell> row = {
         group.group,       NameOf(group.state),          NameOf(group.door),
         group.coordinator, NumberOrNothing(lag.records), SecondsOrNothing(lag.ms)};
+    if (with_type) row.emplace_back(NameOf(group.type));
     if (with_missed) row.push_back(MissedCell(lag.missed_records));
     table.Add(std::move(row));
   }
@@ -103,12 +108,14 @@ Command ListRow() {
               "and completing-rebalance (partitions are being assigned). DOOR: kafka or grpc, the "
               "API that its members use. LAG: records that it has not read. LAG-SECONDS: the age "
               "of the oldest of them. Both are left out where it has committed nothing, or a "
-              "partition does not answer. MISSED, shown only if there are any: records that were "
+              "partition does not answer. TYPE, shown unless all are classic: consumer where the "
+              "coordinator assigns the partitions. MISSED, shown only if there are any: records "
+              "that were "
               "deleted before it read them.",
           .examples = {{"All groups", "jangada group list"}},
           .json = R"({"groups": [{"group": "string", "state": "string", "door": "string|null",
  "coordinator": "integer", "lag_records": "integer|null", "lag_seconds": "number|null",
- "missed_records": "integer|null"}],
+ "missed_records": "integer|null", "type": "string"}],
  "unanswered": ["integer"]})",
           .also = {"ls", "show"},
           .run = ListGroups};
@@ -122,7 +129,10 @@ struct DescribeOptions {
 };
 
 std::string MembersTable(const GroupView& group, bool color) {
-  Table table({"MEMBER", "CLIENT", "HOST", "PARTITIONS"});
+  const bool with_type = group.type == GroupType::kConsumer;
+  std::vector<std::string> header = {"MEMBER", "CLIENT", "HOST", "PARTITIONS"};
+  if (with_type) header.emplace_back("TYPE");
+  Table table(header);
   for (const GroupMemberView& member : group.members) {
     std::map<std::string, std::vector<int32_t>> by_topic;
     for (const TopicPartition& where : member.partitions) {
@@ -132,7 +142,10 @@ std::string MembersTable(const GroupView& group, bool color) {
     for (const auto& [topic, partitions] : by_topic) {
       topics.push_back(topic + "[" + JoinNumbers(partitions) + "]");
     }
-    table.Add({member.member_id, member.client_id, member.client_host, Joined(topics, " ")});
+    std::vector<Table::Cell> row = {member.member_id, member.client_id, member.client_host,
+                                    Joined(topics, " ")};
+    if (with_type) row.emplace_back(NameOf(member.type));
+    table.Add(std::move(row));
   }
   return table.ToString(color);
 }
@@ -158,6 +171,12 @@ std::string LagTable(const GroupView& group, bool color) {
   return table.ToString(color);
 }
 
+std::string WhyRebalanced(const GroupRebalance& last) {
+  const std::string member = last.member_id.empty() ? "" : " (" + last.member_id + ")";
+  return "\nlast rebalanced at " + TimeText(last.at_ms) + " because " +
+         Printable(last.description + member) + "\n";
+}
+
 Status DescribeGroup(const Context& context, const DescribeOptions& options) {
   TRY_ASSIGN(const GroupView group,
              context.client.DescribeGroup(options.group, context.timeout_ms));
@@ -165,6 +184,9 @@ Status DescribeGroup(const Context& context, const DescribeOptions& options) {
   TRY(context.output.Print(context.output.json ? json::Group(group)
                            : options.members   ? MembersTable(group, color)
                                                : LagTable(group, color)));
+  if (!context.output.json && options.members && group.last_rebalance) {
+    TRY(context.output.Print(WhyRebalanced(*group.last_rebalance)));
+  }
   if (!context.output.json && !options.members && MissedRecords(group) > 0) ExplainMissed();
   for (const GroupPartitionView& partition : group.partitions) {
     if (partition.error.empty()) continue;
@@ -189,20 +211,25 @@ Command DescribeRow() {
       .arguments = {GroupArgument(&options->group)},
       .options = {{.names = "--members",
                    .target = &options->members,
-                   .help = "Its members, in place of its partitions; -o json prints both"}},
+                   .help = "Its members and why it last rebalanced, in place of its partitions; -o "
+                           "json prints all"}},
       .examples = {{"How far it is behind", "jangada group describe payments"},
                    {"Its members", "jangada group describe payments --members"}},
       .json = R"({"group": "string", "state": "string", "door": "string|null",
  "coordinator": "integer", "assignor": "string|null",
  "lag_records": "integer|null", "lag_seconds": "number|null", "missed_records": "integer|null",
  "members": [{"member": "string", "instance": "string|null", "client": "string", "host": "string",
-              "partitions": [{"topic": "string", "partition": "integer"}]}],
+              "partitions": [{"topic": "string", "partition": "integer"}], "type": "string",
+              "target_partitions": [{"topic": "string", "partition": "integer"}]}],
  "partitions": [{"topic": "string", "partition": "integer",
                  "committed": "integer|null", "metadata": "string|null",
                  "start": "integer|null", "end": "integer|null",
                  "lag_records": "integer|null", "lag_seconds": "number|null",
                  "missed_records": "integer|null",
-                 "member": "string|null", "error": "string|null"}]})",
+                 "member": "string|null", "error": "string|null"}],
+ "type": "string", "epoch": "integer",
+ "last_rebalance?": {"cause": "string", "description": "string", "member": "string|null",
+                     "at_ms": "integer"}})",
       .also = {"lag", "status", "info"},
       .run = [options](const Context& context) { return DescribeGroup(context, *options); }};
 }

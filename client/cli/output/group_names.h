@@ -1,4 +1,4 @@
-// What states and doors of consumer groups are called on the command line. Pure.
+// What states, types and doors of consumer groups are called on the command line. Pure.
 #pragma once
 
 #include "jangada/group.h"
@@ -14,6 +14,10 @@ inline const char* NameOf(GroupState state) {
     case GroupState::kUnspecified: break;
   }
   return "unknown";
+}
+
+inline const char* NameOf(GroupType type) {
+  return type == GroupType::kClassic ? "classic" : "consumer";
 }
 
 /// Empty: nobody ever joined.

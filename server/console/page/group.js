@@ -4,8 +4,8 @@ import { call } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
 import { button, h, link, route, show, titleBar } from "./dom.js";
 import { openDialog } from "./form.js";
-import { UNKNOWN, count, duration, ifKnown } from "./format.js";
-import { LAG_COLUMNS, groupState, totalLagOf, withMissed } from "./groups.js";
+import { UNKNOWN, count, dateTime, duration, ifKnown } from "./format.js";
+import { LAG_COLUMNS, groupState, totalLagOf, typeOf, withMissed } from "./groups.js";
 import { resetOffsets } from "./reset_offsets.js";
 import { Table } from "./table.js";
 
@@ -46,12 +46,20 @@ const MEMBER_COLUMNS = [
   { title: "Member", cell: (member) => [member.member_id, h("small", {}, member.instance_id)] },
   { title: "Client", cell: (member) => member.client_id },
   { title: "Host", cell: (member) => member.client_host },
+  { title: "Type", cell: typeOf },
   { title: "Partitions", number: true, cell: (member) => count(member.partitions.length) },
 ];
+
+function whyRebalanced({ last_rebalance: last }) {
+  if (!last) return "";
+  const member = last.member_id ? ` (${last.member_id})` : "";
+  return `Last rebalanced at ${dateTime(last.at_ms)} because ${last.description}${member}.`;
+}
 
 export function groupView(name) {
   const subtitle = h("span");
   const reset = h("span");
+  const rebalance = h("p");
   const charts = h("div", { class: "charts" });
   const partitions = new Table({
     label: "partitions",
@@ -74,6 +82,7 @@ export function groupView(name) {
       h("h2", {}, "Partitions"),
       partitions.element,
       h("h2", {}, "Members"),
+      rebalance,
       members.element,
     ],
     async refresh() {
@@ -85,7 +94,8 @@ export function groupView(name) {
       lagMs.add(isKnown ? lag.lag_ms : undefined);
       committed.observe(known.map((row) => [`${row.topic}/${row.partition}`, row.committed_offset]));
       const qualifier = isKnown && !lag.complete ? ", at least" : "";
-      show(subtitle, groupState(group), ` · coordinated by node ${group.coordinator_node_id}`);
+      show(subtitle, groupState(group), ` · ${typeOf(group)} group · coordinated by node ${group.coordinator_node_id}`);
+      show(rebalance, whyRebalanced(group));
       show(reset, group.partitions.length > 0 && button("Reset offsets", () => resetOffsets(name, group)));
       show(
         charts,

@@ -8,6 +8,9 @@ import { Table } from "./table.js";
 
 const PROTOCOLS = { GROUP_DOOR_GRPC: "gRPC", GROUP_DOOR_KAFKA: "Kafka" };
 
+/** Kafka's word for who divides the partitions; a node of an older release says none. */
+export const typeOf = ({ type }) => (type === "GROUP_TYPE_CONSUMER" ? "consumer" : "classic");
+
 export function groupState({ state }) {
   if (state === "GROUP_STATE_STABLE") return badge("good", "stable");
   return state === "GROUP_STATE_EMPTY" ? badge("muted", "no members") : badge("warning", "rebalancing");
@@ -66,6 +69,7 @@ export function groupsView() {
       { title: "Group", cell: (row) => link("groups", row.group), sort: (row) => row.group },
       { title: "State", cell: groupState, sort: (row) => row.state },
       { title: "Protocol", cell: (row) => PROTOCOLS[row.door] ?? UNKNOWN },
+      { title: "Type", cell: typeOf, sort: typeOf },
       { title: "Coordinator", cell: (row) => `node ${row.coordinator_node_id}` },
       ...LAG_COLUMNS,
     ],

@@ -37,6 +37,17 @@ Status CheckSubscribe(const v1::GroupMemberRequest::Subscribe& subscribe) {
   }
   TRY(CheckWait("session_timeout_ms", subscribe.session_timeout_ms(), kMaxRebalanceMs));
   TRY(CheckWait("rebalance_timeout_ms", subscribe.rebalance_timeout_ms(), kMaxRebalanceMs));
+  if (subscribe.owned_size() > 0 && (!subscribe.incremental() || subscribe.generation() == 0)) {
+    return Invalid("owned belongs to an incremental member that names its generation.");
+  }
+  for (const v1::PartitionId& where : subscribe.owned()) {
+    TRY(CheckWhere(where.topic(), where.partition()));
+  }
+  if (subscribe.incremental() && subscribe.generation() < 0) {
+    return Invalid("generation is negative: it must be that of the last assignment, or 0.");
+  }
+  // An incremental member may have been told its id, and no assignment yet.
+  if (subscribe.incremental() && subscribe.generation() == 0) return {};
   if (subscribe.member_id().empty() != (subscribe.generation() == 0)) {
     return Invalid("member_id and generation belong together: set both, or none.");
   }

@@ -10,6 +10,8 @@
 namespace jangada::server::grpc_api {
 
 v1::GroupState ToProto(GroupState state);
+v1::GroupType ToProto(GroupType type);
+void ToProto(const TopicPartition& where, v1::PartitionId* out);
 /// By the protocol type of a group's members.
 v1::GroupDoor DoorOf(const std::string& protocol_type);
 

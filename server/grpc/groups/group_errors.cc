@@ -7,6 +7,24 @@
 
 namespace jangada::server::grpc_api {
 
+namespace {
+
+Error ErrorOfIncremental(GroupError error, const std::string& the_group) {
+  CHECK(error != GroupError::kNone);
+  if (error == GroupError::kStaleEpoch) {
+    return {ErrorCode::kFailedPrecondition,
+            the_group + " has not assigned all of those partitions to this member."};
+  }
+  if (error == GroupError::kNotEnabled) {
+    return {ErrorCode::kFailedPrecondition,
+            "The cluster takes incremental members once its upgrade is finalized: join as a "
+            "classic member until then."};
+  }
+  return {ErrorCode::kInvalidArgument, the_group + " cannot take what this member says of itself."};
+}
+
+}  // namespace
+
 Error ErrorOf(GroupError error, const std::string& group) {
   const std::string the_group = "The consumer group " + Quoted(group);
   switch (error) {
@@ -28,18 +46,21 @@ Error ErrorOf(GroupError error, const std::string& group) {
               the_group +
                   " has members, and the caller is not one of them (any more): join it, or wait "
                   "until it is empty."};
+    case GroupError::kFencedEpoch:
     case GroupError::kIllegalGeneration:
       return {ErrorCode::kFailedPrecondition,
               the_group + " went on without this member: its partitions may have another reader."};
     case GroupError::kRebalanceInProgress:
       return {ErrorCode::kFailedPrecondition,
               the_group + " is rebalancing: this member has no partitions."};
+    case GroupError::kUnreleasedInstance:
     case GroupError::kFencedInstance:
       return {ErrorCode::kFailedPrecondition,
               "Another process has joined the consumer group " + Quoted(group) +
                   " under the same instance_id, and took this member's place."};
     case GroupError::kMemberIdRequired:
       return {ErrorCode::kInternal, "A member id was asked for twice."};
+    case GroupError::kNotConvertible:
     case GroupError::kInconsistentProtocol:
       return {ErrorCode::kFailedPrecondition,
               the_group +
@@ -73,10 +94,8 @@ Error ErrorOf(GroupError error, const std::string& group) {
       return {ErrorCode::kFailedPrecondition, "Members of the consumer group " + Quoted(group) +
                                                   " read that topic: stop them "
                                                   "first."};
-    case GroupError::kNone: break;
+    default: return ErrorOfIncremental(error, the_group);
   }
-  CHECK(error != GroupError::kNone);
-  return {ErrorCode::kInternal, {}};
 }
 
 bool IsUnstable(const FetchedOffsets& fetched) {

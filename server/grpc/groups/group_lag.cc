@@ -1,6 +1,7 @@
 #include "server/grpc/groups/group_lag.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "server/grpc/call/convert.h"
@@ -76,9 +77,10 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   }
 
   void Date(const FetchedBatch& batch, int64_t from) {
-    const int64_t offset = std::max(from, batch.base_offset);
     google::protobuf::RepeatedPtrField<v1::Record> records;
-    const auto appended = AppendRecords(batch, offset, offset + 1, kPlainResponseBytes, &records);
+    // Only the first record that compaction has left from there on.
+    const auto appended = AppendRecords(batch, from, std::numeric_limits<int64_t>::max(),
+                                        /*max_bytes=*/0, &records);
     if (!appended.ok() || records.empty()) return;
     partition_->set_lag_ms(
         std::max<int64_t>(shared_.broker.DateMs() - records[0].timestamp_ms(), 0));

@@ -47,6 +47,7 @@ void ListHere(ServiceContext& shared, Callback<Result<v1::ListGroupsResponse>> d
       entry->set_group(group.id);
       entry->set_state(ToProto(group.state));
       entry->set_door(DoorOf(group.protocol_type));
+      entry->set_type(ToProto(group.type));
       entry->set_coordinator_node_id(shared.broker.self().value());
     }
     done(std::move(response));

@@ -11,6 +11,7 @@
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_errors.h"
 #include "server/grpc/groups/group_member.h"
+#include "server/grpc/groups/incremental_member.h"
 #include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/wire_message.h"
 
@@ -171,7 +172,9 @@ void GroupStreamCall::OnFound(const Result<NodeId>& node) {
   if (!node.ok()) return GiveUp(node.error());
   const bool here = *node == shared_.broker.self();
   std::shared_ptr<MemberEnd> found;
-  if (here) {
+  if (here && read_.subscribe().incremental()) {
+    found = std::make_shared<IncrementalMember>(shared_.broker, client_host_, Voice(), RunAfter);
+  } else if (here) {
     found = std::make_shared<GroupMember>(shared_.broker, client_host_, Voice(), RunAfter);
   } else {
     found = shared_.forwarding.JoinAt(*node, scope_, Voice());

@@ -63,6 +63,26 @@ void HideSubscriptions(DescribeGroupsResponse::Group& group, const Gate& gate) {
   }
 }
 
+/// As in Kafka, a group that reads an unseen topic is not shown at all. Stricter than Kafka, unseen
+/// topics that members merely subscribe to are left out.
+void HideTopics(ConsumerGroupDescribeResponse::Group& group, const Gate& gate) {
+  const auto hidden = [&gate](const std::string& topic) {
+    return !gate.Shows(Resource::Topic(topic));
+  };
+  const auto names_hidden = [&hidden](const ConsumerGroupDescribeResponse::Assignment& assignment) {
+    return std::ranges::any_of(assignment.topic_partitions, hidden,
+                               &ConsumerGroupDescribeResponse::Topic::topic_name);
+  };
+  for (ConsumerGroupDescribeResponse::Member& member : group.members) {
+    std::erase_if(member.subscribed_topic_names, hidden);
+    if (!names_hidden(member.assignment) && !names_hidden(member.target_assignment)) continue;
+    group = {.error_code = Code::kTopicAuthorizationFailed,
+             .error_message = "The group reads a topic that no ACL lets you describe.",
+             .group_id = group.group_id};
+    return;
+  }
+}
+
 /// For a list of groups' names.
 template <class Request, class Response, class Answer>
 bool GuardGroups(Call<Request>& call, Gate& gate, std::vector<std::string>& names,
@@ -136,6 +156,26 @@ bool Guard(Call<LeaveGroupRequest>& call, Gate& gate) {
 
 bool Guard(Call<SyncGroupRequest>& call, Gate& gate) {
   return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kDenied});
+}
+
+/// The topics of a pattern are chosen by the coordinator, with the member's rights.
+bool Guard(Call<ConsumerGroupHeartbeatRequest>& call, Gate& gate) {
+  if (!gate.AllowsGroup(call.request.group_id)) {
+    return Refuse(call, {.error_code = kDenied, .error_message = kDeniedMessage});
+  }
+  const auto& topics = call.request.subscribed_topic_names;
+  const auto allowed = [&gate](const std::string& topic) { return gate.AllowsTopic(topic); };
+  if (call.request.member_epoch < 0 || !topics || std::ranges::all_of(*topics, allowed))
+    return true;
+  return Refuse(call,
+                {.error_code = Code::kTopicAuthorizationFailed, .error_message = kDeniedMessage});
+}
+
+bool Guard(Call<ConsumerGroupDescribeRequest>& call, Gate& gate) {
+  call.BeforeAnswer([gate](const auto&, ConsumerGroupDescribeResponse& response) {
+    for (auto& group : response.groups) HideTopics(group, gate);
+  });
+  return GuardGroups(call, gate, call.request.group_ids, &ConsumerGroupDescribeResponse::groups);
 }
 
 bool Guard(Call<DescribeGroupsRequest>& call, Gate& gate) {

@@ -1,8 +1,10 @@
 // DescribeGroups, key 15, v0 to v6, at the coordinator of each group. A group that is not there is
-// described as "Dead"; from version 6 on with GROUP_ID_NOT_FOUND.
+// described as "Dead"; from version 6 on with GROUP_ID_NOT_FOUND. One that the server assigns
+// is described as if it were classic, for tools that do not know key 69.
 #include <memory>
 
 #include "base/latch.h"
+#include "server/groups/consumer_protocol.h"
 #include "server/kafka/access/gate.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
@@ -16,12 +18,14 @@ constexpr int16_t kFirstWithNotFound = 6;
 void Take(GroupDescription description, int16_t version, DescribeGroupsResponse::Group* group) {
   group->error_code = CodeOf(description.error);
   if (description.error != GroupError::kNone) return;
-  group->group_state = NameOf(description.state);
+  group->group_state = NameOf(ClassicStateOf(description.state));
   if (description.state == GroupState::kDead && version >= kFirstWithNotFound) {
     group->error_code = Code::kGroupIdNotFound;
     group->error_message = "there is no such group";
   }
-  group->protocol_type = std::move(description.protocol_type);
+  group->protocol_type = description.type == GroupType::kConsumer
+                             ? groups::kConsumerProtocolType
+                             : std::move(description.protocol_type);
   group->protocol_data = std::move(description.protocol);
   for (GroupDescription::Member& member : description.members) {
     group->members.push_back({.member_id = std::move(member.member_id),

@@ -1,18 +1,16 @@
 // ListGroups, key 16, v0 to v5: the groups that this node coordinates; clients ask every node. The
-// filters (states from version 4, types from version 5) are compared without regard to case. Every
-// group is of the type "classic".
+// filters (states from version 4, types from version 5) are compared without regard to case.
 #include <algorithm>
 #include <cctype>
 #include <set>
 #include <utility>
 
+#include "server/groups/consumer_protocol.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
 
 namespace jangada::server::kafka {
 namespace {
-
-constexpr const char* kClassic = "classic";
 
 std::string Lower(std::string word) {
   std::transform(word.begin(), word.end(), word.begin(),
@@ -43,11 +41,13 @@ void HandleListGroups(Call<ListGroupsRequest> call) {
     const Filter states(call.request.states_filter);
     const Filter types(call.request.types_filter);
     for (ListedGroup& group : list.groups) {
-      if (!states.Passes(NameOf(group.state)) || !types.Passes(kClassic)) continue;
+      const char* type = group.type == GroupType::kClassic ? "classic" : "consumer";
+      if (!states.Passes(NameOf(group.state)) || !types.Passes(type)) continue;
+      if (group.type == GroupType::kConsumer) group.protocol_type = groups::kConsumerProtocolType;
       response.groups.push_back({.group_id = std::move(group.id),
                                  .protocol_type = std::move(group.protocol_type),
                                  .group_state = NameOf(group.state),
-                                 .group_type = kClassic});
+                                 .group_type = type});
     }
     call.Answer(response);
   });

@@ -26,6 +26,14 @@ Code CodeOf(GroupError error) {
     case GroupError::kGroupNotFound: return Code::kGroupIdNotFound;
     case GroupError::kNonEmptyGroup: return Code::kNonEmptyGroup;
     case GroupError::kSubscribed: return Code::kGroupSubscribedToTopic;
+    case GroupError::kFencedEpoch: return Code::kFencedMemberEpoch;
+    case GroupError::kStaleEpoch: return Code::kStaleMemberEpoch;
+    case GroupError::kUnreleasedInstance: return Code::kUnreleasedInstanceId;
+    case GroupError::kUnsupportedAssignor: return Code::kUnsupportedAssignor;
+    case GroupError::kInvalidPattern: return Code::kInvalidRegularExpression;
+    case GroupError::kInvalidRequest: return Code::kInvalidRequest;
+    case GroupError::kNotConvertible: return Code::kGroupIdNotFound;
+    case GroupError::kNotEnabled: return Code::kUnsupportedVersion;
   }
   return Code::kUnknownServerError;
 }

@@ -49,6 +49,7 @@ class FakeGroups final : public GroupBroker {
   Script<SyncGroup, SyncedGroup> sync;
   Script<GroupMembership, GroupError> heartbeat;
   Script<LeaveGroup, LeftGroup> leave;
+  Script<ConsumerHeartbeat, ConsumerAnswer> reconcile;
   Script<CommitOffsets, OffsetErrors> commit;
   Script<StageOffsets, OffsetErrors> stage;
   std::optional<Error> stage_refusal;  // the transaction's, in place of the script's answer
@@ -75,6 +76,9 @@ class FakeGroups final : public GroupBroker {
   }
   void Leave(LeaveGroup request, Callback<LeftGroup> done) override {
     leave.Ask(std::move(request), std::move(done));
+  }
+  void Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> done) override {
+    reconcile.Ask(std::move(request), std::move(done));
   }
   void Commit(CommitOffsets request, Callback<OffsetErrors> done) override {
     commit.Ask(std::move(request), std::move(done));

@@ -9,5 +9,5 @@ jangada_test(groups_coordinator_state_test
   SOURCES coordinator_state_test.cc
   LIBS jangada_groups)
 jangada_test(groups_coordinator_test
-  SOURCES coordinator_test.cc expiry_test.cc groups_cluster.cc
+  SOURCES consumer_group_test.cc coordinator_test.cc expiry_test.cc groups_cluster.cc
   LIBS jangada_groups jangada_test_cluster)

@@ -181,7 +181,7 @@ TEST(CoordinatorState, ACheckpointThatIsDamagedOrFromTheFutureIsRefused) {
     EXPECT_EQ(other, CoordinatorState());
   }
   std::string future = bytes;
-  future[0] = 6;  // version 3
+  future[0] = 8;  // version 4
   EXPECT_EQ(CoordinatorState().Restore(future).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_TRUE(state.Restore({}).ok());
   EXPECT_EQ(state, CoordinatorState());

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "server/security/security_state.h"
 
 namespace jangada::server::groups::testing {
 namespace {
@@ -168,6 +169,16 @@ void GroupsCluster::AddTopic(const std::string& name, int32_t partitions) {
 
 void GroupsCluster::RemoveTopic(const std::string& name) {
   ChangeMetadata([&](ClusterMetadata* metadata) { metadata->topics.erase(name); });
+}
+
+void GroupsCluster::SetFeatureLevel(uint32_t level) {
+  ChangeMetadata([level](ClusterMetadata* metadata) { metadata->feature_level = level; });
+}
+
+void GroupsCluster::ChangeAcls() {
+  ChangeMetadata([](ClusterMetadata* metadata) {
+    metadata->security = std::make_shared<const security::SecurityState>();
+  });
 }
 
 void GroupsCluster::FreezeMetadata(int node, bool frozen) {

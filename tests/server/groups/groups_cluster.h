@@ -67,6 +67,9 @@ class GroupsCluster {
   // ---- the topics that the nodes know of ----
   void AddTopic(const std::string& name, int32_t partitions);
   void RemoveTopic(const std::string& name);
+  void SetFeatureLevel(uint32_t level);
+  /// The metadata says that they are others now.
+  void ChangeAcls();
   /// This node hears of no change of topics until it is told to.
   void FreezeMetadata(int node, bool frozen);
 

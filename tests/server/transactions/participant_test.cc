@@ -401,5 +401,29 @@ TEST(Participant, AMemberThatLeavesWhileItsCoordinatorIsAskedStagesNothing) {
   EXPECT_EQ(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset, 1);
 }
 
+TEST(Participant, AMemberThatTheServerAssignsStagesInEachEpochSinceItGotThePartition) {
+  Cluster cluster;
+  const auto says = [&cluster](const ConsumerHeartbeat& heartbeat) {
+    cluster.RunFor(groups::kAssignEveryUs);
+    return cluster.Await(Cluster::Begin<ConsumerAnswer>(
+        [&](auto done) { cluster.groups().Reconcile(heartbeat, std::move(done)); }));
+  };
+  ConsumerHeartbeat join{.group = "g", .member_id = "idle", .rebalance_timeout_ms = 30'000};
+  join.pattern = "";
+  says(join);
+  join.member_id = "reader";
+  join.pattern = ".*";
+  const int32_t first = says(join).epoch;
+  says({"g", "idle", kLeaveEpoch});
+  ASSERT_GT(says({"g", "reader", first}).epoch, first);
+  Producer producer = cluster.Init("x");
+  EXPECT_EQ(cluster.Await(cluster.BeginStage(producer, {"g", first - 1, "reader"}, 1))->error,
+            GroupError::kIllegalGeneration);
+  EXPECT_EQ(cluster.Await(cluster.BeginStage(producer, {"g", first, "reader"}, 2))->error,
+            GroupError::kNone);
+  EndEverywhere(cluster, producer, true);
+  EXPECT_EQ(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset, 2);
+}
+
 }  // namespace
 }  // namespace jangada::server::transactions::testing

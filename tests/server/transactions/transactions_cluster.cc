@@ -126,7 +126,7 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
 TransactionsCluster::TransactionsCluster(const Options& options) : options_(options) {
   ClusterMetadata metadata;
   metadata.version = 1;
-  metadata.feature_level = kTransactionsFeatureLevel;
+  metadata.feature_level = kConsumerProtocolFeatureLevel;
   TopicInfo topic;
   topic.name = "t";
   for (const GroupId group : {kFirst, kSecond}) {
