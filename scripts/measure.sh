@@ -11,6 +11,8 @@
 #   scripts/measure.sh throughput                  MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
+#   scripts/measure.sh quotas                      how closely clients keep to a quota, and what it saves a neighbour;
+#                                                  exits with 1 if one is off by more than a fifth
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #
@@ -22,7 +24,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | throughput | tls | burden) ;;
+  failover | steadiness | rolling | partitions | throughput | tls | quotas | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;

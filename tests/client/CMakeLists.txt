@@ -7,8 +7,8 @@ jangada_test(token_cache_test SOURCES token_cache_test.cc LIBS jangada_client)
 jangada_test(client_test
   SOURCES
     client_test.cc consumer_assignment_test.cc consumer_test.cc producer_test.cc cli/stream_commands_test.cc
-    transactional_producer_test.cc ${CMAKE_SOURCE_DIR}/tests/server/grpc/cutting_proxy.cc
-  LIBS jangada_cli jangada_client jangada_grpc jangada_memory_cluster jangada_proto jangada_log
+    throttled_producer_test.cc transactional_producer_test.cc ${CMAKE_SOURCE_DIR}/tests/server/grpc/cutting_proxy.cc
+  LIBS jangada_cli jangada_client jangada_quotas jangada_grpc jangada_memory_cluster jangada_proto jangada_log
   TIMEOUT 240 PRECOMPILED jangada_grpc_test_headers)
 jangada_test(client_refusal_test SOURCES refusal_test.cc
   LIBS jangada_client jangada_grpc jangada_memory_cluster jangada_proto jangada_security jangada_log

@@ -420,5 +420,16 @@ TEST_F(PartitionQueueTest, TimeThatChangesNothingIsNotDue) {
   EXPECT_EQ(queue_->NextDueUs(now_us_), now_us_ - 6000 + 10'000'000);
 }
 
+TEST_F(PartitionQueueTest, PausesForAQuotaDoNotCountTowardsTheDeliveryTimeout) {
+  Start(OneRecordPerBatch());
+  queue_->SetThrottledUs(3'000'000);  // before the record came
+  Add(1);
+  queue_->SetThrottledUs(8'000'000);
+  queue_->Expire(now_us_ + 14'999'999);
+  EXPECT_FALSE(queue_->empty());
+  queue_->Expire(now_us_ + 15'000'000);
+  EXPECT_TRUE(queue_->empty());
+}
+
 }  // namespace
 }  // namespace jangada::client

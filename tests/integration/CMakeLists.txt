@@ -29,6 +29,9 @@ jangada_python_test(hosts_file_test TIMEOUT 240 LABELS integration)
 # A consumer reads at the follower in its rack.
 jangada_python_test(nearest_replica_test TIMEOUT 300 LABELS integration)
 
+# The health check, an empty disk that is refilled without a command, and a published port.
+jangada_python_test(container_test TIMEOUT 400 LABELS integration)
+
 # Several Kafka listeners, with TLS and SASL.
 jangada_python_test(kafka_listeners_test TIMEOUT 300 LABELS integration)
 
@@ -48,6 +51,9 @@ jangada_python_test(status_test TIMEOUT 300 LABELS integration)
 foreach(test trash_test cluster_config_test access_control_test produce_json_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
+
+# Quotas from the command line to the metrics.
+jangada_python_test(quota_test TIMEOUT 300 LABELS integration)
 
 # Files that are written whole or not at all. With JANGADA_RELEASED=FOLDER that release's command line reads too.
 jangada_python_test(transactions_integration_test FILE transactions_test.py TIMEOUT 300 LABELS integration)

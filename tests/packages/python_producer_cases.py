@@ -187,6 +187,18 @@ class ProducerTest(ClusterCase):
 
         asyncio.run(work())
 
+    def test_a_producer_outwaits_a_pause_for_its_quota_at_the_same_node(self) -> None:
+        quota = ("--for-client", "greedy")
+        self.cluster.run("quota", "set", *quota, "--produce", "10", node=1)
+        client = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=9, client_id="greedy"))
+        with Producer(client) as producer:
+            producer.send(self.topic, bytes(10_000), partition=0).result(WAIT)
+            waiting = producer.send(self.topic, "second", partition=0)
+            self.assertRaises(TimeoutError, waiting.result, 4)  # longer than it waits for a node that hangs
+            self.cluster.run("quota", "delete", *quota, node=1)
+            self.assertEqual(waiting.result(WAIT), (0, 1))
+        self.assertRaisesRegex(ValueError, "client_id", jangada.Client, client_id="two words")
+
     def test_unusable_arguments_are_named(self) -> None:
         for options in ({"compression": "rar"}, {"linger": -1}, {"batch_bytes": "1"}, {"transactional_id": ""}):
             self.assertRaisesRegex(ValueError, next(iter(options)), Producer, self.client, **options)

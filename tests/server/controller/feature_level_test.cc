@@ -41,7 +41,8 @@ const std::map<std::string, int>& FirstFields() {
       {"TrashedTopic", 2},   {"ScramCredential", 5},
       {"User", 2},           {"Acl", 7},
       {"AlterUser", 4},      {"AlterAcls", 2},
-      {"Security", 4},
+      {"Security", 4},       {"Quota", 4},
+      {"AlterQuotas", 1},
   };
   return numbers;
 }
@@ -88,6 +89,21 @@ TEST(FeatureLevel, AReplicationFactorIsSetWithoutAMoveFromLevel6On) {
              {{.group = GroupId(1), .revision = 1, .replicas = Nodes({1}), .sets_factor = true}}}};
   EXPECT_FALSE(record::EncodeFor(5, set).ok());
   EXPECT_TRUE(record::DecodeCommand(record::EncodeFor(6, set).value().view()).value() == set);
+}
+
+TEST(FeatureLevel, QuotasAreKeptFromTheirLevelOnAndStandInCheckpoints) {
+  const record::AlterQuotas set{
+      {{{"alice", ""}, 5, 6}, {.entity = {.client_id = "a"}, .fetch = 7}}};
+  ClusterMetadata metadata = MakeCluster({1, 2, 3});
+  MustApply(record::SetFeatureLevel{kQuotaFeatureLevel - 1}, &metadata);
+  EXPECT_FALSE(record::EncodeFor(metadata.feature_level, {1, set}).ok());
+  EXPECT_FALSE(ApplyRecord(set, &metadata).ok());
+  MustApply(record::SetFeatureLevel{kQuotaFeatureLevel}, &metadata);
+  MustApply(set, &metadata);
+  const ClusterMetadata back =
+      record::DecodeMetadata(record::EncodeMetadata(metadata).view()).value();
+  EXPECT_EQ(quotas::OrEmpty(back.quotas).rates.size(), 2u);
+  EXPECT_TRUE(quotas::OrEmpty(back.quotas).rates == metadata.quotas->rates);
 }
 
 TEST(FeatureLevel, WhatIsAboveTheClustersLevelIsRefusedWithWhatToDo) {

@@ -27,26 +27,28 @@ std::vector<record::Body> EveryKind() {
   const security::Acl acl{
       security::ResourceType::kGroup, security::PatternType::kPrefixed, "g", "User:alice", "::1",
       security::Operation::kRead,     security::Permission::kDeny};
-  return {record::FoundCluster{MakeUuid(1), MakeSeedNodes({1, 2, 3})},
-          record::RegisterNode{node},
-          record::AdmitNode{NodeId(4)},
-          record::RemoveNode{NodeId(5), {MakeUuid(5)}},
-          record::ForgetNode{NodeId(6)},
-          create,
-          record::DeleteTopic{"orders", MakeUuid(2)},
-          record::AddPartitions{"orders", MakeUuid(3), 2, {Nodes({3, 1})}},
-          record::AlterTopicConfigs{"orders", MakeUuid(4), {{"a", "b"}, {"c", std::nullopt}}},
-          record::ChangeReplicas{
-              {{GroupId(9), 3, Nodes({2, 1})}, {GroupId(1), 1, Nodes({3}), true, true}}},
-          record::SettleReplicas{GroupId(1ULL << 40), 12},
-          record::AllotProducerIds{1000},
-          record::SetFeatureLevel{kNewestFeatureLevel},
-          record::TrashTopic{"orders", MakeUuid(6), 1234},
-          record::UndeleteTopic{MakeUuid(7), "again"},
-          record::PurgeTopics{{MakeUuid(8), MakeUuid(9)}},
-          record::AlterClusterConfigs{{{"a", "b"}, {"c", std::nullopt}}},
-          record::AlterUser{user, "key"},
-          record::AlterAcls{{acl}, {acl, {}}}};
+  return {
+      record::FoundCluster{MakeUuid(1), MakeSeedNodes({1, 2, 3})},
+      record::RegisterNode{node},
+      record::AdmitNode{NodeId(4)},
+      record::RemoveNode{NodeId(5), {MakeUuid(5)}},
+      record::ForgetNode{NodeId(6)},
+      create,
+      record::DeleteTopic{"orders", MakeUuid(2)},
+      record::AddPartitions{"orders", MakeUuid(3), 2, {Nodes({3, 1})}},
+      record::AlterTopicConfigs{"orders", MakeUuid(4), {{"a", "b"}, {"c", std::nullopt}}},
+      record::ChangeReplicas{
+          {{GroupId(9), 3, Nodes({2, 1})}, {GroupId(1), 1, Nodes({3}), true, true}}},
+      record::SettleReplicas{GroupId(1ULL << 40), 12},
+      record::AllotProducerIds{1000},
+      record::SetFeatureLevel{kNewestFeatureLevel},
+      record::TrashTopic{"orders", MakeUuid(6), 1234},
+      record::UndeleteTopic{MakeUuid(7), "again"},
+      record::PurgeTopics{{MakeUuid(8), MakeUuid(9)}},
+      record::AlterClusterConfigs{{{"a", "b"}, {"c", std::nullopt}}},
+      record::AlterUser{user, "key"},
+      record::AlterAcls{{acl}, {acl, {}}},
+      record::AlterQuotas{{{{"alice", ""}, 5, 0}, {.entity = {.client_id = "app"}, .fetch = 7}}}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

@@ -328,5 +328,20 @@ TEST(TrendsTest, AWindowForgetsOldGrowth) {
   EXPECT_EQ(window.Increase(), 1u);
 }
 
+TEST_F(DiagnoseTest, ThrottledClientsOfAllNodesShareANotice) {
+  for (const int32_t node : {1, 2, 3}) {
+    v1::NodeReport::Throttled& one = *Report(node).add_throttled();
+    node == 3 ? one.set_client_id("{nodes}\n") : one.set_user("alice");
+    one.set_bytes_per_second(5'000'000);
+    one.set_for_ms(node * kMinuteMs);
+  }
+  EXPECT_EQ(Causes(), "NOTICE clients_throttled 1 2 3");
+  EXPECT_EQ(FirstLine(),
+            "nodes 1, 2 and 3 have been slowing down producers over their quota since 17:27: user "
+            "alice (5,000,000 bytes/s) and client id ?nodes?? (5,000,000 bytes/s); if they need "
+            "more, raise it: jangada quota set");
+  EXPECT_TRUE(Ask().healthy());
+}
+
 }  // namespace
 }  // namespace jangada::diagnosis

@@ -56,6 +56,8 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Transactions/Abort": ("alter", X),
     "ClusterConfig/ListClusterConfig": ("describe_configs", {}),
     "ClusterConfig/AlterClusterConfig": ("alter_configs", {}),
+    "Quotas/ListQuotas": ("describe_configs", {}),
+    "Quotas/AlterQuotas": ("alter_configs", {}),
     "Trash/ListTrash": ("", {}),
     "Trash/UndeleteTopic": ("delete:t create:t read:t create:u", {**NAME, "new_name": "u"}),
     "Trash/PurgeTopic": ("delete:t", NAME),
@@ -151,6 +153,18 @@ class OneNodeTest(AccessCase):
                 for right in rights.split():
                     self.grant(who, rights, denied=right)
                     self.assertEqual(client.status(method, **request), DENIED, right)
+
+    def test_a_users_quota_is_audited_and_holds_whatever_its_client_claims(self) -> None:
+        _, client = self.user("greedy", "write:limited")
+        self.admin.call("Admin/CreateTopic", name="limited")
+        self.admin.call("Quotas/AlterQuotas", changes=[{"user": "greedy", "produce_bytes_per_second": 10}])
+        self.audited("audit.log", ADMIN, "AlterQuotas", "quota", "user=greedy", "produce=10", "ok")
+        large = {"topic": "limited", "records": [{"value": "dnZ2" * 1000}]}
+        client.call("Log/Produce", **large)
+        client.metadata |= {"jangada-forwarded": "1", "jangada-client-id": "another"}
+        self.assertEqual(client.status("Log/Produce", **large), "RESOURCE_EXHAUSTED")
+        self.admin.call("Admin/DeleteTopic", name="limited")
+        self.admin.call("Trash/PurgeTopic", name="limited")
 
     def test_a_token_names_the_caller_before_a_certificate_does(self) -> None:
         who = dataclasses.replace(self.cluster.user("both"), tls_dir=self.cluster.admin.tls_dir)

@@ -79,6 +79,20 @@ TEST(FamiliesTest, WithoutPerPartitionTheirNumberDoesNotGrowWithPartitions) {
   EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 5 * 500);
 }
 
+TEST(FamiliesTest, ThrottledClientsHaveOneSeriesEachUnlessNamesAreHidden) {
+  NodeStats stats = Sample(1);
+  const size_t without = SeriesOf(ParseStrictly(Expose(FamiliesOf(stats))));
+  stats.quotas.throttled = {{.account = {"alice"}, .bytes = 7},
+                            {.account = {"alice", ""}, .bytes = 1},
+                            {.account = {.client_id = "\xff\"\n"}}};
+  const auto scrape = ParseStrictly(Expose(FamiliesOf(stats)));
+  EXPECT_THAT(scrape.problems, IsEmpty());
+  EXPECT_EQ(scrape.Sum("jangada_quota_client_bytes_total"), 7);
+  EXPECT_EQ(SeriesOf(scrape), without + 6);
+  stats.names_clients = false;
+  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(stats)))), without);
+}
+
 TEST(FamiliesTest, TheSameFamiliesAreThereWhenThereIsNothingToCount) {
   std::set<std::string> full, empty;
   for (const Family& family : FamiliesOf(Sample(0))) full.insert(family.name());

@@ -144,6 +144,9 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
   Expect(HeartbeatRequest{"g"}, {Group(Op::kRead)});
   Expect(LeaveGroupRequest{"g"}, {Group(Op::kRead)});
   Expect(DescribeGroupsRequest{{"g"}}, {Group(Op::kDescribe)});
+  Expect(ConsumerGroupHeartbeatRequest{"g", "m", 0, {}, {}, 1, {{"t"}}},
+         {Group(Op::kRead), Topic(Op::kDescribe)});
+  Expect(ConsumerGroupDescribeRequest{{"g"}}, {Group(Op::kDescribe), Topic(Op::kDescribe)});
   Expect(DeleteGroupsRequest{{"g"}}, {Group(Op::kDelete)});
   Expect(About("t", OffsetCommitRequest{"g"}), {Group(Op::kRead), Topic(Op::kRead)});
   Expect(About("t", OffsetDeleteRequest{"g"}), {Group(Op::kDelete), Topic(Op::kRead)});
@@ -160,6 +163,8 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
   Expect(CreateAclsRequest{{WireAcl()}}, {Cluster(Op::kAlter)});
   Expect(DeleteAclsRequest{{WireAclFilter()}}, {Cluster(Op::kAlter)});
   Expect(DescribeClientQuotasRequest(), {Cluster(Op::kDescribeConfigs)});
+  Expect(AlterClientQuotasRequest{{AlterClientQuotasRequest::Entry()}},
+         {Cluster(Op::kAlterConfigs)});
   Expect(DescribeUserScramCredentialsRequest(), {Cluster(Op::kDescribe)});
   Expect(AlterUserScramCredentialsRequest{{{"alice", 1}}}, {Cluster(Op::kAlter)});
 
@@ -239,6 +244,8 @@ TEST_F(KafkaGuards, ListsHoldOnlyWhatMayBeDescribed) {
     EXPECT_EQ(Ask(offsets, 9).groups.at(0).topics.size(), seen);
     EXPECT_EQ(Ask(DescribeLogDirsRequest(), 4).results.at(0).topics.size(), seen);
     EXPECT_EQ(Ask(ListGroupsRequest(), 5).groups.size(), 1U);
+    const ConsumerGroupHeartbeatRequest all{"g", "m", 0, {}, {}, 1, {}, ".*"};
+    EXPECT_EQ(Ask(all, 1).assignment.has_value(), seen == 1);
     const auto member = Ask(DescribeGroupsRequest{{"g"}}, 5).groups.at(0).members.at(0);
     EXPECT_EQ(member.member_metadata.size() + member.member_assignment.size() > 0, seen == 1);
   }

@@ -108,7 +108,7 @@ class Client {
 
 class KafkaListener : public DispatchFixture {
  protected:
-  KafkaListener() {
+  explicit KafkaListener(const KafkaOptions& options = {}) : DispatchFixture(options) {
     cluster_.CreateTopic("t", 1, NodeId(1));
     for (auto& shard : shards_) shard = std::make_unique<Shard>("test-shard");
     for (auto& shard : shards_) shard->Start();
