@@ -1,5 +1,5 @@
-"""How closely stock clients of both APIs keep to a quota on one partition, and the latency of a neighbour that sends 200
-records a second beside a greedy producer, without and with that quota. The Kafka client is kcat."""
+"""How closely stock clients of both APIs keep to a quota on one partition, and the latency of a neighbour that sends
+200 records a second beside a greedy producer, without and with that quota. The Kafka client is kcat."""
 
 import argparse
 import contextlib

@@ -28,7 +28,8 @@ class QuotaTest(ClusterCase):
         self.do("quota", "delete", "--for-user", "alice", "--only", "fetch")
         self.do("quota", "delete", "--default-user", "--for-client", "app")
         self.assertEqual(self.json("quota", "list")["quotas"], [
-            {"user": "alice", "client_id": None, "produce_bytes_per_second": 5_000_000, "fetch_bytes_per_second": None}])
+            {"user": "alice", "client_id": None, "produce_bytes_per_second": 5_000_000,
+             "fetch_bytes_per_second": None}])
         self.refused(3, "there is no quota of user bob", "quota", "delete", "--for-user", "bob")
         self.refused(2, "say whom the quota is for", "quota", "set", "--produce", "1MB")
         self.refused(2, "give --produce, --fetch or both", "quota", "set", "--default-user")

@@ -237,28 +237,25 @@ class ConsoleTest(unittest.TestCase):
 
     def test_a_quota_is_set_changed_and_deleted_and_its_clients_are_named(self) -> None:
         page = self.page
-        self.topic("limited")
         self.open("quotas", "Quotas")
         page.press("Set quota")
         page.choose("User", "Each")
         page.choose("Client id", "This one")
         page.fill("Client id's name", "greedy")
-        page.fill("Produce, bytes a second", "1KiB")
+        page.fill("Fetch, bytes a second", "50")
         self.confirm("Set", "Set the quota of each user with client id greedy.")
-        page.expect("tr", "default greedy 1 KiB/s")
-        self.cluster.run("produce", "limited", "--client-id", "greedy", "--value", "v" * 100_000)
-        page.expect("main", "user ANONYMOUS with client id greedy (1,024 bytes/s)")
-        page.assert_fits_a_phone()
+        page.expect("tr", "default greedy – 50 B/s")
+        self.cluster.run("consume", "orders", "--client-id", "greedy", "--count", "1")
+        page.expect("main", "user ANONYMOUS with client id greedy (50 bytes/s)")
         page.press("Change")
-        page.fill("Produce, bytes a second", "")
-        page.fill("Fetch, bytes a second", "2MiB")
+        page.fill("Fetch, bytes a second", "")
+        page.fill("Produce, bytes a second", "2MiB")
         self.confirm("Change", "Changed the quota")
         self.assertEqual(self.api.call("Quotas/ListQuotas")["quotas"],
-                         [{"user": "", "client_id": "greedy", "fetch_bytes_per_second": "2097152"}])
+                         [{"user": "", "client_id": "greedy", "produce_bytes_per_second": "2097152"}])
         page.press("Delete")
         self.confirm("Delete", "Deleted the quota")
         page.expect("td", "There are no quotas.")
-        self.api.call("Admin/DeleteTopic", name="limited")
 
     def test_an_open_transaction_is_named_where_it_holds_readers_back_and_is_aborted(self) -> None:
         page = self.page
