@@ -11,6 +11,9 @@ namespace jangada {
 
 inline constexpr int kListedHostLookupMs = 100;
 inline constexpr int kUsualLookupMs = 120'000;  // gRPC's default
+/// GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS. gRPC's own 30 s would keep a channel for so long
+/// at the old address of a container that has restarted.
+inline constexpr int kLookupAgainMs = 500;
 
 /// Whether this line of a hosts file gives `name` an address.
 bool ListsHost(std::string_view line, std::string_view name);

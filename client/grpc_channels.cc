@@ -92,6 +92,16 @@ std::shared_ptr<grpc::Channel> Channels::To(const std::string& address) {
   return channel;
 }
 
+void Channels::AddGateway(const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  gateways_.insert(address);
+}
+
+bool Channels::IsGateway(const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  return gateways_.contains(address);
+}
+
 // ---- calls ----
 
 void Channels::Authenticate(const std::string& node, grpc::ClientContext* context,

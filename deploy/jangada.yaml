@@ -15,6 +15,11 @@ node:
   # Unit: name; default: none
   rack: ""
 
+  # The name of a StatefulSet's pod, such as jangada-0. It sets node.id to the pod's ordinal plus
+  # one.
+  # Unit: name; default: none
+  pod_name: ""
+
 cluster:
   # The nodes that bootstrap the cluster, with their peer addresses; the same list on each of them.
   # By default this node alone. On a command line: 1@host:port,2@host:port. Alias: cluster.founders.
@@ -24,6 +29,17 @@ cluster:
   # This node is not a seed node: it was, or will be, admitted by `jangada node add`.
   # Unit: true or false; default: false
   join: false
+
+  # A node with a new id and an empty data_dir joins without `jangada node add`. The same on all
+  # nodes.
+  # Unit: true or false; default: false
+  admit_new_nodes: false
+
+  # A member that returns with an empty data_dir is refilled, if the controller and all its
+  # partitions can commit without it. Its old disk is then refused permanently. The same on all
+  # nodes.
+  # Unit: true or false; default: false
+  replace_lost_disks: false
 
   # An upgrade is finalized once all nodes have been live on the new version for this long. The
   # cluster then uses the new features, and no node can be downgraded. never: only `jangada cluster
@@ -229,6 +245,11 @@ groups:
   # The longest.
   # Unit: ms; default: 1800000
   max_session_timeout_ms: 1800000
+
+  # The session timeout of Kafka consumers with group.protocol=consumer, which do not choose their
+  # own.
+  # Unit: ms; default: 45000
+  consumer_session_timeout_ms: 45000
 
   # Members of one group, at most.
   # Unit: number; default: 1000

@@ -30,9 +30,11 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "server/config/config.h"
+#include "server/config/environment.h"
 #include "server/config/log_level.h"
 #include "server/node/node.h"
 #include "server/node/process/async_logger.h"
+#include "server/node/process/health_check.h"
 #include "server/node/process/service_manager.h"
 
 namespace {
@@ -219,6 +221,21 @@ void RaiseOpenFileLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+std::vector<std::string> Environment() {
+  std::vector<std::string> entries;
+  for (char** entry = environ; *entry != nullptr; ++entry) entries.emplace_back(*entry);
+  return entries;
+}
+
+/// Prints the page, or why there is none. The exit code is a container's: 0 healthy, 1 not.
+int CheckPage(const Config& config, const std::string& path) {
+  std::signal(SIGPIPE, SIG_IGN);
+  const jangada::server::FetchedPage page = jangada::server::FetchOwnPage(config, path);
+  std::cout << config.http.listen.ToString() << path << ": " << page.text
+            << (page.text.ends_with('\n') ? "" : "\n");
+  return page.ok ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -231,6 +248,8 @@ int main(int argc, char** argv) {
   std::string file;
   std::vector<std::string> settings;
   bool print = false;
+  bool check_ready = false;
+  bool check_alive = false;
   app.add_option("--config", file, "YAML file; without one, a one-node cluster at default ports");
   app.add_option("--set", settings,
                  "one option, key=value; may be repeated, and wins over the file")
@@ -238,16 +257,29 @@ int main(int argc, char** argv) {
       ->allow_extra_args(false);
   app.add_flag("--print-config", print,
                "print every option as the node would run with it, and exit");
-  app.footer([] { return "Options of the configuration:\n" + jangada::server::ConfigHelp(); });
+  app.add_flag("--check-ready", check_ready,
+               "ask the running node for /readyz/node, and exit with 0 if it is ready");
+  app.add_flag("--check-alive", check_alive, "the same for /healthz")->excludes("--check-ready");
+  app.footer([] {
+    return "A variable such as JANGADA_SET_NODE_ID=2 sets an option too, and\n"
+           "JANGADA_SET_NODE_ID_FILE names a file with its value. Both win over --config.\n\n"
+           "Options of the configuration:\n" +
+           jangada::server::ConfigHelp();
+  });
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
-  std::function<LoadedConfig()> load_config = [file, settings] {
-    return jangada::server::LoadConfig(file.empty() ? std::nullopt : std::optional(file), settings);
+  std::function<LoadedConfig()> load_config = [file, settings, environment = Environment()] {
+    return jangada::server::LoadConfigWithEnvironment(
+        file.empty() ? std::nullopt : std::optional(file), environment, settings);
   };
   const LoadedConfig loaded = load_config();
+  // A health check does not see the node's --set, without which the rest may have problems.
+  if (check_ready || check_alive) {
+    return CheckPage(loaded.config, check_ready ? "/readyz/node" : "/healthz");
+  }
   if (!loaded.ok()) {
     for (const std::string& problem : loaded.problems) PrintError(problem);
     return WrongConfigExitCode();

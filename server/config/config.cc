@@ -192,6 +192,26 @@ void CheckListeners(Config& config, Problems& problems) {
   }
 }
 
+/// Ordinals begin at 0, and ids at 1.
+void TakeIdFromPodName(Config::Node& node, Problems& problems) {
+  constexpr size_t kMaxDigits = 9;
+  if (node.pod_name.empty()) return;
+  const size_t dash = node.pod_name.rfind('-');
+  const std::string ordinal = dash == std::string::npos ? "" : node.pod_name.substr(dash + 1);
+  if (ordinal.empty() || ordinal.size() > kMaxDigits ||
+      ordinal.find_first_not_of("0123456789") != std::string::npos) {
+    problems.push_back("node.pod_name: '" + node.pod_name +
+                       "' does not end in an ordinal, as jangada-0 does; set node.id instead.");
+    return;
+  }
+  const int64_t id = std::stoll(ordinal) + 1;
+  if (node.id != Config::Node().id && node.id != id) {
+    problems.push_back("node.pod_name: makes this node " + std::to_string(id) +
+                       ", but node.id is " + std::to_string(node.id) + "; remove one of them.");
+  }
+  node.id = id;
+}
+
 void CheckSeedNodes(Config& config, Problems& problems) {
   Config::Cluster& cluster = config.cluster;
   const std::string self = std::to_string(config.node.id);
@@ -325,6 +345,7 @@ LoadedConfig ParseConfig(const std::string& yaml, const std::string& source,
   Draft draft{loaded.config};
   ApplyYaml(draft, yaml, source, loaded.problems);
   ApplySettings(draft, settings, loaded.problems);
+  TakeIdFromPodName(loaded.config.node, loaded.problems);
   FitElectionTimeout(loaded.config.raft);
   CheckListeners(loaded.config, loaded.problems);
   CheckExternalListeners(loaded.config, loaded.problems);

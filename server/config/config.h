@@ -24,12 +24,15 @@ struct Config {
   struct Node {
     int64_t id = 1;
     std::string rack;
+    std::string pod_name;
   } node;
 
   struct Cluster {
     /// After LoadConfig never empty: by default this node alone.
     std::vector<SeedNode> seed_nodes;
     bool join = false;
+    bool admit_new_nodes = false;
+    bool replace_lost_disks = false;
     int64_t finalize_upgrade_after_minutes = 24 * 60;
   } cluster;
 
@@ -92,6 +95,7 @@ struct Config {
     int64_t initial_rebalance_delay_ms = 3'000;
     int64_t min_session_timeout_ms = 6'000;
     int64_t max_session_timeout_ms = 1'800'000;
+    int64_t consumer_session_timeout_ms = 45'000;
     int64_t max_members = 1'000;
     int64_t offsets_retention_minutes = 10'080;
   } groups;

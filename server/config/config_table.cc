@@ -39,6 +39,10 @@ std::vector<Option> NodeRows() {
        FIELD(node.id), 1, std::numeric_limits<int32_t>::max()},
       {"node.rack", "name", "The rack or zone; replicas of a partition are spread over them.",
        FIELD(node.rack)},
+      {"node.pod_name", "name",
+       "The name of a StatefulSet's pod, such as jangada-0. It sets node.id to the pod's ordinal "
+       "plus one.",
+       FIELD(node.pod_name)},
       {"cluster.seed_nodes", "list of {id, address}",
        "The nodes that bootstrap the cluster, with their peer addresses; the same list on each of "
        "them. By default this node alone. On a command line: 1@host:port,2@host:port. Alias: "
@@ -47,6 +51,15 @@ std::vector<Option> NodeRows() {
       {"cluster.join", "true or false",
        "This node is not a seed node: it was, or will be, admitted by `jangada node add`.",
        FIELD(cluster.join)},
+      {"cluster.admit_new_nodes", "true or false",
+       "A node with a new id and an empty data_dir joins without `jangada node add`. The same on "
+       "all nodes.",
+       FIELD(cluster.admit_new_nodes)},
+      {"cluster.replace_lost_disks", "true or false",
+       "A member that returns with an empty data_dir is refilled, if the controller and all its "
+       "partitions can commit without it. Its old disk is then refused permanently. The same on "
+       "all nodes.",
+       FIELD(cluster.replace_lost_disks)},
       {"cluster.finalize_upgrade_after_minutes", "minutes",
        "An upgrade is finalized once all nodes have been live on the new version for this long. "
        "The cluster then uses the new features, and no node can be downgraded. never: only "
@@ -225,6 +238,10 @@ std::vector<Option> GroupsRows() {
        FIELD(groups.min_session_timeout_ms), 1, kHourMs},
       {"groups.max_session_timeout_ms", "ms", "The longest.", FIELD(groups.max_session_timeout_ms),
        1, 24 * kHourMs},
+      {"groups.consumer_session_timeout_ms", "ms",
+       "The session timeout of Kafka consumers with group.protocol=consumer, which do not choose "
+       "their own.",
+       FIELD(groups.consumer_session_timeout_ms), 100, kHourMs},
       {"groups.max_members", "number", "Members of one group, at most.", FIELD(groups.max_members),
        1, 100'000},
       {"groups.offsets_retention_minutes", "minutes",

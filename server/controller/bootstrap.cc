@@ -81,8 +81,8 @@ ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<SeedNode>& s
   return answer;
 }
 
-Bootstrap::Bootstrap(NodeIdentity self, std::vector<SeedNode> seed_nodes)
-    : self_(std::move(self)), seed_nodes_(std::move(seed_nodes)) {
+Bootstrap::Bootstrap(NodeIdentity self, std::vector<SeedNode> seed_nodes, AdmissionPolicy policy)
+    : self_(std::move(self)), seed_nodes_(std::move(seed_nodes)), policy_(policy) {
   CHECK(self_.IsEmpty());
 }
 
@@ -195,7 +195,9 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
   }
   if (best->metadata_version == 0) {
     return BootstrapWait{Name(best->node) +
-                         " belongs to a cluster, but can't tell yet whether this node does"};
+                         " belongs to a cluster, but can't tell yet whether this node does: its "
+                         "controller has no leader. Start the "
+                         "other nodes; if most disks are lost for good, run `jangada recover`"};
   }
   switch (best->standing) {
     case Standing::kAdmitted: return BootstrapJoin{best->cluster_id};
@@ -209,17 +211,22 @@ BootstrapDecision Bootstrap::DecideToJoin(const std::map<NodeId, ProbeAnswer>& a
       return BootstrapJoin{best->cluster_id};
     }
     case Standing::kOtherDisk:
+      if (policy_.replaces_lost_disks) return BootstrapAsk{};
       return Denied(Name(self_.node) +
                     " belongs to this cluster with another disk, and its data_dir here is empty: "
                     "if its data is lost, " +
                     HowToReplaceDisk(self_.node));
     case Standing::kRemoving:
+      if (policy_.replaces_lost_disks || policy_.admits_new_nodes) {
+        return BootstrapWait{"the old disk of " + Name(self_.node) + " is being removed"};
+      }
       return Denied(Name(self_.node) +
                     " is still being removed from this cluster: wait until `jangada cluster nodes` "
                     "no longer lists it, then run `jangada node add " +
                     std::to_string(self_.node.value()) + "` and start it again");
     case Standing::kUnknown: break;
   }
+  if (policy_.admits_new_nodes) return BootstrapAsk{};
   return Denied(Name(self_.node) + " is not a member of this cluster: run `jangada node add " +
                 std::to_string(self_.node.value()) + "`, then start it again");
 }

@@ -90,6 +90,17 @@ ProbeAnswer AnswerProbe(const NodeIdentity& self, const std::vector<SeedNode>& s
 
 inline constexpr const char* kBootstrapProbe = "founding.probe";
 
+/// An empty node asks the controller's leader to let it in (admission.h); the payload is its disk's
+/// id.
+inline constexpr const char* kAdmissionRequest = "admission.request";
+inline constexpr int64_t kAdmissionTimeoutUs = 5'000'000;
+
+/// What happens without an operator: cluster.admit_new_nodes and cluster.replace_lost_disks.
+struct AdmissionPolicy {
+  bool admits_new_nodes = false;
+  bool replaces_lost_disks = false;
+};
+
 /// Bootstrap nothing yet; the sentence says for whom or what the node waits.
 struct BootstrapWait {
   std::string why;
@@ -105,12 +116,14 @@ struct BootstrapStart {
 struct BootstrapJoin {
   Uuid cluster_id;
 };
+/// Ask the cluster to let this disk in, and wait for the answers to show that it did.
+struct BootstrapAsk {};
 /// The process must end with this sentence.
 struct BootstrapRefuse {
   Error error;
 };
 using BootstrapDecision =
-    std::variant<BootstrapWait, BootstrapStart, BootstrapJoin, BootstrapRefuse>;
+    std::variant<BootstrapWait, BootstrapStart, BootstrapJoin, BootstrapAsk, BootstrapRefuse>;
 
 class Bootstrap {
  public:
@@ -118,7 +131,7 @@ class Bootstrap {
   static constexpr int kRefusalRounds = 7;
 
   /// REQUIRES: `self` is empty.
-  Bootstrap(NodeIdentity self, std::vector<SeedNode> seed_nodes);
+  Bootstrap(NodeIdentity self, std::vector<SeedNode> seed_nodes, AdmissionPolicy policy = {});
 
   /// The nodes to ask in each round: the seed nodes but oneself.
   std::vector<SeedNode> Peers() const;
@@ -137,6 +150,7 @@ class Bootstrap {
 
   NodeIdentity self_;
   std::vector<SeedNode> seed_nodes_;
+  AdmissionPolicy policy_;
   int refusals_ = 0;
 };
 
@@ -149,6 +163,8 @@ class BootstrapDriver {
   static constexpr int64_t kFirstRoundUs = 20'000;
   static constexpr int64_t kRoundUs = 250'000;
   static constexpr int64_t kLogEveryUs = 5'000'000;
+  /// Between the answer to a request for admission and the next request.
+  static constexpr int64_t kAskEveryUs = 1'000'000;
   /// A node that would bootstrap a cluster by itself listens for so long first: the nodes of a
   /// cluster that it was a member of, and lost with its disk, dial it every half a second while its
   /// machine refuses them.
@@ -159,7 +175,8 @@ class BootstrapDriver {
   /// `on_member`: a member of the cluster was named, and the transport must know where it is.
   BootstrapDriver(Executor& executor, Transport& transport, IdentityStore& store, NodeIdentity self,
                   std::vector<SeedNode> seed_nodes,
-                  std::function<void(const SeedNode&)> on_member = nullptr);
+                  std::function<void(const SeedNode&)> on_member = nullptr,
+                  AdmissionPolicy policy = {});
   ~BootstrapDriver();
 
   /// `done` once, perhaps inside the call, with the identity as it is stored now. `seed_disks` not

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
+#include "server/cluster/fields.h"
 #include "server/controller/bootstrap.h"
 #include "server/controller/controller_client.h"
 
@@ -19,12 +20,13 @@ constexpr int64_t kRegisterPatienceUs = 5'000'000;
 
 struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Impl> {
   Impl(Executor& executor, Transport& transport, IdentityStore& store, NodeIdentity self,
-       const std::vector<SeedNode>& seed_nodes, std::function<void(const SeedNode&)> on_member)
+       const std::vector<SeedNode>& seed_nodes, std::function<void(const SeedNode&)> on_member,
+       AdmissionPolicy policy)
       : executor(executor),
         transport(transport),
         store(store),
         identity(self),
-        seed_disks(std::move(self), seed_nodes),
+        seed_disks(std::move(self), seed_nodes, policy),
         on_member(std::move(on_member)) {
     for (const SeedNode& peer : seed_disks.Peers()) peers.insert(peer.node);
   }
@@ -50,6 +52,8 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
   LogRateLimiter waits{kLogEveryUs};
   std::shared_ptr<ControllerClient> router;  // to register when joining
   bool joining = false;
+  size_t open_requests = 0;  // for admission
+  int64_t asks_from_us = 0;
   bool finished = false;
 
   void StartRound();
@@ -57,6 +61,9 @@ struct BootstrapDriver::Impl : std::enable_shared_from_this<BootstrapDriver::Imp
   void LearnMembers(const ProbeAnswer& answer);
   void OnRoundTimer();
   void DecideRound();
+  void LogWait(const std::string& why);
+  void AskForAdmission();
+  void OnAdmissionReply(const Result<Bytes>& reply);
   void Finish(Result<NodeIdentity> result);
   void FinishFound(BootstrapStart found);
   void Register(const BootstrapJoin& join);
@@ -129,15 +136,39 @@ void BootstrapDriver::Impl::DecideRound() {
           ? BootstrapWait{"node " + std::to_string(peers.begin()->value()) +
                           " belongs to a cluster and has called this node, but does not answer"}
           : seed_disks.DecideRound(answers);
-  if (const auto* wait = std::get_if<BootstrapWait>(&decision)) {
-    if (waits.Note("", executor.NowUs()) == 0) return;
-    log::Info("waiting to bootstrap or join a cluster node={} reason=\"{}\"", identity.node.value(),
-              wait->why);
-    return;
-  }
+  if (const auto* wait = std::get_if<BootstrapWait>(&decision)) return LogWait(wait->why);
+  if (std::holds_alternative<BootstrapAsk>(decision)) return AskForAdmission();
   if (auto* refuse = std::get_if<BootstrapRefuse>(&decision)) return Finish(refuse->error);
   if (auto* join = std::get_if<BootstrapJoin>(&decision)) return Register(*join);
   FinishFound(std::get<BootstrapStart>(std::move(decision)));
+}
+
+void BootstrapDriver::Impl::LogWait(const std::string& why) {
+  if (waits.Note("", executor.NowUs()) == 0) return;
+  log::Info("waiting to bootstrap or join a cluster node={} reason=\"{}\"", identity.node.value(),
+            why);
+}
+
+/// Whichever of the members leads the controller takes it up.
+void BootstrapDriver::Impl::AskForAdmission() {
+  if (open_requests > 0 || executor.NowUs() < asks_from_us) return;
+  for (const auto& [node, answer] : answers) {
+    if (answer.metadata_version == 0) continue;
+    ++open_requests;
+    transport.Call(node, {kAdmissionRequest, fields::Encode(identity.disk_id)}, kAdmissionTimeoutUs,
+                   [weak = weak_from_this(), &executor = executor](Result<Bytes> reply) {
+                     executor.Post([weak, reply = std::move(reply)] {
+                       if (auto self = weak.lock()) self->OnAdmissionReply(reply);
+                     });
+                   });
+  }
+}
+
+void BootstrapDriver::Impl::OnAdmissionReply(const Result<Bytes>& reply) {
+  --open_requests;
+  asks_from_us = executor.NowUs() + kAskEveryUs;
+  if (finished || reply.ok() || reply.error().code == ErrorCode::kNotLeader) return;
+  LogWait(reply.error().message);
 }
 
 /// Stored before anything is sent in group 0's name: from here on this node is no empty one.
@@ -192,9 +223,10 @@ void BootstrapDriver::Impl::Finish(Result<NodeIdentity> result) {
 
 BootstrapDriver::BootstrapDriver(Executor& executor, Transport& transport, IdentityStore& store,
                                  NodeIdentity self, std::vector<SeedNode> seed_nodes,
-                                 std::function<void(const SeedNode&)> on_member)
+                                 std::function<void(const SeedNode&)> on_member,
+                                 AdmissionPolicy policy)
     : impl_(std::make_shared<Impl>(executor, transport, store, std::move(self), seed_nodes,
-                                   std::move(on_member))) {}
+                                   std::move(on_member), policy)) {}
 
 BootstrapDriver::~BootstrapDriver() {
   if (impl_->finished) return;

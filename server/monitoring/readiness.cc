@@ -60,4 +60,22 @@ void Readiness::Observe(const NodeLook& look, int64_t now_us) {
   reasons_ = std::move(reasons);
 }
 
+void OwnReadiness::Observe(NodeLook look, int64_t now_us) {
+  if (has_caught_up()) {
+    const bool is_impaired = look.draining || look.disk_stalled_ms > 0;
+    reasons_ = is_impaired ? ReasonsNotReady(look) : std::vector<std::string>();
+    return;
+  }
+  if (look.registered && registered_since_us_ < 0) registered_since_us_ = now_us;
+  if (look.registered && now_us - registered_since_us_ >= kLeaderlessPatienceUs) {
+    look.replicas.leaderless = 0;
+  }
+  reasons_ = ReasonsNotReady(look);
+  if (look.awaits_replicas) reasons_.emplace_back("The node has not got all its replicas yet.");
+  good_looks_ = reasons_.empty() ? good_looks_ + 1 : 0;
+  if (reasons_.empty() && !has_caught_up()) {
+    reasons_ = {"The node has caught up, and waits for one more readiness check."};
+  }
+}
+
 }  // namespace jangada::server

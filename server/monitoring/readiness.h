@@ -22,6 +22,7 @@ struct NodeLook {
   bool registered = false;        // with the controller, since its process began
   bool controller_behind = false;
   ReplicaTally replicas;
+  bool awaits_replicas = false;  // the controller is about to give it some that partitions lack
 };
 
 /// One sentence each; empty: nothing is wrong.
@@ -44,6 +45,26 @@ class Readiness {
   std::vector<std::string> reasons_ = {"The node has just started."};
   int good_looks_ = 0;
   int64_t wanting_since_us_ = -1;  // -1: not wanting
+};
+
+/// What /readyz/node says, for an orchestrator that restarts and evicts nodes by it. A node is
+/// ready once it has caught up since its start. After that only its own stop or its own disk
+/// counts, so that an outage of other nodes does not take this one out of service too.
+class OwnReadiness {
+ public:
+  /// A replica that knows no leader for so long waits for other nodes, not for this one.
+  static constexpr int64_t kLeaderlessPatienceUs = 30'000'000;
+
+  void Observe(NodeLook look, int64_t now_us);
+
+  bool has_caught_up() const { return good_looks_ >= Readiness::kGoodLooks; }
+  /// Why it is not ready. Empty: it is.
+  const std::vector<std::string>& reasons() const { return reasons_; }
+
+ private:
+  std::vector<std::string> reasons_ = {"The node has just started."};
+  int good_looks_ = 0;
+  int64_t registered_since_us_ = -1;  // -1: not yet
 };
 
 }  // namespace jangada::server

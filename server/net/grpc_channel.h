@@ -14,6 +14,7 @@ inline std::shared_ptr<grpc::Channel> OpenChannel(
     const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
     grpc::ChannelArguments arguments) {
   arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, LookupTimeoutMs(address));
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookupAgainMs);
   return grpc::CreateCustomChannel(address, credentials, arguments);
 }
 

@@ -250,4 +250,26 @@ std::string ProbeListener(const ProbeTarget& target, const TlsContext* own, int6
   return outcome.ok() ? "" : outcome.error().message;
 }
 
+FetchedPage FetchPage(const ProbeTarget& target, const std::string& path, const TlsContext* own,
+                      int64_t patience_us) {
+  constexpr std::string_view kEndOfHead = "\r\n\r\n";
+  Link link(patience_us);
+  Status reached = link.Connect(target);
+  if (reached.ok() && target.tls) reached = link.ShakeHands(target, own);
+  if (!reached.ok()) return {.text = reached.error().message};
+  link.Send("GET " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+  std::string answer;
+  while (answer.size() < kMaxAnswerBytes) {
+    const std::string more = link.Receive();
+    if (more.empty()) break;
+    answer += more;
+  }
+  const size_t head = answer.find(kEndOfHead);
+  if (!answer.starts_with("HTTP/1.1 ") || head == std::string::npos) {
+    return {.text = link.is_late() ? kNoAnswer : "it does not answer with HTTP"};
+  }
+  return {.ok = answer.starts_with("HTTP/1.1 200"),
+          .text = answer.substr(head + kEndOfHead.size())};
+}
+
 }  // namespace jangada::server

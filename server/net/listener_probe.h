@@ -41,4 +41,13 @@ struct ProbeTarget {
 /// certificate, which it shows if asked; may be null. Only a name's look-up exceeds the patience.
 std::string ProbeListener(const ProbeTarget& target, const TlsContext* own, int64_t patience_us);
 
+struct FetchedPage {
+  bool ok = false;   // its status is 200
+  std::string text;  // its body, or what kept it from coming
+};
+
+/// Gets a short page of an HTTP listener. It does not judge the certificate.
+FetchedPage FetchPage(const ProbeTarget& target, const std::string& path, const TlsContext* own,
+                      int64_t patience_us);
+
 }  // namespace jangada::server

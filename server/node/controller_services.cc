@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/controller/admission.h"
+
 namespace jangada::server {
 namespace {
 
@@ -50,6 +52,15 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
   replica_ = std::make_unique<Replica>(options, context.replicas.controller_host().context(),
                                        std::move(machine), context.observer);
   group_ = std::make_unique<ControllerReplica>(*replica_);
+  admission_ = std::make_shared<NodeAdmission>(
+      NodeAdmission::Context{.self = self.id,
+                             .policy = AdmissionPolicyOf(context.config),
+                             .executor = executor_,
+                             .transport = context.transport,
+                             .liveness = liveness_,
+                             .group = *group_,
+                             .replicas = context.replicas,
+                             .metadata = [this] { return context_.metadata.Get(); }});
 }
 
 ControllerServices::~ControllerServices() = default;
@@ -72,6 +83,7 @@ Status ControllerServices::Start(const storage::GroupState& state) {
 void ControllerServices::Stop(Callback<> done) {
   controller_.Stop();
   reconciler_->Stop();
+  admission_->Stop();
   replica_->Stop(std::move(done));
 }
 
@@ -86,6 +98,8 @@ void ControllerServices::OnPeerCall(NodeId from, const PeerCall& call,
     controller_.OnPeerCall(from, call, std::move(reply));
   } else if (call.method.starts_with(Reconciler::kCallPrefix)) {
     reconciler_->OnPeerCall(from, call, std::move(reply));
+  } else if (call.method.starts_with(NodeAdmission::kCallPrefix)) {
+    admission_->OnPeerCall(from, call, std::move(reply));
   } else {
     reply(Error{ErrorCode::kUnsupportedVersion, "this node does not support the peer call \"" +
                                                     call.method +

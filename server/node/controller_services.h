@@ -18,6 +18,13 @@
 
 namespace jangada::server {
 
+class NodeAdmission;
+
+inline AdmissionPolicy AdmissionPolicyOf(const Config& config) {
+  return {.admits_new_nodes = config.cluster.admit_new_nodes,
+          .replaces_lost_disks = config.cluster.replace_lost_disks};
+}
+
 class ControllerServices {
  public:
   struct Context {  // all outlive the services
@@ -71,6 +78,7 @@ class ControllerServices {
   uint64_t last_placement_ = 0;
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<ControllerReplica> group_;
+  std::shared_ptr<NodeAdmission> admission_;
 };
 
 }  // namespace jangada::server

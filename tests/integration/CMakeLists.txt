@@ -58,6 +58,9 @@ jangada_python_test(quota_test TIMEOUT 300 LABELS integration)
 # Files that are written whole or not at all. With JANGADA_RELEASED=FOLDER that release's command line reads too.
 jangada_python_test(transactions_integration_test FILE transactions_test.py TIMEOUT 300 LABELS integration)
 
+# Compacted topics. With JANGADA_RELEASED=FOLDER that release's command line reads too.
+jangada_python_test(compaction_integration_test FILE compaction_test.py TIMEOUT 300 LABELS integration)
+
 # Settings that delete records, groups that miss them, and input that a topic refuses.
 jangada_python_test(slips_test TIMEOUT 300 LABELS integration)
 

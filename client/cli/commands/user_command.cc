@@ -18,6 +18,7 @@ struct UserArguments {
   std::string name;
   std::string password_file;
   NewPassword password;
+  bool if_not_exists = false;
 };
 
 SecurityCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
@@ -50,7 +51,11 @@ Result<std::string> ReadNewPassword(const UserArguments& given) {
 Status CreateUser(const Context& context, UserArguments given) {
   TRY_ASSIGN(const std::string name, UserName(given.name));
   TRY_ASSIGN(given.password.password, ReadNewPassword(given));
-  TRY(Calls(context).CreateUser(name, given.password));
+  const Status created = Calls(context).CreateUser(name, given.password);
+  if (!created.ok() && created.error().code == ErrorCode::kAlreadyExists && given.if_not_exists) {
+    return Answer(context, json::ChangedUser(name), "user " + name + " exists; its password stays");
+  }
+  TRY(created);
   return Answer(context, json::ChangedUser(name),
                 "created user " + name + "; `jangada acl allow` gives it rights");
 }
@@ -113,13 +118,17 @@ std::vector<Option> PasswordOptions(UserArguments* given) {
 
 Command CreateRow() {
   const auto given = std::make_shared<UserArguments>();
+  std::vector<Option> options = PasswordOptions(given.get());
+  options.push_back({.names = "--if-not-exists",
+                     .target = &given->if_not_exists,
+                     .help = "Succeed, and change nothing, if the user exists"});
   return {.name = "create",
           .about = "Create a user with a password",
           .more =
               "The user logs in at the Kafka API by SASL PLAIN or SCRAM, and here with --user. The "
               "node hashes the password and does not keep it; use TLS to get it there unseen.",
           .arguments = {NameArgument(&given->name)},
-          .options = PasswordOptions(given.get()),
+          .options = options,
           .examples = {{"Asks for the password", "jangada user create alice"},
                        {"In a script", "jangada user create alice --new-password-file alice.txt"}},
           .json = kChangedShape,

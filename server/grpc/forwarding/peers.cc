@@ -28,15 +28,27 @@ grpc::ChannelArguments ChannelSettings(size_t max_message_bytes) {
   return settings;
 }
 
+/// A channel whose name did not resolve waits ever longer before it asks again, up to two minutes,
+/// and no argument bounds that. So one that fails is given up now and then.
+bool Peers::Entry::IsStuck() {
+  constexpr std::chrono::seconds kLookEvery(5);
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_look) return false;
+  next_look = now + kLookEvery;
+  return channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+}
+
 std::shared_ptr<Peer> Peers::At(NodeId node, const std::string& address) {
   const bool with_tls = DialsWithTls(tls_, node);
   const std::lock_guard lock(mutex_);
   Entry& entry = peers_[node];
-  if (entry.peer == nullptr || entry.address != address || entry.with_tls != with_tls) {
+  if (entry.peer == nullptr || entry.address != address || entry.with_tls != with_tls ||
+      entry.IsStuck()) {
     entry.with_tls = with_tls;
     entry.address = address;
-    entry.peer = std::make_shared<Peer>(
-        OpenChannel(address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_)));
+    entry.channel =
+        OpenChannel(address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_));
+    entry.peer = std::make_shared<Peer>(entry.channel);
   }
   return entry.peer;
 }

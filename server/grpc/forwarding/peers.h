@@ -4,6 +4,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -45,6 +46,10 @@ class Peers {
     std::string address;
     bool with_tls = false;
     std::shared_ptr<Peer> peer;
+    std::shared_ptr<grpc::Channel> channel;
+    std::chrono::steady_clock::time_point next_look;
+
+    bool IsStuck();
   };
   const size_t max_message_bytes_;
   const GrpcTls* const tls_;

@@ -138,6 +138,8 @@ Faults CheckNextStart(const Config& running, const LoadedConfig& next) {
   const std::vector<ConfigOption> after = DescribeConfig(next.config);
   std::string changed;
   for (size_t i = 0; i < before.size(); ++i) {
+    // Where nodes come by themselves, the list grows with them, and no member needs the new one.
+    if (running.cluster.admit_new_nodes && before[i].key == "cluster.seed_nodes") continue;
     if (before[i].value != after[i].value) changed += (changed.empty() ? "" : ", ") + before[i].key;
   }
   if (changed.empty()) return {};
@@ -156,8 +158,9 @@ Faults CheckResources(const ControlGroup& group) {
     return static_cast<double>(used) > kNearlyAll * static_cast<double>(limit);
   };
   const ProcessStats process = ReadProcessStats();
-  if (process.max_fds > 0 &&
-      (process.open_fds == 0 || is_near(process.open_fds, process.max_fds))) {
+  // Counting them takes one, and /proc.
+  const bool has_none_left = process.open_fds == 0 && access("/proc/self/fd", F_OK) == 0;
+  if (process.max_fds > 0 && (has_none_left || is_near(process.open_fds, process.max_fds))) {
     faults.push_back(Short("open files", "its limit is " + std::to_string(process.max_fds),
                            descriptors::kNoneLeft.next));
   }

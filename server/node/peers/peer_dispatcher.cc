@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/broker/partition_calls.h"
+#include "server/controller/lost_disk.h"
 
 namespace jangada::server {
 
@@ -43,6 +44,7 @@ ClusterMetadataPtr PeerDispatcher::KnownMetadata() const {
 
 Status PeerDispatcher::CheckPeer(const PeerIdentity& peer) {
   const ClusterMetadataPtr metadata = KnownMetadata();
+  TRY(CheckDiskIsNotLost(*metadata_.Get(), peer.node, peer.disk_id));
   TRY(AdmitPeer(identity_.Get(), metadata.get(), peer));
   peer_levels_.Set(peer.node, peer.feature_level);
   return hooks_.check ? hooks_.check(peer) : Status();

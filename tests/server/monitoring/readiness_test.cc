@@ -107,5 +107,44 @@ TEST(ReadinessTest, ADrainingNodeIsNotReadyAtOnce) {
   EXPECT_THAT(readiness.reasons(), ElementsAre("The node is being stopped."));
 }
 
+/// Whether it is ready after it has seen `look` once a second from `from` to `to`.
+bool IsReadyAfter(OwnReadiness& readiness, const NodeLook& look, int from, int to) {
+  for (int second = from; second <= to; ++second) readiness.Observe(look, second * kSecond);
+  return readiness.reasons().empty();
+}
+
+TEST(OwnReadinessTest, ANodeThatHasCaughtUpIsJudgedByItselfAlone) {
+  OwnReadiness readiness;
+  EXPECT_FALSE(IsReadyAfter(readiness, Good(), 0, 0));
+  EXPECT_TRUE(IsReadyAfter(readiness, Good(), 1, 1));
+  NodeLook alone = Good();
+  alone.controller_known = false;
+  alone.replicas.leaderless = 40;
+  EXPECT_TRUE(IsReadyAfter(readiness, alone, 2, 600));
+  alone.disk_stalled_ms = 4'000;
+  EXPECT_FALSE(IsReadyAfter(readiness, alone, 601, 601));
+  EXPECT_TRUE(IsReadyAfter(readiness, Good(), 602, 602));
+  EXPECT_FALSE(IsReadyAfter(readiness, {.draining = true}, 603, 603));
+}
+
+TEST(OwnReadinessTest, ANodeThatIsBeingRefilledIsNotReadyHoweverLongThatTakes) {
+  OwnReadiness readiness;
+  NodeLook look = Good();
+  look.awaits_replicas = true;
+  EXPECT_FALSE(IsReadyAfter(readiness, look, 0, 100));
+  look = Good();
+  look.replicas.behind = 1;
+  EXPECT_FALSE(IsReadyAfter(readiness, look, 101, 600));
+}
+
+TEST(OwnReadinessTest, APartitionWithoutAMajorityHoldsAStartUpOnlyForAWhile) {
+  OwnReadiness readiness;
+  NodeLook look = Good();
+  look.replicas.leaderless = 1;
+  EXPECT_FALSE(IsReadyAfter(readiness, {}, 0, 99));
+  EXPECT_FALSE(IsReadyAfter(readiness, look, 100, 129));
+  EXPECT_TRUE(IsReadyAfter(readiness, look, 130, 131));
+}
+
 }  // namespace
 }  // namespace jangada::server
