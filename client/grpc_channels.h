@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/thread_executor.h"
@@ -25,6 +26,10 @@ class Channels {
   ~Channels();
 
   std::shared_ptr<grpc::Channel> To(const std::string& address);
+
+  /// A gateway forwards to the leaders that this client does not reach.
+  void AddGateway(const std::string& address);
+  bool IsGateway(const std::string& address);
 
   /// On the loop. Adds the client id and the user's token to a call, after a login if need be.
   /// `ready` may run before this returns; after a failure the call must not be started.
@@ -77,6 +82,7 @@ class Channels {
   TlsSettings tls_;
   std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;
   std::map<std::string, Diagnosis> diagnoses_;
+  std::set<std::string> gateways_;
   std::unique_ptr<ThreadExecutor> prober_;  // made for the first probe
 };
 

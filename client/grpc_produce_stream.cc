@@ -95,7 +95,7 @@ class StreamReactor final
  private:
   void Open() {
     stub_ = v1::Log::NewStub(channels_.To(node_));
-    ForbidForwarding(&context_);
+    if (!channels_.IsGateway(node_)) ForbidForwarding(&context_);
     calls_.Add(&context_, shared_from_this());
     stub_->async()->ProduceStream(&context_, this);
     AddHold();  // writes start outside of reactions; released when the stream ends

@@ -53,6 +53,8 @@ class GrpcWire final : public Wire, private UnaryCalls {
  public:
   GrpcWire(Executor& events, Channels& channels) : UnaryCalls(events, channels) {}
 
+  void UseAsGateway(const std::string& node) override { channels_.AddGateway(node); }
+
   std::unique_ptr<ProduceStream> OpenProduceStream(const std::string& node,
                                                    ProduceStreamEvents events) override {
     return OpenGrpcProduceStream(channels_, node, calls_, events_, std::move(events));
@@ -72,7 +74,7 @@ class GrpcWire final : public Wire, private UnaryCalls {
   void Fetch(const std::string& node, const FetchQuery& query, int64_t timeout_ms,
              Done<Fetched> done) override {
     auto call = NewCall<v1::FetchRequest, v1::FetchResponse>(node, timeout_ms, std::move(done));
-    ForbidForwarding(&call->context);
+    if (!channels_.IsGateway(node)) ForbidForwarding(&call->context);
     call->request.set_topic(query.where.topic);
     call->request.set_partition(query.where.partition);
     call->request.set_offset(query.offset);

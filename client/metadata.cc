@@ -12,6 +12,8 @@ constexpr int64_t kAskTimeoutMs = 500;
 constexpr int64_t kQuietUs = 1'000'000;
 /// A node may not have heard yet of a topic that was made a moment ago.
 constexpr int64_t kUnknownTopicGraceUs = 1'000'000;
+/// A leader that failed is tried directly again after so long.
+constexpr int64_t kDetourUs = 30'000'000;
 
 }  // namespace
 
@@ -126,6 +128,7 @@ void Metadata::OnAnswer(const std::string& name, const std::string& node, Reply<
     // A node that is cut off from the others says what it remembers: rather another's word.
     if (!hears && topic.old_answers < nodes_.size() && !nodes_.AllFailed()) return Ask(name);
     Adopt(&topic, reply.value());
+    DetourFailedLeaders(&topic, reply.value(), node);
   } else if (topic.refused || reply.failure().error.code == ErrorCode::kUnknownTopic) {
     nodes_.Answered(node);
     topic.known = false;
@@ -169,6 +172,18 @@ void Metadata::Adopt(Topic* topic, const TopicsView& view) {
   }
 }
 
+void Metadata::DetourFailedLeaders(Topic* topic, const TopicsView& view,
+                                   const std::string& answerer) {
+  std::erase_if(failed_at_us_,
+                [this](const auto& entry) { return loop_.NowUs() - entry.second > kDetourUs; });
+  if (std::ranges::count(view.nodes, answerer, &NodeView::grpc_address) > 0) return;
+  for (std::string& leader : topic->leaders) {
+    if (!failed_at_us_.contains(leader)) continue;
+    wire_.UseAsGateway(answerer);
+    leader = answerer;
+  }
+}
+
 void Metadata::LearnLeader(const TopicPartition& where, const std::string& address) {
   const auto it = topics_.find(where.topic);
   if (it == topics_.end()) return;
@@ -178,6 +193,7 @@ void Metadata::LearnLeader(const TopicPartition& where, const std::string& addre
 
 void Metadata::NodeFailed(const std::string& address) {
   nodes_.Failed(address);
+  failed_at_us_[address] = loop_.NowUs();
   for (auto& [name, topic] : topics_) {
     for (std::string& leader : topic.leaders) {
       if (leader == address) leader.clear();

@@ -1,6 +1,7 @@
 // Metadata: which topics exist, how many partitions they have and who leads them, as far as any
 // node has told us. All of it is a hint: a wrong leader answers kNotLeader, which corrects it here.
-// Lives on the client's loop.
+// Where the client came in by an address that no node advertises, such as a published port, that
+// address stands in for the leaders that the client fails to reach. Lives on the client's loop.
 #pragma once
 
 #include <cstdint>
@@ -88,6 +89,7 @@ class Metadata {
   void RefreshLater(const std::string& name);
   void OnAnswer(const std::string& name, const std::string& node, Reply<TopicsView> reply);
   void Adopt(Topic* topic, const TopicsView& view);
+  void DetourFailedLeaders(Topic* topic, const TopicsView& view, const std::string& answerer);
   void Tell(const std::string& name);
 
   Executor& loop_;
@@ -95,6 +97,7 @@ class Metadata {
   NodeRing& nodes_;
   const ClientOptions& options_;
   std::map<std::string, Topic> topics_;
+  std::map<std::string, int64_t> failed_at_us_;  // by address, for kDetourUs
   std::map<ListenerId, Callback<const std::string&>> listeners_;
   ListenerId last_listener_ = 0;
 };

@@ -117,12 +117,15 @@ class Wire {
  public:
   virtual ~Wire() = default;
 
+  /// From now on the records that go to `node`, or come from it, may be forwarded there.
+  virtual void UseAsGateway(const std::string& node) {}
+
   // ---- Log ----
   virtual std::unique_ptr<ProduceStream> OpenProduceStream(const std::string& node,
                                                            ProduceStreamEvents events) = 0;
   virtual void InitProducer(const std::string& node, int64_t timeout_ms,
                             Done<ProducerIdentity> done) = 0;
-  /// Only from the leader itself; never forwarded.
+  /// Only from the leader itself, unless `node` is a gateway.
   virtual void Fetch(const std::string& node, const FetchQuery& query, int64_t timeout_ms,
                      Done<Fetched> done) = 0;
   /// One answer a query, in their order.
