@@ -6,8 +6,8 @@ import unittest
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
 # The others build what knows their options.
-NAMES = ["arm64.sh", "bench.sh", "build.sh", "check.sh", "cluster.sh", "demo.sh", "fuzz.sh", "measure.sh", "package.sh",
-         "setup.sh", "test.sh"]
+NAMES = ["arm64.sh", "bench.sh", "build.sh", "check.sh", "cluster.sh", "demo.sh", "fuzz.sh", "kubernetes.sh", "measure.sh",
+         "package.sh", "setup.sh", "test.sh"]
 
 
 def run(name, *words):

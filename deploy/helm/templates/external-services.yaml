@@ -1,0 +1,43 @@
+{{- $name := include "jangada.name" . -}}
+{{- $external := .Values.external -}}
+{{- if $external.type }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-external
+  labels:
+    {{- include "jangada.labels" . | nindent 4 }}
+  annotations: {{ toJson $external.bootstrapAnnotations }}
+spec:
+  type: {{ $external.type }}
+  {{- if and $external.sourceRanges (eq $external.type "LoadBalancer") }}
+  loadBalancerSourceRanges: {{ toJson $external.sourceRanges }}
+  {{- end }}
+  selector:
+    {{- include "jangada.nodeLabels" . | nindent 4 }}
+  ports:
+    {{- $fixed := eq $external.type "NodePort" }}
+    - {name: grpc, port: 7092, targetPort: grpc{{ if $fixed }}, nodePort: {{ sub $external.firstNodePort 2 }}{{ end }}}
+    - {name: kafka, port: 9094, targetPort: kafka-external{{ if $fixed }}, nodePort: {{ sub $external.firstNodePort 1 }}{{ end }}}
+{{- range until (int .Values.replicas) }}
+{{- $pod := printf "%s-%d" $name . }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}-external
+  labels:
+    {{- include "jangada.labels" $ | nindent 4 }}
+  annotations: {{ toJson $external.annotations | replace "{pod}" $pod }}
+spec:
+  type: {{ $external.type }}
+  {{- if and $external.sourceRanges (eq $external.type "LoadBalancer") }}
+  loadBalancerSourceRanges: {{ toJson $external.sourceRanges }}
+  {{- end }}
+  publishNotReadyAddresses: true  # a node may lead before it is ready
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: kafka, port: 9094, targetPort: kafka-external{{ if $fixed }}, nodePort: {{ add $external.firstNodePort . }}{{ end }}}
+{{- end }}
+{{- end }}

@@ -1,0 +1,33 @@
+{{- $name := include "jangada.name" . -}}
+# Clients make their first connection here, to a pod that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "jangada.labels" . | nindent 4 }}
+spec:
+  selector:
+    {{- include "jangada.nodeLabels" . | nindent 4 }}
+  ports:
+    - {name: grpc, port: 7092, targetPort: grpc}
+    - {name: http, port: 8092, targetPort: http}
+    - {name: kafka, port: 9092, targetPort: kafka}
+---
+# This gives each pod its name, also before it is ready: the nodes must meet to become so.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-nodes
+  labels:
+    {{- include "jangada.nodeLabels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "jangada.nodeLabels" . | nindent 4 }}
+  ports:
+    - {name: peer, port: 6092, targetPort: peer}
+    - {name: grpc, port: 7092, targetPort: grpc}
+    - {name: http, port: 8092, targetPort: http}
+    - {name: kafka, port: 9092, targetPort: kafka}

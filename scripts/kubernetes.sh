@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Checks the Helm chart, the compose file and the image, without Docker and without a kubelet. docs/kubernetes.md says
+# what that shows and what it does not. Needs root: all runs in namespaces of its own, which reach no other machine.
+#
+#   scripts/kubernetes.sh [render] [api] [compose] [chart]
+#
+#   render   helm lint, the schemas of the values and of Kubernetes, docker-compose config
+#   api      installs, grows and shrinks the chart in a real API server with its controllers
+#   compose  runs the image by itself, and as the compose file says
+#   chart    runs the chart's pods: first start, rolling restart, growth, empty volumes; takes minutes
+#
+# Without a word all four run. The image is made of the programs in $JANGADA_BIN, or of a new release build.
+# helm, kubectl, kube-apiserver, kube-controller-manager, etcd and docker-compose come from the PATH; where one is
+# missing, micromamba installs them into build/kubernetes. pip installs tests/deploy/requirements.txt there.
+# Exit: 0 all passed, 1 not, 2 wrong arguments.
+set -euo pipefail
+source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+
+checks=()
+for argument in "$@"; do
+  case "$argument" in
+    render | api | compose | chart) checks+=("$argument") ;;
+    -h | --help) print_help; exit 0 ;;
+    *) usage_error "$argument is not a check of this command." ;;
+  esac
+done
+((${#checks[@]})) || checks=(render api compose chart)
+((EUID == 0)) || die "the checks make namespaces, which needs root."
+
+"$ROOT/scripts/setup.sh" --package
+tools="$ROOT/build/kubernetes"
+PATH="$PATH:$tools/programs/bin"
+for program in helm kubectl kube-apiserver kube-controller-manager etcd docker-compose; do
+  command -v "$program" >/dev/null && continue
+  command -v micromamba >/dev/null || die "$program is missing; put it on the PATH, or micromamba, which installs it."
+  micromamba create --yes --quiet --prefix "$tools/programs" --channel conda-forge \
+    kubernetes-helm kubernetes-client kubernetes-server etcd docker-compose
+done
+requirements="$ROOT/tests/deploy/requirements.txt"
+if ! cmp -s "$requirements" "$tools/installed.txt"; then
+  python3 -m venv "$tools/python"
+  "$tools/python/bin/pip" install --quiet --disable-pip-version-check --requirement "$requirements"
+  cp "$requirements" "$tools/installed.txt"
+fi
+
+work="$(mktemp -d)"
+trap 'rm -rf "$work"' EXIT
+if [[ " ${checks[*]} " =~ \ (compose|chart)\  ]]; then
+  [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release installable
+  python3 "$ROOT/scripts/lib/oci_image.py" "${JANGADA_BIN:-$ROOT/build/release/bin}" "$work"
+  JANGADA_IMAGE_FILE="$(echo "$work"/*.oci.tar)"
+  export JANGADA_IMAGE_FILE
+fi
+
+failed=()
+for check in "${checks[@]}"; do
+  "$tools/python/bin/python" -m "tests.deploy.${check}_test" --verbose || failed+=("$check")
+done
+((${#failed[@]} == 0)) || die "failed: ${failed[*]}"
+say "passed: ${checks[*]}"

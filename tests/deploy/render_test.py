@@ -1,0 +1,81 @@
+"""The chart and the compose file as text: their own tools accept them, and wrong values get a sentence."""
+
+import json
+import re
+import unittest
+
+import kubernetes_validate
+import yaml
+
+from tests.deploy import support
+from tests.deploy.support import CHART, EVERYTHING, OPEN, render
+from tests.packages.support import ROOT, run
+
+VARIANTS = [OPEN, EVERYTHING, {"tls": {"secret": "tls"}, "external": {"type": "NodePort", "host": "192.0.2.1"}},
+            {**OPEN, "replicas": 1, "console": {"passwordSecret": "console"}, "podSecurityContext": None}]
+OF_OPERATORS = {"Certificate", "ServiceMonitor"}  # Kubernetes has no schema of them
+
+
+def pod_template(values: dict) -> support.Manifest:
+    return render(values)["StatefulSet", "jangada"]["spec"]["template"]
+
+
+class RenderTest(unittest.TestCase):
+    def test_the_chart_passes_helm_lint(self) -> None:
+        for values in [{}, *VARIANTS]:
+            run("helm", "lint", "--strict", CHART, "--values", "-", input=json.dumps(values))
+
+    def test_its_objects_fit_the_schemas_of_the_oldest_and_the_newest_kubernetes(self) -> None:
+        versions = sorted(kubernetes_validate.utils.all_versions(), key=lambda text: [int(n) for n in text.split(".")])
+        for values in VARIANTS:
+            for (kind, name), manifest in render(values).items():
+                for version in (versions[0], versions[-1]) if kind not in OF_OPERATORS else ():
+                    with self.subTest(kind=kind, name=name, version=version):
+                        kubernetes_validate.validate(manifest, version, strict=True)
+
+    def test_the_schema_knows_every_value(self) -> None:
+        schema = json.loads((CHART / "values.schema.json").read_text())["properties"]
+        self.assertEqual(set(schema) - {"global"}, set(yaml.safe_load((CHART / "values.yaml").read_text())))
+
+    def test_wrong_values_are_refused_by_name(self) -> None:
+        for values, sentence in [
+                ({}, "allowAnonymous=true"),
+                ({**OPEN, "replica": 5}, "replica"),
+                ({**OPEN, "replicas": 0}, "replicas"),
+                ({**OPEN, "config": {"kafka": {"default_partitions": 3}}}, "config"),
+                ({**OPEN, "config": {"cluster.seed_nodes": "1@a:1"}}, "sets cluster.seed_nodes itself"),
+                ({**OPEN, "firstUser": {"passwordSecret": "admin"}}, "needs a closed cluster"),
+                ({**OPEN, "external": {"type": "NodePort"}}, "Set external.host"),
+                ({**OPEN, "external": {"type": "LoadBalancer", "host": "example.com"}}, "put {pod} into")]:
+            with self.subTest(values), self.assertRaisesRegex(AssertionError, "(?s)exit 1.*" + re.escape(sentence)):
+                render(values)
+
+    def test_options_restart_the_pods_and_growth_does_not(self) -> None:
+        for values in VARIANTS:
+            self.assertEqual(pod_template(values), pod_template({**values, "replicas": 7}))
+        self.assertNotEqual(pod_template(OPEN), pod_template({**OPEN, "config": {"shards": 2}}))
+
+    def test_a_large_number_stays_an_integer(self) -> None:
+        options = render(EVERYTHING)["ConfigMap", "jangada"]["data"]["jangada.yaml"]
+        self.assertIn("storage.cache_bytes: 268435456\n", options)
+
+    def test_the_longest_release_name_makes_valid_names(self) -> None:
+        objects = render({**EVERYTHING, "replicas": 99}, "r" * 53)
+        names = [name for kind, name in objects if not kind.startswith("Cluster")]
+        self.assertLessEqual(max(map(len, names)), 63)
+
+    def test_the_monitor_selects_one_service_with_all_pods(self) -> None:
+        objects = render(EVERYTHING)
+        wanted = objects["ServiceMonitor", "jangada"]["spec"]["selector"]["matchLabels"].items()
+        self.assertEqual([name for (kind, name), one in objects.items()
+                          if kind == "Service" and wanted <= one["metadata"]["labels"].items()], ["jangada-nodes"])
+
+    def test_chart_and_compose_file_name_this_version(self) -> None:
+        version = re.search(r"project\(jangada VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text())[1]
+        images = {service["image"] for service in support.render_compose()["services"].values()}
+        images.add(pod_template(OPEN)["spec"]["containers"][0]["image"])
+        self.assertEqual(images, {f"localhost/jangada:{version}"})
+
+
+if __name__ == "__main__":
+    support.main()

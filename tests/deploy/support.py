@@ -1,0 +1,76 @@
+"""What the checks of scripts/kubernetes.sh share: their isolation, and the rendering of the chart."""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+import yaml
+
+from tests.packages.support import ROOT, run
+
+CHART = ROOT / "deploy" / "helm"
+RELEASE = "jangada"
+NAMESPACE = "logs"
+OPEN = {"allowAnonymous": True}
+EVERYTHING = {
+    "tls": {"issuerRef": {"name": "company", "kind": "ClusterIssuer"}},
+    "firstUser": {"passwordSecret": "admin"},
+    "external": {"type": "LoadBalancer", "host": "{pod}.example.com", "annotations": {"example.com/name": "{pod}"},
+                 "sourceRanges": ["192.0.2.0/24"]},
+    "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
+    "rack": {"lookupImage": "localhost/kubectl:1"},
+    "spread": {"zones": "required", "machines": "required"},
+    "config": {"storage.cache_bytes": 268435456, "tls.http_client_certificates": "required"},
+    "image": {"pullSecrets": ["registry"]},
+    "storage": {"className": "fast"},
+    "nodeSelector": {"disk": "ssd"},
+    "tolerations": [{"key": "logs", "operator": "Exists"}],
+    "podLabels": {"team": "logs"},
+    "podAnnotations": {"example.com/owner": "logs"},
+}
+
+Manifest = dict[str, Any]
+
+
+def main() -> None:
+    """Runs the calling module's tests with a network, mounts, processes and a home folder of their own."""
+    if os.getpid() == 1:
+        run("ip", "link", "set", "lo", "up")
+        unittest.main()
+    with tempfile.TemporaryDirectory(prefix="jangada-") as home:
+        kept = {name: os.environ[name] for name in ("PATH", "PYTHONPATH", "JANGADA_IMAGE_FILE") if name in os.environ}
+        os.chmod(home, 0o755)
+        isolated = ["unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]
+        sys.exit(subprocess.run(
+            [*isolated, sys.executable, *sys.orig_argv[1:]],
+            env={**kept, "HOME": home, "TMPDIR": home, "PYTHONDONTWRITEBYTECODE": "1"}, check=False).returncode)
+
+
+def wait_for(condition: Callable[[], Any], what: str, seconds: float = 180) -> Any:
+    deadline = time.monotonic() + seconds
+    while not (found := condition()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f"waited {seconds} s in vain until {what}")
+        time.sleep(0.25)
+    return found
+
+
+def new_folder(test: unittest.TestCase) -> pathlib.Path:
+    return pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
+
+
+def render(values: dict[str, Any], release: str = RELEASE) -> dict[tuple[str, str], Manifest]:
+    """The chart's objects, by kind and name."""
+    text = run("helm", "template", release, CHART, "--namespace", NAMESPACE, "--values", "-", input=json.dumps(values))
+    return {(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(text) if one}
+
+
+def render_compose() -> Manifest:
+    return dict(json.loads(run("docker-compose", "--file", ROOT / "deploy/compose.yaml", "config", "--format=json")))
