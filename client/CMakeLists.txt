@@ -42,7 +42,7 @@ jangada_library(jangada_cli
     cli/input/acl_arguments.cc cli/input/json_records.cc cli/input/line_source.cc cli/input/record_source.cc
     cli/input/retention.cc cli/input/setting_units.cc cli/input/start_position.cc
     cli/machine/config_file.cc cli/machine/local_node.cc cli/machine/system.cc
-    cli/output/exit_code.cc cli/output/json.cc cli/output/maintenance_json.cc cli/output/output.cc
+    cli/output/exit_code.cc cli/output/group_json.cc cli/output/json.cc cli/output/maintenance_json.cc cli/output/output.cc
     cli/output/partition_report.cc cli/output/partition_table.cc cli/output/record_format.cc cli/output/security_json.cc
     cli/output/sentences.cc cli/output/table.cc
     cli/parser/arguments.cc cli/parser/command.cc cli/parser/completion.cc cli/parser/help.cc cli/parser/manual.cc
@@ -50,6 +50,7 @@ jangada_library(jangada_cli
     cli/recover/recover_act.cc cli/recover/recover_check.cc cli/recover/recover_file.cc cli/recover/recover_plan.cc
     cli/settings/password.cc cli/settings/profile.cc cli/settings/security_settings.cc
     cli/status/catch_up_watch.cc
+    cli/commands/compact_command.cc cli/commands/consume_latest.cc cli/input/latest_values.cc cli/output/compaction_report.cc
     cli/commands/consume_in_group.cc cli/commands/topic_alter_command.cc
   PUBLIC jangada_client
   PRIVATE CLI11::CLI11 OpenSSL::Crypto jangada_commit jangada_proto nlohmann_json::nlohmann_json yaml-cpp)
@@ -67,4 +68,4 @@ add_executable(jangada cli/main.cc)
 target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
-set_source_files_properties(cli/commands/quota_command.cc cli/parser/arguments.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc cli/output/transaction_json.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")
+set_source_files_properties(cli/commands/quota_command.cc cli/parser/arguments.cc cli/output/group_json.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc cli/output/transaction_json.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")

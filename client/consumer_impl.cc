@@ -52,8 +52,10 @@ Result<std::vector<Record>> Decode(const ReadAhead::Piece& piece) {
     }
     for (Record& record : *decoded) {
       if (record.offset < next_offset) continue;  // the batch begins before what was asked for
-      if (record.offset > next_offset) return Missing(piece.where, next_offset, record.offset);
-      ++next_offset;
+      if (record.offset > next_offset && !piece.may_have_holes) {
+        return Missing(piece.where, next_offset, record.offset);
+      }
+      next_offset = record.offset + 1;
       records.push_back(std::move(record));
     }
   }

@@ -28,12 +28,34 @@ GroupState ToState(v1::GroupState state) {
   }
 }
 
+GroupType ToType(v1::GroupType type) {
+  return type == v1::GROUP_TYPE_CONSUMER ? GroupType::kConsumer : GroupType::kClassic;
+}
+
 GroupDoor ToDoor(v1::GroupDoor door) {
   switch (door) {
     case v1::GROUP_DOOR_GRPC: return GroupDoor::kGrpc;
     case v1::GROUP_DOOR_KAFKA: return GroupDoor::kKafka;
     default: return GroupDoor::kUnspecified;
   }
+}
+
+CompactionState ToView(const v1::CompactionState& state) {
+  return {.clean_point = state.clean_point(),
+          .cleaned_on_leader = state.cleaned_on_leader(),
+          .cleaned_everywhere = state.cleaned_everywhere(),
+          .delete_horizon = state.delete_horizon(),
+          .dirty_bytes = state.dirty_bytes(),
+          .log_bytes = state.log_bytes(),
+          .progress_permille = state.progress_permille(),
+          .pending_ms = state.pending_ms(),
+          .last_pass_ms = state.last_pass_ms(),
+          .last_pass_duration_ms = state.last_pass_duration_ms(),
+          .last_pass_removed_records = state.last_pass_removed_records(),
+          .waiting_for = {state.waiting_for_node_ids().begin(), state.waiting_for_node_ids().end()},
+          .absent = {state.absent_node_ids().begin(), state.absent_node_ids().end()},
+          .failure = state.failure(),
+          .failed_node = state.failed_node_id()};
 }
 
 }  // namespace
@@ -72,7 +94,9 @@ TopicView ToView(const v1::Topic& topic) {
                  .replication_factor = topic.replication_factor(),
                  .partitions = {},
                  .configs = {topic.configs().begin(), topic.configs().end()},
-                 .configs_hidden = topic.configs_hidden()};
+                 .configs_hidden = topic.configs_hidden(),
+                 .compacted = topic.compacted(),
+                 .awaits_compaction = topic.awaits_compaction()};
   for (const v1::TopicPartitionInfo& partition : topic.partitions()) {
     view.partitions.push_back(
         {.replicas = {partition.replicas().begin(), partition.replicas().end()},
@@ -97,6 +121,7 @@ PartitionStateView ToView(const v1::PartitionState& state) {
       .health = ToView(state.health()),
       .problems = {},
       .why = state.why()};
+  if (state.has_compaction()) view.compaction = ToView(state.compaction());
   if (state.has_holding_transaction()) {
     const v1::HoldingTransaction& holding = state.holding_transaction();
     view.holding_transaction = {.transactional_id = holding.transactional_id(),
@@ -151,7 +176,8 @@ GroupListView ToView(const v1::ListGroupsResponse& response) {
     view.groups.push_back({.group = group.group(),
                            .state = ToState(group.state()),
                            .door = ToDoor(group.door()),
-                           .coordinator = group.coordinator_node_id()});
+                           .coordinator = group.coordinator_node_id(),
+                           .type = ToType(group.type())});
   }
   return view;
 }
@@ -163,13 +189,23 @@ GroupView ToView(const std::string& group, const v1::DescribeGroupResponse& resp
                  .coordinator = response.coordinator_node_id(),
                  .assignor = response.assignor(),
                  .members = {},
-                 .partitions = {}};
+                 .partitions = {},
+                 .type = ToType(response.type()),
+                 .epoch = response.epoch()};
+  if (response.has_last_rebalance()) {
+    const v1::GroupRebalance& last = response.last_rebalance();
+    view.last_rebalance = {last.cause(), last.description(), last.member_id(), last.at_ms()};
+  }
   for (const auto& member : response.members()) {
     auto& entry = view.members.emplace_back();
     entry.member_id = member.member_id();
     entry.instance_id = member.instance_id();
     entry.client_id = member.client_id();
     entry.client_host = member.client_host();
+    entry.type = ToType(member.type());
+    for (const auto& where : member.target_partitions()) {
+      entry.target_partitions.push_back({where.topic(), where.partition()});
+    }
     for (const auto& where : member.partitions()) {
       entry.partitions.push_back({where.topic(), where.partition()});
     }

@@ -30,7 +30,7 @@ class ReadAhead {
     int64_t high_watermark = 0;
     int64_t log_start_offset = 0;
     size_t bytes = 0;
-    bool may_have_holes = false;  // between batches, and around them
+    bool may_have_holes = false;  // inside batches, between and around them
     std::optional<Error> error = {};
   };
 

@@ -171,3 +171,19 @@ groups:
         annotations:
           summary: "A transaction has been open for {{ $value | humanizeDuration }}."
           description: "Readers of committed records wait for it. `jangada status` names it and says what to do."
+
+      - alert: JangadaCompactionFailing
+        expr: jangada_compaction_failed_replicas > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails to compact {{ $value }} partitions."
+          description: "They keep their old values and tombstones. `jangada status` names the cause."
+
+      - alert: JangadaCompactionBehind
+        expr: jangada_compaction_pending_seconds > 3600 and jangada_compaction_failed_replicas == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A compaction on {{ $labels.instance }} has been due for {{ $value | humanizeDuration }}."
+          description: "Compacted topics grow meanwhile. Raise compaction.max_bytes_per_second, or add nodes."

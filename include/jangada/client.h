@@ -68,8 +68,16 @@ class Client {
   /// other partitions afterwards. kUnknownTopic; kInvalidArgument: there are so many already.
   Status CreatePartitions(std::string topic, int32_t total, int64_t timeout_ms);
   /// Removes the records below `before_offset`; -1: all that are committed. Returns the new log
-  /// start offset. kUnknownTopic, kOffsetOutOfRange (beyond the high watermark).
+  /// start offset. kUnknownTopic, kOffsetOutOfRange (beyond the high watermark),
+  /// kFailedPrecondition (the topic is compacted, and its policy does not include `delete`).
   Result<int64_t> DeleteRecords(TopicPartition where, int64_t before_offset, int64_t timeout_ms);
+  /// Has all replicas of these partitions (none: all) remove their superseded records now, and
+  /// starts the compaction of a topic that awaits it. Returns each partition's clean point;
+  /// DescribePartitions shows the progress. kUnknownTopic; kFailedPrecondition: the topic's policy
+  /// does not include `compact`, or an upgrade is not finalized.
+  Result<std::map<int32_t, int64_t>> CompactTopic(const std::string& topic,
+                                                  const std::vector<int32_t>& partitions,
+                                                  int64_t timeout_ms);
 
   /// As the node that answers knows it.
   Result<ClusterView> DescribeCluster(int64_t timeout_ms);

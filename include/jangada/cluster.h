@@ -56,6 +56,10 @@ struct TopicView {
   std::vector<Partition> partitions;           // index = partition
   std::map<std::string, std::string> configs;  // only what was set
   bool configs_hidden = false;                 // `configs` is left empty: an ACL is missing
+  bool compacted = false;                      // superseded records are removed
+  /// Its policy includes `compact` since before the cluster knew compaction, and no record is
+  /// removed for that until Client::CompactTopic is called or the policy gets another value.
+  bool awaits_compaction = false;
 };
 
 struct TopicsView {
@@ -118,6 +122,25 @@ struct HoldingTransaction {
   int64_t start_ms = 0;  // when it first wrote to the partition, since 1970 UTC
 };
 
+/// How far a partition of a compacted topic is cleaned: CompactionState of admin.proto.
+struct CompactionState {
+  int64_t clean_point = 0;  // every replica is to remove the superseded records below it
+  int64_t cleaned_on_leader = 0;
+  int64_t cleaned_everywhere = 0;
+  int64_t delete_horizon = 0;  // tombstones below it are removed
+  int64_t dirty_bytes = 0;     // from the clean point on
+  int64_t log_bytes = 0;
+  int32_t progress_permille = 0;  // of the slowest member that answers
+  int64_t pending_ms = 0;         // for how long the leader's own pass has been due; 0: none is
+  int64_t last_pass_ms = 0;       // the end of the leader's last pass, since 1970 UTC; 0: none
+  int64_t last_pass_duration_ms = 0;
+  int64_t last_pass_removed_records = 0;
+  std::vector<int32_t> waiting_for = {};  // members that have not cleaned up to the clean point
+  std::vector<int32_t> absent = {};       // those of them that do not answer
+  std::string failure = {};               // why a member's last pass failed; empty: none did
+  int32_t failed_node = 0;
+};
+
 struct PartitionStateView {
   TopicPartition where;
   uint64_t group = 0;
@@ -133,6 +156,7 @@ struct PartitionStateView {
   std::vector<ReplicaProblemView> problems;  // desired replicas that are not in sync
   std::string why;                           // one sentence; empty where it is healthy
   std::optional<HoldingTransaction> holding_transaction = {};  // nullopt: none is open
+  std::optional<CompactionState> compaction = {};              // nullopt: it is not compacted
 };
 
 struct LogLevelView {

@@ -1,7 +1,8 @@
 // Consumer: reads partitions, each from a start of its own, straight from their leaders, and reads
 // ahead of Poll. It continues across changes of leaders; it checks every batch's CRC and its
 // offsets: of each partition Poll returns every record once, in order. Offsets have holes where
-// transactions wrote, since their markers and aborted records are left out.
+// transactions wrote, since their markers and aborted records are left out, and where compaction
+// removed records.
 //
 // Threads: safe to share; pieces of one partition that several threads poll at once go to them in
 // order. No call may be made from a producer's callback.

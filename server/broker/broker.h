@@ -73,6 +73,9 @@ class Broker {
   /// Records below `offset` go (Kafka's DeleteRecords); answers the new log start offset.
   virtual void DeleteRecords(TopicPartition where, int64_t offset,
                              Callback<Result<int64_t>> done) = 0;
+  /// Has all replicas clean what may be cleaned now; answers the clean point. kFailedPrecondition:
+  /// the topic is not compacted.
+  virtual void Compact(TopicPartition where, Callback<Result<int64_t>> done) = 0;
   virtual void TransferLeadership(TopicPartition where, NodeId to, Callback<Status> done) = 0;
 
   /// Where term `epoch` ends, or the last one before it that wrote records. One that is older than
@@ -130,6 +133,8 @@ class Broker {
   virtual void AlterTopicConfigs(std::string topic,
                                  std::map<std::string, std::optional<std::string>> changes,
                                  Callback<Status> done) = 0;
+  /// For a topic that AwaitsCompaction; done already if it compacts. Else kFailedPrecondition.
+  virtual void StartCompaction(std::string topic, Callback<Status> done) = 0;
   virtual void InitProducer(Callback<Result<ProducerIdentity>> done) = 0;
   /// Moves one partition by joint consensus; progress through DescribePartition.
   virtual void MovePartition(TopicPartition where, std::vector<NodeId> replicas,

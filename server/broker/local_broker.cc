@@ -170,6 +170,22 @@ void LocalBroker::DeleteRecords(TopicPartition where, int64_t offset,
               });
 }
 
+void LocalBroker::Compact(TopicPartition where, Callback<Result<int64_t>> done) {
+  const auto topic = metadata_.Get()->FindTopic(where.topic);
+  // The partition learns that its topic compacts a moment after the metadata does.
+  auto answer = [compacts = topic && topic->compacts,
+                 done = std::move(done)](Result<int64_t> point) mutable {
+    if (compacts && !point.ok() && point.error().code == ErrorCode::kFailedPrecondition) {
+      point = Error{ErrorCode::kUnavailable, "the topic's compaction is just being started; retry"};
+    }
+    done(std::move(point));
+  };
+  OnPartition<int64_t>(where, std::move(answer),
+                       [](Partition& partition, Callback<Result<int64_t>> reply) {
+                         partition.Compact(std::move(reply));
+                       });
+}
+
 void LocalBroker::DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) {
   const Result<GroupId> group = GroupOf(where);
   if (!group.ok()) {
@@ -365,6 +381,12 @@ void LocalBroker::AlterTopicConfigs(std::string topic,
   if (Controller* front = Front(done)) {
     front->AlterTopicConfigs(std::move(topic), std::move(changes), std::move(done));
   }
+}
+
+void LocalBroker::StartCompaction(std::string topic, Callback<Status> done) {
+  const auto known = metadata_.Get()->FindTopic(topic);
+  if (known && known->compacts) return done(Status());
+  Submit(request::StartCompaction{{}, std::move(topic)}, std::move(done));
 }
 
 void LocalBroker::InitProducer(Callback<Result<ProducerIdentity>> done) {

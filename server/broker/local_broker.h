@@ -49,6 +49,7 @@ class LocalBroker final : public Broker {
                   Callback<Result<ListedOffset>> done) override;
   void DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) override;
   void DeleteRecords(TopicPartition where, int64_t offset, Callback<Result<int64_t>> done) override;
+  void Compact(TopicPartition where, Callback<Result<int64_t>> done) override;
   void TransferLeadership(TopicPartition where, NodeId to, Callback<Status> done) override;
 
   GroupBroker& groups() override { return groups_; }
@@ -78,6 +79,7 @@ class LocalBroker final : public Broker {
   void AlterTopicConfigs(std::string topic,
                          std::map<std::string, std::optional<std::string>> changes,
                          Callback<Status> done) override;
+  void StartCompaction(std::string topic, Callback<Status> done) override;
   void InitProducer(Callback<Result<ProducerIdentity>> done) override;
   void MovePartition(TopicPartition where, std::vector<NodeId> replicas,
                      Callback<Status> done) override;

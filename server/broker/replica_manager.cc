@@ -4,7 +4,6 @@
 #include <atomic>
 #include <utility>
 
-#include "base/log.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
 
@@ -51,11 +50,12 @@ bool HasNamesakeInTrash(const ClusterMetadata& metadata, const TopicInfo& topic)
 }  // namespace
 
 TopicConfig ConfigOf(const TopicInfo& topic) {
-  const Result<TopicConfig> parsed = ParseTopicConfig(topic.configs);
-  if (parsed.ok()) return *parsed;
-  log::Error("topic runs with default settings topic={} error=\"{}\"", topic.name,
-             parsed.error().message);
-  return {};
+  TopicConfig config = ParseTopicConfig(ValidOverrides(topic.configs)).value();
+  config.compacts = topic.compacts;
+  // Earlier programs stored the two without comparing them. The one that keeps records wins.
+  config.max_compaction_lag_ms =
+      std::max(config.max_compaction_lag_ms, config.min_compaction_lag_ms);
+  return config;
 }
 
 ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState> loaded)
@@ -317,7 +317,8 @@ groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicParti
   options.group = {.min_session_us = config.min_session_timeout_ms * 1000,
                    .max_session_us = config.max_session_timeout_ms * 1000,
                    .initial_delay_us = config.initial_rebalance_delay_ms * 1000,
-                   .max_members = static_cast<size_t>(config.max_members)};
+                   .max_members = static_cast<size_t>(config.max_members),
+                   .consumer_session_us = config.consumer_session_timeout_ms * 1000};
   options.offsets_retention_ms = config.offsets_retention_minutes * 60'000;
   options.metadata = [&metadata = context_.metadata] { return metadata.Get(); };
   return options;

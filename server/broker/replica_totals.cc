@@ -15,6 +15,14 @@ void ReplicaTotals::Add(const ReplicaTotals& other) {
   transactional_ids += other.transactional_ids;
   open_transactions += other.open_transactions;
   oldest_transaction_us = std::max(oldest_transaction_us, other.oldest_transaction_us);
+  dirty_bytes += other.dirty_bytes;
+  longest_cleaning_pending_us =
+      std::max(longest_cleaning_pending_us, other.longest_cleaning_pending_us);
+  last_cleaned_ms = std::max(last_cleaned_ms, other.last_cleaned_ms);
+  failed_cleanings += other.failed_cleanings;
+  classic_groups += other.classic_groups;
+  consumer_groups += other.consumer_groups;
+  group_members += other.group_members;
   counters.Add(other.counters);
   cache.Add(other.cache);
   for (const auto& [peer, lag] : other.peers) peers[peer].Add(lag);

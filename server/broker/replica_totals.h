@@ -25,6 +25,13 @@ struct ReplicaTotals {
   size_t transactional_ids = 0;
   size_t open_transactions = 0;
   int64_t oldest_transaction_us = 0;
+  int64_t dirty_bytes = 0;
+  int64_t longest_cleaning_pending_us = 0;
+  int64_t last_cleaned_ms = 0;
+  size_t failed_cleanings = 0;
+  size_t classic_groups = 0;
+  size_t consumer_groups = 0;
+  size_t group_members = 0;
   /// Of the replicas that are here and of those that were removed: never goes back.
   ReplicaCounters counters;
   storage::CacheStats cache;
@@ -42,6 +49,13 @@ struct ReplicaTotals {
     transactional_ids += vitals.transactional_ids;
     open_transactions += vitals.open_transactions;
     oldest_transaction_us = std::max(oldest_transaction_us, vitals.oldest_transaction_us);
+    dirty_bytes += vitals.dirty_bytes;
+    longest_cleaning_pending_us = std::max(longest_cleaning_pending_us, vitals.cleaning_pending_us);
+    last_cleaned_ms = std::max(last_cleaned_ms, vitals.last_cleaned_ms);
+    if (vitals.cleaning_failed) ++failed_cleanings;
+    classic_groups += vitals.classic_groups;
+    consumer_groups += vitals.consumer_groups;
+    group_members += vitals.group_members;
   }
   void Add(const ReplicaTotals& other);
 };

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "server/cluster/topic_config.h"
+
 namespace jangada::server {
 namespace {
 
@@ -53,6 +55,11 @@ void Reindex(const TopicPtr& before, const TopicPtr& now, ClusterMetadata* metad
 }
 
 }  // namespace
+
+bool AwaitsCompaction(const TopicInfo& topic) {
+  return !topic.compacts && topic.kind == TopicKind::kRecords &&
+         CleanupPolicyOf(topic.configs).compacts;
+}
 
 void ClusterMetadata::PutTopic(TopicPtr topic) {
   TopicPtr& place = topic->deleted_at_ms ? trash[topic->id] : topics[topic->name];

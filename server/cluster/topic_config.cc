@@ -69,13 +69,30 @@ bool IsCompressionType(std::string_view text) {
          text == "snappy" || text == "zstd";
 }
 
-bool SetCleanupPolicy(std::string_view text, TopicConfig* config) {
+/// nullopt: the text is none.
+std::optional<CleanupPolicy> ReadCleanupPolicy(std::string_view text) {
   const size_t comma = std::min(text.find(','), text.size());
   const std::string_view first = Trimmed(text.substr(0, comma));
   const std::string_view second = comma < text.size() ? Trimmed(text.substr(comma + 1)) : first;
-  config->deletes_old = first == "delete" || second == "delete";
   const auto is_known = [](std::string_view one) { return one == "delete" || one == "compact"; };
-  return text.empty() || (is_known(first) && is_known(second));
+  if (!text.empty() && !(is_known(first) && is_known(second))) return std::nullopt;
+  return CleanupPolicy{.compacts = first == "compact" || second == "compact",
+                       .deletes = first == "delete" || second == "delete"};
+}
+
+/// Whether the topic compacts is not for its settings alone to say: see TopicInfo::compacts.
+bool SetCleanupPolicy(std::string_view text, TopicConfig* config) {
+  const std::optional<CleanupPolicy> policy = ReadCleanupPolicy(text);
+  if (policy) config->deletes_old = policy->deletes;
+  return policy.has_value();
+}
+
+bool SetDirtyRatio(std::string_view text, TopicConfig* config) {
+  double ratio = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ratio);
+  if (error != std::errc() || end != text.data() + text.size()) return false;
+  config->min_cleanable_dirty_ratio = ratio;
+  return ratio >= 0 && ratio <= 1;
 }
 
 // ---- keys of Kafka that tools set, and that change nothing here ----
@@ -109,8 +126,8 @@ constexpr Key IgnoredText(std::string_view name, std::string_view default_value)
 constexpr std::array kKeys = {
     Key{"cleanup.policy", "delete", "delete, compact, or both with a comma between",
         SetCleanupPolicy,
-        "How old records go: delete removes them by age and size; compact alone removes nothing, "
-        "since there is no compaction yet."},
+        "How old records go: delete removes them by age and size, compact when a newer record has "
+        "the same key."},
     IgnoredText("compression.gzip.level", "-1"),
     IgnoredText("compression.lz4.level", "9"),
     Key{"compression.type", "producer", "producer, uncompressed, gzip, lz4, snappy or zstd",
@@ -118,7 +135,12 @@ constexpr std::array kKeys = {
         "Accepted for compatibility: batches stay compressed, or not, as their producer sent them, "
         "whatever is set here."},
     IgnoredText("compression.zstd.level", "3"),
-    IgnoredNumber("delete.retention.ms", "86400000"),
+    Key{"delete.retention.ms", "86400000", "a number of milliseconds of 0 or more",
+        [](std::string_view text, TopicConfig* config) {
+          return SetNumber(text, 0, kInt64Max, &config->delete_retention_ms);
+        },
+        "A compacted topic keeps a tombstone for so long after every replica has removed the "
+        "records that it deletes, in milliseconds."},
     IgnoredNumber("file.delete.delay.ms", "60000"),
     IgnoredNumber("flush.messages", "9223372036854775807"),
     IgnoredNumber("flush.ms", "9223372036854775807"),
@@ -127,7 +149,12 @@ constexpr std::array kKeys = {
     IgnoredText("leader.replication.throttled.replicas", ""),
     IgnoredText("local.retention.bytes", "-2"),
     IgnoredText("local.retention.ms", "-2"),
-    IgnoredNumber("max.compaction.lag.ms", "9223372036854775807"),
+    Key{"max.compaction.lag.ms", "9223372036854775807", "a number of milliseconds of 1 or more",
+        [](std::string_view text, TopicConfig* config) {
+          return SetNumber(text, 1, kInt64Max, &config->max_compaction_lag_ms);
+        },
+        "A partition is compacted, however little of it is dirty, once a dirty record is so old, "
+        "in milliseconds."},
     Key{"max.message.bytes", "1048588", "a number of bytes from 0 to 2147483647",
         [](std::string_view text, TopicConfig* config) {
           const bool valid = SetNumber(text, 0, kInt32Max, &config->max_message_bytes);
@@ -160,8 +187,13 @@ constexpr std::array kKeys = {
         "message.timestamp.after.max.ms and message.timestamp.before.max.ms."},
     Key{"message.timestamp.type", "CreateTime", "CreateTime or LogAppendTime", SetTimestampType,
         "Whose clock stamps a record: the producer's, or the leader's when it appends it."},
-    IgnoredText("min.cleanable.dirty.ratio", "0.5"),
-    IgnoredNumber("min.compaction.lag.ms", "0"),
+    Key{"min.cleanable.dirty.ratio", "0.5", "a number from 0 to 1, such as 0.5", SetDirtyRatio,
+        "A partition is compacted once this share of its bytes came after its last compaction."},
+    Key{"min.compaction.lag.ms", "0", "a number of milliseconds of 0 or more",
+        [](std::string_view text, TopicConfig* config) {
+          return SetNumber(text, 0, kInt64Max, &config->min_compaction_lag_ms);
+        },
+        "Compaction spares records that are younger than this, in milliseconds."},
     Key{"min.insync.replicas", "1", "a number from 1 to 99",
         [](std::string_view text, TopicConfig* config) {
           return SetNumber(text, 1, 99, &config->min_insync_replicas);
@@ -193,7 +225,12 @@ constexpr std::array kKeys = {
     IgnoredNumber("segment.bytes", "1073741824"),
     IgnoredNumber("segment.index.bytes", "10485760"),
     IgnoredNumber("segment.jitter.ms", "0"),
-    IgnoredNumber("segment.ms", "604800000"),
+    Key{"segment.ms", "604800000", "a number of milliseconds of 1 or more",
+        [](std::string_view text, TopicConfig* config) {
+          return SetNumber(text, 1, kInt64Max, &config->segment_ms);
+        },
+        "Less than 1 MiB of dirty records is compacted only once it is so old, and the newest "
+        "records are spared for so long, but for a minute at most; in milliseconds."},
     IgnoredFlag("unclean.leader.election.enable"),
 };
 
@@ -263,6 +300,36 @@ Result<TopicConfig> ParseTopicConfig(const std::map<std::string, std::string>& o
   return config;
 }
 
+std::map<std::string, std::string> ValidOverrides(std::map<std::string, std::string> stored) {
+  std::erase_if(stored,
+                [](const auto& one) { return !ValidateTopicConfig(one.first, one.second).ok(); });
+  return stored;
+}
+
+CleanupPolicy CleanupPolicyOf(const std::map<std::string, std::string>& overrides) {
+  const auto found = overrides.find("cleanup.policy");
+  if (found == overrides.end()) return {};
+  return ReadCleanupPolicy(Trimmed(found->second)).value_or(CleanupPolicy());
+}
+
+Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
+                          const std::map<std::string, std::optional<std::string>>& changes) {
+  if (!changes.contains("min.compaction.lag.ms") && !changes.contains("max.compaction.lag.ms")) {
+    return {};
+  }
+  std::map<std::string, std::string> after = ValidOverrides(stored);
+  for (const auto& [key, value] : changes) {
+    after.erase(key);
+    if (value) after[key] = *value;
+  }
+  TRY_ASSIGN(const TopicConfig config, ParseTopicConfig(after));
+  if (config.min_compaction_lag_ms <= config.max_compaction_lag_ms) return {};
+  return Error{ErrorCode::kInvalidArgument,
+               "min.compaction.lag.ms would be " + std::to_string(config.min_compaction_lag_ms) +
+                   " and max.compaction.lag.ms " + std::to_string(config.max_compaction_lag_ms) +
+                   ": the first must not be greater than the second"};
+}
+
 Status ValidateTopicConfig(std::string_view key, std::string_view value) {
   TopicConfig ignored;
   return SetOne(key, value, &ignored);
@@ -291,7 +358,8 @@ std::vector<TopicConfigRow> DescribeTopicConfig(
                        .default_value = std::string(key.default_value),
                        .is_default = true,
                        .documentation = std::string(key.documentation)};
-    if (auto it = overrides.find(row.name); it != overrides.end()) {
+    if (auto it = overrides.find(row.name);
+        it != overrides.end() && ValidateTopicConfig(it->first, it->second).ok()) {
       row.value = AsUnderstood(it->second);
       row.is_default = false;
     }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +57,22 @@ struct TopicConfig {
 /// The effective values of a topic that set `overrides`. kInvalidArgument names the key, what is
 /// wrong with it and what would be right.
 Result<TopicConfig> ParseTopicConfig(const std::map<std::string, std::string>& overrides);
+
+/// Without the values that earlier programs stored unchecked, and that mean the default now.
+std::map<std::string, std::string> ValidOverrides(std::map<std::string, std::string> stored);
+
+/// What cleanup.policy says, however it is spelled.
+struct CleanupPolicy {
+  bool compacts = false;
+  bool deletes = true;
+  friend bool operator==(const CleanupPolicy&, const CleanupPolicy&) = default;
+};
+CleanupPolicy CleanupPolicyOf(const std::map<std::string, std::string>& overrides);
+
+/// Whether the settings that `changes` (nullopt: back to the default) touch agree with the others
+/// of a topic that has `stored`. kInvalidArgument.
+Status CheckSettingsAgree(const std::map<std::string, std::string>& stored,
+                          const std::map<std::string, std::optional<std::string>>& changes);
 
 /// Whether one key may be set to that value; the same errors as ParseTopicConfig.
 Status ValidateTopicConfig(std::string_view key, std::string_view value);

@@ -62,6 +62,7 @@ using enum Method::Kind;
 /// What the page needs. Changing the set of nodes and recovery stay with the command line.
 constexpr Method kMethods[] = {
     {"Admin/AlterTopicConfigs", kChange},
+    {"Admin/CompactTopic", kChange},
     {"Admin/CreatePartitions", kChange},
     {"Admin/CreateTopic", kChange},
     {"Admin/DeleteTopic", kChange},

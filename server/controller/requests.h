@@ -181,12 +181,11 @@ struct StartCompaction : Repeatable<true> {
 
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
-using Request =
-    std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs, AllotProducerIds,
-                 MovePartition, AddNode, RemoveNode, RegisterNode, SettleReplicas,
-                 CreateGroupsTopic, FinalizeUpgrade, EraseTopic, UndeleteTopic, PurgeTopic,
-                 AlterClusterConfigs, AlterUser, AlterAcls, CreateTransactionsTopic, AlterQuotas,
-                 StartCompaction>;
+using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
+                             AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
+                             SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
+                             UndeleteTopic, PurgeTopic, AlterClusterConfigs, AlterUser, AlterAcls,
+                             CreateTransactionsTopic, AlterQuotas, StartCompaction>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

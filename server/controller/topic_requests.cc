@@ -106,7 +106,7 @@ Result<std::vector<Uuid>> FindInTrash(const ClusterMetadata& metadata, const std
 
 /// A topic does not lose replicas that its min.insync.replicas counts on.
 Status CheckFewerReplicas(const TopicInfo& topic, size_t replicas) {
-  TRY_ASSIGN(const TopicConfig config, ParseTopicConfig(topic.configs));
+  TRY_ASSIGN(const TopicConfig config, ParseTopicConfig(ValidOverrides(topic.configs)));
   return CheckMinInsyncReplicas(config.min_insync_replicas, static_cast<int32_t>(replicas));
 }
 
@@ -137,6 +137,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
                                          ? request.replication_factor
                                          : static_cast<int32_t>(request.assignment.front().size());
   TRY(context_.host.ValidateTopicConfigs(request.configs, replication_factor));
+  TRY(CheckSettingsAgree({}, {request.configs.begin(), request.configs.end()}));
   record::CreateTopic body;
   body.name = request.name;
   body.id = request.id;
@@ -283,7 +284,23 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterTopicConfigs& re
     if (value) changed[key] = *value;
   }
   TRY(context_.host.ValidateTopicConfigs(changed, topic->replication_factor));
+  TRY(CheckSettingsAgree(topic->configs, request.changes));
   return record::Body(record::AlterTopicConfigs{topic->name, topic->id, request.changes});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::StartCompaction& request) const {
+  TRY_ASSIGN(const TopicPtr topic, FindTopic(metadata(), request.topic));
+  if (topic->kind != TopicKind::kRecords) {
+    return NotNow("the topic '" + topic->name +
+                  "' is internal, and drops its old records by itself");
+  }
+  if (!CleanupPolicyOf(topic->configs).compacts) {
+    return NotNow("the cleanup.policy of '" + topic->name +
+                  "' does not include compact; set it with `jangada topic alter " + topic->name +
+                  " --set cleanup.policy=compact`");
+  }
+  TRY(CheckNotFinalizing(kCompactionFeatureLevel));
+  return record::Body(record::StartCompaction{topic->name, topic->id});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::MovePartition& request) const {

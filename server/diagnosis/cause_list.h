@@ -61,6 +61,7 @@ void FindBadListeners(const Assessment& all, CauseList& causes);
 void FindDifferentOptions(const Assessment& all, CauseList& causes);
 void FindClusterCauses(const Assessment& all, CauseList& causes);
 void FindTransactionCauses(const Assessment& all, CauseList& causes);
+void FindCompactionCauses(const Assessment& all, CauseList& causes);
 void FindGroupCauses(const Assessment& all, CauseList& causes);
 void FindQuotaCauses(const Assessment& all, CauseList& causes);
 

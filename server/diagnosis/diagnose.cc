@@ -86,6 +86,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
     FindNodeCauses(all, causes);
     FindClusterCauses(all, causes);
     FindTransactionCauses(all, causes);
+    FindCompactionCauses(all, causes);
     FindGroupCauses(all, causes);
     FindQuotaCauses(all, causes);
   }

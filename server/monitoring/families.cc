@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/version.h"
+#include "server/monitoring/compaction_families.h"
 #include "server/monitoring/fetch_families.h"
 #include "server/monitoring/group_families.h"
 #include "server/monitoring/quota_families.h"
@@ -483,6 +484,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddGroups(stats, out);
   AddGroupFamilies(stats.replicas, out);
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
+  AddCompactionFamilies(stats.replicas, stats.per_partition, out);
   AddKafka(stats.kafka, out);
   Gauge(out, "jangada_kafka_oldest_produce_seconds",
         "For how long the oldest Produce of a Kafka client has waited for its answer.")

@@ -25,6 +25,11 @@ void ReplicaCounters::Add(const ReplicaCounters& other) {
   transactions_aborted += other.transactions_aborted;
   transactions_timed_out += other.transactions_timed_out;
   orphans_aborted += other.orphans_aborted;
+  cleaner_passes += other.cleaner_passes;
+  cleaner_failures += other.cleaner_failures;
+  cleaner_read_bytes += other.cleaner_read_bytes;
+  cleaner_written_bytes += other.cleaner_written_bytes;
+  cleaner_removed_records += other.cleaner_removed_records;
   group_rebalances += other.group_rebalances;
   group_members_expired += other.group_members_expired;
 }

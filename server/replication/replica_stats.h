@@ -98,6 +98,9 @@ struct PartitionGauges {
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;
   int64_t last_stable_offset = 0;
+  bool compacted = false;
+  int64_t dirty_bytes = 0;  // these two as in ReplicaVitals
+  int64_t last_cleaned_ms = 0;
   uint64_t lag_entries =
       0;  // where it leads: of the follower that is furthest behind; else its own
 };

@@ -82,7 +82,11 @@ std::vector<record::Body> Story() {
           record::ForgetNode{NodeId(4)},
           record::DeleteTopic{"t", IdOf(9)},
           record::SetFeatureLevel{server::kNewestFeatureLevel},
-          record::CreateTopic{.name = "u", .id = IdOf(10), .assignment = {Nodes({1})}},
+          record::CreateTopic{.name = "u",
+                              .id = IdOf(10),
+                              .assignment = {Nodes({1})},
+                              .configs = {{"cleanup.policy", "compact"}}},
+          record::StartCompaction{"u", IdOf(10)},
           record::TrashTopic{"u", IdOf(10), 1},
           record::UndeleteTopic{IdOf(10), "v"},
           record::TrashTopic{"v", IdOf(10), 2},
@@ -195,6 +199,7 @@ std::vector<std::string> Seeds() {
   add(request::EraseTopic{});
   add(request::UndeleteTopic{});
   add(request::PurgeTopic{});
+  add(request::StartCompaction{});
   add(request::AlterClusterConfigs{});
   add(request::AlterUser{{}, {.name = "alice", .set = {{.salt = "s"}}}, "key"});
   add(request::AlterAcls{{}, {{.resource_name = "t"}}, {}});

@@ -112,6 +112,11 @@ void InstantBroker::InspectController(Callback<Result<server::PartitionView>> do
   done(ViewOf({}));
 }
 
+void InstantBroker::Compact(TopicPartition where, Callback<Result<int64_t>> done) {
+  if (auto error = Refuse(where)) return done(*error);
+  done(int64_t{0});
+}
+
 void InstantBroker::DeleteRecords(TopicPartition where, int64_t offset,
                                   Callback<Result<int64_t>> done) {
   if (auto error = Refuse(where)) return done(*error);
@@ -149,6 +154,8 @@ void InstantBroker::DeleteTopic(std::string, Callback<Status> done) { Answer(std
 void InstantBroker::CreatePartitions(server::NewPartitions request, Callback<Status> done) {
   Answer(std::move(done));
 }
+void InstantBroker::StartCompaction(std::string, Callback<Status> done) { Answer(std::move(done)); }
+
 void InstantBroker::AlterTopicConfigs(std::string,
                                       std::map<std::string, std::optional<std::string>>,
                                       Callback<Status> done) {

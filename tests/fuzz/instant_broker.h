@@ -39,6 +39,7 @@ class InstantBroker final : public server::Broker {
                          Callback<Result<server::PartitionView>> done) override;
   void DeleteRecords(server::TopicPartition where, int64_t offset,
                      Callback<Result<int64_t>> done) override;
+  void Compact(server::TopicPartition where, Callback<Result<int64_t>> done) override;
   void TransferLeadership(server::TopicPartition where, NodeId to, Callback<Status> done) override;
   void FindEpochEnd(server::TopicPartition where, int32_t epoch,
                     Callback<Result<server::EpochEnd>> done) override;
@@ -63,6 +64,7 @@ class InstantBroker final : public server::Broker {
   void AlterTopicConfigs(std::string topic,
                          std::map<std::string, std::optional<std::string>> changes,
                          Callback<Status> done) override;
+  void StartCompaction(std::string topic, Callback<Status> done) override;
   void InitProducer(Callback<Result<server::ProducerIdentity>> done) override;
   void MovePartition(server::TopicPartition where, std::vector<NodeId> replicas,
                      Callback<Status> done) override;

@@ -17,6 +17,17 @@ class ThreeNodesTest(CliTest):
         self.assertEqual(table, "User:ANONYMOUS from 127.0.0.1; ACLs are not enforced\n")
         self.assertEqual(identity["authenticated_by"], "none")
 
+    def test_topic_compact_and_what_describe_shows_of_it(self):
+        self.table("topic create", "state", "--set", "cleanup.policy=compact")
+        self.table("produce", "state", "--key", "k", data="old\nnew\n")
+        self.assertFalse(self.json("topic compact", "state")[0]["done"])
+        self.assertEqual(self.table("topic compact", "state", "--wait"), "compacted 1 partition of state\n")
+        table, topic = self.both("topic describe", "state")
+        self.assertRegex(table, r"DIRTY +CLEANED-TO +LAST-PASS")
+        self.assertEqual(topic["partitions"][0]["compaction"]["clean_point"], 2)
+        self.assertEqual([record["value"] for record in self.json("consume", "state", "--latest")], ["new"])
+        self.table("topic delete", "state")
+
     def test_a_node_is_drained_and_a_topic_balanced(self):
         """Runs first: later tests leave topics of one replica, whose nodes may never stop."""
         self.table("topic create", "skewed", *["--assignment", "1,2,3"] * 3)

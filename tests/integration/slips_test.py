@@ -49,7 +49,9 @@ class SlipsTest(ClusterCase):
         self.do("produce", "archive", "--value", "new")
         alter = ("topic", "alter", "archive")
         self.assertIn("about 1 of its 2 records", self.declined(*alter, "--reset", "retention.ms"))
-        self.assertEqual(self.declined(*alter, "--reset", "retention.ms", "--set", "cleanup.policy=compact"), "")
+        compact = (*alter, "--reset", "retention.ms", "--set", "cleanup.policy=compact")
+        self.assertIn("keep only the last of its 2 records for each key", self.declined(*compact))
+        self.do(*compact)
         self.assertIn("about 1 of its 2 records", self.declined(*alter, "--reset", "cleanup.policy"))
 
     def test_an_option_that_erases_the_trash_or_offsets_asks(self) -> None:

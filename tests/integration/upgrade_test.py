@@ -208,6 +208,37 @@ class Format2DataTest(ReleasedDataTest):
         self.assertEqual(self.fingerprint(), expected)
         self.check_transactions_run("payments")
 
+    def test_a_topic_with_the_policy_compact_keeps_every_record_until_its_operator_says_so(self) -> None:
+        def records() -> list[dict[str, Any]]:
+            found = map(json.loads, self.do("consume", "state", "-o", "json").splitlines())
+            return sorted(found, key=lambda record: (record["partition"], record["offset"]))
+
+        def is_mentioned() -> bool:
+            causes = json.loads(self.cli.run("status", "-o", "json").out)["causes"]
+            return any(cause["kind"] == "compaction_not_started" for cause in causes)
+        self.assertIn("finalize-upgrade", self.cli.run("topic", "compact", "state").err)
+        self.do("cluster", "finalize-upgrade")
+        # With these a topic that compacts would do so at once, as `witness` shows.
+        eager = ("--set", "cleanup.policy=compact", "--set", "max.compaction.lag.ms=1", "--set", "segment.ms=1")
+        self.do("topic", "alter", "state", *eager)
+        self.do("topic", "create", "witness", *eager)
+        for value in ("old", "new"):
+            self.do("produce", "witness", "--key", "k", "--value", value)
+        harness.wait_until(lambda: self.do("consume", "witness") == "new\n", 60, "a new topic to be compacted")
+        self.assertEqual(self.fingerprint(), (self.data / "fingerprint.txt").read_text().splitlines())
+        self.assertTrue(self.json("topic", "describe", "state")["awaits_compaction"])
+        self.assertTrue(is_mentioned())
+        self.do("produce", "state", "--value", "still without a key")
+
+        before = records()
+        last = {(one["partition"], one["key"]): one["offset"] for one in before}
+        left = [one for one in before if one["key"] is None or last[one["partition"], one["key"]] == one["offset"]]
+        self.assertLess(len(left), len(before))
+        self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE)
+        harness.wait_until(lambda: records() == left, 60, "the last of each key, and the records without one")
+        harness.wait_until(lambda: not is_mentioned(), 30, "the notice to go")
+        self.assertEqual(self.cli.run("produce", "state", "--value", "without a key").code, 2)
+
 
 class NewClusterTest(UpgradeTest):
     def test_its_first_record_is_written_in_the_newest_store_format(self) -> None:

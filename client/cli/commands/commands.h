@@ -8,6 +8,7 @@
 namespace jangada::client {
 
 Command TopicCommands();
+Command CompactTopicRow();
 Command ProduceRow();
 Command ConsumeRow();
 Command OffsetsRow();

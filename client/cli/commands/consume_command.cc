@@ -7,6 +7,7 @@
 
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/consume_in_group.h"
+#include "client/cli/commands/consume_latest.h"
 #include "client/cli/input/start_position.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/partition_table.h"
@@ -105,14 +106,17 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
 /// The loop of the command: polls, prints, and knows when it is done.
 class Printer {
  public:
+  /// With `take`, that gets the records, and none is printed.
   Printer(const Context& context, const ConsumeOptions& options, RecordFormat format,
-          OutOfRangePolicy out_of_range)
+          bool from_beginning, TakeRecord take = nullptr)
       : context_(context),
         options_(options),
         format_(std::move(format)),
-        consumer_(context.client,
-                  {.out_of_range = out_of_range, .isolation = IsolationOf(options)}),
-        progress_({.progress = context.output.progress && !StdoutIsTerminal()}) {}
+        take_(std::move(take)),
+        consumer_(context.client, {.out_of_range = from_beginning ? OutOfRangePolicy::kEarliest
+                                                                  : OutOfRangePolicy::kFail,
+                                   .isolation = IsolationOf(options)}),
+        progress_({.progress = context.output.progress && (take_ || !StdoutIsTerminal())}) {}
 
   Status Run(const ReadRanges& ranges) {
     for (const auto& [where, range] : ranges) {
@@ -170,7 +174,9 @@ class Printer {
     for (const Record& record : polled.records) {
       if (StopsAtEnd() && record.offset >= end->second) break;
       if (options_.count > 0 && printed_ >= options_.count) break;
-      if (context_.output.json) {
+      if (take_) {
+        take_(polled.where, record);
+      } else if (context_.output.json) {
         out += json::Record(polled.where, record);
       } else {
         format_.Append(&out, polled.where.partition, record);
@@ -268,6 +274,7 @@ class Printer {
   const Context& context_;
   const ConsumeOptions& options_;
   const RecordFormat format_;
+  const TakeRecord take_;
   const StopSignal stop_;
   Consumer consumer_;
   Progress progress_;
@@ -287,10 +294,68 @@ Status CheckOptions(const Context& context, const ConsumeOptions& options) {
   if (!options.until.empty() && (options.follow || options.count > 0)) {
     return refuse("--until excludes --follow and --count; give one of them");
   }
+  if (options.latest && (options.follow || options.count > 0 || !options.group.empty())) {
+    return refuse("--latest excludes --follow, --count and --group; give one of them");
+  }
+  if (options.latest && options.isolation != kReadCommitted) {
+    return refuse("--latest reads committed records only; leave --isolation out");
+  }
   if (!options.format.empty() && context.output.json) {
     return refuse("--format excludes -o json; give one of them");
   }
   return {};
+}
+
+std::vector<Option> OptionRows(ConsumeOptions* options) {
+  return {{.names = "--from",
+           .value = "PLACE",
+           .target = &options->from,
+           .help = "beginning, end, an offset, -N (the last N offsets of each partition), "
+                   "@milliseconds "
+                   "since 1970, or a time such as 2026-11-22T04:00:00Z"},
+          {.names = "--until",
+           .value = "PLACE",
+           .target = &options->until,
+           .help = "Where to stop, before that record; the same places",
+           .default_text = "the end, as it is at the start"},
+          PartitionOption(&options->partitions),
+          {.names = "--group",
+           .value = "GROUP",
+           .target = &options->group,
+           .help = "Join this consumer group: share the partitions with its members, begin at its "
+                   "offsets (at --from where it has none), and commit what was printed"},
+          {.names = "--incremental",
+           .target = &options->incremental,
+           .help = "With --group: give up only the partitions that move, as Kafka's consumers do "
+                   "with group.protocol=consumer; such a member may join beside Kafka's"},
+          {.names = "--count",
+           .value = "N",
+           .target = &options->count,
+           .help = "Stop after N records; waits for them, and fails if they do not come within "
+                   "--timeout",
+           .at_least = 1},
+          {.names = "--follow",
+           .target = &options->follow,
+           .help = "Print new records until interrupted"},
+          {.names = "--latest",
+           .target = &options->latest,
+           .help = "Print only the present value of each key, as key, tab and value, once all is "
+                   "read. Deleted keys and records without a key are left out"},
+          {.names = "--max-memory",
+           .value = "SIZE",
+           .target = &options->max_memory,
+           .help = "What --latest holds at most; a topic with more is read several times"},
+          {.names = "--isolation",
+           .value = "LEVEL",
+           .target = &options->isolation,
+           .help = "Whether records of open and aborted transactions are left out, or printed",
+           .one_of = {kReadCommitted, "read-uncommitted"}},
+          {.names = "--format",
+           .value = "FORMAT",
+           .target = &options->format,
+           .help = "%k key, %v value, %o offset, %p partition, %t timestamp in ms, %T the same as "
+                   "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
+           .default_text = "%v\\n"}};
 }
 
 }  // namespace
@@ -304,12 +369,19 @@ Status PrintRanges(const Context& context, const ConsumeOptions& options, const 
                    bool from_beginning) {
   TRY_ASSIGN(RecordFormat format,
              RecordFormat::Parse(options.format.empty() ? "%v\\n" : options.format));
-  const auto out_of_range = from_beginning ? OutOfRangePolicy::kEarliest : OutOfRangePolicy::kFail;
-  return Printer(context, options, std::move(format), out_of_range).Run(ranges);
+  return Printer(context, options, std::move(format), from_beginning).Run(ranges);
+}
+
+Status ReadRecords(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
+                   bool from_beginning, TakeRecord take) {
+  return Printer(context, options, RecordFormat(), from_beginning, std::move(take)).Run(ranges);
 }
 
 Status ConsumeCommand(const Context& context, const ConsumeOptions& options) {
   TRY(CheckOptions(context, options));
+  if (options.incremental && options.group.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "--incremental needs --group"};
+  }
   TRY(RecordFormat::Parse(options.format));
   TRY_ASSIGN(const StartPosition from, ParseStartPosition(options.from));
   TRY_ASSIGN(const StartPosition until,
@@ -318,6 +390,7 @@ Status ConsumeCommand(const Context& context, const ConsumeOptions& options) {
   std::vector<TopicPartition> partitions;
   for (const int32_t number : numbers) partitions.push_back({options.topic, number});
   TRY_ASSIGN(const ReadRanges ranges, FindRanges(context, partitions, from, until, options));
+  if (options.latest) return PrintLatest(context, options, ranges, from.kind == Kind::kBeginning);
   if (!options.group.empty()) return PrintInGroup(context, options, ranges);
   return PrintRanges(context, options, ranges, from.kind == Kind::kBeginning);
 }
@@ -333,50 +406,14 @@ Command ConsumeRow() {
           "the end is reached. --follow ends only by an interrupt, with 0, and reports on stderr "
           "what it waits for when no node can be reached.",
       .arguments = {TopicArgument(&options->topic)},
-      .options =
-          {{.names = "--from",
-            .value = "PLACE",
-            .target = &options->from,
-            .help = "beginning, end, an offset, -N (the last N offsets of each partition), "
-                    "@milliseconds "
-                    "since 1970, or a time such as 2026-11-22T04:00:00Z"},
-           {.names = "--until",
-            .value = "PLACE",
-            .target = &options->until,
-            .help = "Where to stop, before that record; the same places",
-            .default_text = "the end, as it is at the start"},
-           PartitionOption(&options->partitions),
-           {.names = "--group",
-            .value = "GROUP",
-            .target = &options->group,
-            .help = "Join this consumer group: share the partitions with its members, begin at its "
-                    "offsets (at --from where it has none), and commit what was printed"},
-           {.names = "--count",
-            .value = "N",
-            .target = &options->count,
-            .help = "Stop after N records; waits for them, and fails if they do not come within "
-                    "--timeout",
-            .at_least = 1},
-           {.names = "--follow",
-            .target = &options->follow,
-            .help = "Print new records until interrupted"},
-           {.names = "--isolation",
-            .value = "LEVEL",
-            .target = &options->isolation,
-            .help = "Whether records of open and aborted transactions are left out, or printed",
-            .one_of = {kReadCommitted, "read-uncommitted"}},
-           {.names = "--format",
-            .value = "FORMAT",
-            .target = &options->format,
-            .help = "%k key, %v value, %o offset, %p partition, %t timestamp in ms, %T the same as "
-                    "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
-            .default_text = "%v\\n"}},
+      .options = OptionRows(options.get()),
       .examples = {{"All records", "jangada consume events"},
                    {"The last five of each partition, then every new one",
                     "jangada consume events --from -5 --follow"},
                    {"With everything that belongs to a record, as `produce --json` reads it",
                     "jangada consume events -o json"},
                    {"What is new since the last time", "jangada consume events --group audit"},
+                   {"The present value of each key", "jangada consume customers --latest"},
                    {"One hour",
                     "jangada consume events --from 2026-11-22T04:00:00Z --until "
                     "2026-11-22T05:00:00Z"}},

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "client/cli/context.h"
+#include "jangada/record.h"
 
 namespace jangada::client {
 
@@ -16,6 +18,7 @@ inline constexpr const char* kReadCommitted = "read-committed";
 struct ConsumeOptions {
   std::string topic;
   std::string group;  // empty: none
+  bool incremental = false;
   std::string from = "beginning";
   std::string until;                // empty: the end, as it is at the start
   std::vector<int32_t> partitions;  // none: all
@@ -23,6 +26,8 @@ struct ConsumeOptions {
   bool follow = false;
   std::string format;  // empty: %v\n
   std::string isolation = kReadCommitted;
+  bool latest = false;
+  std::string max_memory = "512MiB";  // with `latest`
 };
 
 Isolation IsolationOf(const ConsumeOptions& options);
@@ -41,5 +46,10 @@ using ReadRanges = std::map<TopicPartition, ReadRange>;
 /// `from_beginning`: a start that was deleted meanwhile is no error.
 Status PrintRanges(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
                    bool from_beginning);
+
+/// As PrintRanges, but hands each record to `take`.
+using TakeRecord = std::function<void(const TopicPartition&, const Record&)>;
+Status ReadRecords(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
+                   bool from_beginning, TakeRecord take);
 
 }  // namespace jangada::client

@@ -161,6 +161,14 @@ std::string OffsetsLoss(const Context& context, const ConfigChanges& changes,
 
 }  // namespace
 
+Status ConfirmCompaction(const Context& context, const std::string& topic) {
+  if (!MayAsk(context)) return {};
+  const std::string records = ItsRecords(context, topic);
+  if (records == "its 0 records") return {};
+  return Confirm(context, "let " + topic + " keep only the last of " + records +
+                              " for each key, permanently, and refuse records without a key?");
+}
+
 Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                            const ConfigChanges& changes) {
   if (!MayAsk(context)) return {};
@@ -172,6 +180,7 @@ Status ConfirmTopicChanges(const Context& context, const std::string& topic,
     return Confirm(context, "the retention of " + topic + " is hidden from you, and may delete " +
                                 ItsRecords(context, topic) + " permanently; go on?");
   }
+  if (StartsCompaction(view.topics.front(), changes)) TRY(ConfirmCompaction(context, topic));
   const std::optional<Retention> limits = TightenedLimits(view.topics.front(), changes);
   if (!limits) return {};
   const Result<Loss> loss = CountLoss(context, view, *limits);
@@ -200,7 +209,7 @@ std::string ItsRecords(const Context& context, const std::string& topic) {
   if (!states.ok()) return "its records";
   int64_t records = 0;
   for (const PartitionStateView& state : *states) {
-    if (!state.from_leader) return "its records";
+    if (!state.from_leader || state.compaction) return "its records";
     records += state.high_watermark - state.log_start_offset;
   }
   return "its " + Counted(records, "record");

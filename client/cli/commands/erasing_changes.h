@@ -9,14 +9,17 @@
 
 namespace jangada::client {
 
-/// Retention by age or size that deletes records at once. kFailedPrecondition: the answer was no.
+/// Before a topic is compacted for the first time. kFailedPrecondition: the answer was no.
+Status ConfirmCompaction(const Context& context, const std::string& topic);
+
+/// Compaction, or retention by age or size that deletes records at once. The same error.
 Status ConfirmTopicChanges(const Context& context, const std::string& topic,
                            const ConfigChanges& changes);
 
 /// Options that erase topics in the trash, or the offsets of groups. The same error.
 Status ConfirmOptionChanges(const Context& context, const ConfigChanges& changes);
 
-/// "its 600 records", or "its records" where some leader does not answer.
+/// "its 600 records", or "its records" where some leader does not answer, or it is compacted.
 std::string ItsRecords(const Context& context, const std::string& topic);
 
 }  // namespace jangada::client

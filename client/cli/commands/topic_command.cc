@@ -1,5 +1,5 @@
-// jangada topic create | list | sizes | describe | trim; the rest is in topic_alter_command.cc and
-// trash_command.cc
+// jangada topic create | list | sizes | describe | trim; the rest is in topic_alter_command.cc,
+// compact_command.cc and trash_command.cc
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -11,6 +11,7 @@
 #include "client/cli/commands/trash_command.h"
 #include "client/cli/context.h"
 #include "client/cli/input/start_position.h"
+#include "client/cli/output/compaction_report.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/maintenance_json.h"
 #include "client/cli/output/partition_table.h"
@@ -172,7 +173,12 @@ Status DescribeTopic(const Context& context, const std::string& name) {
                     std::to_string(topic.replication_factor) + "\n";
   if (topic.configs_hidden) out += "config      hidden: needs the right describe-configs\n";
   for (const auto& [key, value] : topic.configs) out += "config      " + key + "=" + value + "\n";
-  return context.output.Print(out + "\n" + PartitionTable(reports, false, context.output.color));
+  if (topic.awaits_compaction) {
+    out +=
+        "compaction  not started: old values are kept until `jangada topic compact " + name + "`\n";
+  }
+  return context.output.Print(out + "\n" + PartitionTable(reports, false, context.output.color) +
+                              CompactionTable(states, context.output.color));
 }
 
 Command DescribeRow() {
@@ -182,12 +188,14 @@ Command DescribeRow() {
           .more =
               "REPLICAS are the nodes that should hold a partition, VOTERS those that do, "
               "CAUGHT-UP those that hold all of it. START and END are offsets: of the first "
-              "record, and of the next one to come.",
+              "record, and of the next one to come. A compacted topic has a second table: DIRTY is "
+              "what came since compaction was last due, and the last pass is the leader's.",
           .arguments = {TopicArgument(name.get())},
           .examples = {{"Show each partition's leader and in-sync replicas",
                         "jangada topic describe events"}},
           .json = R"({"topic": "string", "id": "string", "replicas": "integer",
  "configs": {"*": "string"}, "configs_hidden": "boolean",
+ "compacted": "boolean", "awaits_compaction": "boolean",
  "partitions": [)" +
                   std::string(kPartitionShape) + "]}",
           .also = {"info", "get", "desc"},
@@ -320,14 +328,14 @@ Option TopicArgument(std::string* topic) {
 }
 
 Command TopicCommands() {
-  return {
-      .name = "topic",
-      .about = "Create, list, describe, alter, trim, delete or undelete topics",
-      .examples = {{"All topics", "jangada topic list"},
-                   {"All about a command", "jangada topic create --help"}},
-      .also = {"topics"},
-      .commands = {CreateRow(), ListRow(), SizesRow(), DescribeRow(), AlterTopicRow(), TrimRow(),
-                   DeleteTopicRow(), TrashRow(), UndeleteTopicRow(), PurgeTopicRow()}};
+  return {.name = "topic",
+          .about = "Create, list, describe, alter, trim, compact, delete or undelete topics",
+          .examples = {{"All topics", "jangada topic list"},
+                       {"All about a command", "jangada topic create --help"}},
+          .also = {"topics"},
+          .commands = {CreateRow(), ListRow(), SizesRow(), DescribeRow(), AlterTopicRow(),
+                       TrimRow(), CompactTopicRow(), DeleteTopicRow(), TrashRow(),
+                       UndeleteTopicRow(), PurgeTopicRow()}};
 }
 
 }  // namespace jangada::client

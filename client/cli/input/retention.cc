@@ -43,6 +43,18 @@ std::optional<Retention> TightenedLimits(const TopicView& topic, const ConfigCha
   return tighter == Retention() ? std::nullopt : std::optional(tighter);
 }
 
+bool StartsCompaction(const TopicView& topic, const ConfigChanges& changes) {
+  const auto after = changes.set.find("cleanup.policy");
+  if (topic.compacted || after == changes.set.end()) return false;
+  if (after->second.find("compact") == std::string::npos) return false;
+  const auto before = topic.configs.find("cleanup.policy");
+  if (!topic.awaits_compaction || before == topic.configs.end()) return true;
+  const auto deletes = [](const std::string& policy) {
+    return policy.find("delete") != std::string::npos;
+  };
+  return deletes(before->second) != deletes(after->second);
+}
+
 int64_t RecordsBeyond(int64_t limit_bytes, int64_t records, int64_t bytes) {
   if (bytes <= limit_bytes) return 0;
   const double share = static_cast<double>(bytes - limit_bytes) / static_cast<double>(bytes);

@@ -6,7 +6,6 @@
 
 #include "base/base64.h"
 #include "base/utf8.h"
-#include "client/cli/output/group_names.h"
 #include "client/cli/parser/values.h"
 #include "client/grpc_cluster_config.h"
 
@@ -26,7 +25,6 @@ std::string Line(const Json& value) {
 
 /// Negative: not known, or not there.
 Json OrNull(int64_t number) { return number < 0 ? Json() : Json(number); }
-Json SecondsOrNull(int64_t ms) { return ms < 0 ? Json() : Json(static_cast<double>(ms) / 1000); }
 /// Node ids and epochs count from 1.
 Json NodeOrNull(int32_t node) { return node == 0 ? Json() : Json(node); }
 Json TextOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
@@ -46,6 +44,25 @@ Json ReplicasOf(const PartitionStateView& state) {
                         {"lag_entries", replica.lag_entries}});
   }
   return replicas;
+}
+
+Json CompactionOf(const CompactionState& state) {
+  Json compaction = {{"bytes", state.log_bytes},
+                     {"dirty_bytes", state.dirty_bytes},
+                     {"clean_point", state.clean_point},
+                     {"cleaned_on_leader", state.cleaned_on_leader},
+                     {"cleaned_everywhere", state.cleaned_everywhere},
+                     {"delete_horizon", state.delete_horizon},
+                     {"waiting_for", state.waiting_for},
+                     {"absent", state.absent},
+                     {"failure", TextOrNull(state.failure)},
+                     {"failed_node", NodeOrNull(state.failed_node)}};
+  if (state.last_pass_ms > 0) {
+    compaction["last_pass"] = {{"end_ms", state.last_pass_ms},
+                               {"duration_ms", state.last_pass_duration_ms},
+                               {"removed_records", state.last_pass_removed_records}};
+  }
+  return compaction;
 }
 
 Json PartitionOf(const PartitionReport& report) {
@@ -68,6 +85,7 @@ Json PartitionOf(const PartitionReport& report) {
                                         {"last_stable_offset", holding->last_stable_offset},
                                         {"start_ms", holding->start_ms}};
   }
+  if (state.compaction) partition["compaction"] = CompactionOf(*state.compaction);
   return partition;
 }
 
@@ -131,6 +149,8 @@ std::string Topic(const TopicView& topic, const std::vector<PartitionReport>& pa
                    {"replicas", topic.replication_factor},
                    {"configs", ConfigsOf(topic.configs)},
                    {"configs_hidden", topic.configs_hidden},
+                   {"compacted", topic.compacted},
+                   {"awaits_compaction", topic.awaits_compaction},
                    {"partitions", PartitionsOf(partitions)}});
 }
 
@@ -149,6 +169,18 @@ std::string DeletedTopic(const std::string& name) {
 
 std::string UndeletedTopic(const std::string& name) {
   return Document({{"topic", name}, {"undeleted", true}});
+}
+
+std::string Compacted(const std::string& topic, const std::map<int32_t, int64_t>& clean_points,
+                      bool done, const std::vector<int32_t>& absent_nodes) {
+  Json list = Json::array();
+  for (const auto& [partition, clean_point] : clean_points) {
+    list.push_back({{"partition", partition}, {"clean_point", clean_point}});
+  }
+  return Document({{"topic", topic},
+                   {"done", done},
+                   {"absent_nodes", absent_nodes},
+                   {"partitions", std::move(list)}});
 }
 
 std::string Trimmed(const std::string& topic, const std::map<int32_t, int64_t>& starts) {
@@ -172,62 +204,6 @@ std::string Moved(const TopicPartition& where, const std::vector<int32_t>& repli
 
 std::string Transferred(const TopicPartition& where, int32_t leader) {
   return Document({{"topic", where.topic}, {"partition", where.partition}, {"leader", leader}});
-}
-
-std::string Groups(const GroupListView& view, const std::vector<GroupLag>& lags) {
-  Json list = Json::array();
-  for (const GroupEntry& group : view.groups) {
-    const GroupLag& lag = lags.at(list.size());
-    list.push_back({{"group", group.group},
-                    {"state", NameOf(group.state)},
-                    {"door", TextOrNull(NameOf(group.door))},
-                    {"coordinator", group.coordinator},
-                    {"lag_records", OrNull(lag.records)},
-                    {"lag_seconds", SecondsOrNull(lag.ms)},
-                    {"missed_records", OrNull(lag.missed_records)}});
-  }
-  return Document({{"groups", std::move(list)}, {"unanswered", view.unanswered}});
-}
-
-std::string Group(const GroupView& group) {
-  Json members = Json::array();
-  for (const GroupMemberView& member : group.members) {
-    Json partitions = Json::array();
-    for (const TopicPartition& where : member.partitions) {
-      partitions.push_back({{"topic", where.topic}, {"partition", where.partition}});
-    }
-    members.push_back({{"member", member.member_id},
-                       {"instance", TextOrNull(member.instance_id)},
-                       {"client", member.client_id},
-                       {"host", member.client_host},
-                       {"partitions", std::move(partitions)}});
-  }
-  Json partitions = Json::array();
-  for (const GroupPartitionView& partition : group.partitions) {
-    const bool answered = partition.error.empty();
-    partitions.push_back({{"topic", partition.where.topic},
-                          {"partition", partition.where.partition},
-                          {"committed", OrNull(partition.committed_offset)},
-                          {"metadata", TextOrNull(partition.metadata)},
-                          {"start", answered ? Json(partition.log_start_offset) : Json()},
-                          {"end", answered ? Json(partition.log_end_offset) : Json()},
-                          {"lag_records", OrNull(partition.lag_records)},
-                          {"lag_seconds", SecondsOrNull(partition.lag_ms)},
-                          {"missed_records", OrNull(MissedRecords(partition))},
-                          {"member", TextOrNull(partition.member_id)},
-                          {"error", TextOrNull(partition.error)}});
-  }
-  const GroupLag lag = LagOfAll(group);
-  return Document({{"group", group.group},
-                   {"state", NameOf(group.state)},
-                   {"door", TextOrNull(NameOf(group.door))},
-                   {"coordinator", group.coordinator},
-                   {"assignor", TextOrNull(group.assignor)},
-                   {"lag_records", OrNull(lag.records)},
-                   {"lag_seconds", SecondsOrNull(lag.ms)},
-                   {"missed_records", OrNull(lag.missed_records)},
-                   {"members", std::move(members)},
-                   {"partitions", std::move(partitions)}});
 }
 
 std::string ResetOffsets(const std::string& group, const std::vector<GroupOffset>& offsets,

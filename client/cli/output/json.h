@@ -35,6 +35,9 @@ std::string DeletedTopic(const std::string& name);
 std::string UndeletedTopic(const std::string& name);
 /// Partition -> its first offset.
 std::string Trimmed(const std::string& topic, const std::map<int32_t, int64_t>& starts);
+/// Partition -> its clean point.
+std::string Compacted(const std::string& topic, const std::map<int32_t, int64_t>& clean_points,
+                      bool done, const std::vector<int32_t>& absent_nodes);
 
 std::string Partitions(const std::vector<PartitionReport>& partitions);
 std::string Moved(const TopicPartition& where, const std::vector<int32_t>& replicas, bool done);

@@ -39,6 +39,12 @@ inline constexpr const char* kPartitionShape = R"(
    "start": "integer|null", "end": "integer|null",
    "holding_transaction?": {"transactional_id": "string|null", "last_stable_offset": "integer",
                             "start_ms": "integer"},
+   "compaction?": {"bytes": "integer", "dirty_bytes": "integer", "clean_point": "integer",
+                   "cleaned_on_leader": "integer", "cleaned_everywhere": "integer",
+                   "delete_horizon": "integer", "waiting_for": ["integer"], "absent": ["integer"],
+                   "failure": "string|null", "failed_node": "integer|null",
+                   "last_pass?": {"end_ms": "integer", "duration_ms": "integer",
+                                  "removed_records": "integer"}},
    "replicas": [{"node": "integer", "voter": "boolean", "live": "boolean",
                  "caught_up": "boolean", "lag_entries": "integer"}]})";
 

@@ -22,9 +22,9 @@ export function healthOf(partitions) {
   return partitions.some((state) => state.reassigning) ? badge("notice", "moving") : badge("good", "healthy");
 }
 
-/** Undefined unless every leader has answered. */
+/** Undefined unless every leader has answered, and for a compacted topic, whose offsets do not tell. */
 export function recordCount(partitions) {
-  if (!partitions.every((state) => state.from_leader)) return undefined;
+  if (!partitions.every((state) => state.from_leader && !state.compaction)) return undefined;
   return sum(partitions, (state) => state.high_watermark - state.log_start_offset);
 }
 

@@ -1,6 +1,7 @@
 // RecordReader: reads ranges of several partitions as one sequence, forwards or backwards. Each partition keeps the
 // order of its offsets; between partitions the timestamps decide. It fetches only as far as it is asked to read.
-// Offsets have holes where transactions wrote, so a fetch may advance without a record.
+// Offsets have holes where transactions wrote and where compaction removed records, so a fetch may advance without
+// a record.
 
 import { call, forEachLimited } from "./api.js";
 import { sum } from "./format.js";
@@ -43,20 +44,25 @@ class Cursor {
   async fetchBackwards(signal) {
     let first = Math.max(this.start, this.end - this.#step.records);
     let window = [];
+    let wasHalved = false;
     for (let offset = first; offset < this.end;) {
       signal.throwIfAborted();
       if (sum(window, bytesOf) > MAX_BUFFERED_BYTES) {
         // larger records than expected: halve what is left
         first = offset = Math.floor((offset + this.end) / 2);
         window = [];
+        wasHalved = true;
       }
       const { records, next } = await this.#fetch(offset);
       window = window.concat(records);
       offset = next;
     }
+    const offsets = this.end - first;
     this.buffer = window;
     this.end = first;
     this.#grow(window);
+    // A hole may span billions of offsets: it is crossed in ever longer steps, and its edge found in ever shorter ones.
+    if (window.length < offsets / 4) this.#step.records = wasHalved ? Math.ceil(offsets / 2) : 4 * offsets;
   }
 
   async #fetch(offset) {

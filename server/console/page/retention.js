@@ -34,12 +34,26 @@ async function countLoss({ name, partitions }, { ms, bytes }) {
   return `${each ? "about" : "up to"} ${count(lost)} of its ${plural(sum(held, Number), "record")}`;
 }
 
+/** A topic that awaits compaction goes on waiting where it gets the same policy again. */
+function startsCompaction({ compacted, awaits_compaction: awaits, configs }, policy) {
+  if (compacted || !policy.includes("compact")) return false;
+  return !awaits || policy.includes("delete") !== configs["cleanup.policy"].includes("delete");
+}
+
 /** A sentence on what is deleted if `key` becomes `value` (empty: its default); undefined where nothing is. */
 export async function lossBy(name, key, value) {
   const [topic] = (await call("Admin/DescribeTopics", { names: [name] })).topics;
   if (topic.configs_hidden && key === "cleanup.policy") {
     return `The retention of ${name} is hidden from you, and may delete its records for good.`;
   }
+  const compaction =
+    key === "cleanup.policy" &&
+    startsCompaction(topic, value ?? "") &&
+    `${name} would keep only the last record of each key, for good, and refuse records without a key.`;
+  return [compaction, await retentionLoss(topic, key, value)].filter(Boolean).join(" ") || undefined;
+}
+
+async function retentionLoss(topic, key, value) {
   const configs = topic.configs_hidden ? { "retention.ms": "-1" } : topic.configs;
   const before = limitsOf(configs);
   const after = limitsOf({ ...configs, [key]: value || undefined });
@@ -52,5 +66,5 @@ export async function lossBy(name, key, value) {
   if (keeps.length === 0) return undefined;
   // A cluster in trouble must still take the change.
   const loss = await countLoss(topic, { ms, bytes }).catch(() => "an unknown number of its records");
-  return loss && `${name} would keep only ${keeps.join(" and ")}. This deletes ${loss} for good.`;
+  return loss && `${topic.name} would keep only ${keeps.join(" and ")}. This deletes ${loss} for good.`;
 }

@@ -12,6 +12,11 @@ import { withoutUnit } from "./units.js";
 
 /** Listed even when they are not set. A test compares the defaults with the server's. */
 const COMMON = [
+  {
+    key: "cleanup.policy",
+    byDefault: "delete",
+    help: "delete: by the two limits below. compact: only the last record of each key stays. Or compact,delete.",
+  },
   { key: "retention.ms", byDefault: "604800000", help: "Older records are deleted; -1: never." },
   {
     key: "retention.bytes",

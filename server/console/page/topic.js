@@ -3,6 +3,7 @@
 
 import { call, describePartitions } from "./api.js";
 import { Rate, Series, chart } from "./chart.js";
+import { compactionTab, dirtyBytes } from "./compaction.js";
 import { button, h, route, show, titleBar } from "./dom.js";
 import { count, plural, size } from "./format.js";
 import { endOffsets, healthOf, partitionsTab, recordCount } from "./partitions.js";
@@ -17,18 +18,20 @@ const TABS = [
   { id: "records", title: "Records", open: recordsTab },
   { id: "partitions", title: "Partitions", open: partitionsTab },
   { id: "groups", title: "Groups", open: groupsTab },
+  { id: "compaction", title: "Compaction", open: compactionTab },
   { id: "settings", title: "Settings", open: settingsTab },
 ];
 
 let figures = {}; // of the last topic shown, so that its charts survive a change of tab
 
 function chartsOf(topic, partitions) {
-  if (figures.id !== topic.topic_id) figures = { id: topic.topic_id, rate: new Rate(), records: new Series() };
+  const id = `${topic.topic_id} ${topic.compacted}`;
+  if (figures.id !== id) figures = { id, rate: new Rate(), level: new Series() };
   figures.rate.observe(endOffsets(partitions));
-  figures.records.add(recordCount(partitions));
+  figures.level.add(topic.compacted ? dirtyBytes(partitions) : recordCount(partitions));
   return [
     chart("Records in", figures.rate, (value) => `${count(value)}/s`),
-    chart("Records kept", figures.records, count),
+    topic.compacted ? chart("Dirty", figures.level, size) : chart("Records kept", figures.level, count),
   ];
 }
 
@@ -38,7 +41,7 @@ function summaryOf(topic, partitions) {
   const facts = [
     plural(partitions.length, "partition"),
     plural(topic.replication_factor, "replica"),
-    records === undefined ? "records unknown" : plural(records, "record"),
+    topic.compacted ? "compacted" : records === undefined ? "records unknown" : plural(records, "record"),
     bytes === undefined ? "size unknown" : size(bytes),
   ];
   return [healthOf(partitions), facts.map((fact) => [" · ", h("span", { class: "fact" }, fact)])];

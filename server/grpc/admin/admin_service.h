@@ -27,6 +27,7 @@ class AdminService final : public v1::Admin::CallbackService {
   JANGADA_ADMIN_CALL(TransferLeadership)
   JANGADA_ADMIN_CALL(MovePartition)
   JANGADA_ADMIN_CALL(DeleteRecords)
+  JANGADA_ADMIN_CALL(CompactTopic)
   JANGADA_ADMIN_CALL(AddNode)
   JANGADA_ADMIN_CALL(RemoveNode)
   JANGADA_ADMIN_CALL(FinalizeUpgrade)

@@ -21,6 +21,7 @@
 #include "server/grpc/log/quota_pacer.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
+#include "server/reports/compaction_report.h"
 #include "server/reports/quota_report.h"
 #include "server/reports/transaction_report.h"
 
@@ -28,7 +29,8 @@ namespace jangada::server::grpc_api {
 namespace {
 
 constexpr int64_t kProbeUs = 1'000'000;
-/// A report goes without its transactions, or without its traffic, where a shard takes longer.
+/// A report goes without its transactions and cleanings, or without its traffic, where a shard
+/// takes longer.
 constexpr int64_t kShardsUs = 400'000;
 static_assert(2 * kShardsUs < kProbeUs, "a report comes in time, whatever the shards do");
 constexpr int32_t kMaxUtcOffsetMinutes = 24 * 60;
@@ -165,21 +167,37 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
       group.set_missed_records(stats.missed_records);
       group.set_beyond_end_records(stats.beyond_end_records);
     }
+    AddTopicsAwaitingCompaction(*broker_.metadata(), *report);
     if (report->has_thread_hung_for_ms()) return done();
     const bool with_traffic = request.with_traffic();
-    AddTransactions(report, [this, with_traffic, report, done = std::move(done)]() mutable {
+    AddWhatShardsLead(report, [this, with_traffic, report, done = std::move(done)]() mutable {
       with_traffic ? AddTraffic(report, std::move(done)) : done();
     });
   }
 
-  void AddTransactions(v1::NodeReport* report, Callback<> done) {
-    if (broker_.metadata()->FindTopic(kTransactionsTopic) == nullptr) return done();
-    using Listed = Result<std::vector<TransactionDescription>>;
-    const auto add = [report](Listed open) {
-      if (open.ok()) AddLongTransactions(*std::move(open), *report);
+  void AddWhatShardsLead(v1::NodeReport* report, Callback<> done) {
+    struct Led {
+      std::vector<TransactionDescription> transactions;
+      std::vector<PartitionView> compacted;
     };
+    const auto add = [report](Led all) {
+      AddLongTransactions(std::move(all.transactions), *report);
+      AddTroubledCleanings(all.compacted, *report);
+    };
+    const auto led = std::make_shared<Led>();
+    const auto latch = std::make_shared<Latch>(
+        2,
+        [led, answer = IfInTime<Led>(add, std::move(done))]() mutable { answer(std::move(*led)); });
+    DescribeCompactedPartitions(broker_, [led, latch](std::vector<PartitionView> views) {
+      led->compacted = std::move(views);
+      latch->Done();
+    });
+    if (broker_.metadata()->FindTopic(kTransactionsTopic) == nullptr) return latch->Done();
     broker_.transactions().List({.max_participants = kReportedParticipants},
-                                IfInTime<Listed>(add, std::move(done)));
+                                [led, latch](Result<std::vector<TransactionDescription>> open) {
+                                  if (open.ok()) led->transactions = *std::move(open);
+                                  latch->Done();
+                                });
   }
 
   void AddTraffic(v1::NodeReport* report, Callback<> done) {

@@ -33,6 +33,7 @@ enum class Method : uint8_t {
   kTransferLeadership,
   kMovePartition,
   kDeleteRecords,
+  kCompactTopic,
   kAddNode,
   kRemoveNode,
   kFinalizeUpgrade,

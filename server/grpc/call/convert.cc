@@ -70,6 +70,43 @@ Result<int32_t> PartitionByKey(const v1::ProduceRequest& request, int32_t partit
   return chosen.value_or(static_cast<int32_t>(turn % static_cast<uint64_t>(partitions)));
 }
 
+void ToProto(const CompactionView& view, v1::CompactionState* out) {
+  out->set_clean_point(view.clean_point);
+  out->set_cleaned_on_leader(view.cleaned_here);
+  out->set_cleaned_everywhere(view.cleaned_everywhere);
+  out->set_delete_horizon(view.delete_horizon);
+  out->set_dirty_bytes(view.dirty_bytes);
+  out->set_log_bytes(view.log_bytes);
+  out->set_progress_permille(view.progress_permille);
+  out->set_pending_ms(view.pending_ms);
+  out->set_last_pass_ms(view.last_pass_ms);
+  out->set_last_pass_duration_ms(view.last_pass_duration_ms);
+  out->set_last_pass_removed_records(view.last_pass_removed_records);
+  for (const NodeId node : view.waiting_for) out->add_waiting_for_node_ids(node.value());
+  for (const NodeId node : view.absent) out->add_absent_node_ids(node.value());
+  out->set_failure(ToUtf8(view.failure));
+  out->set_failed_node_id(view.failed_node.value());
+}
+
+CompactionView FromProto(const v1::CompactionState& state) {
+  CompactionView view{.clean_point = state.clean_point(),
+                      .cleaned_here = state.cleaned_on_leader(),
+                      .cleaned_everywhere = state.cleaned_everywhere(),
+                      .delete_horizon = state.delete_horizon(),
+                      .dirty_bytes = state.dirty_bytes(),
+                      .log_bytes = state.log_bytes(),
+                      .progress_permille = state.progress_permille(),
+                      .pending_ms = state.pending_ms(),
+                      .last_pass_ms = state.last_pass_ms(),
+                      .last_pass_duration_ms = state.last_pass_duration_ms(),
+                      .last_pass_removed_records = state.last_pass_removed_records(),
+                      .failure = state.failure(),
+                      .failed_node = NodeId(state.failed_node_id())};
+  for (const int32_t node : state.waiting_for_node_ids()) view.waiting_for.emplace_back(node);
+  for (const int32_t node : state.absent_node_ids()) view.absent.emplace_back(node);
+  return view;
+}
+
 Error NoBatch() {
   return {ErrorCode::kDataCorrupt, "A stored batch cannot be read: its header is damaged."};
 }
@@ -213,6 +250,7 @@ void ToProto(const PartitionView& view, v1::PartitionState* out) {
   out->set_log_start_offset(view.log_start_offset);
   out->set_high_watermark(view.high_watermark);
   out->set_reassigning(view.reassigning);
+  if (!view.compaction.empty()) ToProto(view.compaction.front(), out->mutable_compaction());
   if (view.holding.empty()) return;
   v1::HoldingTransaction& holding = *out->mutable_holding_transaction();
   holding.set_transactional_id(ToUtf8(view.holding.front().transactional_id));
@@ -238,6 +276,7 @@ PartitionView FromProto(const v1::PartitionState& state) {
   view.log_start_offset = state.log_start_offset();
   view.high_watermark = state.high_watermark();
   view.reassigning = state.reassigning();
+  if (state.has_compaction()) view.compaction.push_back(FromProto(state.compaction()));
   if (state.has_holding_transaction()) {
     const v1::HoldingTransaction& holding = state.holding_transaction();
     view.holding.push_back({.transactional_id = holding.transactional_id(),
@@ -286,6 +325,8 @@ void ToProto(const TopicInfo& topic, const Broker& broker, v1::Topic* out) {
     if (leader) to->set_leader_node_id(leader->value());
   }
   out->mutable_configs()->insert(topic.configs.begin(), topic.configs.end());
+  out->set_compacted(topic.compacts);
+  out->set_awaits_compaction(AwaitsCompaction(topic));
 }
 
 int32_t ControllerOf(const Broker& broker) {

@@ -188,6 +188,16 @@ void ForwardingBroker::DeleteRecords(const TopicPartition& where, int64_t offset
   Retry(scope, /*idempotent=*/offset >= 0, attempt, std::move(done));
 }
 
+void ForwardingBroker::Compact(const TopicPartition& where, const CallScope& scope,
+                               Callback<Result<int64_t>> done) {
+  const auto attempt = [this, where, scope](Callback<Result<int64_t>> attempted) {
+    const auto leader = RemoteLeader(where, scope);
+    if (leader == nullptr) return broker_.Compact(where, std::move(attempted));
+    remote::Compact(leader, where, OneAttempt(scope), std::move(attempted));
+  };
+  Retry(scope, /*idempotent=*/true, attempt, std::move(done));
+}
+
 void ForwardingBroker::TransferLeadership(const TopicPartition& where, NodeId to,
                                           const CallScope& scope, Callback<Status> done) {
   const auto attempt = [this, where, to, scope](Callback<Status> attempted) {

@@ -67,6 +67,8 @@ class ForwardingBroker {
                          Callback<Result<PartitionView>> done);
   void DeleteRecords(const TopicPartition& where, int64_t offset, const CallScope& scope,
                      Callback<Result<int64_t>> done);
+  /// Answers the clean point.
+  void Compact(const TopicPartition& where, const CallScope& scope, Callback<Result<int64_t>> done);
   void TransferLeadership(const TopicPartition& where, NodeId to, const CallScope& scope,
                           Callback<Status> done);
 

@@ -137,6 +137,20 @@ void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& wh
       });
 }
 
+void Compact(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
+             const CallScope& scope, Callback<Result<int64_t>> done) {
+  v1::CompactTopicRequest forwarded;
+  forwarded.set_topic(where.topic);
+  forwarded.add_partitions(where.partition);
+  Forward<AdminAsync, v1::CompactTopicRequest, v1::CompactTopicResponse>(
+      leader, leader->admin.async(), &AdminAsync::CompactTopic, std::move(forwarded), scope,
+      [done = std::move(done)](Result<v1::CompactTopicResponse> response) mutable {
+        if (!response.ok()) return done(response.error());
+        if (response->partitions_size() == 1) return done(response->partitions(0).clean_point());
+        done(Error{ErrorCode::kInternal, "The partition's leader returned no clean point."});
+      });
+}
+
 void TransferLeadership(const std::shared_ptr<Peer>& leader, const TopicPartition& where, NodeId to,
                         const CallScope& scope, Callback<Status> done) {
   v1::TransferLeadershipRequest forwarded;

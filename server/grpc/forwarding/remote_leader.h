@@ -22,6 +22,8 @@ void DescribePartition(const std::shared_ptr<Peer>& leader, const TopicPartition
                        const CallScope& scope, Callback<Result<PartitionView>> done);
 void DeleteRecords(const std::shared_ptr<Peer>& leader, const TopicPartition& where, int64_t offset,
                    const CallScope& scope, Callback<Result<int64_t>> done);
+void Compact(const std::shared_ptr<Peer>& leader, const TopicPartition& where,
+             const CallScope& scope, Callback<Result<int64_t>> done);
 void TransferLeadership(const std::shared_ptr<Peer>& leader, const TopicPartition& where, NodeId to,
                         const CallScope& scope, Callback<Status> done);
 

@@ -94,6 +94,8 @@ Plan PlanNew(const Call<CreateTopicsRequest>& call, const Topic& asked) {
     }
     create.configs[config.name] = *config.value;
   }
+  const Status agree = CheckSettingsAgree({}, {create.configs.begin(), create.configs.end()});
+  if (!agree.ok()) return Refusal{Code::kInvalidConfig, agree.error().message};
   return create;
 }
 

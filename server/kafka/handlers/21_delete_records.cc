@@ -1,5 +1,5 @@
 // DeleteRecords, key 21, v0 to v2, at the leader of each partition. -1 means the high watermark.
-// The answer is the new log start offset.
+// The answer is the new log start offset; POLICY_VIOLATION for a topic that is only compacted.
 #include <utility>
 
 #include "server/kafka/handlers/each_partition.h"
@@ -17,6 +17,8 @@ void HandleDeleteRecords(Call<DeleteRecordsRequest> call) {
             [answer, done = std::move(done)](const Result<int64_t>& log_start) mutable {
               if (log_start.ok()) {
                 answer->low_watermark = *log_start;
+              } else if (log_start.error().code == ErrorCode::kFailedPrecondition) {
+                answer->error_code = Code::kPolicyViolation;
               } else {
                 answer->error_code = CodeOf(log_start.error().code);
               }

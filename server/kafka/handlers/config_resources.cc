@@ -74,6 +74,8 @@ ConfigRefusal CheckChanges(const Broker& broker, ResourceType type, const std::s
       return refusal;
     }
   }
+  const Status agree = CheckSettingsAgree(topic->configs, changes);
+  if (!agree.ok()) return {Code::kInvalidConfig, agree.error().message};
   return {};
 }
 

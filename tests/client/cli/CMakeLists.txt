@@ -3,7 +3,7 @@
 jangada_test(cli_test
   SOURCES
     parser/arguments_test.cc bench/bench_test.cc cli_test.cc command_line_test.cc parser/completion_test.cc status/catch_up_watch_test.cc output/partition_report_test.cc settings/profile_test.cc
-    input/retention_test.cc input/setting_units_test.cc parser/suggest_test.cc parser/values_test.cc
+    compaction_test.cc input/retention_test.cc input/setting_units_test.cc parser/suggest_test.cc parser/values_test.cc
   LIBS jangada_cli)
 target_compile_definitions(cli_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 jangada_python_test(cli_manual_test FILE manual_test.py ARGS $<TARGET_FILE:jangada> TIMEOUT 60)

@@ -99,6 +99,10 @@ class BrokerInterceptor final : public Broker {
     if (IsLeaderless(where)) return done(NotLed(where));
     real_.DeleteRecords(std::move(where), offset, std::move(done));
   }
+  void Compact(TopicPartition where, Callback<Result<int64_t>> done) override {
+    if (IsLeaderless(where)) return done(NotLed(where));
+    real_.Compact(std::move(where), std::move(done));
+  }
   void TransferLeadership(TopicPartition where, NodeId to, Callback<Status> done) override {
     if (IsLeaderless(where)) return done(NotLed(where));
     real_.TransferLeadership(std::move(where), to, std::move(done));
@@ -131,6 +135,9 @@ class BrokerInterceptor final : public Broker {
   void AlterTopicConfigs(std::string topic,
                          std::map<std::string, std::optional<std::string>> changes,
                          Callback<Status> done) override;
+  void StartCompaction(std::string topic, Callback<Status> done) override {
+    real_.StartCompaction(std::move(topic), std::move(done));
+  }
   void InitProducer(Callback<Result<ProducerIdentity>> done) override;
   void MovePartition(TopicPartition where, std::vector<NodeId> replicas,
                      Callback<Status> done) override;

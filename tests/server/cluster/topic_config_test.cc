@@ -77,6 +77,38 @@ TEST(TopicConfigTest, LimitsOfTimestampsAreKafkas) {
   EXPECT_FALSE(ParseTopicConfig({{"message.timestamp.after.max.ms", "-1"}}).ok());
 }
 
+TEST(TopicConfigTest, TheSettingsOfCompactionTakeEffect) {
+  const TopicConfig config = ParseTopicConfig({{"delete.retention.ms", "1"},
+                                               {"min.compaction.lag.ms", "2"},
+                                               {"max.compaction.lag.ms", "3"},
+                                               {"segment.ms", "4"},
+                                               {"min.cleanable.dirty.ratio", " 1.0E-2"}})
+                                 .value();
+  EXPECT_EQ(config, (TopicConfig{.delete_retention_ms = 1,
+                                 .min_compaction_lag_ms = 2,
+                                 .max_compaction_lag_ms = 3,
+                                 .min_cleanable_dirty_ratio = 0.01,
+                                 .segment_ms = 4}));
+}
+
+TEST(TopicConfigTest, AnInvalidStoredValueMeansTheDefaultAndSparesTheOthers) {
+  const std::map<std::string, std::string> stored = {{"min.cleanable.dirty.ratio", "half"},
+                                                     {"retention.ms", "-1"}};
+  EXPECT_EQ(ParseTopicConfig(ValidOverrides(stored)).value(), TopicConfig{.retention_ms = -1});
+  for (const TopicConfigRow& row : DescribeTopicConfig(stored)) {
+    EXPECT_EQ(row.is_default, row.name != "retention.ms") << row.name;
+  }
+}
+
+TEST(TopicConfigTest, TheLeastLagIsNotAboveTheGreatest) {
+  const std::string least = "min.compaction.lag.ms";
+  const std::string greatest = "max.compaction.lag.ms";
+  EXPECT_TRUE(CheckSettingsAgree({{least, "5"}}, {{greatest, "5"}}).ok());
+  EXPECT_FALSE(CheckSettingsAgree({{least, "5"}}, {{greatest, "4"}}).ok());
+  EXPECT_TRUE(CheckSettingsAgree({{least, "5"}}, {{greatest, "4"}, {least, std::nullopt}}).ok());
+  EXPECT_TRUE(CheckSettingsAgree({{least, "5"}, {greatest, "4"}}, {{"retention.ms", "1"}}).ok());
+}
+
 TEST(TopicConfigTest, UnknownKeyIsRefusedByNameWithTheListOfKeys) {
   const Error error = ParseTopicConfig({{"retention.msec", "1"}}).error();
   EXPECT_EQ(error.code, ErrorCode::kInvalidArgument);
@@ -96,6 +128,11 @@ TEST(TopicConfigTest, BadValueIsRefusedWithWhatWouldBeRight) {
                                                         {"message.timestamp.type", "createtime"},
                                                         {"cleanup.policy", "compaction"},
                                                         {"segment.bytes", "-1"},
+                                                        {"segment.ms", "0"},
+                                                        {"max.compaction.lag.ms", "0"},
+                                                        {"min.cleanable.dirty.ratio", "1.5"},
+                                                        {"min.cleanable.dirty.ratio", "nan"},
+                                                        {"min.cleanable.dirty.ratio", "50%"},
                                                         {"preallocate", "yes"},
                                                         {"compression.type", "brotli"},
                                                         {"remote.storage.enable", "true"},

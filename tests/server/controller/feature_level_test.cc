@@ -41,8 +41,8 @@ const std::map<std::string, int>& FirstFields() {
       {"TrashedTopic", 2},   {"ScramCredential", 5},
       {"User", 2},           {"Acl", 7},
       {"AlterUser", 4},      {"AlterAcls", 2},
-      {"Security", 4},       {"Quota", 4},
-      {"AlterQuotas", 1},
+      {"Security", 4},       {"StartCompaction", 2},
+      {"Quota", 4},          {"AlterQuotas", 1},
   };
   return numbers;
 }

@@ -48,7 +48,8 @@ std::vector<record::Body> EveryKind() {
       record::AlterClusterConfigs{{{"a", "b"}, {"c", std::nullopt}}},
       record::AlterUser{user, "key"},
       record::AlterAcls{{acl}, {acl, {}}},
-      record::AlterQuotas{{{{"alice", ""}, 5, 0}, {.entity = {.client_id = "app"}, .fetch = 7}}}};
+      record::AlterQuotas{{{{"alice", ""}, 5, 0}, {.entity = {.client_id = "app"}, .fetch = 7}}},
+      record::StartCompaction{"orders", MakeUuid(10)}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

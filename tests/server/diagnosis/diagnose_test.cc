@@ -115,6 +115,34 @@ TEST_F(DiagnoseTest, WhoHoldsReadersBackIsNamedAndWarnedOfOnceItShouldHaveEnded)
   EXPECT_EQ(Causes(), "WARNING transaction_unfinished, NOTICE transaction_open");
 }
 
+TEST_F(DiagnoseTest, ACleaningThatIsSlowHeldBackOrFailedIsNamed) {
+  v1::NodeReport::Cleaning& cleaning = *Report(2).add_cleanings();
+  cleaning.set_topic("state");
+  cleaning.set_log_bytes(100);
+  cleaning.set_pending_ms(11 * kMinuteMs);
+  EXPECT_EQ(Causes(), "NOTICE compaction_behind 2");
+  cleaning.set_dirty_bytes(60);
+  cleaning.add_absent_node_ids(3);
+  EXPECT_EQ(Causes(), "WARNING compaction_behind 2, NOTICE compaction_held_back 3");
+  EXPECT_THAT(FirstLine(), HasSubstr("node 2 has been behind in compacting state/0 since 17:19"));
+  cleaning.set_failure("{id}\nno space");
+  cleaning.set_failed_node_id(1);
+  *Report(3).add_cleanings() = cleaning;
+  EXPECT_EQ(Causes(), "WARNING compaction_failed 1, NOTICE compaction_held_back 3");
+  EXPECT_EQ(FirstLine(),
+            "node 1 has failed to compact state/0 and 1 more partition: old values and tombstones "
+            "stay there (?id??no space); it is tried again; read its log");
+}
+
+TEST_F(DiagnoseTest, TopicsThatAwaitCompactionAreMentioned) {
+  Report(1).add_awaiting_compaction()->set_topic("state");
+  Report(1).set_topics_awaiting_compaction(1);
+  EXPECT_EQ(Causes(), "NOTICE compaction_not_started");
+  EXPECT_THAT(FirstLine(), ::testing::EndsWith("jangada topic compact state"));
+  Report(1).set_topics_awaiting_compaction(2);  // the other is hidden from the caller
+  EXPECT_THAT(FirstLine(), ::testing::EndsWith("jangada topic compact TOPIC"));
+}
+
 TEST_F(DiagnoseTest, NodesWithTheSameTroubleShareALineWhateverItIs) {
   for (const int32_t node : {2, 3}) {
     v1::NodeReport::Trouble& trouble = *Report(node).add_troubles();

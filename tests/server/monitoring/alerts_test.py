@@ -27,6 +27,7 @@ HEALTHY = {
     "jangada_clock_ahead_seconds": ONE, "jangada_group_lag_seconds": "5x30", "jangada_groups_missed_records": ZERO,
     "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO, "jangada_store_lost_entries": ZERO,
     "jangada_oldest_transaction_seconds": "59x30",
+    "jangada_compaction_failed_replicas": ZERO, "jangada_compaction_pending_seconds": "0+60x30",
 }
 # On how many of three nodes which series differ, and the alerts that fire at the end.
 INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
@@ -59,6 +60,9 @@ INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (1, {"jangada_group_lag_seconds": "600+60x30"}, ["GroupLagging"]),
     (1, {"jangada_groups_missed_records": "0x29 600"}, ["GroupMissedRecords"]),
     (1, {"jangada_oldest_transaction_seconds": "0x20 60+60x9"}, ["TransactionOpen"]),
+    (1, {"jangada_compaction_failed_replicas": ONE, "jangada_compaction_pending_seconds": "3600+60x30"},
+     ["CompactionFailing"]),
+    (1, {"jangada_compaction_pending_seconds": "3600+60x30"}, ["CompactionBehind"]),
 ]
 
 

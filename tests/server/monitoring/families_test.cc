@@ -28,6 +28,8 @@ NodeStats Sample(int partitions) {
   stats.replicas.peers = {{NodeId(2), {.replicas = 5, .max_lag_entries = 7}}, {NodeId(3), {}}};
   stats.replicas.Count({.open_transactions = 2, .oldest_transaction_us = 2'500'000});
   stats.replicas.Count({.open_transactions = 1, .oldest_transaction_us = 1'000'000});
+  stats.replicas.Count({.dirty_bytes = 5, .cleaning_pending_us = 500'000, .last_cleaned_ms = 2000});
+  stats.replicas.Count({.dirty_bytes = 6, .last_cleaned_ms = 1000, .cleaning_failed = true});
   stats.transport.peers = {{NodeId(2), {.connected = 3, .sent_bytes = 9}}, {NodeId(3), {}}};
   MethodStats method{.service = "Log", .method = "Produce"};
   method.by_code[0] = 5;
@@ -39,7 +41,7 @@ NodeStats Sample(int partitions) {
       {.group = "readers", .complete = true, .records = 5, .ms = 1'500, .missed_records = 3},
       {.group = "partly known", .records = 7, .ms = 1'000}};
   for (int i = 0; i < partitions; ++i) {
-    stats.replicas.partitions.push_back({.topic = "t", .partition = i});
+    stats.replicas.partitions.push_back({.topic = "t", .partition = i, .compacted = true});
   }
   return stats;
 }
@@ -61,6 +63,10 @@ TEST(FamiliesTest, AScraperCanReadThem) {
             1);
   EXPECT_EQ(scrape.Value("jangada_open_transactions"), 3);
   EXPECT_EQ(scrape.Value("jangada_oldest_transaction_seconds"), 2.5);
+  EXPECT_EQ(scrape.Value("jangada_compaction_dirty_bytes"), 11);
+  EXPECT_EQ(scrape.Value("jangada_compaction_pending_seconds"), 0.5);
+  EXPECT_EQ(scrape.Value("jangada_compaction_last_pass_timestamp_seconds"), 2);
+  EXPECT_EQ(scrape.Value("jangada_compaction_failed_replicas"), 1);
   EXPECT_EQ(scrape.Value("jangada_groups"), 2);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_records"), 12);
   EXPECT_EQ(scrape.Value("jangada_groups_lag_seconds"), 1.5);
@@ -76,7 +82,7 @@ TEST(FamiliesTest, WithoutPerPartitionTheirNumberDoesNotGrowWithPartitions) {
   EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(Sample(500))))), few);
   NodeStats asked = Sample(500);
   asked.per_partition = true;
-  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 5 * 500);
+  EXPECT_EQ(SeriesOf(ParseStrictly(Expose(FamiliesOf(asked)))), few + 7 * 500);
 }
 
 TEST(FamiliesTest, ThrottledClientsHaveOneSeriesEachUnlessNamesAreHidden) {

@@ -269,6 +269,21 @@ TEST_F(KafkaProduce, RecordsThatAreRefusedForTheirTimestampsAreNamed) {
   EXPECT_EQ(Produce(ProduceOf("t", BatchOf({"a"})), 7).error_code, Code::kInvalidTimestamp);
 }
 
+TEST_F(KafkaProduce, ACompactedTopicNamesTheRecordsWithoutAKey) {
+  cluster_.CreateTopic("state", {{NodeId(1)}}, {{"cleanup.policy", "compact"}});
+  storage::BatchBuilder batch;
+  batch.Add({.key = "a", .value = "1"});
+  batch.Add({.value = "2"});
+  batch.Add({.key = "", .value = "3"});
+  batch.Add({});
+  const auto answer = Produce(ProduceOf("state", batch.Build().value()), 8);
+  EXPECT_EQ(answer.error_code, Code::kInvalidRecord);
+  ASSERT_EQ(answer.record_errors.size(), 2u);
+  EXPECT_EQ(answer.record_errors[0].batch_index, 1);
+  EXPECT_EQ(answer.record_errors[1].batch_index, 3);
+  EXPECT_TRUE(cluster_.Records({"state", 0}).empty());
+}
+
 TEST_F(KafkaProduce, AnUnknownFateIsATimeoutAndNeverNotLeader) {
   FailWith(ErrorCode::kTimeout);
   EXPECT_EQ(Produce(ProduceOf("t", BatchOf({"a"}))).error_code, Code::kRequestTimedOut);

@@ -200,6 +200,16 @@ TEST_F(KafkaAdmin, RecordsBelowAnOffsetAreDeleted) {
   EXPECT_EQ(topic.partitions.at(1).error_code, Code::kOffsetOutOfRange);
 }
 
+TEST_F(KafkaAdmin, RecordsOfATopicThatIsOnlyCompactedAreNotDeleted) {
+  cluster_.CreateTopic("state", {{NodeId(1)}}, {{"cleanup.policy", "compact"}});
+  cluster_.CreateTopic("both", {{NodeId(1)}}, {{"cleanup.policy", "compact,delete"}});
+  const DeleteRecordsRequest request{
+      .topics = {{"state", {{.index = 0, .offset = -1}}}, {"both", {{.index = 0, .offset = -1}}}}};
+  const auto topics = Ask(request, 2).topics;
+  EXPECT_EQ(topics.at(0).partitions.at(0).error_code, Code::kPolicyViolation);
+  EXPECT_EQ(topics.at(1).partitions.at(0).error_code, Code::kNone);
+}
+
 TEST_F(KafkaAdmin, TheEndOfATermIsFound) {
   Produce(ProduceOf("t", BatchOf({"a", "b"})));
   const auto ask = [&](int32_t epoch, int32_t current) {
