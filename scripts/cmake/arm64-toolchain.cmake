@@ -4,7 +4,7 @@ set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
 set(CMAKE_SYSROOT ${JANGADA_SYSROOT})
 set(CMAKE_TRY_COMPILE_PLATFORM_VARIABLES JANGADA_SYSROOT)
-set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${JANGADA_SYSROOT})
+set(CMAKE_EXE_LINKER_FLAGS_INIT -B/usr/bin)  # where the cross-compiler finds mold, which links for every processor
 
 # The code generators are this machine's; all else is the target's.
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

@@ -46,22 +46,24 @@ class DataFolderTest(unittest.TestCase):
         self.assertEqual(len({(partition, record.split()[0]) for partition, record in rows}), len(KEYS),
                          "a key is in two partitions")
 
-    def lag(self, programs: pathlib.Path) -> int:
-        return json.loads("".join(self.do(programs, "group", "describe", GROUP, "-o", "json")))["lag_records"]
+    def committed(self, programs: pathlib.Path) -> list[int]:
+        group = json.loads("".join(self.do(programs, "group", "describe", GROUP, "-o", "json")))
+        return [row["committed"] for row in group["partitions"]]
 
     def hand_over(self, first: pathlib.Path, second: pathlib.Path) -> None:
         self.cluster.start(programs=first)
         self.do(first, "topic", "create", "events", "--partitions", "5")
         self.write(first)
         self.do(first, "consume", "events", "--group", GROUP)
-        consumed = len(self.written)
+        committed = self.committed(first)
+        self.assertGreaterEqual(sum(committed), len(self.written))
         for end, programs in ((self.cluster.kill, second), (self.cluster.stop, first)):
             end(1)
             self.cluster.start(programs=programs)
             self.write(programs)
             for reader in (first, second):
                 self.check(reader)
-            self.assertEqual(self.lag(programs), len(self.written) - consumed)
+            self.assertEqual(self.committed(programs), committed)
         self.assertNotRegex(self.cluster.members[1].log.read_text(), r"(?m)^\S+ error |damage")
 
     def test_a_folder_of_x86_64_opens_on_arm64_and_again_where_it_came_from(self) -> None:
@@ -76,6 +78,7 @@ class MixedClusterTest(unittest.TestCase):
         cluster = self.enterContext(ClosedCluster())
         cluster.restart(1, ARM64)
         traffic = [self.enterContext(one) for one in named_traffic(cluster)]
+        await_progress(traffic)
         # Two nodes of different kinds commit; the third returns as the other kind, and catches up.
         for node, programs in ((3, ARM64), (1, BIN), (2, ARM64)):
             cluster.kill(node)
