@@ -14,7 +14,7 @@ namespace {
 bool IsWellFormed(const Message& message, const AppendRequest& request) {
   Position previous = request.prev;
   for (const Entry& entry : request.entries) {
-    if (entry.index != previous.index + 1 || entry.term < previous.term) return false;
+    if (!Follows(entry, previous.index) || entry.term < previous.term) return false;
     if (entry.type == EntryType::kMembership && !DecodeMembership(entry.payload.view())) {
       return false;
     }
@@ -45,7 +45,7 @@ FollowerState& Raft::Follow(const Message& from_leader) {
 void Raft::HandleAppendRequest(const Message& message, AppendRequest& request) {
   if (!IsWellFormed(message, request)) return Drop();
   FollowerState& follower = Follow(message);
-  const Index end = request.prev.index + request.entries.size();
+  const Index end = request.entries.empty() ? request.prev.index : request.entries.back().index;
   if (end <= log_.commit()) {
     // What is committed here is in every later leader's log (Leader Completeness).
     Verified(follower, log_.commit());
@@ -53,9 +53,9 @@ void Raft::HandleAppendRequest(const Message& message, AppendRequest& request) {
   }
   if (request.prev.index < log_.terms().base().index) {
     // The front of it is covered by the snapshot already.
-    const auto known = log_.terms().base().index - request.prev.index;
-    request.entries.erase(request.entries.begin(),
-                          request.entries.begin() + static_cast<std::ptrdiff_t>(known));
+    const Index base = log_.terms().base().index;
+    std::erase_if(request.entries, [base](const Entry& entry) { return entry.index <= base; });
+    request.entries.front().BeginAfter(base);
   } else if (!log_.terms().Contains(request.prev)) {
     Send(message.from, AppendReply{.rejected = request.prev.index,
                                    .hint = log_.terms().LastAtMost(request.prev),
@@ -83,10 +83,14 @@ void Raft::AppendFromLeader(std::vector<Entry>& entries) {
   auto entry = entries.begin();
   while (entry != entries.end() && log_.terms().Contains(entry->position())) ++entry;
   if (entry == entries.end()) return;
-  if (entry->index <= log_.last().index) {
-    log_.Truncate(entry->index - 1);
-    memberships_.KeepUpTo(entry->index - 1);
-    std::erase_if(next_.entries, [&](const Entry& e) { return e.index >= entry->index; });
+  if (entry->span > 1) {  // of a gap, too, this log keeps the indices that it has with that term
+    const Position held = log_.terms().LastAtMost(entry->position());
+    if (held.term == entry->term) entry->BeginAfter(held.index);
+  }
+  if (const Index first = entry->first_index(); first <= log_.last().index) {
+    log_.Truncate(first - 1);
+    memberships_.KeepUpTo(first - 1);
+    std::erase_if(next_.entries, [first](const Entry& e) { return e.index >= first; });
   }
   for (; entry != entries.end(); ++entry) {
     if (entry->type == EntryType::kMembership) {
@@ -158,9 +162,10 @@ void Raft::HandleInstallSnapshot(const Message& message, InstallSnapshot& snapsh
   // were any, what is on disk behind them is not the log's continuation, so the disk keeps nothing.
   const size_t covered = std::erase_if(
       next_.entries, [&](const Entry& e) { return !keep_suffix || e.index <= last.index; });
+  const bool cuts_gap = !next_.entries.empty() && next_.entries.front().BeginAfter(last.index);
   next_.install = Ready::Install{.meta = snapshot.meta,
                                  .data = std::move(snapshot.data),
-                                 .keep_suffix = keep_suffix && covered == 0};
+                                 .keep_suffix = keep_suffix && covered == 0 && !cuts_gap};
   Verified(follower, last.index);
   LearnCommit(follower, last.index, last.index);
 }

@@ -28,7 +28,7 @@ void Raft::CheckInvariants() {
   CHECK_LE(memberships_.InForce().index, log_.last().index);
   if (!next_.entries.empty()) {  // R5
     CHECK_EQ(next_.entries.back().index, log_.last().index);
-    CHECK_EQ(next_.entries.front().index + next_.entries.size() - 1, log_.last().index);
+    CHECK_LE(next_.entries.front().index + next_.entries.size() - 1, log_.last().index);
   }
 
   if (IsDamaged()) CHECK(role() == Role::kFollower);  // R4

@@ -16,8 +16,8 @@ LogPositions::LogPositions(TermHistory terms, Index applied)
   CHECK_LE(applied, terms_.last().index);
 }
 
-Position LogPositions::Append(Term term) {
-  terms_.Append(term);
+Position LogPositions::Append(Term term, Index count) {
+  terms_.Append(term, count);
   return terms_.last();
 }
 

@@ -24,7 +24,7 @@ class LogPositions {
   Index handed_out() const { return handed_out_; }
   Index applied() const { return applied_; }
 
-  Position Append(Term term);
+  Position Append(Term term, Index count = 1);
   /// Makes the log end with `index`; what was synced beyond, or is being synced, counts no more.
   /// REQUIRES: commit() <= index.
   void Truncate(Index index);

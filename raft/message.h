@@ -29,6 +29,8 @@ struct AppendRequest {
   Position prev{};
   std::vector<Entry> entries;
   Index commit = 0;
+  /// The shell's, where entries were cleaned: a checkpoint that covers them.
+  Bytes checkpoint{};
 };
 
 /// What every answer of a damaged replica says, until its leader tells it that it holds again what

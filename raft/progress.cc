@@ -32,7 +32,7 @@ size_t Progress::BytesLeft(const Window& window) const {
 void Progress::Sent(Index last, size_t bytes, Ticks now) {
   if (!ordered_.has_value()) return;
   const IndexRange order = *ordered_;
-  if (last + 1 < order.first || last > std::max(order.last, order.first - 1)) return;
+  if (last + 1 < order.first || (order.empty() && last >= order.first)) return;
   ordered_.reset();
   if (!order.empty() && last < order.first) {
     held_ = true;

@@ -188,7 +188,7 @@ void Raft::SetHardState(HardState next) {
 }
 
 Position Raft::AppendEntry(Entry entry) {
-  const Position position = log_.Append(entry.term);
+  const Position position = log_.Append(entry.term, entry.span);
   entry.index = position.index;
   next_.entries.push_back(std::move(entry));
   return position;

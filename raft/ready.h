@@ -26,7 +26,7 @@ struct RoleChange {
 /// them, sends one AppendRequest and calls OnSent with the last index that it attached. An empty
 /// range is sent as it is (a probe, or news of the commit index). If part of the range is gone
 /// (truncated or trimmed) by the time it is read, the shell drops the order and calls OnSent with
-/// first - 1.
+/// first - 1. Of a compacted log, whose gaps take many indices, it may send more than was ordered.
 struct Replicate {
   NodeId to;
   Term term = 0;
@@ -56,7 +56,8 @@ struct ReadGrant {
 struct Ready {
   uint64_t number = 0;  // echoed by Raft::OnPersisted(number); grows by one a Ready
 
-  // 1. Write in one atomic, synced batch. Entries imply truncation from entries.front().index.
+  // 1. Write in one atomic, synced batch. Entries imply truncation from the first one's first
+  // index.
   //    `install` replaces state and log: the suffix after it is kept only if keep_suffix.
   std::optional<HardState> hard_state;
   std::vector<Entry> entries;

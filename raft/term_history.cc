@@ -43,11 +43,10 @@ Position TermHistory::LastAtMost(Position bound) const {
   return base_;
 }
 
-void TermHistory::Append(Term term) {
+void TermHistory::Append(Term term, Index count) {
   CHECK_GE(term, last_.term);
-  ++last_.index;
-  if (runs_.empty() || runs_.back().term != term) runs_.push_back({last_.index, term});
-  last_.term = term;
+  if (runs_.empty() || runs_.back().term != term) runs_.push_back({last_.index + 1, term});
+  last_ = {last_.index + count, term};
 }
 
 void TermHistory::KeepUpTo(Index index) {

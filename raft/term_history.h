@@ -29,8 +29,8 @@ class TermHistory {
   /// or base if there is none: where two logs may agree at best (thesis 3.5, fast backtracking).
   Position LastAtMost(Position bound) const;
 
-  /// REQUIRES: term >= last().term.
-  void Append(Term term);
+  /// Appends `count` entries. REQUIRES: term >= last().term.
+  void Append(Term term, Index count = 1);
   /// Makes the log end with `index`. REQUIRES: base().index <= index.
   void KeepUpTo(Index index);
   /// Forgets entries up to `index`. REQUIRES: base().index <= index <= last().index.

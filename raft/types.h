@@ -34,14 +34,17 @@ enum class EntryType : uint8_t {
   kMembership = 1,  // payload: EncodeMembership()
   kRecords = 2,     // payload: one Kafka RecordBatch v2; the only type that uses offsets
   kCommand = 3,     // payload: a state machine's own command (trim, controller records, ...)
+  /// Stands for a run of committed entries of one term, none of them a membership, which compaction
+  /// has removed. No payload. From kCompactionFeatureLevel on.
+  kGap = 4,
 };
 
 inline constexpr int64_t kUnassignedOffset = -1;
 
-/// One entry of the log. The core reads index, term, type, the payload's size and (for kMembership)
-/// the payload; everything else passes by it unopened.
+/// One entry of the log. The core reads index, span, term, type, the payload's size and (for
+/// kMembership) the payload; everything else passes by it unopened.
 struct Entry {
-  Index index = 0;
+  Index index = 0;  // of a gap: its last
   Term term = 0;
   EntryType type = EntryType::kNoop;
   /// Offset of the first record, and for entries without records the offset that comes next, so
@@ -54,17 +57,33 @@ struct Entry {
   /// Crc32c(payload) where this node knows it without reading the payload again, else 0. It is no
   /// part of the entry's value and is not sent to other nodes.
   uint32_t payload_crc = 0;
+  /// How many indices it stands for: 1, but for a gap. A gap does not say at which offset it
+  /// begins, so its front can be cut off anywhere, and its end nowhere.
+  Index span = 1;
 
+  Index first_index() const { return index + 1 - span; }
+  /// Cuts the indices up to `before` off a gap. False: it has none. REQUIRES: before < index.
+  bool BeginAfter(Index before) {
+    if (first_index() > before) return false;
+    span = index - before;
+    return true;
+  }
   Position position() const { return {index, term}; }
   /// What the entry counts for in windows and batches, in bytes.
   size_t size() const { return kOverhead + payload.size(); }
   friend bool operator==(const Entry& a, const Entry& b) {
     return a.position() == b.position() && a.type == b.type && a.base_offset == b.base_offset &&
-           a.record_count == b.record_count && a.payload == b.payload;
+           a.record_count == b.record_count && a.payload == b.payload && a.span == b.span;
   }
 
   static constexpr size_t kOverhead = 32;
 };
+
+/// Whether `entry` begins right after index `before`, and takes one index unless it is a gap.
+inline bool Follows(const Entry& entry, Index before) {
+  return entry.index > before && entry.index - before == entry.span &&
+         (entry.span == 1 || entry.type == EntryType::kGap);
+}
 
 /// What must survive a restart before any answer leaves (Raft, figure 2). One atomic record.
 struct HardState {

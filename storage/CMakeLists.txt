@@ -3,7 +3,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(JANGADA_CODECS REQUIRED IMPORTED_TARGET GLOBAL liblz4 libzstd zlib)
 jangada_library(jangada_record_batch
   SOURCES record_batch/blank.cc record_batch/builder.cc record_batch/codec.cc record_batch/marker.cc
-    record_batch/record_batch.cc record_batch/records.cc
+    record_batch/record_batch.cc record_batch/records.cc record_batch/thin.cc
   PUBLIC jangada_base
   PRIVATE PkgConfig::JANGADA_CODECS snappy)
 
@@ -22,13 +22,22 @@ jangada_library(jangada_storage
     rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
     rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/row_salvage.cc
-    rocks/load.cc rocks/log_syncer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
+    rocks/entries/log_rewriter.cc rocks/entries/row_cursor.cc rocks/entries/stretch_window.cc
+    rocks/load.cc rocks/log_syncer.cc rocks/replacer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
     rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc
     rocks/space/damaged_stores.cc rocks/space/deleted_keys.cc rocks/space/entry_mover.cc rocks/space/segment_census.cc
     rocks/space/segment_eraser.cc rocks/space/segment_reclaimer.cc rocks/space/segment_tidier.cc
     rocks/space/space_reclaimer.cc rocks/space/store_erasure.cc rocks/space/table_eraser.cc
   PUBLIC jangada_raft jangada_thread_executor
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)
+
+# Compaction of one log, over any LogStore.
+find_package(OpenSSL 3 REQUIRED COMPONENTS Crypto)
+jangada_library(jangada_cleaner
+  SOURCES cleaner/cleaned_entries.cc cleaner/cleaner.cc cleaner/cleaning_pass.cc cleaner/entry_rewriter.cc
+    cleaner/folder_scratch.cc cleaner/key_hasher.cc cleaner/key_scan.cc cleaner/survivors.cc
+  PUBLIC jangada_storage
+  PRIVATE jangada_record_batch OpenSSL::Crypto)
 
 # Whose folder it is: identity, lock, format version.
 jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base PRIVATE jangada_log)

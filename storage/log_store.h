@@ -40,6 +40,17 @@ Result<Checkpoint> DecodeCheckpoint(std::string_view bytes);
 /// An encoded membership that does not decode has a version of its own that is not known here.
 bool IsNewerMembership(std::string_view bytes);
 
+/// The last pass of the cleaner that this replica has finished. It is never sent with the log.
+struct CleanedMark {
+  int64_t clean_point = 0;  // no superseded and no aborted record is left below it
+  /// The first tombstone or marker below that which a later delete horizon removes; -1: none.
+  int64_t first_expiring = -1;
+  int64_t ended_ms = 0;  // since 1970; 0: there was no pass
+  int64_t duration_ms = 0;
+  int64_t removed_records = 0;
+  friend bool operator==(const CleanedMark&, const CleanedMark&) = default;
+};
+
 /// One group's part of an atomic, synced write. The steps happen in the order of the fields.
 struct GroupWrite {
   GroupId group;
@@ -57,23 +68,29 @@ struct GroupWrite {
     bool keep_suffix = false;
   };
   std::optional<Install> install;
-  /// Truncates from entries.front().index on, then appends. Indices are consecutive and join the
-  /// log.
+  /// Truncates from entries.front().first_index() on, which is not inside a gap, then appends.
+  /// Indices are consecutive and join the log.
   std::vector<raft::Entry> entries;
   /// A checkpoint of our own; replaces the older one. May be ahead of nothing: its last entry is on
   /// disk.
   std::optional<Checkpoint> checkpoint;
-  /// Entries below this index are dropped (0: none). REQUIRES: a checkpoint at or after trim_below
-  /// - 1.
+  /// Entries below this index are dropped (0: none); a gap may lose its front so. REQUIRES: a
+  /// checkpoint at or after trim_below - 1.
   raft::Index trim_below = 0;
   /// The repair of a damaged group is complete: the mark that makes `damaged` true goes.
   bool clear_damaged = false;
   /// This write drops entries that the replica had acknowledged: it is `damaged` from then on.
   bool marks_damaged = false;
+  std::optional<CleanedMark> cleaned;
   /// A write of its own, without the fields above: each entry takes the place of the one with its
   /// index and term, whose offsets it keeps; its payload may be another. Where the log no longer
-  /// holds that one it changes nothing, so the write needs no order among the group's others.
-  /// Indices ascend.
+  /// holds that one, or holds a gap there, it changes nothing, so the write needs no order among
+  /// the group's others. Indices ascend.
+  ///
+  /// A gap takes the place of all entries in its span that the log holds, sound or damaged, and
+  /// becomes one with the gaps that it overlaps. Their aborted transactions go with the markers.
+  /// Where the log does not hold the gap's position it changes nothing. A full disk admits the
+  /// write as long as it has room for it.
   std::vector<raft::Entry> replacements;
 };
 
@@ -93,6 +110,7 @@ struct GroupState {
   /// With `damaged`: hard_state, too, may be older than what this replica once told, for the newest
   /// writes of the store are gone, or the group itself was. As durable as the mark.
   bool forgot_votes = false;
+  CleanedMark cleaned = {};
 
   /// Nothing was ever written of it.
   bool IsEmpty() const {
@@ -114,8 +132,8 @@ struct SparseRow {
   int64_t base_offset = 0;
   raft::Index index = 0;
   int64_t max_timestamp_ms = -1;  // over all records from the log's start up to the next row
-  int64_t bytes_before =
-      0;  // Entry::size() of all entries since the group was made, before this row's
+  /// Entry::size() of the entries before this row's, as they are now, from an arbitrary origin.
+  int64_t bytes_before = 0;
 };
 
 /// An aborted transaction that has records in a log. The store derives it from the marker.
@@ -166,11 +184,12 @@ class LogStore {
   // ---- read; answers are at most `max_bytes` but at least one entry, where there is one ----
   /// Entries first..last, or a prefix of them. kNotFound: `first` was trimmed, or is not yet
   /// synced. kDataCorrupt: the first entry is damaged, and is in `damage()` now. Nothing else
-  /// changes.
+  /// changes. A gap is cut to begin at `first`; the last entry may be one that ends beyond `last`.
   virtual void Read(GroupId group, raft::IndexRange range, size_t max_bytes, Executor& reply_to,
                     Callback<Result<std::vector<raft::Entry>>> done) = 0;
-  /// From the kRecords entry that holds `offset` on, kRecords entries only, up to index `last`.
-  /// Empty when no such entry exists up to `last`; kOffsetOutOfRange when it was trimmed.
+  /// From the first kRecords entry that ends after `offset` on, kRecords entries only, up to index
+  /// `last`. Empty when no such entry exists up to `last`; kOffsetOutOfRange when the entry or gap
+  /// that held the offset was trimmed.
   virtual void ReadOffset(GroupId group, int64_t offset, raft::Index last, size_t max_bytes,
                           Executor& reply_to, Callback<Result<std::vector<raft::Entry>>> done) = 0;
   /// The first record whose timestamp is at or after `timestamp_ms`, among entries up to index

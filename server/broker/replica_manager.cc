@@ -73,6 +73,7 @@ ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState>
                              .interval_us = config.raft.heartbeat_ms * 1000},
       .date = &context_.date,
       .peer_levels = context_.peer_levels,
+      .cleaner = context_.cleaner,
       .max_elections = context_.base.replica.max_elections};
   for (size_t i = 0; i < shards; ++i) {
     options.batched_heartbeats.shard = static_cast<uint32_t>(i);

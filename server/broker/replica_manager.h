@@ -31,6 +31,7 @@ class ReplicaManager final : public LocalReplicas {
     /// simulator makes windows small with it.
     PartitionOptions base;
     const PeerLevels* peer_levels = nullptr;  // see ReplicaContext
+    storage::Cleaner* cleaner = nullptr;      // likewise
   };
 
   /// `loaded`: what the store found at start.

@@ -67,6 +67,7 @@ class ShardReplicas final : public ReplicaObserver {
     BatchedHeartbeats::Options batched_heartbeats;
     const ClusterClock* date = nullptr;       // the node's; see ReplicaContext
     const PeerLevels* peer_levels = nullptr;  // likewise
+    storage::Cleaner* cleaner = nullptr;      // likewise
     /// Elections at a time, and handovers of a drain; nullopt: the default.
     std::optional<size_t> max_elections = {};
   };

@@ -45,6 +45,37 @@ struct HoldingTransaction {
   }
 };
 
+/// How far a compacted partition is cleaned.
+struct CompactionView {
+  int64_t clean_point = 0;         // every replica is to clean below it
+  int64_t cleaned_here = 0;        // the leader has
+  int64_t cleaned_everywhere = 0;  // every member has
+  int64_t delete_horizon = 0;      // tombstones and markers below it go
+  int64_t dirty_bytes = 0;         // from the clean point on, at the leader's last look
+  int64_t log_bytes = 0;
+  /// Of the slowest member that answers, on its way to the clean point; 1000: it is there.
+  int32_t progress_permille = 0;
+  /// How long the leader's copy has been waiting for its pass, or in it; 0: none is due.
+  int64_t pending_ms = 0;
+  // The leader's last pass.
+  int64_t last_pass_ms = 0;  // its end, since 1970; 0: there was none
+  int64_t last_pass_duration_ms = 0;
+  int64_t last_pass_removed_records = 0;
+  /// Members that have not cleaned up to the clean point, and of those the ones that do not answer.
+  /// They hold back the delete horizon.
+  std::vector<NodeId> waiting_for = {};
+  std::vector<NodeId> absent = {};
+  /// Why a member's last pass failed, which is tried again; empty: none did.
+  std::string failure = {};
+  NodeId failed_node = {};
+  static void Fields(auto& m, auto& v) {
+    v(m.clean_point), v(m.cleaned_here), v(m.cleaned_everywhere), v(m.delete_horizon);
+    v(m.dirty_bytes), v(m.log_bytes), v(m.progress_permille), v(m.pending_ms), v(m.last_pass_ms);
+    v(m.last_pass_duration_ms), v(m.last_pass_removed_records), v(m.waiting_for), v(m.absent);
+    v(m.failure), v(m.failed_node);
+  }
+};
+
 /// One partition as its leader sees it, or, where nobody leads, what this node knows of it.
 struct PartitionView {
   TopicPartition where;
@@ -58,10 +89,11 @@ struct PartitionView {
   int64_t high_watermark = 0;
   bool reassigning = false;
   std::vector<HoldingTransaction> holding = {};  // the oldest, or none
+  std::vector<CompactionView> compaction = {};   // one where the topic is compacted
   static void Fields(auto& m, auto& v) {
     v(m.where.topic), v(m.where.partition), v(m.group), v(m.desired_replicas), v(m.leader);
     v(m.leader_epoch), v(m.from_leader), v(m.replicas), v(m.log_start_offset);
-    v(m.high_watermark), v(m.reassigning), v.Trailing(m.holding);
+    v(m.high_watermark), v(m.reassigning), v.Trailing(m.holding), v.Trailing(m.compaction);
   }
 };
 

@@ -125,6 +125,11 @@ struct Config {
     int64_t erase_within_hours = 24;
   } storage;
 
+  struct Compaction {
+    int64_t max_bytes_per_second = 128 << 20;
+    int64_t memory_bytes = 48 << 20;
+  } compaction;
+
   struct Trash {
     int64_t retention_ms = 86'400'000;
     /// kAuto: 10 GiB or 10 % of the file system, whichever is less.

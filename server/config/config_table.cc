@@ -302,6 +302,14 @@ std::vector<Option> StorageRows() {
        "How soon the bytes of purged, trimmed and expired records are gone from every file of the "
        "node. `jangada node erase` does it now.",
        FIELD(storage.erase_within_hours), 1, 8'760},
+      {"compaction.max_bytes_per_second", "bytes",
+       "How fast the node reads and rewrites compacted topics. 0: no limit.",
+       FIELD(compaction.max_bytes_per_second), 0, kTiB},
+      {"compaction.memory_bytes", "bytes",
+       "The cleaner's memory for keys; what does not fit goes to scratch files. The default "
+       "shrinks "
+       "to 1/32 of the node's memory.",
+       FIELD(compaction.memory_bytes), kMiB, kTiB},
       {"trash.retention_ms", "ms",
        "How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics "
        "at once. The same on all nodes.",

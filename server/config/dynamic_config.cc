@@ -15,6 +15,8 @@ namespace {
 
 constexpr auto kDynamicKeys = std::to_array<std::string_view>({
     "cluster.finalize_upgrade_after_minutes",
+    "compaction.max_bytes_per_second",
+    "groups.consumer_session_timeout_ms",
     "groups.initial_rebalance_delay_ms",
     "groups.max_members",
     "groups.max_session_timeout_ms",

@@ -18,6 +18,7 @@ constexpr KafkaName kNames[] = {
     {"controller.quorum.election.timeout.ms", kOption, "raft.election_timeout_ms"},
     {"controller.quorum.voters", kOption, "cluster.seed_nodes"},
     {"default.replication.factor", kOption, "kafka.default_replicas"},
+    {"group.consumer.session.timeout.ms", kOption, "groups.consumer_session_timeout_ms"},
     {"group.initial.rebalance.delay.ms", kOption, "groups.initial_rebalance_delay_ms"},
     {"group.max.session.timeout.ms", kOption, "groups.max_session_timeout_ms"},
     {"group.max.size", kOption, "groups.max_members"},

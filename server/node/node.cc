@@ -30,6 +30,7 @@
 #include "server/node/identity/rollback_guard.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/kafka_listeners.h"
+#include "server/node/node_cleaner.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
 #include "server/node/node_tls.h"
@@ -145,6 +146,7 @@ struct Node::Impl {
   std::unique_ptr<SavedIdentity> identity;
   std::unique_ptr<RollbackGuard> rollback_guard;
   ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
+  std::unique_ptr<NodeCleaner> cleaner;              // stops before the store goes
   std::unique_ptr<storage::RocksLogStore> store;
   std::unique_ptr<ThreadExecutor> writer;  // stops before the store goes
   std::unique_ptr<security::Security> security;
@@ -183,6 +185,7 @@ Node::Impl::~Impl() {
 
 void Node::Impl::StopShards() {
   for (const auto& shard : shards) shard->Stop();
+  if (cleaner) cleaner->Stop();
 }
 
 Status Node::Impl::OpenDisk() {
@@ -213,6 +216,8 @@ Status Node::Impl::OpenDisk() {
   options.write_buffer_bytes =
       std::min(options.write_buffer_bytes, static_cast<size_t>(allowance.memory_bytes / 64));
   TRY_ASSIGN(store, storage::RocksLogStore::Open(options, *writer));
+  cleaner = std::make_unique<NodeCleaner>(config.compaction, allowance.memory_bytes, *store,
+                                          options.path);
   return {};
 }
 
@@ -253,7 +258,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
           },
       .commit = Commit(),
       .upkeep_memory = {.scrub = NoteIn(storage::DataFolder::kScrubFile),
-                        .erased = NoteIn(storage::DataFolder::kErasedFile)}};
+                        .erased = NoteIn(storage::DataFolder::kErasedFile)},
+      .cleaner = &cleaner->cleaner()};
   for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     shards.back()->SetEndOfTurn([this] { transport->Flush(); });
@@ -285,6 +291,7 @@ void Node::Impl::Reconfigure(const Config& before, const Config& now) {
   // Only on a change, so that `jangada log-level` outlasts changes of other options.
   if (now.log.level != before.log.level) CHECK(ChangeLogLevel(now.log.level).ok());
   store->SetMinFreeBytes(MinFreeBytes(now));
+  cleaner->cleaner().SetMaxBytesPerSecond(now.compaction.max_bytes_per_second);
   self_check->OnConfig(now);
   SetTopicDefaults(now.kafka, kafka_dispatcher->shared());
   kafka_listener->SetConnectionLimits(now.kafka.max_connections,

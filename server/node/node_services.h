@@ -54,6 +54,7 @@ class NodeServices final : public ReplicasObserver,
     std::function<void(const ClusterMetadata&)> on_current_metadata = {};
     std::string_view commit = {};  // of the program, for the other nodes
     Upkeep::Memory upkeep_memory = {};
+    storage::Cleaner* cleaner = nullptr;  // see ReplicaContext
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end

@@ -1,11 +1,12 @@
 # A replicated log of records.
 jangada_library(jangada_partition
-  SOURCES fetch_waiters.cc open_transactions.cc participant.cc partition.cc partition_acknowledge.cc
+  SOURCES cleaning_survey.cc compaction_state.cc compactor.cc dirt_gauge.cc partition_compaction.cc
+          fetch_waiters.cc open_transactions.cc participant.cc partition.cc partition_acknowledge.cc
           partition_append.cc partition_followers.cc partition_losses.cc partition_read.cc partition_retention.cc partition_state.cc
           partition_transactions.cc partition_waiting.cc producers.cc refusing_topics.cc retention.cc
           timestamp_limits.cc unknown_producers.cc
   PUBLIC jangada_replication jangada_cluster
-  PRIVATE jangada_record_batch jangada_log)
+  PRIVATE jangada_cleaner jangada_record_batch jangada_log)
 
 # What the gRPC API makes of a fetch.
 jangada_library(jangada_visible_batches

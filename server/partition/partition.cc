@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/partition/compactor.h"
 #include "storage/markers.h"
 
 namespace jangada::server {
@@ -35,6 +36,12 @@ class Partition::Machine final : public StateMachine {
   Bytes EncodeState() const override { return partition_.state_.Encode(); }
   bool AppliedEverything() const override { return !stuck_; }
   int64_t log_start_offset() const override { return partition_.state_.log_start_offset(); }
+  CleanPoints clean_points() const override { return partition_.state_.compaction().points(); }
+  Result<CleanPoints> CleanPointsIn(std::string_view state, int64_t next_offset) const override {
+    PartitionState decoded(partition_.options_.max_producers);
+    TRY(decoded.Restore(state, next_offset, 0));
+    return decoded.compaction().points();
+  }
   Status RestoreState(std::string_view state, int64_t next_offset,
                       int64_t log_start_offset) override {
     return partition_.state_.Restore(state, next_offset, log_start_offset);
@@ -102,6 +109,7 @@ void Partition::OnLeaderReady() {
   retention_due_ms_ = undated_to_ = 0;
   ArmRetention();
   ArmExpiry();
+  UpdateCompactor();
   participant_.OnLeaderReady(state_.transactions());
   recent_aborts_.BeginAt(state_.last_abort_offset() + 1);
   // The first leader's first entry is the first of all.
@@ -113,6 +121,7 @@ void Partition::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(retention_timer_, 0));
   context_.executor.Cancel(std::exchange(expiry_timer_, 0));
   idle_producers_.Clear();
+  compactor_.reset();
   ForgetFlights();
   participant_.OnLeadershipLost();
   recent_aborts_.BeginAt(0);
@@ -138,6 +147,7 @@ void Partition::Remove(Callback<Status> done) {
 
 void Partition::UpdateConfig(const TopicConfig& config) {
   config_ = config;
+  UpdateCompactor();
   retention_due_ms_ = 0;
   appended_since_check_ = true;
 }
@@ -158,6 +168,7 @@ ReplicaCounters Partition::counters() const {
 ReplicaVitals Partition::vitals() const {
   ReplicaVitals vitals = replica_.vitals();
   vitals.waiting_fetches = waiters_.fetches.size() + stable_waiters_.fetches.size();
+  if (compactor_ != nullptr) vitals.dirty_bytes = compactor_->dirty_bytes();
   return vitals;
 }
 
@@ -166,6 +177,12 @@ PartitionGauges Partition::gauges() const {
   gauges.log_start_offset = log_start_offset();
   gauges.high_watermark = high_watermark();
   gauges.last_stable_offset = last_stable_offset();
+  gauges.compacted = config_.compacts;
+  if (gauges.compacted) {
+    const ReplicaVitals now = vitals();
+    gauges.dirty_bytes = now.dirty_bytes;
+    gauges.last_cleaned_ms = now.last_cleaned_ms;
+  }
   return gauges;
 }
 
@@ -178,6 +195,7 @@ PartitionView Partition::View() const {
                             .last_stable_offset = last_stable_offset(),
                             .start_ms = oldest->begun.start_ms});
   }
+  if (compactor_ != nullptr) view.compaction.push_back(compactor_->View());
   return view;
 }
 

@@ -1,8 +1,8 @@
 // Partition: one partition of a topic on this node: a Replica whose state machine gives records
-// offsets from 0 without holes. Producers append batches, consumers read below the high watermark,
-// and what is removed (retention, DeleteRecords) is removed by replicated decisions. Only the ready
-// leader serves: it leads, and this term's no-op is committed and applied. A follower serves only
-// fetches that allow it (partition_followers.cc).
+// offsets from 0 without holes; compaction may remove records later. Producers append batches,
+// consumers read below the high watermark, and what is removed (retention, DeleteRecords) is
+// removed by replicated decisions. Only the ready leader serves: it leads, and this term's no-op is
+// committed and applied. A follower serves only fetches that allow it (partition_followers.cc).
 //
 // All calls on the shard that owns it; each ends in one call of its `done`, there too, possibly
 // before it returns. A `done` must not destroy the partition. Errors of all calls: kNotLeader
@@ -11,8 +11,8 @@
 // Its functions stand in partition.cc (life, the state machine's events), partition_append.cc
 // (records in), partition_waiting.cc (those that must wait for it), partition_transactions.cc
 // (those that wait for a coordinator, and what is known of transactions), partition_read.cc
-// (records and offsets out), partition_retention.cc (what is removed) and partition_losses.cc (what
-// is given up).
+// (records and offsets out), partition_retention.cc (what is removed), partition_compaction.cc and
+// partition_losses.cc (what is given up).
 #pragma once
 
 #include <cstdint>
@@ -40,6 +40,8 @@
 #include "server/replication/replicated_log.h"
 
 namespace jangada::server {
+
+class Compactor;
 
 struct PartitionOptions {
   TopicPartition where;
@@ -158,6 +160,9 @@ class Partition final : public ReplicatedLog {
     /// Where a follower may serve: Replica::log_generation() when the fetch came.
     std::optional<uint64_t> follower_log = {};
     int64_t catch_up_until_us = 0;  // a follower waits for the offset until then; 0: not begun
+    // Of the replica's cleaning, when the entries were asked for.
+    int64_t cleaned = 0;
+    uint64_t revision = 0;
     bool IsAbandoned() const { return abandoned != nullptr && abandoned->cancelled(); }
   };
   /// The long polls at one end of the log: the high watermark, or the last stable offset.
@@ -257,6 +262,11 @@ class Partition final : public ReplicatedLog {
   void ArmExpiry();
   void CheckProducers();
 
+  // ---- partition_compaction.cc ----
+  void UpdateCompactor();
+  bool MayHaveLostAborts(const Fetch& fetch) const;
+  void ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak best, ListDone done);
+
   // ---- partition_losses.cc ----
   /// GiveUpLost, once the store has done the writes before: the answer promises readable offsets.
   void GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done);
@@ -317,6 +327,7 @@ class Partition final : public ReplicatedLog {
   int64_t retention_due_ms_ = 0;     // by the wall clock; before it nothing is old enough
   int64_t undated_to_ = 0;           // no record that is left below it says how old it is
   bool appended_since_check_ = true;
+  std::unique_ptr<Compactor> compactor_;  // while it leads a compacted topic
 
   std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
   Replica replica_;  // last: it calls the machine, which uses all of the above

@@ -7,6 +7,16 @@
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server {
+namespace {
+
+Error Keyless(int32_t place) {
+  return {ErrorCode::kInvalidArgument,
+          "record " + std::to_string(place) +
+              " of the batch has no key, and the topic is compacted: nothing was written; give "
+              "each record a key"};
+}
+
+}  // namespace
 
 Error Partition::Overtaken() {
   return {ErrorCode::kUnavailable,
@@ -18,6 +28,7 @@ void Partition::Append(ProduceRequest request, ProduceDone done) {
   const Status ready = replica_.CheckReadyLeader();
   if (!ready.ok() && !IsPassing(ready.error())) return done(ready.error());
   storage::StampCheck stamps = StampsToCheck(config_, context_.DateMs());
+  stamps.needs_keys = config_.compacts;
   const auto header = storage::ValidateBatch(
       request.batch.view(), {.max_batch_bytes = static_cast<size_t>(config_.max_message_bytes)},
       /*decompress=*/true, &stamps);
@@ -45,9 +56,14 @@ void Partition::Append(ProduceRequest request, ProduceDone done) {
   valid.call =
       std::make_shared<ProduceCall>(context_.executor, request.timeout_us, std::move(done));
   const bool mistimed = !stamps.found.empty();
-  if (ready.ok() && valid.producer && (mistimed || !waiting_.empty())) {
+  if (ready.ok() && valid.producer && (mistimed || !stamps.keyless.empty() || !waiting_.empty())) {
     const auto verdict = in_flight_.Check(state_.producers(), *valid.producer);
     if (verdict.ok() && AnswerKnown(valid, *verdict)) return;
+  }
+  if (!stamps.keyless.empty()) {
+    if (request.keyless != nullptr) *request.keyless = stamps.keyless;
+    refusing_topics::OnRefused(where_.topic, ErrorCode::kInvalidArgument, context_.DateMs());
+    return valid.call->Answer(Keyless(stamps.keyless.front()));
   }
   if (mistimed) {
     if (request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/partition/partition.h"
+#include "storage/cleaner/cleaned_entries.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::server {
@@ -67,6 +68,8 @@ void Partition::StartFetch(Fetch fetch) {
   const bool wants_nothing = fetch.max_bytes == 0 && !fetch.at_least_one_batch;
   if (wants_nothing) return AnswerFetch(std::move(fetch), {});
   if (fetch.offset >= EndFor(fetch)) return OnFetched(std::move(fetch), std::vector<raft::Entry>());
+  fetch.cleaned = replica_.cleaning().mark().clean_point;
+  fetch.revision = replica_.cleaning().revision();
   const int64_t offset = fetch.offset;
   const size_t max_bytes = fetch.max_bytes;
   replica_.ReadOffset(offset, max_bytes,
@@ -98,8 +101,15 @@ void Partition::OnFetched(Fetch fetch, Result<std::vector<raft::Entry>> read) {
   const int64_t end = EndFor(fetch);
   if (fetch.offset >= end) read->clear();
   while (!read->empty() && read->back().base_offset >= end) read->pop_back();
+  // Some clients ask for ever where a thinned batch has no record for them.
+  if (!read->empty() && storage::EndOfRecords(read->front()) <= fetch.offset) {
+    fetch.offset = EndOf(read->front());
+    read->erase(read->begin());
+    if (read->empty()) return StartFetch(std::move(fetch));
+  }
   const size_t bytes = PayloadBytes(*read);
-  const bool at_end = read->empty() ? fetch.offset >= end : EndOf(read->back()) >= end;
+  const bool has_gaps = state_.compaction().points().clean_point > 0;
+  const bool at_end = read->empty() ? fetch.offset >= end || has_gaps : EndOf(read->back()) >= end;
   const bool may_wait =
       context_.executor.NowUs() < fetch.deadline_us && !WaitersFor(fetch).fetches.full();
   if (bytes < fetch.min_bytes && at_end && may_wait) {
@@ -165,6 +175,7 @@ void Partition::AnswerWithAborted(Fetch fetch, FetchResult result, int64_t end_o
                 if (!aborted.ok()) {
                   return fetch.done(replica_.IsReadyLeader() ? aborted.error() : AskTheLeader());
                 }
+                if (MayHaveLostAborts(fetch)) return StartFetch(std::move(fetch));
                 for (const storage::AbortedTransaction& one : *aborted) {
                   result.aborted.push_back({one.producer_id, one.first_offset});
                 }
@@ -218,6 +229,12 @@ void Partition::ListMaxTimestamp(ListDone done) {
   const std::optional<TimePeak> peak = state_.latest_peak();
   if (!peak) return done(ListedOffset{});
   const int64_t start = state_.log_start_offset();
+  if (const int64_t clean_point = state_.compaction().points().clean_point;
+      clean_point > std::max(start, peak->base_offset)) {
+    const std::optional<TimePeak> dirty = state_.first_dirty_peak();
+    const int64_t end_offset = dirty ? dirty->base_offset + 1 : state_.high_watermark();
+    return ScanForGreatest(start, end_offset, {}, std::move(done));
+  }
   if (peak->base_offset >= start) return FindGreatest(peak->base_offset, std::move(done));
   // What is left of its batch, if anything, may all be earlier than the next peak.
   FindGreatest(start, [this, alive = std::weak_ptr<bool>(life_), next = state_.next_peak(),

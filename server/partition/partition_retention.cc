@@ -24,6 +24,11 @@ constexpr size_t kJudgedAtOnce = 1 << 20;
 
 void Partition::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  if (config_.compacts && !config_.deletes_old) {
+    return done(Error{ErrorCode::kFailedPrecondition,
+                      "the topic is compacted, and its first records may be the last values of "
+                      "their keys; write tombstones, or set cleanup.policy=compact,delete"});
+  }
   if (offset == kLatestOffset) offset = state_.high_watermark();
   if (offset < 0 || offset > state_.high_watermark()) return done(OutOfRange(offset));
   if (offset <= state_.log_start_offset()) return done(state_.log_start_offset());

@@ -13,12 +13,14 @@ namespace {
 
 constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateWithTransactionsVersion = 2;
+constexpr uint8_t kCompactedStateVersion = 3;
 constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
 constexpr uint8_t kExpireProducers = 2;
 constexpr uint8_t kGiveUp = 3;
 constexpr uint8_t kBeginTransaction = 4;
+constexpr uint8_t kCompact = 5;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -34,12 +36,19 @@ std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   return command;
 }
 
-std::optional<PartitionCommand> DecodeBegin(std::string_view bytes) {
+template <class Command>
+std::optional<PartitionCommand> DecodeFields(std::string_view bytes) {
   fields::Reader in(bytes);
-  BeginTransaction begun;
-  in(begun);
+  Command command;
+  in(command);
   if (!in.AtEnd()) return std::nullopt;
-  return begun;
+  return command;
+}
+
+std::string EncodeFields(const auto& command) {
+  fields::Writer writer;
+  writer(command);
+  return std::move(writer.out);
 }
 
 Error Damaged() {
@@ -68,9 +77,10 @@ Bytes EncodeCommand(const PartitionCommand& command) {
     }
   } else if (const auto* begun = std::get_if<BeginTransaction>(&command)) {
     AppendBig<uint8_t>(&out, kBeginTransaction);
-    fields::Writer writer;
-    writer(*begun);
-    out += writer.out;
+    out += EncodeFields(*begun);
+  } else if (const auto* compact = std::get_if<CompactCommand>(&command)) {
+    AppendBig<uint8_t>(&out, kCompact);
+    out += EncodeFields(*compact);
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -93,7 +103,8 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
     return trim;
   }
   if (kind == kGiveUp) return DecodeGiveUp(in);
-  if (kind == kBeginTransaction) return DecodeBegin(in.Take(in.remaining()));
+  if (kind == kBeginTransaction) return DecodeFields<BeginTransaction>(in.Take(in.remaining()));
+  if (kind == kCompact) return DecodeFields<CompactCommand>(in.Take(in.remaining()));
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();
@@ -167,6 +178,8 @@ void PartitionState::ApplyCommand(const PartitionCommand& command) {
   } else if (const auto* begun = std::get_if<BeginTransaction>(&command)) {
     has_transactions_ = true;
     transactions_.Begin(*begun);
+  } else if (const auto* compact = std::get_if<CompactCommand>(&command)) {
+    compaction_.Apply(*compact, high_watermark_);
   }
 }
 
@@ -204,10 +217,23 @@ std::optional<TimePeak> PartitionState::next_peak() const {
   return peaks_.size() < 2 ? std::nullopt : std::optional(peaks_[1]);
 }
 
+std::optional<TimePeak> PartitionState::first_dirty_peak() const {
+  const int64_t from = std::max(compaction_.points().clean_point, log_start_offset_);
+  for (const TimePeak& peak : peaks_) {
+    if (peak.base_offset >= from) return peak;
+  }
+  return std::nullopt;
+}
+
 // ---- checkpoints ----
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  // A compacted partition's state goes before one of the older forms.
+  if (compaction_.points().clean_point > 0) {
+    AppendBig<uint8_t>(&out, kCompactedStateVersion);
+    AppendSized(&out, EncodeFields(compaction_));
+  }
   AppendBig<uint8_t>(&out, has_transactions_ ? kStateWithTransactionsVersion : kStateVersion);
   AppendUnsignedVarint(&out, epochs_.size());
   for (const EpochStart& epoch : epochs_) {
@@ -241,10 +267,21 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   transactions_ = {};
   records_end_offset_ = next_offset;
   last_abort_offset_ = -1;
+  compaction_ = {};
   if (state.empty()) return Status();
 
   ByteReader in(state);
-  const auto version = in.Big<uint8_t>();
+  auto version = in.Big<uint8_t>();
+  if (version == kCompactedStateVersion) {
+    fields::Reader compacted(in.Sized());
+    compacted(compaction_);
+    const CleanPoints points = compaction_.points();
+    version = in.Big<uint8_t>();
+    if (!in.ok() || !compacted.AtEnd() || points.clean_point <= 0 ||
+        points.clean_point > next_offset || points.delete_horizon > points.clean_point) {
+      return Damaged();
+    }
+  }
   if (version != kStateVersion && version != kStateWithTransactionsVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a partition's checkpoint has format version " + std::to_string(version) +

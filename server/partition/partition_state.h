@@ -15,6 +15,7 @@
 #include "base/compact_queue.h"
 #include "base/result.h"
 #include "raft/types.h"
+#include "server/partition/compaction_state.h"
 #include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
 
@@ -44,9 +45,9 @@ struct GiveUpCommand {
   friend bool operator==(const GiveUpCommand&, const GiveUpCommand&) = default;
 };
 /// BeginTransaction: from kTransactionsFeatureLevel on.
-using PartitionCommand =
-    std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction>;
-static_assert(std::variant_size_v<PartitionCommand> == 4,
+using PartitionCommand = std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand,
+                                      BeginTransaction, CompactCommand>;
+static_assert(std::variant_size_v<PartitionCommand> == 5,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
@@ -101,6 +102,7 @@ class PartitionState {
   int64_t last_abort_offset() const { return last_abort_offset_; }
   const Producers& producers() const { return producers_; }
   const OpenTransactions& transactions() const { return transactions_; }
+  const CompactionState& compaction() const { return compaction_; }
   /// The term that wrote `offset`; 0 when it was trimmed or is not there.
   raft::Term EpochOf(int64_t offset) const;
   const std::vector<EpochStart>& epochs() const { return epochs_; }
@@ -116,6 +118,8 @@ class PartitionState {
   std::optional<TimePeak> latest_peak() const;
   /// The same of what comes after that batch.
   std::optional<TimePeak> next_peak() const;
+  /// The first peak that no pass has touched; nullopt: none is known.
+  std::optional<TimePeak> first_dirty_peak() const;
 
   /// Its own, versioned encoding; offsets travel beside it in the checkpoint.
   Bytes Encode() const;
@@ -144,6 +148,8 @@ class PartitionState {
   OpenTransactions transactions_;
   int64_t records_end_offset_ = 0;
   int64_t last_abort_offset_ = -1;
+  // 5. The same until there is a clean point.
+  CompactionState compaction_;
 };
 
 }  // namespace jangada::server

@@ -81,7 +81,9 @@ Result<BatchVerdict> Partition::CheckInTransactions(const ValidBatch& batch,
 
 /// REQUIRES: this replica serves, and `end_offset` is at most the last stable offset.
 void Partition::ReadAborted(int64_t offset, int64_t end_offset, AbortedDone done) {
-  if (replica_.IsReadyLeader() && recent_aborts_.Covers(offset)) {
+  // Only the store knows which markers a pass has removed.
+  if (replica_.IsReadyLeader() && recent_aborts_.Covers(offset) &&
+      offset >= state_.compaction().points().delete_horizon) {
     return done(recent_aborts_.Read(offset, end_offset));
   }
   // The followers alone may have committed a marker: the store knows it once it is synced here.

@@ -14,8 +14,8 @@ namespace jangada::server {
 FetchResult WithoutHiddenBatches(FetchResult fetched, int64_t offset);
 
 /// For a reader that would take a marker for a record, and a hole for damage: `fetched` up to the
-/// first batch of a transaction, with `next_offset` set. kFailedPrecondition where that is the
-/// first of all.
+/// first batch of a transaction, or the first hole, with `next_offset` set. kFailedPrecondition
+/// where that is the first of all.
 Result<FetchResult> BeforeTransactions(FetchResult fetched, int64_t offset);
 
 }  // namespace jangada::server

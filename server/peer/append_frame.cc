@@ -22,6 +22,7 @@ constexpr uint8_t kMessageAppend = LengthTag(7);
 constexpr uint8_t kAppendPrev = LengthTag(1);
 constexpr uint8_t kAppendEntry = LengthTag(2);
 constexpr uint8_t kAppendCommit = VarintTag(3);
+constexpr uint8_t kAppendCheckpoint = LengthTag(4);
 constexpr uint8_t kPositionIndex = VarintTag(1);
 constexpr uint8_t kPositionTerm = VarintTag(2);
 constexpr uint8_t kEntryTerm = VarintTag(1);
@@ -29,6 +30,7 @@ constexpr uint8_t kEntryType = VarintTag(2);
 constexpr uint8_t kEntryBaseOffset = VarintTag(3);
 constexpr uint8_t kEntryRecordCount = VarintTag(4);
 constexpr uint8_t kEntryPayload = LengthTag(5);
+constexpr uint8_t kEntryMoreIndices = VarintTag(6);
 
 uint64_t ZigZag(int64_t value) {
   return static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63);
@@ -123,9 +125,11 @@ void WriteAppend(const raft::AppendRequest& request, Out& out) {
       fields.Number(kEntryBaseOffset, ZigZag(entry.base_offset));
       fields.Number(kEntryRecordCount, static_cast<uint64_t>(entry.record_count));
       fields.Payload(kEntryPayload, entry.payload);
+      fields.Number(kEntryMoreIndices, entry.span - 1);
     });
   }
   out.Number(kAppendCommit, request.commit);
+  out.Payload(kAppendCheckpoint, request.checkpoint);
 }
 
 template <class Out>
@@ -244,6 +248,7 @@ raft::Entry ReadEntry(FrameReader& in) {
   entry.base_offset = UnZigZag(in.Number(kEntryBaseOffset));
   entry.record_count = static_cast<int32_t>(in.Number(kEntryRecordCount, INT32_MAX));
   entry.payload = in.Payload(kEntryPayload, entry.type == raft::EntryType::kRecords);
+  entry.span = in.Number(kEntryMoreIndices) + 1;
   return entry;
 }
 
@@ -256,12 +261,13 @@ raft::AppendRequest ReadAppend(FrameReader& in) {
   while (in.Message(kAppendEntry, [&] { request.entries.push_back(ReadEntry(in)); })) {
   }
   request.commit = in.Number(kAppendCommit);
+  request.checkpoint = in.Payload(kAppendCheckpoint, /*may_share=*/false);
   return request;
 }
 
 bool IsWellFormed(const raft::Entry& entry) {
   const int32_t count = entry.record_count;
-  return entry.type <= raft::EntryType::kCommand && count >= 0 &&
+  return entry.type <= raft::EntryType::kGap && count >= 0 &&
          (count == 0 || entry.type == raft::EntryType::kRecords) &&
          entry.base_offset >= raft::kUnassignedOffset &&
          entry.base_offset <= std::numeric_limits<int64_t>::max() - count;
@@ -299,11 +305,11 @@ std::optional<std::vector<std::pair<GroupId, raft::Message>>> DecodeAppendFrame(
 
 bool CheckAndNumberEntries(raft::Term term, raft::AppendRequest* request) {
   raft::Position last = request->prev;
-  if (last.index > std::numeric_limits<uint64_t>::max() - request->entries.size()) return false;
   for (raft::Entry& entry : request->entries) {
     // A leader's log holds no term above its own, and terms never go back along it.
     if (!IsWellFormed(entry) || entry.term < last.term || entry.term > term) return false;
-    entry.index = last.index + 1;
+    entry.index = last.index + entry.span;
+    if (!raft::Follows(entry, last.index)) return false;
     last = entry.position();
   }
   return true;

@@ -58,6 +58,10 @@ struct BodyEncoder {
       encoded->set_base_offset(entry.base_offset);
       encoded->set_record_count(entry.record_count);
       encoded->set_payload(entry.payload.data(), entry.payload.size());
+      encoded->set_more_indices(entry.span - 1);
+    }
+    if (!body.checkpoint.empty()) {
+      request->set_checkpoint(body.checkpoint.data(), body.checkpoint.size());
     }
   }
   void operator()(const raft::AppendReply& body) const {
@@ -183,8 +187,10 @@ std::optional<raft::AppendRequest> DecodeAppend(raft::Term term, v1::PeerAppendR
                             .type = static_cast<raft::EntryType>(entry.type()),
                             .base_offset = entry.base_offset(),
                             .record_count = entry.record_count(),
-                            .payload = TakeBytes(entry.mutable_payload())});
+                            .payload = TakeBytes(entry.mutable_payload()),
+                            .span = entry.more_indices() + 1});
   }
+  if (!request->checkpoint().empty()) body.checkpoint = TakeBytes(request->mutable_checkpoint());
   if (!CheckAndNumberEntries(term, &body)) return std::nullopt;
   return body;
 }

@@ -23,18 +23,42 @@ void Applier::Start(const AppliedState& state) {
 
 Status Applier::Install(const CheckpointState& contents, raft::Index last,
                         int64_t log_start_offset) {
-  // The checkpoint of another leader may cover less than this machine has: the state at hand is
-  // then the newer of two states of the same log.
-  if (contents.applied.index > state_.machine) {
-    TRY(machine_.RestoreState(contents.machine.view(), contents.next_offset, log_start_offset));
-    state_.machine = contents.applied.index;
-  }
+  TRY(Adopt(contents, log_start_offset));
   state_.base = contents.base;
   state_.applied = last;
   state_.next_offset = contents.base.next_offset;
   state_.replay_bytes = 0;
   apply_to_ = std::max(apply_to_, last);
   return {};
+}
+
+// The checkpoint of another leader may cover less than this machine has: the state at hand is then
+// the newer of two states of the same log.
+Status Applier::Adopt(const CheckpointState& contents, int64_t log_start_offset) {
+  if (contents.applied.index <= state_.machine) return {};
+  TRY(machine_.RestoreState(contents.machine.view(), contents.next_offset, log_start_offset));
+  state_.SetMachine(contents.applied, contents.next_offset);
+  return {};
+}
+
+storage::Checkpoint Applier::CheckpointAtBase() const {
+  return {.meta = state_.base.meta,
+          .next_offset = state_.base.next_offset,
+          .log_start_offset = machine_.log_start_offset(),
+          .state = EncodeCheckpointState({.base = state_.base,
+                                          .applied = {state_.machine, state_.machine_term},
+                                          .next_offset = state_.machine_next_offset,
+                                          .machine = machine_.EncodeState()})};
+}
+
+bool Applier::MustSkip() const {
+  return state_.applied < state_.machine && machine_.clean_points().clean_point > 0;
+}
+
+void Applier::SkipToMachine() {
+  state_.applied = state_.machine;
+  state_.next_offset = state_.machine_next_offset;
+  listener_.OnSkipped({state_.machine, state_.machine_term});
 }
 
 std::optional<storage::DamagedEntry> Applier::NextIfDamaged() const {
@@ -46,6 +70,7 @@ std::optional<storage::DamagedEntry> Applier::NextIfDamaged() const {
 
 bool Applier::HasMore() const {
   if (state_.applied >= apply_to_ || reading_) return false;
+  if (MustSkip()) return state_.machine <= apply_to_;
   const auto damaged = NextIfDamaged();
   return !damaged || damaged->lost;  // else the repairer schedules a turn
 }
@@ -66,6 +91,11 @@ void Applier::Apply() {
   const raft::Index before = state_.applied;
   size_t left = kApplyEntries;
   while (HasMore() && left > 0) {
+    if (MustSkip()) {
+      SkipToMachine();
+      if (!core_.running()) return;
+      continue;
+    }
     const raft::Index last = std::min(apply_to_, state_.applied + left);
     const std::vector<raft::Entry> entries = log_.InMemory({state_.applied + 1, last}, kApplyBytes);
     if (const auto lost = entries.empty() ? NextIfDamaged() : std::nullopt) {
@@ -102,7 +132,7 @@ void Applier::OnRead(const Result<std::vector<raft::Entry>>& read) {
   }
   const raft::Index before = state_.applied;
   for (const raft::Entry& entry : *read) {
-    if (entry.index != state_.applied + 1) break;  // a checkpoint came in between
+    if (entry.index != state_.applied + 1 || MustSkip()) break;  // a checkpoint came in between
     ApplyOne(entry);
     if (!core_.running()) return;
   }
@@ -117,7 +147,7 @@ void Applier::ApplyOne(const raft::Entry& entry) {
   CHECK_EQ(entry.index, state_.applied + 1);
   if (entry.index > state_.machine) {
     machine_.Apply(entry);
-    state_.machine = entry.index;
+    state_.SetMachine(entry.position(), entry.base_offset + entry.record_count);
   }
   state_.applied = entry.index;
   state_.next_offset = entry.base_offset + entry.record_count;

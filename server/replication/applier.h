@@ -23,6 +23,15 @@ struct AppliedState {
   int64_t next_offset = 0;  // of the first record after `applied`
   raft::Index machine = 0;  // the machine's; >= applied
   size_t replay_bytes = 0;  // applied since the last checkpoint
+  // Of the machine's last entry, and of the first record after it.
+  raft::Term machine_term = 0;
+  int64_t machine_next_offset = 0;
+
+  void SetMachine(const raft::Position& last, int64_t end_offset) {
+    machine = last.index;
+    machine_term = last.term;
+    machine_next_offset = end_offset;
+  }
 };
 
 class Applier {
@@ -31,6 +40,8 @@ class Applier {
    public:
     virtual ~Listener() = default;
     virtual void OnEntryApplied(const raft::Entry& entry) = 0;
+    /// The entries up to `last` count as applied, and were not read.
+    virtual void OnSkipped(const raft::Position& last) = 0;
     /// After a slice of entries, of which `index` was the last.
     virtual void OnApplied(raft::Index index) = 0;
   };
@@ -46,6 +57,10 @@ class Applier {
   void Start(const AppliedState& state);
   /// Goes on from a leader's checkpoint, whose log begins at `contents.base`.
   Status Install(const CheckpointState& contents, raft::Index last, int64_t log_start_offset);
+  /// Takes the state of another member's checkpoint if it is newer, and keeps the log.
+  Status Adopt(const CheckpointState& contents, int64_t log_start_offset);
+  /// The machine's state as a checkpoint that names the log's base, and so claims no entry.
+  storage::Checkpoint CheckpointAtBase() const;
   void OnCommitted(raft::Index index) { apply_to_ = index; }
   /// A restart replays from here on.
   void OnCheckpoint() { state_.replay_bytes = 0; }
@@ -62,6 +77,9 @@ class Applier {
  private:
   /// The next entry, if the store has found it damaged.
   std::optional<storage::DamagedEntry> NextIfDamaged() const;
+  /// Cleaned entries are never applied, and all of them lie at or before the machine's index.
+  bool MustSkip() const;
+  void SkipToMachine();
   void PassLost(const storage::DamagedEntry& entry);
   void ReadFromStore();
   void OnRead(const Result<std::vector<raft::Entry>>& read);

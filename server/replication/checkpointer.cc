@@ -29,12 +29,30 @@ void Checkpointer::WriteFirst(storage::GroupWrite write) {
   writes_.Push(std::move(write), {});
 }
 
+/// A checkpoint under way may trim, and one of the leader may be about to replace the log: then the
+/// base is not yet the one that this checkpoint must name.
+bool Checkpointer::MayWriteAhead() const {
+  return core_.running() && !checkpointing_ && machine().AppliedEverything() &&
+         core_->TermAt(state().base.meta.last.index).has_value();
+}
+
+void Checkpointer::WriteAhead(Callback<> done) {
+  covered_ = state().machine;
+  writes_.Push({.joins = driver_.TakeJoinMark(), .checkpoint = applier_.CheckpointAtBase()},
+               core_.InSession([this, done = std::move(done)]() mutable {
+                 ++core_.counters().checkpoints_written;
+                 if (done && core_.running()) done();
+               }));
+}
+
 void Checkpointer::TakeIfDue() {
   if (state().replay_bytes >= core_.options().checkpoint_every_bytes && MayCheckpoint()) Take({});
 }
 
 /// The replica may have stopped before it trimmed. Thousands of groups that start take turns.
-void Checkpointer::OnStart() {
+void Checkpointer::OnStart(raft::Index covered) {
+  covered_ = covered;
+  trimmed_to_ = 0;
   if (machine().log_start_offset() <= state().base.next_offset) return;
   const auto turn = static_cast<int64_t>(core_.group().value() % kTrimTurns);
   ArmTrim(core_.options().trim_interval_us * (kTrimTurns + turn) / kTrimTurns);
@@ -117,6 +135,8 @@ void Checkpointer::WriteCheckpoint(const std::optional<TrimPoint>& trim) {
   write.checkpoint = std::move(checkpoint);
   write.trim_below = trim ? trim->first_index : 0;
   applier_.OnCheckpoint();
+  covered_ = state().applied;
+  if (trim) trimmed_to_ = trim->next_offset;
   writes_.Push(std::move(write), core_.InSession([this, base, trimmed = trim.has_value()] {
     OnCheckpointDurable(base, trimmed);
   }));

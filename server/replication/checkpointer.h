@@ -3,6 +3,7 @@
 // group's shard.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -23,7 +24,8 @@ class Checkpointer {
   Checkpointer(const Checkpointer&) = delete;
   Checkpointer& operator=(const Checkpointer&) = delete;
 
-  void OnStart();
+  /// `covered`: how far the state of the stored checkpoint reaches.
+  void OnStart(raft::Index covered);
   /// The voters that a group begins with are part of no entry, so `write`, the group's first, gets
   /// a checkpoint that covers nothing.
   void WriteFirst(storage::GroupWrite write);
@@ -34,6 +36,16 @@ class Checkpointer {
   /// Writes a checkpoint and trims below the log start offset, or joins the one under way. `done`
   /// (optional) runs once it is durable.
   void Take(Callback<Status> done);
+  /// Writes the machine's state, which may be ahead of the log. Entries that are written later may
+  /// count on it. `done` (optional) runs if it becomes durable. REQUIRES: MayWriteAhead().
+  void WriteAhead(Callback<> done);
+  bool MayWriteAhead() const;
+  /// Another part has queued a checkpoint whose state reaches so far.
+  void OnInstalling(raft::Index covered) { covered_ = covered; }
+  /// How far the state of the newest checkpoint reaches, which may be waiting to be written.
+  raft::Index covered() const { return covered_; }
+  /// No record below it is held, or will be once the checkpoint under way is written.
+  int64_t first_offset() const { return std::max(trimmed_to_, state().base.next_offset); }
   /// Takes one if a restart would replay too much.
   void TakeIfDue();
   /// Answers all who wait for the checkpoint under way.
@@ -61,6 +73,8 @@ class Checkpointer {
   Applier& applier_;
   WriteQueue& writes_;
 
+  raft::Index covered_ = 0;
+  int64_t trimmed_to_ = 0;
   bool checkpointing_ = false;
   std::vector<Callback<Status>> waiting_;
   Executor::TimerId trim_timer_ = 0;

@@ -10,12 +10,17 @@ namespace jangada::server {
 
 void LogReader::OnWriting(const Entries& entries, uint64_t number) {
   if (entries.empty()) return;
-  cache_.Put(group_, entries);
-  while (!writing_.empty() && writing_.back().entry.index >= entries.front().index) {
+  // The cache counts on one index an entry.
+  if (std::ranges::find(entries, raft::EntryType::kGap, &raft::Entry::type) == entries.end()) {
+    cache_.Put(group_, entries);
+  } else {
+    cache_.Erase(group_);
+  }
+  while (!writing_.empty() && writing_.back().entry.index >= entries.front().first_index()) {
     writing_.pop_back();
   }
   for (const raft::Entry& entry : entries) {
-    CHECK(writing_.empty() || writing_.back().entry.index + 1 == entry.index);
+    CHECK(writing_.empty() || writing_.back().entry.index + 1 == entry.first_index());
     writing_.push_back({entry, number});
   }
 }
@@ -32,21 +37,23 @@ void LogReader::Reset() {
 LogReader::Entries LogReader::InMemory(raft::IndexRange range, size_t max_bytes) const {
   Entries found = cache_.Get(group_, range, max_bytes);
   if (!found.empty() || writing_.empty() || range.empty()) return found;
-  const raft::Index first_held = writing_.front().entry.index;
-  if (range.first < first_held) return found;
+  if (range.first < writing_.front().entry.first_index()) return found;
   size_t bytes = 0;
-  for (size_t i = range.first - first_held; i < writing_.size(); ++i) {
-    const raft::Entry& entry = writing_[i].entry;
+  const auto is_before = [&range](const Writing& one) { return one.entry.index < range.first; };
+  for (auto it = std::partition_point(writing_.begin(), writing_.end(), is_before);
+       it != writing_.end(); ++it) {
+    const raft::Entry& entry = it->entry;
     bytes += entry.size();
-    if (entry.index > range.last || (!found.empty() && bytes > max_bytes)) break;
+    if (entry.first_index() > range.last || (!found.empty() && bytes > max_bytes)) break;
     found.push_back(entry);
   }
+  if (!found.empty()) found.front().BeginAfter(range.first - 1);
   return found;
 }
 
 /// At and beyond the first entry that is being written, the store may still hold what it replaces.
 raft::Index LogReader::LastInStore(raft::Index last) const {
-  return writing_.empty() ? last : std::min(last, writing_.front().entry.index - 1);
+  return writing_.empty() ? last : std::min(last, writing_.front().entry.first_index() - 1);
 }
 
 void LogReader::FromStore(raft::IndexRange range, size_t max_bytes,

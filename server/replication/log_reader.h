@@ -33,7 +33,8 @@ class LogReader {
   /// The log was replaced: nothing held here is true any more.
   void Reset();
 
-  /// Entries from range.first on, at most `max_bytes` but at least one. Empty: not in memory.
+  /// Entries from range.first on, at most `max_bytes` but at least one; gaps as in
+  /// LogStore::Read. Empty: not in memory.
   Entries InMemory(raft::IndexRange range, size_t max_bytes) const;
   /// From the store; the answer comes later. Only what is synced as the log has it now.
   /// REQUIRES: range.first is not in memory.

@@ -17,9 +17,9 @@ Error Broken(const std::string& what) {
 Status CheckEntry(const raft::Entry& entry, const raft::AppendRequest& request,
                   const raft::Entry* before) {
   const raft::Position prev = before != nullptr ? before->position() : request.prev;
-  if (entry.index != prev.index + 1) return Broken("entries do not follow each other");
+  if (!raft::Follows(entry, prev.index)) return Broken("entries do not follow each other");
   if (entry.term < prev.term) return Broken("terms go back along the log");
-  if (entry.type > raft::EntryType::kCommand) return Broken("an entry of unknown type");
+  if (entry.type > raft::EntryType::kGap) return Broken("an entry of unknown type");
   if (entry.base_offset < 0 || entry.record_count < 0) return Broken("an entry without an offset");
   if (entry.base_offset > std::numeric_limits<int64_t>::max() - entry.record_count) {
     return Broken("an entry beyond the last offset that there can be");
@@ -27,8 +27,14 @@ Status CheckEntry(const raft::Entry& entry, const raft::AppendRequest& request,
   if ((entry.record_count > 0) != (entry.type == raft::EntryType::kRecords)) {
     return Broken("an entry's record count does not fit its type");
   }
-  if (before != nullptr && entry.base_offset != before->base_offset + before->record_count) {
-    return Broken("offsets with a hole");
+  const bool is_gap = entry.type == raft::EntryType::kGap;
+  if (is_gap && !entry.payload.empty()) return Broken("a gap with a payload");
+  if (is_gap && request.checkpoint.empty()) return Broken("a gap without a checkpoint");
+  if (before != nullptr) {
+    const int64_t end = before->base_offset + before->record_count;
+    if (is_gap ? entry.base_offset < end : entry.base_offset != end) {
+      return Broken("offsets with a hole");
+    }
   }
   if (entry.type == raft::EntryType::kMembership && !raft::DecodeMembership(entry.payload.view())) {
     return Broken("a membership that cannot be read");

@@ -28,10 +28,18 @@ struct WireEntry {
   }
 };
 
+struct WireCleaning {
+  int64_t cleaned = 0;
+  std::string checkpoint;
+  std::vector<raft::Index> spans = {};  // of each entry
+  static void Fields(auto& m, auto& v) { v(m.cleaned), v(m.checkpoint), v(m.spans); }
+};
+
 struct WireAnswer {
   RepairAnswer::Copy copy = RepairAnswer::Copy::kDamaged;
   std::vector<WireEntry> entries;
-  static void Fields(auto& m, auto& v) { v(m.copy), v(m.entries); }
+  std::vector<WireCleaning> cleaning = {};  // one where the log is compacted
+  static void Fields(auto& m, auto& v) { v(m.copy), v(m.entries), v.Trailing(m.cleaning); }
 };
 
 }  // namespace
@@ -49,7 +57,11 @@ Result<RepairRequest> DecodeRepairRequest(const PeerCall& call) {
 
 Bytes EncodeRepairAnswer(const RepairAnswer& answer) {
   WireAnswer wire{.copy = answer.copy};
+  if (answer.cleaned > 0 || !answer.checkpoint.empty()) {
+    wire.cleaning.push_back({answer.cleaned, std::string(answer.checkpoint.view())});
+  }
   for (const raft::Entry& entry : answer.entries) {
+    if (!wire.cleaning.empty()) wire.cleaning.front().spans.push_back(entry.span);
     const std::string_view payload = entry.payload.view();
     wire.entries.push_back({entry, std::string(payload), Crc32c(payload)});
   }
@@ -62,8 +74,15 @@ Result<RepairAnswer> DecodeRepairAnswer(const Bytes& bytes) {
   const bool is_sound = wire.copy == RepairAnswer::Copy::kSound;
   if (wire.copy > RepairAnswer::Copy::kRefilling || is_sound == wire.entries.empty()) return broken;
   RepairAnswer answer{.copy = wire.copy};
+  for (WireCleaning& cleaning : wire.cleaning) {
+    if (cleaning.spans.size() != wire.entries.size()) return broken;
+    for (size_t i = 0; i < wire.entries.size(); ++i) wire.entries[i].entry.span = cleaning.spans[i];
+    answer.cleaned = cleaning.cleaned;
+    answer.checkpoint = Bytes(std::move(cleaning.checkpoint));
+  }
   for (WireEntry& one : wire.entries) {
-    if (Crc32c(one.payload) != one.crc || one.entry.type > raft::EntryType::kCommand) return broken;
+    if (Crc32c(one.payload) != one.crc || one.entry.type > raft::EntryType::kGap) return broken;
+    if (!raft::Follows(one.entry, one.entry.index - one.entry.span)) return broken;
     one.entry.payload = Bytes(std::move(one.payload));
     answer.entries.push_back(std::move(one.entry));
   }

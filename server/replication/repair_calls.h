@@ -30,6 +30,9 @@ struct RepairAnswer {
   };
   Copy copy = Copy::kDamaged;
   std::vector<raft::Entry> entries = {};  // kSound: from the first on, at least one
+  // Of a compacted log.
+  int64_t cleaned = 0;    // the donor has durably cleaned below this offset
+  Bytes checkpoint = {};  // where entries were cleaned: one that covers them
 };
 
 bool IsRepairCall(const PeerCall& call);

@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "raft/quorum.h"
 #include "server/cluster/feature_level.h"
+#include "storage/cleaner/cleaned_entries.h"
+#include "storage/entry_cache.h"
 
 namespace jangada::server {
 namespace {
@@ -152,15 +154,47 @@ void Repairer::OnAnswer(Search search, const Result<Bytes>& bytes) {
   }
   std::vector<raft::Entry>& copies = answer->entries;
   std::erase_if(copies, [this](const raft::Entry& copy) { return !Fits(copy); });
-  if (!copies.empty() && copies.front().position() == search.entry.position) {
+  std::erase_if(copies, [&](const auto& copy) { return !IsCleanEnough(copy, answer->cleaned); });
+  if (!copies.empty() &&
+      raft::Position{copies.front().first_index(), copies.front().term} == search.entry.position) {
     last_donor_ = peer;
-    return Replace(std::move(copies));
+    return TakeCopies(std::move(search), *std::move(answer));
   }
   if (answer->copy != Copy::kSound) search.answers[peer] = answer->copy;
   AskNext(std::move(search));
 }
 
+/// A copy that is less clean than this log has promised could bring a deleted key back.
+bool Repairer::IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const {
+  const int64_t promised = cleaning_.promised();
+  return copy.type != raft::EntryType::kRecords || std::max(copy.base_offset, cleaned) >= promised;
+}
+
+void Repairer::TakeCopies(Search search, RepairAnswer answer) {
+  std::vector<raft::Entry>& copies = answer.entries;
+  const auto last = std::find_if(copies.rbegin(), copies.rend(), storage::IsCleaned);
+  if (last == copies.rend()) return Replace(std::move(copies));
+  const raft::Index index = search.entry.position.index;
+  const auto verdict = copies_.Cover(answer.checkpoint, last->index, [this, answer, index] {
+    const bool still_fit = std::ranges::all_of(answer.entries, [&](const raft::Entry& copy) {
+      return IsInLog(copy.position()) && IsCleanEnough(copy, answer.cleaned);
+    });
+    if (!still_fit) return GoOnFrom(index + 1);
+    Replace(answer.entries);
+  });
+  if (verdict != CleanedCopies::Verdict::kLater) return;
+  // A leader that cannot apply the entry gets past it only as a follower.
+  if (core_->IsLeader() && index > applier_.state().machine) {
+    driver_.Touch();
+    (void)core_->TransferLeadership(last_donor_);
+  }
+  AskNext(std::move(search));
+}
+
 bool Repairer::Fits(const raft::Entry& copy) const {
+  if (copy.type == raft::EntryType::kGap) {
+    return IsInLog(copy.position()) && table().Find(core_.group(), copy.first_index());
+  }
   const auto damaged = table().Find(core_.group(), copy.index);
   if (!damaged || damaged->position != copy.position() || !IsInLog(copy.position())) return false;
   const int64_t end_offset = copy.base_offset + copy.record_count;
@@ -171,7 +205,11 @@ bool Repairer::Fits(const raft::Entry& copy) const {
 }
 
 void Repairer::Replace(std::vector<raft::Entry> entries) {
-  const raft::Index first = entries.front().index;
+  const raft::Index first = entries.front().first_index();
+  cleaning_.OnReplacing();
+  if (std::ranges::any_of(entries, storage::IsCleaned)) {
+    core_.context().cache.Release(core_.group(), entries.back().index);
+  }
   const size_t count = entries.size();
   size_t bytes = 0;
   for (const raft::Entry& entry : entries) bytes += entry.payload.size();
@@ -243,17 +281,26 @@ void Repairer::Donate(const RepairRequest& request, Callback<Result<RepairAnswer
   }
   const raft::IndexRange range{request.first.index,
                                std::clamp(request.last, request.first.index, status.last.index)};
+  const int64_t cleaned = cleaning_.mark().clean_point;  // before the read
   if (auto cached = log_.InMemory(range, kAnswerBytes); !cached.empty()) {
-    return done(RepairAnswer{Copy::kSound, std::move(cached)});
+    return done(SoundAnswer(std::move(cached), cleaned));
   }
   core_.context().store.Read(
       core_.group(), range, kAnswerBytes, core_.executor(),
-      [this, alive = core_.session(), done = std::move(done)](auto read) mutable {
-        if (read.ok()) return done(RepairAnswer{Copy::kSound, *std::move(read)});
+      [this, alive = core_.session(), cleaned, done = std::move(done)](auto read) mutable {
+        if (read.ok() && alive.expired()) {
+          return done(Error{ErrorCode::kUnavailable, "the replica is starting or stopping"});
+        }
+        if (read.ok()) return done(SoundAnswer(*std::move(read), cleaned));
         if (read.error().code != ErrorCode::kDataCorrupt) return done(read.error());
         if (!alive.expired()) OnDamage();
         done(RepairAnswer{Copy::kDamaged});
       });
+}
+
+RepairAnswer Repairer::SoundAnswer(std::vector<raft::Entry> entries, int64_t cleaned) const {
+  Bytes checkpoint = copies_.CheckpointFor(entries);
+  return {Copy::kSound, std::move(entries), cleaned, std::move(checkpoint)};
 }
 
 Error Repairer::ErrorOfRead(int64_t offset) const {

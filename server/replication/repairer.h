@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "server/replication/checkpointer.h"
+#include "server/replication/cleaned_copies.h"
 #include "server/replication/log_reader.h"
 #include "server/replication/repair_calls.h"
 #include "server/replication/replica_core.h"
@@ -22,8 +23,14 @@ namespace jangada::server {
 class Repairer {
  public:
   Repairer(ReplicaCore& core, ReplicaDriver& driver, const LogReader& log, const Applier& applier,
-           Checkpointer& checkpointer)
-      : core_(core), driver_(driver), log_(log), applier_(applier), checkpointer_(checkpointer) {}
+           Checkpointer& checkpointer, LogCleaning& cleaning, CleanedCopies& copies)
+      : core_(core),
+        driver_(driver),
+        log_(log),
+        applier_(applier),
+        checkpointer_(checkpointer),
+        cleaning_(cleaning),
+        copies_(copies) {}
   ~Repairer() { Cancel(); }
   Repairer(const Repairer&) = delete;
   Repairer& operator=(const Repairer&) = delete;
@@ -63,6 +70,10 @@ class Repairer {
   void OnAnswer(Search search, const Result<Bytes>& bytes);
   /// Whether `copy` is what the log held at its index, as far as that is still known.
   bool Fits(const raft::Entry& copy) const;
+  /// Whether a donor that has cleaned below `cleaned` may have given the copy.
+  bool IsCleanEnough(const raft::Entry& copy, int64_t cleaned) const;
+  void TakeCopies(Search search, RepairAnswer answer);
+  RepairAnswer SoundAnswer(std::vector<raft::Entry> entries, int64_t cleaned) const;
   void Replace(std::vector<raft::Entry> entries);
   void OnNoCopy(const Search& search);
 
@@ -71,6 +82,8 @@ class Repairer {
   const LogReader& log_;
   const Applier& applier_;
   Checkpointer& checkpointer_;
+  LogCleaning& cleaning_;
+  CleanedCopies& copies_;
 
   bool in_pass_ = false;
   bool was_met_ =

@@ -25,8 +25,10 @@ Replica::Replica(const ReplicaOptions& options, const ReplicaContext& context,
       log_(options.group, context.executor, context.store, context.cache),
       applier_(core_, *this, *this, log_, *machine_),
       checkpointer_(core_, *this, applier_, writes_),
-      replicator_(core_, *this, log_, checkpointer_),
-      repairer_(core_, *this, log_, applier_, checkpointer_),
+      cleaning_(core_, *this, applier_, checkpointer_, writes_),
+      cleaned_copies_(core_, *this, applier_, checkpointer_, cleaning_),
+      replicator_(core_, *this, log_, checkpointer_, cleaning_, cleaned_copies_),
+      repairer_(core_, *this, log_, applier_, checkpointer_, cleaning_, cleaned_copies_),
       campaigner_(core_, *this),
       heartbeats_(core_, *this) {}
 
@@ -71,6 +73,7 @@ void Replica::Turn() {
   }
   applier_.Apply();
   if (!core_.running()) return;
+  cleaning_.CleanIfDue();
   checkpointer_.TakeIfDue();
   if (core_->HasReady() || applier_.HasMore() || reads_.HasUnasked()) {
     core_.executor().Post(core_.InSession([this] { ScheduleTurn(); }));
@@ -191,6 +194,7 @@ void Replica::Step(raft::Message message) {
       (context.backlog.IsFull() || !context.store.usage().accepts_records)) {
     return;
   }
+  if (!cleaned_copies_.Admit(&message)) return;
   Touch();
   core_->Step(std::move(message));
   // Answers to an idle leader's heartbeats change nothing: no turn for the thousands of them.
@@ -285,7 +289,17 @@ void Replica::ReadOffset(int64_t offset, size_t max_bytes,
   const raft::Index last = applier_.state().applied;
   std::vector<raft::Entry> entries = log_.OffsetInMemory(offset, last, max_bytes);
   if (!entries.empty()) return done(std::move(entries));
-  log_.OffsetFromStore(offset, last, max_bytes, Reader(offset, std::move(done)));
+  // Where the log starts inside a gap, a trim takes the whole gap.
+  auto behind_trim = [this, alive = core_.session(), offset, max_bytes,
+                      done = std::move(done)](Result<std::vector<raft::Entry>> read) mutable {
+    if (!read.ok() && read.error().code == ErrorCode::kOffsetOutOfRange && !alive.expired() &&
+        offset >= machine_->log_start_offset() && offset < checkpointer_.first_offset()) {
+      return ReadOffset(checkpointer_.first_offset(), max_bytes, std::move(done));
+    }
+    done(std::move(read));
+  };
+  log_.OffsetFromStore(offset, last, max_bytes,
+                       Reader<std::vector<raft::Entry>>(offset, std::move(behind_trim)));
 }
 
 void Replica::FindTimestamp(int64_t timestamp_ms, Callback<Result<storage::OffsetAndTime>> done) {
@@ -317,6 +331,9 @@ ReplicaVitals Replica::vitals() const {
                        .repairing = core_.repairing(),
                        .replay_bytes = applier_.state().replay_bytes};
   if (!core_.running()) return vitals;
+  vitals.cleaning_pending_us = cleaning_.pending_us();
+  vitals.last_cleaned_ms = cleaning_.mark().ended_ms;
+  vitals.cleaning_failed = !cleaning_.report().failure.empty();
   vitals.has_leader = core_->leader().has_value();
   vitals.lag_entries = core_->known_commit() - applier_.state().applied;
   return vitals;

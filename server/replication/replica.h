@@ -2,8 +2,9 @@
 // at the end of the shard's turn it takes one Ready and carries it out: persist, send, apply, in
 // the order that Ready's groups state. It owns the group's pending proposals and reads.
 //
-// Parts with their own state do the rest: Applier, Checkpointer, Replicator, Repairer, Campaigner
-// and GroupHeartbeats. They share a ReplicaCore, and call back through ReplicaDriver only.
+// Parts with their own state do the rest: Applier, Checkpointer, Replicator, Repairer, Campaigner,
+// GroupHeartbeats, LogCleaning and CleanedCopies. They share a ReplicaCore, and call back through
+// ReplicaDriver only.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,9 @@
 #include "server/replication/applier.h"
 #include "server/replication/campaigner.h"
 #include "server/replication/checkpointer.h"
+#include "server/replication/cleaned_copies.h"
 #include "server/replication/group_heartbeats.h"
+#include "server/replication/log_cleaning.h"
 #include "server/replication/log_reader.h"
 #include "server/replication/pending_proposals.h"
 #include "server/replication/read_barriers.h"
@@ -110,7 +113,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// `done` once everything that was acknowledged before this call is applied here (ReadIndex).
   void ReadBarrier(Callback<Status> done);
 
-  /// Entries that hold `offset` and follow, kRecords only, committed only: from the cache at once
+  /// Entries that end after `offset`, kRecords only, committed only: from the cache at once
   /// where it can, else through the store. Never blocks.
   void ReadOffset(int64_t offset, size_t max_bytes,
                   Callback<Result<std::vector<raft::Entry>>> done);
@@ -139,6 +142,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void DropDeleted(bool may_blank, Callback<Status> done);
   /// Gives committed entries other payloads, in the store and for all later reads.
   void ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done);
+
+  const LogCleaning& cleaning() const { return cleaning_; }
 
   /// The store has found damaged entries of this group.
   void OnDamage() { repairer_.OnDamage(); }
@@ -207,7 +212,11 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void OnPersisted(uint64_t number, std::vector<raft::Message> messages);
   void Send(std::vector<raft::Message> messages);
   void OnEntryApplied(const raft::Entry& entry) override;
+  void OnSkipped(const raft::Position& last) override;
   void OnApplied(raft::Index index) override;
+  bool Serves() const override { return ready_term_ != 0; }
+  bool TakeJoinMark() override { return std::exchange(must_mark_join_, false); }
+  void ForgetCleaning(storage::GroupWrite* write);
 
   // ---- start, stop, a store that fails: replica_lifecycle.cc ----
   Status Open(const storage::GroupState& state, const raft::Membership& bootstrap,
@@ -218,11 +227,13 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void OnStoreError(const Error& error) override;
   void Withhold(const storage::DamagedEntry& entry) override;
   void DropUncommitted(const storage::DamagedEntry& entry) override;
+  void StartOver(OpenedCheckpoint opened) override;
   /// Takes what is withheld out of a state that the store has loaded. False: it is not in there.
   bool LeaveOutWithheld(storage::GroupState* state) const;
   void OnDiskFull(const Error& error);
   void Pause(const Error& error);
   void StartAgain(const Error& error);
+  void Reload(bool keep_machine);
   void Reopen(Result<storage::GroupState> state, bool keep_machine = true);
 
   // ---- deleted records: replica_erasure.cc ----
@@ -231,6 +242,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   // ---- without a majority: replica_recovery.cc ----
   struct Recovery;
   Status CheckOrder(const LoneContinuation& order) const;
+  Result<std::optional<raft::Entry>> GapToCheckpoint(const storage::GroupState& state,
+                                                     raft::Term term) const;
   void OverruleMembers(Recovery recovery, Result<storage::GroupState> state);
   void EndRecovery(Recovery recovery, Status outcome);
   void ReopenAfter(Recovery recovery, Result<storage::GroupState> state);
@@ -270,6 +283,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
 
   Applier applier_;
   Checkpointer checkpointer_;
+  LogCleaning cleaning_;
+  CleanedCopies cleaned_copies_;
   Replicator replicator_;
   Repairer repairer_;
   Campaigner campaigner_;

@@ -13,6 +13,8 @@
 
 namespace jangada::server {
 
+struct OpenedCheckpoint;
+
 class ReplicaDriver {
  public:
   virtual ~ReplicaDriver() = default;
@@ -31,6 +33,12 @@ class ReplicaDriver {
   /// The same for an entry that no other member holds: nothing that was promised is lost with it,
   /// so the replica goes on voting. REQUIRES: the entry's type is known.
   virtual void DropUncommitted(const storage::DamagedEntry& entry) = 0;
+  /// The replica drops its log, goes on from another member's checkpoint, and is refilled.
+  virtual void StartOver(OpenedCheckpoint opened) = 0;
+  /// The machine was told that it leads, and not yet that this has ended.
+  virtual bool Serves() const = 0;
+  /// For GroupWrite::joins: true once, for the first write of a replica that joins its group.
+  virtual bool TakeJoinMark() = 0;
 };
 
 class ReplicaCore {

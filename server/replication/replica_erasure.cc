@@ -16,7 +16,7 @@ void Replica::DropDeleted(bool may_blank, Callback<Status> done) {
   if (start >= state.next_offset) {
     return checkpointer_.TrimTo({state.applied + 1, state.next_offset}, std::move(done));
   }
-  auto on_read = [this, alive = core_.session(), start, may_blank,
+  auto on_read = [this, alive = core_.session(), start, may_blank, revision = cleaning_.revision(),
                   done = std::move(done)](Result<std::vector<raft::Entry>> read) mutable {
     if (!read.ok()) return done(read.error());
     if (alive.expired() || !core_.running() || read->empty()) {
@@ -24,9 +24,12 @@ void Replica::DropDeleted(bool may_blank, Callback<Status> done) {
     }
     raft::Entry& first = read->front();
     const TrimPoint point{first.index, first.base_offset};
-    checkpointer_.TrimTo(point, [this, first = std::move(first), start, may_blank,
+    checkpointer_.TrimTo(point, [this, first = std::move(first), start, may_blank, revision,
                                  done = std::move(done)](const Status& trimmed) mutable {
-      if (!trimmed.ok() || !may_blank || first.base_offset == start) return done(trimmed);
+      if (!trimmed.ok() || !may_blank || first.base_offset >= start) return done(trimmed);
+      if (cleaning_.HasRewrittenSince(revision)) {
+        return done(Error{ErrorCode::kUnavailable, "the replica's log is being compacted"});
+      }
       BlankDeleted(std::move(first), start, std::move(done));
     });
   };
@@ -51,6 +54,8 @@ void Replica::BlankDeleted(raft::Entry first, int64_t log_start_offset, Callback
 
 void Replica::ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done) {
   core_.context().cache.Erase(core_.group());
+  cleaning_.OnReplacing();
+  ScheduleTurn();
   auto on_written = [this, alive = core_.session(), done = std::move(done)](Status status) mutable {
     if (!alive.expired() && !status.ok() && status.error().code == ErrorCode::kIoError) {
       OnStoreError(status.error());

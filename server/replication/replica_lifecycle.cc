@@ -31,7 +31,7 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
     TRY_ASSIGN(const CheckpointState stored, DecodeCheckpointState(state.checkpoint->state));
     next.base = stored.base;
     covered = stored.applied;
-    next.machine = covered.index;
+    next.SetMachine(covered, stored.next_offset);
     next.next_offset = stored.next_offset;
     if (!keep_machine) {
       TRY(machine_->RestoreState(stored.machine.view(), stored.next_offset,
@@ -41,7 +41,9 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
     next.base.meta.membership.membership = bootstrap;
     if (!keep_machine) TRY(machine_->RestoreState({}, 0, 0));
   }
-  if (keep_machine) next.machine = std::max(next.machine, applier_.state().machine);
+  if (const AppliedState& kept = applier_.state(); keep_machine && kept.machine > next.machine) {
+    next.SetMachine({kept.machine, kept.machine_term}, kept.machine_next_offset);
+  }
 
   const raft::Position base = next.base.meta.last;
   const bool holds_entries = state.last.index > base.index;
@@ -80,7 +82,8 @@ Status Replica::Open(const storage::GroupState& state, const raft::Membership& b
   core_.Run(std::move(restored));
   if (state.damaged) observer_.OnRepair(core_.group(), RepairEvent::kBegan);
   heartbeats_.Join();
-  checkpointer_.OnStart();
+  checkpointer_.OnStart(covered.index);
+  cleaning_.Reset(state.damaged ? storage::CleanedMark() : state.cleaned);
   repairer_.OnDamage();
   ScheduleTurn();
   return Status();
@@ -93,6 +96,7 @@ void Replica::BootstrapGroup() {
 void Replica::CancelTimers() {
   core_.executor().Cancel(std::exchange(timer_, 0));
   checkpointer_.CancelTrim();
+  cleaning_.Cancel();
   repairer_.Cancel();
   campaigner_.Cancel();
 }
@@ -183,6 +187,32 @@ void Replica::DropUncommitted(const storage::DamagedEntry& entry) {
   StartAgain(Error{ErrorCode::kUnavailable, "this replica is just starting again"});
 }
 
+void Replica::StartOver(OpenedCheckpoint opened) {
+  log::Info("this replica was not there when its log was compacted, and is refilled group={}",
+            core_.group().value());
+  // The sender may never have met the voters that the group began with.
+  raft::MembershipAt& members = opened.contents.base.meta.membership;
+  const raft::MembershipAt& known = applier_.state().base.meta.membership;
+  if (members.membership.IsEmpty() && known.index == 0) members = known;
+  opened.checkpoint.meta = opened.contents.base.meta;
+  opened.checkpoint.state = EncodeCheckpointState(opened.contents);
+  storage::GroupWrite write{.group = core_.group(),
+                            .joins = joining_ || must_mark_join_,
+                            .install = storage::GroupWrite::Install{std::move(opened.checkpoint)},
+                            .marks_damaged = true,
+                            .cleaned = storage::CleanedMark()};
+  Pause(Error{ErrorCode::kUnavailable, "this replica is being refilled"});
+  auto on_written = core_.InSession([this](const Status& written) {
+    if (core_.phase() != Phase::kReloading) return;
+    if (!written.ok() && written.error().code == ErrorCode::kIoError) {
+      return OnStoreError(written.error());
+    }
+    if (written.ok()) withheld_.reset();
+    Reload(/*keep_machine=*/!written.ok());
+  });
+  core_.context().store.Persist(std::move(write), core_.executor(), std::move(on_written));
+}
+
 bool Replica::LeaveOutWithheld(storage::GroupState* state) const {
   if (!withheld_) return false;
   const raft::Index index = withheld_->from.first_index;
@@ -228,10 +258,14 @@ void Replica::Pause(const Error& error) {
 /// With what the store holds. The machine stays: what it has applied was committed.
 void Replica::StartAgain(const Error& error) {
   Pause(error);
-  core_.context().store.Reload(core_.group(), core_.executor(),
-                               core_.InSession([this](Result<storage::GroupState> state) {
-                                 if (core_.phase() == Phase::kReloading) Reopen(std::move(state));
-                               }));
+  Reload(/*keep_machine=*/true);
+}
+
+void Replica::Reload(bool keep_machine) {
+  auto reopen = core_.InSession([this, keep_machine](Result<storage::GroupState> state) {
+    if (core_.phase() == Phase::kReloading) Reopen(std::move(state), keep_machine);
+  });
+  core_.context().store.Reload(core_.group(), core_.executor(), std::move(reopen));
 }
 
 void Replica::Reopen(Result<storage::GroupState> state, bool keep_machine) {

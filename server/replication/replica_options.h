@@ -14,8 +14,9 @@
 #include "storage/log_store.h"
 
 namespace jangada::storage {
+class Cleaner;
 class EntryCache;
-}
+}  // namespace jangada::storage
 
 namespace jangada::server {
 
@@ -49,6 +50,7 @@ struct ReplicaContext {
   const ClusterClock* date = nullptr;  // the node's; without it the shard's own clock is believed
   ElectionQueue* elections = nullptr;  // the shard's; without it no campaign waits
   const PeerLevels* peer_levels = nullptr;  // the node's; without them all run this program
+  storage::Cleaner* cleaner = nullptr;      // the node's; without it no log is cleaned here
 
   /// Whether what is old may be deleted now: never by a clock that most nodes contradict.
   bool MayDeleteByAge() const { return date == nullptr || date->IsAgreed(executor); }

@@ -85,12 +85,19 @@ void Replica::InstallSnapshot(const raft::Ready::Install& install, storage::Grou
   if (!install.keep_suffix) {
     log_.Reset();
     log_end_offset_ = state.base.next_offset;
+    ForgetCleaning(write);
   }
   proposals_.OnInstalled(applier_.state().applied);
   // The members are the core's: it knows those that the group began with, whom the sender may
   // never have met.
   opened->checkpoint.meta = install.meta;
   opened->checkpoint.state = EncodeCheckpointState(state);
+  checkpointer_.OnInstalling(state.applied.index);
+  // The entries that stay may have been cleaned beyond the leader's checkpoint.
+  if (machine_->clean_points().clean_point > 0) {
+    opened->checkpoint = applier_.CheckpointAtBase();
+    checkpointer_.OnInstalling(applier_.state().machine);
+  }
   write->install = storage::GroupWrite::Install{std::move(opened->checkpoint), install.keep_suffix};
 }
 
@@ -107,9 +114,16 @@ void Replica::AssignOffsets(std::vector<raft::Entry>* entries) {
 void Replica::EndRepair(storage::GroupWrite* write) {
   core_.EndRepair();
   write->clear_damaged = true;
+  ForgetCleaning(write);
   heartbeats_.NoteChange();
   log::Info("log is in sync; this replica votes group={}", core_.group().value());
   if (!std::exchange(joining_, false)) observer_.OnRepair(core_.group(), RepairEvent::kEnded);
+}
+
+/// What is refilled comes from a member that may have cleaned less.
+void Replica::ForgetCleaning(storage::GroupWrite* write) {
+  cleaning_.Reset({});
+  if (machine_->clean_points().clean_point > 0) write->cleaned = storage::CleanedMark();
 }
 
 void Replica::Persist(raft::Ready* ready, storage::GroupWrite write) {
@@ -163,6 +177,12 @@ void Replica::OnEntryApplied(const raft::Entry& entry) {
   }
   if (of_my_term && entry.type == raft::EntryType::kRecords) ++core_.counters().committed_batches;
   proposals_.OnApplied(entry.position());
+}
+
+/// A leader's first entry may be among them, if it took the state of a member that was quicker.
+void Replica::OnSkipped(const raft::Position& last) {
+  proposals_.OnInstalled(last.index);
+  OnEntryApplied({.index = last.index, .term = last.term});
 }
 
 void Replica::OnApplied(raft::Index index) { reads_.OnApplied(index); }

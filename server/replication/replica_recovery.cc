@@ -23,12 +23,13 @@ Error Stopping() {
 
 /// The log goes on: what it holds is kept, and commits when this replica leads.
 storage::GroupWrite GoOn(const storage::GroupState& state, raft::Term term,
-                         const raft::Membership& alone) {
+                         const raft::Membership& alone, const std::optional<raft::Entry>& gap) {
   storage::GroupWrite write;
-  write.entries.push_back({.index = state.last.index + 1,
+  if (gap) write.entries.push_back(*gap);
+  write.entries.push_back({.index = (gap ? gap->index : state.last.index) + 1,
                            .term = term,
                            .type = raft::EntryType::kMembership,
-                           .base_offset = state.end_offset,
+                           .base_offset = gap ? gap->base_offset : state.end_offset,
                            .payload = raft::EncodeMembership(alone)});
   return write;
 }
@@ -112,6 +113,28 @@ void Replica::ContinueAlone(const LoneContinuation& order, Callback<Status> done
                                NextStep(std::move(recovery), &Replica::OverruleMembers));
 }
 
+/// A replica that was catching up with a compacted log has the state of entries that it never got.
+/// They are lost, and a gap takes their place.
+Result<std::optional<raft::Entry>> Replica::GapToCheckpoint(const storage::GroupState& state,
+                                                            raft::Term term) const {
+  const std::optional<raft::Entry> none;
+  if (!state.checkpoint) return none;
+  TRY_ASSIGN(const CheckpointState stored, DecodeCheckpointState(state.checkpoint->state));
+  if (stored.applied.index <= state.last.index) return none;
+  TRY_ASSIGN(const CleanPoints points,
+             machine_->CleanPointsIn(stored.machine.view(), stored.next_offset));
+  if (points.clean_point == 0) return none;
+  if (stored.next_offset < state.end_offset) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "this copy ends with records that were never committed; go on from another one"};
+  }
+  return std::optional(raft::Entry{.index = stored.applied.index,
+                                   .term = term,
+                                   .type = raft::EntryType::kGap,
+                                   .base_offset = stored.next_offset,
+                                   .span = stored.applied.index - state.last.index});
+}
+
 void Replica::OverruleMembers(Recovery recovery, Result<storage::GroupState> state) {
   if (!state.ok() && state.error().code == ErrorCode::kNotFound) {
     state = storage::GroupState{.group = core_.group()};
@@ -122,14 +145,19 @@ void Replica::OverruleMembers(Recovery recovery, Result<storage::GroupState> sta
   if (state->last != order.last) {
     return EndRecovery(std::move(recovery), NotAsSeen("the log has just changed"));
   }
+  const Result<std::optional<raft::Entry>> gap =
+      order.begin_at ? std::optional<raft::Entry>() : GapToCheckpoint(*state, order.term);
+  if (!gap.ok()) return EndRecovery(std::move(recovery), gap.error());
+  if (gap->has_value()) recovery.keep_machine = false;
   const raft::Membership alone{
       .voters = {core_.options().raft.self}, .outgoing = {}, .learners = {}};
   storage::GroupWrite write = order.begin_at ? BeginAnew(*state, order.term, alone, *order.begin_at)
-                                             : GoOn(*state, order.term, alone);
+                                             : GoOn(*state, order.term, alone, *gap);
   write.group = core_.group();
   write.hard_state = raft::HardState{.term = order.term, .vote = core_.options().raft.self};
   must_mark_join_ = false;
   if (core_.repairing()) EndRepair(&write);
+  if (order.begin_at) ForgetCleaning(&write);
   core_.context().store.Persist(std::move(write), core_.executor(),
                                 NextStep(std::move(recovery), &Replica::EndRecovery));
 }

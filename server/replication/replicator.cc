@@ -18,7 +18,7 @@ void Replicator::LimitCopyRate(int64_t bytes_per_second, int64_t lease_us) {
 }
 
 void Replicator::ReplicateEntries(const raft::Replicate& order) {
-  const raft::IndexRange range{order.first, order.last};
+  raft::IndexRange range{order.first, order.last};
   if (range.empty()) return SendEntries(order, {});
   size_t max_bytes = order.max_bytes;
   if (core_.context().transport.IsCongested(order.to)) {
@@ -36,6 +36,10 @@ void Replicator::ReplicateEntries(const raft::Replicate& order) {
   }
   std::vector<raft::Entry> entries = log_.InMemory(range, max_bytes);
   if (!entries.empty()) return SendEntries(order, std::move(entries));
+  // The core's window counts indices, and one gap may have more than that.
+  if (cleaning_.promised() > 0) {
+    range.last = std::max(range.last, std::min(checkpointer_.covered(), core_->last()));
+  }
   log_.FromStore(range, max_bytes,
                  core_.InSession([this, order](Result<std::vector<raft::Entry>> read) {
                    if (!core_.running()) return;
@@ -57,14 +61,19 @@ void Replicator::ReplicateEntries(const raft::Replicate& order) {
 }
 
 void Replicator::SendEntries(const raft::Replicate& order, std::vector<raft::Entry> entries) {
-  size_t bytes = 0;
+  if (!entries.empty() && cleaning_.MustWithhold(entries.front())) {
+    return core_->OnSent(order.to, order.first - 1, 0);
+  }
+  Bytes checkpoint = copies_.CheckpointFor(entries);
+  size_t bytes = checkpoint.size();
   for (const raft::Entry& entry : entries) bytes += entry.size();
   const raft::Index last = entries.empty() ? order.first - 1 : entries.back().index;
   core_.context().transport.Send(
       core_.group(), {.from = core_.options().raft.self,
                       .to = order.to,
                       .term = order.term,
-                      .body = raft::AppendRequest{order.prev, std::move(entries), order.commit}});
+                      .body = raft::AppendRequest{order.prev, std::move(entries), order.commit,
+                                                  std::move(checkpoint)}});
   copy_throttle_.OnSent(order.to, bytes);
   core_->OnSent(order.to, last, bytes);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/replication/checkpointer.h"
+#include "server/replication/cleaned_copies.h"
 #include "server/replication/copy_throttle.h"
 #include "server/replication/lag_watch.h"
 #include "server/replication/log_reader.h"
@@ -16,8 +17,14 @@ namespace jangada::server {
 
 class Replicator {
  public:
-  Replicator(ReplicaCore& core, ReplicaDriver& driver, LogReader& log, Checkpointer& checkpointer)
-      : core_(core), driver_(driver), log_(log), checkpointer_(checkpointer) {}
+  Replicator(ReplicaCore& core, ReplicaDriver& driver, LogReader& log, Checkpointer& checkpointer,
+             const LogCleaning& cleaning, const CleanedCopies& copies)
+      : core_(core),
+        driver_(driver),
+        log_(log),
+        checkpointer_(checkpointer),
+        cleaning_(cleaning),
+        copies_(copies) {}
 
   void ReplicateEntries(const raft::Replicate& order);
   void ReplicateCheckpoint(const raft::SendSnapshot& order);
@@ -37,6 +44,8 @@ class Replicator {
   ReplicaDriver& driver_;
   LogReader& log_;
   Checkpointer& checkpointer_;
+  const LogCleaning& cleaning_;
+  const CleanedCopies& copies_;
 
   LagWatch lag_;
   CopyThrottle copy_throttle_;

@@ -11,6 +11,15 @@
 
 namespace jangada::server {
 
+/// What the replicas of a compacted log agree on. None of the offsets ever goes back, and each is
+/// at most the one before it.
+struct CleanPoints {
+  int64_t clean_point = 0;         // below it superseded and aborted records may go
+  int64_t cleaned_everywhere = 0;  // every member has durably removed them
+  int64_t delete_horizon = 0;      // tombstones and markers may go
+  friend bool operator==(const CleanPoints&, const CleanPoints&) = default;
+};
+
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -24,6 +33,11 @@ class StateMachine {
   /// False once it met an entry that it cannot apply: a checkpoint would claim that it did.
   virtual bool AppliedEverything() const { return true; }
   virtual int64_t log_start_offset() const { return 0; }
+  virtual CleanPoints clean_points() const { return {}; }
+  /// Those of an encoded state. An error: RestoreState would refuse it.
+  virtual Result<CleanPoints> CleanPointsIn(std::string_view state, int64_t next_offset) const {
+    return CleanPoints();
+  }
 
   /// Replaces the state. An empty `state` is that of a new group.
   virtual Status RestoreState(std::string_view state, int64_t next_offset,

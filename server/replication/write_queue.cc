@@ -63,6 +63,7 @@ bool WriteQueue::MayMerge(const Item& first, const Item& second) {
   const storage::GroupWrite& b = second.write;
   if (a.checkpoint || a.trim_below != 0 || a.clear_damaged) return false;
   if (b.erase || b.install || b.checkpoint || b.trim_below != 0 || b.clear_damaged) return false;
+  if (b.cleaned) return false;
   size_t bytes = 0;
   for (const raft::Entry& entry : a.entries) bytes += entry.size();
   return bytes < kMaxMergedBytes;
@@ -73,7 +74,7 @@ void WriteQueue::Merge(Item* first, Item second) {
   first->write.marks_damaged |= second.write.marks_damaged;
   std::vector<raft::Entry>& entries = first->write.entries;
   if (!second.write.entries.empty()) {
-    const raft::Index from = second.write.entries.front().index;
+    const raft::Index from = second.write.entries.front().first_index();
     while (!entries.empty() && entries.back().index >= from) entries.pop_back();
     std::move(second.write.entries.begin(), second.write.entries.end(),
               std::back_inserter(entries));

@@ -12,15 +12,7 @@
 namespace jangada::storage {
 namespace {
 
-/// The batch was accepted under a limit that may have been raised for it.
-constexpr size_t kMaxUnpackedBytes = size_t{1} << 30;
 constexpr int16_t kCompressionBits = 7;
-
-Bytes Sealed(std::string batch) {
-  StoreBig(batch.data() + kBatchLengthAt, static_cast<int32_t>(batch.size() - kLengthCountsFrom));
-  StoreBig(batch.data() + kCrcAt, Crc32c(std::string_view(batch).substr(kCrcCoversFrom)));
-  return Bytes(std::move(batch));
-}
 
 void AppendBlank(std::string* records, const RecordView& record) {
   std::string body(1, '\0');  // attributes
@@ -35,21 +27,24 @@ void AppendBlank(std::string* records, const RecordView& record) {
 
 }  // namespace
 
+Bytes Sealed(std::string batch) {
+  StoreBig(batch.data() + kBatchLengthAt, static_cast<int32_t>(batch.size() - kLengthCountsFrom));
+  StoreBig(batch.data() + kCrcAt, Crc32c(std::string_view(batch).substr(kCrcCoversFrom)));
+  return Bytes(std::move(batch));
+}
+
 Result<std::optional<Bytes>> BlankFirstRecords(std::string_view batch, int32_t count) {
   TRY_ASSIGN(const BatchHeader header, ReadBatchHeader(batch));
   if (header.record_count == 0) return std::optional<Bytes>();
-  if (header.compression() > Compression::kZstd) {
-    return Error{ErrorCode::kCorruptRecord, "the batch's compression is unknown"};
-  }
-  TRY_ASSIGN(const std::string plain,
-             Decompress(header.compression(), batch.substr(kBatchHeaderSize), kMaxUnpackedBytes));
-  RecordWalker walker(plain, header.record_count);
+  std::string buffer;
+  TRY_ASSIGN(const std::string_view plain, UnpackStored(batch, header, &buffer));
+  RecordWalker walker(plain, header);
   std::string records;
   std::string_view rest = plain;
   bool changes = false;
-  for (int32_t i = 0; i < count; ++i) {
+  while (true) {
     TRY_ASSIGN(const std::optional<RecordView> record, walker.Next());
-    if (!record) break;
+    if (!record || record->offset_delta >= count) break;
     changes |= record->key || record->value || record->header_count > 0;
     AppendBlank(&records, *record);
     rest = walker.rest();

@@ -242,4 +242,20 @@ Result<std::string> Compress(Compression compression, std::string_view in) {
                "batches can't be written with snappy; choose none, gzip, lz4 or zstd"};
 }
 
+/// Snappy is framed as Java frames it, which every client reads.
+Result<std::string> CompressAgain(Compression compression, std::string_view in) {
+  if (compression != Compression::kSnappy) return Compress(compression, in);
+  constexpr size_t kBlockBytes = 32 << 10;
+  std::string out(kXerialMagic);
+  AppendBig<int32_t>(&out, 1);  // version
+  AppendBig<int32_t>(&out, 1);  // the oldest that reads it
+  std::string block;
+  for (size_t at = 0; at < in.size(); at += kBlockBytes) {
+    snappy::Compress(in.data() + at, std::min(kBlockBytes, in.size() - at), &block);
+    AppendBig(&out, static_cast<int32_t>(block.size()));
+    out += block;
+  }
+  return out;
+}
+
 }  // namespace jangada::storage

@@ -23,4 +23,7 @@ Result<std::string> DecompressZlib(std::string_view in, size_t max_bytes);
 /// kInvalidArgument for snappy, which this build only reads.
 Result<std::string> Compress(Compression compression, std::string_view in);
 
+/// The same for records that their producer had compressed so, which may be with snappy.
+Result<std::string> CompressAgain(Compression compression, std::string_view in);
+
 }  // namespace jangada::storage

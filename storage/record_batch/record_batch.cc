@@ -63,19 +63,16 @@ Status CheckAttributes(const BatchHeader& header) {
   return {};
 }
 
-/// Unsigned, because a hostile delta may overflow and wrapping is as good an answer as any.
-int64_t StampOf(const BatchHeader& header, const RecordView& record) {
-  return static_cast<int64_t>(static_cast<uint64_t>(header.base_timestamp_ms) +
-                              static_cast<uint64_t>(record.timestamp_delta_ms));
-}
-
 Status CheckRecords(std::string_view records, const BatchHeader& header, StampCheck* stamps) {
   constexpr int64_t kNoTimestamp = -1;
-  RecordWalker walker(records, header.record_count);
+  RecordWalker walker(records, header);
   for (;;) {
     TRY_ASSIGN(const auto record, walker.Next());
     if (!record.has_value()) return {};
     if (stamps == nullptr) continue;
+    if (stamps->needs_keys && !record->key && stamps->keyless.size() < StampCheck::kMostFound) {
+      stamps->keyless.push_back(record->offset_delta);
+    }
     const int64_t stamp = StampOf(header, *record);
     const bool fits = stamp >= stamps->earliest_ms && stamp <= stamps->latest_ms;
     if (fits || stamp == kNoTimestamp || stamps->found.size() >= StampCheck::kMostFound) continue;
@@ -206,7 +203,7 @@ Result<std::vector<Record>> DecodeRecords(std::string_view batch, int64_t base_o
   TRY_ASSIGN(const BatchHeader header, CheckFrame(batch));
   if (header.compression() > Compression::kZstd) return Corrupt("its compression is unknown");
   // Of the caller, who may have it from outside: the CRC does not cover it.
-  const int64_t count = std::max(header.record_count, 0);  // RecordWalker refuses less than 1
+  const int64_t count = int64_t{std::max(header.last_offset_delta, 0)} + 1;
   if (base_offset < 0 || base_offset > std::numeric_limits<int64_t>::max() - count) {
     return Corrupt("its records cannot begin at offset " + std::to_string(base_offset));
   }
@@ -218,7 +215,7 @@ Result<std::vector<Record>> DecodeRecords(std::string_view batch, int64_t base_o
     bytes = plain;
   }
   std::vector<Record> records;  // grows as records come: the declared count is only a claim
-  RecordWalker walker(bytes, header.record_count);
+  RecordWalker walker(bytes, header);
   for (;;) {
     TRY_ASSIGN(const auto view, walker.Next());
     if (!view.has_value()) return records;

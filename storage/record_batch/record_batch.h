@@ -58,7 +58,7 @@ struct BatchLimits {
   size_t max_expanded_bytes = 64 << 20;
 };
 
-/// Looks for records whose timestamps lie too far from the present.
+/// Looks for records whose timestamps lie too far from the present, and for those without a key.
 struct StampCheck {
   int64_t earliest_ms = 0;
   int64_t latest_ms = 0;
@@ -69,6 +69,9 @@ struct StampCheck {
   };
   static constexpr size_t kMostFound = 1000;
   std::vector<Mistimed> found = {};  // the first of them. A record without a timestamp is none
+
+  bool needs_keys = false;
+  std::vector<int32_t> keyless = {};  // the places of the first of them
 };
 
 /// Everything a batch from outside must satisfy: exactly one batch in `batch`, magic 2, a length
@@ -105,8 +108,8 @@ std::string WithProducer(std::string_view batch, int64_t producer_id, int16_t ep
                          int32_t base_sequence);
 
 /// All records of exactly one batch, its CRC checked, with offsets from `base_offset`,
-/// decompressed. REQUIRES nothing: bytes may be hostile. Stops with kCorruptRecord; decompressed
-/// size is bounded by `max_decompressed`.
+/// decompressed. Their offsets have holes where the batch was thinned. REQUIRES nothing: bytes may
+/// be hostile. Stops with kCorruptRecord; decompressed size is bounded by `max_decompressed`.
 Result<std::vector<Record>> DecodeRecords(std::string_view batch, int64_t base_offset,
                                           size_t max_decompressed = 64 << 20);
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/record_batch/codec.h"
 #include "storage/record_batch/layout.h"
 
 namespace jangada::storage {
@@ -49,11 +50,11 @@ bool SkipHeaders(ByteReader& in, int32_t count) {
 
 }  // namespace
 
-RecordWalker::RecordWalker(std::string_view records, int32_t declared_count)
+RecordWalker::RecordWalker(std::string_view records, const BatchHeader& header)
     : in_(records),
-      left_(declared_count),
-      believable_(declared_count > 0 &&
-                  static_cast<size_t>(declared_count) <= records.size() / kSmallestRecord) {}
+      left_(header.record_count),
+      last_delta_(header.last_offset_delta),
+      believable_(left_ > 0 && static_cast<size_t>(left_) <= records.size() / kSmallestRecord) {}
 
 Result<std::optional<RecordView>> RecordWalker::Next() {
   if (!believable_) return Corrupt("it declares more records than its bytes can hold");
@@ -71,7 +72,8 @@ Result<std::optional<RecordView>> RecordWalker::Next() {
   (void)record.Big<int8_t>();  // attributes: none are defined
   view.timestamp_delta_ms = record.Varint();
   view.offset_delta = Varint32(record);
-  if (!record.ok() || view.offset_delta != next_delta_) {
+  if (!record.ok() || view.offset_delta < next_delta_ ||
+      int64_t{view.offset_delta} + left_ - 1 > last_delta_) {
     return Corrupt("a record's offset delta is not the next one");
   }
   if (!TakeNullable(record, &view.key)) return Corrupt("a record's key is longer than the record");
@@ -84,8 +86,20 @@ Result<std::optional<RecordView>> RecordWalker::Next() {
     return Corrupt("a record's headers do not end where the record does");
   }
   --left_;
-  ++next_delta_;
+  next_delta_ = int64_t{view.offset_delta} + 1;
   return std::optional<RecordView>(view);
+}
+
+Result<std::string_view> UnpackStored(std::string_view batch, const BatchHeader& header,
+                                      std::string* buffer) {
+  constexpr size_t kMaxUnpackedBytes = size_t{1} << 30;
+  const std::string_view packed = batch.substr(kBatchHeaderSize);
+  if (header.compression() == Compression::kNone) return packed;
+  if (header.compression() > Compression::kZstd) {
+    return Error{ErrorCode::kCorruptRecord, "the batch's compression is unknown"};
+  }
+  TRY_ASSIGN(*buffer, Decompress(header.compression(), packed, kMaxUnpackedBytes));
+  return std::string_view(*buffer);
 }
 
 std::vector<Header> DecodeHeaders(const RecordView& view) {

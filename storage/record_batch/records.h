@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -26,10 +27,11 @@ struct RecordView {
 class RecordWalker {
  public:
   /// `records` are the uncompressed bytes after the batch's header.
-  RecordWalker(std::string_view records, int32_t declared_count);
+  RecordWalker(std::string_view records, const BatchHeader& header);
 
   /// The next record; nullopt after the last. kCorruptRecord at the first thing that is not so:
-  /// also when bytes are left after the declared count, or offset deltas are not 0, 1, 2...
+  /// also when bytes are left after the declared count, or offset deltas do not ascend within the
+  /// header's range. They have holes only where that range is larger than the count.
   Result<std::optional<RecordView>> Next();
   /// The records after the last one that Next gave, still encoded.
   std::string_view rest() const { return ByteReader(in_).Take(in_.remaining()); }
@@ -37,9 +39,21 @@ class RecordWalker {
  private:
   ByteReader in_;
   int32_t left_;
-  int32_t next_delta_ = 0;
+  int64_t next_delta_ = 0;
+  int32_t last_delta_;
   bool believable_;
 };
+
+/// The uncompressed records of a stored batch, in `buffer` if they were compressed. The batch was
+/// accepted under a limit that may have been raised for it, so today's does not apply.
+Result<std::string_view> UnpackStored(std::string_view batch, const BatchHeader& header,
+                                      std::string* buffer);
+
+/// Unsigned, because a hostile delta may overflow and wrapping is as good an answer as any.
+inline int64_t StampOf(const BatchHeader& header, const RecordView& record) {
+  return static_cast<int64_t>(static_cast<uint64_t>(header.base_timestamp_ms) +
+                              static_cast<uint64_t>(record.timestamp_delta_ms));
+}
 
 /// REQUIRES: `view` came from RecordWalker.
 std::vector<Header> DecodeHeaders(const RecordView& view);

@@ -94,6 +94,7 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
     return;
   }
   if (IsRepairCall(call)) return AnswerRepairCall(call, std::move(reply));
+  if (IsCleaningCall(call)) return AnswerCleaningCall(call, std::move(reply));
   if (CopyChecker::IsCall(call)) return copy_checker_->Answer(call, std::move(reply));
   if (TransactionRouter::IsCall(call)) {
     return broker_->transactions().router().AnswerPeer(call, std::move(reply));
@@ -133,6 +134,15 @@ void PeerDispatcher::AnswerRepairCall(const PeerCall& call, Callback<Result<Byte
                           reply(EncodeRepairAnswer(*answer));
                         });
       });
+}
+
+void PeerDispatcher::AnswerCleaningCall(const PeerCall& call, Callback<Result<Bytes>> reply) {
+  const Result<GroupId> group = DecodeCleaningQuestion(call);
+  if (!group.ok()) return reply(group.error());
+  WithReplica(*group, [reply = std::move(reply)](Replica* replica) mutable {
+    if (replica != nullptr) return reply(EncodeCleaningReport(replica->cleaning().report()));
+    reply(Error{ErrorCode::kUnavailable, "the replica does not run here"});
+  });
 }
 
 Result<Bytes> PeerDispatcher::AnswerBootstrapProbe(const PeerCall& call) const {

@@ -52,6 +52,7 @@ class PeerDispatcher final : public PeerSink {
   void WithReplica(GroupId group, Callback<Replica*> task);
 
  private:
+  void AnswerCleaningCall(const PeerCall& call, Callback<Result<Bytes>> reply);
   void AnswerRepairCall(const PeerCall& call, Callback<Result<Bytes>> reply);
   /// Runs `task` with the controller's services on their shard; drops it while there are none.
   template <class Task>

@@ -1,0 +1,191 @@
+#include "server/partition/compactor.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace jangada::server {
+namespace {
+
+/// Programs that were written for Kafka count on its active segment, which is never cleaned.
+constexpr int64_t kSparedMs = 60'000;
+constexpr int64_t kSoonUs = 20'000;
+constexpr uint64_t kPhases = 64;  // the partitions of a node check at different moments
+
+}  // namespace
+
+Compactor::Compactor(const Context& context)
+    : context_(context),
+      gauge_(context.shard, context.options.group, context.replica, context.config, times_),
+      survey_(context.shard, context.options, context.replica) {
+  times_.Note(NowUs(), context_.state.high_watermark());
+  const auto phase = static_cast<int64_t>(context_.options.group.value() % kPhases) + 1;
+  ArmTimer(context_.check_us * phase / static_cast<int64_t>(kPhases));
+}
+
+Compactor::~Compactor() {
+  context_.shard.executor.Cancel(timer_);
+  for (std::vector<Callback<Result<int64_t>>>* waiting : {&served_, &ordered_}) {
+    for (auto& done : *waiting) {
+      done(Error{ErrorCode::kNotLeader, "the partition's leader or policy has changed; try again"});
+    }
+  }
+}
+
+void Compactor::ArmTimer(int64_t delay_us) {
+  delay_us_ = std::clamp<int64_t>(delay_us, 1, context_.check_us);
+  context_.shard.executor.Cancel(timer_);
+  timer_ = context_.shard.executor.After(delay_us_, [this] {
+    const bool awaits_members = points().cleaned_everywhere < points().clean_point;
+    ArmTimer(awaits_members ? delay_us_ + delay_us_ / 4 + 1 : context_.check_us);
+    Check();
+  });
+}
+
+void Compactor::Check() {
+  times_.Note(NowUs(), context_.state.high_watermark());
+  times_.ForgetUpTo(points().clean_point);
+  AskMembers();
+  if (proposals_ == 0) RaiseHorizon();
+  Measure();
+}
+
+void Compactor::CompactNow(Callback<Result<int64_t>> done) {
+  ordered_.push_back(std::move(done));
+  Measure();
+}
+
+void Compactor::OnConfigChanged() {
+  gauge_.Forget();
+  measured_ = {};
+  measuring_ = false;
+  for (auto& done : std::exchange(served_, {})) ordered_.push_back(std::move(done));
+}
+
+// ---- tombstones and markers ----
+
+void Compactor::AskMembers() {
+  if (survey_.is_asking() || points().cleaned_everywhere >= points().clean_point) return;
+  survey_.Ask([this](int64_t cleaned) {
+    // The date counts towards the horizon, so it is none that most nodes contradict.
+    if (cleaned <= points().cleaned_everywhere || !context_.shard.MayDeleteByAge()) return;
+    Propose({.cleaned_everywhere = cleaned, .date_ms = context_.shard.DateMs()});
+  });
+}
+
+void Compactor::RaiseHorizon() {
+  if (!context_.shard.MayDeleteByAge()) return;
+  const int64_t horizon = context_.state.compaction().CleanedEverywhereBy(
+      context_.shard.DateMs() - context_.config.delete_retention_ms);
+  if (horizon > points().delete_horizon) Propose({.delete_horizon = horizon});
+}
+
+// ---- the clean point ----
+
+Compactor::Extent Compactor::ExtentNow(bool at_once) const {
+  const PartitionState& state = context_.state;
+  const TopicConfig& config = context_.config;
+  int64_t limit = state.last_stable_offset();
+  if (!at_once) {
+    const int64_t spared_ms =
+        std::min({kSparedMs, config.segment_ms, config.max_compaction_lag_ms});
+    limit = std::min(limit, times_.OlderThan(spared_ms, NowUs()));
+  }
+  return {.from = std::max(points().clean_point, state.log_start_offset()),
+          .limit = limit,
+          .end = state.high_watermark(),
+          .cleaned = context_.replica->cleaning().mark().clean_point};
+}
+
+/// Asks the store only when the answer may differ from the last one.
+void Compactor::Measure() {
+  if (measuring_) return;
+  served_ = std::exchange(ordered_, {});
+  const Extent extent = ExtentNow(/*at_once=*/!served_.empty());
+  const bool is_known = extent == measured_ && served_.empty() && !gauge_.HasAged();
+  measured_ = extent;
+  if (is_known) return OnMeasured(dirt_);
+  if (extent.from >= extent.end) return OnMeasured({});
+  measuring_ = true;
+  gauge_.Measure(extent.from, extent.limit, [this](const Dirt& dirt) {
+    measuring_ = false;
+    OnMeasured(dirt);
+  });
+}
+
+void Compactor::OnMeasured(const Dirt& dirt) {
+  dirt_ = dirt;
+  const bool can_clean = dirt.cleanable_to > std::max(measured_.from, points().clean_point);
+  if (served_.empty()) {
+    if (can_clean && proposals_ == 0 && IsWorthCleaning()) {
+      Propose({.clean_point = dirt.cleanable_to});
+    }
+  } else {
+    ArmTimer(kSoonUs);
+    if (can_clean) {
+      Propose({.clean_point = dirt.cleanable_to}, std::exchange(served_, {}));
+    } else {
+      for (auto& done : std::exchange(served_, {})) done(points().clean_point);
+    }
+  }
+  if (!ordered_.empty()) Measure();
+}
+
+bool Compactor::IsWorthCleaning() const {
+  const TopicConfig& config = context_.config;
+  if (measured_.cleaned < points().clean_point) return false;  // the sizes are about to change
+  const int64_t age_ms = DirtAgeMs();
+  if (age_ms >= config.max_compaction_lag_ms) return true;
+  const auto cleanable = static_cast<double>(dirt_.cleanable_bytes);
+  const double ratio = cleanable / (cleanable + static_cast<double>(dirt_.clean_bytes));
+  return ratio >= config.min_cleanable_dirty_ratio &&
+         (dirt_.cleanable_bytes >= context_.min_dirty_bytes || age_ms >= config.segment_ms);
+}
+
+/// The first dirty batch's timestamp outlasts a change of the leader.
+int64_t Compactor::DirtAgeMs() const {
+  const int64_t seen_ms = times_.AgeMsOf(measured_.from, NowUs());
+  if (dirt_.first_timestamp_ms < 0 || !context_.shard.MayDeleteByAge()) return seen_ms;
+  return std::max(seen_ms, context_.shard.DateMs() - dirt_.first_timestamp_ms);
+}
+
+/// What fails is found again at the next check.
+void Compactor::Propose(const CompactCommand& command,
+                        std::vector<Callback<Result<int64_t>>> waiting) {
+  ++proposals_;
+  auto on_applied = [this, alive = std::weak_ptr<bool>(life_), clean_point = command.clean_point,
+                     waiting = std::move(waiting)](const Result<Proposed>& proposed) mutable {
+    if (!alive.expired()) --proposals_;
+    for (auto& done : waiting) {
+      done(proposed.ok() ? Result<int64_t>(clean_point) : proposed.error());
+    }
+  };
+  context_.replica->Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
+                           std::move(on_applied));
+}
+
+CompactionView Compactor::View() const {
+  const LogCleaning& cleaning = context_.replica->cleaning();
+  const storage::CleanedMark& mark = cleaning.mark();
+  const CleanPoints now = points();
+  CompactionView view{
+      .clean_point = now.clean_point,
+      .cleaned_here = mark.clean_point,
+      .cleaned_everywhere = now.cleaned_everywhere,
+      .delete_horizon = now.delete_horizon,
+      .dirty_bytes = dirty_bytes(),
+      .log_bytes = context_.shard.store.LogBytes(context_.options.group).value_or(0),
+      .pending_ms = cleaning.pending_us() / 1000,
+      .last_pass_ms = mark.ended_ms,
+      .last_pass_duration_ms = mark.duration_ms,
+      .last_pass_removed_records = mark.removed_records};
+  survey_.Describe(&view);
+  return view;
+}
+
+int64_t Compactor::dirty_bytes() const {
+  const int64_t clean_point = points().clean_point;
+  if (clean_point <= measured_.from) return dirt_.dirty_bytes;
+  return std::max<int64_t>(0, dirt_.dirty_bytes - dirt_.cleanable_bytes);
+}
+
+}  // namespace jangada::server

@@ -1,0 +1,35 @@
+#include "server/replication/cleaning_calls.h"
+
+#include "server/cluster/fields.h"
+
+namespace jangada::server {
+namespace {
+
+constexpr const char* kMethod = "replica.cleaned";
+
+struct Question {
+  GroupId group;
+  static void Fields(auto& m, auto& v) { v(m.group); }
+};
+
+}  // namespace
+
+bool IsCleaningCall(const PeerCall& call) { return call.method == kMethod; }
+
+PeerCall EncodeCleaningQuestion(GroupId group) {
+  return {kMethod, fields::Encode(Question{group})};
+}
+
+Result<GroupId> DecodeCleaningQuestion(const PeerCall& call) {
+  TRY_ASSIGN(const Question question, fields::Decode<Question>(call.payload.view()));
+  return question.group;
+}
+
+Bytes EncodeCleaningReport(const CleaningReport& report) { return fields::Encode(report); }
+
+Result<CleaningReport> DecodeCleaningReport(const Result<Bytes>& answer) {
+  if (!answer.ok()) return answer.error();
+  return fields::Decode<CleaningReport>(answer->view());
+}
+
+}  // namespace jangada::server
