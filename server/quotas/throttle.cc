@@ -29,7 +29,7 @@ double Throttle::Account::BytesOf(int64_t micros) const {
 /// Threads read the clock before they take the lock, so `now_us` may be a little behind.
 double Throttle::Account::CreditAt(int64_t now_us) const {
   const double earned = BytesOf(std::max<int64_t>(now_us - updated_us, 0));
-  return std::clamp(credit_bytes + earned, -BytesOf(kMaxDebtUs), BytesOf(kBurstUs));
+  return std::min(std::max(credit_bytes, -BytesOf(kMaxDebtUs)) + earned, BytesOf(kBurstUs));
 }
 
 int64_t Throttle::Account::DebtUs() const {
