@@ -4,14 +4,15 @@ find_package(spdlog REQUIRED)
 find_package(RocksDB REQUIRED)
 
 jangada_library(jangada_sim
-  SOURCES cluster.cc committed_reader.cc committed_reads.cc consumer.cc dead_nodes.cc disk.cc disk_replacement.cc disk_segments.cc
-    driver.cc executor.cc ghost_machines.cc group_member.cc group_member_commits.cc group_member_reads.cc group_watch.cc growth.cc
-    leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc network.cc node.cc node_dialing.cc node_network.cc
-    operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc pipeline_member.cc raft_checker.cc raft_observer.cc
-    raft_promises.cc rot.cc routes.cc rule_checker.cc run.cc swarm.cc transaction_bystanders.cc transaction_calls.cc
-    transaction_calls_kafka.cc transaction_watch.cc transaction_workload.cc transactional_producer.cc transactional_producer_end.cc
-    transactional_program.cc world.cc
-  PUBLIC jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
+  SOURCES absences.cc cluster.cc committed_reader.cc committed_reads.cc compacted_log.cc compaction_watch.cc compaction_workload.cc
+    consumer.cc dead_nodes.cc disk.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc finalization.cc ghost_machines.cc
+    group_member.cc group_member_commits.cc group_member_consumer.cc group_member_reads.cc group_watch.cc group_workload.cc growth.cc
+    keyed_reader.cc keyed_writer.cc leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc network.cc
+    node.cc node_dialing.cc node_network.cc operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc
+    pipeline_member.cc raft_checker.cc raft_cleaning.cc raft_observer.cc raft_promises.cc raft_queries.cc rot.cc routes.cc
+    rule_checker.cc run.cc swarm.cc transaction_bystanders.cc transaction_calls.cc transaction_calls_kafka.cc transaction_watch.cc
+    transaction_workload.cc transactional_producer.cc transactional_producer_end.cc transactional_program.cc world.cc
+  PUBLIC jangada_cleaner jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
   PRIVATE jangada_proto jangada_visible_batches RocksDB::rocksdb-shared jangada_log)
 
 add_library(jangada_sim_main OBJECT main.cc)

@@ -24,8 +24,11 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
                       [this](NodeId id) -> SimNode& { return node(id); }) {
   network_.SetWeather(swarm.weather);
   for (int i = 1; i <= swarm.machines(); ++i) {
-    SimNode::Options options{
-        .id = NodeId(i), .config = swarm.config, .base = swarm.base, .shards = swarm.shards};
+    SimNode::Options options{.id = NodeId(i),
+                             .config = swarm.config,
+                             .base = swarm.base,
+                             .cleaner = swarm.cleaner,
+                             .shards = swarm.shards};
     options.config.node.id = i;
     options.config.shards = swarm.shards;
     options.config.cluster.join = i > swarm.seed_nodes;
@@ -35,6 +38,7 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
         std::make_unique<SimNode>(world, network_, reached, std::move(options), *this));
     nodes_.back()->SetDiskPace(swarm.disk);
     nodes_.back()->clock().SetDrift(swarm.drift_ppm[static_cast<size_t>(i) - 1]);
+    if (swarm.compaction.IsOn()) nodes_.back()->clock().Synchronize();
     checker_.Watch(*nodes_.back());
     if (i <= swarm.seed_nodes) Enlist(NodeId(i));
   }

@@ -37,28 +37,12 @@ void TakeRecords(const FetchedBatch& batch, CommittedRead* read) {
   }
 }
 
-/// A producer counts as aborted from the batch that reaches the first offset of one of its aborts
-/// up to its next abort marker.
 void ReadAsKafkaClient(const FetchResult& fetched, CommittedRead* read) {
-  std::vector<server::AbortedRecords> aborts = fetched.aborted;
-  std::ranges::sort(aborts, {}, &server::AbortedRecords::first_offset);
-  auto abort = aborts.begin();
-  std::set<int64_t> aborted;
-  for (const FetchedBatch& batch : fetched.batches) {
-    const storage::BatchHeader header = storage::ReadBatchHeader(batch.bytes.view()).value();
-    const Offset last = batch.base_offset + header.last_offset_delta;
-    read->next = last + 1;
-    for (; abort != aborts.end() && abort->first_offset <= last; ++abort) {
-      aborted.insert(abort->producer_id);
-    }
-    if (header.control()) {
-      if (IsAbortMarker(storage::DecodeRecords(batch.bytes.view(), 0).value().front())) {
-        aborted.erase(header.producer_id);
-      }
-    } else if (!header.transactional() || !aborted.contains(header.producer_id)) {
-      TakeRecords(batch, read);
-    }
-  }
+  for (const FetchedBatch& batch : ShownByKafkaClient(fetched)) TakeRecords(batch, read);
+  if (fetched.batches.empty()) return;
+  const FetchedBatch& last = fetched.batches.back();
+  read->next =
+      last.base_offset + storage::ReadBatchHeader(last.bytes.view()).value().last_offset_delta + 1;
 }
 
 Result<FetchResult> ResultOf(const Result<FetchResponse>& response) {
@@ -89,6 +73,31 @@ Result<FetchResult> ResultOf(const Result<FetchResponse>& response) {
 }
 
 }  // namespace
+
+/// A producer counts as aborted from the batch that reaches the first offset of one of its aborts
+/// up to its next abort marker.
+std::vector<FetchedBatch> ShownByKafkaClient(const FetchResult& fetched) {
+  std::vector<FetchedBatch> shown;
+  std::vector<server::AbortedRecords> aborts = fetched.aborted;
+  std::ranges::sort(aborts, {}, &server::AbortedRecords::first_offset);
+  auto abort = aborts.begin();
+  std::set<int64_t> aborted;
+  for (const FetchedBatch& batch : fetched.batches) {
+    const storage::BatchHeader header = storage::ReadBatchHeader(batch.bytes.view()).value();
+    const Offset last = batch.base_offset + header.last_offset_delta;
+    for (; abort != aborts.end() && abort->first_offset <= last; ++abort) {
+      aborted.insert(abort->producer_id);
+    }
+    if (header.control()) {
+      if (IsAbortMarker(storage::DecodeRecords(batch.bytes.view(), 0).value().front())) {
+        aborted.erase(header.producer_id);
+      }
+    } else if (!header.transactional() || !aborted.contains(header.producer_id)) {
+      shown.push_back(batch);
+    }
+  }
+  return shown;
+}
 
 void CommittedReads::Fetch(server::FetchRequest request, Done<Offset> done) {
   request.read_committed = true;

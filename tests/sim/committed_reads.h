@@ -6,11 +6,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "tests/sim/routes.h"
 #include "tests/sim/transaction_watch.h"
 
 namespace jangada::sim {
+
+/// The batches of a fetch whose records Kafka's client hands to its program.
+std::vector<server::FetchedBatch> ShownByKafkaClient(const server::FetchResult& fetched);
 
 class CommittedReads {
  public:

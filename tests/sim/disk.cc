@@ -335,6 +335,7 @@ void SimDisk::Delete(Family family, std::string_view key) {
   Table& rows = table(family);
   const auto row = rows.find(key);
   if (row != rows.end()) {
+    if (family == Family::kEntries) store_.rotten.erase(row->first);
     undoing_->rows.push_back({family, row->first, std::move(row->second)});
     rows.erase(row);
   }
@@ -355,10 +356,17 @@ void SimDisk::DeleteRange(Family family, std::string_view begin, std::string_vie
 // ---- damage ----
 
 bool SimDisk::Rot(GroupId group, uint64_t index, bool torn) {
-  const std::string key = storage::EntryKey(group, index);
-  if (!table(Family::kEntries).contains(key)) return false;
-  store_.rotten[key] = torn;
+  const auto row = table(Family::kEntries).lower_bound(storage::EntryKey(group, index));
+  if (row == table(Family::kEntries).end() || storage::GroupOfKey(row->first) != group)
+    return false;
+  store_.rotten[row->first] = torn;
   return true;
+}
+
+bool SimDisk::HasRowOfItsOwn(GroupId group, uint64_t index) const {
+  const auto row = table(Family::kEntries).find(storage::EntryKey(group, index));
+  return row != table(Family::kEntries).end() &&
+         storage::DecodeEntry(group, index, row->second).value().entry.span == 1;
 }
 
 void SimDisk::EndOfProcess(bool power) {

@@ -87,6 +87,8 @@ class SimDisk {
   /// A bit of an entry's row flips, or (`torn`) its table block cannot be read at all. False: there
   /// is no such row.
   bool Rot(GroupId group, uint64_t index, bool torn);
+  /// It is held, and not by a gap that stands for others too.
+  bool HasRowOfItsOwn(GroupId group, uint64_t index) const;
   size_t rotten() const { return store_.rotten.size(); }
   /// A table block of the rows by which all others are understood cannot be read any more.
   void RotMeta() { store_.meta_rotten = true; }

@@ -22,7 +22,9 @@ class NodeClock {
   explicit NodeClock(World& world) : world_(world) {}
 
   int64_t NowUs() const { return base_local_us_ + Scaled(world_.now_us() - base_us_); }
-  int64_t WallNowMs() const { return kEpochMs + NowUs() / 1000 + wall_shift_ms_; }
+  int64_t WallNowMs() const {
+    return kEpochMs + (is_synchronized_ ? world_.now_us() : NowUs()) / 1000 + wall_shift_ms_;
+  }
   /// When this clock will show `local_us`.
   int64_t GlobalOf(int64_t local_us) const;
 
@@ -31,6 +33,11 @@ class NodeClock {
   /// From now on it gains so many microseconds in a second.
   void SetDrift(int64_t parts_per_million);
   void JumpWall(int64_t by_ms) { wall_shift_ms_ += by_ms; }
+  /// From now on the wall clock shows the true time, as with NTP, or is ahead of it by so much.
+  void Synchronize(int64_t ahead_ms = 0) {
+    is_synchronized_ = true;
+    wall_shift_ms_ = ahead_ms;
+  }
 
  private:
   static constexpr int64_t kMillion = 1'000'000;
@@ -43,6 +50,7 @@ class NodeClock {
   int64_t base_local_us_ = 0;  // ... at which this clock showed this
   int64_t ppm_ = 0;
   int64_t wall_shift_ms_ = 0;
+  bool is_synchronized_ = false;
 };
 
 class SimExecutor final : public Executor {

@@ -6,6 +6,12 @@
 
 namespace jangada::sim {
 
+LogPoints GhostPartition::points() const {
+  const server::CleanPoints points = state_.compaction().points();
+  return {state_.log_start_offset(), points.clean_point, points.cleaned_everywhere,
+          points.delete_horizon};
+}
+
 void GhostTransactions::Apply(const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kCommand) return;
   const auto command = server::transactions::DecodeCommand(entry.payload.view()).value();
@@ -32,6 +38,12 @@ std::unique_ptr<server::StateMachine> RaftChecker::MakeGhostMachine(GroupId grou
     case server::TopicKind::kRecords: break;
   }
   return std::make_unique<GhostPartition>(max_producers_, reached_);
+}
+
+LogPoints RaftChecker::PointsOf(GroupId group) const {
+  const auto ghost = ghosts_.find(group);
+  if (ghost == ghosts_.end() || ghost->second.machine == nullptr) return {};
+  return dynamic_cast<const GhostMachine&>(*ghost->second.machine).points();
 }
 
 size_t RaftChecker::open_transactions(GroupId group) const {

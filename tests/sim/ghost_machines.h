@@ -24,6 +24,7 @@ class GhostMachine : public server::StateMachine {
   void OnLeadershipLost() override {}
   /// See RaftChecker::open_transactions.
   virtual size_t open_transactions() const { return 0; }
+  virtual LogPoints points() const { return {}; }
 };
 
 class GhostPartition final : public GhostMachine {
@@ -39,6 +40,7 @@ class GhostPartition final : public GhostMachine {
   Bytes EncodeState() const override { return state_.Encode(); }
   int64_t log_start_offset() const override { return state_.log_start_offset(); }
   size_t open_transactions() const override { return state_.transactions().all().size(); }
+  LogPoints points() const override;
 
  private:
   server::PartitionState state_;

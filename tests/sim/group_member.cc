@@ -52,18 +52,25 @@ GroupMember::Versions GroupMember::ChooseVersions() {
           .sync = between(is_static ? 3 : 0, 5),
           .heartbeat = between(is_static ? 3 : 0, 4),
           .leave = between(is_static ? 3 : 0, 5),
-          .commit = between(is_static ? 7 : 1, 9),
-          .offsets = between(1, 9),
+          .commit = between(consumer_.is_on ? 9
+                            : is_static     ? 7
+                                            : 1,
+                            9),
+          .offsets = between(consumer_.is_on ? 9 : 1, 9),
           .fetch = between(4, 12),
           .list = between(1, 7),
-          .metadata = between(0, 12)};
+          .metadata = between(0, 12),
+          .consumer = consumer_.is_on ? between(0, 1) : int16_t{0}};
 }
 
 /// A new process.
 void GroupMember::Begin() {
   ++life_;
   process_ = context_.recorder.NewProcess();
+  const bool is_mixed = context_.swarm.group_protocols == GroupProtocols::kMixed;
+  consumer_ = {.is_on = is_mixed ? random_.Chance(1, 3) : !IsAmongClassics()};
   versions_ = ChooseVersions();
+  if (consumer_.is_on) ChooseSubscription();
   stage_ = Stage::kJoin;
   busy_ = false;
   coordinator_.reset();
@@ -100,6 +107,7 @@ void GroupMember::Tick() {
           Tick();
           if (busy_ || stage_ != Stage::kReading) return;
           if (!coordinator_) return Find();
+          if (consumer_.is_on && StepAsConsumer()) return;
           // A commit tells nothing of a rebalance, so that heartbeats must not wait for them; but
           // whoever stood still may commit first.
           const int64_t silent_us = context_.world.now_us() - beaten_at_us_;
@@ -110,7 +118,7 @@ void GroupMember::Tick() {
           if (read && (silent_us < beat_us || (stood_still && random_.Chance(1, 2)))) {
             return Commit(false);
           }
-          if (silent_us >= beat_us) Heartbeat();
+          if (silent_us >= beat_us) consumer_.is_on ? ConsumerHeartbeat() : Heartbeat();
         });
 }
 
@@ -119,6 +127,10 @@ bool GroupMember::MeetsMishap(int64_t within_us) {
   if (settling_ || context_.swarm.mishap_every_us == 0) return false;
   const auto every = static_cast<uint64_t>(context_.swarm.mishap_every_us);
   if (!random_.Chance(std::min(every, static_cast<uint64_t>(within_us)), every)) return false;
+  if (consumer_.is_on && !busy_ && random_.Chance(1, 3)) {
+    ChooseSubscription();
+    return false;
+  }
   switch (random_.Below(3)) {
     case 0:
       log::Debug("member {} dies", client_id_);
@@ -127,7 +139,7 @@ bool GroupMember::MeetsMishap(int64_t within_us) {
       return true;
     case 1: {
       if (busy_ || !coordinator_ || stage_ != Stage::kReading) return false;
-      Leave();
+      consumer_.is_on ? LeaveAsConsumer() : Leave();
       return true;
     }
     default: {
@@ -144,7 +156,7 @@ void GroupMember::Go() {
   if (busy_) return;
   if (!coordinator_) return Find();
   switch (stage_) {
-    case Stage::kJoin: return Join();
+    case Stage::kJoin: return consumer_.is_on ? ConsumerHeartbeat() : Join();
     case Stage::kSync: return Sync();
     case Stage::kOffsets: return AskOffsets();
     case Stage::kAway:
@@ -164,7 +176,7 @@ GroupEvent GroupMember::EventOf(Kind kind) const {
   event.group = options_.group;
   event.process = process_;
   event.instance = options_.is_static ? static_cast<int64_t>(options_.number) : 0;
-  event.generation = generation_;
+  event.generation = IsAmongClassics() ? generation_ : 0;  // others read on across generations
   return event;
 }
 
@@ -189,6 +201,11 @@ bool GroupMember::Handle(Code code) {
       if (stage_ == Stage::kReading) context_.reached.Count(Rare::kMemberExpired);
       member_id_.clear();
       JoinAgain();
+      return true;
+    case Code::kStaleMemberEpoch:
+      NoteRefusedEpoch("a call about offsets");
+      coordinator_.reset();
+      Later();
       return true;
     case Code::kFencedInstanceId: ComeBackLater(); return true;
     default:
@@ -254,7 +271,8 @@ void GroupMember::Join() {
   const Swarm& swarm = context_.swarm;
   groups::Subscription subscription;
   for (const TopicPlan& topic : swarm.topics) subscription.topics.push_back(topic.name);
-  subscription.owned = owned_before_;
+  // A server that assigns takes these for partitions that the member still reads.
+  if (IsAmongClassics()) subscription.owned = owned_before_;
   const Bytes metadata(groups::EncodeSubscription(subscription));
   JoinGroupRequest request;
   request.group_id = options_.group;
@@ -325,20 +343,14 @@ void GroupMember::OnSynced(const SyncGroupResponse& synced) {
   const auto part = groups::DecodeAssignment(synced.assignment.view());
   if (!part) return context_.judge.Fail("group-codes", "an assignment came as other bytes");
   StopReading();
-  history::Operation subscribe;
-  subscribe.process = process_;
-  subscribe.function = history::Function::kSubscribe;
   GroupEvent assigned = EventOf(Kind::kAssigned);
   for (const TopicPartition& where : *part) {
     const history::Key key = context_.recorder.KeyOf(where);
     places_[where].key = key;
     assigned.offsets[key] = 0;
-    subscribe.keys.push_back(key);
   }
-  context_.recorder.Add(subscribe);
-  subscribe.type = history::Type::kOk;
-  context_.recorder.Add(subscribe);
-  watch_.Add(assigned);
+  NotePartitions();
+  if (IsAmongClassics()) watch_.Add(assigned);
   if (is_new_ && options_.is_static && generation_ == last_generation_) {
     context_.reached.Count(Rare::kStaticMemberReturned);
   }
@@ -352,8 +364,14 @@ void GroupMember::OnSynced(const SyncGroupResponse& synced) {
 }
 
 void GroupMember::StopReading() {
-  ++session_;
   places_.clear();
+  consumer_.assignment.clear();
+  watch_.OnHolds(options_.group, process_, member_id_, {});
+  AbandonPoll();
+}
+
+void GroupMember::AbandonPoll() {
+  ++session_;
   if (!polling_) return;
   history::Operation operation;
   operation.process = process_;
@@ -367,7 +385,11 @@ void GroupMember::StopReading() {
 std::optional<GroupMember::Part> GroupMember::Reads() const {
   if (stage_ != Stage::kReading) return std::nullopt;
   Part part{generation_, {}};
-  for (const auto& [where, place] : places_) part.partitions.insert(where);
+  for (const auto& [where, place] : places_) {
+    const bool is_wanted = std::ranges::count(consumer_.topics, where.topic) > 0;
+    if (consumer_.is_on && (!is_wanted || IsRevoked(where))) return std::nullopt;
+    part.partitions.insert(where);
+  }
   return part;
 }
 

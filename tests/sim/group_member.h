@@ -4,7 +4,7 @@
 // for longer than its session, or dies and comes back, as another process with another member id,
 // or as the same static instance. All of it in real frames (kafka_call.h), each kind in a version
 // of its own. What it does and is told goes to the GroupWatch, what it reads also to the Recorder.
-// One thread.
+// Where the swarm says so it speaks the consumer protocol in place of joins and syncs. One thread.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "server/kafka/handlers/handlers.h"
+#include "server/kafka/protocol/messages/68_consumer_group_heartbeat.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/group_watch.h"
 #include "tests/sim/kafka_call.h"
@@ -58,7 +59,7 @@ class GroupMember {
   /// In which version each request is sent.
   struct Versions {
     int16_t find = 0, join = 0, sync = 0, heartbeat = 0, leave = 0, commit = 0, offsets = 0,
-            fetch = 0, list = 0, metadata = 0;
+            fetch = 0, list = 0, metadata = 0, consumer = 0;
   };
   struct Place {
     history::Key key = 0;
@@ -66,6 +67,19 @@ class GroupMember {
     history::Offset committed = -1;  // acknowledged
     bool out_of_range = false;       // it was told so, and must ask where the partition begins
     bool leader_refused = false;     // and said nobody else: metadata may know
+    int32_t since = 0;               // the epoch in which the consumer protocol gave it
+  };
+  /// Of a process that speaks the consumer protocol.
+  struct ConsumerState {
+    bool is_on = false;
+    std::vector<std::string> topics = {};
+    bool by_pattern = false;
+    bool says_all = false;     // in its next heartbeat, as after an error
+    bool must_report = false;  // what it owns
+    int64_t interval_us = 0;
+    std::set<server::TopicPartition> assignment = {};
+    int64_t release_at_us = 0;  // what it reads beyond that
+    bool handed_over = false;   // it has tried to commit that
   };
   using Places = std::map<server::TopicPartition, Place>;
 
@@ -104,7 +118,29 @@ class GroupMember {
   void NoteStillThere();
   void NoteInterrupted();
   void StopReading();
+  void AbandonPoll();
   history::GroupEvent EventOf(history::GroupEvent::Kind kind) const;
+
+  // ---- the consumer protocol: group_member_consumer.cc ----
+  void ChooseSubscription();
+  bool StepAsConsumer();
+  server::kafka::ConsumerGroupHeartbeatRequest MakeHeartbeat();
+  void ConsumerHeartbeat();
+  void OnConsumerHeartbeat(const server::kafka::ConsumerGroupHeartbeatResponse& response);
+  void TakeAssignment(std::set<server::TopicPartition> assignment);
+  void NotePartitions();
+  int32_t ChooseEpoch(int32_t since);
+  void CommitOfReleased();
+  bool AsksNewestCoordinator() const;
+  void NoteRefusedEpoch(const std::string& call);
+  void LeaveAsConsumer();
+  bool IsRevoked(const server::TopicPartition& where) const {
+    return !consumer_.assignment.contains(where);
+  }
+  /// Whether all members of its group, at all times, speak the classic protocol.
+  bool IsAmongClassics() const {
+    return context_.swarm.group_protocols == GroupProtocols::kClassic;
+  }
 
   // ---- reading: group_member_reads.cc ----
   void ReadSoon();
@@ -131,6 +167,8 @@ class GroupMember {
   Stage stage_ = Stage::kAway;
   bool busy_ = false;  // a call to the coordinator is under way
   int64_t asked_at_us_ = 0;
+  bool asked_newest_ = false;  // of the coordinators, at that time
+  ConsumerState consumer_;
   std::optional<NodeId> coordinator_;
   int64_t stalled_until_us_ = 0;
   int64_t beaten_at_us_ = 0;  // when it last synced or sent a heartbeat
@@ -159,24 +197,28 @@ void GroupMember::Ask(const Request& request, int16_t version, int64_t timeout_u
                       std::function<void(const typename Request::Response&)> done) {
   busy_ = true;
   asked_at_us_ = context_.world.now_us();
-  AskKafka<Request>(context_.client_network, *coordinator_, timeout_us, client_id_, version,
-                    request,
-                    [this, life = life_,
-                     done = std::move(done)](const Result<typename Request::Response>& response) {
-                      if (life != life_) return;
-                      busy_ = false;
-                      if (response.ok()) return done(*response);
-                      if (response.error().code == ErrorCode::kDataCorrupt) {
-                        context_.judge.Fail("kafka-frames", response.error().message);
-                      }
-                      if (Request::kKey == server::kafka::OffsetCommitRequest::kKey) {
-                        context_.reached.Count(Rare::kCommitFateUnknown);
-                      }
-                      const bool reset = response.error().message.starts_with("the connection");
-                      if (reset) NoteInterrupted();
-                      coordinator_.reset();
-                      Later();
-                    });
+  asked_newest_ = consumer_.is_on && AsksNewestCoordinator();
+  // A request that is served after its successors would tell of partitions what is no longer true.
+  const bool outlives_caller = IsAmongClassics();
+  AskKafka<Request>(
+      context_.client_network, *coordinator_, timeout_us, client_id_, version, request,
+      [this, life = life_,
+       done = std::move(done)](const Result<typename Request::Response>& response) {
+        if (life != life_) return;
+        busy_ = false;
+        if (response.ok()) return done(*response);
+        if (response.error().code == ErrorCode::kDataCorrupt) {
+          context_.judge.Fail("kafka-frames", response.error().message);
+        }
+        if (Request::kKey == server::kafka::OffsetCommitRequest::kKey) {
+          context_.reached.Count(Rare::kCommitFateUnknown);
+        }
+        const bool reset = response.error().message.starts_with("the connection");
+        if (reset) NoteInterrupted();
+        coordinator_.reset();
+        Later();
+      },
+      outlives_caller);
 }
 
 }  // namespace jangada::sim

@@ -25,7 +25,12 @@ using server::kafka::OffsetFetchResponse;
 
 void GroupMember::AskOffsets() {
   std::map<std::string, std::vector<int32_t>> topics;
-  for (const auto& [where, place] : places_) topics[where.topic].push_back(where.partition);
+  GroupEvent question = EventOf(Kind::kAsks);
+  for (const auto& [where, place] : places_) {
+    if (place.position >= 0) continue;
+    topics[where.topic].push_back(where.partition);
+    question.offsets[place.key] = 0;
+  }
   OffsetFetchRequest request;
   request.group_id = options_.group;
   request.topics.emplace();
@@ -33,10 +38,12 @@ void GroupMember::AskOffsets() {
   OffsetFetchRequest::Group group;
   group.group_id = options_.group;
   group.topics = request.topics;
+  if (consumer_.is_on) {
+    group.member_id = member_id_;
+    group.member_epoch = ChooseEpoch(std::max(1, generation_ - 1));
+  }
   request.groups = {group};
-  GroupEvent question = EventOf(Kind::kAsks);
   question.number = ++last_number_;
-  for (const auto& [where, place] : places_) question.offsets[place.key] = 0;
   watch_.Add(question);
   Ask<OffsetFetchRequest>(request, versions_.offsets, context_.swarm.call_timeout_us,
                           [this, number = question.number](const OffsetFetchResponse& told) {
@@ -60,17 +67,19 @@ void GroupMember::OnOffsets(uint64_t question, const OffsetFetchResponse& told) 
     Handle(code);
     return;
   }
-  if (event.offsets.size() != places_.size()) {
+  const auto is_new = [](const auto& place) { return place.second.position < 0; };
+  if (std::ssize(event.offsets) != std::ranges::count_if(places_, is_new)) {
     return context_.judge.Fail("group-codes", "not all offsets that were asked for were told");
   }
   watch_.Add(event);
   for (auto& [where, place] : places_) {
+    if (place.position >= 0) continue;
     place.committed = event.offsets.at(place.key);
     place.position = std::max<history::Offset>(0, place.committed);
   }
   NoteStillThere();
   stage_ = Stage::kReading;
-  if (random_.Chance(1, 4)) CommitOfThePast();
+  if (IsAmongClassics() && random_.Chance(1, 4)) CommitOfThePast();
 }
 
 void GroupMember::Commit(bool then_join) {
@@ -78,17 +87,19 @@ void GroupMember::Commit(bool then_join) {
   std::map<std::string, std::vector<OffsetCommitRequest::Partition>> topics;
   GroupEvent event = EventOf(Kind::kCommits);
   event.number = ++last_number_;
-  const CommitNote note{process_, event.number, generation_};
+  const CommitNote note{process_, event.number, event.generation};
+  int32_t since = 1;
   for (const auto& [where, place] : places_) {
     if (!all && place.position <= place.committed) continue;
     event.offsets[place.key] = place.position;
+    since = std::max(since, place.since);
     topics[where.topic].push_back({.index = where.partition,
                                    .committed_offset = place.position,
                                    .committed_metadata = note.Encode()});
   }
   OffsetCommitRequest request;
   request.group_id = options_.group;
-  request.generation_id = generation_;
+  request.generation_id = ChooseEpoch(since);
   request.member_id = member_id_;
   if (options_.is_static) request.group_instance_id = client_id_;
   for (auto& [topic, partitions] : topics) request.topics.push_back({topic, partitions});
@@ -125,7 +136,9 @@ void GroupMember::CommitOfThePast() {
         if (!answer.ok()) return;
         const Code code = answer->topics.at(0).partitions.at(0).error_code;
         if (code == Code::kCoordinatorNotAvailable) return;  // its fate is unknown
-        if (code == Code::kIllegalGeneration) context_.reached.Count(Rare::kPastCommitRefused);
+        if (code == Code::kIllegalGeneration || code == Code::kStaleMemberEpoch) {
+          context_.reached.Count(Rare::kPastCommitRefused);
+        }
         event.kind = code == Code::kNone ? Kind::kDone : Kind::kRefused;
         watch_.Add(event);
       });

@@ -1,6 +1,8 @@
 #include "tests/sim/group_watch.h"
 
+#include <algorithm>
 #include <sstream>
+#include <utility>
 #include <variant>
 
 #include "tests/sim/swarm.h"
@@ -33,10 +35,53 @@ void GroupWatch::JudgeWhatIsNew() {
   judge_.Fail(checker_.found().front().name, checker_.found().front().what);
 }
 
+void GroupWatch::LearnTopics(const server::ClusterMetadata& metadata) {
+  for (const auto& [name, topic] : metadata.topics) {
+    ids_[name] = topic->id;
+    names_[topic->id] = name;
+  }
+}
+
+void GroupWatch::OnHolds(const std::string& group, int64_t process, const std::string& member_id,
+                         const std::vector<history::Key>& keys) {
+  Group& known = groups_[group];
+  known.holders.erase(process);
+  if (keys.empty()) return;
+  for (const auto& [other, holder] : known.holders) {
+    const auto both = std::ranges::find_first_of(keys, holder.keys);
+    if (both == keys.end()) continue;
+    if (!known.members.contains(member_id) || !known.members.contains(holder.member_id)) continue;
+    judge_.Fail("two-owners", "group " + group + " key " + std::to_string(*both) + ": " +
+                                  member_id + " is given what " + holder.member_id +
+                                  " still reads");
+  }
+  known.holders[process] = {member_id, keys};
+}
+
+void GroupWatch::OnChange(const groups::ChangeConsumerGroup& change) {
+  Group& group = groups_[change.group];
+  reached_.Count(Rare::kConsumerGroupChanged);
+  if (std::exchange(group.is_classic, false) && !group.members.empty()) {
+    reached_.Count(Rare::kGroupConverted);
+  }
+  if (change.replaces) group.members.clear();
+  for (const auto& [id, member] : change.members) {
+    group.members.erase(id);
+    if (member) group.members.insert(id);
+  }
+}
+
 void GroupWatch::OnCommand(const groups::Command& command) {
+  if (const auto* change = std::get_if<groups::ChangeConsumerGroup>(&command)) {
+    return OnChange(*change);
+  }
   if (const auto* set = std::get_if<groups::SetGroup>(&command)) {
     if (set->group == kPipelineGroup) return;  // TransactionWatch judges its offsets
     if (!set->record.members.empty()) reached_.Count(Rare::kGroupRebalanced);
+    Group& group = groups_[set->group];
+    if (!std::exchange(group.is_classic, true)) reached_.Count(Rare::kGroupConvertedBack);
+    group.members.clear();
+    for (const auto& member : set->record.members) group.members.insert(member.member_id);
     GroupEvent event;
     event.kind = Kind::kBootstrapped;
     event.group = set->group;

@@ -1,10 +1,15 @@
 // GroupWatch: what the consumer groups of a run did, for the checker of their histories
 // (tests/history/groups.h), which is asked after every event: what members did and were told comes
-// from them, what their commits came to from the ghosts of the shards' logs. One thread.
+// from them, what their commits came to from the ghosts of the shards' logs. Where the
+// server assigns, partitions change hands within a generation: there it sees to it itself that no
+// two processes hold one at the same moment, unless the log has removed one of them from the group.
+// One thread.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "server/groups/records.h"
 #include "tests/history/groups.h"
@@ -33,6 +38,9 @@ class GroupWatch {
   void Add(const history::GroupEvent& event);
   /// A shard holds it for committed.
   void OnCommand(const server::groups::Command& command);
+  /// From now on the process reads these partitions, and no others.
+  void OnHolds(const std::string& group, int64_t process, const std::string& member_id,
+               const std::vector<history::Key>& keys);
   /// At the end of the run.
   void End(const std::map<history::Key, history::Offset>& ends,
            const std::map<history::Key, history::Offset>& starts);
@@ -42,7 +50,23 @@ class GroupWatch {
     return checker_.Committed(group, key);
   }
 
+  /// The topics that members read, as their clients would know them from Metadata.
+  void LearnTopics(const server::ClusterMetadata& metadata);
+  const Uuid& IdOf(const std::string& topic) const { return ids_.at(topic); }
+  const std::string& NameOf(const Uuid& topic) const { return names_.at(topic); }
+
  private:
+  struct Holder {
+    std::string member_id;
+    std::vector<history::Key> keys;
+  };
+  struct Group {
+    std::set<std::string> members;  // by the log
+    bool is_classic = true;
+    std::map<int64_t, Holder> holders;  // by process
+  };
+
+  void OnChange(const server::groups::ChangeConsumerGroup& change);
   void JudgeWhatIsNew();
 
   World& world_;
@@ -50,6 +74,9 @@ class GroupWatch {
   Judge& judge_;
   Reached& reached_;
   history::GroupChecker checker_;
+  std::map<std::string, Group> groups_;
+  std::map<std::string, Uuid> ids_;
+  std::map<Uuid, std::string> names_;
 };
 
 }  // namespace jangada::sim

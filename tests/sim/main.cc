@@ -212,11 +212,7 @@ int RunMany(const Arguments& arguments) {
 int ListSeeds(const Arguments& arguments) {
   uint64_t found = 0;
   for (uint64_t seed = arguments.first_seed; found < arguments.seeds; ++seed) {
-    const Swarm swarm = MakeSwarm(seed);
-    const bool fits = arguments.listed_theme == kTransactionWorlds
-                          ? swarm.transactions.IsOn()
-                          : arguments.listed_theme == kThemeNames[static_cast<size_t>(swarm.theme)];
-    if (!fits) continue;
+    if (!MakeSwarm(seed).HasTheme(arguments.listed_theme)) continue;
     std::printf("%" PRIu64 "\n", seed);
     ++found;
   }
@@ -252,7 +248,7 @@ int Main(int argc, char** argv) {
       ->type_name("KIND");
   app.add_flag("--no-faults", arguments.no_faults, "nothing goes wrong");
   std::vector<std::string> themes(kThemeNames.begin(), kThemeNames.end());
-  themes.emplace_back(kTransactionWorlds);
+  themes.insert(themes.end(), {kTransactionWorlds, kCompactionWorlds, kConsumerProtocolWorlds});
   app.add_option("--list-theme", arguments.listed_theme,
                  "with --seeds: run nothing, print so many seeds whose worlds have this theme")
       ->check(CLI::IsMember(themes).description(""))

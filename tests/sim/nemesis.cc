@@ -100,6 +100,7 @@ void Nemesis::HealAllBut(const std::set<NodeId>& dead) {
     node.SetDiskPace(DiskPace());
     node.SetLag(0);
     node.disk().Mend();
+    if (swarm_.compaction.IsOn()) node.clock().Synchronize();
     if (!node.IsUp()) node.disk().GiveLogBack();
     node.Resume();
     if (dead.contains(id)) {
@@ -428,6 +429,7 @@ bool Nemesis::StrikeDisk(const Fault& fault, Random random) {
       return true;
     case FaultKind::kReadErrors: disk.FailReads(static_cast<int>(1 + random.Below(3))); return true;
     case FaultKind::kWallJump: {
+      if (swarm_.compaction.IsOn()) return SetWrongClock(random);
       const auto by_ms = static_cast<int64_t>(random.Below(7'200'000)) - 3'600'000;
       node.clock().JumpWall(by_ms);
       return true;

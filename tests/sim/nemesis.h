@@ -72,6 +72,8 @@ class Nemesis {
   bool StrikePartition(FaultKind kind, Random random);
   void ChurnTopic(const std::string& name, int steps, Random random);
   void AlterConfigs(Random random);
+  bool SendAway(const Fault& fault, Random random);
+  bool SetWrongClock(Random random);
   /// A call whose fate only `reached` counts, where it was done.
   void AskAdmin(NodeId at, std::function<void(server::Broker&, Callback<Status>)> ask,
                 std::optional<Rare> reached = std::nullopt);

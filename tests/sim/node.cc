@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "server/replication/checkpoint_state.h"
+#include "tests/storage/mem_scratch.h"
 
 namespace jangada::sim {
 namespace {
@@ -17,6 +18,8 @@ constexpr int64_t kTurnUs = 20;  // from a post to the turn, at most, on a quiet
 struct SimNode::Process {
   std::unique_ptr<server::SavedIdentity> identity;
   std::unique_ptr<storage::RocksLogStore> store;
+  storage::MemScratch scratch;
+  std::unique_ptr<storage::Cleaner> cleaner;
   std::unique_ptr<server::kafka::Dispatcher> kafka;  // outlives the broker's calls
   std::unique_ptr<server::NodeServices> services;
   std::unique_ptr<NodeNetwork> network;
@@ -48,6 +51,8 @@ SimNode::SimNode(World& world, SimNetwork& network, Reached& reached, Options op
         world_, clock_, name + "read-" + std::to_string(i),
         [this] { return Jitter(pace_.min_read_us, pace_.max_read_us); }));
   }
+  cleaner_ = std::make_unique<SimExecutor>(world_, clock_, name + "cleaner",
+                                           [this] { return Jitter(1, kTurnUs + lag_us_); });
   ForAllExecutors([](SimExecutor& executor) { executor.Kill(); });
 }
 
@@ -63,6 +68,7 @@ void SimNode::ForAllExecutors(F function) {
   for (const auto& shard : shards_) function(*shard);
   function(*writer_);
   for (const auto& reader : readers_) function(*reader);
+  function(*cleaner_);
 }
 
 int64_t SimNode::Jitter(int64_t low_us, int64_t high_us) {
@@ -162,6 +168,9 @@ bool SimNode::Start() {
   process.store->ReclaimSegmentsOn(*readers_.back());
   server::NodeServices::Surroundings surroundings{
       .store = *process.store, .network = *process.network, .shards = {}, .base = options_.base};
+  process.cleaner = std::make_unique<storage::Cleaner>(options_.cleaner, *cleaner_, *process.store,
+                                                       process.scratch);
+  surroundings.cleaner = process.cleaner.get();
   for (const auto& shard : shards_) {
     shard->SetEndOfTurn([network = process.network.get()] { network->Flush(); });
     shard->SetAfterTurn([this] {
@@ -184,6 +193,7 @@ void SimNode::Crash(bool power) {
   log::Warn("==== node {} {}", id().value(), power ? "loses its power" : "is killed");
   for (const auto& shard : shards_) shard->Kill();
   for (const auto& reader : readers_) reader->Kill();
+  cleaner_->Kill();
   if (writer_->HasTasks()) DieWhileWriting();
   network_.Detach(id(), power);
   EndProcess(power);

@@ -11,6 +11,7 @@
 
 #include "server/kafka/dispatcher.h"
 #include "server/node/node_services.h"
+#include "storage/cleaner/cleaner.h"
 #include "storage/rocks/rocks_log_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
@@ -32,6 +33,7 @@ class SimNode {
     NodeId id;
     server::Config config;
     server::PartitionOptions base;
+    storage::CleanerOptions cleaner;
     int shards = 2;
   };
   /// Told of what a checker wants to see. On the world's thread.
@@ -127,6 +129,7 @@ class SimNode {
   std::vector<std::unique_ptr<SimExecutor>> shards_;
   std::unique_ptr<SimExecutor> writer_;
   std::vector<std::unique_ptr<SimExecutor>> readers_;
+  std::unique_ptr<SimExecutor> cleaner_;
 
   std::unique_ptr<Process> process_;
   uint64_t life_ = 0;

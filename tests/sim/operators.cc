@@ -29,6 +29,7 @@ bool Nemesis::StrikeCluster(const Fault& fault, Random random) {
       ChurnTopic(name, kChurnSteps, random);
       return true;
     }
+    case FaultKind::kAbsence: return SendAway(fault, random);
     case FaultKind::kAlterConfigs: AlterConfigs(random); return true;
     default: return false;
   }

@@ -193,7 +193,7 @@ void RaftChecker::ApplyToGhost(GroupId group, SimNode& holder) {
     ghost.ends.push_back(ghost.end);
     ghost.machine->Apply(entry);
     ghost.states[index] = StateHash(*ghost.machine);
-    if (on_entry_) on_entry_(group, *decided_, entry);
+    for (const OnCommitted& hook : on_entry_) hook(group, *decided_, entry);
   }
 }
 
@@ -201,8 +201,8 @@ void RaftChecker::ApplyToGhost(GroupId group, SimNode& holder) {
 
 void RaftChecker::OnEntry(Watched& watched, GroupId group, raft::Index index,
                           std::string_view value) {
-  Replica& replica = watched.replicas[group];
-  Ghost& ghost = GhostOf(group);
+  if (TakeCleaned(watched, group, index, value)) return;
+  const Replica& replica = watched.replicas[group];
   const NodeId node = watched.node->id();
   value = Unblanked(group, index, value);
   if (const EntryId* const held = replica.At(index)) {
@@ -219,7 +219,15 @@ void RaftChecker::OnEntry(Watched& watched, GroupId group, raft::Index index,
   if (replica.entries.empty() && !replica.base_known) {
     return Fail("ghost", node, group, "a log begins beyond what is committed");
   }
-  const EntryId entry{TermOf(value), Chain(before, index, value), IsMembership(value)};
+  OnAppended(watched, group, index,
+             {TermOf(value), Chain(before, index, value), IsMembership(value)});
+}
+
+void RaftChecker::OnAppended(Watched& watched, GroupId group, raft::Index index,
+                             const EntryId& entry) {
+  Replica& replica = watched.replicas[group];
+  Ghost& ghost = GhostOf(group);
+  const NodeId node = watched.node->id();
   if (const EntryId* const last = replica.At(index - 1); !last || last->term != entry.term) {
     replica.last_term_since_us = watched.node->clock().NowUs();
   }
@@ -260,11 +268,17 @@ void RaftChecker::OnEntriesGone(Watched& watched, std::string_view begin, std::s
   if (begin.size() == kGroupKeySize) {  // all of them: erased, installed anew or cut to nothing
     replica.base_known = false;
     replica.entries.clear();
+    replica.last_cleaned = 0;
     return;
   }
   const raft::Index first = storage::IndexOfKey(begin);
   if (end.size() == kGroupKeySize) return OnTruncated(watched, group, first);
-  const raft::Index next = storage::IndexOfKey(end);
+  // Where a gap may take their place, only the row of the log's start tells of a trim.
+  if (PointsOf(group).clean_point == 0) OnLogTrimmed(watched, group, storage::IndexOfKey(end));
+}
+
+void RaftChecker::OnLogTrimmed(Watched& watched, GroupId group, raft::Index next) {
+  Replica& replica = watched.replicas[group];
   if (next <= replica.base + 1) return;
   const size_t gone = std::min<size_t>(next - replica.base - 1, replica.entries.size());
   if (gone > 0) replica.base_chain = replica.entries[gone - 1].chain;
@@ -303,6 +317,7 @@ void RaftChecker::OnTruncated(Watched& watched, GroupId group, raft::Index first
     }
   }
   replica.entries.resize(kept);
+  replica.last_cleaned = std::min(replica.last_cleaned, first - 1);
 }
 
 void RaftChecker::OnMeta(Watched& watched, std::string_view key, std::string_view value) {
@@ -338,6 +353,8 @@ void RaftChecker::OnMeta(Watched& watched, std::string_view key, std::string_vie
     case MetaTag::kCheckpoint: OnCheckpoint(watched, group, value); break;
     case MetaTag::kGroup: {
       const raft::Index first = storage::DecodeLogStart(value)->first_index;
+      if (replica.base_known && PointsOf(group).clean_point > 0)
+        OnLogTrimmed(watched, group, first);
       if (!replica.entries.empty() || (replica.base_known && replica.base == first - 1)) break;
       if (first > 1) reached_.Count(Rare::kSnapshotInstalled);
       const Ghost& ghost = GhostOf(group);
@@ -352,11 +369,16 @@ void RaftChecker::OnMeta(Watched& watched, std::string_view key, std::string_vie
 }
 
 /// Its own, or one of the leader's that it installs.
-void RaftChecker::OnCheckpoint(const Watched& watched, GroupId group, std::string_view value) {
+void RaftChecker::OnCheckpoint(Watched& watched, GroupId group, std::string_view value) {
   const NodeId node = watched.node->id();
   const auto checkpoint = storage::DecodeCheckpoint(value).value();
   const auto contents = server::DecodeCheckpointState(checkpoint.state).value();
   const raft::Index applied = contents.applied.index;
+  Replica& replica = watched.replicas[group];
+  replica.checkpointed = applied;
+  if (applied < replica.last_cleaned) {
+    Fail("checkpoint", node, group, "its checkpoint no longer covers its cleaned entries");
+  }
   if (applied == 0) return;
   const Ghost& ghost = GhostOf(group);
   const auto state = ghost.states.find(applied);
@@ -392,6 +414,7 @@ void RaftChecker::OnGroupErased(Watched& watched, GroupId group) {
   replica.base_chain = 0;
   replica.base_known = true;
   replica.entries.clear();
+  replica.checkpointed = 0;
   replica.damaged = replica.lost_votes = false;
   replica.last_seen = {};
 }
@@ -411,6 +434,10 @@ void RaftChecker::Rescan(Watched& watched) {
     const auto tag = static_cast<MetaTag>(key[kGroupKeySize]);
     if (tag == MetaTag::kHardState) replica.hard_state = *storage::DecodeHardState(value);
     if (tag == MetaTag::kDamaged) replica.damaged = true;
+    if (tag == MetaTag::kCheckpoint) {
+      const Bytes state = storage::DecodeCheckpoint(value).value().state;
+      replica.checkpointed = server::DecodeCheckpointState(state).value().applied.index;
+    }
     if (tag == MetaTag::kGroup) {
       replica.base = storage::DecodeLogStart(value)->first_index - 1;
       const Ghost& ghost = GhostOf(group);
@@ -419,70 +446,11 @@ void RaftChecker::Rescan(Watched& watched) {
       }
     }
   }
-  for (const auto& [key, value] : disk.table(Family::kEntries)) {
-    const GroupId group = storage::GroupOfKey(key);
-    const raft::Index index = storage::IndexOfKey(key);
-    Replica& replica = watched.replicas[group];
-    if (index != replica.last() + 1) continue;
-    const raft::Term term = TermOf(value);
-    replica.entries.push_back(
-        {term, GhostOf(group).chains.at(Key(index, term)), IsMembership(value)});
-  }
+  for (const auto& [key, value] : disk.table(Family::kEntries)) RescanEntry(watched, key, value);
   for (const auto& [group, hard_state] : before) {
     Replica& replica = watched.replicas[group];
     replica.lost_votes = replica.hard_state != hard_state;
   }
-}
-
-// ---- for others ----
-
-raft::Index RaftChecker::committed(GroupId group) const {
-  const auto ghost = ghosts_.find(group);
-  return ghost == ghosts_.end() ? 0 : ghost->second.log.size();
-}
-
-int64_t RaftChecker::log_start(GroupId group) const {
-  const auto ghost = ghosts_.find(group);
-  if (ghost == ghosts_.end() || ghost->second.machine == nullptr) return 0;
-  return ghost->second.machine->log_start_offset();
-}
-
-int64_t RaftChecker::end(GroupId group) const {
-  const auto ghost = ghosts_.find(group);
-  return ghost == ghosts_.end() ? 0 : ghost->second.end;
-}
-
-raft::Term RaftChecker::newest_term(GroupId group) const {
-  const auto ghost = ghosts_.find(group);
-  return ghost == ghosts_.end() || ghost->second.leaders.empty()
-             ? 0
-             : ghost->second.leaders.rbegin()->first;
-}
-
-void RaftChecker::Forget(NodeId node) {
-  for (auto& [group, replica] : nodes_.at(node).replicas) replica.last_seen = {};
-}
-
-bool RaftChecker::IsDamaged(NodeId node) const {
-  const Watched& watched = nodes_.at(node);
-  const SimDisk& disk = watched.node->disk();
-  return disk.is_log_away() || disk.rotten() > 0 || disk.is_meta_rotten() ||
-         disk.has_unnoticed_loss() || disk.may_miss_groups() ||
-         std::any_of(watched.replicas.begin(), watched.replicas.end(),
-                     [](const auto& entry) { return entry.second.damaged; });
-}
-
-raft::IndexRange RaftChecker::Held(NodeId node, GroupId group) const {
-  const auto& replicas = nodes_.at(node).replicas;
-  const auto replica = replicas.find(group);
-  if (replica == replicas.end()) return {};
-  return {replica->second.base + 1, replica->second.last()};
-}
-
-std::vector<GroupId> RaftChecker::Groups() const {
-  std::vector<GroupId> groups;
-  for (const auto& [group, ghost] : ghosts_) groups.push_back(group);
-  return groups;
 }
 
 }  // namespace jangada::sim

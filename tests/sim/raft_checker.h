@@ -37,6 +37,14 @@ class Judge {
   virtual void Fail(const std::string& checker, const std::string& what) = 0;
 };
 
+/// What the committed commands of a partition allow to be removed.
+struct LogPoints {
+  int64_t log_start = 0;
+  int64_t clean_point = 0;
+  int64_t cleaned_everywhere = 0;
+  int64_t delete_horizon = 0;
+};
+
 class RaftChecker final : public SimNode::Observer {
  public:
   RaftChecker(Judge& judge, Reached& reached, size_t max_producers);
@@ -59,6 +67,7 @@ class RaftChecker final : public SimNode::Observer {
   int64_t end(GroupId group) const;
   /// Transactions that have begun in the group's log and have not ended, by what is committed.
   size_t open_transactions(GroupId group) const;
+  LogPoints PointsOf(GroupId group) const;
   /// In which the group has had a leader.
   raft::Term newest_term(GroupId group) const;
   uint64_t total_committed() const { return total_committed_; }
@@ -66,6 +75,10 @@ class RaftChecker final : public SimNode::Observer {
   bool IsDamaged(NodeId node) const;
   /// Entries of the group that the node's disk holds.
   raft::IndexRange Held(NodeId node, GroupId group) const;
+  /// Those of them that are committed.
+  raft::IndexRange HeldCommitted(NodeId node, GroupId group) const;
+  /// At any time, to a fault or because the replica was removed.
+  bool HasLostRows(NodeId node, GroupId group) const;
   std::vector<GroupId> Groups() const;
   /// The node has left the cluster: what it took for a membership counts no more.
   void Forget(NodeId node);
@@ -94,7 +107,11 @@ class RaftChecker final : public SimNode::Observer {
   /// that is committed by then. Before the first node starts.
   using OnCommitted =
       std::function<void(GroupId, const server::ClusterMetadata&, const raft::Entry&)>;
-  void SetEntryHook(OnCommitted hook) { on_entry_ = std::move(hook); }
+  void AddEntryHook(OnCommitted hook) { on_entry_.push_back(std::move(hook)); }
+
+  /// Called with each gap and thinned batch that reaches a disk. From within a write.
+  using OnCleaned = std::function<void(NodeId, GroupId, const raft::Entry&)>;
+  void SetCleanedHook(OnCleaned hook) { on_cleaned_ = std::move(hook); }
 
  private:
   class Disk;
@@ -149,7 +166,9 @@ class RaftChecker final : public SimNode::Observer {
     raft::Index base = 0;  // before the first entry held
     uint64_t base_chain = 0;
     bool base_known = true;
-    std::vector<EntryId> entries;
+    std::vector<EntryId> entries;  // one for each index, also of a gap
+    raft::Index checkpointed = 0;  // the state in its checkpoint is that after this entry
+    raft::Index last_cleaned = 0;  // of the cleaned entries that were written here
     bool damaged = false;
     raft::Membership last_seen;      // in force when a process here was last looked at
     int64_t last_term_since_us = 0;  // when the first entry of the newest term was written
@@ -201,14 +220,22 @@ class RaftChecker final : public SimNode::Observer {
   /// The row as it was before deleted records in it were blanked.
   std::string_view Unblanked(GroupId group, raft::Index index, std::string_view row);
   void OnEntry(Watched& watched, GroupId group, raft::Index index, std::string_view value);
+  void OnAppended(Watched& watched, GroupId group, raft::Index index, const EntryId& entry);
+  void OnLogTrimmed(Watched& watched, GroupId group, raft::Index next);
   void OnEntriesGone(Watched& watched, std::string_view begin, std::string_view end);
   void OnTruncated(Watched& watched, GroupId group, raft::Index first);
   void OnMeta(Watched& watched, std::string_view key, std::string_view value);
-  void OnCheckpoint(const Watched& watched, GroupId group, std::string_view value);
+  void OnCheckpoint(Watched& watched, GroupId group, std::string_view value);
   void CheckVoteOfLedTerm(const Watched& watched, GroupId group, const Replica& replica,
                           const raft::HardState& next);
   void OnGroupErased(Watched& watched, GroupId group);
   void Rescan(Watched& watched);
+
+  // ---- compaction: raft_cleaning.cc ----
+  /// False: the row is no gap and no thinned batch.
+  bool TakeCleaned(Watched& watched, GroupId group, raft::Index index, std::string_view row);
+  void AppendCleaned(Watched& watched, GroupId group, const raft::Entry& entry);
+  void RescanEntry(Watched& watched, std::string_view key, std::string_view row);
 
   // ---- what is said ----
   void CheckVoteForAnOlderLog(NodeId node, GroupId group, const raft::Message& message);
@@ -240,7 +267,8 @@ class RaftChecker final : public SimNode::Observer {
   OnInstalled on_installed_;
   OnTrimmed on_trimmed_;
   OnGroupCommand on_group_command_;
-  OnCommitted on_entry_;
+  std::vector<OnCommitted> on_entry_;
+  OnCleaned on_cleaned_;
   /// What group 0's log results in.
   server::ClusterMetadataPtr decided_ = std::make_shared<const server::ClusterMetadata>();
   std::map<NodeId, Watched> nodes_;

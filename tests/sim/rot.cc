@@ -31,8 +31,10 @@ bool ScatterRot(Cluster& cluster, Random random) {
   for (const raft::Index index : indices) {
     const NodeId keeper = OneOf(*voters, random);
     for (const NodeId id : *voters) {
-      if (id != keeper && random.Chance(2, 3))
-        cluster.node(id).disk().Rot(group, index, random.Chance(1, 2));
+      SimDisk& disk = cluster.node(id).disk();
+      // A gap may be the one sound copy of another entry.
+      if (id == keeper || !random.Chance(2, 3) || !disk.HasRowOfItsOwn(group, index)) continue;
+      disk.Rot(group, index, random.Chance(1, 2));
     }
   }
   cluster.reached().Count(Rare::kRotOnSeveralReplicas);

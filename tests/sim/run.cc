@@ -11,9 +11,10 @@
 #include "tests/sim/choice.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/compaction_workload.h"
 #include "tests/sim/dead_nodes.h"
-#include "tests/sim/group_member.h"
-#include "tests/sim/group_watch.h"
+#include "tests/sim/finalization.h"
+#include "tests/sim/group_workload.h"
 #include "tests/sim/leader_prober.h"
 #include "tests/sim/metadata_client.h"
 #include "tests/sim/nemesis.h"
@@ -63,7 +64,9 @@ class SimRun final : public Judge {
                    return group == GroupId() ? std::numeric_limits<int64_t>::max()
                                              : cluster_.checker().end(group);
                  }},
-        transactions_(clients_, cluster_, nemesis_) {
+        transactions_(clients_, cluster_, nemesis_),
+        groups_(clients_, cluster_, group_watch_),
+        compaction_(clients_, cluster_) {
     outcome_.seed = options.seed;
     cluster_.checker().SetGroupsHook(
         [this](const server::groups::Command& command) { group_watch_.OnCommand(command); });
@@ -105,10 +108,10 @@ class SimRun final : public Judge {
   bool RunUntil(int64_t limit_us, const std::function<bool()>& condition);
   bool Elect();
   bool Converge(const char* when);
-  void StartGroups(uint64_t* number);
   bool SettleGroups();
   bool SettleTransactions();
-  std::string WhyGroupsNotSettled();
+  bool SettleCompaction();
+  bool AwaitCleaning();
   GroupId GroupOf(const server::TopicPartition& where);
   void CreateTopic(size_t number);
   std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(swarm_.topics); }
@@ -127,12 +130,13 @@ class SimRun final : public Judge {
   GroupWatch group_watch_;
   ClientContext clients_;
   TransactionWorkload transactions_;
+  GroupWorkload groups_;
+  CompactionWorkload compaction_;
   const std::vector<TopicPlan> topics_ = swarm_.AllTopics();
   size_t topics_made_ = 0;
   std::vector<std::unique_ptr<PartitionProducer>> producers_;
   std::vector<std::unique_ptr<Consumer>> consumers_;
   std::vector<std::unique_ptr<MetadataClient>> metadata_clients_;
-  std::vector<std::unique_ptr<GroupMember>> members_;
   std::optional<LeaderProber> prober_;
 };
 
@@ -219,8 +223,13 @@ bool SimRun::Safety() {
     metadata_clients_.push_back(std::make_unique<MetadataClient>(clients_, metadata_, ++number));
     metadata_clients_.back()->Start();
   }
-  StartGroups(&number);
+  groups_.Start(&number);
   transactions_.Start();
+  compaction_.Start();
+  if (swarm_.transactions.IsOn() || swarm_.compaction.IsOn() ||
+      swarm_.group_protocols != GroupProtocols::kClassic) {
+    FinalizeUpgrade(cluster_, world_.Stream(0x66696e616c));
+  }
   prober_.emplace(clients_, cluster_, partitions);
   prober_->Start();
   nemesis_.Start(options_.without);
@@ -281,8 +290,9 @@ bool SimRun::Liveness() {
   }
   nemesis_.HealAllBut(dead);
   log::Warn("==== all is mended; {} nodes stay dead", dead.size());
-  for (const auto& member : members_) member->Settle();
+  groups_.Settle();
   transactions_.Settle();
+  compaction_.Settle();
   if (!Elect()) return false;
   // Clients go on for a while: everything must be served again.
   const auto acknowledged_by_all = [this](const std::vector<uint64_t>& before) {
@@ -314,11 +324,34 @@ bool SimRun::Liveness() {
                        [](const auto& producer) { return producer->IsIdle(); });
   });
   if (!idle) Fail("liveness", "a batch was not answered after everything was mended");
-  if (!idle || !SettleTransactions() || !SettleGroups()) return false;
+  if (!idle || !SettleCompaction() || !SettleTransactions() || !SettleGroups()) return false;
   if (!Converge("on the nodes that live")) return false;
   if (dead.empty()) return true;
   nemesis_.HealAllBut({});
   return Converge("after the last nodes came back");
+}
+
+bool SimRun::SettleCompaction() {
+  if (!swarm_.compaction.IsOn()) return true;
+  const bool served =
+      RunUntil(kConvergeUs, [this] { return compaction_.WhoIsNotServed().empty(); });
+  if (!served) Fail("liveness", "a compacted topic takes nothing: " + compaction_.WhoIsNotServed());
+  compaction_.Finish();
+  return served;
+}
+
+/// Nobody writes any more, and all nodes run.
+bool SimRun::AwaitCleaning() {
+  if (!swarm_.compaction.IsOn()) return true;
+  // What the writers have sent last may still be written.
+  if (!RunFor(swarm_.transactions.call_timeout_us)) return false;
+  std::string why;
+  const bool clean = RunUntil(kConvergeUs, [&] {
+    why = compaction_.WhyNotClean();
+    return why.empty();
+  });
+  if (!clean) Fail("never-clean", why);
+  return clean;
 }
 
 bool SimRun::SettleTransactions() {
@@ -335,85 +368,35 @@ bool SimRun::SettleTransactions() {
   return rests;
 }
 
-// ---- consumer groups ----
-
-void SimRun::StartGroups(uint64_t* number) {
-  Random random = world_.Stream(0x67726f75'70);
-  for (int group = 0; group < swarm_.groups; ++group) {
-    const bool is_static = random.Chance(1, 3);
-    for (int i = 0; i < swarm_.group_members; ++i) {
-      members_.push_back(std::make_unique<GroupMember>(
-          clients_, group_watch_,
-          GroupMember::Options{.group = "group-" + std::to_string(group),
-                               .number = ++*number,
-                               .is_static = is_static && random.Chance(2, 3),
-                               .may_go = i > 0}));
-      members_.back()->Start();
-    }
-  }
-}
-
 GroupId SimRun::GroupOf(const server::TopicPartition& where) {
   const auto topic = cluster_.Metadata()->FindTopic(where.topic);
   return topic == nullptr ? GroupId()
                           : topic->partitions[static_cast<size_t>(where.partition)].group;
 }
 
-/// Every member that lives knows its part of one generation, each partition has its reader, and all
-/// there is was read and committed. Empty: it is so.
-std::string SimRun::WhyGroupsNotSettled() {
-  std::map<std::string, GroupMember::Part> groups;
-  for (const auto& member : members_) {
-    if (member->IsGone()) continue;
-    const auto part = member->Reads();
-    if (!part) return "a member has no part: " + member->Describe();
-    const auto [group, is_first] = groups.try_emplace(member->group(), *part);
-    if (is_first) continue;
-    if (part->generation != group->second.generation) {
-      return "members go by different generations: " + member->Describe();
-    }
-    for (const server::TopicPartition& where : part->partitions) {
-      if (!group->second.partitions.insert(where).second) {
-        return "a partition has two readers: " + member->Describe();
-      }
-    }
-  }
-  for (const server::TopicPartition& where : Partitions()) {
-    const int64_t end = cluster_.checker().end(GroupOf(where));
-    for (const auto& [id, group] : groups) {
-      const std::string what = where.topic + "/" + std::to_string(where.partition);
-      if (!group.partitions.contains(where)) return "nobody in " + id + " reads " + what;
-      const int64_t committed = group_watch_.Committed(id, recorder_.KeyOf(where));
-      if (committed < end) {
-        return id + " has committed " + std::to_string(committed) + " of " + std::to_string(end) +
-               " in " + what;
-      }
-    }
-  }
-  return "";
-}
-
 bool SimRun::SettleGroups() {
   std::string why;
   const bool settled = RunUntil(kConvergeUs, [&] {
-    why = WhyGroupsNotSettled();
+    why = groups_.WhyNotSettled();
     return why.empty();
   });
   if (!settled) {
-    for (const auto& member : members_) log::Warn("==== {}", member->Describe());
+    groups_.LogMembers();
     Fail("rebalance", "the groups have not come to rest: " + why);
   }
-  for (const auto& member : members_) member->Finish();
+  groups_.Finish();
   return settled;
 }
 
 bool SimRun::End() {
-  if (world_.stopped()) return false;
+  if (world_.stopped() || !AwaitCleaning()) return false;
   Consumer last(clients_, Partitions(), 1'000'000);
   bool read = false;
   last.ReadToTheEnd([&read] { read = true; });
   transactions_.BeginEnd();
-  if (!RunUntil(kReadUs, [&] { return read && transactions_.HasEnded(); })) {
+  compaction_.BeginEnd();
+  const auto has_read = [&] { return read && transactions_.HasEnded() && compaction_.HasEnded(); };
+  if (!RunUntil(kReadUs, has_read)) {
     Fail("liveness", "what was written could not be read to its end");
     return false;
   }

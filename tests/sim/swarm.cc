@@ -170,7 +170,7 @@ void ChooseFaults(Random& random, Swarm* swarm) {
   // Under many faults too little is written for a log to be trimmed.
   const std::set<FaultKind> often =
       swarm->ambushes_await_trims ? std::set{FaultKind::kAmbush} : FaultsOf(swarm->theme);
-  for (size_t kind = 0; kind < kFaultKinds; ++kind) {
+  for (size_t kind = 0; kind < static_cast<size_t>(FaultKind::kAbsence); ++kind) {
     const bool is_often = often.contains(static_cast<FaultKind>(kind));
     // Whoever comes back after a power loss must find nodes that were not there from the beginning.
     const bool is_due = static_cast<FaultKind>(kind) == FaultKind::kPowerAll &&
@@ -235,6 +235,10 @@ void ChooseGroups(Random random, bool faults, Swarm* swarm) {
   config.partitions = static_cast<int64_t>(1 + random.Below(2));
   config.initial_rebalance_delay_ms = random.Chance(1, 2) ? 0 : LogUniform(random, 50, 500);
   config.min_session_timeout_ms = 300;
+  config.consumer_session_timeout_ms = swarm->session_us / kMs;
+  if (random.Chance(1, 2)) return;
+  swarm->group_protocols = random.Chance(1, 2) ? GroupProtocols::kConsumer : GroupProtocols::kMixed;
+  swarm->group_members = std::max(swarm->group_members, 2);
 }
 
 /// For coordinators (Nemesis::AmbushLeader); each lasts until another one is elected.
@@ -277,6 +281,60 @@ void ChooseTransactions(Random random, bool faults, Swarm* swarm) {
   groups.partitions = 1;
   groups.initial_rebalance_delay_ms = 0;
   groups.min_session_timeout_ms = 300;
+}
+
+TopicPlan ChooseCompactedTopic(Random& random, int nodes) {
+  TopicPlan topic{.name = "table",
+                  .partitions = random.Chance(1, 3) ? 2 : 1,
+                  .replicas = nodes >= 5 && random.Chance(1, 4) ? 5 : std::min(nodes, 3),
+                  .configs = {{"cleanup.policy", "compact"},
+                              {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+  const auto set = [&](const char* key, int64_t low, int64_t high) {
+    topic.configs[key] = std::to_string(LogUniform(random, low, high));
+  };
+  set("delete.retention.ms", 100, 3'000);
+  set("segment.ms", 20, 2'000);
+  if (random.Chance(1, 3)) set("min.compaction.lag.ms", 100, 2'000);
+  if (random.Chance(1, 2)) set("max.compaction.lag.ms", 2'000, 6'000);
+  if (random.Chance(2, 3)) topic.configs["min.cleanable.dirty.ratio"] = "0.05";
+  if (!random.Chance(1, 4)) return topic;
+  topic.configs["cleanup.policy"] = "compact,delete";
+  random.Chance(1, 2) ? set("retention.bytes", 500, 8'000) : set("retention.ms", 5'000, 30'000);
+  return topic;
+}
+
+/// A compacted topic, in a quarter of the worlds. From a stream of its own.
+void ChooseCompaction(Random random, bool faults, Swarm* swarm) {
+  if (!random.Chance(1, 4)) return;
+  CompactionPlan& plan = swarm->compaction;
+  plan.topics = {ChooseCompactedTopic(random, swarm->nodes)};
+  plan.keys = static_cast<uint64_t>(LogUniform(random, 4, 120));
+  plan.max_records = static_cast<uint64_t>(LogUniform(random, 1, 12));
+  plan.transactional_writers = random.Below(3);
+  plan.think_us = LogUniform(random, 15 * kMs, 120 * kMs);
+  swarm->base.compaction_check_us = LogUniform(random, 50 * kMs, kSecond);
+  swarm->base.min_dirty_bytes = LogUniform(random, 100, 8'000);
+  swarm->cleaner.memory_bytes = static_cast<size_t>(LogUniform(random, 256, 16 << 10));
+  swarm->cleaner.read_bytes = static_cast<size_t>(LogUniform(random, 512, 64 << 10));
+  swarm->cleaner.step_bytes = static_cast<size_t>(LogUniform(random, 64, 8 << 10));
+  swarm->cleaner.step_entries = static_cast<size_t>(LogUniform(random, 1, 128));
+  swarm->cleaner.max_bytes_per_second = LogUniform(random, 64 << 10, 4 << 20);
+  // A run has only so many events.
+  swarm->think_us = std::max(swarm->think_us, 100 * kMs);
+  if (!swarm->transactions.IsOn()) {
+    swarm->transactions.call_timeout_us = LogUniform(random, 500 * kMs, 3 * kSecond);
+    swarm->config.transactions.partitions = 1;
+    swarm->base.max_recent_aborts = random.Chance(1, 2) ? 64 : random.Below(3);
+  }
+  const auto add = [&](FaultKind kind, int64_t at_us, int64_t for_us) {
+    const int id = static_cast<int>(swarm->faults.size()) + 1;
+    swarm->faults.push_back({id, at_us, kind, for_us, random.Next()});
+  };
+  for (int64_t at_us = 2 * kSecond; faults && at_us < swarm->safety_us; at_us += 12 * kSecond) {
+    if (random.Chance(2, 3))
+      add(FaultKind::kAbsence, at_us, LogUniform(random, 3 * kSecond, 9 * kSecond));
+    if (random.Chance(1, 2)) add(FaultKind::kWallJump, at_us + kSecond, 0);
+  }
 }
 
 /// Most clusters are bootstrapped by all their nodes; others grow, or lose the nodes that
@@ -332,6 +390,7 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   if (later.Chance(1, 3)) swarm.base.replica.max_elections = 1 + later.Below(2);
   ChooseGroups(Random(seed * 0x9e3779b97f4a7c15 + 0x67726f757073), faults, &swarm);
   ChooseTransactions(Random(seed * 0x9e3779b97f4a7c15 + 0x74786e34), faults, &swarm);
+  ChooseCompaction(Random(seed * 0x9e3779b97f4a7c15 + 0x636f6d70616374), faults, &swarm);
   return swarm;
 }
 
@@ -350,7 +409,15 @@ bool TransactionPlan::Has(const std::string& topic) const {
 std::vector<TopicPlan> Swarm::AllTopics() const {
   std::vector<TopicPlan> all = topics;
   all.insert(all.end(), transactions.topics.begin(), transactions.topics.end());
+  all.insert(all.end(), compaction.topics.begin(), compaction.topics.end());
   return all;
+}
+
+bool Swarm::HasTheme(const std::string& name) const {
+  if (name == kTransactionWorlds) return transactions.IsOn();
+  if (name == kCompactionWorlds) return compaction.IsOn();
+  if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
+  return name == kThemeNames[static_cast<size_t>(theme)];
 }
 
 std::string Swarm::Describe() const {
@@ -382,7 +449,8 @@ std::string Swarm::Describe() const {
            ", session " + std::to_string(session_us / kMs) + " ms, rebalance " +
            std::to_string(rebalance_us / kMs) + " ms, commits every " +
            std::to_string(commit_every_us / kMs) + " ms, mishaps every " +
-           std::to_string(mishap_every_us / kMs) + " ms" +
+           std::to_string(mishap_every_us / kMs) + " ms, protocols " +
+           std::array{"classic", "consumer", "mixed"}[static_cast<size_t>(group_protocols)] +
            (kafka_producers ? "; half of the producers by Kafka's door" : "") + "\n";
   }
   if (transactions.IsOn()) {

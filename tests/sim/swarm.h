@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "server/config/config.h"
 #include "server/partition/partition.h"
+#include "storage/cleaner/cleaner.h"
 #include "tests/sim/network.h"
 #include "tests/sim/node.h"
 
@@ -52,6 +53,7 @@ enum class FaultKind : uint8_t {
   kAmbush,
   kNewAddress,
   kLostLog,
+  kAbsence,  // only where a topic is compacted
   kCount,
 };
 /// What a world is made to meet often: rare events need two or three others close together.
@@ -65,8 +67,10 @@ enum class Theme : uint8_t {
 };
 inline constexpr std::array<const char*, static_cast<size_t>(Theme::kCount)> kThemeNames = {
     "none", "falling-behind", "elections", "changes", "forgetting"};
-/// Where a theme is asked for, this stands for the worlds with transactions, of whatever theme.
+/// Where a theme is asked for, these stand for the worlds with such clients, of whatever theme.
 inline constexpr const char* kTransactionWorlds = "transactions";
+inline constexpr const char* kCompactionWorlds = "compaction";
+inline constexpr const char* kConsumerProtocolWorlds = "consumer-protocol";
 
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
 inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
@@ -75,7 +79,7 @@ inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
     "break-streams", "cut-clients", "slow-disk", "hung-disk",    "failed-sync",   "full-disk",
     "read-errors",   "rot",         "lose-tail", "empty-disk",   "wall-jump",     "lag",
     "transfer",      "move",        "trim",      "churn-topics", "alter-configs", "rot-meta",
-    "ambush",        "new-address", "lost-log",
+    "ambush",        "new-address", "lost-log",  "absence",
 };
 
 /// One thing that will go wrong. `random` chooses where, when it happens.
@@ -118,6 +122,23 @@ struct TransactionPlan {
   std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(topics); }
 };
 
+/// A compacted topic, with clients of its own. In its world the wall clocks show the true time,
+/// but for one.
+struct CompactionPlan {
+  std::vector<TopicPlan> topics;  // one or none
+  uint64_t keys = 0;
+  uint64_t max_records = 0;  // of a batch
+  size_t transactional_writers = 0;
+  int64_t think_us = 0;
+
+  bool IsOn() const { return !topics.empty(); }
+  const TopicPlan& topic() const { return topics.front(); }
+  std::vector<server::TopicPartition> Partitions() const { return PartitionsOf(topics); }
+};
+
+/// What the members of groups speak. Where it is mixed, each of their processes chooses.
+enum class GroupProtocols : uint8_t { kClassic, kConsumer, kMixed };
+
 struct Swarm {
   uint64_t seed = 0;
   int nodes = 3;       // of the whole cluster
@@ -130,6 +151,7 @@ struct Swarm {
   Theme theme = Theme::kNone;
   bool ambushes_await_trims = false;  // and nothing else
   server::PartitionOptions base;
+  storage::CleanerOptions cleaner;
   std::vector<TopicPlan> topics;
   LinkWeather weather;
   DiskPace disk;
@@ -156,16 +178,23 @@ struct Swarm {
   int groups = 0;
   bool kafka_producers = false;  // every other producer comes by the Kafka client network
   int group_members = 1;         // of each
+  GroupProtocols group_protocols = GroupProtocols::kClassic;
   int64_t session_us = 6'000'000;
   int64_t rebalance_us = 6'000'000;
   int64_t commit_every_us = 500'000;
   int64_t mishap_every_us = 5'000'000;  // a member leaves, dies or stands still; 0: never
 
-  TransactionPlan transactions;
+  TransactionPlan transactions;  // its call_timeout_us also holds for the clients of `compaction`
+  CompactionPlan compaction;
 
+  bool HasTransactions() const {
+    return transactions.IsOn() || compaction.transactional_writers > 0;
+  }
+  /// By a name of kThemeNames, or one of those that stand for a theme.
+  bool HasTheme(const std::string& name) const;
   /// Whether partitions remember so few producers that they may forget any idle one.
   bool IsCrowded() const { return base.max_producers < 1'000; }
-  /// Those of `transactions` too.
+  /// Those of `transactions` and `compaction` too.
   std::vector<TopicPlan> AllTopics() const;
   /// All that ever belong to the cluster: their ids are 1 to this.
   int machines() const { return nodes + replaced; }

@@ -29,7 +29,7 @@ TransactionWorkload::TransactionWorkload(ClientContext& context, Cluster& cluste
       random_(context.world.Stream(0x74786e)),
       watch_(context, cluster.checker()) {
   if (!plan_.IsOn()) return;
-  cluster.checker().SetEntryHook(
+  cluster.checker().AddEntryHook(
       [this](GroupId group, const server::ClusterMetadata& metadata, const raft::Entry& entry) {
         OnEntry(group, metadata, entry);
       });
@@ -74,7 +74,6 @@ void TransactionWorkload::Start() {
   }
   plain_writer_.emplace(context_, watch_, Random(random_.Next())).Start();
   operator_.emplace(context_, std::move(abortable), Random(random_.Next())).Start();
-  FinalizeUpgrade();
   LookForOrphans();
   LookAtCoordinators();
 }
@@ -87,20 +86,6 @@ std::optional<server::TopicPartition> TransactionWorkload::FindFleeting() {
   }
   if (names.empty()) return std::nullopt;
   return server::TopicPartition{OneOf(names, random_), 0};
-}
-
-/// A cluster that got its first topic before it had heard from all its nodes waits for its
-/// operator.
-void TransactionWorkload::FinalizeUpgrade() {
-  if (cluster_.Metadata()->feature_level >= server::kTransactionsFeatureLevel) return;
-  context_.client_network.Ask<uint32_t>(
-      OneOf(cluster_.ids(), random_), plan_.call_timeout_us,
-      [](server::Broker& broker, Callback<Result<uint32_t>> reply) {
-        broker.FinalizeUpgrade(std::move(reply));
-      },
-      [this](const Result<uint32_t>&) {
-        context_.world.After(kLookEveryUs, [this] { FinalizeUpgrade(); });
-      });
 }
 
 /// Only `jangada recover` may leave a transaction that no coordinator knows, and no run calls it.

@@ -37,7 +37,6 @@ class TransactionWorkload {
 
  private:
   void OnEntry(GroupId group, const server::ClusterMetadata& metadata, const raft::Entry& entry);
-  void FinalizeUpgrade();
   void LookForOrphans();
   void LookAtCoordinators();
   void AmbushCoordinator();
