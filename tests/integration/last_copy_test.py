@@ -42,7 +42,8 @@ class LastCopyTest(DamageCase):
         self.cluster.start(*ALL)
         self.assertIn("offsets 40 to 41 of large/0 are given up", self.do("recover", "--apply", self.plan, "--yes"))
         self.do("recover", "--apply", self.plan, "--yes")
-        self.scrub()
+        # Followers give the batches up when they hear of the commit.
+        self.eventually(lambda: self.jangada("node", "scrub").returncode == 0, "a scrub that finds nothing lost")
         self.assert_every_node_serves("large", self.without(*lost))
         self.assertTrue(self.run_kcat("-C", "-t", "large", "-e", "-q").encode() == self.without(*lost))
 

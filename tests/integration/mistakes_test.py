@@ -124,7 +124,11 @@ class MistakesTest(CliTest):
             self.assertIn(text, ran.err)
 
     def test_a_deadline_too_short(self):
-        self.refused(4, "did not answer in time; give it longer with --timeout", "topic", "list", "--timeout", "1ms")
+        self.cluster.pause(1, 2, 3)  # a quick machine answers within any deadline
+        try:
+            self.refused(4, "did not answer in time; give it longer with --timeout", "topic", "list", "--timeout", "1ms")
+        finally:
+            self.cluster.resume(1, 2, 3)
         self.table("topic", "create", "late")
         ran = self.cli.run("produce", "late", "--timeout", "1ms", data="once\n")
         self.assertIn(ran.code, (0, 4), ran)
