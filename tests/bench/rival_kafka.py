@@ -52,7 +52,7 @@ class Kafka:
         cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")  # may begin with a dash
         for node in NODES:
             self._properties(node).write_text(self._settings(node))
-            self._tool("kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}", "-c", self._properties(node))
+            self.tool("kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}", "-c", self._properties(node))
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -89,7 +89,7 @@ class Kafka:
                 expected += [folder / f"{topic}-{partition}" for folder in folders]
         plan = self.disks[0] / "moves.json"
         plan.write_text(json.dumps({"version": 1, "partitions": moves}))
-        self._tool("org.apache.kafka.tools.reassign.ReassignPartitionsCommand", "--bootstrap-server", self.bootstrap(),
+        self.tool("org.apache.kafka.tools.reassign.ReassignPartitionsCommand", "--bootstrap-server", self.bootstrap(),
                    "--reassignment-json-file", plan, "--timeout", "60000", "--execute")
         wait_until(lambda: all(folder.exists() for folder in expected), 60, "Kafka to move its replicas")
 
@@ -113,7 +113,7 @@ class Kafka:
     def _java(self, flags: Sequence[str]) -> list[str]:
         return [*ENDS_WITH_US, "java", *flags, "-cp", f"{self.jars}/*"]
 
-    def _tool(self, main: str, *arguments: str | pathlib.Path) -> None:
+    def tool(self, main: str, *arguments: str | pathlib.Path) -> None:
         done = subprocess.run([*self._java(TOOL_JVM), main, *arguments], capture_output=True, text=True, timeout=120,
                               check=False)
         if done.returncode != 0:

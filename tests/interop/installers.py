@@ -31,7 +31,7 @@ class Client:
     def features(self, features):
         """Those that the client has."""
         return [name for name in features
-                if not name.startswith("tools-") and (name != "example" or self.example() is not None)
+                if not name.startswith("tools-") and name != "restore" and (name != "example" or self.example() is not None)
                 and (name != "lacking" or self.name in ("confluent-kafka", "franz-go"))]
 
     def is_written_for(self, feature):
@@ -97,7 +97,7 @@ class KafkaPython(PythonClient):
 
 class Aiokafka(PythonClient):
     def is_written_for(self, feature):
-        return feature in ("group", "read-committed", "exactly-once")
+        return feature in ("group", "read-committed", "exactly-once", "compacted")
 
 
 class NodeClient(Client):
@@ -196,12 +196,12 @@ class KafkaTools(MavenClient):
 
 
 class Framework(MavenClient):
-    """A program that uses Kafka's client in its own way, and is asked for nothing but exactly-once results."""
+    """A program that uses Kafka's client in its own way, and is asked for exactly-once results and its state."""
 
     PINNED = ""
 
     def features(self, features):
-        return [name for name in features if name == "exactly-once"]
+        return [name for name in features if name in ("exactly-once", "restore")]
 
     def install(self):
         super().install()
@@ -218,7 +218,7 @@ class KafkaStreams(Framework):
     PINNED = "4.4.0"
 
     def features(self, features):
-        return [name for name in features if name in ("exactly-once", "lacking")]
+        return [name for name in features if name in ("exactly-once", "restore", "lacking")]
 
     def install(self):
         super().install()

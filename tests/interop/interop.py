@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 
+from tests.interop import compacted
 from tests.interop import consumer_protocol
 from tests.interop import exactly_once
 from tests.interop import examples
@@ -55,6 +56,7 @@ FEATURES = {
     **consumer_protocol.FEATURES,
     "read-committed": "`read_committed` among committed, aborted and open transactions",
     "exactly-once": "exactly once, while nodes and the program are killed in its transactions",
+    **compacted.FEATURES,
     **nearest_replica.FEATURES,
     "lacking": "a share group or a streams group ends at once, with an error",
     "example": "its pair in `docs/examples`, unchanged, with `localhost:9092`",
@@ -193,6 +195,8 @@ def play_client(stage, client, features, closed_stage=None):
                 exactly_once.play(stage, client.name, client.words, topic)
             elif feature in nearest_replica.FEATURES:
                 nearest_replica.play(client.words, topic)
+            elif feature in compacted.FEATURES:
+                compacted.play(stage, client.name, client.words, feature, topic)
             elif feature == "read-committed":
                 read_committed.play(stage, client.words, topic)
             elif feature in consumer_protocol.FEATURES:

@@ -1,8 +1,9 @@
 # A store in memory that can crash, for the tests of everything above the store.
 jangada_library(jangada_mem_log_store SOURCES mem_log_store.cc PUBLIC jangada_storage PRIVATE jangada_record_batch)
 
-jangada_test(record_batch_test SOURCES record_batch/blank_test.cc record_batch/record_batch_test.cc LIBS jangada_record_batch)
+jangada_test(record_batch_test SOURCES record_batch/blank_test.cc record_batch/record_batch_test.cc record_batch/thin_test.cc LIBS jangada_record_batch)
 
+jangada_test(survivors_test SOURCES cleaner/survivors_test.cc LIBS jangada_cleaner)
 jangada_test(data_folder_test SOURCES data_folder_test.cc LIBS jangada_data_folder)
 jangada_test(entry_cache_test SOURCES entry_cache_test.cc LIBS jangada_storage)
 jangada_test(disk_space_test SOURCES disk/disk_space_test.cc LIBS jangada_storage jangada_record_batch)
@@ -10,6 +11,7 @@ jangada_test(rocks_compaction_test SOURCES rocks/compaction_test.cc LIBS jangada
 jangada_test(rocks_flush_pace_test SOURCES rocks/flush_pace_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_pace_limiter_test SOURCES rocks/pace_limiter_test.cc LIBS jangada_storage rocksdb)
 jangada_test(log_store_contract_test SOURCES log_store_contract_test.cc log_store_contract_disk_test.cc log_store_gone_groups_test.cc
+             log_store_contract_gaps_test.cc
              LIBS jangada_mem_log_store jangada_record_batch)
 jangada_test(rocks_damage_test SOURCES rocks/damage_test.cc rocks/synced_mark_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 jangada_test(rocks_table_rebuild_test SOURCES rocks/table_rebuild_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
@@ -19,7 +21,7 @@ jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_mem_l
 jangada_test(rocks_log_store_test SOURCES rocks/rocks_log_store_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(read_errors_test SOURCES rocks/read_errors_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(segments_test SOURCES segments/direct_read_buffer_test.cc segments/frames_test.cc segments/read_ahead_test.cc rocks/segment_store_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
-jangada_test(rocks_space_test SOURCES rocks/erasure_test.cc rocks/tidying_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
+jangada_test(rocks_space_test SOURCES rocks/erasure_test.cc rocks/rewrite_test.cc rocks/tidying_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(store_crash_loop_test SOURCES rocks/store_crash_loop_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 
 # Once more in format 1, which a cluster writes until its upgrade is finalized.

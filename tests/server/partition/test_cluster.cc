@@ -29,7 +29,7 @@ class TestCluster::NodeTransport final : public server::Transport {
   }
   void Call(NodeId to, server::PeerCall call, int64_t timeout_us,
             Callback<Result<Bytes>> done) override {
-    cluster_.DeliverRepairCall(self_, to.value(), call, timeout_us, std::move(done));
+    cluster_.DeliverCall(self_, to.value(), call, timeout_us, std::move(done));
   }
 
  private:
@@ -116,11 +116,14 @@ void TestCluster::Start(int node, const std::vector<int>& first_voters) {
       server::BatchedHeartbeats::Options{.self = slot.id,
                                          .interval_us = HeartbeatUs(OptionsOf(node).replica)},
       *slot.executor, *slot.transport);
+  slot.cleaner = std::make_unique<storage::Cleaner>(options_.cleaner, *slot.executor, *slot.store,
+                                                    *slot.scratch);
   slot.partition = std::make_unique<server::Partition>(
       OptionsOf(node),
       ReplicaContext{*slot.executor, *slot.store, *slot.cache, *slot.transport, *slot.backlog,
                      options_.batched_heartbeats ? slot.batched_heartbeats.get() : nullptr,
-                     options_.cluster_clock ? slot.date.get() : nullptr},
+                     options_.cluster_clock ? slot.date.get() : nullptr, nullptr, nullptr,
+                     slot.cleaner.get()},
       *slot.observer);
   slot.partition->Start(state, bootstrap).value();
 }
@@ -180,9 +183,8 @@ void TestCluster::DeliverHeartbeatBatch(int from, int to, server::HeartbeatBatch
   });
 }
 
-void TestCluster::DeliverRepairCall(int from, int to, const server::PeerCall& call,
-                                    int64_t timeout_us, Callback<Result<Bytes>> done) {
-  CHECK_MSG(server::IsRepairCall(call), "a partition asks no other questions");
+void TestCluster::DeliverCall(int from, int to, const server::PeerCall& call, int64_t timeout_us,
+                              Callback<Result<Bytes>> done) {
   const auto answer = [waiting = std::make_shared<Callback<Result<Bytes>>>(std::move(done))](
                           const Result<Bytes>& bytes) {
     if (*waiting) std::exchange(*waiting, nullptr)(bytes);
@@ -190,6 +192,13 @@ void TestCluster::DeliverRepairCall(int from, int to, const server::PeerCall& ca
   const bool is_reached = IsUp(to) && !cut_.contains({from, to});
   slot(from).executor->After(is_reached ? timeout_us : options_.network_us,
                              [answer] { answer(Error{ErrorCode::kUnavailable, "no answer"}); });
+  if (server::IsCleaningCall(call)) {
+    return Carry(from, to, [this, from, to, answer] {
+      const Bytes report = EncodeCleaningReport(partition(to).replica().cleaning().report());
+      Carry(to, from, [answer, report] { answer(report); });
+    });
+  }
+  CHECK_MSG(server::IsRepairCall(call), "a partition asks no other questions");
   Carry(from, to, [this, from, to, answer, request = server::DecodeRepairRequest(call).value()] {
     partition(to).replica().Donate(
         request, [this, from, to, answer](const Result<server::RepairAnswer>& copy) {

@@ -16,10 +16,12 @@
 #include "server/partition/partition.h"
 #include "server/replication/batched_heartbeats.h"
 #include "server/replication/write_queue.h"
+#include "storage/cleaner/cleaner.h"
 #include "storage/entry_cache.h"
 #include "storage/record_batch/record_batch.h"
 #include "tests/server/partition/virtual_world.h"
 #include "tests/storage/mem_log_store.h"
+#include "tests/storage/mem_scratch.h"
 
 namespace jangada::testing {
 
@@ -43,6 +45,7 @@ struct ClusterOptions {
   bool batched_heartbeats = true;
   bool cluster_clock = false;  // nodes believe date(node) more than their clocks
   bool recreated = false;
+  storage::CleanerOptions cleaner = {};
 };
 
 class TestCluster {
@@ -66,6 +69,7 @@ class TestCluster {
 
   server::Partition& partition(int node) { return *slot(node).partition; }
   storage::MemLogStore& store(int node) { return *slot(node).store; }
+  storage::MemScratch& scratch(int node) { return *slot(node).scratch; }
   const server::WriteBacklog& backlog(int node) const { return *slot(node).backlog; }
   VirtualExecutor& executor(int node) { return *slot(node).executor; }
   server::ClusterClock& date(int node) { return *slot(node).date; }
@@ -132,6 +136,8 @@ class TestCluster {
     std::unique_ptr<server::WriteBacklog> backlog;
     std::unique_ptr<server::BatchedHeartbeats> batched_heartbeats;
     std::unique_ptr<server::ClusterClock> date = std::make_unique<server::ClusterClock>();
+    std::unique_ptr<storage::MemScratch> scratch = std::make_unique<storage::MemScratch>();
+    std::unique_ptr<storage::Cleaner> cleaner;
     std::unique_ptr<server::Partition> partition;
     std::vector<Error> fatal;
     std::vector<NodeId> lagging;
@@ -142,8 +148,8 @@ class TestCluster {
   const Slot& slot(int node) const { return slots_.at(static_cast<size_t>(node) - 1); }
   void Deliver(GroupId group, raft::Message message);
   void DeliverHeartbeatBatch(int from, int to, server::HeartbeatBatch heartbeats);
-  void DeliverRepairCall(int from, int to, const server::PeerCall& call, int64_t timeout_us,
-                         Callback<Result<Bytes>> done);
+  void DeliverCall(int from, int to, const server::PeerCall& call, int64_t timeout_us,
+                   Callback<Result<Bytes>> done);
   /// Runs `arrive` at `to` after the network's delay, if the link is up then and the node too.
   void Carry(int from, int to, Callback<> arrive);
   server::PartitionOptions OptionsOf(int node) const;

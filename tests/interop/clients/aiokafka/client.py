@@ -43,6 +43,21 @@ async def member() -> None:
             print("got", record.value.decode(), flush=True)
 
 
+async def offsets() -> None:
+    """See tests/interop/compacted.py."""
+    end, partition = int(os.environ["END"]), TopicPartition(TOPIC, 0)
+    async with AIOKafkaConsumer(bootstrap_servers=BOOTSTRAP, isolation_level="read_committed", fetch_max_wait_ms=10,
+                                max_partition_fetch_bytes=int(os.environ["FETCH_BYTES"])) as reader:
+        reader.assign([partition])
+        for start in range(end):
+            reader.seek(partition, start)
+            offset = -1
+            while offset < end - 1:
+                one = await reader.getone()
+                offset = one.offset
+                print(start, offset, one.key.decode(), (one.value or b"null").decode())
+
+
 async def transform() -> None:
     listener = WaitForTransaction()
     async with (AIOKafkaProducer(bootstrap_servers=BOOTSTRAP, transactional_id=f"{TOPIC}-id") as producer,
@@ -60,4 +75,4 @@ async def transform() -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run({"member": member, "transform": transform}[sys.argv[1]]())
+    asyncio.run({"member": member, "offsets": offsets, "transform": transform}[sys.argv[1]]())

@@ -298,6 +298,19 @@ def near():
         print("got", take(reader, 1, 3600)[0].offset(), flush=True)
 
 
+def offsets():
+    """See tests/interop/compacted.py."""
+    end = int(os.environ["END"])
+    reader = consumer(**{"fetch.message.max.bytes": os.environ["FETCH_BYTES"], "fetch.wait.max.ms": 10})
+    for start in range(end):
+        reader.assign([TopicPartition(TOPIC, 0, start)])
+        offset = -1
+        while offset < end - 1:
+            one = take(reader, 1)[0]
+            offset = one.offset()
+            print(start, offset, one.key().decode(), (one.value() or b"null").decode())
+
+
 def lacking():
     make_topic()
     reader = ShareConsumer({**CONNECTION, "group.id": TOPIC})
@@ -311,7 +324,7 @@ def lacking():
     sys.exit("the share consumer said nothing")
 
 
-FEATURES = {"near": near, "lacking": lacking,
+FEATURES = {"near": near, "offsets": offsets, "lacking": lacking,
             "create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
             "commit": commit, "member": member, "send": send, "receive": receive, "transform": transform.main,

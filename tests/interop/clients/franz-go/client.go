@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -298,12 +299,34 @@ func lacking() {
 	check(err != nil && strings.Contains(err.Error(), "UNSUPPORTED_VERSION"), "the share consumer says: %v", err)
 }
 
+// See tests/interop/compacted.py.
+func offsets() {
+	end, fetchBytes := int64(must(strconv.Atoi(os.Getenv("END")))), int32(must(strconv.Atoi(os.Getenv("FETCH_BYTES"))))
+	for start := int64(0); start < end; start++ {
+		reader := client(at(0, kgo.NewOffset().At(start)), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+			kgo.FetchMaxPartitionBytes(fetchBytes), kgo.FetchMaxWait(10*time.Millisecond))
+		for offset := int64(-1); offset < end-1; {
+			one := take(reader, 1)[0]
+			offset = one.Offset
+			fmt.Println(start, offset, string(one.Key), orNull(one.Value))
+		}
+		reader.Close()
+	}
+}
+
+func orNull(value []byte) string {
+	if value == nil {
+		return "null"
+	}
+	return string(value)
+}
+
 func main() {
 	var cancel context.CancelFunc
 	patient, cancel = context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	features := map[string]func(){
-		"near": near, "lacking": lacking,
+		"near": near, "offsets": offsets, "lacking": lacking,
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,

@@ -360,10 +360,29 @@ public class Client {
     }
   }
 
+  /** See tests/interop/compacted.py. */
+  static void offsets() {
+    long end = Long.parseLong(System.getenv("END"));
+    try (KafkaConsumer<String, String> consumer = consumer("isolation.level", "read_committed", "fetch.max.wait.ms", 10,
+        "max.partition.fetch.bytes", System.getenv("FETCH_BYTES"))) {
+      consumer.assign(List.of(FIRST));
+      for (long start = 0; start < end; start++) {
+        consumer.seek(FIRST, start);
+        for (long offset = -1; offset < end - 1; ) {
+          for (ConsumerRecord<String, String> one : take(consumer, 1)) {
+            offset = one.offset();
+            System.out.println(start + " " + offset + " " + one.key() + " " + one.value());
+          }
+        }
+      }
+    }
+  }
+
   public static void main(String[] arguments) {
     Map<String, Feature> features = new HashMap<>(Map.of("create", Client::create, "idempotent", Client::idempotent,
         "assignment", Client::assignment, "timestamps", Client::timestamps, "headers", Client::headers, "nulls", Client::nulls,
         "large", Client::large, "admin", Client::administer, "failover", Client::failover, "commit", Client::commit));
+    features.put("offsets", Client::offsets);
     features.put("near", Client::near);
     features.put("member", Client::member);
     features.put("transform", Transform::run);

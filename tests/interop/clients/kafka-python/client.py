@@ -241,6 +241,21 @@ def member():
             reader.commit()
 
 
+def offsets():
+    """See tests/interop/compacted.py."""
+    end, partition = int(os.environ["END"]), TopicPartition(TOPIC, 0)
+    reader = consumer(isolation_level="read_committed", max_partition_fetch_bytes=int(os.environ["FETCH_BYTES"]),
+                      fetch_max_wait_ms=10)
+    reader.assign([partition])
+    for start in range(end):
+        reader.seek(partition, start)
+        offset = -1
+        while offset < end - 1:
+            one = take(reader, 1)[0]
+            offset = one.offset
+            print(start, offset, one.key.decode(), (one.value or b"null").decode())
+
+
 class EndAtWrongPassword(logging.Handler):
     """While it bootstraps, the library only logs that error, and tries again for 30 s."""
 
@@ -265,7 +280,7 @@ def receive():
 
 FEATURES = {"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
             "headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-            "commit": commit, "member": member, "send": send, "receive": receive,
+            "commit": commit, "member": member, "send": send, "receive": receive, "offsets": offsets,
             **{f"produce-{codec}": lambda codec=codec: produce_with(None if codec == "none" else codec)
                for codec in ("none", "gzip", "snappy", "lz4", "zstd")}}
 

@@ -226,26 +226,48 @@ async function receive() {
   check(same(texts(records), texts(plain(100))), 'other records came')
 }
 
-const withCodec = (type, load) => () => {
-  if (load) CompressionCodecs[type] = load()
-  return produceWith(type)
+async function loadCodecs() {
+  const zstd = require('@bokuweb/zstd-wasm')
+  await zstd.init()
+  CompressionCodecs[CompressionTypes.Snappy] = require('kafkajs-snappy')
+  CompressionCodecs[CompressionTypes.LZ4] = new (require('kafkajs-lz4'))().codec
+  CompressionCodecs[CompressionTypes.ZSTD] = () => ({
+    compress: async encoder => Buffer.from(zstd.compress(encoder.buffer, 3)),
+    decompress: async bytes => Buffer.from(zstd.decompress(bytes)),
+  })
 }
+
+// See tests/interop/compacted.py.
+async function offsets() {
+  await loadCodecs()
+  const end = Number(process.env.END)
+  const consumer = kafka.consumer({
+    groupId: `${TOPIC}-reader-${process.pid}`, maxBytesPerPartition: Number(process.env.FETCH_BYTES), maxWaitTimeInMs: 10,
+  })
+  await consumer.connect()
+  await consumer.subscribe({ topics: [TOPIC], fromBeginning: true })
+  let start = 0
+  await new Promise((resolve, reject) => {
+    consumer.on(consumer.events.CRASH, ({ payload }) => reject(payload.error))
+    const eachMessage = async ({ message }) => {
+      fs.writeSync(1, `${start} ${message.offset} ${message.key} ${message.value}\n`)
+      if (Number(message.offset) < end - 1) return
+      if (++start === end) return resolve()
+      consumer.seek({ topic: TOPIC, partition: 0, offset: String(start) })
+    }
+    consumer.run({ autoCommit: false, eachMessage }).catch(reject)
+  })
+}
+
+const withCodec = type => () => loadCodecs().then(() => produceWith(type))
 const FEATURES = {
-  create, idempotent, timestamps, headers, nulls, large, admin: administer, failover, commit, member,
+  create, idempotent, timestamps, headers, nulls, large, admin: administer, failover, commit, member, offsets,
   send: () => produce(plain(100)), receive, transform: require('./transform'),
   'produce-none': withCodec(CompressionTypes.None),
   'produce-gzip': withCodec(CompressionTypes.GZIP),
-  'produce-snappy': withCodec(CompressionTypes.Snappy, () => require('kafkajs-snappy')),
-  'produce-lz4': withCodec(CompressionTypes.LZ4, () => new (require('kafkajs-lz4'))().codec),
-  'produce-zstd': async () => {
-    const zstd = require('@bokuweb/zstd-wasm')
-    await zstd.init()
-    CompressionCodecs[CompressionTypes.ZSTD] = () => ({
-      compress: async encoder => Buffer.from(zstd.compress(encoder.buffer, 3)),
-      decompress: async bytes => Buffer.from(zstd.decompress(bytes)),
-    })
-    await produceWith(CompressionTypes.ZSTD)
-  },
+  'produce-snappy': withCodec(CompressionTypes.Snappy),
+  'produce-lz4': withCodec(CompressionTypes.LZ4),
+  'produce-zstd': withCodec(CompressionTypes.ZSTD),
 }
 
 FEATURES[process.argv[2]]().then(() => process.exit(0), error => {

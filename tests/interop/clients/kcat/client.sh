@@ -94,6 +94,13 @@ near() {
   exec kcat -b "$BOOTSTRAP" -t "$TOPIC" -C -p 0 -o 0 -q -u -E -f 'got %o\n' -X client.rack="$RACK" -X auto.offset.reset=error
 }
 
+# See tests/interop/compacted.py.
+offsets() {
+  for ((start = 0; start < END; start++)); do
+    consume -p 0 -o "$start" -e -Z -X fetch.message.max.bytes="$FETCH_BYTES" -X fetch.wait.max.ms=10 -f "$start %o %k %s\n"
+  done | sed 's/ NULL$/ null/'
+}
+
 # A closed cluster: see tests/interop/secured.py.
 send() { plain 1 100 | produce -F "$RDKAFKA_PROPERTIES"; }
 receive() {

@@ -413,6 +413,24 @@ fn member() {
     }
 }
 
+/// See tests/interop/compacted.py.
+fn offsets() {
+    let end: i64 = must(variable("END").parse(), "END");
+    let fetch_bytes = variable("FETCH_BYTES");
+    let small = [("group.id", "offsets"), ("fetch.message.max.bytes", &fetch_bytes), ("fetch.wait.max.ms", "10")];
+    let reader: BaseConsumer = must(settings(&small).set("enable.auto.commit", "false").create(), "the consumer");
+    let text = |bytes: Option<Vec<u8>>| bytes.map_or("null".into(), |some| String::from_utf8_lossy(&some).into_owned());
+    for start in 0..end {
+        must(reader.assign(&at(0, Offset::Offset(start))), "assigning");
+        let mut offset = -1;
+        while offset < end - 1 {
+            let one = take(&reader, 1).remove(0);
+            offset = one.offset;
+            println!("{start} {offset} {} {}", text(one.key), text(one.value));
+        }
+    }
+}
+
 fn main() {
     let feature = std::env::args().nth(1).unwrap_or_default();
     match feature.as_str() {
@@ -427,6 +445,7 @@ fn main() {
         "failover" => failover(),
         "commit" => commit(),
         "member" => member(),
+        "offsets" => offsets(),
         _ => match feature.strip_prefix("produce-") {
             Some(codec) => produce_with(codec),
             None => fail(&format!("there is no feature {feature}")),

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -326,11 +327,38 @@ func commit() {
 
 func member() { inGroup(topic+"-group", 0) }
 
+// See tests/interop/compacted.py.
+func offsets() {
+	end, fetchBytes := int64(must(strconv.Atoi(os.Getenv("END")))), int32(must(strconv.Atoi(os.Getenv("FETCH_BYTES"))))
+	config := settings()
+	config.Consumer.IsolationLevel = sarama.ReadCommitted
+	config.Consumer.Fetch.Default = fetchBytes
+	config.Consumer.MaxWaitTime = 10 * time.Millisecond
+	consumer := must(sarama.NewConsumer(brokers, config))
+	for start := int64(0); start < end; start++ {
+		partition := must(consumer.ConsumePartition(topic, 0, start))
+		for offset := int64(-1); offset < end-1; {
+			one := <-partition.Messages()
+			offset = one.Offset
+			fmt.Println(start, offset, string(one.Key), orNull(one.Value))
+		}
+		check(partition.Close() == nil, "the reader ended with errors")
+	}
+}
+
+func orNull(value []byte) string {
+	if value == nil {
+		return "null"
+	}
+	return string(value)
+}
+
 func main() {
 	features := map[string]func(){
 		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
 		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
 		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
+		"offsets":        offsets,
 		"produce-none":   produceWith(sarama.CompressionNone),
 		"produce-gzip":   produceWith(sarama.CompressionGZIP),
 		"produce-snappy": produceWith(sarama.CompressionSnappy),
