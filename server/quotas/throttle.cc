@@ -141,7 +141,7 @@ QuotaStats Throttle::Stats(int64_t now_us) const {
     }
   }
   lock.unlock();
-  std::ranges::stable_sort(stats.throttled, std::greater(), &ThrottledAccount::throttled_us);
+  std::ranges::sort(stats.throttled, std::greater(), &ThrottledAccount::throttled_us);
   stats.throttled.resize(std::min(stats.throttled.size(), kMaxNamedAccounts));
   return stats;
 }
