@@ -19,13 +19,17 @@ struct Stretch {
   raft::Index next = 1;           // after its entries; == first: it is empty
   int64_t base_offset = 0;        // of its first entry
   int64_t end_offset = 0;         // after its last entry
-  int64_t bytes_before = 0;       // of all entries of the group before it
-  int64_t bytes = 0;              // of its own
+  int64_t bytes_before = 0;       // of all entries of the group before it, as they were appended
+  int64_t bytes = 0;              // of its own, as they are now
   int64_t max_timestamp_ms = -1;  // over the whole log up to its end
+  /// What rewrites took from a closed stretch. So `bytes_before` of later ones never changes.
+  int64_t removed_bytes = 0;
+
+  friend bool operator==(const Stretch&, const Stretch&) = default;
 
   bool empty() const { return next == first; }
   void Add(const raft::Entry& entry, int64_t max_timestamp) {
-    if (empty()) base_offset = entry.base_offset;
+    if (empty() && entry.type != raft::EntryType::kGap) base_offset = entry.base_offset;
     next = entry.index + 1;
     end_offset = entry.base_offset + entry.record_count;
     bytes += static_cast<int64_t>(entry.size());
@@ -33,7 +37,8 @@ struct Stretch {
   }
   /// The empty stretch that follows this one.
   Stretch Next() const {
-    return {next, next, end_offset, end_offset, bytes_before + bytes, 0, max_timestamp_ms};
+    const int64_t appended = bytes_before + bytes + removed_bytes;
+    return {next, next, end_offset, end_offset, appended, 0, max_timestamp_ms};
   }
   SparseRow row() const { return {base_offset, first, max_timestamp_ms, bytes_before}; }
 };

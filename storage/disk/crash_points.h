@@ -19,6 +19,8 @@ inline constexpr std::string_view kCrashAfterSync = "after_sync";    // durable,
 inline constexpr std::string_view kCrashAfterMark = "after_mark";    // noted, nobody told
 inline constexpr std::string_view kCrashBeforeCut = "before_cut";
 inline constexpr std::string_view kCrashInReplace = "in_replace";  // some rows are in the batch
+inline constexpr std::string_view kCrashInRewrite = "in_rewrite";  // a gap is in the batch
+inline constexpr std::string_view kCrashAfterRewrite = "after_rewrite";  // durable, nobody told
 inline constexpr std::string_view kCrashAfterOpen =
     "after_open";  // recovered, damage not yet marked
 

@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "base/log.h"
 #include "storage/disk/crash_points.h"
+#include "storage/rocks/entries/row_cursor.h"
 #include "storage/rocks/entries/row_encoder.h"
 
 namespace jangada::storage {
@@ -36,8 +37,27 @@ Error RowNotRead(GroupId group, const char* which, bool is_newer) {
 /// Bytes of the values that have no version of their own.
 constexpr size_t kLogStartSize = 32;
 constexpr size_t kHardStateSize = 13;
+constexpr size_t kCleanedSize = 40;
+constexpr size_t kRewrittenSize = 24;
 
 Error RowsUnread(const rocksdb::Status& status) { return ToError(status, "read the store's rows"); }
+
+/// A row that only a compacted log has, or an unknown one.
+Status LoadCompactionRow(std::string_view key, std::string_view value, GroupLog* log,
+                         GroupState* state) {
+  const GroupId group = GroupOfKey(key);
+  if (key == MetaKey(group, MetaTag::kCleaned)) {
+    const auto mark = DecodeCleanedMark(value);
+    if (!mark) return RowNotRead(group, "the cleaner's mark", value.size() > kCleanedSize);
+    state->cleaned = *mark;
+    return {};
+  }
+  if (key != MetaKey(group, MetaTag::kRewritten)) return RowNotRead(group, "a row", true);
+  const auto rewritten = DecodeRewritten(value);
+  if (!rewritten) return RowNotRead(group, "the rewritten bytes", value.size() > kRewrittenSize);
+  log->rewritten = *rewritten;
+  return {};
+}
 
 /// Walks over the meta rows of one group, from where `row` stands to the first row of the next
 /// group.
@@ -91,7 +111,7 @@ Status LoadMeta(rocksdb::Iterator* row, GroupId group, GroupLog* log, GroupState
         log->terms.push_back({IndexOfKey(key), *term});
         break;
       }
-      default: return RowNotRead(group, "a row", /*is_newer=*/true);
+      default: TRY(LoadCompactionRow(key, value, log, state));
     }
   }
   if (!row->status().ok()) return RowsUnread(row->status());
@@ -148,8 +168,14 @@ Result<LogEnd> ProbeEnd(const RocksDb& db, GroupId group, raft::Index index) {
     rocksdb::PinnableSlice value;
     const rocksdb::Status status = db.db->Get({}, db.entries, EntryKey(group, index), &value);
     if (IsPassing(status)) return RowsUnread(status);
-    if (status.IsNotFound()) return LogEnd{index - 1};
-    damaged = status.ok() ? 0 : damaged + 1;
+    if (status.IsNotFound()) {  // the log's end, or a gap's inside
+      TRY_ASSIGN(const RowOrHole next, RowCursor(db, group).At(index));
+      if (next.last == RowOrHole::kNoEnd) {
+        return next.has_unreadable ? LogEnd{index, false} : LogEnd{index - 1};
+      }
+      index = next.last;
+    }
+    damaged = status.ok() || status.IsNotFound() ? 0 : damaged + 1;
   }
   return LogEnd{index - kMaxDamagedRun, false};
 }
@@ -187,7 +213,8 @@ Status LoadTail(const RocksDb& db, GroupId group, GroupLog* log, LoadedLogs* loa
 
   TRY_ASSIGN(LogEnd end, FindEnd(db, group, *log));
   const raft::Index covered = log->checkpoint ? log->checkpoint->last.index : 0;
-  if (!end.is_known) end.last = std::max(end.last, covered + 1);
+  // A gap whose row is lost leaves no key behind, but the log reaches at least to its checkpoint.
+  end.last = std::max(end.last, end.is_known ? covered : covered + 1);
   if (end.last < log->first) return {};
   if (log->terms.empty() || log->terms.front().first_index > log->first) {
     if (end.is_known) return RowsDamaged(group, "the term runs");
@@ -247,7 +274,7 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
   }
   if (!row->status().ok()) return RowsUnread(row->status());
   // The store has rows of its own behind those of all groups. A walk that ends before them may have
-  // met an error that RocksDB forgot: see RocksReader::VisitRows.
+  // met an error that RocksDB forgot: see RowCursor.
   if (!to_the_end && HasStoreRows(db)) {
     return RowsUnread(rocksdb::Status::IOError("the rows end too early"));
   }
@@ -420,10 +447,9 @@ Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, Di
   return loaded;
 }
 
-Result<LogSyncer::Groups> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space) {
+Result<LoadedLogs> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space) {
   TRY(ReplaySegments(db, synced, space));
-  TRY_ASSIGN(LoadedLogs loaded, LoadLogs(db, /*check_all=*/false));
-  return std::move(loaded.groups);
+  return LoadLogs(db, /*check_all=*/false);
 }
 
 Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log) {

@@ -36,7 +36,7 @@ Result<LoadedLogs> LoadAndSettle(const RocksOpened& opened, SyncedMark* mark, Di
 
 /// The logs of a store with a segment log, as a start would find them. No row on the disk changes.
 /// Of a log whose end is hidden by damage, the last entry is the first damaged one.
-Result<LogSyncer::Groups> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space);
+Result<LoadedLogs> ReplayAndLoad(const RocksDb& db, uint64_t synced, DiskSpace& space);
 
 /// The state that a replica starts from: the rows of the group, and its log as the writer knows it.
 Result<GroupState> LoadState(const RocksDb& db, GroupId group, const GroupLog& log);

@@ -1,7 +1,6 @@
 #include "storage/rocks/log_syncer.h"
 
 #include <algorithm>
-#include <set>
 #include <unordered_set>
 
 #include "base/coding.h"
@@ -17,10 +16,6 @@ namespace {
 constexpr size_t kMaxBatchBytes = 2 << 20;
 /// See GroupLog::bulk_until_us.
 constexpr int64_t kBulkUs = 1'000'000;
-
-int64_t HeldBytes(const GroupLog& log) {
-  return log.open.bytes_before + log.open.bytes - log.bytes_gone;
-}
 
 size_t RecordBytes(const GroupWrite& write) {
   size_t bytes = 0;
@@ -159,6 +154,12 @@ bool LogSyncer::Admits(const Write& write) {
   if (write.moved_at_revision) {
     return context_.space.HasRoom(static_cast<int64_t>(bytes + kMaxBatchBytes));
   }
+  // So may a rewrite, as long as a flush has room, without which nothing is freed.
+  if (!write.write.replacements.empty() && bytes > 0) {
+    return context_.space.AdmitsRecords(bytes) ||
+           context_.space.HasRoom(static_cast<int64_t>(2 * bytes + kMaxBatchBytes) +
+                                  context_.db.BufferedBytes());
+  }
   if (bytes > admitted_bytes_) {
     // The file system is asked once a round, unless space is short.
     if (!context_.space.AdmitsRecords(bytes + kMaxBatchBytes)) {
@@ -210,7 +211,9 @@ Status LogSyncer::AddToBatch(Write* pending) {
                  "the disk has no space for more records; free some space or shorten retention"};
   }
   const auto known = groups_.find(write.group);
-  const bool removes = known != groups_.end() && RowEncoder::NeedsWrittenRows(write, known->second);
+  const bool rewrites = !write.replacements.empty() && !pending->moved_at_revision;
+  const bool removes =
+      known != groups_.end() && (rewrites || RowEncoder::NeedsWrittenRows(write, known->second));
   const bool may_be_erased = known == groups_.end() && batch_erases_;
   if ((removes || may_be_erased) &&
       std::find(touched_.begin(), touched_.end(), write.group) != touched_.end()) {
@@ -221,8 +224,7 @@ Status LogSyncer::AddToBatch(Write* pending) {
   batch_erases_ |= write.erase;
 
   if (!write.replacements.empty()) {
-    if (known != groups_.end()) AddReplacements(pending, &known->second);
-    return {};
+    return known == groups_.end() ? Status() : AddReplacements(pending, &known->second);
   }
 
   const bool is_new = known == groups_.end() || write.erase;
@@ -231,12 +233,12 @@ Status LogSyncer::AddToBatch(Write* pending) {
   RowEncoder writer(context_.db, &batch_, write.group, &log);
   touched_.push_back(write.group);
   const int64_t gone_before = log.bytes_gone;
-  const int64_t held_before = HeldBytes(log);
+  const int64_t held_before = log.bytes();
   const bool was_damaged = log.damaged;
   if (write.erase || (write.install && !write.install->keep_suffix)) {
     NoteOverwritten(write.group, {0, UINT64_MAX});
   } else if (!write.entries.empty()) {
-    NoteOverwritten(write.group, {write.entries.front().index, UINT64_MAX});
+    NoteOverwritten(write.group, {write.entries.front().first_index(), UINT64_MAX});
   }
   if (write.erase) {
     bytes_dropped_ += held_before;
@@ -260,47 +262,18 @@ Status LogSyncer::AddToBatch(Write* pending) {
   return applied;
 }
 
-void LogSyncer::AddReplacements(Write* pending, GroupLog* log) {
+Status LogSyncer::AddReplacements(Write* pending, GroupLog* log) {
   const GroupWrite& write = pending->write;
-  if (pending->moved_at_revision.value_or(log->revision) != log->revision) return;
-  if (pending->moved_at_revision) {
-    moved_bytes_ += pending->bytes;
-  } else {
-    ++log->revision;
-    if (format_ >= kRewriteStoreFormat) NoteReplaced(write, *log);
-  }
-  if (segments_) {
-    pending->placement.Place(EntriesToPlace(write), SIZE_MAX, &segments_->frames());
-    segments_->AddToDirectories(write, pending->placement, &batch_);
-  }
-  RowEncoder encoder(context_.db, &batch_, write.group, log);
-  for (size_t i = 0; i < write.replacements.size(); ++i) {
-    const raft::Entry& entry = write.replacements[i];
-    if (!encoder.Holds(entry.position())) continue;
-    ReachCrashPoint(kCrashInReplace);
-    encoder.Replace(entry, pending->placement.ExtentsOf(i));
-    NoteOverwritten(write.group, {entry.index, entry.index});
-  }
-  touched_.push_back(write.group);
-}
-
-void LogSyncer::NoteReplaced(const GroupWrite& write, const GroupLog& log) {
-  std::set<uint64_t> segments;
-  const auto add = [&segments](const EntryRow& row) {
-    for (const Extent& extent : row.extents) segments.insert(extent.segment);
-    return true;
-  };
-  const auto view = log.View();
-  for (const raft::Entry& entry : write.replacements) {
-    // What a row that cannot be read points to is erased when the entry is trimmed.
-    (void)RocksReader(context_.db).VisitRows(write.group, *view, {entry.index, entry.index}, add);
-  }
-  PutReplaced(context_.db,
-              {.group = write.group,
-               .indices = {write.replacements.front().index, write.replacements.back().index},
-               .frame = segments_->frames().position().frame,
-               .segments = {segments.begin(), segments.end()}},
-              &batch_);
+  if (pending->moved_at_revision.value_or(log->revision) != log->revision) return {};
+  const Replacer::Target target{*log, batch_, segments_ ? &*segments_ : nullptr, pending->placement,
+                                format_};
+  if (pending->moved_at_revision) moved_bytes_ += pending->bytes;
+  TRY_ASSIGN(const Replacer::Ranges changed, pending->moved_at_revision
+                                                 ? replacer_.Move(write, target)
+                                                 : replacer_.Rewrite(write, target));
+  for (const raft::IndexRange range : changed) NoteOverwritten(write.group, range);
+  if (!changed.empty()) touched_.push_back(write.group);
+  return {};
 }
 
 void LogSyncer::NoteOverwritten(GroupId group, raft::IndexRange range) {
@@ -353,6 +326,12 @@ Status LogSyncer::WriteAndSync() {
     return *failed_;
   }
   ReachCrashPoint(kCrashAfterMark);
+  Publish();
+  NoteWriting(true);  // what comes next in this round
+  return {};
+}
+
+void LogSyncer::Publish() {
   for (const GroupId group : touched_) {
     const auto log = groups_.find(group);
     if (log == groups_.end()) {
@@ -365,10 +344,11 @@ Status LogSyncer::WriteAndSync() {
   for (const auto& [group, range] : std::exchange(overwritten_, {})) {
     context_.damage.Remove(group, range);
   }
+  for (const auto& [group, suspects] : replacer_.OnSynced()) {
+    (void)ConfirmDamage(group, suspects);  // else the next read finds them
+  }
   batch_erases_ = false;
   if (std::exchange(batch_removes_, false)) ++removals_;
-  NoteWriting(true);  // what comes next in this round
-  return {};
 }
 
 void LogSyncer::Answer() {

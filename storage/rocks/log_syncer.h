@@ -26,6 +26,7 @@
 #include "storage/rocks/db/synced_mark.h"
 #include "storage/rocks/entries/group_log.h"
 #include "storage/rocks/entries/row_encoder.h"
+#include "storage/rocks/replacer.h"
 #include "storage/rocks/segment_log.h"
 #include "storage/segments/sync_budget.h"
 #include "storage/store_stats.h"
@@ -69,6 +70,8 @@ class LogSyncer {
   Status UpgradeTo(uint32_t format);
   /// Seals the newest segment, and answers sealed_below(). An error but kDiskFull is final.
   Result<uint64_t> SealNewestSegment();
+  /// What the next erasure must remove, and may forget afterwards.
+  Result<std::vector<Replaced>> CloseReplaced() { return replacer_.CloseReplaced(); }
 
   /// REQUIRES: on the writer's executor, or after it stopped.
   bool met_io_error() const { return met_io_error_; }
@@ -78,7 +81,10 @@ class LogSyncer {
   /// Bytes of entries that were trimmed or erased so far: their space returns when tables are
   /// compacted.
   int64_t bytes_dropped() const { return bytes_dropped_; }
-  /// How many syncs have removed entries. The views show them by then. Any thread.
+  /// Any thread.
+  RewriteLedger& rewrites() { return replacer_.ledger(); }
+  /// How many syncs have removed or rewritten entries. The views and rewrites() show them by then.
+  /// Any thread.
   uint64_t removals() const { return removals_; }
   /// Segments below this one are complete, the views show their entries, and no new row will refer
   /// to them. 0 in format 1. Any thread.
@@ -125,9 +131,9 @@ class LogSyncer {
   /// Whether there is space for what the write has not placed yet.
   bool Admits(const Write& write);
   Status AddToBatch(Write* pending);
-  void AddReplacements(Write* pending, GroupLog* log);
-  /// Tells the eraser where the former payloads lie.
-  void NoteReplaced(const GroupWrite& write, const GroupLog& log);
+  Status AddReplacements(Write* pending, GroupLog* log);
+  /// Tells the views, the table of damage and the reclaimers of the batch that was synced.
+  void Publish();
   /// Damage in the range ends with the batch.
   void NoteOverwritten(GroupId group, raft::IndexRange range);
   /// Tells the budget whether somebody would suffer from large syncs.
@@ -161,6 +167,7 @@ class LogSyncer {
   bool batch_erases_ = false;                                      // a group
   size_t admitted_bytes_ = 0;           // of records that this round still has space for
   std::optional<SegmentLog> segments_;  // from format 2 on
+  Replacer replacer_{context_.db};
   SyncBudget budget_;
   std::vector<Waiting> waiting_;
   std::optional<Error> failed_;

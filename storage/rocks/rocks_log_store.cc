@@ -316,7 +316,7 @@ void RocksLogStore::RemoveDamagedStores(Executor& reply_to, Callback<Status> don
 }
 
 void RocksLogStore::EraseDeleted(Executor& reply_to, Callback<Status> done) {
-  EraseDeletedRecords(impl_->db, impl_->segment_reclaimer.value(),
+  EraseDeletedRecords(impl_->db, impl_->writer, impl_->segment_reclaimer.value(),
                       impl_->reclaimer ? &*impl_->reclaimer : nullptr,
                       ReplyingOn(reply_to, std::move(done)));
 }

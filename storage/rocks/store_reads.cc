@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/rocks/entries/aborted_rows.h"
+#include "storage/rocks/entries/row_cursor.h"
 #include "storage/rocks/reply.h"
 #include "storage/timestamps.h"
 
@@ -88,7 +89,7 @@ void StoreReads::VerifyNow(GroupId group, raft::IndexRange range, size_t max_byt
   raft::Index sound_from = found->entries.first;
   for (const Suspect& suspect : found->suspects) {
     context_.damage.Remove(group, {sound_from, suspect.index - 1});
-    sound_from = suspect.index + 1;
+    sound_from = suspect.index + suspect.span;
   }
   context_.damage.Remove(group, {sound_from, found->entries.last});
   const raft::Index next = found->entries.last + 1;
@@ -127,16 +128,17 @@ StoreReads::Entries StoreReads::ReadOffsetNow(Attempt& attempt, int64_t offset,
   const auto view = context_.views.Find(attempt.group);
   if (!view || offset >= view->end_offset) return std::vector<raft::Entry>();
   TRY_ASSIGN(const raft::Index start, cached_.StartForOffset(attempt.group, *view, offset));
-  std::optional<raft::Entry> holder;
-  const auto is_before = [&](raft::Index index, std::optional<EntryRow> row) {
+  std::optional<EntryRow> holder;
+  const auto is_before = [&](raft::IndexRange indices, std::optional<EntryRow> row) {
     if (!row) {
-      attempt.suspect = attempt.suspect.value_or(index);
+      attempt.suspect = attempt.suspect.value_or(indices.first);
       return true;
     }
     // The damaged rows before this one matter only if one of them may hold the offset.
-    if (row->entry.base_offset <= offset) attempt.suspect.reset();
-    if (row->entry.base_offset + row->entry.record_count <= offset) return true;
-    holder = std::move(row->entry);
+    const int64_t begin = row->first_offset >= 0 ? row->first_offset : row->end_offset();
+    if (begin <= offset) attempt.suspect.reset();
+    if (row->end_offset() <= offset) return true;
+    holder = std::move(row);
     return false;
   };
   TRY(cached_.VisitAllRows(attempt.group, *view, {start, limits.range.last}, is_before));
@@ -145,8 +147,8 @@ StoreReads::Entries StoreReads::ReadOffsetNow(Attempt& attempt, int64_t offset,
     if (view->last < view->first) return WasTrimmed(offset);
     return std::vector<raft::Entry>();
   }
-  if (holder->base_offset > offset) return WasTrimmed(offset);
-  limits.range.first = holder->index;
+  if (attempt.suspect || holder->first_offset > offset) return WasTrimmed(offset);
+  limits.range.first = holder->entry.first_index();
   return ReadNow(attempt, limits);
 }
 
@@ -169,11 +171,15 @@ Result<OffsetAndTime> StoreReads::FindTimestampNow(Attempt& attempt, int64_t tim
     return found.ok() && found->offset < 0;
   };
   while (true) {
-    TRY_ASSIGN(attempt.suspect, reader.Visit(attempt.group, *view, {start, last}, is_older));
-    if (!attempt.suspect) return found;
-    const auto damaged = context_.damage.Find(attempt.group, *attempt.suspect);
-    if (!damaged || !damaged->lost) return found;
-    start = *attempt.suspect + 1;  // no repair will come: the search goes on behind it
+    TRY_ASSIGN(const auto suspect, reader.Visit(attempt.group, *view, {start, last}, is_older));
+    if (!suspect) return found;
+    const auto damaged = context_.damage.Find(attempt.group, suspect->first);
+    if (!damaged || !damaged->lost) {
+      attempt.suspect = suspect->first;
+      return found;
+    }
+    // No repair will come: the search goes on behind it.
+    start = (IsShort(*suspect) ? suspect->first : suspect->last) + 1;
   }
 }
 

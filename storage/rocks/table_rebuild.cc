@@ -1,5 +1,6 @@
 #include "storage/rocks/table_rebuild.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <system_error>
@@ -11,7 +12,7 @@
 #include "storage/rocks/db/flush_pace.h"
 #include "storage/rocks/db/rows.h"
 #include "storage/rocks/db/segment_rows.h"
-#include "storage/rocks/entries/rocks_reader.h"
+#include "storage/rocks/entries/row_cursor.h"
 #include "storage/rocks/load.h"
 
 namespace jangada::storage {
@@ -26,10 +27,13 @@ class RowCopier {
   RowCopier(const RocksDb& from, const RocksDb& to) : from_(from), to_(to) {}
 
   /// The answer is how many entries could not be read.
-  Result<uint64_t> CopyAll(const LogSyncer::Groups& groups) {
+  Result<uint64_t> CopyAll(const LoadedLogs& logs) {
     TRY(CopyFamily(from_.meta, to_.meta));
     TRY(CopyFamily(from_.sparse, to_.sparse));
-    for (const auto& [group, log] : groups) TRY(CopyEntries(group, {log.first, log.last.index}));
+    const std::map<GroupId, raft::Index> cut(logs.damaged_tails.begin(), logs.damaged_tails.end());
+    for (const auto& [group, log] : logs.groups) {
+      TRY(CopyEntries(group, {log.first, log.last.index}, cut.contains(group)));
+    }
     TRY_ASSIGN(const Positions positions, ReadPositions(from_));
     PutPosition(to_, positions.oldest, &batch_);
     TRY(Write());
@@ -46,20 +50,25 @@ class RowCopier {
       TRY(Put(to, row->key(), row->value()));
     }
     if (!row->status().ok()) return ToError(row->status(), "copy the store's rows");
-    // The store's own rows come last. RocksDB may end a walk without its error: see NextRow.
+    // The store's own rows come last. RocksDB may end a walk without its error: see RowCursor.
     if (!last.empty() && GroupOfKey(last) == kStoreRows) return {};
     return Error{ErrorCode::kIoError, "cannot copy the store's rows: they end too early"};
   }
 
-  Status CopyEntries(GroupId group, raft::IndexRange range) {
-    const auto row = from_.Walk(from_.entries, nullptr);
-    rocksdb::PinnableSlice value;
-    for (raft::Index index = range.first; index <= range.last; ++index) {
-      const rocksdb::Status status = NextRow(from_, group, index, *row, &value);
-      if (IsPassing(status)) return ToError(status, "copy an entry");
-      if (!status.ok()) ++unread_;
-      TRY(Put(to_.entries, EntryKey(group, index),
-              status.ok() ? rocksdb::Slice(value) : rocksdb::Slice()));
+  /// `hides_end`: more may have followed. The copy then ends with a damaged row, so that the start
+  /// cuts and marks it.
+  Status CopyEntries(GroupId group, raft::IndexRange range, bool hides_end) {
+    RowCursor rows(from_, group);
+    for (raft::Index index = range.first; index <= range.last;) {
+      TRY_ASSIGN(const RowOrHole found, rows.At(index));
+      const raft::IndexRange indices{index, std::min(found.last, range.last)};
+      const bool is_cut = hides_end && indices.last == range.last;
+      if (found.has_unreadable || is_cut) {
+        unread_ += IsShort(indices) ? indices.last + 1 - indices.first : 1;
+      }
+      TRY(Put(to_.entries, EntryKey(group, indices.last),
+              found.row && !is_cut ? rocksdb::Slice(rows.value()) : rocksdb::Slice()));
+      index = indices.last + 1;
     }
     return {};
   }
@@ -110,7 +119,7 @@ Result<uint64_t> CopyInto(const RocksOptions& target, const RocksDb& damaged, ui
                           DiskSpace& space) {
   TRY_ASSIGN(const uint32_t format, damaged.Format());
   if (format < kSegmentStoreFormat) return Error{ErrorCode::kDataCorrupt, "a table is damaged"};
-  TRY_ASSIGN(const LogSyncer::Groups groups, ReplayAndLoad(damaged, synced, space));
+  TRY_ASSIGN(const LoadedLogs logs, ReplayAndLoad(damaged, synced, space));
   if (!space.CanWrite(BytesOfFilesIn(fs::path(damaged.path) / "db") +
                       2 * damaged.BufferedBytes())) {
     return Error{ErrorCode::kDataCorrupt, "a table is damaged, and there is no room to rebuild it"};
@@ -119,7 +128,7 @@ Result<uint64_t> CopyInto(const RocksOptions& target, const RocksDb& damaged, ui
   fs::create_directory(target.path, ignored);
   TRY_ASSIGN(const RocksOpened copy, OpenRocksDb(target, /*is_new=*/true));
   FlushPace::Lift(*copy.db.db->GetDBOptions().rate_limiter);
-  return RowCopier(damaged, copy.db).CopyAll(groups);
+  return RowCopier(damaged, copy.db).CopyAll(logs);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 // Table rebuild: RocksDB cannot compact a table with a damaged block, and offers no way to drop
 // one. So the start copies every row that can be read into a new database, beside the same
-// segments. An entry whose row cannot be read gets an empty one, which is damaged like any other
+// segments. Entries whose rows cannot be read get an empty one, which is damaged like any other
 // and is repaired from a peer. Blocks; on the thread that opens the store.
 //
 // The copy is made in `rebuilding/db`. Its rename to `db.rebuilt` decides: a start that finds that

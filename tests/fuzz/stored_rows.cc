@@ -26,8 +26,12 @@ void CheckSealed(std::string_view bytes) {
   const std::string value = std::string(header.data(), header.size()) + entry.payload.ToString();
   const auto back = storage::DecodeEntry(kGroup, kIndex, value);
   const auto type = static_cast<raft::EntryType>(static_cast<uint8_t>(entry.type) & 0x7f);
-  if (type > raft::EntryType::kCommand) {
+  if (type > raft::EntryType::kGap) {
     CHECK(back.error().code == ErrorCode::kUnsupportedVersion);
+    return;
+  }
+  if (type == raft::EntryType::kGap) {
+    if (back.ok()) CHECK(storage::EncodeGap(kGroup, back->entry, back->first_offset) == value);
     return;
   }
   if (type != entry.type) {  // the rest is a list of extents
@@ -80,10 +84,13 @@ std::vector<std::string> Seeds() {
   const auto header = storage::EntryHeader(kGroup, entry);
   const std::string head(header.data(), header.size());
   const storage::Stretch stretch{.first = 2, .next = 9, .base_offset = 5, .end_offset = 12};
+  const raft::Entry gap{
+      .index = kIndex, .type = raft::EntryType::kGap, .base_offset = 9, .span = 5};
   const storage::Extent extents[] = {{1, 56, 3, 9}, {2, 56, 4, 8}};
   return {Seed(kRaw, head + "payload"),
           Seed(kSealed, storage::EncodeEntryReference(kGroup, entry, extents).substr(4)),
           Seed(kSealed, head.substr(4) + "payload"),
+          Seed(kSealed, storage::EncodeGap(kGroup, gap, 7).substr(4)),
           Seed(kStretch, storage::SparseKey(kGroup, 5, 2) + storage::EncodeStretch(stretch)),
           Seed(kLogStart, storage::EncodeLogStart({.first_index = 4, .base_offset = 7})),
           Seed(kHardState, storage::EncodeHardState({.term = 9, .vote = NodeId(2)})),

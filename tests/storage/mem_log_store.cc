@@ -22,6 +22,10 @@ Error NotHeld(raft::Index index) {
           "entry " + std::to_string(index) + " was trimmed or is not yet on the disk"};
 }
 
+bool IsGap(const raft::Entry& entry) { return entry.type == raft::EntryType::kGap; }
+
+int64_t EndOffset(const raft::Entry& entry) { return entry.base_offset + entry.record_count; }
+
 }  // namespace
 
 void MemLogStore::OnDisk(Callback<> task) {
@@ -75,23 +79,57 @@ Status MemLogStore::Carry(GroupWrite& write) {
   NoteBytes(group);
   for (auto entry = damage_.FindFrom(group, 0); entry;) {
     const raft::Index index = entry->position.index;
-    if (!groups_.contains(group) || !groups_.at(group).rotten.contains(index))
+    if (!groups_.contains(group) || !groups_.at(group).IsRotten(index))
       damage_.Remove(group, {index, index});
     entry = damage_.FindFrom(group, index + 1);
   }
   return applied;
 }
 
-void MemLogStore::Replace(GroupId id, std::vector<raft::Entry> entries) {
-  if (!groups_.contains(id)) return;
+int64_t MemLogStore::Group::OffsetOf(size_t at) const {
+  if (!IsGap(entries[at])) return entries[at].base_offset;
+  return at == 0 ? first_offset : EndOffset(entries[at - 1]);
+}
+
+void MemLogStore::SplitAt(Group* group, raft::Index index, int64_t offset) {
+  const size_t at = group->CountBelow(index);
+  if (at == group->entries.size() || group->entries[at].first_index() >= index) return;
+  raft::Entry front = group->entries[at];
+  if (group->rotten.contains(front.index)) group->rotten.insert(index - 1);
+  front.span = index - front.first_index();
+  front.index = index - 1;
+  front.base_offset = offset < 0 ? group->OffsetOf(at) : offset;
+  group->entries[at].span -= front.span;
+  group->bytes += static_cast<int64_t>(front.size());
+  group->entries.insert(group->entries.begin() + static_cast<long>(at), std::move(front));
+}
+
+void MemLogStore::Replace(GroupId id, raft::Entry entry) {
   Group& group = groups_.at(id);
-  for (raft::Entry& entry : entries) {
-    if (entry.index < group.first || entry.index > group.last()) continue;
-    raft::Entry& held = group.entries[entry.index - group.first];
-    if (held.term != entry.term) continue;
-    group.rotten.erase(entry.index);
-    held = std::move(entry);
+  std::vector<raft::Entry>& entries = group.entries;
+  if (entry.index < group.first || entry.index > group.last()) return;
+  const raft::Entry& held = entries[group.CountBelow(entry.index)];
+  const bool ends_in_damage = group.IsRotten(entry.index);
+  if (held.term != entry.term || (IsGap(held) && !IsGap(entry) && !ends_in_damage)) return;
+  const bool leaves_damage = ends_in_damage && held.index > entry.index;
+  // Of a rotten gap only what is covered becomes sound.
+  const raft::Index first = std::max(entry.first_index(), group.first);
+  if (ends_in_damage) SplitAt(&group, entry.index + 1, EndOffset(entry));
+  if (group.IsRotten(first)) SplitAt(&group, first, IsGap(entry) ? -1 : entry.base_offset);
+  const auto begin = entries.begin() + static_cast<long>(group.CountBelow(first));
+  const auto last = entries.begin() + static_cast<long>(group.CountBelow(entry.index));
+  if (last->index > entry.index) entry = *last;
+  entry.span = entry.index + 1 - begin->first_index();
+  group.bytes += static_cast<int64_t>(entry.size());
+  for (auto old = begin; old <= last; ++old) {
+    CHECK(old->term == entry.term && (!IsGap(entry) || old->type != raft::EntryType::kMembership));
+    group.bytes -= static_cast<int64_t>(old->size());
+    group.rotten.erase(old->index);
   }
+  const raft::Index next = entry.index + 1;
+  *last = std::move(entry);
+  entries.erase(begin, last);
+  if (leaves_damage) NoteDamage(id, next);
 }
 
 std::vector<GroupId> MemLogStore::Groups() const {
@@ -124,11 +162,29 @@ bool MemLogStore::WasErased(GroupId group) const {
   return erased_.contains(group) || (group < erased_below_ && !bytes_.contains(group));
 }
 
-void MemLogStore::KeepFirst(Group* group, size_t count) {
+void MemLogStore::TruncateFrom(Group* group, raft::Index first) {
+  const size_t count = group->CountBelow(first);
+  CHECK(count == group->entries.size() || group->entries[count].first_index() == first);
   for (size_t i = count; i < group->entries.size(); ++i) {
     group->bytes -= static_cast<int64_t>(group->entries[i].size());
   }
-  group->entries.resize(std::min(count, group->entries.size()));
+  group->entries.resize(count);
+  group->rotten.erase(group->rotten.lower_bound(first), group->rotten.end());
+}
+
+void MemLogStore::Append(Group* group, std::vector<raft::Entry> entries) {
+  const raft::Entry& front = entries.front();
+  const raft::Index first = front.first_index();
+  CHECK_GE(first, group->first);
+  CHECK_LE(first, group->last() + 1);
+  if (group->IsRotten(first)) SplitAt(group, first, IsGap(front) ? -1 : front.base_offset);
+  TruncateFrom(group, first);
+  for (raft::Entry& entry : entries) {
+    CHECK_EQ(entry.first_index(), group->last() + 1);
+    CHECK_GE(entry.base_offset, 0);
+    group->bytes += static_cast<int64_t>(entry.size());
+    group->entries.push_back(std::move(entry));
+  }
 }
 
 Status MemLogStore::Apply(GroupWrite& write) {
@@ -146,7 +202,8 @@ Status MemLogStore::Apply(GroupWrite& write) {
     return Error{ErrorCode::kDiskFull, "the disk is full; free some space"};
   }
   if (!write.replacements.empty()) {
-    Replace(write.group, std::move(write.replacements));
+    if (!groups_.contains(write.group)) return {};
+    for (raft::Entry& entry : write.replacements) Replace(write.group, std::move(entry));
     return {};
   }
   if (write.erase) groups_.erase(write.group);
@@ -168,33 +225,24 @@ Status MemLogStore::Apply(GroupWrite& write) {
     } else {
       DropBefore(&group, group.last() + 1);
       group.first = next;
+      group.first_offset = write.install->checkpoint.next_offset;
     }
     group.checkpoint = std::move(write.install->checkpoint);
   }
-  if (!write.entries.empty()) {
-    const raft::Index first = write.entries.front().index;
-    CHECK_GE(first, group.first);
-    CHECK_LE(first, group.last() + 1);
-    KeepFirst(&group, first - group.first);
-    group.rotten.erase(group.rotten.lower_bound(first), group.rotten.end());
-    for (raft::Entry& entry : write.entries) {
-      CHECK_EQ(entry.index, group.last() + 1);
-      CHECK_GE(entry.base_offset, 0);
-      group.bytes += static_cast<int64_t>(entry.size());
-      group.entries.push_back(std::move(entry));
-    }
-  }
+  if (!write.entries.empty()) Append(&group, std::move(write.entries));
   if (write.checkpoint) group.checkpoint = std::move(write.checkpoint);
   if (write.trim_below > group.first) {
     CHECK(group.checkpoint && group.checkpoint->meta.last.index + 1 >= write.trim_below);
     DropBefore(&group, write.trim_below);
   }
   if (write.clear_damaged) group.damaged = group.forgot_votes = false;
+  if (write.cleaned) group.cleaned = *write.cleaned;
   return {};
 }
 
 void MemLogStore::DropBefore(Group* group, raft::Index first) {
-  const size_t count = std::min<size_t>(first - group->first, group->entries.size());
+  const size_t count = group->CountBelow(first);
+  if (count > 0) group->first_offset = EndOffset(group->entries[count - 1]);
   for (size_t i = 0; i < count; ++i) {
     const auto bytes = static_cast<int64_t>(group->entries[i].size());
     group->bytes_before += bytes;
@@ -204,6 +252,8 @@ void MemLogStore::DropBefore(Group* group, raft::Index first) {
   }
   group->entries.erase(group->entries.begin(), group->entries.begin() + static_cast<long>(count));
   group->first = first;
+  if (!group->entries.empty())
+    group->entries.front().span = group->entries.front().index + 1 - first;
   group->rotten.erase(group->rotten.begin(), group->rotten.lower_bound(first));
 }
 
@@ -211,8 +261,7 @@ void MemLogStore::LoseTail(GroupId id, raft::Index first) {
   Group& group = groups_.at(id);
   CHECK(!group.checkpoint || group.checkpoint->meta.last.index < first);
   group.damaged = true;
-  group.rotten.erase(group.rotten.lower_bound(first), group.rotten.end());
-  KeepFirst(&group, first - group.first);
+  TruncateFrom(&group, first);
 }
 
 GroupState MemLogStore::StateOf(GroupId id, const Group& group) const {
@@ -223,13 +272,14 @@ GroupState MemLogStore::StateOf(GroupId id, const Group& group) const {
   state.first_index = group.first;
   state.damaged = group.damaged;
   state.forgot_votes = group.forgot_votes;
+  state.cleaned = group.cleaned;
   if (group.checkpoint) {
     state.last = group.checkpoint->meta.last;
     state.end_offset = group.checkpoint->next_offset;
   }
   for (const raft::Entry& entry : group.entries) {
     if (state.terms.empty() || state.terms.back().term != entry.term) {
-      state.terms.push_back({entry.index, entry.term});
+      state.terms.push_back({entry.first_index(), entry.term});
     }
     if (entry.type == raft::EntryType::kMembership) {
       const auto membership = raft::DecodeMembership(entry.payload.view());
@@ -245,7 +295,7 @@ GroupState MemLogStore::StateOf(GroupId id, const Group& group) const {
 void MemLogStore::Rot(GroupId id, raft::Index index) {
   Group& group = groups_.at(id);
   CHECK(index >= group.first && index <= group.last());
-  group.rotten.insert(index);
+  group.rotten.insert(group.entries[group.CountBelow(index)].index);
 }
 
 void MemLogStore::LoseEverything() {
@@ -260,11 +310,14 @@ void MemLogStore::LoseEverything() {
 
 Error MemLogStore::NoteDamage(GroupId id, raft::Index index) {
   const Group& group = groups_.at(id);
-  const raft::Entry& entry = group.entries[index - group.first];
-  damage_.Add(id, {.position = entry.position(),
-                   .type = entry.type,
-                   .base_offset = entry.base_offset,
-                   .end_offset = entry.base_offset + entry.record_count});
+  const size_t at = group.CountBelow(index);
+  const raft::Entry& entry = group.entries[at];
+  // A gap is nothing but its row.
+  damage_.Add(id, {.position = {index, entry.term},
+                   .type = IsGap(entry) ? std::nullopt : std::optional(entry.type),
+                   .base_offset = group.OffsetOf(at),
+                   .end_offset = EndOffset(entry),
+                   .ends_exactly = index == entry.index});
   return {ErrorCode::kDataCorrupt, "entry " + std::to_string(index) + " is damaged"};
 }
 
@@ -275,11 +328,14 @@ void MemLogStore::Verify(GroupId id, raft::IndexRange range, size_t max_bytes, E
     if (groups_.contains(id)) {
       const Group& group = groups_.at(id);
       raft::Index index = std::max(range.first, group.first);
-      for (; index <= std::min(range.last, group.last()) && verified.bytes < max_bytes; ++index) {
-        verified.bytes += group.entries[index - group.first].size();
-        if (!group.rotten.contains(index)) continue;
-        NoteDamage(id, index);
-        ++verified.damaged;
+      while (index <= std::min(range.last, group.last()) && verified.bytes < max_bytes) {
+        const raft::Entry& entry = group.entries[group.CountBelow(index)];
+        verified.bytes += entry.size();
+        if (group.IsRotten(index)) {
+          NoteDamage(id, index);
+          ++verified.damaged;
+        }
+        index = entry.index + 1;
       }
       verified.next = index > group.last() ? 0 : index;
     }
@@ -295,16 +351,18 @@ Result<std::vector<raft::Entry>> MemLogStore::Take(GroupId id, raft::IndexRange 
   if (range.first < group.first || range.first > group.last()) return NotHeld(range.first);
   std::vector<raft::Entry> found;
   size_t bytes = 0;
-  for (raft::Index i = range.first; i <= std::min(range.last, group.last()); ++i) {
-    if (group.rotten.contains(i)) {
+  for (raft::Index i = range.first; i <= std::min(range.last, group.last());) {
+    if (group.IsRotten(i)) {
       if (!found.empty()) break;  // whoever asks for this one itself learns of it
       return NoteDamage(id, i);
     }
-    const raft::Entry& entry = group.entries[i - group.first];
+    raft::Entry entry = group.entries[group.CountBelow(i)];
+    entry.span = entry.index + 1 - i;
+    i = entry.index + 1;
     if (records_only && entry.type != raft::EntryType::kRecords) continue;
     bytes += entry.size();
     if (!found.empty() && bytes > max_bytes) break;
-    found.push_back(entry);
+    found.push_back(std::move(entry));
   }
   return found;
 }
@@ -322,11 +380,10 @@ Result<std::vector<raft::Entry>> MemLogStore::TakeFromOffset(GroupId id, int64_t
   const auto it = groups_.find(id);
   if (it == groups_.end()) return std::vector<raft::Entry>();
   const Group& group = it->second;
-  for (const raft::Entry& entry : group.entries) {
-    if (entry.base_offset + entry.record_count <= offset) continue;
-    if (entry.base_offset > offset) break;
-    if (entry.index > last) return std::vector<raft::Entry>();
-    return Take(id, {entry.index, last}, max_bytes, true);
+  const auto holder = std::ranges::upper_bound(group.entries, offset, {}, EndOffset);
+  if (holder != group.entries.end() && group.OffsetOf(holder - group.entries.begin()) <= offset) {
+    if (holder->first_index() > last) return std::vector<raft::Entry>();
+    return Take(id, {holder->first_index(), last}, max_bytes, true);
   }
   if (offset >= StateOf(id, group).end_offset) return std::vector<raft::Entry>();
   return Error{ErrorCode::kOffsetOutOfRange,
@@ -346,9 +403,9 @@ void MemLogStore::FindTimestamp(GroupId id, int64_t timestamp_ms, raft::Index la
   OnDisk([this, id, timestamp_ms, last, &reply_to, done = std::move(done)]() mutable {
     Result<OffsetAndTime> found = OffsetAndTime{};
     for (const raft::Entry& entry : groups_[id].entries) {
-      if (entry.index > last) break;
+      if (entry.first_index() > last) break;
       if (groups_[id].rotten.contains(entry.index)) {
-        found = NoteDamage(id, entry.index);
+        found = NoteDamage(id, entry.first_index());
         break;
       }
       found = FirstRecordAtOrAfter(entry, timestamp_ms);
@@ -362,9 +419,10 @@ std::vector<SparseRow> MemLogStore::SparseOf(const Group& group) const {
   std::vector<SparseRow> rows;
   int64_t bytes = group.bytes_before;
   int64_t max_timestamp = group.max_timestamp_before;
-  for (const raft::Entry& entry : group.entries) {
+  for (size_t at = 0; at < group.entries.size(); ++at) {
+    const raft::Entry& entry = group.entries[at];
     if (rows.empty() || bytes - rows.back().bytes_before >= kSparseBytes) {
-      rows.push_back({entry.base_offset, entry.index, max_timestamp, bytes});
+      rows.push_back({group.OffsetOf(at), entry.first_index(), max_timestamp, bytes});
     }
     bytes += static_cast<int64_t>(entry.size());
     max_timestamp = std::max(max_timestamp, MaxTimestampMs(entry));

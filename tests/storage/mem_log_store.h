@@ -66,7 +66,7 @@ class MemLogStore final : public LogStore {
     ++life_;
     for (const GroupId group : Groups()) damage_.Remove(group, {0, UINT64_MAX});
   }
-  /// The entry's checks fail from now on. REQUIRES: it is held.
+  /// The checks of the entry or gap that holds `index` fail from now on. REQUIRES: it is held.
   void Rot(GroupId group, raft::Index index);
   /// Entries of the group that fail their checks, found or not.
   size_t rotten(GroupId group) const { return groups_.at(group).rotten.size(); }
@@ -94,27 +94,41 @@ class MemLogStore final : public LogStore {
     raft::HardState hard_state;
     std::optional<Checkpoint> checkpoint;
     raft::Index first = 1;
-    std::vector<raft::Entry> entries;  // first, first + 1, ...
+    int64_t first_offset = 0;          // at which the entry or gap that holds `first` begins
+    std::vector<raft::Entry> entries;  // from `first` on
     int64_t bytes = 0;                 // of `entries`
     int64_t bytes_before = 0;          // of the entries below `first`
     int64_t max_timestamp_before = -1;
     bool damaged = false;
     bool forgot_votes = false;
-    std::set<raft::Index> rotten;
+    CleanedMark cleaned;
+    std::set<raft::Index> rotten;  // of a gap: its last index
 
-    raft::Index last() const { return first + entries.size() - 1; }
+    raft::Index last() const { return entries.empty() ? first - 1 : entries.back().index; }
+    /// How many entries end below `index`.
+    size_t CountBelow(raft::Index index) const {
+      return std::ranges::lower_bound(entries, index, {}, &raft::Entry::index) - entries.begin();
+    }
+    /// The offset at which entries[at] begins.
+    int64_t OffsetOf(size_t at) const;
+    /// `index` lies in an entry that fails its checks.
+    bool IsRotten(raft::Index index) const {
+      return index >= first && index <= last() && rotten.contains(entries[CountBelow(index)].index);
+    }
   };
 
   /// Posts `task` to the disk; it does not run if a crash comes first.
   void OnDisk(Callback<> task);
   Status Carry(GroupWrite& write);
   Status Apply(GroupWrite& write);
-  /// The first `count` entries stay.
-  static void KeepFirst(Group* group, size_t count);
+  static void TruncateFrom(Group* group, raft::Index first);
+  /// If a gap holds `index` and the one before, it becomes two, the first ending at `offset`.
+  static void SplitAt(Group* group, raft::Index index, int64_t offset);
+  static void Append(Group* group, std::vector<raft::Entry> entries);
   /// LogBytes says from now on what the group holds.
   void NoteBytes(GroupId id);
   void DropBefore(Group* group, raft::Index first);
-  void Replace(GroupId id, std::vector<raft::Entry> entries);
+  void Replace(GroupId id, raft::Entry entry);
   /// Enters a rotten entry in the table of damage.
   Error NoteDamage(GroupId id, raft::Index index);
   GroupState StateOf(GroupId id, const Group& group) const;

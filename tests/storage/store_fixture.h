@@ -19,7 +19,7 @@ namespace jangada::storage {
 /// The format of the real store in this run of a test: the newest, or JANGADA_STORE_FORMAT.
 inline uint32_t TestedFormat() {
   const char* const format = std::getenv("JANGADA_STORE_FORMAT");
-  return format == nullptr ? 4 : static_cast<uint32_t>(std::atoi(format));
+  return format == nullptr ? 5 : static_cast<uint32_t>(std::atoi(format));
 }
 
 /// A batch of `count` records of `value_bytes` each, at timestamps first_ms, first_ms + 1, ...
@@ -59,6 +59,20 @@ inline std::vector<raft::Entry> MakeEntries(raft::Index first, raft::Index last,
 
 inline raft::Entry MakeNoop(raft::Index index, raft::Term term, int64_t offset) {
   return {index, term, raft::EntryType::kNoop, offset, 0, {}};
+}
+
+inline raft::Entry MakeGap(raft::IndexRange indices, raft::Term term, int64_t end_offset) {
+  return {.index = indices.last,
+          .term = term,
+          .type = raft::EntryType::kGap,
+          .base_offset = end_offset,
+          .span = indices.last + 1 - indices.first};
+}
+
+inline int64_t BytesOf(const std::vector<raft::Entry>& entries) {
+  int64_t bytes = 0;
+  for (const raft::Entry& entry : entries) bytes += static_cast<int64_t>(entry.size());
+  return bytes;
 }
 
 inline raft::Membership MembersOf(std::vector<NodeId> voters) {

@@ -62,8 +62,7 @@ raft::Index IndexOfKey(std::string_view key) {
 
 namespace {
 
-/// In the type byte. Bit 6 is reserved for entries that were cleaned in place; this program refuses
-/// it as an unknown type.
+/// In the type byte.
 constexpr uint8_t kInSegmentsBit = 0x80;
 constexpr size_t kExtentSize = 20;
 
@@ -110,6 +109,14 @@ std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
   return row;
 }
 
+std::string EncodeGap(GroupId group, const raft::Entry& gap, int64_t first_offset) {
+  std::string body;
+  AppendBig<uint64_t>(&body, gap.span);
+  AppendBig<int64_t>(&body, first_offset);
+  const auto header = HeaderOf(group, gap, 0, body);
+  return std::string(header.data(), header.size()) + body;
+}
+
 bool HoldsRecords(std::string_view key, std::string_view value) {
   constexpr size_t kTypeAt = sizeof(uint32_t);
   return GroupOfKey(key) != kStoreRows && value.size() > kEntryHeaderSize &&
@@ -141,7 +148,7 @@ Result<EntryRow> DecodeEntry(GroupId group, raft::Index index, std::string_view 
   entry.index = index;
   const auto type = in.Big<uint8_t>();
   entry.type = static_cast<raft::EntryType>(type & ~kInSegmentsBit);
-  if (entry.type > raft::EntryType::kCommand) {
+  if (entry.type > raft::EntryType::kGap) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "entry " + std::to_string(index) + " of group " + std::to_string(group.value()) +
                      " has a type that this program does not know; run the version that wrote it"};
@@ -149,6 +156,15 @@ Result<EntryRow> DecodeEntry(GroupId group, raft::Index index, std::string_view 
   entry.term = in.Big<uint64_t>();
   entry.base_offset = in.Big<int64_t>();
   entry.record_count = in.Big<int32_t>();
+  if (row.is_gap()) {
+    ByteReader body(payload);
+    entry.span = body.Big<uint64_t>();
+    row.first_offset = body.Big<int64_t>();
+    const bool fits = entry.span >= 1 && entry.span <= index && entry.record_count == 0;
+    if (!body.AtEnd() || !fits || (type & kInSegmentsBit) != 0) return damaged();
+    return row;
+  }
+  row.first_offset = entry.base_offset;
   if ((type & kInSegmentsBit) == 0) {
     entry.payload = Bytes::Copy(payload);
     return row;
@@ -168,6 +184,7 @@ std::string EncodeStretch(const Stretch& stretch) {
   AppendBig<int64_t>(&value, stretch.bytes_before);
   AppendBig<int64_t>(&value, stretch.bytes);
   AppendBig<int64_t>(&value, stretch.max_timestamp_ms);
+  if (stretch.removed_bytes != 0) AppendBig<int64_t>(&value, stretch.removed_bytes);
   return value;
 }
 
@@ -182,6 +199,10 @@ std::optional<Stretch> DecodeStretch(std::string_view key, std::string_view valu
   stretch.bytes_before = in.Big<int64_t>();
   stretch.bytes = in.Big<int64_t>();
   stretch.max_timestamp_ms = in.Big<int64_t>();
+  if (in.remaining() == sizeof(int64_t)) {
+    stretch.removed_bytes = in.Big<int64_t>();
+    if (stretch.removed_bytes == 0) return std::nullopt;
+  }
   if (!in.AtEnd()) return std::nullopt;
   return stretch;
 }
@@ -204,6 +225,41 @@ std::optional<LogStart> DecodeLogStart(std::string_view value) {
   start.max_timestamp_ms = in.Big<int64_t>();
   if (!in.AtEnd()) return std::nullopt;
   return start;
+}
+
+std::string EncodeRewritten(const Rewritten& rewritten) {
+  std::string value;
+  AppendBig<int64_t>(&value, rewritten.removed_bytes);
+  AppendBig<uint64_t>(&value, rewritten.indices.first);
+  AppendBig<uint64_t>(&value, rewritten.indices.last);
+  return value;
+}
+
+std::optional<Rewritten> DecodeRewritten(std::string_view value) {
+  ByteReader in(value);
+  const Rewritten rewritten{in.Big<int64_t>(), {in.Big<uint64_t>(), in.Big<uint64_t>()}};
+  if (!in.AtEnd()) return std::nullopt;
+  return rewritten;
+}
+
+std::string EncodeCleanedMark(const CleanedMark& mark) {
+  std::string value;
+  for (const int64_t field : {mark.clean_point, mark.first_expiring, mark.ended_ms,
+                              mark.duration_ms, mark.removed_records}) {
+    AppendBig(&value, field);
+  }
+  return value;
+}
+
+std::optional<CleanedMark> DecodeCleanedMark(std::string_view value) {
+  ByteReader in(value);
+  const CleanedMark mark{.clean_point = in.Big<int64_t>(),
+                         .first_expiring = in.Big<int64_t>(),
+                         .ended_ms = in.Big<int64_t>(),
+                         .duration_ms = in.Big<int64_t>(),
+                         .removed_records = in.Big<int64_t>()};
+  if (!in.AtEnd()) return std::nullopt;
+  return mark;
 }
 
 std::string EncodeHardState(const raft::HardState& state) {

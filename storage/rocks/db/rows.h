@@ -2,6 +2,7 @@
 // thread. Never changes silently: docs/storage-format.md.
 //
 //   entries   group ‖ index                  → header ‖ the payload, or its extents in segments
+//             (of a gap: its last index)     header ‖ span ‖ first offset
 //   sparse    group ‖ base offset ‖ index    → the closed stretch that begins there
 //   meta      group ‖ tag [‖ index]          → by tag
 #pragma once
@@ -30,7 +31,9 @@ inline constexpr uint32_t kSegmentStoreFormat = 2;
 inline constexpr uint32_t kRewriteStoreFormat = 3;
 /// Logs may hold markers, and `meta` the aborted transactions.
 inline constexpr uint32_t kTransactionsStoreFormat = 4;
-inline constexpr uint32_t kNewestStoreFormat = kTransactionsStoreFormat;
+/// Logs may hold gaps and thinned batches, and `meta` how far they were cleaned.
+inline constexpr uint32_t kCompactionStoreFormat = 5;
+inline constexpr uint32_t kNewestStoreFormat = kCompactionStoreFormat;
 
 /// Rows of the store itself stand behind every group's.
 inline constexpr GroupId kStoreRows{~uint64_t{0}};
@@ -45,7 +48,8 @@ enum class MetaTag : char {
   kFormat = 'F',  // kStoreRows only: u32 version
   kGroup = 'G',   // every group has this one
   kHardState = 'H',
-  kDisk = 'I',        // kStoreRows only: id of the disk; may be missing
+  kDisk = 'I',  // kStoreRows only: id of the disk; may be missing
+  kCleaned = 'K',
   kLostGroups = 'L',  // kStoreRows only
   kMembership = 'M',  // ‖ index
   kPosition = 'P',    // kStoreRows only, in every family
@@ -53,7 +57,8 @@ enum class MetaTag : char {
   kSegment = 'S',     // ‖ segment; kStoreRows only
   kTermRun = 'T',     // ‖ first index
   kSegmentUse = 'U',  // ‖ segment ‖ group [‖ number]; kStoreRows only
-  kZeroed = 'Z',      // ‖ segment; kStoreRows only
+  kRewritten = 'W',
+  kZeroed = 'Z',  // ‖ segment; kStoreRows only
 };
 
 // ---- keys ----
@@ -80,13 +85,20 @@ std::array<char, kEntryHeaderSize> EntryHeader(GroupId group, const raft::Entry&
 std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
                                  std::span<const Extent> extents);
 
+/// `first_offset`: where the gap begins, or kUnassignedOffset.
+std::string EncodeGap(GroupId group, const raft::Entry& gap, int64_t first_offset);
+
 /// Whether a row of `entries` holds a record batch itself, and not its extents. Checks nothing.
 bool HoldsRecords(std::string_view key, std::string_view value);
 
 struct EntryRow {
   raft::Entry entry;
   std::vector<Extent> extents;  // if there are any, the payload is still to be read from them
+  /// Where its offsets begin. Of a gap that was written behind a damaged row, kUnassignedOffset.
+  int64_t first_offset = raft::kUnassignedOffset;
 
+  bool is_gap() const { return entry.type == raft::EntryType::kGap; }
+  int64_t end_offset() const { return entry.base_offset + entry.record_count; }
   /// Entry::size() with the payload.
   size_t size() const;
 };
@@ -107,6 +119,19 @@ struct LogStart {
 };
 std::string EncodeLogStart(const LogStart& start);
 std::optional<LogStart> DecodeLogStart(std::string_view value);
+
+/// What rewrites have done to a log.
+struct Rewritten {
+  int64_t removed_bytes = 0;      // of its closed stretches, together
+  raft::IndexRange indices = {};  // no entry outside of them has changed its size
+
+  bool empty() const { return removed_bytes == 0 && indices.empty(); }
+};
+std::string EncodeRewritten(const Rewritten& rewritten);
+std::optional<Rewritten> DecodeRewritten(std::string_view value);
+
+std::string EncodeCleanedMark(const CleanedMark& mark);
+std::optional<CleanedMark> DecodeCleanedMark(std::string_view value);
 
 std::string EncodeHardState(const raft::HardState& state);
 std::optional<raft::HardState> DecodeHardState(std::string_view value);

@@ -121,7 +121,7 @@ Result<SegmentDirectory> ReadDirectory(const RocksDb& db, uint64_t segment) {
     directory.push_back(use);
   }
   if (!row->status().ok()) return ToError(row->status(), "read " + name);
-  // An iterator can skip rows without an error (see RocksReader::VisitRows), and the payloads of a
+  // An iterator can skip rows without an error (see RowCursor), and the payloads of a
   // group that is missed would be taken for garbage.
   if (directory.size() != ByteReader(size).Big<uint64_t>()) return incomplete;
   return directory;
@@ -147,9 +147,9 @@ Result<std::optional<uint64_t>> ReadZeroed(const RocksDb& db, uint64_t segment) 
   return std::optional(ByteReader(value).Big<uint64_t>());
 }
 
-Status NoteZeroed(const RocksDb& db, uint64_t segment, uint64_t held_entries) {
+Status NoteZeroed(const RocksDb& db, uint64_t segment, uint64_t contents) {
   std::string value;
-  AppendBig(&value, held_entries);
+  AppendBig(&value, contents);
   rocksdb::WriteBatch batch;
   batch.Put(db.meta, ZeroedKey(segment), value);
   const rocksdb::Status status = WriteUnlogged(db, &batch);
@@ -162,6 +162,10 @@ void PutReplaced(const RocksDb& db, const Replaced& replaced, rocksdb::WriteBatc
   AppendBig(&value, replaced.indices.last);
   for (const uint64_t segment : replaced.segments) AppendBig(&value, segment);
   batch->Put(db.meta, ReplacedKey(replaced), value);
+}
+
+void DeleteReplaced(const RocksDb& db, const Replaced& replaced, rocksdb::WriteBatch* batch) {
+  batch->Delete(db.meta, ReplacedKey(replaced));
 }
 
 Result<std::vector<Replaced>> ListReplaced(const RocksDb& db) {
@@ -186,7 +190,7 @@ Result<std::vector<Replaced>> ListReplaced(const RocksDb& db) {
 Status DeleteReplaced(const RocksDb& db, std::span<const Replaced> all) {
   if (all.empty()) return {};
   rocksdb::WriteBatch batch;
-  for (const Replaced& replaced : all) batch.Delete(db.meta, ReplacedKey(replaced));
+  for (const Replaced& replaced : all) DeleteReplaced(db, replaced, &batch);
   const rocksdb::Status status = WriteUnlogged(db, &batch);
   if (!status.ok()) return ToError(status, "forget the replaced entries");
   return {};

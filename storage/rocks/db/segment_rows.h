@@ -63,10 +63,10 @@ Result<std::vector<uint64_t>> ListDirectories(const RocksDb& db);
 
 // ---- what the erasure of deleted records remembers; format 3 ----
 
-/// How many entries of its directory were held when all else in the segment was last zeroed.
+/// SegmentCensus::Segment::contents() when all else in the segment was last zeroed.
 Result<std::optional<uint64_t>> ReadZeroed(const RocksDb& db, uint64_t segment);
 /// Durable with the next flush.
-Status NoteZeroed(const RocksDb& db, uint64_t segment, uint64_t held_entries);
+Status NoteZeroed(const RocksDb& db, uint64_t segment, uint64_t contents);
 
 /// Entries that were given other payloads. Their former ones are still in the files.
 struct Replaced {
@@ -76,6 +76,7 @@ struct Replaced {
   std::vector<uint64_t> segments = {};  // that held former payloads
 };
 void PutReplaced(const RocksDb& db, const Replaced& replaced, rocksdb::WriteBatch* batch);
+void DeleteReplaced(const RocksDb& db, const Replaced& replaced, rocksdb::WriteBatch* batch);
 Result<std::vector<Replaced>> ListReplaced(const RocksDb& db);
 /// Durable with the next flush.
 Status DeleteReplaced(const RocksDb& db, std::span<const Replaced> all);

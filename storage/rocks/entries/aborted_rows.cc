@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "storage/rocks/db/key_run.h"
 #include "storage/rocks/db/rows.h"
 
 namespace jangada::storage {
@@ -34,6 +35,30 @@ void AbortedRows::Remove(int64_t offset, int64_t end_offset, rocksdb::WriteBatch
   CHECK(batch->DeleteRange(db_.meta, begin, end).ok());
 }
 
+void AbortedRows::Remove(std::span<const Offsets> all, rocksdb::WriteBatch* batch) const {
+  constexpr size_t kMostSingleKeys = 64;
+  if (all.empty()) return;
+  const std::string end = KeyOf(all.back().end);
+  const rocksdb::Slice upper(end);
+  const auto row = db_.Walk(db_.meta, &upper);
+  KeyRun run(db_.meta, kMostSingleKeys);
+  int64_t next = -1;  // no marker lies between the last search and this offset
+  for (const auto [begin, end_offset] : all) {
+    for (int64_t offset = begin; offset < end_offset && next < end_offset;) {
+      row->Seek(KeyOf(offset));
+      if (!row->status().ok()) {
+        CHECK(batch->DeleteRange(db_.meta, KeyOf(offset), KeyOf(end_offset)).ok());
+        break;
+      }
+      next = row->Valid() ? static_cast<int64_t>(IndexOfKey(row->key().ToStringView())) : kEnd;
+      if (next >= end_offset) break;
+      run.Add(KeyOf(next));
+      offset = next + 1;
+    }
+    run.Delete(batch);
+  }
+}
+
 Result<std::vector<AbortedTransaction>> AbortedRows::Read(int64_t offset,
                                                           int64_t end_offset) const {
   const std::string end = KeyOf(kEnd);
@@ -41,7 +66,7 @@ Result<std::vector<AbortedTransaction>> AbortedRows::Read(int64_t offset,
   const auto row = db_.Walk(db_.meta, &upper);
   std::vector<AbortedTransaction> found;
   while (true) {
-    row->Seek(KeyOf(offset));  // Next may leave rows out without an error: see NextRow
+    row->Seek(KeyOf(offset));  // Next may leave rows out without an error: see RowCursor
     if (!row->status().ok()) return Unreadable(row->status());
     if (!row->Valid()) return found;
     ByteReader in(row->value().ToStringView());

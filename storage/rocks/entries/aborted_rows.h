@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,12 @@ class AbortedRows {
   void Put(const AbortedTransaction& aborted, rocksdb::WriteBatch* batch) const;
   /// Removes the written rows of the markers from `offset` to before `end_offset`.
   void Remove(int64_t offset, int64_t end_offset, rocksdb::WriteBatch* batch) const;
+  struct Offsets {
+    int64_t begin = 0;
+    int64_t end = 0;  // excluded
+  };
+  /// The same for many places within a log, ascending.
+  void Remove(std::span<const Offsets> all, rocksdb::WriteBatch* batch) const;
   /// See LogStore::ReadAborted. kIoError.
   Result<std::vector<AbortedTransaction>> Read(int64_t offset, int64_t end_offset) const;
 

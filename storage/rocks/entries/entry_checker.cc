@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/rocks/entries/payload_reader.h"
+#include "storage/rocks/entries/row_cursor.h"
 #include "storage/timestamps.h"
 
 namespace jangada::storage {
@@ -14,16 +15,23 @@ constexpr size_t kMaxDamagedRows = 64;
 
 }  // namespace
 
+void AddSuspects(raft::IndexRange hole, std::vector<Suspect>* suspects) {
+  if (!IsShort(hole)) return suspects->push_back({hole.first, {}, hole.last + 1 - hole.first});
+  for (raft::Index index = hole.first; index <= hole.last; ++index) {
+    suspects->push_back({index, {}});
+  }
+}
+
 Result<Inspection> EntryChecker::Inspect(raft::IndexRange range, size_t max_bytes) const {
   range = {std::max(range.first, view_.first), std::min(range.last, view_.last)};
   Inspection found{.entries = {range.first, range.first - 1}};
   if (range.empty()) return found;
   std::vector<EntryRow> rows;
-  const auto take = [&](raft::Index index, std::optional<EntryRow> row) {
-    if (index < range.first) return true;  // it was read to check that the first one joins it
-    found.entries.last = index;
+  const auto take = [&](raft::IndexRange indices, std::optional<EntryRow> row) {
+    if (indices.last < range.first) return true;  // it was read to check that the first joins it
+    found.entries.last = indices.last;
     if (!row) {
-      found.suspects.push_back({index, {}});
+      AddSuspects({std::max(indices.first, range.first), indices.last}, &found.suspects);
       return found.suspects.size() < kMaxDamagedRows;
     }
     found.bytes += row->size();
@@ -53,7 +61,7 @@ Result<std::optional<DamagedEntry>> EntryChecker::Confirm(const Suspect& suspect
   if (suspect.index < view_.first || suspect.index > view_.last) return Verdict();
   std::optional<EntryRow> row;
   TRY(reader_.VisitAllRows(group_, view_, {suspect.index - 1, suspect.index},
-                           [&row](raft::Index, std::optional<EntryRow> next) {
+                           [&row](raft::IndexRange, std::optional<EntryRow> next) {
                              row = std::move(next);
                              return true;
                            }));
@@ -78,19 +86,20 @@ Result<DamagedEntry> EntryChecker::DescribeByNeighbours(raft::Index index) const
                      .end_offset = stretch.end_offset,
                      .ends_exactly = index + 1 == stretch.next};
   bool begins_exactly = index == stretch.first;
-  const auto narrow = [&](raft::Index at, const std::optional<EntryRow>& row) {
-    if (!row || at == index) return true;
-    if (at < index) {
-      entry.base_offset = row->entry.base_offset + row->entry.record_count;
-      begins_exactly = at + 1 == index;
-    } else {
-      entry.end_offset = row->entry.base_offset;
-      entry.ends_exactly = at == index + 1;
+  const auto narrow = [&](raft::IndexRange at, const std::optional<EntryRow>& row) {
+    if (!row || (at.first <= index && index <= at.last)) return true;
+    if (at.last < index) {
+      entry.base_offset = row->end_offset();
+      begins_exactly = at.last + 1 == index;
+      return true;
     }
-    return at < index;
+    const bool is_known = row->first_offset >= entry.base_offset;
+    entry.end_offset = is_known || !row->is_gap() ? row->first_offset : row->end_offset();
+    entry.ends_exactly = at.first == index + 1 && entry.end_offset == row->first_offset;
+    return false;
   };
   TRY(reader_.VisitAllRows(group_, view_, {stretch.first, stretch.next - 1}, narrow));
-  // Only a record batch takes offsets.
+  // Only a record batch takes offsets, and a gap of one index has those of one batch.
   if (begins_exactly && entry.ends_exactly && entry.end_offset > entry.base_offset) {
     entry.type = raft::EntryType::kRecords;
   }
@@ -110,10 +119,12 @@ void EntryChecker::DropCached(raft::Index index) const {
 Result<EntryChecker::Sum> EntryChecker::AddUp(const Stretch& stretch, raft::Index last) const {
   Sum sum{.stretch = stretch, .exact_to = std::max(stretch.next, view_.first) - 1};
   Status status;
-  const auto add = [&](raft::Index index, std::optional<EntryRow> row) {
-    if (!row) {
-      sum.suspects.push_back({index, {}});
-      sum.stretch.Add({.index = index, .base_offset = sum.stretch.end_offset}, -1);
+  const auto add = [&](raft::IndexRange indices, std::optional<EntryRow> row) {
+    if (!row || indices.last > last) {
+      indices.last = std::min(indices.last, last);
+      AddSuspects(indices, &sum.suspects);
+      sum.stretch.Add({.index = indices.last, .base_offset = sum.stretch.end_offset}, -1);
+      sum.cut_gap = std::move(row);
       return true;
     }
     const auto bytes = static_cast<int64_t>(row->size());
@@ -122,7 +133,7 @@ Result<EntryChecker::Sum> EntryChecker::AddUp(const Stretch& stretch, raft::Inde
     if (sound.ok() && *sound == 0) status = InspectPayloads({&*row, 1}, &sum.suspects);
     sum.stretch.Add(row->entry, MaxTimestampMs(row->entry));
     sum.stretch.bytes += bytes - static_cast<int64_t>(row->entry.size());  // of a damaged payload
-    sum.exact_to = index;
+    sum.exact_to = indices.last;
     return status.ok();
   };
   TRY(reader_.VisitAllRows(group_, view_, {stretch.next, last}, add));

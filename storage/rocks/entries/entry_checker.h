@@ -17,7 +17,11 @@ namespace jangada::storage {
 struct Suspect {
   raft::Index index = 0;
   std::vector<Extent> extents;  // that were read; empty: the row itself failed
+  raft::Index span = 1;         // of the hole that begins with it, if it stands for all of that
 };
+
+/// Adds one suspect for each index of a short hole, and one for all of a long one.
+void AddSuspects(raft::IndexRange hole, std::vector<Suspect>* suspects);
 
 struct Inspection {
   raft::IndexRange entries;  // that were looked at
@@ -43,6 +47,7 @@ class EntryChecker {
     /// The stretch's end offset is the one after this entry: all later rows are damaged.
     raft::Index exact_to = 0;
     std::vector<Suspect> suspects;
+    std::optional<EntryRow> cut_gap = {};  // it goes on beyond `last`, and counts as damaged
   };
   /// Adds the entries from `stretch.next` to `last` to the stretch. Of a damaged one it adds what
   /// is known.

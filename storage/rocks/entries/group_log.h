@@ -25,15 +25,21 @@ struct GroupView {
   Stretch open;
   int64_t bytes = 0;  // of the entries in the stretches that are kept
   uint64_t revision = 0;
+  raft::IndexRange rewritten = {};  // see Rewritten
 
   /// The term that the entry must have. REQUIRES: first <= index <= last.
   raft::Term TermOf(raft::Index index) const;
+  /// All indices of the entry have its term. REQUIRES: it begins at `first` or later.
+  bool HasTermOf(const raft::Entry& entry) const {
+    return TermOf(entry.index) == entry.term &&
+           (entry.span == 1 || TermOf(entry.first_index()) == entry.term);
+  }
 };
 
 /// Owned by the writer's executor.
 /// 1. Entries first..last.index are in the column family, and no others of this group.
 /// 2. Closed stretches and `open` join: each begins where the one before ended; `open` ends at
-/// last.index + 1.
+/// last.index + 1. A gap lies within one stretch.
 /// 3. terms covers first..last.index; memberships are the indices of the kMembership entries among
 /// them.
 struct GroupLog {
@@ -45,6 +51,7 @@ struct GroupLog {
   Stretch open;
   LogStart start;          // as it was when the log last began anew, but for its first_index
   int64_t bytes_gone = 0;  // of the entries before the first stretch that is kept
+  Rewritten rewritten;
   struct CheckpointEnd {
     raft::Position last;
     int64_t next_offset = 0;
@@ -57,6 +64,10 @@ struct GroupLog {
   int64_t bulk_until_us = 0;  // so long after a large write its small ones are part of a bulk load
 
   bool empty() const { return last.index < first; }
+  /// Of the entries in the stretches that are kept.
+  int64_t bytes() const {
+    return open.bytes_before + open.bytes - bytes_gone - rewritten.removed_bytes;
+  }
   std::shared_ptr<const GroupView> View() const;
 };
 

@@ -4,8 +4,9 @@
 #include <limits>
 #include <utility>
 
+#include "storage/rocks/entries/index_ranges.h"
 #include "storage/rocks/entries/payload_reader.h"
-#include "storage/rocks/entries/row_salvage.h"
+#include "storage/rocks/entries/row_cursor.h"
 
 namespace jangada::storage {
 namespace {
@@ -25,85 +26,52 @@ Error SparseFailed(const RocksDb& db, GroupId group, const rocksdb::Iterator& ro
                                    " is damaged; the store must be checked at the next start"};
 }
 
-/// The chain of docs/storage-format.md: what one entry and the one after it must have in common.
-bool Joins(const raft::Entry& before, const raft::Entry& after) {
-  return after.index == before.index + 1 && after.term >= before.term &&
-         after.base_offset == before.base_offset + before.record_count;
+/// The chain of docs/storage-format.md: a row goes on at the offset where the one before it ends.
+bool Joins(int64_t end_offset, const EntryRow& row) {
+  return row.is_gap() ? row.entry.base_offset >= end_offset : row.entry.base_offset == end_offset;
 }
 
 GroupId NextGroup(GroupId group) { return GroupId(group.value() + 1); }
 
 }  // namespace
 
-rocksdb::Status NextRow(const RocksDb& db, GroupId group, raft::Index index, rocksdb::Iterator& row,
-                        rocksdb::PinnableSlice* value) {
-  const auto is_there = [&] { return row.Valid() && IndexOfKey(View(row.key())) == index; };
-  if (row.Valid()) row.Next();
-  // Where an iterator goes on in the next file and can't read it, RocksDB before 8.7 ends the
-  // walk, or leaves rows out, without an error (facebook/rocksdb#11782). A fresh search tells.
-  if (!is_there()) row.Seek(EntryKey(group, index));
-  value->Reset();
-  // An iterator reads every table that may hold a key, and fails at a damaged block. Get stops at
-  // the newest table, which holds the row if it was replaced.
-  if (row.status().IsCorruption()) {
-    rocksdb::Status status = db.db->Get({}, db.entries, EntryKey(group, index), value);
-    if (!status.IsCorruption()) return status;
-    const std::optional<std::string> salvaged = SalvageRow(status.ToString(), group, index);
-    if (salvaged) value->PinSelf(*salvaged);
-    return salvaged ? rocksdb::Status::OK() : status;
-  }
-  if (!row.status().ok()) return row.status();
-  if (!is_there()) return rocksdb::Status::NotFound();
-  value->PinSlice(row.value(), [](void*, void*) {}, nullptr, nullptr);
-  return rocksdb::Status::OK();
-}
-
-Result<std::optional<raft::Index>> RocksReader::VisitRows(
+Result<std::optional<raft::IndexRange>> RocksReader::VisitRows(
     GroupId group, const GroupView& view, raft::IndexRange range,
     const std::function<bool(EntryRow)>& visit) const {
-  const std::optional<raft::Index> none;
-  const raft::IndexRange held{std::max(range.first, view.first), std::min(range.last, view.last)};
+  const std::optional<raft::IndexRange> none;
+  const raft::IndexRange held = Intersection(range, {view.first, view.last});
   if (held.empty()) return none;
-  const std::string end = EntryKey(group, held.last + 1);
-  const rocksdb::Slice upper(end);
-  const auto row = db_.Walk(db_.entries, &upper);
-  rocksdb::PinnableSlice value;
-  std::optional<raft::Entry> before;
-  for (raft::Index index = held.first; index <= held.last; ++index) {
-    const std::optional<raft::Index> suspect = index;
-    const rocksdb::Status status = NextRow(db_, group, index, *row, &value);
-    if (IsPassing(status)) {
-      return ToError(status, "read entry " + std::to_string(index) + " of group " +
-                                 std::to_string(group.value()));
+  RowCursor cursor(db_, group);
+  std::optional<int64_t> end_offset;  // of the row before
+  for (raft::Index index = held.first; index <= held.last;) {
+    Result<RowOrHole> found = cursor.At(index);
+    if (!found.ok()) return found.error();
+    std::optional<EntryRow>& row = found->row;
+    if (!row || !view.HasTermOf(row->entry) || (end_offset && !Joins(*end_offset, *row))) {
+      return std::optional(raft::IndexRange{index, std::min(found->last, held.last)});
     }
-    if (!status.ok()) return suspect;
-    Result<EntryRow> decoded = DecodeEntry(group, index, View(value));
-    if (!decoded.ok() && decoded.error().code == ErrorCode::kUnsupportedVersion) {
-      return decoded.error();
-    }
-    if (!decoded.ok() || decoded->entry.term != view.TermOf(index)) return suspect;
-    if (before && !Joins(*before, decoded->entry)) return suspect;
-    before = decoded->entry;
-    if (!visit(*std::move(decoded))) break;
+    end_offset = row->end_offset();
+    index = found->last + 1;
+    if (!visit(*std::move(row))) break;
   }
   return none;
 }
 
 Status RocksReader::VisitAllRows(
     GroupId group, const GroupView& view, raft::IndexRange range,
-    const std::function<bool(raft::Index, std::optional<EntryRow>)>& visit) const {
+    const std::function<bool(raft::IndexRange, std::optional<EntryRow>)>& visit) const {
   const auto visit_sound = [&visit](EntryRow row) {
-    const raft::Index index = row.entry.index;
-    return visit(index, std::move(row));
+    const raft::IndexRange indices{row.entry.first_index(), row.entry.index};
+    return visit(indices, std::move(row));
   };
   while (true) {
     TRY_ASSIGN(const auto suspect, VisitRows(group, view, range, visit_sound));
     if (!suspect || !visit(*suspect, std::nullopt)) return {};
-    range.first = *suspect + 1;
+    range.first = suspect->last + 1;
   }
 }
 
-Result<std::optional<raft::Index>> RocksReader::Visit(
+Result<std::optional<raft::IndexRange>> RocksReader::Visit(
     GroupId group, const GroupView& view, raft::IndexRange range,
     const std::function<bool(raft::Entry)>& visit) const {
   Result<size_t> sound = size_t{1};
@@ -114,7 +82,7 @@ Result<std::optional<raft::Index>> RocksReader::Visit(
     return sound.ok() && *sound == 1 && visit(std::move(row.entry));
   });
   if (!sound.ok()) return sound.error();
-  if (*sound == 0) return std::optional(index);
+  if (*sound == 0) return std::optional(raft::IndexRange{index, index});
   return suspect;
 }
 
@@ -137,8 +105,8 @@ Result<ReadEntries> RocksReader::Read(GroupId group, const GroupView& view,
   ReadEntries found;
   if (sound < rows.size()) {
     found.suspect = rows[sound].entry.index;
-  } else if (suspect.ok()) {
-    found.suspect = *suspect;
+  } else if (suspect.ok() && *suspect) {
+    found.suspect = (*suspect)->first;
   }
   found.entries.reserve(sound);
   for (size_t i = 0; i < sound; ++i) found.entries.push_back(std::move(rows[i].entry));
@@ -151,11 +119,11 @@ void RocksReader::Prefetch(GroupId group, const GroupView& view,
   size_t bytes = 0;
   for (const EntryRow& row : rows) bytes += row.size();
   const uint64_t reads = std::clamp<uint64_t>(kMaxPrefetchBytes / 2 / bytes, 1, kReadsAhead);
-  auto before = read_ahead_->prefetched.Find(group, rows.front().entry.index);
+  auto before = read_ahead_->prefetched.Find(group, rows.front().entry.first_index());
   // A window that was sized by far smaller entries was cut short by its bytes.
   if (before > last.index + 2 * reads * rows.size()) before = 0;
   const bool is_fast =
-      read_ahead_->NoteRead(group, rows.front().entry.index, last.index + 1, bytes);
+      read_ahead_->NoteRead(group, rows.front().entry.first_index(), last.index + 1, bytes);
   // What was asked for on behalf of a slow reader may be gone again.
   if (!is_fast || before.value_or(0) < last.index) PrefetchPayloads(*db_.segments, rows);
   raft::Index prefetched = std::max(before.value_or(0), last.index);
@@ -194,7 +162,7 @@ std::optional<raft::Index> RocksReader::ExpectedStart(GroupId group, const Group
   if (!hint) return std::nullopt;
   bool holds = false;  // the log may have been cut since
   (void)VisitRows(group, view, {*hint, *hint}, [&](const EntryRow& row) {
-    holds = row.entry.base_offset == offset;
+    holds = row.first_offset == offset;
     return false;
   });
   return holds ? hint : std::nullopt;
@@ -246,6 +214,25 @@ Result<RocksReader::Border> RocksReader::FindByIndex(GroupId group, raft::Index 
   return Find(group, [index](const Stretch& stretch) { return stretch.next > index; });
 }
 
+Status RocksReader::VisitStretches(GroupId group, const Stretch& first,
+                                   const std::function<bool(const Stretch&)>& visit) const {
+  const std::string end = GroupKey(NextGroup(group));
+  const rocksdb::Slice upper(end);
+  const auto row = db_.Walk(db_.sparse, &upper);
+  for (row->Seek(SparseKey(group, first.base_offset, first.first)); row->Valid();) {
+    const auto stretch = DecodeStretch(View(row->key()), View(row->value()));
+    if (!stretch) return SparseFailed(db_, group, *row);
+    if (!visit(*stretch)) return {};
+    row->Next();
+    // Next may leave rows out without an error: see RowCursor.
+    if (!row->Valid() || IndexOfKey(View(row->key())) != stretch->next) {
+      row->Seek(SparseKey(group, stretch->base_offset, stretch->first + 1));
+    }
+  }
+  if (!row->status().ok()) return SparseFailed(db_, group, *row);
+  return {};
+}
+
 Result<std::optional<Stretch>> RocksReader::FirstStretch(GroupId group) const {
   const std::string end = GroupKey(NextGroup(group));
   const rocksdb::Slice upper(end);
@@ -275,19 +262,27 @@ Result<raft::Index> RocksReader::StartForTimestamp(GroupId group, const GroupVie
 }
 
 Result<std::vector<SparseRow>> RocksReader::Sparse(GroupId group, const GroupView& view) const {
-  const std::string end = GroupKey(NextGroup(group));
-  const rocksdb::Slice upper(end);
-  const auto row = db_.Walk(db_.sparse, &upper);
   std::vector<SparseRow> rows;
-  for (row->Seek(GroupKey(group)); row->Valid(); row->Next()) {
-    const auto stretch = DecodeStretch(View(row->key()), View(row->value()));
-    if (!stretch) return SparseFailed(db_, group, *row);
-    if (stretch->next > view.first && stretch->next <= view.open.first) {
-      rows.push_back(stretch->row());
-    }
+  Stretch before;
+  // The rows' own `bytes_before` knows nothing of rewrites.
+  const auto add = [&](const Stretch& stretch) {
+    SparseRow row = stretch.row();
+    if (!rows.empty()) row.bytes_before = rows.back().bytes_before + before.bytes;
+    rows.push_back(row);
+    before = stretch;
+  };
+  TRY(VisitStretches(group, {.first = 0}, [&](const Stretch& stretch) {
+    if (stretch.first >= view.open.first) return false;
+    if (stretch.next > view.first) add(stretch);
+    return true;
+  }));
+  // Since the view was taken, a gap may have drawn the open stretch's front into the one before.
+  Stretch open = view.open;
+  if (!rows.empty() && before.next > open.first) {
+    open.first = before.next;
+    open.base_offset = before.end_offset;
   }
-  if (!row->status().ok()) return SparseFailed(db_, group, *row);
-  if (!view.open.empty()) rows.push_back(view.open.row());
+  if (open.first < open.next) add(open);
   return rows;
 }
 

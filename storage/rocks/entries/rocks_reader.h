@@ -27,11 +27,6 @@ struct ReadEntries {
   std::optional<raft::Index> suspect;
 };
 
-/// Moves `row`, which is new or stands at the entry before, to entry `index`. `value` is valid
-/// until the next call.
-rocksdb::Status NextRow(const RocksDb& db, GroupId group, raft::Index index, rocksdb::Iterator& row,
-                        rocksdb::PinnableSlice* value);
-
 class RocksReader {
  public:
   /// `read_ahead` null: Read prefetches nothing.
@@ -42,20 +37,22 @@ class RocksReader {
   /// Entries of the range that the view holds, up to the limits but at least one. kIoError: the
   /// disk did not give the first one, which says nothing about it.
   Result<ReadEntries> Read(GroupId group, const GroupView& view, const ReadLimits& limits) const;
-  /// Calls `visit` for entry after entry until it says false. The first suspect ends the walk, and
-  /// so does an error of the disk (kIoError), which makes nothing suspect: it may pass.
-  Result<std::optional<raft::Index>> Visit(GroupId group, const GroupView& view,
-                                           raft::IndexRange range,
-                                           const std::function<bool(raft::Entry)>& visit) const;
+  /// Calls `visit` for entry after entry until it says false. A gap is cut to begin in the range,
+  /// and may end beyond it. The first suspect indices end the walk and are the answer. So does an
+  /// error of the disk (kIoError), which makes nothing suspect: it may pass.
+  Result<std::optional<raft::IndexRange>> Visit(
+      GroupId group, const GroupView& view, raft::IndexRange range,
+      const std::function<bool(raft::Entry)>& visit) const;
   /// The same without reading a segment.
-  Result<std::optional<raft::Index>> VisitRows(GroupId group, const GroupView& view,
-                                               raft::IndexRange range,
-                                               const std::function<bool(EntryRow)>& visit) const;
+  Result<std::optional<raft::IndexRange>> VisitRows(
+      GroupId group, const GroupView& view, raft::IndexRange range,
+      const std::function<bool(EntryRow)>& visit) const;
 
-  /// The same, but a row that is missing or fails a check ends nothing: `visit` gets nullopt for
-  /// it.
-  Status VisitAllRows(GroupId group, const GroupView& view, raft::IndexRange range,
-                      const std::function<bool(raft::Index, std::optional<EntryRow>)>& visit) const;
+  /// The same, but rows that are missing or fail a check end nothing: `visit` gets their indices,
+  /// and nullopt.
+  Status VisitAllRows(
+      GroupId group, const GroupView& view, raft::IndexRange range,
+      const std::function<bool(raft::IndexRange, std::optional<EntryRow>)>& visit) const;
 
   /// The index where a search for `offset` starts: at or before the entry that holds it.
   Result<raft::Index> StartForOffset(GroupId group, const GroupView& view, int64_t offset) const;
@@ -72,6 +69,9 @@ class RocksReader {
   };
   /// `after` ends after entry `index`: it holds it or lies beyond.
   Result<Border> FindByIndex(GroupId group, raft::Index index) const;
+  /// Calls `visit` for the closed stretches from `first` on, until it says false.
+  Status VisitStretches(GroupId group, const Stretch& first,
+                        const std::function<bool(const Stretch&)>& visit) const;
   /// Of the closed stretches.
   Result<std::optional<Stretch>> FirstStretch(GroupId group) const;
 

@@ -18,7 +18,8 @@ void Require(const rocksdb::Status& status) { CHECK_MSG(status.ok(), status.ToSt
 GroupId NextGroup(GroupId group) { return GroupId(group.value() + 1); }
 
 bool Truncates(const GroupWrite& write, const GroupLog& log) {
-  return !write.entries.empty() && !log.empty() && write.entries.front().index <= log.last.index &&
+  return !write.entries.empty() && !log.empty() &&
+         write.entries.front().first_index() <= log.last.index &&
          !(write.install && !write.install->keep_suffix);
 }
 
@@ -48,11 +49,9 @@ void RowEncoder::NoteErased() { Require(batch_->Put(db_.meta, ErasedKey(id_), ""
 
 Status RowEncoder::Apply(const GroupWrite& write, const Placement& placement) {
   if (write.marks_damaged) MarkDamaged(/*forgot_votes=*/false);
+  bool knows_end = true;
   if (Truncates(write, *log_)) {
-    const raft::Index first = write.entries.front().index;
-    TRY_ASSIGN(EntryChecker::Sum open, OpenStretchBefore(first));
-    open.stretch.end_offset = write.entries.front().base_offset;  // the row before may be damaged
-    TruncateFrom(first, open.stretch);
+    TRY_ASSIGN(knows_end, TruncateFor(write.entries.front()));
   }
   if (write.hard_state) {
     Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kHardState),
@@ -69,6 +68,7 @@ Status RowEncoder::Apply(const GroupWrite& write, const Placement& placement) {
   for (size_t i = 0; i < write.entries.size(); ++i) {
     Append(write.entries[i], placement.ExtentsOf(i));
   }
+  if (!knows_end) PutGap(write.entries.front(), raft::kUnassignedOffset);
   if (write.checkpoint) {
     CHECK_LE(write.checkpoint->meta.last.index, log_->last.index);
     PutCheckpoint(*write.checkpoint);
@@ -78,7 +78,24 @@ Status RowEncoder::Apply(const GroupWrite& write, const Placement& placement) {
     Require(batch_->Delete(db_.meta, MetaKey(id_, MetaTag::kDamaged)));
     log_->damaged = log_->forgot_votes = false;
   }
+  if (write.cleaned) PutCleaned(*write.cleaned);
   return {};
+}
+
+void RowEncoder::PutCleaned(const CleanedMark& mark) {
+  const std::string key = MetaKey(id_, MetaTag::kCleaned);
+  Require(mark == CleanedMark() ? batch_->Delete(db_.meta, key)
+                                : batch_->Put(db_.meta, key, EncodeCleanedMark(mark)));
+}
+
+void RowEncoder::PutRewritten() {
+  const std::string key = MetaKey(id_, MetaTag::kRewritten);
+  Require(log_->rewritten.empty() ? batch_->Delete(db_.meta, key)
+                                  : batch_->Put(db_.meta, key, EncodeRewritten(log_->rewritten)));
+}
+
+void RowEncoder::PutGap(const raft::Entry& gap, int64_t first_offset) {
+  Require(batch_->Put(db_.entries, EntryKey(id_, gap.index), EncodeGap(id_, gap, first_offset)));
 }
 
 void RowEncoder::PutEntry(const raft::Entry& entry, std::span<const Extent> extents) {
@@ -95,12 +112,17 @@ void RowEncoder::PutEntry(const raft::Entry& entry, std::span<const Extent> exte
 }
 
 void RowEncoder::Append(const raft::Entry& entry, std::span<const Extent> extents) {
-  CHECK_EQ(entry.index, log_->last.index + 1);
+  CHECK_EQ(entry.first_index(), log_->last.index + 1);
   CHECK_GE(entry.base_offset, 0);
-  PutEntry(entry, extents);
+  if (entry.type == raft::EntryType::kGap) {
+    PutGap(entry, log_->end_offset);
+    ++log_->revision;  // no move may bring back an entry that the log held here before
+  } else {
+    PutEntry(entry, extents);
+  }
   if (log_->terms.empty() || log_->terms.back().term != entry.term) {
-    log_->terms.push_back({entry.index, entry.term});
-    Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kTermRun, entry.index),
+    log_->terms.push_back({entry.first_index(), entry.term});
+    Require(batch_->Put(db_.meta, MetaKey(id_, MetaTag::kTermRun, entry.first_index()),
                         EncodeTerm(entry.term)));
   }
   if (entry.type == raft::EntryType::kMembership) {
@@ -132,7 +154,7 @@ Result<EntryChecker::Sum> RowEncoder::OpenStretchBefore(raft::Index index) const
     open = border.after.value_or(log_->open);
     open.next = open.first;
     open.end_offset = open.base_offset;
-    open.bytes = 0;
+    open.bytes = open.removed_bytes = 0;
     open.max_timestamp_ms = log_->start.max_timestamp_ms;
   }
   TRY_ASSIGN(EntryChecker::Sum sum, EntryChecker(db_, id_, *log_->View()).AddUp(open, index - 1));
@@ -141,7 +163,36 @@ Result<EntryChecker::Sum> RowEncoder::OpenStretchBefore(raft::Index index) const
   return sum;
 }
 
-void RowEncoder::TruncateFrom(raft::Index index, const Stretch& open) {
+Result<bool> RowEncoder::TruncateFor(const raft::Entry& entry) {
+  const raft::Index first = entry.first_index();
+  const bool is_gap = entry.type == raft::EntryType::kGap;
+  TRY_ASSIGN(EntryChecker::Sum open, OpenStretchBefore(first));
+  if (!is_gap) open.stretch.end_offset = entry.base_offset;  // the row before may be damaged
+  TRY(TruncateFrom(first, open.stretch));
+  ++log_->revision;  // the same position may come back with fewer records
+  if (!open.cut_gap) return !is_gap || open.exact_to + 1 == first;
+  raft::Entry& front = open.cut_gap->entry;
+  front.span = first - front.first_index();
+  front.index = first - 1;
+  front.base_offset = log_->end_offset;
+  PutGap(front, open.cut_gap->first_offset);
+  return true;
+}
+
+Status RowEncoder::ForgetStretches(const Stretch& first, raft::Index end) {
+  Rewritten& rewritten = log_->rewritten;
+  if (rewritten.empty()) return {};
+  TRY(RocksReader(db_).VisitStretches(id_, first, [&](const Stretch& stretch) {
+    if (stretch.first < end) rewritten.removed_bytes -= stretch.removed_bytes;
+    return stretch.first < end;
+  }));
+  if (rewritten.indices.last < log_->first) rewritten.indices = {};
+  PutRewritten();
+  return {};
+}
+
+Status RowEncoder::TruncateFrom(raft::Index index, const Stretch& open) {
+  TRY(ForgetStretches(open, log_->open.first));
   // To the end of the group, not of the log: where the end is damaged nobody knows where it is.
   Require(batch_->DeleteRange(db_.entries, EntryKey(id_, index), GroupKey(NextGroup(id_))));
   Require(batch_->DeleteRange(db_.sparse, SparseKey(id_, open.base_offset, open.first),
@@ -164,6 +215,7 @@ void RowEncoder::TruncateFrom(raft::Index index, const Stretch& open) {
     log_->end_offset = log_->checkpoint ? log_->checkpoint->next_offset : 0;
   }
   AbortedRows(db_, id_).Remove(log_->end_offset, AbortedRows::kEnd, batch_);
+  return {};
 }
 
 void RowEncoder::EraseLog() {
@@ -178,6 +230,7 @@ void RowEncoder::EraseLog() {
   }
   log_->terms.clear();
   log_->memberships.clear();
+  if (!std::exchange(log_->rewritten, {}).empty()) PutRewritten();
 }
 
 void RowEncoder::Install(const GroupWrite::Install& install) {
@@ -227,6 +280,7 @@ Status RowEncoder::TrimBelow(raft::Index index) {
     const std::string begin =
         oldest ? SparseKey(id_, oldest->base_offset, oldest->first) : GroupKey(id_);
     if (begin < end) Require(batch_->DeleteRange(db_.sparse, begin, end));
+    if (oldest) TRY(ForgetStretches(*oldest, keep->first));
     AbortedRows(db_, id_).Remove(0, keep->base_offset, batch_);
   }
   while (log_->terms.size() > 1 && log_->terms[1].first_index <= index) {
@@ -279,8 +333,7 @@ Status RowEncoder::CutDamage(raft::Index first_bad) {
     open.stretch.end_offset = log_->checkpoint->next_offset;
   }
   MarkDamaged(/*forgot_votes=*/false);
-  TruncateFrom(first_bad, open.stretch);
-  return {};
+  return TruncateFrom(first_bad, open.stretch);
 }
 
 }  // namespace jangada::storage

@@ -34,6 +34,10 @@ class RowEncoder {
   bool Holds(const raft::Position& position) const;
   /// Without `extents` the payload goes into the row. REQUIRES: Holds(entry.position()).
   void Replace(const raft::Entry& entry, std::span<const Extent> extents);
+  /// Only its row. `first_offset`: see EntryRow.
+  void PutGap(const raft::Entry& gap, int64_t first_offset);
+  /// Writes GroupLog::rewritten.
+  void PutRewritten();
   /// Marks the group, and truncates its log from `first_bad` on, or from the damaged rows just
   /// before it; never what the checkpoint covers. kIoError, with nothing done: the disk did not
   /// answer.
@@ -45,7 +49,12 @@ class RowEncoder {
  private:
   /// The open stretch as it was before entry `index` came.
   Result<EntryChecker::Sum> OpenStretchBefore(raft::Index index) const;
-  void TruncateFrom(raft::Index index, const Stretch& open);
+  /// Makes room for `entry`. False: damage hides at which offset the log ends now.
+  Result<bool> TruncateFor(const raft::Entry& entry);
+  Status TruncateFrom(raft::Index index, const Stretch& open);
+  /// The closed stretches from `first` on that begin below `end` no longer count.
+  Status ForgetStretches(const Stretch& first, raft::Index end);
+  void PutCleaned(const CleanedMark& mark);
   void Install(const GroupWrite::Install& install);
   void Append(const raft::Entry& entry, std::span<const Extent> extents);
   void PutEntry(const raft::Entry& entry, std::span<const Extent> extents);

@@ -1,5 +1,7 @@
 #include "storage/rocks/entries/row_salvage.h"
 
+#include <algorithm>
+#include <charconv>
 #include <fstream>
 #include <sstream>
 
@@ -46,6 +48,33 @@ std::optional<std::string> SalvageRow(const std::string& failure, GroupId group,
     if (DecodeEntry(group, index, value).ok()) return std::string(value);
   }
   return std::nullopt;
+}
+
+std::vector<raft::Index> GuessIndices(const std::string& failure, GroupId group) {
+  const std::string block = ReadBlock(failure);
+  const size_t key_size = EntryKey(group, 0).size();
+  std::vector<raft::Index> indices;
+  std::string key;  // RocksDB adds a sequence number to ours
+  for (ByteReader in(block); in.ok() && !in.AtEnd();) {
+    key.resize(std::min<uint64_t>(in.UnsignedVarint(), key.size()));
+    const uint64_t key_bytes = in.UnsignedVarint();
+    const uint64_t value_bytes = in.UnsignedVarint();
+    key += in.Take(key_bytes);
+    in.Take(value_bytes);
+    if (key.size() < key_size || GroupOfKey(key) != group) continue;
+    indices.push_back(IndexOfKey(std::string_view(key).substr(0, key_size)));
+  }
+  std::ranges::sort(indices);
+  return indices;
+}
+
+std::optional<uint64_t> FailedTable(const std::string& failure) {
+  const size_t end = failure.rfind(".sst");
+  if (end == std::string::npos) return std::nullopt;
+  const size_t begin = failure.rfind('/', end) + 1;
+  uint64_t number = 0;
+  const auto parsed = std::from_chars(failure.data() + begin, failure.data() + end, number);
+  return parsed.ec == std::errc() ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace jangada::storage

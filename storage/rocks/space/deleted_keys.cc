@@ -107,6 +107,13 @@ Status DropDeletedKeys(const RocksDb& db, const KeyRange& step, std::atomic<bool
   return status.ok() ? Status() : ToError(status, "compact the tables of deleted entries");
 }
 
+Status DropDeletedStretches(const RocksDb& db, std::atomic<bool>* canceled) {
+  rocksdb::CompactRangeOptions options = BesideOthers(canceled);
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  const rocksdb::Status status = db.db->CompactRange(options, db.sparse, nullptr, nullptr);
+  return status.ok() ? Status() : ToError(status, "compact the tables of sparse rows");
+}
+
 Status EmptyBlobFiles(const RocksDb& db, size_t oldest, size_t count, std::atomic<bool>* canceled) {
   rocksdb::CompactRangeOptions options = BesideOthers(canceled);
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;

@@ -29,6 +29,9 @@ std::vector<KeyRange> JoinIntoSteps(const RocksDb& db, std::vector<KeyRange> ran
 /// Rewrites the tables of the range without what is deleted, down to the last level.
 Status DropDeletedKeys(const RocksDb& db, const KeyRange& step, std::atomic<bool>* canceled);
 
+/// The same for all sparse rows.
+Status DropDeletedStretches(const RocksDb& db, std::atomic<bool>* canceled);
+
 /// Rewrites all tables, and copies the values out of the `oldest` of all `count` blob files.
 Status EmptyBlobFiles(const RocksDb& db, size_t oldest, size_t count, std::atomic<bool>* canceled);
 

@@ -56,8 +56,8 @@ std::vector<EntryRow> EntryMover::NextRows(GroupId group, const GroupView& view)
   const auto is_here = [this](const Extent& extent) { return segments_.contains(extent.segment); };
   while (!ranges_.empty() && ranges_.front().first == group && bytes < kWriteBytes) {
     raft::IndexRange& range = ranges_.front().second;
-    const auto take = [&](raft::Index index, std::optional<EntryRow> row) {
-      range.first = index + 1;
+    const auto take = [&](raft::IndexRange indices, std::optional<EntryRow> row) {
+      range.first = indices.last + 1;
       if (!row || std::ranges::none_of(row->extents, is_here)) return true;
       bytes += row->size();
       rows.push_back(*std::move(row));

@@ -2,8 +2,10 @@
 
 #include <functional>
 #include <set>
+#include <unordered_set>
 #include <utility>
 
+#include "storage/rocks/entries/index_ranges.h"
 #include "storage/rocks/entries/rocks_reader.h"
 
 namespace jangada::storage {
@@ -16,6 +18,13 @@ constexpr int64_t kMaxPauseUs = 60'000'000;
 
 uint64_t CountBetween(raft::Index first, raft::Index last) {
   return last < first ? 0 : last - first + 1;
+}
+
+/// The bytes of so many of its indices. Gaps make those too many to multiply with.
+uint64_t PartOf(const SegmentUse& use, uint64_t indices) {
+  const auto all = static_cast<double>(CountBetween(use.indices.first, use.indices.last));
+  return static_cast<uint64_t>(static_cast<double>(use.bytes) *
+                               (static_cast<double>(indices) / all));
 }
 
 }  // namespace
@@ -38,6 +47,7 @@ Status SegmentCensus::Survey(bool urgent) {
   const bool all = surveyed_removals_ != removals && (urgent || now_us >= next_survey_us_);
   if (!all && sealed_below <= surveyed_below_) return {};
   TRY_ASSIGN(const std::vector<uint64_t> newest_first, ListSegments(all));
+  if (all) NoteRewrites();
   Status outcome;
   bool is_complete = true;
   Truncations truncations;
@@ -57,8 +67,14 @@ Status SegmentCensus::Survey(bool urgent) {
           .length = size.length, .changed_at_us = now_us, .kept_bytes = size.allocated};
     }
     Segment unsealed;
-    Estimate(*directory, &truncations, is_sealed ? &segments_.at(number) : &unsealed);
+    Segment& segment = is_sealed ? segments_.at(number) : unsealed;
+    const SegmentDirectory rewritten = Estimate(*directory, &truncations, &segment);
     rows += kRowsPerSeek + std::ssize(*directory);
+    if (!is_sealed) continue;
+    if (Status measured = Measure(number, rewritten, &segment, &rows); !measured.ok()) {
+      outcome = std::move(measured);
+      is_complete = false;
+    }
   }
   surveyed_below_ = sealed_below;
   if (all) {
@@ -72,22 +88,69 @@ Status SegmentCensus::Survey(bool urgent) {
   return outcome;
 }
 
-void SegmentCensus::Estimate(const SegmentDirectory& directory, Truncations* truncations,
-                             Segment* segment) const {
+void SegmentCensus::NoteRewrites() {
+  const RewriteLedger::Segments touched = context_.writer.rewrites().TakeSegments();
+  for (auto& [number, segment] : segments_) {
+    segment.measured.is_stale |= touched.all || touched.numbers.contains(number);
+  }
+}
+
+SegmentDirectory SegmentCensus::Estimate(const SegmentDirectory& directory,
+                                         Truncations* truncations, Segment* segment) const {
   const uint64_t held_before = std::exchange(segment->held_entries, 0);
   segment->live_bytes = 0;
+  SegmentDirectory rewritten;
   for (const SegmentUse& use : directory) {
     const auto view = context_.views.Find(use.group);
     if (!view) continue;
-    const raft::Index first = std::max(use.indices.first, view->first);
-    const raft::Index last = std::min(use.indices.last, view->last);
+    const auto [first, last] = Intersection(use.indices, {view->first, view->last});
     raft::Index& truncated_from = truncations->try_emplace(use.group, UINT64_MAX).first->second;
     const uint64_t live = CountBetween(first, std::min(last, truncated_from - 1));
     segment->held_entries += CountBetween(first, last);
-    segment->live_bytes += use.bytes * live / CountBetween(use.indices.first, use.indices.last);
+    if (Intersection({first, last}, view->rewritten).empty()) {
+      segment->live_bytes += PartOf(use, live);
+    } else {
+      rewritten.push_back({use.group, {first, last}, use.bytes, use.replaces});
+    }
     if (!use.replaces) truncated_from = std::min(truncated_from, use.indices.first);
   }
   if (segment->held_entries != held_before) segment->changed_at_us = context_.executor.NowUs();
+  return rewritten;
+}
+
+Status SegmentCensus::Measure(uint64_t number, const SegmentDirectory& uses, Segment* segment,
+                              int64_t* rows) const {
+  Segment::Measured now;
+  for (const SegmentUse& use : uses) {
+    now.held_entries += CountBetween(use.indices.first, use.indices.last);
+  }
+  Segment::Measured& known = segment->measured;
+  Status outcome;
+  if (known.is_stale || known.held_entries != now.held_entries) {
+    std::unordered_set<uint32_t> seen;  // uses may overlap
+    const auto add = [&](raft::IndexRange, const std::optional<EntryRow>& row) {
+      ++*rows;
+      if (!row) return true;
+      for (const Extent& extent : row->extents) {
+        const bool counts = extent.segment == number && seen.insert(extent.offset).second;
+        if (counts) now.live_bytes += extent.length;
+      }
+      return true;
+    };
+    for (const SegmentUse& use : uses) {
+      const auto view = context_.views.Find(use.group);
+      if (!view || !outcome.ok()) continue;
+      outcome = RocksReader(context_.db).VisitAllRows(use.group, *view, use.indices, add);
+    }
+    now.is_stale = !outcome.ok();
+    if (now.live_bytes != known.live_bytes) {
+      segment->changed_at_us = context_.executor.NowUs();
+      segment->held_when_marked = segment->held_when_dense = std::nullopt;
+    }
+    known = now;
+  }
+  segment->live_bytes += known.live_bytes;
+  return outcome;
 }
 
 Result<std::vector<Extent>> SegmentCensus::LiveExtents(uint64_t segment) const {

@@ -22,7 +22,14 @@ class SegmentCensus {
     uint64_t length = 0;
     uint64_t held_entries = 0;  // in the ranges of its directory
     uint64_t live_bytes = 0;
-    int64_t changed_at_us = 0;  // when held_entries last did
+    int64_t changed_at_us = 0;  // when contents() last did
+
+    /// Where logs were rewritten, indices tell nothing: the rows of those uses are read.
+    struct Measured {
+      uint64_t held_entries = 0;
+      uint64_t live_bytes = 0;
+      bool is_stale = false;
+    } measured = {};
 
     // Of the reclaimer.
     uint64_t kept_bytes = 0;  // its blocks; after a sweep, what live_bytes was then
@@ -35,6 +42,8 @@ class SegmentCensus {
     bool has_earned = false;                       // credit for its garbage
     std::optional<uint64_t> held_when_dense = {};  // the estimate was too low then
 
+    /// Changes whenever a payload in it dies, but for those that an uncompacted log replaces.
+    uint64_t contents() const { return held_entries + measured.live_bytes; }
     uint64_t garbage_bytes() const { return kept_bytes - std::min(kept_bytes, live_bytes); }
   };
 
@@ -64,8 +73,13 @@ class SegmentCensus {
 
   /// The newest first, the unsealed ones included.
   Result<std::vector<uint64_t>> ListSegments(bool all) const;
-  void Estimate(const SegmentDirectory& directory, Truncations* truncations,
-                Segment* segment) const;
+  /// Answers the uses that it has left out, because their logs were rewritten there.
+  SegmentDirectory Estimate(const SegmentDirectory& directory, Truncations* truncations,
+                            Segment* segment) const;
+  /// Adds what is live of those uses. `rows` counts what it reads.
+  Status Measure(uint64_t number, const SegmentDirectory& uses, Segment* segment,
+                 int64_t* rows) const;
+  void NoteRewrites();
 
   const SpaceContext context_;
   const std::atomic<bool>& canceled_;

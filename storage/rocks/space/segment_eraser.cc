@@ -107,7 +107,7 @@ void SegmentEraser::OnSealed(const Result<uint64_t>& sealed_below) {
     const auto zeroed = ReadZeroed(context_.db, number);
     const bool was_left =
         replaced_.contains(number) || segment.move != SegmentCensus::Segment::Move::kNone;
-    if (!zeroed.ok() || *zeroed != segment.held_entries || was_left) {
+    if (!zeroed.ok() || *zeroed != segment.contents() || was_left) {
       due_.push_back({.segment = number});
     }
   }
@@ -130,7 +130,7 @@ std::optional<SegmentEraser::Marked> SegmentEraser::Mark(Due due) {
   const auto segment = census_.segments().find(due.segment);
   if (segment == census_.segments().end()) return std::nullopt;  // the reclaimer has removed it
   Result<std::vector<Extent>> live = census_.LiveExtents(due.segment);
-  if (live.ok()) return Marked{due.segment, segment->second.held_entries, *std::move(live)};
+  if (live.ok()) return Marked{due.segment, segment->second.contents(), *std::move(live)};
   if (++due.tries < kMaxTries) {
     due_.push_back(due);
   } else {
@@ -180,7 +180,7 @@ Status SegmentEraser::Zero(const Marked& marked) {
   if (!gaps.empty()) TRY(files_.Zero(gaps));
   ReachCrashPoint(kCrashAfterZero);
   if (context_.writer.format() < kRewriteStoreFormat) return {};
-  return NoteZeroed(context_.db, marked.segment, marked.held_entries);
+  return NoteZeroed(context_.db, marked.segment, marked.contents);
 }
 
 void SegmentEraser::Note(const Status& status) {

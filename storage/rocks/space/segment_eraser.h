@@ -37,7 +37,7 @@ class SegmentEraser {
   };
   struct Marked {
     uint64_t segment = 0;
-    uint64_t held_entries = 0;
+    uint64_t contents = 0;
     std::vector<Extent> live;
   };
 

@@ -97,7 +97,9 @@ void SegmentTidier::Tidy(bool short_of_space) {
   mover_.Move(chosen, std::move(uses), [this, chosen] {
     for (const uint64_t number : chosen) {
       const auto segment = census_.segments().find(number);
-      if (segment != census_.segments().end()) segment->second.move = Segment::Move::kDone;
+      if (segment == census_.segments().end()) continue;
+      segment->second.move = Segment::Move::kDone;
+      segment->second.measured.is_stale = true;
     }
   });
 }

@@ -23,6 +23,11 @@ constexpr int64_t kWorthCompacting = 256 << 20;
 constexpr int64_t kWorthCompactingPart = 16;
 constexpr int64_t kRewrittenPerFreedByte = 4;
 constexpr int64_t kBlockBytes = 4096;
+/// What it is worth, in freed bytes, that no reader steps over a dead row any more; and from how
+/// much on, since a compaction begins with a flush.
+constexpr int64_t kDeadRowBytes = 256;
+constexpr int64_t kWorthDroppingRewritten = 4 << 20;
+constexpr int64_t kWorthDroppingStretches = 4096;
 /// New tables are merged among themselves up to this part of what a compaction would rewrite, and
 /// this size.
 constexpr uint64_t kMergedPart = 16;
@@ -82,6 +87,10 @@ void SpaceReclaimer::Look() {
     DropKeys(needed, full ? 0 : 1 + BlobBytes(family) / std::max<int64_t>(keys, 1));
     const bool gave_back = CopyOutOfGarbage();
     searched_ = full && !gave_back;  // else there may be space for more now
+  }
+  if (const Status dropped_rows = DropRewritten(needed, full); !dropped_rows.ok() && !canceled_) {
+    log::Warn("the space of rewritten entries was not reclaimed error=\"{}\"",
+              dropped_rows.error().message);
   }
   context_.executor.After(kLookEveryUs, [this] { Look(); });
 }
@@ -153,6 +162,43 @@ void SpaceReclaimer::DropKeys(int64_t room_for_a_step, int64_t weight) {
     log::Warn("the space of trimmed entries was not reclaimed error=\"{}\"",
               status.error().message);
   }
+}
+
+Status SpaceReclaimer::DropRewritten(int64_t room_for_a_step, bool full) {
+  const std::map<GroupId, DeadRows> more = context_.writer.rewrites().TakeRows();
+  if (more.empty() && !full) return {};
+  for (const auto& [group, dead] : more) {
+    rewritten_[group].Add(dead);
+    dead_stretches_ += dead.stretches;
+  }
+  const auto has_room = [&] { return space_.CanWrite(room_for_a_step + db_.BufferedBytes()); };
+  if (dead_stretches_ >= kWorthDroppingStretches) {
+    rocksdb::ColumnFamilyMetaData sparse;
+    db_.db->GetColumnFamilyMetaData(db_.sparse, &sparse);
+    const auto size = static_cast<int64_t>(sparse.size);
+    if (dead_stretches_ * kBlockBytes >= size && space_.HasRoom(size + db_.BufferedBytes())) {
+      dead_stretches_ = 0;
+      TRY(DropDeletedStretches(db_, &canceled_));
+    }
+  }
+  int64_t gain = 0;
+  std::vector<KeyRange> ranges;
+  for (const auto& [group, dead] : rewritten_) {
+    gain += dead.bytes + kDeadRowBytes * dead.entries;
+    ranges.push_back({EntryKey(group, dead.indices.first), EntryKey(group, dead.indices.last + 1)});
+  }
+  if (gain < (full ? kWorthDroppingRewritten / kWorthCompactingPart : kWorthDroppingRewritten)) {
+    return {};
+  }
+  const std::vector<KeyRange> steps = JoinIntoSteps(db_, std::move(ranges));
+  int64_t cost = std::min(room_for_a_step, db_.compaction_step_bytes / 2);
+  for (const KeyRange& step : steps) cost += step.deleted_bytes + step.live_bytes;
+  if ((!full && kRewrittenPerFreedByte * gain < cost) || !has_room()) return {};
+  rewritten_.clear();
+  for (const KeyRange& step : steps) {
+    if (has_room()) TRY(DropDeletedKeys(db_, step, &canceled_));
+  }
+  return {};
 }
 
 SpaceReclaimer::Copies SpaceReclaimer::WorthCopying() const {

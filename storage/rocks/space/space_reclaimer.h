@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 
 #include "storage/rocks/space/segment_reclaimer.h"
 #include "storage/rocks/space/space_context.h"
@@ -40,6 +41,9 @@ class SpaceReclaimer {
   /// step at a time, as long as there is space for one. `weight`: what a byte of keys stands for,
   /// with the values in blob files; 0: every step is worth it.
   void DropKeys(int64_t room_for_a_step, int64_t weight);
+  /// Drops the rows that rewrites have left, where that pays: they take space, and readers must
+  /// step over them.
+  Status DropRewritten(int64_t room_for_a_step, bool full);
   /// Copies the kept values out of the oldest blob files where garbage outweighs them. False: of
   /// none.
   bool CopyOutOfGarbage();
@@ -65,6 +69,8 @@ class SpaceReclaimer {
   int full_looks_ = 0;        // in a row that found the disk full
   bool searched_ = false;     // since it is: there is nothing more to give back
   int64_t dropped_seen_ = 0;  // of the writer's bytes_dropped, what is reclaimed already
+  std::map<GroupId, DeadRows> rewritten_;
+  int64_t dead_stretches_ = 0;
 };
 
 }  // namespace jangada::storage

@@ -32,8 +32,7 @@ void EraseTables(Erasure erasure) {
   });
 }
 
-void EraseSegments(SegmentEraser& eraser, Erasure erasure) {
-  Result<std::vector<Replaced>> replaced = ListReplaced(erasure.db);
+void EraseSegments(SegmentEraser& eraser, Erasure erasure, Result<std::vector<Replaced>> replaced) {
   if (!replaced.ok()) return erasure.done(replaced.error());
   erasure.replaced = *std::move(replaced);
   std::set<uint64_t> segments;
@@ -48,10 +47,13 @@ void EraseSegments(SegmentEraser& eraser, Erasure erasure) {
 
 }  // namespace
 
-void EraseDeletedRecords(const RocksDb& db, SegmentReclaimer& segments, SpaceReclaimer* tables,
-                         Callback<Status> done) {
-  segments.executor().Post([&segments, erasure = Erasure{db, tables, std::move(done)}]() mutable {
-    EraseSegments(segments.eraser(), std::move(erasure));
+void EraseDeletedRecords(const RocksDb& db, LogSyncer& writer, SegmentReclaimer& segments,
+                         SpaceReclaimer* tables, Callback<Status> done) {
+  writer.Run([&writer, &segments, erasure = Erasure{db, tables, std::move(done)}]() mutable {
+    segments.executor().Post(
+        [&segments, erasure = std::move(erasure), replaced = writer.CloseReplaced()]() mutable {
+          EraseSegments(segments.eraser(), std::move(erasure), std::move(replaced));
+        });
   });
 }
 

@@ -9,7 +9,7 @@ namespace jangada::storage {
 
 /// `tables` null: the database has no files. `done` runs on the executor of one of the two. Any
 /// thread. REQUIRES: no other erasure runs.
-void EraseDeletedRecords(const RocksDb& db, SegmentReclaimer& segments, SpaceReclaimer* tables,
-                         Callback<Status> done);
+void EraseDeletedRecords(const RocksDb& db, LogSyncer& writer, SegmentReclaimer& segments,
+                         SpaceReclaimer* tables, Callback<Status> done);
 
 }  // namespace jangada::storage

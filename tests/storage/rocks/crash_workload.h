@@ -1,7 +1,9 @@
 // CrashWorkload: an endless, repeatable sequence of writes for one group, and the log that they
-// leave. The vote of each write is its step, so a store that opens says how far it came.
+// leave. The vote of each write is its step, so a store that opens says how far it came. A rewrite
+// carries no vote, and never follows another.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 
 #include "base/random.h"
@@ -11,6 +13,8 @@ namespace jangada::storage {
 
 class CrashWorkload {
  public:
+  static constexpr GroupId kCompacted{5};
+
   explicit CrashWorkload(GroupId group) : group_(group), random_(group.value()) {}
 
   /// Its size and bytes depend on group, index and term. Group 1 lives long and has small entries.
@@ -31,7 +35,16 @@ class CrashWorkload {
             noise.Slice(random.Below(1 << 17), size)};
   }
 
+  /// Whether it is what the log may hold at its position, at some time.
+  static bool IsSound(GroupId group, const raft::Entry& entry) {
+    raft::Entry whole = EntryAt(group, entry.index, entry.term);
+    if (group != kCompacted) return entry == whole;
+    whole.payload = whole.payload.Slice(0, std::min(whole.payload.size(), entry.payload.size()));
+    return entry == whole || entry == GapOf({entry.first_index(), entry.index}, entry.term);
+  }
+
   GroupWrite Next() {
+    if (group_ == kCompacted) return NextOfCompacted();
     GroupWrite write{group_};
     const size_t kept = group_.value() == 1 ? 200 : 8;
     const uint64_t dice = random_.Below(group_.value() == 1 ? 1000 : 50);
@@ -64,10 +77,51 @@ class CrashWorkload {
 
   GroupId group() const { return group_; }
   int32_t step() const { return step_; }
-  raft::IndexRange range() const { return {first_, first_ + log_.size() - 1}; }
+  raft::IndexRange range() const { return {first_, log_.empty() ? first_ - 1 : log_.back().index}; }
   std::vector<raft::Entry> entries() const { return {log_.begin(), log_.end()}; }
 
  private:
+  static raft::Entry GapOf(raft::IndexRange indices, raft::Term term) {
+    return MakeGap(indices, term, static_cast<int64_t>(indices.last));
+  }
+
+  GroupWrite NextOfCompacted() {
+    GroupWrite write{group_};
+    if (++step_ % 2 == 0 && log_.size() > 20) {
+      write.replacements = Rewrite();
+      return write;
+    }
+    if (log_.size() > 60) {  // also inside a gap
+      log_.erase(log_.begin(), log_.begin() + 10);
+      raft::Entry& front = log_.front();
+      front.span = random_.Between(1, front.span);
+      write.checkpoint = CheckpointAt(front.position(), static_cast<int64_t>(front.index));
+      write.trim_below = first_ = front.first_index();
+    }
+    for (uint64_t left = random_.Between(1, 6); left > 0 && !write.checkpoint; --left) {
+      const raft::Index next = range().last + 1;
+      log_.push_back(random_.Chance(1, 10) ? GapOf({next, next + random_.Below(1000)}, term_)
+                                           : EntryAt(group_, next, term_));
+      write.entries.push_back(log_.back());
+    }
+    write.hard_state = raft::HardState{term_, NodeId(step_)};
+    return write;
+  }
+
+  /// A gap, and the entry behind it thinned.
+  std::vector<raft::Entry> Rewrite() {
+    const auto first = log_.begin() + static_cast<long>(random_.Below(log_.size() - 8));
+    const auto last = first + static_cast<long>(random_.Below(6));
+    std::vector<raft::Entry> replacements = {GapOf({first->first_index(), last->index}, term_)};
+    *last = replacements.front();
+    raft::Entry& next = *(log_.erase(first, last) + 1);
+    if (next.type == raft::EntryType::kRecords) {
+      next.payload = next.payload.Slice(0, next.payload.size() / 2);
+      replacements.push_back(next);
+    }
+    return replacements;
+  }
+
   GroupId group_;
   Random random_;
   int32_t step_ = 0;

@@ -1,6 +1,6 @@
 // The store alone, crashed again and again while it appends, truncates, trims, erases, is read,
-// reclaims, moves, zeroes, is upgraded and recovers. Each life is a child process that first checks
-// every byte against what the lives before it were told.
+// rewrites, reclaims, moves, zeroes, is upgraded and recovers. Each life is a child process that
+// first checks every byte against what the lives before it were told.
 //
 //   store_crash_loop_test [--kills N] [--power-losses N] [--seed N]
 #include <sched.h>
@@ -24,7 +24,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kGroups = 4;
+constexpr size_t kGroups = 5;
+constexpr uint32_t kFormat = 5;
 constexpr int kLivesOfAStore = 25;
 constexpr unsigned kLifeSeconds = 120;
 constexpr std::array kUpgradePoints = {kCrashBeforeUpgrade, kCrashAfterNewSegment, kCrashBeforeSync,
@@ -33,7 +34,7 @@ constexpr std::array kRunningPoints = {
     kCrashBeforeSync, kCrashAfterFrameWrite, kCrashAfterFrameSync, kCrashAfterSync,
     kCrashAfterMark,  kCrashAfterNewSegment, kCrashBeforeFlush,    kCrashBeforeSweep,
     kCrashAfterPunch, kCrashAfterRetire,     kCrashInReplace,      kCrashAfterMove,
-    kCrashAfterZero};
+    kCrashAfterZero,  kCrashInRewrite,       kCrashAfterRewrite};
 constexpr std::array kOpeningPoints = {kCrashAfterOpen, kCrashInReplay, kCrashAfterNewSegment,
                                        kCrashAfterResume};
 
@@ -48,9 +49,9 @@ struct Ledger {
 struct Life {
   std::string_view point;  // where it kills itself
   int countdown = 1;
-  int max_writes = INT32_MAX;  // then the parent ends it, wherever it is
-  uint32_t upgrades_from = 3;  // below 3: it begins so, and `point` counts from the upgrade on
-  bool is_last = false;        // it checks the store, and that all space returns
+  int max_writes = INT32_MAX;        // then the parent ends it, wherever it is
+  uint32_t upgrades_from = kFormat;  // else it begins so, and `point` counts from the upgrade on
+  bool is_last = false;              // it checks the store, and that all space returns
 };
 
 // ---- the child ----
@@ -95,17 +96,23 @@ class Child {
   void Check(size_t i) {
     CrashWorkload& workload = workloads_[i];
     const Result<GroupState> state = running_.call().Reload(workload.group());
-    const int32_t step = state.ok() ? state->hard_state.vote.value().value() : 0;
+    const int32_t voted = state.ok() ? state->hard_state.vote.value().value() : 0;
+    while (workload.step() < voted) workload.Next();
+    const Caller::Entries held = running_.call().Read(workload.group(), workload.range());
+    CrashWorkload next = workload;
+    const bool was_rewritten = !next.Next().replacements.empty() && held.value() == next.entries();
+    if (was_rewritten) workload = next;
+    const int32_t step = workload.step();
     CHECK_GE(step, ledger_.acknowledged[i].load());
     CHECK_LE(step, ledger_.acknowledged[i] + 1);
     ledger_.acknowledged[i] = step;  // what a start has shown must stay, too
     if (step == 0) return;
-    while (workload.step() < step) workload.Next();
     CHECK(!state->damaged);
     CHECK_EQ(state->first_index, workload.range().first);
     CHECK_EQ(state->last.index, workload.range().last);
     if (workload.range().empty()) return;
-    CHECK(running_.call().Read(workload.group(), workload.range()).value() == workload.entries());
+    CHECK(held.value() == workload.entries());
+    CHECK(running_.store().damage().empty());
   }
 
   /// A read of the oldest entries races with each write.
@@ -117,13 +124,13 @@ class Child {
         return;
       }
       for (const raft::Entry& entry : *read) {
-        CHECK(entry == CrashWorkload::EntryAt(group, entry.index, entry.term));
+        CHECK(CrashWorkload::IsSound(group, entry));
       }
     });
     running_.store().Persist(workloads_[i].Next(), shard_, [this, i](const Status& status) {
       if (!status.ok()) ::_exit(1);
       ledger_.acknowledged[i] = workloads_[i].step();
-      if (++ledger_.writes == 40) running_.store().UpgradeFormat(3);
+      if (++ledger_.writes == 40) running_.store().UpgradeFormat(kFormat);
       Write(i);
     });
   }
@@ -169,7 +176,7 @@ class CrashLoop : public ::testing::Test {
       ::alarm(kLifeSeconds);
       life = plan;
       countdown = plan.countdown;
-      armed = plan.upgrades_from == 3;
+      armed = plan.upgrades_from == kFormat;
       crash_hook = CrashHere;
       Child(folder, *ledger_).Run();
     }

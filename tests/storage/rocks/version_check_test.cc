@@ -164,7 +164,7 @@ TEST_F(RocksKnown, AnotherTypeOfEntryIsRefusedAndKept) {
     return std::string(header.data(), header.size()) + std::string(of.payload.view());
   };
   const std::string known = row(entry);
-  entry.type = static_cast<raft::EntryType>(static_cast<int>(raft::EntryType::kCommand) + 1);
+  entry.type = static_cast<raft::EntryType>(static_cast<int>(raft::EntryType::kGap) + 1);
   Put("entries", EntryKey(kGroup, kLast), row(entry));
   for (int start = 0; start < 2; ++start) {
     const auto opened = Open(options());
