@@ -31,11 +31,18 @@ class ConsumerTest(ClusterCase):
         return self.client.committed(self.topic, self.topic)
 
     def test_members_share_several_topics_and_hand_over_without_doubles(self) -> None:
-        self.client.create_topic("second")
-        topics, events, read = [self.topic, "second"], [], []
+        self.assertEqual(self.share("second"), [("assign", 4), ("revoke", 4), ("assign", 2), ("revoke", 2)])
+
+    def test_incremental_members_give_up_only_what_moves(self) -> None:
+        self.assertEqual(self.share("third", incremental=True), [("assign", 4), ("revoke", 2), ("revoke", 2)])
+
+    def share(self, other_topic: str, **options: Any) -> list[tuple[str, int]]:
+        """A second member comes, and the first leaves; what the first was told."""
+        self.client.create_topic(other_topic)
+        topics, events, read = [self.topic, other_topic], [], []
         first = Consumer(self.client, self.topic, topics, on_assign=lambda some: events.append(("assign", len(some))),
-                         on_revoke=lambda some: events.append(("revoke", len(some))))
-        second, numbers = Consumer(self.client, self.topic, topics), itertools.count()
+                         on_revoke=lambda some: events.append(("revoke", len(some))), **options)
+        second, numbers = Consumer(self.client, self.topic, topics, **options), itertools.count()
 
         def turn(*consumers: Consumer) -> list[int]:
             self.client.produce(topics[(number := next(numbers)) % 2], str(number))
@@ -51,7 +58,7 @@ class ConsumerTest(ClusterCase):
         read += self.read(second, count - len(read)) if len(read) < count else []
         self.assertEqual(sorted((int(record.value), record.topic) for record in read),
                          [(number, topics[number % 2]) for number in range(count)])
-        self.assertEqual(events, [("assign", 4), ("revoke", 4), ("assign", 2), ("revoke", 2)])
+        return events
 
     def test_only_records_that_are_done_are_committed(self) -> None:
         self.write(9)
@@ -99,18 +106,22 @@ class ConsumerTest(ClusterCase):
 
     def test_the_death_of_each_node_moves_no_partitions(self) -> None:
         events = []
-        consumer = self.consumer(on_assign=events.append, on_revoke=events.append, on_lost=events.append)
+        listeners = dict.fromkeys(("on_assign", "on_revoke", "on_lost"), events.append)
+        consumers = [self.consumer(**listeners),
+                     Consumer(self.client, f"{self.topic}-2", self.topic, incremental=True, **listeners)]
         self.write(1)
-        self.read(consumer, 1)
+        for consumer in consumers:
+            self.read(consumer, 1)
         for node in (1, 2, 3):
             self.cluster.kill(node)
             try:
                 self.write(1)
-                self.assertEqual(self.read(consumer, 1)[0].offset, node)
-                consumer.commit()
+                for consumer in consumers:
+                    self.assertEqual(self.read(consumer, 1)[0].offset, node)
+                    consumer.commit()
             finally:
                 self.cluster.start(node)
-        self.assertEqual((self.committed(), len(events)), ({0: 4}, 1))
+        self.assertEqual((self.committed(), len(events)), ({0: 4}, 2))
 
     def test_a_member_that_stops_polling_loses_its_partitions_and_cannot_commit(self) -> None:
         self.write(3)

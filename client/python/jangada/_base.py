@@ -146,12 +146,13 @@ class BaseConsumer:
                  out_of_range: OutOfRange = "error", isolation: Isolation = "read_committed", auto_commit: bool = True,
                  on_assign: Listener | None = None, on_revoke: Listener | None = None, on_lost: Listener | None = None,
                  session_timeout: float = 45.0, max_poll_interval: float = 300.0, instance_id: str | None = None,
-                 client_id: str = "jangada-python") -> None:
+                 client_id: str = "jangada-python", incremental: bool = False) -> None:
         """It joins `group` with its first poll. `start` counts where the group has no offset, and `out_of_range` where
         the log no longer has it. With `auto_commit`, to poll again says that the records of the last poll are done.
 
         The callbacks run within `poll` and get a list of partitions: `on_assign` before their first record, `on_revoke`
-        while their offsets can still be committed, `on_lost` when that is too late.
+        while their offsets can still be committed, `on_lost` when that is too late. A rebalance takes all partitions,
+        or from an `incremental` consumer only those that move.
         """
         names = [topics] if isinstance(topics, str) else list(topics)
         if not group or not names:
@@ -162,7 +163,7 @@ class BaseConsumer:
         _check_range("max_poll_interval", max_poll_interval, 1, 1800, "seconds")
         subscribe = Request.Subscribe(group=group, topics=names, client_id=client_id, instance_id=instance_id or "",
                                       session_timeout_ms=round(session_timeout * 1000),
-                                      rebalance_timeout_ms=round(max_poll_interval * 1000))
+                                      rebalance_timeout_ms=round(max_poll_interval * 1000), incremental=incremental)
         self._client = client
         self._subscription = Subscription(client._nodes, GroupOptions(
             subscribe, start, ReadOptions(out_of_range, isolation), auto_commit, on_assign, on_revoke, on_lost))
@@ -183,7 +184,7 @@ class BaseConsumer:
         self._subscription.seek(partition, offset)
 
     def pause(self, *partitions: tuple[str, int]) -> None:
-        """Polls return none of their records until `resume`, or until the next rebalance."""
+        """Polls return none of their records until `resume`, or until a rebalance takes them."""
         self._subscription.set_paused(partitions, True)
 
     def resume(self, *partitions: tuple[str, int]) -> None:

@@ -41,6 +41,7 @@ class Progress(NamedTuple):
 
     group: str
     lease: Lease
+    generation: int  # in which the consumer held these partitions
     offsets: dict[TopicPartition, int]
 
     def messages(self) -> list[group_pb2.GroupOffset]:
@@ -60,6 +61,13 @@ class _Holding:
         self.returned: dict[TopicPartition, int] = {}  # the last record that a poll returned
         self.in_hand: dict[TopicPartition, int] = {}  # the first record that the last poll returned
         self.paused: set[TopicPartition] = set()
+
+    def forget(self, partitions: list[TopicPartition]) -> None:
+        for where in partitions:
+            for offsets in (self.positions, self.starts, self.committed, self.returned, self.in_hand):
+                offsets.pop(where, None)
+        self.paused.difference_update(partitions)
+        self.lease.partitions = sorted(set(self.lease.partitions).difference(partitions))
 
     def check(self, partitions: Iterable[tuple[str, int]]) -> list[TopicPartition]:
         named = [TopicPartition(*one) for one in partitions]
@@ -155,6 +163,11 @@ class Subscription:
             member.polled_at = None
         if (holding := self._holding) and (holding.lease.is_revoked or holding.lease.is_lost):
             await self._give_up(waiter, holding, notifies=True)
+        await self._take_lease(waiter)
+        if self.options.subscribe.incremental and (holding := self._holding):
+            await self._follow_changes(waiter, holding)
+
+    async def _take_lease(self, waiter: Waiter) -> None:
         with self._lock:
             if self._holding or self.is_closed:
                 return
@@ -164,8 +177,25 @@ class Subscription:
                 return
             self._holding = _Holding(member, lease)
         self._tell()  # it may be revoked already
-        if self.options.on_assign:
+        if self.options.on_assign and not self.options.subscribe.incremental:
             await waiter.notify(self.options.on_assign, list(lease.partitions))
+
+    async def _follow_changes(self, waiter: Waiter, holding: _Holding) -> None:
+        lease = holding.lease
+        revoking, wanted = holding.member.changes(lease)
+        if revoking:
+            try:
+                if going := [where for where in lease.partitions if where in revoking]:
+                    await self._hand_over(waiter, holding, going, notifies=True)
+            finally:
+                holding.member.release_some(lease, revoking)
+        with self._lock:
+            if self.is_closed or not (coming := sorted(wanted.difference(lease.partitions))):
+                return
+            lease.partitions = sorted(lease.partitions + coming)
+            self._stop_reading()
+        if self.options.on_assign:
+            await waiter.notify(self.options.on_assign, coming)
 
     def _join(self) -> Member:
         if self._member and self._member.ended.is_set:
@@ -181,11 +211,20 @@ class Subscription:
         return self._member
 
     async def _give_up(self, waiter: Waiter, holding: _Holding, notifies: bool, timeout: float | None = None) -> None:
+        try:
+            await self._hand_over(waiter, holding, list(holding.lease.partitions), notifies, timeout)
+        finally:
+            with self._lock:
+                self._holding = None
+            holding.member.release(holding.lease)
+
+    async def _hand_over(self, waiter: Waiter, holding: _Holding, partitions: list[TopicPartition], notifies: bool,
+                         timeout: float | None = None) -> None:
         self._stop_reading()
         try:
             listener = self.options.on_lost if holding.lease.is_lost else self.options.on_revoke
             if listener and notifies:
-                await waiter.notify(listener, list(holding.lease.partitions))
+                await waiter.notify(listener, list(partitions))
             if self.options.auto_commit and not holding.lease.is_lost and (progress := self.progress()):
                 try:
                     await self._commit(waiter, holding.member, progress, timeout)
@@ -193,11 +232,10 @@ class Subscription:
                     LOG.warning("group %s will read some records again: %s", progress.group, error)
         finally:
             with self._lock:
-                self.has_lost_records |= any(last >= holding.committed.get(where, 0)
-                                             for where, last in holding.returned.items())
+                self.has_lost_records |= any(holding.returned.get(where, -1) >= holding.committed.get(where, 0)
+                                             for where in partitions)
                 self._stop_reading()
-                self._holding = None
-            holding.member.release(holding.lease)
+                holding.forget(partitions)
 
     def _take(self, max_records: int) -> list[Record]:
         if (holding := self._holding) is None or self.is_closed or holding.lease.is_lost:
@@ -225,7 +263,10 @@ class Subscription:
     def _start_reading(self, holding: _Holding) -> ReadAhead:
         wanted = [(where, holding.positions.get(where)) for where in holding.lease.partitions
                   if where not in holding.paused]
-        shares = [dict(wanted[first:first + MAX_PARTITIONS]) for first in range(0, len(wanted), MAX_PARTITIONS)]
+        # Partitions whose position is known do not wait for a transaction that holds the offsets of others.
+        kinds = [one for one in wanted if one[1] is not None], [one for one in wanted if one[1] is None]
+        shares = [dict(some[first:first + MAX_PARTITIONS]) for some in kinds
+                  for first in range(0, len(some), MAX_PARTITIONS)]
         sources = [functools.partial(_read, self._nodes, self.options, share, holding.starts) for share in shares]
         return ReadAhead(self._nodes, sources, self._tell)
 
@@ -288,7 +329,8 @@ class Subscription:
             if (holding := self._holding) is None:
                 return None
             offsets = {where: at for where, at in holding.positions.items() if holding.committed.get(where) != at}
-            return Progress(self.options.subscribe.group, holding.lease, offsets) if offsets else None
+            lease = holding.lease
+            return Progress(self.options.subscribe.group, lease, lease.generation, offsets) if offsets else None
 
     def note_committed(self, progress: Progress) -> None:
         with self._lock:
@@ -301,7 +343,7 @@ class Subscription:
                 return
             holding = self._holder_of(list(offsets or ()))
             progress = self.progress() if offsets is None else Progress(
-                self.options.subscribe.group, holding.lease,
+                self.options.subscribe.group, holding.lease, holding.lease.generation,
                 dict(zip(holding.check(offsets), offsets.values(), strict=True)))
         if progress and progress.offsets:
             await self._commit(waiter, holding.member, progress, None)

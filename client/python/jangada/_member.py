@@ -6,7 +6,7 @@ import queue
 import threading
 import time
 import weakref
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 import grpc
@@ -15,7 +15,7 @@ from ._errors import LOG, JangadaError, from_detail, from_failures
 from ._nodes import Node, Nodes, StreamHandle
 from ._records import TopicPartition
 from ._waiting import BLOCKING, Signal, run, start_thread
-from .v1 import group_pb2
+from .v1 import common_pb2, group_pb2
 
 Request = group_pb2.GroupMemberRequest
 HEARTBEAT_SECONDS = 0.5  # their acks tell of a rebalance
@@ -24,7 +24,11 @@ LEAVE_AT_EXIT_SECONDS = 1.0
 
 @dataclass(eq=False)
 class Lease:
-    """One assignment. The group revokes it and the consumer releases it, or it is lost: others may read already."""
+    """One assignment. The group revokes it and the consumer releases it, or it is lost: others may read already.
+
+    An incremental member has one lease until it is lost: the group changes `granted` and `revoking`, and the consumer
+    lets `partitions` follow.
+    """
 
     member_id: str
     generation: int
@@ -32,6 +36,8 @@ class Lease:
     is_revoked: bool = False
     is_released: bool = False
     is_lost: bool = False
+    granted: frozenset[TopicPartition] = frozenset()
+    revoking: frozenset[TopicPartition] = frozenset()  # of those
 
 
 @dataclass
@@ -44,6 +50,10 @@ class Commit:
         self.error = error
         self.done.set()
         return self
+
+
+def _partitions_in(named: Iterable[common_pb2.PartitionId | group_pb2.GroupOffset]) -> frozenset[TopicPartition]:
+    return frozenset(TopicPartition(one.topic, one.partition) for one in named)
 
 
 class _Stream:
@@ -95,6 +105,17 @@ class Member:
             self._held = [one for one in self._held if one is not lease]
             self._answer_revoke()
 
+    def changes(self, lease: Lease) -> tuple[frozenset[TopicPartition], frozenset[TopicPartition]]:
+        """What an incremental member is to release, and what it is to read."""
+        with self._lock:
+            return lease.revoking, lease.granted - lease.revoking
+
+    def release_some(self, lease: Lease, partitions: frozenset[TopicPartition]) -> None:
+        with self._lock:
+            lease.granted -= partitions
+            lease.revoking -= partitions
+            self._answer_revoke()
+
     def leave(self) -> None:
         """A static member only falls silent, so that its successor gets its partitions without a rebalance."""
         with self._lock:
@@ -117,8 +138,10 @@ class Member:
         self._held = []
 
     def _answer_revoke(self) -> None:
-        if (stream := self._stream) and stream.owes_release and not self._held and not self._is_leaving:
-            stream.owes_release = stream.is_settled = False
+        is_incremental = self._subscribe.incremental
+        holds_back = any(lease.revoking or not is_incremental for lease in self._held)
+        if (stream := self._stream) and stream.owes_release and not holds_back and not self._is_leaving:
+            stream.owes_release, stream.is_settled = False, is_incremental
             stream.outbox.put(Request(released=Request.Released()))
 
     def _run(self) -> None:
@@ -145,7 +168,10 @@ class Member:
         """One stream. True: the member has left."""
         stream = _Stream()
         with self._lock:
-            stream.outbox.put(Request(subscribe=self._subscribe))
+            first = Request(subscribe=self._subscribe)
+            first.subscribe.owned.extend(common_pb2.PartitionId(topic=topic, partition=partition)
+                                         for lease in self._held for topic, partition in lease.granted)
+            stream.outbox.put(first)
             if self._is_leaving:
                 stream.outbox.put(Request(leave=Request.Leave()))
             self._stream = stream
@@ -210,13 +236,16 @@ class Member:
                 self._subscribe.member_id = response.joined.member_id
             elif kind == "assignment" and not self._is_leaving:
                 stream.is_settled = True
-                self._assign(response.assignment)
+                (self._grant if self._subscribe.incremental else self._assign)(response.assignment)
             elif kind == "revoke":
                 stream.is_settled = stream.owes_release = True
                 if response.revoke.lost:
                     self._lose()
                 for lease in self._held:
-                    lease.is_revoked = True
+                    if self._subscribe.incremental:
+                        lease.revoking = _partitions_in(response.revoke.partitions) or lease.granted
+                    else:
+                        lease.is_revoked = True
                 self._answer_revoke()
             else:
                 return
@@ -231,6 +260,17 @@ class Member:
         self.lease = Lease(self._subscribe.member_id, assignment.generation,
                            sorted(TopicPartition(one.topic, one.partition) for one in assignment.partitions))
         self._held.append(self.lease)
+
+    def _grant(self, assignment: group_pb2.GroupMemberResponse.Assignment) -> None:
+        kept = _partitions_in(assignment.kept)
+        if any(lease.granted - kept for lease in self._held):
+            self._lose()
+        if not self._held:
+            self.lease = Lease(self._subscribe.member_id, assignment.generation, [])
+            self._held.append(self.lease)
+        lease = self._held[-1]
+        lease.generation = self._subscribe.generation = assignment.generation
+        lease.granted |= _partitions_in(assignment.partitions)
 
     def skip_revoked(self) -> None:
         """For a consumer that holds no lease: releases those that were revoked before it saw them."""

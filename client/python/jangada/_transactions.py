@@ -53,7 +53,7 @@ class _Coordinator:
     def stage(self, identity: Identity, progress: Progress) -> None:
         request = transaction_pb2.CommitTransactionOffsetsRequest(
             transactional_id=self._id, group=progress.group, member_id=progress.lease.member_id,
-            generation=progress.lease.generation, offsets=progress.messages(),
+            generation=progress.generation, offsets=progress.messages(),
             producer=transaction_pb2.ProducerIdentity(producer_id=identity.producer_id, producer_epoch=identity.epoch))
         try:
             answer = self._call(lambda node, seconds: node.transactions.CommitOffsets(request, timeout=seconds))
