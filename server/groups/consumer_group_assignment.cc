@@ -47,16 +47,17 @@ void ConsumerGroup::MatchPatterns(const Moment& now) {
     Member& member = entry.second;
     const std::string& pattern = member.record.says.pattern;
     if (pattern.empty() || !member.matches) continue;
+    std::vector<std::string>& known = *member.matches;
     const auto [all, is_first] = by_pattern.try_emplace(pattern);
     if (is_first) all->second = TopicsMatching(pattern, *now.metadata);
     std::vector<std::string> matches;
     for (const std::string& name : all->second) {
       if (!member.may_see || member.may_see(name)) matches.push_back(name);
     }
-    if (matches == *member.matches) continue;
-    member.outgrown = !HasRoom(BytesOf(*member.matches), BytesOf(matches), now);
+    if (matches == known) continue;
+    member.outgrown = !HasRoom(BytesOf(known), BytesOf(matches), now);
     if (member.outgrown) continue;  // its next heartbeat is refused
-    member.matches = std::move(matches);
+    known = std::move(matches);
     CountBytes(entry);
     targets_in_doubt_ = true;
   }
