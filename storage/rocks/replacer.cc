@@ -15,6 +15,7 @@ constexpr size_t kMaxSegmentsInRow = 256;
 
 }  // namespace
 
+// Older formats keep the payloads of replacements in their rows.
 void Replacer::Place(const GroupWrite& write, const Target& target) {
   if (target.format < kRewriteStoreFormat) return;
   target.placement.Place(write.replacements, SIZE_MAX, &target.segments->frames());

@@ -1,5 +1,6 @@
 // What every LogStore promises about gaps and thinned entries.
 #include <algorithm>
+#include <span>
 #include <vector>
 
 #include "base/random.h"
