@@ -3,7 +3,7 @@ jangada_library(jangada_grpc
   SOURCES grpc_server.cc
     call/arguments.cc call/call_meter.cc call/call_scope.cc call/convert.cc call/status_map.cc call/timer.cc
     access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc
-    forwarding/forwarded_member.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
+    forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
     forwarding/remote_leader.cc forwarding/retry.cc
     intake/expand.cc intake/health.cc intake/intake.cc intake/raw_services.cc intake/reflection_proxy.cc intake/wire_message.cc
     log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_stream.cc log/quota_pacer.cc

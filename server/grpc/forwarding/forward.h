@@ -32,6 +32,12 @@ inline CallScope OneAttempt(const CallScope& scope, int64_t wait_us = 0) {
   return scope.WithDeadline(AfterNow(wait_us + kForwardTryUs));
 }
 
+/// A call that never met a transport has no peer but its channel's target, which names no protocol.
+inline bool ReachedWire(const grpc::ClientContext& context) {
+  const std::string uri = context.peer();
+  return uri.starts_with("ipv4:") || uri.starts_with("ipv6:") || uri.starts_with("unix:");
+}
+
 namespace internal {
 
 template <class Request, class Response>
@@ -43,14 +49,6 @@ struct ForwardedCall {
   Callback<Result<Response>> done;
   std::shared_ptr<CancellationToken> cancellation;
   uint64_t cancel_id = 0;
-
-  /// A call that never met a transport has no peer but its channel's target, which names no
-  /// protocol.
-  bool ReachedWire() const {
-    const std::string peer_uri = context.peer();
-    return peer_uri.starts_with("ipv4:") || peer_uri.starts_with("ipv6:") ||
-           peer_uri.starts_with("unix:");
-  }
 };
 
 }  // namespace internal
@@ -73,7 +71,7 @@ void Forward(std::shared_ptr<Peer> peer, std::type_identity_t<Async>* stub,
     call->cancellation->Forget(call->cancel_id);
     auto finished = std::move(call->done);
     if (status.ok()) return finished(std::move(call->response));
-    finished(ErrorFrom(status, call->ReachedWire()));
+    finished(ErrorFrom(status, ReachedWire(call->context)));
   });
 }
 

@@ -69,8 +69,9 @@ std::shared_ptr<Peer> ForwardingBroker::RemoteLeader(const TopicPartition& where
   return scope.local_only() ? nullptr : Remote(broker_.LeaderOf(where), scope);
 }
 
-bool ForwardingBroker::IsLocal(const TopicPartition& where, const CallScope& scope) const {
-  return scope.local_only() || broker_.LeaderOf(where) == broker_.self();
+std::optional<NodeId> ForwardingBroker::NodeFor(const TopicPartition& where,
+                                                const CallScope& scope) const {
+  return scope.local_only() ? broker_.self() : broker_.LeaderOf(where);
 }
 
 void ForwardingBroker::InitProducer(const CallScope& scope,
@@ -89,14 +90,14 @@ void ForwardingBroker::Produce(ProduceRequest request, const CallScope& scope,
   const bool idempotent = IsIdempotent(request.batch);
   auto attempt = [this, scope,
                   request = std::move(request)](Callback<Result<ProduceResult>> attempted) {
-    ProduceOnce(request, scope, std::move(attempted));
+    ProduceAt(NodeFor(request.where, scope), request, scope, std::move(attempted));
   };
   Retry(scope, idempotent, std::move(attempt), std::move(done));
 }
 
-void ForwardingBroker::ProduceOnce(ProduceRequest request, const CallScope& scope,
-                                   Callback<Result<ProduceResult>> done) {
-  if (const auto leader = RemoteLeader(request.where, scope)) {
+void ForwardingBroker::ProduceAt(std::optional<NodeId> node, ProduceRequest request,
+                                 const CallScope& scope, Callback<Result<ProduceResult>> done) {
+  if (const auto leader = Remote(node, scope)) {
     return remote::Produce(leader, request, IsIdempotent(request.batch) ? OneAttempt(scope) : scope,
                            std::move(done));
   }

@@ -95,11 +95,11 @@ class ForwardingBroker {
   /// The other node to ask; nullptr: this one answers.
   std::shared_ptr<Peer> Remote(std::optional<NodeId> node, const CallScope& scope);
   std::shared_ptr<Peer> RemoteLeader(const TopicPartition& where, const CallScope& scope);
-  /// A produce would go to the local broker now.
-  bool IsLocal(const TopicPartition& where, const CallScope& scope) const;
+  /// The node that a call for the partition would go to now; nullopt: no leader is known.
+  std::optional<NodeId> NodeFor(const TopicPartition& where, const CallScope& scope) const;
 
-  void ProduceOnce(ProduceRequest request, const CallScope& scope,
-                   Callback<Result<ProduceResult>> done);
+  void ProduceAt(std::optional<NodeId> node, ProduceRequest request, const CallScope& scope,
+                 Callback<Result<ProduceResult>> done);
   void FetchLocally(FetchRequest request, v1::Isolation isolation, const CallScope& scope,
                     Callback<Result<FetchResult>> done);
   void FindCoordinatorOnce(const std::string& group, Callback<Result<NodeId>> done);

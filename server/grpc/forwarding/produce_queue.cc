@@ -41,28 +41,44 @@ void ProduceQueue::Add(Bytes batch, std::optional<InTransaction> transaction, Ti
 
 /// A waiting request that nobody waits for any longer is answered unsent: it must not be appended
 /// late.
-bool ProduceQueue::GaveUp(Item* item) {
+bool ProduceQueue::GaveUp(Item* item, bool has_leader) {
   if (item->scope.MicrosLeft() > 0 && !item->scope.cancellation->cancelled()) return false;
   const Error unsent{ErrorCode::kUnavailable,
-                     "The partition had no leader in time: nothing was appended; try again."};
+                     has_leader
+                         ? "The requests before this one took up its time: nothing was appended; "
+                           "try again, with fewer under way or a longer timeout_ms."
+                         : "The partition had no leader in time: nothing was appended; try again."};
   item->result = FinalError(unsent, item->fate_unknown);
   item->state = State::kDone;
   return true;
 }
 
+bool ProduceQueue::MaySendBehind(const std::optional<NodeId>& leader) const {
+  if (leader != way_to_ || in_flight_ >= kMaxPartitionWindow) return false;
+  return stream_ != nullptr ? stream_->is_open() : leader == forwarding_.broker_.self();
+}
+
+/// REQUIRES: only the request that is about to be sent is in flight.
+void ProduceQueue::ChooseWay(const std::optional<NodeId>& leader) {
+  if (std::exchange(way_to_, leader) == leader && stream_ != nullptr && stream_->is_open()) return;
+  stream_.reset();
+  if (items_.size() == 1) return;
+  if (auto peer = forwarding_.Remote(leader, scope_)) {
+    stream_ = std::make_unique<ForwardedProduce>(std::move(peer), scope_);
+  }
+}
+
 /// The request to send now, marked as in flight; null: none, for now.
-ProduceQueue::Item* ProduceQueue::NextToSend() {
-  if (pausing_ || backing_off_) return nullptr;
-  const size_t window = forwarding_.IsLocal(where_, scope_) ? kMaxPartitionWindow : 1;
-  if (in_flight_ >= window) return nullptr;
+ProduceQueue::Item* ProduceQueue::NextToSend(const std::optional<NodeId>& leader) {
+  if (pausing_ || backing_off_ || (in_flight_ > 0 && !MaySendBehind(leader))) return nullptr;
   for (Item& item : items_) {
     if (item.state != State::kWaiting) continue;
-    if (GaveUp(&item)) {
+    if (GaveUp(&item, leader.has_value() && !has_failed_)) {
       RefuseBehind(item);
       continue;
     }
     item.state = State::kInFlight;
-    ++in_flight_;
+    if (++in_flight_ == 1) ChooseWay(leader);
     return &item;
   }
   return nullptr;
@@ -72,16 +88,20 @@ void ProduceQueue::Dispatch() {
   std::unique_lock lock(mutex_);
   if (sending_) return;
   sending_ = true;
-  while (Item* item = NextToSend()) {
+  while (Item* item = NextToSend(forwarding_.NodeFor(where_, scope_))) {
     const uint64_t serial = item->serial;
     const CallScope scope = item->scope;
     ProduceRequest request{.where = where_, .batch = item->batch, .transaction = item->transaction};
     if (!item->idempotent) request.abandoned = window_;
     lock.unlock();  // the answer may come on this very thread
-    forwarding_.ProduceOnce(std::move(request), scope,
-                            [self = shared_from_this(), serial](Result<ProduceResult> result) {
-                              self->OnResult(serial, std::move(result));
-                            });
+    auto done = [self = shared_from_this(), serial](Result<ProduceResult> result) {
+      self->OnResult(serial, std::move(result));
+    };
+    if (stream_ != nullptr) {
+      stream_->Send(request, scope.deadline, std::move(done));
+    } else {
+      forwarding_.ProduceAt(way_to_, std::move(request), scope, std::move(done));
+    }
     lock.lock();
   }
   sending_ = false;
@@ -113,6 +133,7 @@ void ProduceQueue::OnResult(uint64_t serial, Result<ProduceResult> result) {
       item.result = std::move(result);
     }
     if (item.state == State::kDone) RefuseBehind(item);
+    has_failed_ = again;
     if (again) pausing_ = true;
     if (!again && !pausing_) backoff_.Reset();
     if (in_flight_ == 0 && window_->cancelled()) window_ = std::make_shared<CancellationToken>();

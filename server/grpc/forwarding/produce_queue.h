@@ -1,12 +1,12 @@
 // ProduceQueue: one partition's requests within one ProduceStream. It keeps what the stream
 // promises: batches are appended in the order of their requests, and answered in that order.
 //
-// Where this node leads, requests go to the log one behind the other without waiting. A request
-// that was surely not done, for want of a leader, waits and is tried again; those behind it wait
-// with it. To a leader elsewhere goes one at a time: calls between nodes may overtake each other. A
-// request of an idempotent producer is tried again even when its fate is unknown; any other is then
-// answered kTimeout. Where a client without a producer id must send a request again itself, it must
-// do so with all that it had sent behind it.
+// Requests go to the log one behind the other without waiting; to a leader elsewhere by a stream,
+// unless there is only one. Those in flight all took the same way. A request that was surely not
+// done, for want of a leader, waits and is tried again; those behind it wait with it. A request of
+// an idempotent producer is tried again even when its fate is unknown; any other is then answered
+// kTimeout. Where a client without a producer id must send a request again itself, it must do so
+// with all that it had sent behind it.
 //
 // The batches of a transaction are an idempotent producer's. A queue may hold those of several
 // transactions, each numbered from 0: one that is tried again after its transaction has ended is
@@ -22,6 +22,7 @@
 #include <optional>
 
 #include "server/grpc/call/call_scope.h"
+#include "server/grpc/forwarding/forwarded_produce.h"
 #include "server/grpc/forwarding/forwarding_broker.h"
 #include "server/grpc/forwarding/retry.h"
 
@@ -60,8 +61,10 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
   };
 
   void Dispatch();
-  Item* NextToSend();
-  bool GaveUp(Item* item);
+  Item* NextToSend(const std::optional<NodeId>& leader);
+  bool MaySendBehind(const std::optional<NodeId>& leader) const;
+  void ChooseWay(const std::optional<NodeId>& leader);
+  bool GaveUp(Item* item, bool has_leader);
   void OnResult(uint64_t serial, Result<ProduceResult> result);
   bool IsWorthAnotherTry(const Item& item, ErrorCode code) const;
   void JudgeFailed();
@@ -80,10 +83,14 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
   uint64_t next_serial_ = 0;
   size_t in_flight_ = 0;
   bool pausing_ = false;      // something failed: wait until nothing is in flight
+  bool has_failed_ = false;   // the last answer asked for another try
   bool backing_off_ = false;  // a timer will go on
   bool sending_ = false;      // one thread at a time sends, so that the order holds
   bool answering_ = false;    // one thread at a time answers, so that the order holds
   Backoff backoff_;
+  // The way of the requests in flight; only the thread that sends changes it.
+  std::optional<NodeId> way_to_;
+  std::unique_ptr<ForwardedProduce> stream_;  // null: they go one at a time, or not elsewhere
   /// Of the plain requests in flight: set once one of them was refused.
   std::shared_ptr<CancellationToken> window_ = std::make_shared<CancellationToken>();
 };

@@ -9,14 +9,6 @@
 namespace jangada::server::grpc_api::remote {
 namespace {
 
-/// Inside a batch of answers, an error travels as a detail.
-Error ErrorFromDetail(const v1::ErrorDetail& detail) {
-  v1::RpcStatus rich;
-  rich.add_details()->PackFrom(detail);
-  return ErrorFrom(
-      grpc::Status(grpc::StatusCode::UNKNOWN, detail.message(), rich.SerializeAsString()), true);
-}
-
 Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
   FetchResult result{.batches = {},
                      .high_watermark = response.high_watermark(),
@@ -51,14 +43,26 @@ Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response, int64_t
 
 }  // namespace
 
-void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
-             const CallScope& scope, Callback<Result<ProduceResult>> done) {
+Error ErrorFromDetail(const v1::ErrorDetail& detail) {
+  v1::RpcStatus rich;
+  rich.add_details()->PackFrom(detail);
+  return ErrorFrom(
+      grpc::Status(grpc::StatusCode::UNKNOWN, detail.message(), rich.SerializeAsString()), true);
+}
+
+v1::ProduceRequest ToForward(const ProduceRequest& request, int64_t timeout_us) {
   v1::ProduceRequest forwarded;
   forwarded.set_topic(request.where.topic);
   forwarded.set_partition(request.where.partition);
   forwarded.set_batch(request.batch.data(), request.batch.size());
   if (request.transaction) forwarded.set_transactional_id(request.transaction->transactional_id);
-  forwarded.set_timeout_ms(static_cast<int32_t>(std::max<int64_t>(1, scope.MicrosLeft() / 1000)));
+  forwarded.set_timeout_ms(static_cast<int32_t>(std::max<int64_t>(1, timeout_us / 1000)));
+  return forwarded;
+}
+
+void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
+             const CallScope& scope, Callback<Result<ProduceResult>> done) {
+  v1::ProduceRequest forwarded = ToForward(request, scope.MicrosLeft());
   Forward<LogAsync, v1::ProduceRequest, v1::ProduceResponse>(
       leader, leader->log.async(), &LogAsync::Produce, std::move(forwarded), scope,
       [done = std::move(done)](Result<v1::ProduceResponse> response) mutable {

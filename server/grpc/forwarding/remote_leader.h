@@ -11,6 +11,10 @@
 
 namespace jangada::server::grpc_api::remote {
 
+/// Inside a batch or a stream of answers, an error travels as a detail.
+Error ErrorFromDetail(const v1::ErrorDetail& detail);
+v1::ProduceRequest ToForward(const ProduceRequest& request, int64_t timeout_us);
+
 void Produce(const std::shared_ptr<Peer>& leader, const ProduceRequest& request,
              const CallScope& scope, Callback<Result<ProduceResult>> done);
 void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request,

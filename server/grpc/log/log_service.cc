@@ -96,11 +96,11 @@ struct FetchCall {
     call->shared().forwarding.Fetch(std::move(fetch), request->isolation(), call->scope(),
                                     [*this](Result<FetchResult> result) {
                                       if (!result.ok()) return call->Fail(result.error(), where());
-                                      OnRead(*std::move(result));
+                                      OnRead(*result);
                                     });
   }
 
-  void OnRead(FetchResult result) const {
+  void OnRead(FetchResult& result) const {
     AnswerBudget::Share share = NewShare();
     if (!CutToRoom(share, &result)) return AwaitRoom();
     // Decoding and copying megabytes is not for the thread that answers for a shard.

@@ -243,7 +243,7 @@ TEST_F(ProduceStreamTest, IdempotentRequestSurvivesACutConnectionToTheLeader) {
   leader.broker.HoldAnswers(true);
   Stream stream(node_);
   for (int i = 0; i < 10; ++i) stream.Send(i, Sequenced(i));
-  ASSERT_TRUE(Eventually([&] { return Values({"t", 0}).size() == 1; }));
+  ASSERT_TRUE(Eventually([&] { return !Values({"t", 0}).empty(); }));
   SetLeader({"t", 0}, NodeId(3));
   proxy.Cut();
   stream.rpc->WritesDone();
@@ -251,6 +251,37 @@ TEST_F(ProduceStreamTest, IdempotentRequestSurvivesACutConnectionToTheLeader) {
   ASSERT_EQ(acks.size(), 10u);
   for (const auto& ack : acks) EXPECT_TRUE(ack.has_ack()) << ack.error().message();
   EXPECT_EQ(Values({"t", 0}), Numbers(10));
+}
+
+TEST_F(ProduceStreamTest, AFollowerPassesRequestsOnWithoutWaitingForTheirAnswers) {
+  constexpr int kRequests = 100;
+  TestNode& leader = Node(2);
+  Stream stream(node_);
+  SetLeader({"t", 0}, std::nullopt);  // so that several wait when there is one
+  leader.broker.HoldAnswers(true);
+  for (int i = 0; i < kRequests; ++i) stream.Send(i, One("t", 0, std::to_string(i)));
+  stream.Send(kRequests, One("t", 1, "behind them"));
+  ASSERT_EQ(stream.Next().number(), kRequests);
+  SetLeader({"t", 0}, NodeId(2));
+  ASSERT_TRUE(Eventually([&] { return Values({"t", 0}) == Numbers(kRequests); }));
+  leader.broker.ReleaseAnswers();
+  for (int i = 0; i < kRequests; ++i) EXPECT_EQ(stream.Next().ack().base_offset(), i);
+}
+
+TEST_F(ProduceStreamTest, AStreamToASilentLeaderIsGivenUpForItsSuccessor) {
+  TestNode& leader = Node(2);
+  Node(3);
+  Stream stream(node_);
+  SetLeader({"t", 0}, std::nullopt);
+  leader.broker.HoldAnswers(true);
+  for (int i = 0; i < 4; ++i) stream.Send(i, Sequenced(i));
+  stream.Send(4, One("t", 1, "behind them"));
+  ASSERT_EQ(stream.Next().number(), 4);
+  SetLeader({"t", 0}, NodeId(2));
+  ASSERT_TRUE(Eventually([&] { return Values({"t", 0}).size() == 4; }));
+  SetLeader({"t", 0}, NodeId(3));
+  for (int i = 0; i < 4; ++i) EXPECT_TRUE(stream.Next().ack().duplicate());
+  EXPECT_EQ(Values({"t", 0}), Numbers(4));
 }
 
 TEST_F(ProduceStreamTest, WrongRequestsAreAnsweredAndTheStreamGoesOn) {
