@@ -12,6 +12,9 @@ namespace {
 constexpr int64_t kDefaultMinFreeBytes = int64_t{1} << 30;
 constexpr int64_t kDefaultMinFreePercent = 5;
 constexpr int64_t kRefreshMs = 1000;
+/// More than a disk writes between two refreshes. With so much to spare a sync need not ask, which
+/// takes seven system calls.
+constexpr int64_t kAmpleBytes = int64_t{16} << 30;
 /// What is left for votes, trims and RocksDB's own files when no more entries are taken: this part
 /// of the limit.
 constexpr int64_t kReserveDivisor = 4;
@@ -104,8 +107,9 @@ LogStore::Usage DiskSpace::usage() const {
 
 bool DiskSpace::AdmitsRecords(size_t bytes) const {
   const std::lock_guard lock(mutex_);
-  Refresh();
-  return free_ >= limits().any_records + kCopies * static_cast<int64_t>(bytes);
+  const int64_t needed = limits().any_records + kCopies * static_cast<int64_t>(bytes);
+  if (refresh_ms_ == 0 || free_ < needed + kAmpleBytes) Refresh();
+  return free_ >= needed;
 }
 
 bool DiskSpace::HasRoom(int64_t bytes) const {

@@ -57,6 +57,9 @@ ReflectionProxy::ReflectionProxy(std::vector<std::unique_ptr<grpc::Service>> ser
   grpc::ServerBuilder builder;
   builder.SetResourceQuota(grpc::ResourceQuota("reflection").SetMaxThreads(kMaxThreads));
   for (const auto& service : services_) builder.RegisterService(service.get());
+  // The thread of a server without callbacks takes turns in polling all sockets of the process,
+  // which costs each message between nodes another wake-up.
+  builder.RegisterCallbackGenericService(&unknown_methods_);
   server_ = builder.BuildAndStart();
   CHECK(server_ != nullptr);
   stub_ = std::make_unique<grpc::GenericStub>(server_->InProcessChannel({}));

@@ -24,6 +24,7 @@ class ReflectionProxy {
 
  private:
   const std::vector<std::unique_ptr<grpc::Service>> services_;
+  grpc::CallbackGenericService unknown_methods_;
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<grpc::GenericStub> stub_;
 };
