@@ -107,9 +107,9 @@ LogStore::Usage DiskSpace::usage() const {
 
 bool DiskSpace::AdmitsRecords(size_t bytes) const {
   const std::lock_guard lock(mutex_);
-  const int64_t needed = limits().any_records + kCopies * static_cast<int64_t>(bytes);
-  if (refresh_ms_ == 0 || free_ < needed + kAmpleBytes) Refresh();
-  return free_ >= needed;
+  const auto needed = [&] { return limits().any_records + kCopies * static_cast<int64_t>(bytes); };
+  if (refresh_ms_ == 0 || free_ < needed() + kAmpleBytes) Refresh();
+  return free_ >= needed();  // the limits follow the disk's size
 }
 
 bool DiskSpace::HasRoom(int64_t bytes) const {
