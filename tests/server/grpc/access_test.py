@@ -35,7 +35,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Admin/TransferLeadership": ("alter describe:t", T),
     "Admin/MovePartition": ("alter describe:t", T),
     "Admin/DeleteRecords": ("delete:t", T),
-    "Admin/CompactTopic": ("alter-configs:t", T),
+    "Admin/CompactTopic": ("alter_configs:t", T),
     "Admin/AddNode": ("alter", {}),
     "Admin/RemoveNode": ("alter describe:*", {}),
     "Admin/FinalizeUpgrade": ("alter", {}),
