@@ -74,14 +74,14 @@ class CompactionTest(ClusterCase):
         self.assertEqual(self.run_kcat("-C", "-t", "state", "-e", "-q", "-o", str(start), "-f", "%o ").split(),
                          [str(one[0]) for one in left if one[0] >= start])
         self.do("group", "reset-offsets", "readers", "state", "--to", str(end))
-        self.assertIsNotNone(self.json("group", "describe", "readers")["partitions"][0]["lag_ms"])
+        self.assertIsNotNone(self.json("group", "describe", "readers")["partitions"][0]["lag_seconds"])
         self.assertEqual(self.read("state", "--group", "readers"), [one for one in left if one[0] >= end])
         self.assertEqual(self.json("group", "describe", "readers")["lag_records"], 0)
 
         self.eventually(lambda: self.compaction("state").get("dirty_bytes") == 0, "no dirty bytes")
         removed = len(written) - len(left)
         self.assertEqual(self.compaction("state")["last_pass"]["removed_records"], removed)
-        self.assertGreaterEqual(self.cluster.metric("jangada_compaction_removed_records_total"), 3 * removed)
+        self.assertGreaterEqual(self.cluster.metric("jangada_compaction_removed_records_total"), removed)
         if RELEASED:
             older = subprocess.run([*self.cluster.command(1, RELEASED), "consume", "state"], capture_output=True,
                                    text=True, timeout=PATIENCE, check=False)

@@ -1,4 +1,4 @@
-"""A compacted topic in the console, in headless Chromium: its policy is set, it is compacted, and its holes are read."""
+"""A compacted topic in the console, in headless Chromium: it gets its policy, is compacted, and is read."""
 
 import contextlib
 import unittest
