@@ -64,7 +64,7 @@ Result<T> ResultOf(Code code, T value) {
   return Error{ErrorCodeOf(code), "Kafka's code " + std::to_string(static_cast<int>(code))};
 }
 
-Result<Unit> OfFirstPartition(const std::vector<kafka::TopicErrors>& topics) {
+Result<Unit> OfFirstPartition(const auto& topics) {
   return ResultOf(topics.at(0).partitions.at(0).error_code, Unit());
 }
 
