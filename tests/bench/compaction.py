@@ -24,6 +24,7 @@ VALUE_BYTES = 100
 PATIENCE = 1800
 ROLL = "roll"  # the key of a last record, which closes Kafka's active segment
 TOOLS = "org.apache.kafka.tools."
+JARS = ROOT / "build" / "against-kafka"
 
 
 class Cost(NamedTuple):
@@ -137,7 +138,8 @@ def measure(folder: pathlib.Path, updates: int, keys: int, against_kafka: bool) 
         cost = clean_with_jangada(cluster, topic, path)
         right = report("Jangada", keys, cost, holds_last_values(cluster.addresses("kafka"), topic, last))
     if against_kafka:
-        jars = rival_kafka.fetch(ROOT / "build" / "bench")
+        JARS.mkdir(parents=True, exist_ok=True)
+        jars = rival_kafka.fetch(JARS)
         with rival_kafka.Kafka([folder / "kafka"], free_offset(3), jars, folder) as kafka:
             kafka.start()
             cost = clean_with_kafka(kafka, topic, path, updates)

@@ -84,7 +84,7 @@ class Fixture:
     def await_end(self) -> None:
         def end() -> int:
             described = json.loads(self.stage.cluster.run("topic", "describe", self.topic, "-o", "json"))
-            return described["partitions"][0]["high_watermark"]
+            return described["partitions"][0]["end"]
         harness.wait_until(lambda: end() == self.end, 60, f"offset {self.end}")
 
     def write(self) -> None:

@@ -1,6 +1,7 @@
 // What compaction leaves of a partition, and when.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -53,7 +54,9 @@ TEST(Compaction, RowsDoNotGrowWithUpdates) {
       if (i % 50 == 49) cluster.Compact();
     }
     EXPECT_EQ(cluster.Served().size(), 11U);
-    return cluster.Rows(2).size();
+    // The commands behind the last record go with the next pass.
+    return std::ranges::count_if(cluster.Rows(2),
+                                 [updates](const auto& row) { return row.base_offset <= updates; });
   };
   EXPECT_LE(rows_after(1000), rows_after(100));
 }
