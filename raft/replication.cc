@@ -20,6 +20,31 @@ constexpr Ticks kSnapshotPatienceElections = 8;
 /// reason yet to send them.
 constexpr Ticks kVouchedHeartbeats = 3;
 
+/// A follower with readers that is silent for so many election timeouts counts as lost.
+constexpr Ticks kReadersLostElections = 3;
+
+/// The peers that are told of commits eagerly serve readers. Some clients stay with such a follower
+/// for minutes after it has died, unless the leader changes. So the leader hands over then, once,
+/// to the peer that this returns.
+std::optional<NodeId> SuccessorForLostReaders(LeaderState& leader, const Membership& membership,
+                                              Index commit, Ticks now, Ticks election_ticks) {
+  const auto is_lost = [&](const auto& entry) {
+    return entry.second.eager_commit &&
+           now > entry.second.progress.heard_at() + kReadersLostElections * election_ticks;
+  };
+  if (leader.transfer || std::ranges::none_of(leader.peers, is_lost)) return std::nullopt;
+  const auto successor = std::ranges::find_if(leader.peers, [&](const auto& entry) {
+    const Progress& progress = entry.second.progress;
+    return membership.IsVoter(entry.first) && progress.match() >= commit &&
+           now < progress.heard_at() + election_ticks;
+  });
+  if (successor == leader.peers.end()) return std::nullopt;
+  for (auto& entry : leader.peers) {
+    if (is_lost(entry)) entry.second.eager_commit = false;
+  }
+  return successor->first;
+}
+
 Error NotLeader() { return {ErrorCode::kNotLeader, "this replica does not lead; ask the leader"}; }
 
 }  // namespace
@@ -65,6 +90,9 @@ void Raft::TickLeader(Ticks passed) {
   });
   SendDueHeartbeats();
   leader.next_heartbeat = HeartbeatAfter(now_);
+  const std::optional<NodeId> successor =
+      SuccessorForLostReaders(leader, membership(), log_.commit(), now_, options_.election_ticks);
+  if (successor) CHECK(TransferLeadership(*successor).ok());
 }
 
 /// All groups of a node beat on the same ticks, so that a peer gets one message for all.

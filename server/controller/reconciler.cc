@@ -25,6 +25,8 @@ constexpr int64_t kHadRoomUs = 60'000'000;
 /// one on a slow line gets its turn, too.
 constexpr int64_t kReturnLagUs = 20'000;
 constexpr int64_t kReturnLagStepUs = 5'000;
+/// A leadership that began without one of the voters lasts until that one's readers have seen it.
+constexpr int64_t kShownToReadersUs = 5'000'000;
 
 /// A round grows with the node's replicas, so that thousands of leaderships are back in seconds.
 constexpr size_t kReplicasPerTransfer = 64;
@@ -82,8 +84,9 @@ struct Reconciler::Impl : std::enable_shared_from_this<Reconciler::Impl> {
   GroupId last_looked_at;       // unsettled groups take turns
   GroupId last_returned;        // leaderships of other nodes, too
   GroupId last_given_away;      // led groups, too, while there is no space
-  std::map<NodeId, int64_t> last_full_us;  // of preferred leaders
-  std::map<GroupId, int64_t> misses;       // of to_return: see kReturnLagUs
+  std::map<NodeId, int64_t> last_full_us;    // of preferred leaders
+  std::map<GroupId, int64_t> misses;         // of to_return: see kReturnLagUs
+  std::map<GroupId, int64_t> held_since_us;  // of to_return: see kShownToReadersUs
   uint64_t rounds = 0;
   Executor::TimerId timer = 0;
   bool stopped = false;
@@ -232,6 +235,7 @@ void Reconciler::Impl::DropGroup(GroupId group) {
   unsettled.erase(group);
   to_return.erase(group);
   misses.erase(group);
+  held_since_us.erase(group);
   retired.erase(group);
   const bool here = running.erase(group) + on_disk.erase(group) > 0;
   if (here) context.host.ErasePartition(group);
@@ -332,6 +336,9 @@ void Reconciler::Impl::ReturnIfClose(GroupId group, NodeId preferred,
                                      const std::optional<raft::RaftStatus>& status) {
   busy.erase(group);
   if (!status || !to_return.contains(group) || !IsCaughtUp(*status, preferred)) return;
+  if (std::ranges::any_of(status->peers, [](auto& one) { return one.voter && one.match == 0; })) {
+    if (Now() < held_since_us.try_emplace(group, Now()).first->second + kShownToReadersUs) return;
+  }
   const auto peer = std::ranges::find(status->peers, preferred, &raft::PeerStatus::node);
   if (peer->match >= goal.value_or(status->commit)) return HandOver(group, {preferred}, status);
   if (goal) return;
@@ -467,6 +474,7 @@ void Reconciler::OnLeadership(GroupId group, bool leading) {
     impl_->unsettled.erase(group);
     impl_->to_return.erase(group);
     impl_->misses.erase(group);
+    impl_->held_since_us.erase(group);
   }
 }
 

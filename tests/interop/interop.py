@@ -69,7 +69,7 @@ FEATURES = {
     "tools-verifiable": "`kafka-verifiable-producer`, `kafka-verifiable-consumer`",
     "tools-transactions": "`kafka-transactions`: list, describe, describe producers, find hanging, abort",
     "tools-cluster": "`kafka-features`, `kafka-metadata-quorum`, `kafka-cluster`",
-    "tools-lacking": "the tools of share groups and delegation tokens end at once, with an error",
+    "tools-lacking": "the tools of share groups and delegation tokens say that there are none",
     **secured.FEATURES,
 }
 

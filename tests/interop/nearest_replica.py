@@ -87,3 +87,4 @@ def play(words: Words, topic: str) -> None:
             local_cluster.wait_until(reader.reads_only_near, PATIENCE, "the reader to be back in its rack")
         finally:
             reader.program.kill()
+            reader.program.end()

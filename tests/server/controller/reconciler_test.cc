@@ -249,6 +249,22 @@ TEST_F(ReconcilerTest, APreferredLeaderThatTrailsTheMajorityTakesOverLateButDoes
   EXPECT_GT(status.last.index, 1'000u) << "it was 200 ms behind all along";
 }
 
+TEST_F(ReconcilerTest, ALeadershipThatBeganWithoutAVoterLastsAFewSeconds) {
+  Make();
+  ApplyRecord(MakeTopic("t", {Nodes({2, 1, 3})}));
+  RunForSeconds(5);
+  host_.Lead(GroupId(1), Nodes({1, 2, 3}));
+  host_.statuses[GroupId(1)].peers.back().match = 0;
+  reconciler_->OnLeadership(GroupId(1), true);
+  host_.TakeLog();
+  RunForSeconds(4);
+  EXPECT_EQ(host_.TakeLog(), Log{});
+  RunForSeconds(3);
+  const Log log = host_.TakeLog();
+  ASSERT_FALSE(log.empty());
+  EXPECT_EQ(log[0], "transfer 1 to 2");
+}
+
 TEST_F(ReconcilerTest, LeadershipsGoBackAFewAtATime) {
   Make();
   ApplyRecord(MakeTopic("t", std::vector<std::vector<NodeId>>(40, Nodes({2, 1, 3}))));

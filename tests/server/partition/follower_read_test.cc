@@ -102,12 +102,22 @@ TEST_F(FollowerReadTest, AFollowerThatIsCutOffEndsItsPollsAndGetsNoReaders) {
   cluster_.RunFor(3 * kSecond);
   EXPECT_TRUE(poll->has_value());
   EXPECT_EQ(AtFollower(0).error().code, ErrorCode::kNotLeader);
+  EXPECT_EQ(cluster_.Leader(), leader_) << "it had sent no reader there";
   EXPECT_EQ(AskToBeSent()->read_from, std::nullopt);
   EXPECT_EQ(AskToBeSent()->batches.size(), 1U);
   cluster_.Heal();
   cluster_.RunFor(3 * kSecond);
   EXPECT_EQ(AskToBeSent()->read_from, NodeId(follower_));
   EXPECT_TRUE(AtFollower(0).ok());
+}
+
+TEST_F(FollowerReadTest, TheLeaderChangesOnceWhenAFollowerWithReadersDies) {
+  ASSERT_EQ(AskToBeSent()->read_from, NodeId(follower_));
+  const raft::Term term = cluster_.partition(leader_).replica().status().term;
+  cluster_.Crash(follower_);
+  cluster_.RunFor(20 * kSecond);
+  EXPECT_EQ(cluster_.Leader(), other_);
+  EXPECT_EQ(cluster_.partition(other_).replica().status().term, term + 1);
 }
 
 TEST_F(FollowerReadTest, AFollowerThatAnswersAndFallsBehindGetsNoReaders) {

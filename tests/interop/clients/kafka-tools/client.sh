@@ -240,9 +240,10 @@ case "$1" in
     ;;
   tools-lacking)
     create 1
-    # The console consumer ends with 0 whatever happened.
-    (at_cluster kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer --topic "$TOPIC") >/dev/null 2>&1 || true
-    cat "$scratch/out" "$scratch/err" | says "share group"
+    # It prints the error at once, and then sits out its time.
+    (at_cluster kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer --topic "$TOPIC" \
+      --timeout-ms 15000) >/dev/null 2>&1 || true
+    cat "$scratch/out" "$scratch/err" | says "does not support the share group protocol"
     : >"$scratch/empty.properties"
     refused "does not support CREATE_DELEGATION_TOKEN" at_cluster kafka-delegation-tokens org.apache.kafka.tools.DelegationTokenCommand \
       --create --max-life-time-period -1 --command-config "$scratch/empty.properties"
