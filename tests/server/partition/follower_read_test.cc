@@ -78,6 +78,7 @@ TEST_F(FollowerReadTest, NoOffsetIsOutOfRange) {
 }
 
 TEST_F(FollowerReadTest, AReaderThatIsAMomentAheadIsWaitedFor) {
+  ASSERT_TRUE(AskToBeSent().ok());
   const Answer ahead = Begin(follower_, {.offset = 3, .follower_may_serve = true});
   cluster_.Produce(BatchOf({"c", "d"})).value();
   EXPECT_EQ(Await(ahead).value().batches.at(0).base_offset, 2);

@@ -43,11 +43,18 @@ struct Errors {
   std::set<Code> found;
 };
 
+/// Zero if there is no such topic.
+Uuid IdOf(const char* topic) {
+  const auto known = fuzz::InstantBroker().metadata()->FindTopic(topic);
+  return known != nullptr ? known->id : Uuid();
+}
+
 /// A request about partition 0 of a topic.
 template <class Request>
 Request About(const char* topic, Request request = {}) {
   request.topics.emplace_back().name = topic;
   request.topics.back().partitions.resize(1);
+  if constexpr (requires { Request::kTopicIdsSince; }) request.topics.back().id = IdOf(topic);
   return request;
 }
 
@@ -150,7 +157,7 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
   Expect(DeleteGroupsRequest{{"g"}}, {Group(Op::kDelete)});
   Expect(About("t", OffsetCommitRequest{"g"}), {Group(Op::kRead), Topic(Op::kRead)});
   Expect(About("t", OffsetDeleteRequest{"g"}), {Group(Op::kDelete), Topic(Op::kRead)});
-  const std::vector<OffsetFetchRequest::Topic> offsets = {{.name = "t", .partitions = {0}}};
+  const std::vector<OffsetFetchRequest::Topic> offsets = {{"t", {0}, id_}};
   Expect(OffsetFetchRequest{"g", offsets, {{.group_id = "g", .topics = offsets}}},
          {Group(Op::kDescribe), Topic(Op::kDescribe)});
 
@@ -159,6 +166,7 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
   Expect(ElectLeadersRequest(), {Cluster(Op::kAlter)}, 1);        // likewise
   Expect(About<AlterPartitionReassignmentsRequest>("t"), {Cluster(Op::kAlter)});
   Expect(ListPartitionReassignmentsRequest(), {Cluster(Op::kDescribe)});
+  Expect(DescribeQuorumRequest(), {Cluster(Op::kDescribe)});
   Expect(DescribeAclsRequest(), {Cluster(Op::kDescribe)});
   Expect(CreateAclsRequest{{WireAcl()}}, {Cluster(Op::kAlter)});
   Expect(DeleteAclsRequest{{WireAclFilter()}}, {Cluster(Op::kAlter)});
@@ -172,6 +180,7 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
 
   covered_.insert({ListGroupsRequest::kKey, ApiVersionsRequest::kKey, SaslHandshakeRequest::kKey,
                    SaslAuthenticateRequest::kKey, DescribeClusterRequest::kKey});  // refuse nobody
+  covered_.insert(ShareGroupHeartbeatRequest::kKey);  // refuses everybody
   for (const Api& api : Apis()) EXPECT_TRUE(covered_.contains(api.key)) << api.name;
 }
 

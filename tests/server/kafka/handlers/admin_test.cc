@@ -334,7 +334,7 @@ TEST_F(KafkaAdmin, TheClusterIsDescribed) {
   EXPECT_EQ(response.controller_id, 1);
   EXPECT_EQ(response.cluster_id, cluster_.metadata()->cluster_id.ToString());
   EXPECT_EQ(Ask(DescribeClusterRequest{.endpoint_type = 2}, 1).error_code,
-            Code::kUnsupportedEndpointType);
+            Code::kMismatchedEndpointType);
 }
 
 TEST_F(KafkaAdmin, TopicsAreDescribedPageByPage) {

@@ -236,7 +236,7 @@ TEST_F(KafkaTopics, ListingRefusesWhatItDoesNotKnow) {
   EXPECT_EQ(list("none", -1, 5), Code::kUnknownTopicOrPartition);
   EXPECT_EQ(list("t", -3, 6), Code::kUnsupportedVersion);
   EXPECT_EQ(list("t", -3, 7), Code::kNone);
-  EXPECT_EQ(list("t", -9, 7), Code::kInvalidRequest);
+  EXPECT_EQ(list("t", -9, 7), Code::kUnsupportedVersion);
   cluster_.CreateTopic("elsewhere", 1, NodeId(2));
   EXPECT_EQ(list("elsewhere", -1, 5), Code::kNotLeaderOrFollower);
 }
