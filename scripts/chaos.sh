@@ -2,7 +2,7 @@
 # Fault injection on real processes: starts a cluster in network namespaces, injects faults, and checks what its
 # clients saw, over gRPC and over Kafka's protocol.
 #
-#   scripts/chaos.sh [--faults WORD[,WORD...]] [--minutes M] [--nodes 3|5] [--seed N] [--workload WORD | --bank] ...
+#   scripts/chaos.sh [--faults WORD[,WORD...]] [--minutes M] [--nodes 3|5] [--seed N] [--workload WORD | --bank | --compact] ...
 #
 # All options: scripts/chaos.sh --help. Needs root on one Linux machine; touches nothing but what it creates itself:
 # namespaces, loop devices and files below build/chaos. docs/contributing.md says how to read the verdict.
@@ -12,5 +12,5 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 case " $* " in *" --help "* | *" -h "*) exec python3 "$ROOT/tests/chaos/chaos.py" --help ;; esac
 ((EUID == 0)) || die "chaos.sh creates network namespaces and mounts disks: run it as root."
-[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server chaos_client kafka_client busy_client bank_client check_history steady_timers
+[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server chaos_client kafka_client busy_client bank_client compact_client check_history steady_timers
 exec python3 "$ROOT/tests/chaos/chaos.py" "$@"

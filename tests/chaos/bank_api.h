@@ -1,4 +1,4 @@
-// What the bank workload needs of an API, so that the same tellers and clerks work through our
+// What the workloads of transactions need of an API, so that the same writers and readers use our
 // library and through librdkafka. Each writer and each reader belongs to one thread.
 #pragma once
 
@@ -23,7 +23,8 @@ enum class Fate : uint8_t { kCommitted, kAborted, kUnknown };
 class BankWriter {
  public:
   virtual ~BankWriter() = default;
-  virtual void Send(const std::string& topic, int32_t partition, const std::string& value) = 0;
+  virtual void Send(const std::string& topic, int32_t partition, std::optional<std::string> key,
+                    std::optional<std::string> value) = 0;
   /// Of the group of the API's readers.
   virtual void AddOffsets(const std::string& topic, const Offsets& offsets) = 0;
   /// Waits a while for the records to be in the log.
@@ -37,7 +38,8 @@ class BankWriter {
 struct SeenRecord {
   int32_t partition = 0;
   int64_t offset = 0;
-  std::string value;
+  std::string value;  // of a tombstone: empty
+  std::string key;
 };
 
 /// Reads the committed records of one topic.

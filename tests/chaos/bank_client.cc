@@ -95,7 +95,7 @@ class Desk {
         std::to_string(number_) + "." + std::to_string(entries_++) + "," + text;
     bank_.Note("write", topic, partition, value);
     ++bank_.counts.sent;
-    writer_->Send(topic, partition, value);
+    writer_->Send(topic, partition, std::nullopt, value);
   }
 
   Fate End() {

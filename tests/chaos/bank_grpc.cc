@@ -23,11 +23,12 @@ class Writer final : public BankWriter {
   explicit Writer(std::unique_ptr<client::TransactionalProducer> producer)
       : producer_(std::move(producer)) {}
 
-  void Send(const std::string& topic, int32_t partition, const std::string& value) override {
+  void Send(const std::string& topic, int32_t partition, std::optional<std::string> key,
+            std::optional<std::string> value) override {
     std::promise<void> settled;
     settled_.push_back(settled.get_future());
     producer_->Send(
-        topic, {.value = value},
+        topic, {.key = std::move(key), .value = std::move(value)},
         [settled = std::move(settled)](const Result<client::Delivery>&) mutable {
           settled.set_value();
         },
@@ -102,7 +103,8 @@ class Reader final : public BankReader {
       }
       if (polled->records.empty()) break;
       for (const Record& record : polled->records) {
-        seen.push_back({polled->where.partition, record.offset, record.value.value_or("")});
+        seen.push_back({polled->where.partition, record.offset, record.value.value_or(""),
+                        record.key.value_or("")});
       }
     }
     return seen;

@@ -25,6 +25,10 @@ bool Succeeded(const std::string& what, const KafkaError& error) {
   return error == nullptr;
 }
 
+std::string TextOf(const void* bytes, size_t size) {
+  return bytes == nullptr ? std::string() : std::string(static_cast<const char*>(bytes), size);
+}
+
 template <class Handle>
 std::unique_ptr<Handle> Create(const KafkaOptions& options, const Settings& settings) {
   std::string why;
@@ -39,12 +43,12 @@ class Writer final : public BankWriter {
   Writer(std::unique_ptr<RdKafka::Producer> producer, const RdKafka::ConsumerGroupMetadata& group)
       : producer_(std::move(producer)), group_(group) {}
 
-  void Send(const std::string& topic, int32_t partition, const std::string& value) override {
+  void Send(const std::string& topic, int32_t partition, std::optional<std::string> key,
+            std::optional<std::string> value) override {
     Begin();
-    std::string payload = value;
-    const RdKafka::ErrorCode error =
-        producer_->produce(topic, partition, RdKafka::Producer::RK_MSG_COPY, payload.data(),
-                           payload.size(), nullptr, 0, 0, nullptr);
+    const RdKafka::ErrorCode error = producer_->produce(
+        topic, partition, RdKafka::Producer::RK_MSG_COPY, value ? value->data() : nullptr,
+        value ? value->size() : 0, key ? key->data() : nullptr, key ? key->size() : 0, 0, nullptr);
     whole_ = whole_ && error == RdKafka::ERR_NO_ERROR;
   }
 
@@ -133,7 +137,8 @@ class Reader final : public BankReader {
       const std::unique_ptr<RdKafka::Message> message(consumer_->consume(seen.empty() ? 200 : 0));
       if (message->err() == RdKafka::ERR_NO_ERROR) {
         seen.push_back({message->partition(), message->offset(),
-                        std::string(static_cast<const char*>(message->payload()), message->len())});
+                        TextOf(message->payload(), message->len()),
+                        TextOf(message->key_pointer(), message->key_len())});
         positions_[message->partition()] = message->offset() + 1;
       } else if (message->err() == RdKafka::ERR__PARTITION_EOF) {
         int64_t& position = positions_[message->partition()];

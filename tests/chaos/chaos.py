@@ -9,6 +9,8 @@ that leave, die, stand still and come again; and busy, one producer without idem
 and whose records must stand in the order in which they were sent.
 With --bank there are transactions in their place: money moves among 10,000 accounts through both APIs, a third of the
 transactions is aborted, and every committed transfer must be there once.
+With --compact, transactions set and delete the keys of a compacted topic. Every reading and every copy is judged against a
+model, and there is one more class of faults: away, a node that is gone for longer than delete.retention.ms.
 """
 
 import argparse
@@ -24,10 +26,12 @@ import threading
 import time
 
 from tests.chaos import bank_check
+from tests.chaos import compact_check
+from tests.chaos import compact_copies
 from tests.chaos import copies
 from tests.chaos import faults
-from tests.chaos.faults import ALONE, FAULTS, OVERLAPPING, stands_alone
-from tests.chaos.lab import BIN, ROOT, WORKLOADS, Lab, LabError
+from tests.chaos.faults import ALONE, COMPACTION_FAULTS, FAULTS, OVERLAPPING, stands_alone
+from tests.chaos.lab import BIN, ROOT, TRANSACTIONAL, WORKLOADS, Lab, LabError
 from tests.chaos.timeline import picture
 
 LEAST_ACKED = 1000
@@ -35,6 +39,7 @@ FINISH_SECONDS = 300
 PEACE_SECONDS = 10  # of full load before the first fault
 AFTERMATH = 5.0  # seconds after a fault's end that still count as its own
 OVERLAP = 0.35   # how often a second fault strikes while the first one lasts
+JUDGES = {"bank": bank_check.judge, "compact": compact_check.judge}
 
 
 def say(text):
@@ -46,7 +51,7 @@ def parse_arguments(arguments):
         prog="chaos.sh", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
         epilog="Exit: 0 no anomaly, 1 an anomaly, a class of faults that was never injected, too few acknowledgements, "
                "or a cluster that did not come back, 2 wrong arguments.")
-    parser.add_argument("--faults", default=",".join(FAULTS), metavar="WORD[,WORD...]",
+    parser.add_argument("--faults", metavar="WORD[,WORD...]",
                         help="classes of faults, of: " + ", ".join(FAULTS) + " (default: all)")
     parser.add_argument("--minutes", type=float, default=5, help="how long faults strike, but each class once at least (default: 5)")
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
@@ -56,6 +61,8 @@ def parse_arguments(arguments):
     who = parser.add_mutually_exclusive_group()
     who.add_argument("--bank", action="store_const", dest="workload", const="bank", default="all",
                      help="the workload of transactions, in place of the others")
+    who.add_argument("--compact", action="store_const", dest="workload", const="compact",
+                     help="the workload of a compacted topic, in place of the others")
     who.add_argument("--workload", choices=(*WORKLOADS, "both", "all"), default="all",
                      help="who writes and reads meanwhile; both: grpc and kafka (default: all, each on a topic of its own)")
     parser.add_argument("--rate", type=float, default=300, help="records a second of grpc and of kafka (default: 300)")
@@ -63,15 +70,16 @@ def parse_arguments(arguments):
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build" / "chaos",
                         help="where logs, history and picture go (default: build/chaos); emptied first")
     options = parser.parse_args(arguments)
-    options.faults = options.faults.split(",")
+    known = [*FAULTS, *(COMPACTION_FAULTS if options.workload == "compact" else ())]
+    options.faults = known if options.faults is None else options.faults.split(",")
     options.workloads = {"all": tuple(WORKLOADS), "both": ("grpc", "kafka")}.get(options.workload, (options.workload,))
     if options.partitions is None:
         options.partitions = 12 if options.workload == "bank" else 6
     if options.workload == "bank" and options.partitions < 2:
         parser.error("--bank needs --partitions 2 or more")
     for word in options.faults:
-        if word not in FAULTS:
-            parser.error(f"{word!r} is not a class of faults; there are: {', '.join(FAULTS)}")
+        if word not in known:
+            parser.error(f"{word!r} is not a class of faults; there are: {', '.join(known)}")
     if options.minutes <= 0 or options.rate <= 0 or options.partitions < 1:
         parser.error("--minutes, --rate and --partitions must be above 0")
     if options.seed is None:
@@ -103,7 +111,7 @@ class Schedule:
         chance = faults.seeded(self.lab.seed, self.number)
         start = time.monotonic()
         try:
-            what = FAULTS[word](self.lab, chance)
+            what = (FAULTS | COMPACTION_FAULTS)[word](self.lab, chance)
         except (LabError, RuntimeError, OSError, subprocess.TimeoutExpired) as error:
             self.trouble.append(f"during {word}: {error}")
             return
@@ -222,10 +230,17 @@ def load_in_peace(workload):
     return []
 
 
+def compare_copies(lab):
+    """What went wrong. The copies of a compacted topic may differ, so they are judged with its history."""
+    if "compact" in lab.names:
+        return compact_copies.add_to_history(lab, lab.workloads[0].history)
+    return copies.differences(lab)
+
+
 def run(options):
     seconds = options.minutes * 60
     say(f"chaos: {options.nodes} nodes{' grown from one' if options.grown else ''}, {options.minutes:g} minutes of {','.join(options.faults)}, "
-        f"{'--bank' if options.workload == 'bank' else '--workload ' + options.workload}, --seed {options.seed}")
+        f"--{'' if options.workload in TRANSACTIONAL else 'workload '}{options.workload}, --seed {options.seed}")
     try:
         lab = Lab(options.dir, options.nodes, options.seed, options.faults, options.partitions, options.rate,
                   options.workloads, options.grown)
@@ -253,7 +268,7 @@ def run(options):
             say("comparing the copies of every partition ...")
             try:
                 lab.find_all_damage()
-                problems += copies.differences(lab)
+                problems += compare_copies(lab)
             except LabError as error:
                 problems.append(str(error))
         problems += lab.unexpected_ends()
@@ -268,7 +283,7 @@ def run(options):
     good = True
     told = [workload for workload in lab.workloads if workload.history]  # busy judges itself
     for workload in told:
-        well, findings = (bank_check.judge if workload.name == "bank" else judge)(workload.history)
+        well, findings = JUDGES.get(workload.name, judge)(workload.history)
         say(f"{workload.name}: {findings}")
         good = good and well
     folder = keep(options) if problems or not good else options.dir  # until this seed fails again

@@ -55,6 +55,11 @@ class PartsTest(unittest.TestCase):
         self.assertEqual((options.workloads, options.partitions), (("bank",), 12))
         self.assertEqual(chaos.parse_arguments([]).partitions, 6)
 
+    def test_only_a_compacted_topic_has_a_node_that_is_away(self):
+        options = chaos.parse_arguments(["--compact"])
+        self.assertEqual((options.workloads, options.faults), (("compact",), [*chaos.FAULTS, "away"]))
+        self.assertTrue(chaos.stands_alone("away", 5))
+
     def test_a_cluster_grows_only_where_that_is_asked_for(self):
         self.assertFalse(chaos.parse_arguments([]).grown)
         self.assertTrue(chaos.parse_arguments(["--grown"]).grown)

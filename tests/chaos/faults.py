@@ -10,6 +10,8 @@ import signal
 import subprocess
 import time
 
+from tests.chaos import compact_check
+from tests.chaos import copies
 from tests.chaos.lab import REPLICAS, LabError, retry
 from tests.chaos.network import CLIENTS, Network
 
@@ -360,6 +362,36 @@ def out_and_in(lab, chance):
         return f"node {number} out of every group and in again"
 
 
+def compaction_of(lab, number):
+    """How far compaction is, in those partitions of the compacted topic that have a replica on the node."""
+    described = json.loads(lab.run_command("topic", "describe", compact_check.TOPIC, "-o", "json").stdout)["partitions"]
+    mine = [one for one in described if number in one["desired_replicas"]]
+    if any("compaction" not in one for one in mine):
+        raise LabError(f"a partition of {compact_check.TOPIC} has no leader")
+    return {one["partition"]: one["compaction"] for one in mine}
+
+
+def away(lab, chance):
+    """A node misses deletions for far longer than their tombstones must stay, comes back, and leads at once."""
+    lab.wait_whole()
+    with claim(lab, chance) as numbers:
+        if not numbers:
+            return None
+        number = numbers[0]
+        lab.kill(number)
+        before = retry(lambda: compaction_of(lab, number))
+        hold(chance, 5 * compact_check.RETENTION_SECONDS, 8 * compact_check.RETENTION_SECONDS)
+        for partition, now in retry(lambda: compaction_of(lab, number)).items():
+            if now["delete_horizon"] > before[partition]["clean_point"]:
+                raise LabError(f"tombstones of partition {partition} go although node {number} is away: {now}")
+        lab.start(number)
+        for partition in before:
+            replicas = copies.describe(lab, compact_check.TOPIC, partition)["desired_replicas"]
+            retry(lambda partition=partition, replicas=replicas: copies.let_lead(
+                lab, compact_check.TOPIC, partition, number, replicas))
+        return f"node {number} away beyond delete.retention.ms, then leading"
+
+
 FAULTS = {
     "kill": kill,
     "pause": pause,
@@ -377,6 +409,8 @@ FAULTS = {
     "rolling": rolling,
 }
 
+COMPACTION_FAULTS = {"away": away}  # only with a compacted topic
+
 # These may strike while another fault is under way.
 OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership")
 # ... but beside these nothing else, for then the cluster must be able to become whole.
@@ -385,7 +419,7 @@ ALONE = ("corrupt", "rot", "empty-disk", "rolling")
 
 def stands_alone(word, nodes):
     """Where every node has every replica a change of members takes a node away."""
-    return word in ALONE or (word == "membership" and nodes == REPLICAS)
+    return word in ALONE or word in COMPACTION_FAULTS or (word == "membership" and nodes == REPLICAS)
 
 
 def seeded(seed, number):

@@ -15,12 +15,14 @@ import time
 from tests.fixture import local_cluster
 from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
 from tests.chaos import bank_check
+from tests.chaos import compact_check
 from tests.chaos.disk import Disk
 from tests.chaos.network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
 
 NAMESPACES = "jangada-lab"  # then the lab's process id
 REPLICAS = 3
 WORKLOADS = {"grpc": "chaos", "kafka": "chaos-kafka", "busy": "chaos-busy"}  # each with a topic of its own
+TRANSACTIONAL = {"bank": bank_check.TOPICS, "compact": (compact_check.TOPIC,)}  # each of these runs alone
 BUSY_DISK_BYTES = 8 << 30  # what is deleted gives its room back late
 GROUPS_TOPIC = "__consumer_offsets"
 FAKETIME = pathlib.Path("/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1")
@@ -184,8 +186,10 @@ class Lab:
             self.wait_serving(number)
         # A node serves before it has heard of every other one.
         for topic in self.topics:
-            retry(lambda topic=topic: self.run_command("topic", "create", topic, "--partitions", str(self.partitions),
-                                                       "--replicas", str(min(REPLICAS, len(first)))))
+            settings = [f"--config={one}" for one in compact_check.SETTINGS if topic == compact_check.TOPIC]
+            retry(lambda topic=topic, settings=settings: self.run_command(
+                "topic", "create", topic, "--partitions", str(self.partitions),
+                "--replicas", str(min(REPLICAS, len(first))), *settings))
         for name in self.names:
             self.workloads.append(self._start_workload(name))
         if self.grown:
@@ -215,12 +219,12 @@ class Lab:
         return {topic["topic"]: topic["partitions"] for topic in listed["topics"]}
 
     def _start_workload(self, name):
-        if name == "bank":
-            history = self.folder / "history-bank.txt"
-            return Workload(name, [*self.network.inside(CLIENTS), BIN / "bank_client", "--grpc", self.addresses(),
+        if name in TRANSACTIONAL:
+            history = self.folder / f"history-{name}.txt"
+            return Workload(name, [*self.network.inside(CLIENTS), BIN / f"{name}_client", "--grpc", self.addresses(),
                                    "--kafka", self.addresses(9092), "--partitions", str(self.partitions),
                                    "--history", history, "--rate", str(self.rate), "--seed", str(self.seed)],
-                            history, self.folder / "workload-bank.errors")
+                            history, self.folder / f"workload-{name}.errors")
         if name == "busy":
             return Workload(name, [*self.network.inside(CLIENTS), BIN / "busy_client", "-b", self.addresses(9092),
                                    "--topic", WORKLOADS[name], "--partitions", str(self.partitions)],
@@ -249,7 +253,7 @@ class Lab:
 
     @property
     def topics(self):
-        return [topic for name in self.names for topic in (bank_check.TOPICS if name == "bank" else [WORKLOADS[name]])]
+        return [topic for name in self.names for topic in TRANSACTIONAL.get(name) or [WORKLOADS[name]]]
 
     def acked(self):
         return sum(workload.acked() for workload in self.workloads)
