@@ -17,7 +17,7 @@ bool Nemesis::SendAway(const Fault& fault, Random random) {
   if (topic == nullptr) return false;
   const server::PartitionInfo& partition = topic->partitions[static_cast<size_t>(where.partition)];
   const NodeId victim = OneOf(partition.replicas, random);
-  if (partition.replicas.size() < 3 || !cluster_.node(victim).IsUp()) return false;
+  if (partition.replicas.size() < 3 || cluster_.Up() != cluster_.ids()) return false;
   cluster_.node(victim).Crash(random.Chance(1, 2));
   StartLater(fault, victim);
 

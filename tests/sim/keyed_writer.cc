@@ -13,7 +13,6 @@ using server::ProducerIdentity;
 constexpr int64_t kRetryUs = 100'000;
 /// Long enough for a pass, and often for a restart.
 constexpr int64_t kLingerUs = 3'000'000;
-constexpr uint64_t kCodecs = 5;
 constexpr uint64_t kLongestPadding = 150;
 
 bool IsPassing(const Error& error) {
@@ -105,8 +104,8 @@ void KeyedWriter::MakeBatch() {
   server::ProduceRequest& request = batch_.request;
   request.where = OneOf(plan_.Partitions(), random_);
   request.timeout_us = context_.swarm.transactions.call_timeout_us;
-  const uint64_t codec = random_.Chance(2, 3) ? 0 : random_.Below(kCodecs);
-  storage::BatchBuilder builder(static_cast<Compression>(codec));
+  const std::vector codecs = {Compression::kGzip, Compression::kLz4, Compression::kZstd};
+  storage::BatchBuilder builder(random_.Chance(2, 3) ? Compression::kNone : OneOf(codecs, random_));
   if (identity_) {
     builder.SetProducer(identity_->producer_id, identity_->epoch, sequences_[request.where]);
   }

@@ -455,7 +455,7 @@ bool Nemesis::Damage(const Fault& fault, NodeId victim, Random random) {
       if (random.Chance(1, 2) && ScatterRot(cluster_, Random(random.Next()))) return true;
       const std::vector<GroupId> groups = cluster_.checker().Groups();
       if (groups.empty()) return false;
-      const GroupId group = OneOf(groups, random);
+      const GroupId group = GroupToStrike(cluster_, groups, random);
       const raft::IndexRange held = cluster_.checker().Held(victim, group);
       if (held.empty()) return false;
       const raft::Index index = random.Between(held.first, held.last);

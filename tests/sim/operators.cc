@@ -42,7 +42,7 @@ bool Nemesis::StrikePartition(FaultKind kind, Random random) {
     return metadata->FindTopicOfGroup(one)->deleted_at_ms.has_value();
   });
   if (groups.empty()) return false;
-  const GroupId group = OneOf(groups, random);
+  const GroupId group = GroupToStrike(cluster_, groups, random);
   const server::TopicPartition where{metadata->FindTopicOfGroup(group)->name,
                                      metadata->FindGroup(group)->partition};
   const std::optional<NodeId> leader = cluster_.LeaderOf(group);

@@ -64,7 +64,10 @@ void RaftChecker::Observe(Watched& watched, GroupId group) {
     if (installed) CountKeptSuffix(replica, status);
     if (installed && on_installed_) on_installed_(group);
   }
-  if (counters.checkpoints_written > replica.checkpoints && replica.repairing && status.repairing) {
+  // Cleaned entries come with the sender's state, which is written first.
+  const bool is_own = counters.checkpoints_written > replica.checkpoints &&
+                      real->machine().clean_points().clean_point == 0;
+  if (is_own && replica.repairing && status.repairing) {
     Fail("checkpoint", watched.node->id(), group, "wrote a checkpoint while it was refilled");
   }
   replica.checkpoints = counters.checkpoints_written;

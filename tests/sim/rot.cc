@@ -9,12 +9,20 @@
 
 namespace jangada::sim {
 
+GroupId GroupToStrike(Cluster& cluster, const std::vector<GroupId>& groups, Random& random) {
+  const auto is_cleaned = [&](GroupId one) {
+    return cluster.checker().PointsOf(one).clean_point > 0;
+  };
+  const auto cleaned = std::ranges::find_if(groups, is_cleaned);
+  return cleaned != groups.end() && random.Chance(2, 3) ? *cleaned : OneOf(groups, random);
+}
+
 bool ScatterRot(Cluster& cluster, Random random) {
   const RaftChecker& checker = cluster.checker();
   const std::vector<GroupId> groups = checker.Groups();
   const auto is_damaged = [&checker](NodeId id) { return checker.IsDamaged(id); };
   if (groups.empty() || std::ranges::any_of(cluster.ids(), is_damaged)) return false;
-  const GroupId group = OneOf(groups, random);
+  const GroupId group = GroupToStrike(cluster, groups, random);
   const auto voters = cluster.VotersOf(group);
   if (!voters || voters->size() < 3) return false;
   raft::IndexRange common{1, checker.committed(group)};

@@ -3,12 +3,17 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "base/ids.h"
 #include "base/random.h"
 
 namespace jangada::sim {
 
 class Cluster;
+
+/// One of `groups`, with a liking for one that is compacted. REQUIRES: there are some.
+GroupId GroupToStrike(Cluster& cluster, const std::vector<GroupId>& groups, Random& random);
 
 /// Damages committed entries of one group on all its voters, the leader too. Each entry keeps a
 /// sound copy, and no log loses its end. False: no group can bear that now.

@@ -239,6 +239,7 @@ void ChooseGroups(Random random, bool faults, Swarm* swarm) {
   if (random.Chance(1, 2)) return;
   swarm->group_protocols = random.Chance(1, 2) ? GroupProtocols::kConsumer : GroupProtocols::kMixed;
   swarm->group_members = std::max(swarm->group_members, 2);
+  swarm->mishap_every_us /= 2;
 }
 
 /// For coordinators (Nemesis::AmbushLeader); each lasts until another one is elected.
@@ -303,6 +304,24 @@ TopicPlan ChooseCompactedTopic(Random& random, int nodes) {
   return topic;
 }
 
+/// Under many faults too little is written, and tombstones never go: most worlds have fewer.
+void AddCompactionFaults(Random& random, Swarm* swarm) {
+  using Kind = FaultKind;
+  std::vector<Fault>& faults = swarm->faults;
+  if (random.Chance(3, 4)) std::erase_if(faults, [&](const Fault&) { return random.Chance(4, 5); });
+  for (int64_t at_us = kSecond; at_us < swarm->safety_us; at_us += 2 * kSecond) {
+    for (const Kind kind : {Kind::kAbsence, Kind::kWallJump, Kind::kRot, Kind::kLoseTail,
+                            Kind::kMove, Kind::kTransfer}) {
+      if (!random.Chance(1, 4)) continue;
+      const int64_t for_us =
+          LogUniform(random, kSecond / 2, kSecond) * (kind == Kind::kAbsence ? 6 : 1);
+      faults.push_back(
+          {0, at_us + LogUniform(random, kMs, 2 * kSecond), kind, for_us, random.Next()});
+    }
+  }
+  for (size_t i = 0; i < faults.size(); ++i) faults[i].id = static_cast<int>(i) + 1;
+}
+
 /// A compacted topic, in a quarter of the worlds. From a stream of its own.
 void ChooseCompaction(Random random, bool faults, Swarm* swarm) {
   if (!random.Chance(1, 4)) return;
@@ -326,15 +345,7 @@ void ChooseCompaction(Random random, bool faults, Swarm* swarm) {
     swarm->config.transactions.partitions = 1;
     swarm->base.max_recent_aborts = random.Chance(1, 2) ? 64 : random.Below(3);
   }
-  const auto add = [&](FaultKind kind, int64_t at_us, int64_t for_us) {
-    const int id = static_cast<int>(swarm->faults.size()) + 1;
-    swarm->faults.push_back({id, at_us, kind, for_us, random.Next()});
-  };
-  for (int64_t at_us = 2 * kSecond; faults && at_us < swarm->safety_us; at_us += 12 * kSecond) {
-    if (random.Chance(2, 3))
-      add(FaultKind::kAbsence, at_us, LogUniform(random, 3 * kSecond, 9 * kSecond));
-    if (random.Chance(1, 2)) add(FaultKind::kWallJump, at_us + kSecond, 0);
-  }
+  if (faults) AddCompactionFaults(random, swarm);
 }
 
 /// Most clusters are bootstrapped by all their nodes; others grow, or lose the nodes that
