@@ -27,6 +27,9 @@ func share() {
 	}
 	options := []kgo.Opt{kgo.ConsumerGroup(topic + "-group"), kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)),
+		// A member with nothing to commit dials a dead coordinator until its metadata drops that node.
+		kgo.MetadataMaxAge(5 * time.Second),
 		kgo.OnPartitionsAssigned(noteEach("assigned")), kgo.OnPartitionsLost(noteEach("lost")),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, reader *kgo.Client, gone map[string][]int32) {
 			commit(reader)
