@@ -5,6 +5,7 @@
 #
 #   --against kafka   Apache Kafka 4.4.0 from Maven Central, three nodes each, on the disk and on a memory disk;
 #                     prints one table of ratios, aims and verdicts (--against kafka --help)
+#   --only everyday   in place of that table, one of the loads that services bring: small requests, many clients, Java
 #
 # Installs what that needs beside scripts/setup.sh (Java 17, Maven), where it is missing. Takes about a quarter of an
 # hour, 13 GB on each disk, which it frees again, and an otherwise idle machine.
@@ -25,5 +26,5 @@ for word in "$@"; do
 done
 
 "$ROOT/scripts/setup.sh" --kafka
-[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada-server kafka_load store_bench
+[[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release jangada jangada-server kafka_load store_bench
 exec python3 "$ROOT/tests/bench/against_kafka.py" "$@"

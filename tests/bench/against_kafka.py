@@ -22,6 +22,7 @@ from collections.abc import Callable
 from tests.bench import comparison_table, rival_kafka
 from tests.bench.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
 from tests.bench.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
+from tests.bench.everyday_loads import EverydayLoads
 from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, free_offset
 
@@ -109,6 +110,21 @@ class Comparison:
             self.step(f"{KAFKA}: transactions", measure, KAFKA, rival_kafka.Kafka([folder], offset, jars, logs), "disk",
                       folder)
 
+    def everyday(self, jars: pathlib.Path | None) -> None:
+        def measure(name: str, system: rival_kafka.Jangada | rival_kafka.Kafka) -> None:
+            with system:
+                loads = EverydayLoads(system, self.figures[name], self.options)
+                loads.start({})
+                for title, action in loads.steps().items():
+                    self.step(f"{name}: {title}", action)
+
+        offset, logs = self.options.offset, self.options.dir
+        for name, programs in ((OURS, BIN), (RELEASED, self.options.released)):
+            if programs:
+                self.step(name, measure, name, rival_kafka.Jangada(self.disk / name, offset, programs.resolve(), logs))
+        if jars:
+            self.step(KAFKA, measure, KAFKA, rival_kafka.Kafka([self.disk / KAFKA], offset, jars, logs))
+
     def disk_speed(self) -> None:
         piece = 8 << 20
         seconds = statistics.mean(sync_times(self.disk, piece, self.options.seconds))
@@ -128,7 +144,7 @@ class Comparison:
 
     def measure(self, jars: pathlib.Path | None) -> None:
         if self.options.only:
-            self.transactions_alone(jars)
+            {"transactions": self.transactions_alone, "everyday": self.everyday}[self.options.only](jars)
             return
         self.step("a plain fdatasync", self.sync_time)
         self.step(OURS, self.jangada, OURS, BIN)
@@ -143,9 +159,10 @@ class Comparison:
         options, figures = self.options, self.figures
         (options.dir / "figures.json").write_text(json.dumps(figures, indent=1) + "\n")
         print(f"\nJangada {harness.commit()} against Kafka {rival_kafka.VERSION}: three nodes, 3 replicas, records of "
-              f"1 KiB; medians of {options.rounds} times {options.seconds:g} s.")
+              f"1 KiB unless named; medians of {options.rounds} times {options.seconds:g} s.")
         if options.only:
-            print("", comparison_table.table(figures, comparison_table.TRANSACTION_ROWS), "", sep="\n")
+            alone = comparison_table.EVERYDAY_ROWS if options.only == "everyday" else comparison_table.TRANSACTION_ROWS
+            print("", comparison_table.table(figures, alone), "", sep="\n")
         else:
             print(f"The disk alone writes {comparison_table.shown(figures, PLAIN, 'disk speed')} MB/s.\n")
             rows = comparison_table.ROWS + (comparison_table.EXTRA_ROWS if options.extras else [])
@@ -171,7 +188,8 @@ def parse_options() -> argparse.Namespace:
     add("--warmup-gb", type=int, default=30, help="the most that Kafka is warmed up with (%(default)s)")
     add("--warmup-seconds", type=float, default=300, help="the longest that Kafka is warmed up (%(default)s)")
     add("--without-kafka", action="store_true", help="measure Jangada only")
-    add("--only", choices=["transactions"], help="measure these rows alone")
+    add("--only", choices=["transactions", "everyday"],
+        help="the rows of transactions alone; or in place of all rows those of everyday loads, with default retention")
     add("--extras", action="store_true", help="also failover, start and idle processor")
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
@@ -180,8 +198,8 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.rounds < 1 or options.seconds <= 0 or options.space_gb <= 0:
         parser.error("--rounds, --seconds and --space-gb must be above 0")
-    if options.only and (options.released or options.extras):
-        parser.error("--only goes with neither --released nor --extras")
+    if (options.only and options.extras) or (options.only == "transactions" and options.released):
+        parser.error("--only does not go with --extras, and --only transactions not with --released")
     if options.released and not (options.released / "jangada-server").is_file():
         parser.error(f"{options.released} has no jangada-server; give --released the folder of the programs")
     options.dir = options.dir.resolve()
@@ -208,7 +226,7 @@ def handle_ends(handler: Callable[..., None] | signal.Handlers) -> None:
 
 def main() -> int:
     options = parse_options()
-    jars = None if options.without_kafka else rival_kafka.fetch(options.dir)
+    jars = options.jars = None if options.without_kafka else rival_kafka.fetch(options.dir)
     handle_ends(interrupt)
     with contextlib.ExitStack() as stack:
         disk, memory = (pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="jangada-", dir=folder)))

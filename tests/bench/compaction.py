@@ -107,15 +107,16 @@ def clean_with_kafka(kafka: rival_kafka.Kafka, topic: str, path: pathlib.Path, u
     connection = ("--bootstrap-server", kafka.bootstrap(), "--topic", topic)
     kafka.tool(TOOLS + "TopicCommand", *connection, "--create", "--replica-assignment", "1")
     produce(kafka.bootstrap(), topic, path)
-    kafka.tool("kafka.admin.ConfigCommand", *connection, "--alter", "--add-config", "segment.ms=1000")
-    subprocess.run(["kcat", "-b", kafka.bootstrap(), "-t", topic, "-P", "-K:"], input=f"{ROLL}:0\n", text=True, check=True)
+    change = ("kafka.admin.ConfigCommand", *connection, "--alter", "--add-config")
+    kafka.tool(*change, "segment.ms=1000")
+    subprocess.run(["kcat", "-b", kafka.bootstrap(), "-t", topic, "-P", "-K:"], input=f"{ROLL}:0\n", text=True,
+                   check=True)
     pid = kafka.pids()[0]
     thread = next(task / "stat" for task in pathlib.Path(f"/proc/{pid}/task").iterdir()
                   if (task / "comm").read_text().startswith("kafka-log-clean"))
     idle = processor_seconds(thread)
     checkpoint = kafka.disks[0] / "data-1" / "cleaner-offset-checkpoint"
-    alter = threading.Thread(target=kafka.tool, args=("kafka.admin.ConfigCommand", *connection, "--alter", "--add-config",
-                                                      "cleanup.policy=compact,min.cleanable.dirty.ratio=0"))
+    alter = threading.Thread(target=kafka.tool, args=(*change, "cleanup.policy=compact,min.cleanable.dirty.ratio=0"))
     alter.start()
     wait_until(lambda: processor_seconds(thread) > idle + 0.03, 120, "Kafka's cleaner")
     cost = cost_of(pid, lambda: wait_until(lambda: f"{topic} 0 {updates}\n" in checkpoint.read_text(), PATIENCE,
@@ -126,7 +127,7 @@ def clean_with_kafka(kafka: rival_kafka.Kafka, topic: str, path: pathlib.Path, u
 
 def report(name: str, keys: int, cost: Cost, right: bool) -> bool:
     print(f"{name:8} {keys:>9} keys   {cost.seconds:6.1f} s   processor {cost.processor_seconds:6.2f} s   "
-          f"memory +{cost.memory_mib:4.0f} MiB   {'the last values are left' if right else 'WRONG RECORDS'}", flush=True)
+          f"memory +{cost.memory_mib:4.0f} MiB   {'last values left' if right else 'WRONG RECORDS'}", flush=True)
     return right
 
 

@@ -106,7 +106,7 @@ class Loads:
         for topic in disks:
             syncs = ("--config", "flush.messages", 1) if topic == "synced" else ()
             self.create(topic, PARTITIONS, *(() if topic == "read" else RETENTION), *syncs)
-        if isinstance(self.system, Kafka):
+        if isinstance(self.system, Kafka) and disks:
             self.system.place(disks, {topic: self.run("leaders", topic) for topic in disks})
 
     def flood(self, topic: str, *words: object) -> tuple[float, float]:

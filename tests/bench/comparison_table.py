@@ -54,6 +54,38 @@ ROWS = [
     Row("memory of a node with 1,000 partitions, after the load, MiB", "memory", KAFKA, 0.15),
     *TRANSACTION_ROWS,
 ]
+
+
+def against_kafka(title: str, load: str, speed: float | None = None, cpu: float | None = None) -> list[Row]:
+    return [Row(f"{title}, MB/s", f"{load} speed", KAFKA, speed, more_is_better=True),
+            Row("the same, processor, s/GB", f"{load} cpu", KAFKA, cpu)]
+
+
+def with_latency(title: str, load: str, cpu: float | None = None) -> list[Row]:
+    return [Row(f"{title}, p99, ms", f"{load} p99", KAFKA),
+            Row("the same, processor, µs a record", f"{load} cpu", KAFKA, cpu)]
+
+
+EVERYDAY_ROWS = [
+    Row("a lone record (200 a second), wake-ups", "lone wake-ups", RELEASED, 0.5),
+    Row("the same, processor, µs", "lone cpu", RELEASED, 0.5),
+    Row("the same, against Kafka", "lone cpu", KAFKA),
+    Row("gRPC, six producers that wait for each record, requests/s", "grpc-1 requests", RELEASED, 2.5,
+        more_is_better=True),
+    Row("the same, for each batch of 16 KB", "grpc-16 requests", RELEASED, more_is_better=True),
+    Row("gRPC, batches of 250 KB, requests/s", "grpc-250 requests", RELEASED, more_is_better=True),
+    Row("the same, processor, against our Kafka port, s/GB", "grpc-250 cpu", OURS, 1, their_figure="large cpu"),
+    *against_kafka("1 KiB in batches of 128 KiB", "large", 3, 0.25),
+    *against_kafka("Java's producer as it comes", "java", 2, 0.3),
+    *against_kafka("100 bytes, 1,000 keys, idempotent", "keyed", cpu=0.4),
+    *against_kafka("text of 300 bytes, lz4", "lz4"),
+    *against_kafka("text of 300 bytes, zstd", "zstd"),
+    *against_kafka("1,000 partitions, keyed", "many"),
+    *against_kafka("four readers from the start", "readers", cpu=0.6),
+    *with_latency("200 records/s to a consumer", "through-200"),
+    *with_latency("2,000 records/s to a consumer", "through-2000"),
+    *with_latency("40 producers of 50 records/s", "slow", 0.4),
+]
 EXTRA_ROWS = [
     Row("kill -9 of a leader to the next acknowledgement, ms", "failover", KAFKA, 0.2),
     Row("start to the first acknowledgement, ms", "start", KAFKA, 0.1),
@@ -71,7 +103,8 @@ def divide(a: float | None, b: float | None) -> float | None:
 
 
 def ratio_of(figures: Figures, row: Row, system: str = OURS) -> float | None:
-    return divide(median(figures, system, row.figure), median(figures, row.against, row.their_figure or row.figure))
+    against = system if row.against == OURS else row.against
+    return divide(median(figures, system, row.figure), median(figures, against, row.their_figure or row.figure))
 
 
 def shown(figures: Figures, system: str, figure: str) -> str:

@@ -7,6 +7,7 @@
 //             sent, whether or not the generator was late); SIGUSR1 ends it early. In a closed
 //             loop also in transactions
 //   consume   everything of a topic from its beginning, by assignment
+//   follow    new records for some seconds, and how long stamped ones took from their producer
 //
 // Exit: 0 everything was acknowledged or read, 1 not, 2 wrong arguments.
 #include <librdkafka/rdkafkacpp.h>
@@ -26,8 +27,8 @@
 #include <thread>
 #include <vector>
 
-#include "base/random.h"
 #include "tests/bench/kafka_topic.h"
+#include "tests/bench/payloads.h"
 
 namespace {
 
@@ -93,6 +94,10 @@ struct ProduceOptions {
   size_t in_flight_bytes = 32 << 20;
   int32_t round_robin = 0;  // records go to so many partitions in turn; 0: librdkafka chooses
   bool idempotent = false;
+  bool text = false;
+  std::string compression = "none";
+  int64_t keys = 0;      // records have one of so many keys in turn; 0: none
+  bool stamped = false;  // a record's key is the moment at which it was due
   /// A transaction is committed when it is so old; 0: after one record; below 0: there are none.
   double commit_ms = -1;
 
@@ -165,32 +170,14 @@ class Deliveries final : public RdKafka::DeliveryReportCb {
   Json pauses_ = Json::array();
 };
 
-/// Random bytes, so that no compression helps anybody; every record is a slice of them.
-class Payloads {
- public:
-  explicit Payloads(size_t record_bytes) : record_bytes_(record_bytes) {
-    jangada::Random random(20261126);
-    bytes_.resize(record_bytes + (1 << 20));
-    for (char& byte : bytes_) byte = static_cast<char>(random.Below(256));
-  }
-  char* Next() {
-    at_ = (at_ + 4099) % (bytes_.size() - record_bytes_);
-    return bytes_.data() + at_;
-  }
-
- private:
-  const size_t record_bytes_;
-  std::string bytes_;
-  size_t at_ = 0;
-};
-
 class Load {
  public:
   explicit Load(const ProduceOptions& options)
-      : options_(options), payloads_(options.record_bytes) {
+      : options_(options), payloads_(options.record_bytes, options.text) {
     const auto conf = ConfOf(
         {{"bootstrap.servers", options.bootstrap},
          {"acks", "all"},
+         {"compression.type", options.compression},
          {"log_level", "2"},
          {"reconnect.backoff.ms", "20"},
          {"reconnect.backoff.max.ms", "100"},
@@ -293,11 +280,15 @@ class Load {
 
   void Send(int64_t due_us) {
     if (options_.round_robin > 0) partition_ = (partition_ + 1) % options_.round_robin;
+    std::string key;
+    if (options_.keys > 0) key = std::to_string(key_ = (key_ + 1) % options_.keys);
+    if (options_.stamped) key = std::to_string(due_us);
     // Not copied, for the generator shares the processor with what it measures.
     const auto produce = [&] {
       return producer_->produce(options_.topic, partition_,
                                 options_.transactional() ? 0 : RdKafka::Producer::RK_MSG_BLOCK,
-                                payloads_.Next(), options_.record_bytes, nullptr, 0, 0,
+                                payloads_.Next(), options_.record_bytes,
+                                key.empty() ? nullptr : key.data(), key.size(), 0,
                                 reinterpret_cast<void*>(due_us));
     };
     RdKafka::ErrorCode error = produce();
@@ -307,6 +298,7 @@ class Load {
 
   const ProduceOptions options_;
   int32_t partition_ = RdKafka::Topic::PARTITION_UA;
+  int64_t key_ = 0;
   int64_t transactions_ = 0;  // that are committed
   Payloads payloads_;
   Deliveries deliveries_;
@@ -315,18 +307,23 @@ class Load {
 
 // ---- consume ----
 
-/// Reads all partitions from their beginnings to the ends that they had when it began.
-int Consume(const std::string& bootstrap, const std::string& topic) {
-  const auto conf = ConfOf({{"bootstrap.servers", bootstrap},
-                            {"group.id", "kafka_load"},
-                            {"enable.auto.commit", "false"},
-                            {"enable.partition.eof", "true"},
-                            // By default librdkafka waits half a second at a partition's end, and
-                            // up to a second whenever its queue is full.
-                            {"fetch.wait.max.ms", "10"},
-                            {"queued.min.messages", "10000000"},
-                            {"queued.max.messages.kbytes", "2000000"},
-                            {"fetch.message.max.bytes", "1048576"}});
+struct Reader {
+  std::unique_ptr<RdKafka::KafkaConsumer> consumer;
+  int32_t partitions = 0;
+};
+
+Reader ReadFrom(const std::string& bootstrap, const std::string& topic, int64_t offset) {
+  const auto conf =
+      ConfOf({{"bootstrap.servers", bootstrap},
+              {"group.id", "kafka_load"},
+              {"enable.auto.commit", "false"},
+              {"enable.partition.eof", "true"},
+              // By default librdkafka waits half a second at a partition's end, and
+              // up to a second whenever its queue is full.
+              {"fetch.wait.max.ms", offset == RdKafka::Topic::OFFSET_END ? "500" : "10"},
+              {"queued.min.messages", "10000000"},
+              {"queued.max.messages.kbytes", "2000000"},
+              {"fetch.message.max.bytes", "1048576"}});
   std::string error;
   std::unique_ptr<RdKafka::KafkaConsumer> consumer(
       RdKafka::KafkaConsumer::create(conf.get(), error));
@@ -335,13 +332,34 @@ int Consume(const std::string& bootstrap, const std::string& topic) {
   if (partitions == 0) GiveUp("there is no topic " + topic);
   std::vector<RdKafka::TopicPartition*> all;
   for (int32_t partition = 0; partition < partitions; ++partition) {
-    all.push_back(
-        RdKafka::TopicPartition::create(topic, partition, RdKafka::Topic::OFFSET_BEGINNING));
+    all.push_back(RdKafka::TopicPartition::create(topic, partition, offset));
   }
-  const double cpu_before = OwnCpuSeconds();
-  int64_t began_us = 0;  // with the first record: connecting is not consuming
   consumer->assign(all);
   RdKafka::TopicPartition::destroy(all);
+  return {std::move(consumer), partitions};
+}
+
+int Follow(const std::string& bootstrap, const std::string& topic, double seconds) {
+  const Reader reader = ReadFrom(bootstrap, topic, RdKafka::Topic::OFFSET_END);
+  std::vector<uint32_t> took_us;
+  for (const int64_t end_us = NowUs() + static_cast<int64_t>(seconds * 1e6); NowUs() < end_us;) {
+    const std::unique_ptr<RdKafka::Message> message(reader.consumer->consume(100));
+    if (message->err() != RdKafka::ERR_NO_ERROR || message->key() == nullptr) continue;
+    took_us.push_back(static_cast<uint32_t>(NowUs() - std::stoll(*message->key())));
+  }
+  std::sort(took_us.begin(), took_us.end());
+  const Json report = {{"p50_ms", PercentileMs(took_us, 0.5)},
+                       {"p99_ms", PercentileMs(took_us, 0.99)}};
+  std::printf("%s\n", report.dump().c_str());
+  reader.consumer->close();
+  return took_us.empty() ? 1 : 0;
+}
+
+/// Reads all partitions from their beginnings to the ends that they had when it began.
+int Consume(const std::string& bootstrap, const std::string& topic) {
+  const auto [consumer, partitions] = ReadFrom(bootstrap, topic, RdKafka::Topic::OFFSET_BEGINNING);
+  const double cpu_before = OwnCpuSeconds();
+  int64_t began_us = 0;  // with the first record: connecting is not consuming
   int64_t records = 0, bytes = 0;
   for (int32_t ended = 0; ended < partitions;) {
     const std::unique_ptr<RdKafka::Message> message(consumer->consume(30'000));
@@ -396,11 +414,17 @@ int main(int argc, char** argv) {
   produce->add_option("--round-robin", options.round_robin,
                       "over so many partitions, and list their pauses");
   produce->add_flag("--idempotent", options.idempotent);
+  produce->add_flag("--text", options.text, "like a log, in place of random bytes");
+  produce->add_option("--compression", options.compression);
+  produce->add_option("--keys", options.keys, "records have one of so many keys");
+  produce->add_flag("--stamped", options.stamped, "for `follow`")->excludes("--keys");
   produce->add_option("--commit-ms", options.commit_ms, "in transactions; 0: of one record each")
       ->check(CLI::NonNegativeNumber)
       ->excludes("--rate");
   CLI::App* leaders = add("leaders", "Prints the node that leads each partition, -1 for none");
   CLI::App* consume = add("consume", "Reads a topic from its beginning");
+  CLI::App* follow = add("follow", "Times stamped records from their producer to here");
+  follow->add_option("--seconds", options.seconds)->required();
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -417,6 +441,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (consume->parsed()) return Consume(options.bootstrap, options.topic);
+  if (follow->parsed()) return Follow(options.bootstrap, options.topic, options.seconds);
   if (options.seconds == 0 && options.records == 0) options.seconds = 10;
   std::signal(SIGUSR1, [](int) { stop_asked = true; });
   return Load(options).Run();

@@ -36,6 +36,19 @@ def fetch(folder: pathlib.Path) -> pathlib.Path:
     return jars
 
 
+def java(jars: pathlib.Path, flags: Sequence[str]) -> list[str]:
+    return [*ENDS_WITH_US, "java", *flags, "-cp", f"{jars}/*"]
+
+
+def run_tool(jars: pathlib.Path, main: str, *arguments: str | pathlib.Path, flags: Sequence[str] = TOOL_JVM) -> str:
+    """What it printed."""
+    done = subprocess.run([*java(jars, flags), main, *arguments], capture_output=True, text=True, timeout=120,
+                          check=False)
+    if done.returncode != 0:
+        raise RuntimeError(f"{main}: {(done.stdout + done.stderr).strip()[-800:]}")
+    return done.stdout
+
+
 class Kafka:
     def __init__(self, disks: Sequence[pathlib.Path], offset: int, jars: pathlib.Path, logs: pathlib.Path) -> None:
         """Each node has a log directory in each of `disks`, and its metadata in the first."""
@@ -67,7 +80,7 @@ class Kafka:
     def start(self) -> None:
         for node in NODES:
             with open(self.logs / f"Kafka-{node}.log", "wb") as log:
-                command = [*self._java(BROKER_JVM), "kafka.Kafka", str(self._properties(node))]
+                command = [*java(self.jars, BROKER_JVM), "kafka.Kafka", str(self._properties(node))]
                 self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
 
     def kill(self, node: int) -> None:
@@ -76,6 +89,10 @@ class Kafka:
 
     def pids(self) -> list[int]:
         return [process.pid for process in self.processes.values()]
+
+    def drop(self, topic: str) -> None:
+        self.tool("org.apache.kafka.tools.TopicCommand", "--bootstrap-server", self.bootstrap(), "--delete",
+                  "--topic", topic)
 
     def place(self, disks: Mapping[str, pathlib.Path], leaders: Mapping[str, Sequence[int]]) -> None:
         """Moves all replicas of each topic to its disk. Leaders stay where they are."""
@@ -110,14 +127,8 @@ class Kafka:
             text = text.replace("{" + word + "}", str(value))
         return text
 
-    def _java(self, flags: Sequence[str]) -> list[str]:
-        return [*ENDS_WITH_US, "java", *flags, "-cp", f"{self.jars}/*"]
-
     def tool(self, main: str, *arguments: str | pathlib.Path) -> None:
-        done = subprocess.run([*self._java(TOOL_JVM), main, *arguments], capture_output=True, text=True, timeout=120,
-                              check=False)
-        if done.returncode != 0:
-            raise RuntimeError(f"{main}: {(done.stdout + done.stderr).strip()[-800:]}")
+        run_tool(self.jars, main, *arguments)
 
 
 class Jangada:
@@ -145,6 +156,9 @@ class Jangada:
 
     def kill(self, node: int) -> None:
         self.cluster.kill(node)
+
+    def drop(self, topic: str) -> None:
+        self.cluster.run("topic", "delete", topic, "--purge", "--yes")
 
     def pids(self) -> list[int]:
         return [self.cluster.pid(node) for node in NODES]

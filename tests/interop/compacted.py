@@ -60,7 +60,8 @@ class Fixture:
     def batch(self, codec: str, *keys: str) -> None:
         subprocess.run(["kcat", "-b", self.stage.bootstrap(), "-t", self.topic, "-P", "-K:", "-Z", "-z", codec,
                         "-X", "linger.ms=60000", "-X", f"batch.num.messages={len(keys)}",
-                        "-X", "enable.idempotence=true"], input=self.lines(keys), text=True, timeout=SECONDS, check=True)
+                        "-X", "enable.idempotence=true"], input=self.lines(keys), text=True, timeout=SECONDS,
+                       check=True)
 
     @contextlib.contextmanager
     def transaction(self, commit: bool, *keys: str) -> Iterator[None]:
@@ -152,8 +153,8 @@ def read_from_every_offset(stage: Any, words: Words, topic: str) -> None:
 def compact_state(stage: Any, topic: str) -> int:
     """How many records the framework's own topics lose."""
     listed = json.loads(stage.cluster.run("topic", "list", "-o", "json"))["topics"]
-    names = [one["topic"] for one in listed
-             if one["topic"].startswith(topic) and one["topic"].endswith(("-changelog", "-configs", "-offsets", "-status"))]
+    endings = ("-changelog", "-configs", "-offsets", "-status")
+    names = [one["topic"] for one in listed if one["topic"].startswith(topic) and one["topic"].endswith(endings)]
     before = sum(len(exactly_once.read(stage, name)) for name in names)
     for name in names:
         stage.cluster.run("topic", "compact", name, "--wait")

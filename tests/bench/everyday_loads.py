@@ -1,0 +1,145 @@
+"""The loads of `scripts/bench.sh --against kafka --only everyday`: what services send, with default retention, so that
+files grow. Each load has a topic of its own, which is deleted afterwards."""
+
+import concurrent.futures
+import contextlib
+import json
+import re
+import statistics
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from tests.bench import request_cost
+from tests.bench.comparison_loads import GIGA, PARTITIONS, RECORD_BYTES, Loads
+from tests.bench.rival_kafka import Jangada, Kafka, run_tool
+
+REPLICAS = 3
+SLOW_PRODUCERS = 40
+READERS = 4
+JAVA_RECORDS_A_SECOND = 25_000  # about; the tool knows no duration
+
+
+class EverydayLoads(Loads):
+    @contextlib.contextmanager
+    def topic(self, name: str, partitions: int = PARTITIONS) -> Iterator[str]:
+        self.create(name, partitions)
+        try:
+            yield name
+        finally:
+            self.system.drop(name)
+
+    def rounds(self) -> range:
+        """Those below 0 do not count: a new kind of load sets Kafka's compiler to work again."""
+        return range(-2 if isinstance(self.system, Kafka) else 0, self.options.rounds)
+
+    def most_records(self, record_bytes: int) -> int:
+        """Of one round."""
+        return int(self.options.space_gb * GIGA / REPLICAS / len(self.rounds()) / record_bytes)
+
+    def measure(self, figure: str, load: Callable[[], dict[str, float]]) -> None:
+        """`load` answers its figures, and under "units" what the nodes' processor time is divided by."""
+        for turn in self.rounds():
+            before = self.cpu()
+            found = load()
+            found["cpu"] = (self.cpu() - before) / found.pop("units")
+            for name, value in found.items() if turn >= 0 else ():
+                self.note(f"{figure} {name}", value)
+
+    def together(self, count: int, command: str, topic: str, *words: object) -> list[Any]:
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            return list(pool.map(lambda _: self.run(command, topic, *words), range(count)))
+
+    def at_full_speed(self, figure: str, record_bytes: int, words: Sequence[object],
+                      partitions: int = PARTITIONS) -> None:
+        def load() -> dict[str, float]:
+            report = self.run("produce", figure, "--seconds", self.options.seconds, "--record-bytes", record_bytes,
+                              "--records", self.most_records(record_bytes), *words)
+            return {"speed": report["mb_per_s"], "units": report["acknowledged"] * record_bytes / GIGA}
+        with self.topic(figure, partitions):
+            self.measure(figure, load)
+
+    def lone_records(self) -> None:
+        words = ("--seconds", self.options.seconds, "--rate", 200, "--linger-ms", 0, "--record-bytes", 200)
+        with self.topic("lone") as topic:
+            for turn in self.rounds():
+                wakeups, micros = request_cost.cost_of(
+                    self.system.pids(), lambda: self.run("produce", topic, *words)["acknowledged"])["all"]
+                if turn >= 0:
+                    self.note("lone wake-ups", wakeups)
+                    self.note("lone cpu", micros)
+
+    def to_a_consumer(self, rate: int) -> None:
+        def load() -> dict[str, float]:
+            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                followed = pool.submit(self.run, "follow", topic, "--seconds", self.options.seconds + 1)
+                time.sleep(0.5)  # records from before the reader has its place are not timed
+                sent = self.run("produce", topic, "--seconds", self.options.seconds, "--rate", rate, "--linger-ms", 0,
+                                "--stamped")
+                return {"p99": followed.result()["p99_ms"], "units": sent["acknowledged"] / 1e6}
+        with self.topic(f"through-{rate}") as topic:
+            self.measure(topic, load)
+
+    def slow_producers(self) -> None:
+        def load() -> dict[str, float]:
+            reports = self.together(SLOW_PRODUCERS, "produce", "slow", "--seconds", self.options.seconds, "--rate", 50,
+                                    "--warmup-seconds", self.options.seconds / 4)
+            return {"p99": statistics.median(one["p99_ms"] for one in reports),
+                    "units": sum(one["acknowledged"] for one in reports) / 1e6}
+        with self.topic("slow"):
+            self.measure("slow", load)
+
+    def readers(self) -> None:
+        def load() -> dict[str, float]:
+            reports = self.together(READERS, "consume", "readers")
+            read = sum(one["bytes"] for one in reports)
+            return {"speed": read / max(one["seconds"] for one in reports) / 1e6, "units": read / GIGA}
+        with self.topic("readers") as topic:
+            self.run("produce", topic, "--records", int(min(2, self.options.seconds / 5) * GIGA) // RECORD_BYTES)
+            self.measure(topic, load)
+
+    def java(self) -> None:
+        records = int(JAVA_RECORDS_A_SECOND * self.options.seconds)
+
+        def load() -> dict[str, float]:
+            printed = run_tool(self.options.jars, "org.apache.kafka.tools.ProducerPerformance", "--bootstrap-server",
+                               self.system.bootstrap(), "--topic", "java", "--num-records", str(records),
+                               "--record-size", str(RECORD_BYTES), "--throughput", "-1", flags=())
+            rate = float(re.findall(r"([0-9.]+) records/sec", printed)[-1])
+            return {"speed": rate * RECORD_BYTES / 1e6, "units": records * RECORD_BYTES / GIGA}
+        with self.topic("java"):
+            self.measure("java", load)
+
+    def over_grpc(self, records: int, record_bytes: int, in_flight: int) -> None:
+        """Six producers, each with `in_flight` batches of so many records under way."""
+        system = self.system
+        if not isinstance(system, Jangada):
+            return
+        batches = ("--one-per-request",) if records == 1 else ("--batch-bytes", str(records * (record_bytes + 10) + 61))
+
+        def load() -> dict[str, float]:
+            report = json.loads(system.cluster.run(
+                "bench", "produce", topic, "--producers", "6", "--record-bytes", str(record_bytes), *batches,
+                "--linger", "1ms", "--in-flight", str(records * in_flight), "--warmup", "0",
+                "--duration", f"{self.options.seconds:g}s", "-o", "json", timeout=self.options.seconds + 120))
+            return {"requests": report["records"] / records / self.options.seconds,
+                    "units": report["records"] * record_bytes / GIGA}
+        with self.topic(f"grpc-{records}") as topic:
+            self.measure(topic, load)
+
+    def steps(self) -> dict[str, Callable[[], None]]:
+        steps: dict[str, Callable[[], None]] = {
+            "large batches": lambda: self.at_full_speed("large", RECORD_BYTES, ()),
+            "small keyed records": lambda: self.at_full_speed("keyed", 100, ("--keys", 1000, "--idempotent")),
+            "text, lz4": lambda: self.at_full_speed("lz4", 300, ("--text", "--compression", "lz4")),
+            "text, zstd": lambda: self.at_full_speed("zstd", 300, ("--text", "--compression", "zstd")),
+            "lone records": self.lone_records,
+            "200 records/s to a consumer": lambda: self.to_a_consumer(200),
+            "2,000 records/s to a consumer": lambda: self.to_a_consumer(2000),
+            "slow producers": self.slow_producers,
+            "readers": self.readers,
+            "gRPC, single records": lambda: self.over_grpc(1, 200, 1),
+            "gRPC, 16 records a batch": lambda: self.over_grpc(16, 1000, 1),
+            "gRPC, 250 records a batch": lambda: self.over_grpc(250, 1000, 16),
+            "1,000 partitions": lambda: self.at_full_speed("many", RECORD_BYTES, ("--keys", 100_000), 1000)}
+        return {"Java's producer": self.java, **steps} if self.options.jars else steps
