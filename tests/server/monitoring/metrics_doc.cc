@@ -11,7 +11,7 @@ namespace {
 
 /// | `name{label,label}` | type | unit | meaning | advice |
 const std::regex kRow(
-    R"(^\| `([a-z0-9_]+)(?:\{([a-z,]+)\})?` \| (\w+) \| ([^|]*?) ?\| ([^|]*?) ?\| ([^|]*?) ?\|$)");
+    R"(^\| `([a-z0-9_]+)(?:\{([a-z_,]+)\})?` \| (\w+) \| ([^|]*?) ?\| ([^|]*?) ?\| ([^|]*?) ?\|$)");
 
 std::set<std::string> Split(const std::string& list) {
   std::set<std::string> words;
