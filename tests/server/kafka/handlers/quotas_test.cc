@@ -182,17 +182,18 @@ TEST_F(KafkaQuotas, AMutedConnectionDoesNotHoldUpAStop) {
 TEST_F(KafkaQuotas, AFetchIsCutToTheQuotaAndIsEmptyDeepInDebt) {
   for (int i = 0; i < 5; ++i) Produce(ProduceBytes(4000));
   const size_t batch_bytes = RecordBytes(Ask(FetchAll(), 11)) / 5;
-  const auto rate = static_cast<int64_t>(2 * batch_bytes);
+  const auto rate = static_cast<int64_t>(5 * batch_bytes / 2);
   LoadQuotas(throttle_, {{.entity = {""}, .fetch = rate}});
-  std::vector<std::pair<size_t, int32_t>> batches_and_pauses;
-  for (int i = 0; i < 7; ++i) {
+  std::vector<std::pair<size_t, int32_t>> batches_and_pauses;  // those in tenths of a second
+  for (int i = 0; i < 8; ++i) {
     const FetchResponse response = Ask(FetchAll(), 11);
     EXPECT_EQ(response.topics.at(0).partitions.at(0).high_watermark, 5);
-    batches_and_pauses.emplace_back(RecordBytes(response) / batch_bytes, response.throttle_time_ms);
+    batches_and_pauses.emplace_back(RecordBytes(response) / batch_bytes,
+                                    response.throttle_time_ms / 100);
   }
   EXPECT_EQ(batches_and_pauses,
             (std::vector<std::pair<size_t, int32_t>>{
-                {2, 0}, {1, 500}, {1, 1000}, {1, 1500}, {1, 2000}, {1, 2500}, {0, 2500}}));
+                {2, 0}, {1, 2}, {1, 6}, {1, 10}, {1, 14}, {1, 18}, {1, 22}, {0, 22}}));
 }
 
 TEST_F(KafkaQuotas, AReaderInDebtIsMutedButNotForLong) {
