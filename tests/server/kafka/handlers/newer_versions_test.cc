@@ -179,7 +179,7 @@ TEST_F(KafkaNewerVersions, WhatIsNotThereIsRefusedForGood) {
 TEST_F(KafkaNewerVersions, SettingsHaveKafkasTypesAndThrottledReplicasAreAList) {
   const DescribeConfigsRequest describe{.resources = {{ResourceType::kTopic, "t", {}}}};
   const DescribeConfigsResponse described = Ask(describe, 4);
-  std::map<std::string, int> types;
+  std::map<std::string, int8_t> types;
   for (const auto& config : described.results.at(0).configs) types[config.name] = config.type;
   EXPECT_EQ(types["preallocate"], 1);
   EXPECT_EQ(types["max.message.bytes"], 3);
