@@ -32,8 +32,8 @@ RowCursor::RowCursor(const RocksDb& db, GroupId group)
       row_(db.Walk(db.entries, &upper_)) {}
 
 Result<RowOrHole> RowCursor::At(raft::Index index) {
-  if (row_->Valid() && KeyIndex() + 1 == index) {
-    row_->Next();
+  if (row_->Valid() && (KeyIndex() + 1 == index || KeyIndex() == index)) {
+    if (KeyIndex() < index) row_->Next();
     if (row_->Valid()) {
       Result<RowOrHole> next = Judge(index, KeyIndex(), row_->value().ToStringView());
       if (next.ok() && next->row) return next;

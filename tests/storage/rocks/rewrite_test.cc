@@ -133,13 +133,13 @@ TEST_F(Rewrite, RemovedValuesLeaveEveryFileWithTheNextErasure) {
   store_.Start();
   raft::Index last = 0;
   for (const size_t bytes : {100, 30'000}) {
-    for (const char* text : {"kept", "first", "second", "kept"}) {
+    for (const char* text : {"kept", "apple", "melon", "kept"}) {
       Fill(last + 1, last + 3, bytes, text);
       last += 3;
     }
   }
   store_.call().EraseDeleted().value();
-  for (const auto& [first, text] : {std::pair(4U, "first"), std::pair(7U, "second")}) {
+  for (const auto& [first, text] : {std::pair(4U, "apple"), std::pair(7U, "melon")}) {
     ASSERT_NE(Holders(text), "");
     for (const raft::Index at : {first, first + 12}) {
       Replace({GapOf(at, at + 1), BusyStore::EntryOf(at + 2, 90, "thinned")});
