@@ -321,6 +321,16 @@ storage:
   # Unit: hours; default: 24
   erase_within_hours: 24
 
+compaction:
+  # How fast the node reads and rewrites compacted topics. 0: no limit.
+  # Unit: bytes; default: 134217728
+  max_bytes_per_second: 134217728
+
+  # The cleaner's memory for keys; what does not fit goes to scratch files. The default shrinks to
+  # 1/32 of the node's memory.
+  # Unit: bytes; default: 50331648
+  memory_bytes: 50331648
+
 trash:
   # How long `jangada topic undelete` can bring a deleted topic back; 0 erases deleted topics at
   # once. The same on all nodes.
