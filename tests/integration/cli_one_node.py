@@ -156,7 +156,7 @@ class OneNodeTest(CliTest):
         readers = next(group for group in listed["groups"] if group["group"] == "readers")
         self.assertGreaterEqual(readers.pop("lag_seconds"), described["lag_seconds"])
         self.assertEqual(readers, {"group": "readers", "state": "empty", "door": None, "coordinator": 1, "lag_records": 6,
-                                   "missed_records": 0})
+                                   "missed_records": 0, "type": "classic"})
         self.table("group reset-offsets", "readers", name, "--to", "2000-01-01T00:00:00Z")
         self.assertEqual(self.json("group describe", "readers")[0]["lag_records"], 10)
         self.json("group reset-offsets", "readers", name, "--to", "end")

@@ -16,6 +16,7 @@ namespace {
 constexpr auto kSharedKeys = std::to_array<std::string_view>({
     "allow_anonymous",
     "cluster.finalize_upgrade_after_minutes",
+    "groups.consumer_session_timeout_ms",
     "groups.max_members",
     "groups.max_session_timeout_ms",
     "groups.min_session_timeout_ms",

@@ -55,6 +55,8 @@
 #include "server/kafka/protocol/messages/61_describe_producers.h"
 #include "server/kafka/protocol/messages/65_describe_transactions.h"
 #include "server/kafka/protocol/messages/66_list_transactions.h"
+#include "server/kafka/protocol/messages/68_consumer_group_heartbeat.h"
+#include "server/kafka/protocol/messages/69_consumer_group_describe.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 #include "server/kafka/protocol/messages/76_share_group_heartbeat.h"
 #include "tests/server/kafka/golden.h"
@@ -105,23 +107,22 @@ std::map<int16_t, Try> AddAll() {
 
 /// Of every key that is served.
 inline const std::map<int16_t, Try>& Tries() {
-  static const std::map<int16_t, Try> tries =
-      AddAll<ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
-             OffsetFetchRequest, FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest,
-             LeaveGroupRequest, SyncGroupRequest, DescribeGroupsRequest, ListGroupsRequest,
-             ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DeleteRecordsRequest,
-             InitProducerIdRequest, OffsetForLeaderEpochRequest, DescribeConfigsRequest,
-             AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest,
-             ElectLeadersRequest, DeleteGroupsRequest, OffsetDeleteRequest,
-             IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
-             ListPartitionReassignmentsRequest, DescribeClusterRequest, DescribeQuorumRequest,
-             ShareGroupHeartbeatRequest, DescribeTopicPartitionsRequest, SaslHandshakeRequest,
-             DescribeAclsRequest, CreateAclsRequest, DeleteAclsRequest, SaslAuthenticateRequest,
-             DescribeClientQuotasRequest, AlterClientQuotasRequest,
-             DescribeUserScramCredentialsRequest, AlterUserScramCredentialsRequest,
-             AddPartitionsToTxnRequest, AddOffsetsToTxnRequest, EndTxnRequest,
-             WriteTxnMarkersRequest, TxnOffsetCommitRequest, DescribeProducersRequest,
-             DescribeTransactionsRequest, ListTransactionsRequest>();
+  static const std::map<int16_t, Try> tries = AddAll<
+      ProduceRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
+      OffsetFetchRequest, FindCoordinatorRequest, JoinGroupRequest, HeartbeatRequest,
+      LeaveGroupRequest, SyncGroupRequest, DescribeGroupsRequest, ListGroupsRequest,
+      ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DeleteRecordsRequest,
+      InitProducerIdRequest, OffsetForLeaderEpochRequest, DescribeConfigsRequest,
+      AlterConfigsRequest, DescribeLogDirsRequest, CreatePartitionsRequest, ElectLeadersRequest,
+      DeleteGroupsRequest, OffsetDeleteRequest, IncrementalAlterConfigsRequest,
+      AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, DescribeClusterRequest,
+      DescribeQuorumRequest, ShareGroupHeartbeatRequest, DescribeTopicPartitionsRequest,
+      SaslHandshakeRequest, DescribeAclsRequest, CreateAclsRequest, DeleteAclsRequest,
+      SaslAuthenticateRequest, DescribeClientQuotasRequest, AlterClientQuotasRequest,
+      DescribeUserScramCredentialsRequest, AlterUserScramCredentialsRequest,
+      AddPartitionsToTxnRequest, AddOffsetsToTxnRequest, EndTxnRequest, WriteTxnMarkersRequest,
+      TxnOffsetCommitRequest, DescribeProducersRequest, DescribeTransactionsRequest,
+      ListTransactionsRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupDescribeRequest>();
   return tries;
 }
 

@@ -29,6 +29,7 @@ messages=(
   "27 27_write_txn_markers 1 2" "28 28_txn_offset_commit 0 6" "61 61_describe_producers 0 0"
   "65 65_describe_transactions 0 0" "66 66_list_transactions 0 2"
   "55 55_describe_quorum 0 2" "76 76_share_group_heartbeat 1 1"
+  "68 68_consumer_group_heartbeat 0 1" "69 69_consumer_group_describe 0 1"
   "heads heads 0 2"
 )
 releases=(3.9.1 4.1.0 4.4.0)

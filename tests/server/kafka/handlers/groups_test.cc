@@ -46,6 +46,52 @@ TEST_F(GroupApiTest, ACoordinatorThatIsNotHeardFromIsNoneAndShareGroupsHaveNone)
             Code::kInvalidRequest);
 }
 
+// ---- groups that the server assigns ----
+
+TEST_F(GroupApiTest, AHeartbeatSaysOnlyWhatHasChangedAndVersionOneBringsItsOwnId) {
+  groups().reconcile.answer = {
+      .member_id = "m", .epoch = 4, .interval_ms = 500, .assignment = {{{{}, "t", {1, 2}}}}};
+  const auto heard = Ask(ConsumerGroupHeartbeatRequest{"g", "m", 3}, 1);
+  EXPECT_EQ(heard.member_epoch, 4);
+  EXPECT_EQ(heard.heartbeat_interval_ms, 500);
+  EXPECT_THAT(heard.assignment.value().topic_partitions.at(0).partitions, ElementsAre(1, 2));
+  const ConsumerHeartbeat& asked = groups().reconcile.asked.at(0);
+  EXPECT_FALSE(asked.rebalance_timeout_ms || asked.topics || asked.pattern || asked.owned);
+  EXPECT_EQ(Ask(ConsumerGroupHeartbeatRequest{"g"}, 0).member_id, "m");
+  EXPECT_EQ(Ask(ConsumerGroupHeartbeatRequest{"g"}, 1).error_code, Code::kInvalidRequest);
+  groups().reconcile.answer = {GroupError::kNotEnabled, "why"};
+  const auto refused = Ask(ConsumerGroupHeartbeatRequest{"g", "m"}, 1);
+  EXPECT_EQ(refused.error_code, Code::kUnsupportedVersion);
+  EXPECT_EQ(refused.error_message, "why");
+}
+
+TEST_F(GroupApiTest, BothKeysDescribeSuchAGroupAndOnlyTheOlderOneAClassicGroup) {
+  groups().describe.answer = {.state = GroupState::kReconciling,
+                              .protocol_type = "jangada",
+                              .members = {{.member_id = "m", .target = {{{}, "t", {0}}}}},
+                              .type = GroupType::kConsumer};
+  const auto group = Ask(ConsumerGroupDescribeRequest{{"g"}}, 1).groups.at(0);
+  EXPECT_EQ(group.group_state, "Reconciling");
+  EXPECT_EQ(group.members.at(0).member_type, ConsumerGroupDescribeResponse::kClassicMember);
+  EXPECT_EQ(group.members.at(0).target_assignment.topic_partitions.at(0).topic_name, "t");
+  const auto as_classic = Ask(DescribeGroupsRequest{{"g"}}, 5).groups.at(0);
+  EXPECT_EQ(as_classic.group_state, "CompletingRebalance");
+  EXPECT_EQ(as_classic.protocol_type, "consumer");
+  groups().describe.answer = {.state = GroupState::kStable};
+  EXPECT_EQ(Ask(ConsumerGroupDescribeRequest{{"g"}}, 0).groups.at(0).error_code,
+            Code::kGroupIdNotFound);
+  groups().list.answer.groups = {{"old"}, {.id = "new", .type = GroupType::kConsumer}};
+  const auto listed = Ask(ListGroupsRequest{.types_filter = {"Consumer"}}, 5).groups;
+  ASSERT_EQ(listed.size(), 1U);
+  EXPECT_EQ(listed[0].group_id, "new");
+}
+
+TEST_F(GroupApiTest, OffsetsAreGivenToAMemberWhateverEpochItNames) {
+  groups().fetch.answer.offsets = {{.where = {"t", 0}, .offset = 42}};
+  const OffsetFetchRequest request{.groups = {{"g", "m", 1}}};
+  EXPECT_EQ(Ask(request, 9).groups.at(0).topics.at(0).partitions.at(0).committed_offset, 42);
+}
+
 // ---- JoinGroup ----
 
 JoinGroupRequest Joins() {
