@@ -129,6 +129,8 @@ class Trial:
 
     def line(self):
         calm = "calm ok" if self.passes_calm() else "calm FAILED"
+        if self.mutant.needs_no_fault:
+            calm = "no fault"
         if self.killer:
             by = self.killer.checker + ("" if not self.innocent.checker else " (SO IS THE UNMUTATED CODE)")
         else:
@@ -167,7 +169,7 @@ def check_innocence(trials, arguments, say):
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         unmutated = {seed: pool.submit(run_seed, arguments.sim, seed) for seed in seeds}
         calm = {trial: [pool.submit(run_seed, arguments.sim, arguments.first_seed + i, trial.mutant.name, False)
-                        for i in range(arguments.calm_seeds)] for trial in trials}
+                        for i in range(0 if trial.mutant.needs_no_fault else arguments.calm_seeds)] for trial in trials}
         for trial in trials:
             trial.calm = [future.result() for future in calm[trial]]
             trial.innocent = unmutated[trial.killer.seed].result() if trial.killer else None

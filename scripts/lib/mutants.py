@@ -7,7 +7,8 @@
 
 A seeded bug is a text file. First come sentences: what is wrong, and after "rule:" which rule that breaks. "survives:"
 tells why the simulator cannot see it; without that a survivor is a failure. "worlds:" names the theme of the worlds in
-which its place is often come to: it is tried on seeds of these alone. Then the code as it is, and as the bug has it:
+which its place is often come to: it is tried on seeds of these alone. "needs no fault:" tells why it may fail a
+world without faults. Then the code as it is, and as the bug has it:
 
     replace:
       return votes > voters / 2;
@@ -55,6 +56,7 @@ class Mutant:
         self.what = head.split("\n", 1)[0]
         self.rule = self.said(head, "rule:")
         self.survives = self.said(head, "survives:")
+        self.needs_no_fault = self.said(head, "needs no fault:")
         self.theme = self.said(head, "worlds:")
         self.changes = [re.split(r"^with:\n", change, flags=re.M) for change in changes]
         self.switches = set(re.findall(r'Mutant\("([^"]+)"\)', text))

@@ -103,6 +103,7 @@ class FakeMutant:
         self.name = name
         self.survives = survives
         self.theme = theme
+        self.needs_no_fault = ""
 
 
 class TrialsTest(unittest.TestCase):

@@ -29,6 +29,8 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
                              .base = swarm.base,
                              .cleaner = swarm.cleaner,
                              .shards = swarm.shards};
+    // One node lags in its passes, so that the replicas differ for long.
+    if (i == 2 && swarm.seed % 2 == 0) options.cleaner.max_bytes_per_second = 24 << 10;
     options.config.node.id = i;
     options.config.shards = swarm.shards;
     options.config.cluster.join = i > swarm.seed_nodes;

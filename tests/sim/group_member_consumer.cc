@@ -32,6 +32,11 @@ void GroupMember::ChooseSubscription() {
 
 /// Returns whether it has made a call.
 bool GroupMember::StepAsConsumer() {
+  // The group must come to rest without a member whose last word is that it wants nothing.
+  if (settling_ && options_.may_go && std::exchange(consumer_.by_pattern, false)) {
+    consumer_.topics.clear();
+    consumer_.says_all = true;
+  }
   const auto is_revoked = [this](const auto& place) { return IsRevoked(place.first); };
   if (std::ranges::any_of(places_, is_revoked) &&
       context_.world.now_us() >= consumer_.release_at_us) {

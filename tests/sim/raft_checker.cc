@@ -207,7 +207,12 @@ void RaftChecker::OnEntry(Watched& watched, GroupId group, raft::Index index,
   value = Unblanked(group, index, value);
   if (const EntryId* const held = replica.At(index)) {
     const uint64_t prior = index == replica.base + 1 ? replica.base_chain : held[-1].chain;
-    if (Chain(prior, index, value) == held->chain) return reached_.Count(Rare::kEntryReplaced);
+    if (Chain(prior, index, value) == held->chain) {
+      if (on_cleaned_ && index <= replica.last_cleaned) {  // it may bring records back
+        on_cleaned_(node, group, storage::DecodeEntry(group, index, value).value().entry);
+      }
+      return reached_.Count(Rare::kEntryReplaced);
+    }
   }
   if (index != replica.last() + 1) {
     return Fail(
