@@ -17,6 +17,7 @@ const char* TypeName(EntryType type) {
     case EntryType::kMembership: return "membership";
     case EntryType::kRecords: return "records";
     case EntryType::kCommand: return "command";
+    case EntryType::kGap: return "gap";
   }
   return "?";
 }
