@@ -100,9 +100,9 @@ case "$1" in
     configs --describe --entity-type topics --entity-name "$TOPIC" | says_not "retention.ms=86400000"
     configs --describe --entity-type brokers --entity-name 1 --all | says "log.retention|default.replication.factor|num.partitions"
     whom=(--entity-type users --entity-default --entity-type clients --entity-name "$TOPIC")
-    configs --alter "${whom[@]}" --add-config producer_byte_rate=5000000,consumer_byte_rate=1024 | says "Completed updating config"
+    configs --alter "${whom[@]}" --add-config producer_byte_rate=5000000,consumer_byte_rate=1024 | says "Completed updating default config"
     configs --describe "${whom[@]}" | says "default user-principal, client-id '$TOPIC' are .*producer_byte_rate=5000000"
-    configs --alter "${whom[@]}" --delete-config producer_byte_rate,consumer_byte_rate | says "Completed updating config"
+    configs --alter "${whom[@]}" --delete-config producer_byte_rate,consumer_byte_rate | says "Completed updating default config"
     configs --describe "${whom[@]}" | says_not "byte_rate"
     ;;
   tools-groups)
