@@ -219,8 +219,8 @@ class DamagedGap : public ::testing::TestWithParam<Harm> {
 
   static raft::Entry Plain(raft::Index index) { return BusyStore::EntryOf(index, 100); }
   RunningStore& running() {
-    return running_.value();
-  }  // NOLINT(bugprone-unchecked-optional-access)
+    return running_.value();  // NOLINT(bugprone-unchecked-optional-access)
+  }
   Caller call() { return running().call(); }
   DamageTable& damage() { return running().store().damage(); }
   raft::Index FirstDamaged() {
