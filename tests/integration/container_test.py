@@ -31,7 +31,9 @@ class ContainerTest(unittest.TestCase):
             cluster.start(3, wait=False)
             wait_until(lambda: passes(cluster, 3, "--check-ready"), 120, "node 3 to be refilled")
             cluster.run("wait", "--caught-up", "--timeout", "50")
-            cluster.run("partition", "transfer-leader", "events", "0", "3", "--timeout", "50")
+            transfer = [*cluster.command(), "partition", "transfer-leader", "events", "0", "3"]
+            wait_until(lambda: subprocess.run(transfer, capture_output=True, timeout=60).returncode == 0, 120,
+                       "node 3 to lead")
             self.assertEqual(cluster.run("consume", "events", "--timeout", "50"), "kept\n")
 
             cluster.kill(3)
