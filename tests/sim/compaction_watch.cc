@@ -168,15 +168,16 @@ CompactionWatch::Copy CompactionWatch::ReadCopy(NodeId node, const TopicPartitio
   Copy copy{.held = {.from = log.OffsetOf(range.first), .to = log.OffsetOf(range.last + 1)}};
   const SimDisk::Table& rows = cluster_.node(node).disk().kept(Family::kEntries);
   const auto end = rows.upper_bound(storage::EntryKey(group, range.last));
-  // A damaged gap stays until the last of the copies that replace it has come.
-  const bool may_overlap = cluster_.node(node).disk().rotten() > 0;
+  // While a damaged gap is replaced piece by piece, rows overlap or leave holes.
+  const bool is_damaged = cluster_.node(node).disk().rotten() > 0;
   raft::Index next = range.first;
   raft::Term gap_term = 0;  // of the row before, if that holds neither records nor a membership
   for (auto row = rows.lower_bound(storage::GroupKey(group)); row != end; ++row) {
     const raft::Entry entry =
         storage::DecodeEntry(group, storage::IndexOfKey(row->first), row->second).value().entry;
     const raft::Index first = std::max(entry.first_index(), range.first);
-    if (entry.index < next || first > next || (first < next && !may_overlap)) break;
+    if (first > next && is_damaged) return {};
+    if (entry.index < next || (first != next && !is_damaged)) break;
     next = entry.index + 1;
     const bool has_records = entry.type == raft::EntryType::kRecords;
     if (has_records) {

@@ -35,6 +35,25 @@ class FamilyHandle final : public rocksdb::ColumnFamilyHandle {
   const std::string name_ = "simulated";
 };
 
+raft::Index FirstIndexOf(std::string_view key, std::string_view row) {
+  return storage::DecodeEntry(storage::GroupOfKey(key), storage::IndexOfKey(key), row)
+      .value()
+      .entry.first_index();
+}
+
+/// Whether the entry belongs to its log, and no row stands for it.
+bool IsHole(const SimDisk& disk, const std::string& key) {
+  const GroupId group = storage::GroupOfKey(key);
+  const raft::Index index = storage::IndexOfKey(key);
+  const auto next = disk.table(Family::kEntries).lower_bound(key);
+  if (next == disk.table(Family::kEntries).end() || storage::GroupOfKey(next->first) != group) {
+    return false;
+  }
+  const auto start = storage::DecodeLogStart(
+      disk.table(Family::kMeta).at(storage::MetaKey(group, storage::MetaTag::kGroup)));
+  return start && index >= start->first_index && index < FirstIndexOf(next->first, next->second);
+}
+
 Family FamilyOf(rocksdb::ColumnFamilyHandle* handle) {
   return static_cast<Family>(handle->GetID());
 }
@@ -299,6 +318,7 @@ void SimDisk::Apply(rocksdb::WriteBatch* batch) {
   store_.undo.emplace_back();
   store_.undo.back().sequence_before = store_.sequence;
   undoing_ = &store_.undo.back();
+  const auto were_rotten = store_.rotten;
   BatchReader reader([this](Family family, std::string_view key,
                             std::string_view value) { Put(family, key, value); },
                      [this](Family family, std::string_view key) { Delete(family, key); },
@@ -308,6 +328,17 @@ void SimDisk::Apply(rocksdb::WriteBatch* batch) {
   const Status status = batch->Iterate(&reader);
   CHECK_MSG(status.ok(), status.ToString());
   undoing_ = nullptr;
+  // What shorter copies leave open of a damaged gap stays damaged.
+  for (const auto& [family, key, before] : store_.undo.back().rows) {
+    if (family != Family::kEntries || !before || !were_rotten.contains(key)) continue;
+    for (raft::Index at = FirstIndexOf(key, *before); at < storage::IndexOfKey(key); ++at) {
+      const std::string hole = storage::EntryKey(storage::GroupOfKey(key), at);
+      if (IsHole(*this, hole)) store_.rotten[hole] = true;
+    }
+  }
+  std::erase_if(store_.rotten, [this](const auto& one) {
+    return !table(Family::kEntries).contains(one.first) && !IsHole(*this, one.first);
+  });
   store_.sequence += batch->Count();
   NoticeUpgrade(*batch);
 }

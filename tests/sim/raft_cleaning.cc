@@ -76,6 +76,12 @@ void RaftChecker::RescanEntry(Watched& watched, std::string_view key, std::strin
   const raft::Entry entry =
       storage::DecodeEntry(group, storage::IndexOfKey(key), row).value().entry;
   Replica& replica = watched.replicas[group];
+  // What is left open of a damaged gap still counts as held, as any damaged entry does.
+  const bool may_have_holes = watched.node->disk().rotten() > 0 && PointsOf(group).clean_point > 0;
+  const std::vector<EntryId>& committed = GhostOf(group).log;
+  while (may_have_holes && replica.last() < std::min(entry.first_index() - 1, committed.size())) {
+    replica.entries.push_back(committed[replica.last()]);
+  }
   if (entry.first_index() > replica.last() + 1) return;
   for (raft::Index at = replica.last() + 1; at <= entry.index; ++at) {
     replica.entries.push_back({entry.term, GhostOf(group).chains.at(Key(at, entry.term)),
