@@ -9,6 +9,7 @@ import time
 
 from tests.integration.cli_harness import SHAPES, Cli, CliTest
 from tests.fixture.harness import BIN, Cluster
+from tests.fixture.releases import NEWEST_LEVEL
 
 
 class OneNodeTest(CliTest):
@@ -316,10 +317,10 @@ class OneNodeTest(CliTest):
         self.assertEqual(status["troubled"], [])
 
     def test_a_new_cluster_uses_all_that_its_program_knows(self):
-        self.assertEqual(self.json("cluster status")[0]["feature_level"], 8)
+        self.assertEqual(self.json("cluster status")[0]["feature_level"], NEWEST_LEVEL)
         table, finalized = self.both("cluster finalize-upgrade")  # once more
-        self.assertEqual(table, "the upgrade is finalized: the cluster uses feature level 8\n")
-        self.assertEqual(finalized, {"feature_level": 8})
+        self.assertEqual(table, f"the upgrade is finalized: the cluster uses feature level {NEWEST_LEVEL}\n")
+        self.assertEqual(finalized, {"feature_level": NEWEST_LEVEL})
 
     def test_cluster_nodes_and_leaders(self):
         name = self.topic()
