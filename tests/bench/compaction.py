@@ -107,7 +107,7 @@ def clean_with_kafka(kafka: rival_kafka.Kafka, topic: str, path: pathlib.Path, u
     connection = ("--bootstrap-server", kafka.bootstrap(), "--topic", topic)
     kafka.tool(TOOLS + "TopicCommand", *connection, "--create", "--replica-assignment", "1")
     produce(kafka.bootstrap(), topic, path)
-    change = ("kafka.admin.ConfigCommand", *connection, "--alter", "--add-config")
+    change = (TOOLS + "ConfigCommand", *connection, "--alter", "--add-config")
     kafka.tool(*change, "segment.ms=1000")
     subprocess.run(["kcat", "-b", kafka.bootstrap(), "-t", topic, "-P", "-K:"], input=f"{ROLL}:0\n", text=True,
                    check=True)
