@@ -45,9 +45,10 @@ std::vector<Outgoing> AnyAppends(Random& random, uint64_t size_bits) {
   std::vector<Outgoing> batch;
   for (uint64_t messages = 1 + random.Below(3); messages > 0; --messages) {
     const raft::Term term = AnyNumber(random);
-    raft::AppendRequest request{.prev = {AnyNumber(random), term / 2}, .commit = AnyNumber(random)};
+    raft::AppendRequest request{.prev = {AnyNumber(random) >> 1, term / 2}};
+    request.commit = AnyNumber(random);
     for (uint64_t entries = random.Below(4); entries > 0; --entries) {
-      const auto type = static_cast<raft::EntryType>(random.Below(4));
+      const auto type = static_cast<raft::EntryType>(random.Below(5));
       const uint64_t count = type == raft::EntryType::kRecords ? AnyNumber(random) >> 33 : 0;
       std::string payload((1U << random.Below(size_bits)) - random.Below(2), 'x');
       for (size_t i = 0; i < payload.size(); i += 61) payload[i] = static_cast<char>(random.Next());
@@ -56,7 +57,9 @@ std::vector<Outgoing> AnyAppends(Random& random, uint64_t size_bits) {
                                  .base_offset = static_cast<int64_t>(AnyNumber(random) >> 1) - 1,
                                  .record_count = static_cast<int32_t>(count),
                                  .payload = Bytes(std::move(payload))});
+      if (type == raft::EntryType::kGap) request.entries.back().span += AnyNumber(random) >> 8;
     }
+    if (random.Below(4) == 0) request.checkpoint = Bytes(std::string(random.Below(300), 'c'));
     batch.push_back({GroupId(AnyNumber(random)), MessageTo(2, term, std::move(request))});
   }
   return batch;
@@ -115,8 +118,8 @@ TEST(AppendFrame, OtherMessagesAreLeftToProtobuf) {
 
 TEST(AppendFrame, KnowsEveryFieldOfTheProtocol) {  // a new one must be added to append_frame.cc
   EXPECT_EQ(v1::PeerMessage::descriptor()->field_count(), 10);
-  EXPECT_EQ(v1::PeerAppendRequest::descriptor()->field_count(), 3);
-  EXPECT_EQ(v1::PeerEntry::descriptor()->field_count(), 5);
+  EXPECT_EQ(v1::PeerAppendRequest::descriptor()->field_count(), 4);
+  EXPECT_EQ(v1::PeerEntry::descriptor()->field_count(), 6);
 }
 
 class FrameBuffer : public ::testing::Test {
