@@ -107,9 +107,10 @@ LogStore::Usage DiskSpace::usage() const {
 
 bool DiskSpace::AdmitsRecords(size_t bytes) const {
   const std::lock_guard lock(mutex_);
-  const auto needed = [&] { return limits().any_records + kCopies * static_cast<int64_t>(bytes); };
-  if (refresh_ms_ == 0 || free_ < needed() + kAmpleBytes) Refresh();
-  return free_ >= needed();  // the limits follow the disk's size
+  const int64_t written = kCopies * static_cast<int64_t>(bytes);
+  // The limit for clients is the first that a filling disk reaches.
+  if (refresh_ms_ == 0 || free_ < limits().from_clients + written + kAmpleBytes) Refresh();
+  return free_ >= limits().any_records + written;  // the limits follow the disk's size
 }
 
 bool DiskSpace::HasRoom(int64_t bytes) const {

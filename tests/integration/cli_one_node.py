@@ -322,6 +322,18 @@ class OneNodeTest(CliTest):
         self.assertEqual(table, f"the upgrade is finalized: the cluster uses feature level {NEWEST_LEVEL}\n")
         self.assertEqual(finalized, {"feature_level": NEWEST_LEVEL})
 
+    def test_a_quota_is_set_listed_and_deleted(self):
+        whose = ("--for-client", "greedy")
+        self.both("quota set", *whose, "--produce", "5MB")
+        table, listed = self.both("quota list")
+        self.assertIn("greedy", table)
+        self.assertEqual(listed["quotas"], [{"user": None, "client_id": "greedy",
+                                             "produce_bytes_per_second": 5_000_000, "fetch_bytes_per_second": None}])
+        self.table("quota delete", *whose)
+        self.table("quota set", *whose, "--fetch", "1MB")
+        self.json("quota delete", *whose)
+        self.assertEqual(self.json("quota list"), [{"quotas": []}])
+
     def test_cluster_nodes_and_leaders(self):
         name = self.topic()
         table, nodes = self.both("cluster nodes")

@@ -28,7 +28,9 @@ bool FullyReplicated(client::Client& client, const std::string& topic, size_t re
   const auto states = client.DescribePartitions({topic}, kCallMs);
   return states.ok() && !states->empty() &&
          std::all_of(states->begin(), states->end(), [replicas](const auto& state) {
-           const auto good = [](const auto& r) { return r.voter && r.caught_up; };
+           const auto good = [](const auto& r) {
+             return r.voter && r.caught_up && r.lag_entries == 0;
+           };
            return state.from_leader &&
                   static_cast<size_t>(std::count_if(state.replicas.begin(), state.replicas.end(),
                                                     good)) == replicas;
