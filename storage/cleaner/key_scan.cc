@@ -67,7 +67,7 @@ Status ScanKeys(std::span<const raft::Entry> entries, std::span<const AbortedTra
                    "the records of the batch at offset " + std::to_string(entry.base_offset) +
                        " cannot be read; set cleanup.policy=compact,delete and delete them"};
     }
-    TRY(scanned);
+    if (!scanned.ok()) return scanned.error();
   }
   return {};
 }
