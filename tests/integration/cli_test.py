@@ -6,6 +6,7 @@ The tests of one class share a cluster; each makes topics of its own.
 
 import unittest
 
+from tests.integration.cli_cluster_wide import ClusterWideCommandsTest
 from tests.integration.cli_harness import PRINTED, SHAPES
 from tests.integration.cli_one_node import OneNodeTest
 from tests.integration.cli_three_nodes import ThreeNodesTest
@@ -22,7 +23,7 @@ class EveryCommandTest(unittest.TestCase):
 
 def load_tests(loader, _, __):
     suite = unittest.TestSuite()
-    for case in (OneNodeTest, ThreeNodesTest, TransactionCommandsTest, EveryCommandTest):
+    for case in (OneNodeTest, ThreeNodesTest, TransactionCommandsTest, ClusterWideCommandsTest, EveryCommandTest):
         suite.addTests(loader.loadTestsFromTestCase(case))
     return suite
 
