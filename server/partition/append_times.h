@@ -18,8 +18,11 @@ class AppendTimes {
     notes_.push_back({now_us, end_offset});
     if (notes_.size() <= kMaxNotes) return;
     // The newer half stays, since the newest records are judged most often.
-    size_t at = 0;
-    std::erase_if(notes_, [&at](const Noted&) { return at++ < kMaxNotes / 2 && at % 2 == 0; });
+    size_t seen = 0;
+    std::erase_if(notes_, [&seen](const Noted&) {
+      ++seen;
+      return seen <= kMaxNotes / 2 && seen % 2 == 0;
+    });
   }
   void ForgetUpTo(int64_t offset) {
     std::erase_if(notes_, [offset](const Noted& noted) { return noted.end_offset <= offset; });
