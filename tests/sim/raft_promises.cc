@@ -1,5 +1,6 @@
 // What the nodes say to each other, held against the ghosts and the disks: RaftChecker's third
 // side.
+#include <algorithm>
 #include <utility>
 
 #include "tests/sim/raft_checker.h"
@@ -14,8 +15,13 @@ void RaftChecker::CheckVoteForAnOlderLog(NodeId node, GroupId group, const raft:
   if (campaign == ghost.campaigns.end() || replica.damaged || replica.losses > 0) return;
   // A leader of a later term overtook the vote on its way to the disk, perhaps with older entries.
   if (replica.hard_state.term > message.term) return;
+  size_t held = replica.entries.size();
+  if (nodes_.at(node).node->disk().rotten() > 0) {
+    // A replica gives up a damaged tail that was never committed, and its next write removes it.
+    held = std::min<size_t>(held, std::max<size_t>(ghost.log.size(), replica.base) - replica.base);
+  }
   raft::Position mine;
-  for (size_t i = replica.entries.size(); i > 0 && mine.index == 0; --i) {
+  for (size_t i = held; i > 0 && mine.index == 0; --i) {
     const raft::Term term = replica.entries[i - 1].term;
     if (term < message.term) mine = {replica.base + i, term};
   }
