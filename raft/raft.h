@@ -166,6 +166,7 @@ class Raft {
   /// asks for its pre-votes again.
   void Campaign();
   /// While this leadership lasts, `node` is told of each new commit index at once.
+  /// If it then falls silent, the leader hands over once, so that its readers look for another.
   void TellCommitsEagerly(NodeId node);
   /// The election timeout that runs ends so much later, for another member is about to campaign.
   void PostponeElection(Ticks ticks) { election_deadline_ += ticks; }
