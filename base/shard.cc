@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <boost/asio/execution.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <chrono>
@@ -9,16 +10,46 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/lent_thread.h"
 
 namespace jangada {
 namespace {
 
 namespace asio = boost::asio;
 
-/// The shard whose thread this is.
+/// The shard whose turn this thread runs.
 thread_local const Shard* current_shard = nullptr;
 
 }  // namespace
+
+/// An executor as Asio defines it: that of the io_context, with each handler in a turn.
+class Shard::HandlerExecutor {
+ public:
+  explicit HandlerExecutor(Shard& shard, bool may_block = true) noexcept
+      : shard_(&shard), may_block_(may_block) {}
+
+  bool operator==(const HandlerExecutor&) const noexcept = default;
+  asio::execution_context& query(asio::execution::context_t) const noexcept { return shard_->io_; }
+  HandlerExecutor require(asio::execution::blocking_t::never_t) const noexcept {
+    return HandlerExecutor(*shard_, false);
+  }
+
+  template <class Handler>
+  void execute(Handler handler) const {
+    auto in_turn = [shard = shard_, handler = std::move(handler)]() mutable {
+      shard->EnterTurn();
+      handler();
+    };
+    if (may_block_ && shard_->io_.get_executor().running_in_this_thread()) return in_turn();
+    asio::post(shard_->io_, std::move(in_turn));
+  }
+
+ private:
+  Shard* shard_;
+  bool may_block_;
+};
+
+asio::any_io_executor Shard::io() { return HandlerExecutor(*this); }
 
 Shard::Shard(std::string name) : name_(std::move(name)) {}
 
@@ -31,6 +62,8 @@ void Shard::SetEndOfTurn(Callback<> hook) {
 
 void Shard::Start() {
   CHECK(!thread_.joinable());
+  const std::lock_guard lock(turn_mutex_);
+  running_ = true;
   thread_ = std::thread([this] { Run(); });
   CHECK_EQ(pthread_getcpuclockid(thread_.native_handle(), &cpu_clock_), 0);
   pthread_setname_np(thread_.native_handle(), name_.substr(0, 15).c_str());
@@ -40,15 +73,24 @@ void Shard::Stop() {
   CHECK(!IsCurrent());
   io_.stop();
   if (thread_.joinable()) thread_.join();
+  const std::lock_guard lock(turn_mutex_);
+  running_ = false;
 }
 
 void Shard::Post(Callback<> task) {
-  posted_.fetch_add(1, std::memory_order_relaxed);
+  const uint64_t earlier = posted_.fetch_add(1, std::memory_order_relaxed);
+  // Never ahead of a task that waits.
+  if (LentThread::IsOffered() && current_shard == nullptr &&
+      earlier == run_.load(std::memory_order_relaxed) && TryReserveTurn()) {
+    return LentThread::Take([this, task = std::move(task)]() mutable {
+      current_shard = this;
+      RunTask(task);
+      EndTurn();
+    });
+  }
   asio::post(io_, [this, task = std::move(task)]() mutable {
-    run_.store(run_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
-    in_task_ = true;
-    task();
-    in_task_ = false;
+    EnterTurn();
+    RunTask(task);
   });
 }
 
@@ -102,17 +144,42 @@ int64_t Shard::ThreadCpuUs() const {
 bool Shard::IsCurrent() const { return current_shard == this; }
 
 void Shard::Run() {
-  current_shard = this;
   const auto work = asio::make_work_guard(io_);
   while (io_.run_one() > 0) {
     for (int i = 1; i < Turns::kTasksPerTurn && io_.poll_one() > 0; ++i) {
     }
-    in_task_ = true;
-    const bool must_go_on = turns_.EndTurn();
-    in_task_ = false;
-    if (must_go_on) Post([] {});  // so that the next turn comes at once
+    if (IsCurrent()) EndTurn();  // else Asio has only queued a handler
   }
+}
+
+void Shard::EnterTurn() {
+  if (IsCurrent()) return;
+  turn_mutex_.lock();
+  current_shard = this;
+}
+
+bool Shard::TryReserveTurn() {
+  if (!turn_mutex_.try_lock()) return false;
+  if (running_) return true;
+  turn_mutex_.unlock();
+  return false;
+}
+
+void Shard::RunTask(Callback<>& task) {
+  run_.store(run_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+  in_task_ = true;
+  task();
+  in_task_ = false;
+  task = nullptr;  // what it holds may belong to the shard
+}
+
+void Shard::EndTurn() {
+  in_task_ = true;
+  const bool must_go_on = turns_.EndTurn();
+  in_task_ = false;
+  if (must_go_on) Post([] {});  // so that the next turn comes at once
   current_shard = nullptr;
+  turn_mutex_.unlock();
 }
 
 void Shard::ArmTimer() {

@@ -4,14 +4,17 @@
 //
 // The thread works in turns: it runs what is ready (at most Turns::kTasksPerTurn tasks), then what
 // was deferred to the turn's end, then the end-of-turn hook. What one turn gathers is written and
-// sent once.
+// sent once. While it sleeps, a thread that posts may run a turn in its place (lent_thread.h); one
+// mutex keeps turns apart, and "the shard's thread" is whichever runs the turn.
 #pragma once
 
 #include <atomic>
+#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <ctime>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 
@@ -48,15 +51,23 @@ class Shard final : public Executor {
   /// Any thread.
   ShardStats stats() const;
 
-  /// For the edges that need Asio itself (the Kafka listener).
-  boost::asio::io_context& io() { return io_; }
+  /// For the edges that need Asio itself (the Kafka listener): its handlers run in turns.
+  boost::asio::any_io_executor io();
 
  private:
+  class HandlerExecutor;
+
   /// On the shard's thread, or after the thread has ended: then whoever takes the house down owns
   /// it.
   bool MayTouch() const { return IsCurrent() || !thread_.joinable(); }
 
   void Run();
+  /// Before each task and handler on the shard's own thread; the first of a turn begins it.
+  void EnterTurn();
+  /// False: the shard is at work, or does not run.
+  bool TryReserveTurn();
+  void RunTask(Callback<>& task);
+  void EndTurn();
   void ArmTimer();
   void FireTimers();
 
@@ -70,11 +81,12 @@ class Shard final : public Executor {
   clockid_t cpu_clock_{};  // of the thread; constant after Start
 
   std::atomic<uint64_t> posted_ = 0;
-  std::atomic<uint64_t> run_ = 0;  // written by the shard's thread alone
+  std::atomic<uint64_t> run_ = 0;  // written in turns
 
-  // Owned by the shard's thread.
-  bool in_task_ = false;  // also while timers fire and a turn ends
-  boost::asio::steady_timer wakeup_{io_};
+  std::mutex turn_mutex_;  // held for a whole turn; guards the rest
+  bool running_ = false;   // from Start to Stop
+  bool in_task_ = false;   // also while timers fire and a turn ends
+  boost::asio::steady_timer wakeup_{io()};
   int64_t armed_for_us_ = -1;  // the deadline that wakeup_ waits for; -1: none
   Turns turns_;
 };

@@ -37,4 +37,4 @@ jangada_library(jangada_kafka_protocol
 jangada_library(jangada_kafka
   SOURCES net/listener.cc net/session.cc net/session_group.cc net/session_tls.cc net/tls_stream.cc
   PUBLIC jangada_kafka_protocol jangada_net
-  PRIVATE Boost::headers jangada_log jangada_tls)
+  PRIVATE jangada_threads jangada_log jangada_tls)

@@ -262,7 +262,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .cleaner = &cleaner->cleaner()};
   for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
-    shards.back()->SetEndOfTurn([this] { transport->Flush(); });
+    transport->FlushAfterTurnsOf(*shards.back());
     surroundings.shards.push_back(shards.back().get());
   }
   services->Assemble(surroundings, std::move(loaded));
@@ -398,9 +398,9 @@ Status Node::Impl::OpenListeners() {
   listener.max_connections = config.kafka.max_connections;
   listener.max_connections_per_address = config.kafka.max_connections_per_address;
   listener.idle_timeout_us = config.kafka.idle_timeout_ms * 1000;
-  std::vector<boost::asio::io_context*> ios;
-  for (const auto& shard : shards) ios.push_back(&shard->io());
-  kafka_listener = std::make_unique<kafka::Listener>(*kafka_dispatcher, listener, std::move(ios));
+  std::vector<Shard*> all;
+  for (const auto& shard : shards) all.push_back(shard.get());
+  kafka_listener = std::make_unique<kafka::Listener>(*kafka_dispatcher, listener, std::move(all));
   TRY(ListenForKafka(config, *kafka_listener));
 
   TRY_ASSIGN(console, console::MakeConsole(config, grpc_tls.get()));

@@ -159,9 +159,10 @@ void PeerLink::OnReply(ConnectionClass kind, uint64_t attempt, const v1::PeerHel
     return;
   }
   connection.refused = true;
-  if (kind == ConnectionClass::kControl && reply.refusal().empty()) {
+  // Whichever connection hears of it first: the sink is told next, and may ask at once.
+  if ((kind == ConnectionClass::kControl || first_dial_) && reply.refusal().empty()) {
     SetUnavailable(judged.error().message);
-  } else if (kind == ConnectionClass::kControl && first_dial_) {
+  } else if (first_dial_) {
     SetUnavailable("");  // the peer refuses questions too, and so tells who asks why
   }
   NoteRefusal(judged.error(), connection.dialed);

@@ -112,7 +112,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   AddressRound addresses_;
   int live_streams_ = 0;
   bool stopped_ = false;
-  bool first_dial_ = true;  // the control connection has had neither a reply nor a failure
+  bool first_dial_ = true;  // the peer has been neither reached nor refused nor missed
   bool reached_ = true;     // as far as the log has said
   std::string last_refusal_;
   Callback<> on_stopped_;

@@ -2,6 +2,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
@@ -22,8 +23,7 @@
 namespace jangada::server {
 namespace {
 
-/// A message that no Flush() took leaves after this. Shards flush after each turn, so this is
-/// a fallback, and each time it wakes the transport's thread twice.
+/// A message that no Flush() took leaves after this, unless a shard has sent it.
 constexpr int64_t kFlushAnywayUs = 25'000;
 /// Each peer has one stream a connection, and asks a question now and then.
 constexpr int kMaxStreamsOfConnection = 1024;
@@ -77,7 +77,7 @@ struct PeerTransport::Impl {
     }
     link->Send(kind, std::move(item));
     waiting = true;
-    if (flush_armed.exchange(true)) return;
+    if (std::ranges::any_of(flushing, &Shard::IsCurrent) || flush_armed.exchange(true)) return;
     executor.Post([this] {
       executor.After(kFlushAnywayUs, [this] {
         flush_armed = false;
@@ -115,6 +115,7 @@ struct PeerTransport::Impl {
   PeerCalls calls{context};
   GrpcPort port{listener};
   std::unique_ptr<grpc::Server> server;
+  std::vector<const Shard*> flushing;  // after each turn; constant once started
 
   std::atomic<bool> waiting = false;      // something was queued since the last flush
   std::atomic<bool> flush_armed = false;  // a flush of our own will come
@@ -133,6 +134,12 @@ PeerTransport::PeerTransport(const PeerIdentity& identity, PeerSink& sink, GrpcT
 }
 
 PeerTransport::~PeerTransport() { Shutdown(); }
+
+void PeerTransport::FlushAfterTurnsOf(Shard& shard) {
+  CHECK(impl_->server == nullptr);
+  shard.SetEndOfTurn([this] { Flush(); });
+  impl_->flushing.push_back(&shard);
+}
 
 Status PeerTransport::Start(const Endpoint& listen) {
   CHECK(impl_->server == nullptr);

@@ -14,6 +14,10 @@
 #include "server/peer/transport_stats.h"
 #include "server/replication/transport.h"
 
+namespace jangada {
+class Shard;
+}
+
 namespace jangada::server {
 
 class GrpcTls;
@@ -27,6 +31,9 @@ class PeerTransport final : public PeerNetwork {
   PeerTransport(const PeerIdentity& identity, PeerSink& sink, GrpcTls* tls = nullptr);
   ~PeerTransport() override;  // Shutdown(), if that was not called
 
+  /// What the shard sends in a turn leaves at the turn's end. REQUIRES: before either starts; the
+  /// shard is there for as long as anybody sends.
+  void FlushAfterTurnsOf(Shard& shard);
   /// Listens for the peers (port 0: any free port) and starts to dial. Once.
   /// kFailedPrecondition: the address cannot be had (its port is in use, ...).
   Status Start(const Endpoint& listen);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cut_text.h"
+#include "base/lent_thread.h"
 #include "base/log.h"
 
 namespace jangada::server {
@@ -69,6 +70,8 @@ class RaftService::Stream final
       return Finish(Refused(judged.error().message));
     }
     counters_->received_bytes += bytes;
+    std::optional<LentThread> lent;
+    if (bytes <= LentThread::kSmallBytes) lent.emplace();
     context_.Deliver(peer_.node, appends ? *std::move(appends)
                                          : wire::DecodeFrame(peer_.node, context_.self, &frame_));
     frame_.Clear();

@@ -4,6 +4,7 @@
 #include <unordered_set>
 
 #include "base/coding.h"
+#include "base/lent_thread.h"
 #include "base/log.h"
 #include "storage/disk/crash_points.h"
 #include "storage/markers.h"
@@ -80,7 +81,10 @@ void LogSyncer::Drain() {
   RunTasks();
   NoteWriting(true);  // to ask how much space there is takes the disk, too
   TakeRound();
-  SyncAndAnswer();
+  Sync();
+  std::optional<LentThread> lent;
+  if (IsIdle()) lent.emplace();
+  Answer();
   SealSegments();
   bool post = false;
   {
@@ -90,6 +94,11 @@ void LogSyncer::Drain() {
     NoteWriting(post);
   }
   if (post) context_.executor.Post([this] { Drain(); });
+}
+
+bool LogSyncer::IsIdle() const {
+  const std::lock_guard lock(mutex_);
+  return pending_.empty() && queue_.empty();
 }
 
 void LogSyncer::RunTasks() {
@@ -217,7 +226,8 @@ Status LogSyncer::AddToBatch(Write* pending) {
   const bool may_be_erased = known == groups_.end() && batch_erases_;
   if ((removes || may_be_erased) &&
       std::find(touched_.begin(), touched_.end(), write.group) != touched_.end()) {
-    SyncAndAnswer();
+    Sync();
+    Answer();
   }
   if (failed_) return *failed_;
   batch_removes_ |= removes;
@@ -280,14 +290,12 @@ void LogSyncer::NoteOverwritten(GroupId group, raft::IndexRange range) {
   if (!context_.damage.empty()) overwritten_.emplace_back(group, range);
 }
 
-void LogSyncer::SyncAndAnswer() {
+void LogSyncer::Sync() {
   const Status done = WriteAndSync();
-  if (!done.ok()) {
-    for (Waiting& waiting : waiting_) {
-      if (waiting.answer.ok()) waiting.answer = done;
-    }
+  if (done.ok()) return;
+  for (Waiting& waiting : waiting_) {
+    if (waiting.answer.ok()) waiting.answer = done;
   }
-  Answer();
 }
 
 Status LogSyncer::WriteAndSync() {

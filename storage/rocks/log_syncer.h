@@ -116,6 +116,7 @@ class LogSyncer {
   /// One round: the tasks that are next, then one sync. Looks again after each, so that what came
   /// while the disk was busy need not wait for megabytes that came before it.
   void Drain();
+  bool IsIdle() const;
   void RunTasks();
   /// What one sync carries, up to the next task: small writes by themselves, and the next time also
   /// larger ones, as they came. So neither kind waits for more than one sync of the other.
@@ -139,8 +140,8 @@ class LogSyncer {
   /// Tells the budget whether somebody would suffer from large syncs.
   void NoteAppend(size_t bytes, GroupLog* log);
   void SealSegments();
-  /// Writes and syncs the batch, then answers everything that waits.
-  void SyncAndAnswer();
+  /// Writes and syncs the batch; if that fails, so does everything that waits.
+  void Sync();
   Status WriteAndSync();
   /// From now on the disk is waited for anew, or no longer.
   void NoteWriting(bool writing) { writing_since_us_ = writing ? context_.executor.NowUs() : 0; }

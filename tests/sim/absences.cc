@@ -18,6 +18,7 @@ bool Nemesis::SendAway(const Fault& fault, Random random) {
   const server::PartitionInfo& partition = topic->partitions[static_cast<size_t>(where.partition)];
   const NodeId victim = OneOf(partition.replicas, random);
   if (partition.replicas.size() < 3 || cluster_.Up() != cluster_.ids()) return false;
+  if (!cluster_.node(victim).IsUp()) return false;  // one that joins or leaves is not in ids()
   cluster_.node(victim).Crash(random.Chance(1, 2));
   StartLater(fault, victim);
 

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 
+#include "base/lent_thread.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
@@ -132,6 +133,8 @@ void ProduceStreamCall::OnReadDone(bool ok) {
   if (!expanded.ok()) return Refuse(expanded);
   Ticket ticket;
   ticket.bytes = arrived_.Length();
+  std::optional<LentThread> lent;
+  if (ticket.bytes <= LentThread::kSmallBytes) lent.emplace();
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return Refuse(StatusOf(weight.error(), nullptr, shared_.broker));
   read_weight_ = *weight;

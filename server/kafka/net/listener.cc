@@ -55,15 +55,14 @@ struct Port {
 }  // namespace
 
 struct Listener::Impl {
-  Impl(Dispatcher& dispatcher, const ListenerOptions& options_in,
-       const std::vector<asio::io_context*>& ios)
+  Impl(Dispatcher& dispatcher, const ListenerOptions& options_in, const std::vector<Shard*>& shards)
       : options(options_in) {
-    for (asio::io_context* io : ios) {
+    for (Shard* shard : shards) {
       groups.push_back(std::make_unique<SessionGroup>(
-          SessionGroup::Context{.io = *io,
+          SessionGroup::Context{.shard = *shard,
                                 .dispatcher = dispatcher,
                                 .options = options,
-                                .max_handshakes = options.max_handshakes / ios.size()},
+                                .max_handshakes = options.max_handshakes / shards.size()},
           [this](const std::string& address) { Leave(address); }));
     }
   }
@@ -85,7 +84,7 @@ struct Listener::Impl {
   bool started = false;
   bool stopped = false;
 
-  // The first io_context's thread.
+  // The first shard's thread.
   std::vector<Port> ports;  // the list is constant after Start
   bool closed = options.starts_closed;
   size_t turn = 0;
@@ -181,8 +180,8 @@ bool Listener::Impl::AwaitNobody(int64_t grace_us) {
 }
 
 Listener::Listener(Dispatcher& dispatcher, const ListenerOptions& options,
-                   std::vector<asio::io_context*> ios)
-    : impl_(std::make_unique<Impl>(dispatcher, options, ios)) {}
+                   std::vector<Shard*> shards)
+    : impl_(std::make_unique<Impl>(dispatcher, options, shards)) {}
 
 Listener::~Listener() {
   BeginShutdown();

@@ -1,5 +1,5 @@
 // Listener: the API for Kafka's clients: takes connections at its addresses and spreads them over
-// the io_contexts that it is given, where their sessions live. Limits of connections, of bytes and
+// the shards that it is given, where their sessions live. Limits of connections, of bytes and
 // of time are kept here and in session.cc, for all addresses together. The methods belong to one
 // thread.
 #pragma once
@@ -18,8 +18,8 @@
 #include "server/kafka/net/produce_waits.h"
 #include "server/net/sockets.h"
 
-namespace boost::asio {
-class io_context;
+namespace jangada {
+class Shard;
 }
 
 namespace jangada::server {
@@ -57,10 +57,9 @@ struct ListenerOptions {
 
 class Listener {
  public:
-  /// `dispatcher` outlives this. `ios`: at least one; each run by one thread from before Start
+  /// `dispatcher` outlives this. `shards`: at least one; each runs from before Start
   /// until after AwaitShutdown.
-  Listener(Dispatcher& dispatcher, const ListenerOptions& options,
-           std::vector<boost::asio::io_context*> ios);
+  Listener(Dispatcher& dispatcher, const ListenerOptions& options, std::vector<Shard*> shards);
   /// Shuts down without grace if that was not done before.
   ~Listener();
 

@@ -1,8 +1,7 @@
-// Mailbox: tasks from any thread for the thread of one io_context, until it is closed; what comes
-// later is dropped. Many tasks at once cost one wake-up. The mailbox may outlive the io_context.
+// Mailbox: tasks from any thread for one shard, until it is closed; what comes
+// later is dropped. Many tasks at once cost one wake-up. The mailbox may outlive the shard.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <memory>
 #include <mutex>
@@ -10,27 +9,28 @@
 #include <vector>
 
 #include "base/callback.h"
+#include "base/shard.h"
 
 namespace jangada::server::kafka {
 
 class Mailbox : public std::enable_shared_from_this<Mailbox> {
  public:
-  /// Until Close returns, `io` must be there.
-  explicit Mailbox(boost::asio::io_context& io) : io_(io) {}
+  /// Until Close returns, `shard` must be there.
+  explicit Mailbox(Shard& shard) : shard_(shard) {}
 
   void Post(Callback<> task) {
     const std::lock_guard lock(mutex_);
     if (closed_) return;
     tasks_.push_back(std::move(task));
     if (tasks_.size() > 1) return;  // the wake-up is under way
-    boost::asio::post(io_, [self = shared_from_this()] { self->RunAll(); });
+    boost::asio::post(shard_.io(), [self = shared_from_this()] { self->RunAll(); });
   }
 
   /// Runs `task` at once on the mailbox's own thread, ahead of what is queued; else posts it.
   template <class Task>
   void RunOrPost(Task task) {
     std::unique_lock lock(mutex_);
-    const bool here = !closed_ && io_.get_executor().running_in_this_thread();
+    const bool here = !closed_ && shard_.IsCurrent();
     lock.unlock();
     here ? task() : Post(std::move(task));
   }
@@ -58,7 +58,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
     for (Callback<>& task : tasks) task();
   }
 
-  boost::asio::io_context& io_;  // touched only while not closed
+  Shard& shard_;  // touched only while not closed
   mutable std::mutex mutex_;
   bool closed_ = false;            // guarded by mutex_
   std::vector<Callback<>> tasks_;  // guarded by mutex_

@@ -25,9 +25,9 @@ constexpr troubles::Trouble kUnanswered = {.kind = "requests_stuck",
 SessionGroup::SessionGroup(const Context& context, std::function<void(const std::string&)> on_ended)
     : context_(context),
       on_ended_(std::move(on_ended)),
-      mailbox_(std::make_shared<Mailbox>(context.io)),
+      mailbox_(std::make_shared<Mailbox>(context.shard)),
       scratch_(kScratchBytes),
-      sweep_(context.io),
+      sweep_(context.shard.io()),
       long_waits_(kLongWaitUs),
       refusals_(1'000'000, kLogLinesPerSecond) {}
 
@@ -67,7 +67,7 @@ void SessionGroup::OnEnded(Session& session) {
   on_ended_(session.address());
 }
 
-/// Armed only while there are connections: it must not keep a stopped listener's io_context busy.
+/// Armed only while there are connections: it must not keep a stopped listener's shard busy.
 void SessionGroup::ArmSweep() {
   if (sweep_armed_ || sessions_.empty()) return;
   sweep_armed_ = true;

@@ -1,9 +1,9 @@
-// SessionGroup: the connections that live on one io_context, with what they share there: the
-// scratch buffer that they read into, and the clock that sweeps them. On that io_context's thread,
+// SessionGroup: the connections that live on one shard, with what they share there: the
+// scratch buffer that they read into, and the clock that sweeps them. On that shard's thread,
 // but for the constructor, Post and the accessors of constant things.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
+#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <map>
@@ -24,19 +24,19 @@ namespace jangada::server::kafka {
 class SessionGroup {
  public:
   struct Context {  // all outlive the group's connections
-    boost::asio::io_context& io;
+    Shard& shard;
     Dispatcher& dispatcher;
     const ListenerOptions& options;
     size_t max_handshakes = 1;  // its share of the node's
   };
 
-  /// `on_ended(address)`: a connection is gone; on the io_context's thread.
+  /// `on_ended(address)`: a connection is gone; on the shard's thread.
   SessionGroup(const Context& context, std::function<void(const std::string&)> on_ended);
 
-  /// Runs `task` on the io_context's thread. Any thread.
+  /// Runs `task` on the shard's thread. Any thread.
   void Post(Callback<> task) { mailbox_->Post(std::move(task)); }
-  boost::asio::io_context& io() const { return context_.io; }
-  /// After it nothing of the group touches the io_context. REQUIRES: no connections. Any thread.
+  boost::asio::any_io_executor io() const { return context_.shard.io(); }
+  /// After it nothing of the group touches the shard. REQUIRES: no connections. Any thread.
   void Close() { mailbox_->Close(); }
 
   /// `request_bytes`: of all clients of that address.

@@ -58,13 +58,7 @@ TEST(PeerHandshakeTest, NoQuestionReachesAPeerWhoseReplyIsRefused) {
   a.transport->SetPeers({{b.id, {b.endpoint}}});
   EXPECT_FALSE(a.Ask(b.id, "register", "").ok());
   ASSERT_TRUE(WaitForRefusal(a));
-  // The sink may hear of the refusal before the link has noted it.
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  std::string said;
-  do {
-    said = a.Ask(b.id, "register", "").error().message;
-  } while (said.ends_with("has not answered yet") && std::chrono::steady_clock::now() < deadline);
-  EXPECT_THAT(said, HasSubstr("this disk is not the one"));
+  EXPECT_THAT(a.Ask(b.id, "register", "").error().message, HasSubstr("this disk is not the one"));
   EXPECT_EQ(asked, 0);
 }
 

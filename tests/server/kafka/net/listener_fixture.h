@@ -120,9 +120,9 @@ class KafkaListener : public DispatchFixture {
   }
 
   void Start(const ListenerOptions& options = {}) {
-    std::vector<boost::asio::io_context*> ios;
-    for (auto& shard : shards_) ios.push_back(&shard->io());
-    listener_ = std::make_unique<Listener>(dispatcher_, options, ios);
+    std::vector<Shard*> shards;
+    for (auto& shard : shards_) shards.push_back(shard.get());
+    listener_ = std::make_unique<Listener>(dispatcher_, options, shards);
     const Status listening = listener_->Listen({"127.0.0.1", 0});
     ASSERT_TRUE(listening.ok()) << listening.error();
     listener_->Start();

@@ -166,7 +166,7 @@ TEST_F(KafkaListener, StoppingDoesNotWaitForeverForAnAnswer) {
 
 TEST_F(KafkaListener, ABusyPortIsOneSentence) {
   Start();
-  Listener second(dispatcher_, {}, {&shards_[0]->io()});
+  Listener second(dispatcher_, {}, {shards_[0].get()});
   const Status listening = second.Listen({"127.0.0.1", port()});
   ASSERT_FALSE(listening.ok());
   EXPECT_THAT(listening.error().message, ::testing::HasSubstr("Cannot listen for Kafka clients"));

@@ -1,0 +1,40 @@
+// PollerCount: decides how many of gRPC's threads should poll (grpc_pollers.h). One more comes at
+// once when they are busy or held up; one goes after a calm second. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace jangada::server {
+
+class PollerCount {
+ public:
+  static constexpr int64_t kTickUs = 50'000;
+  static constexpr int kCalmTicks = 20;
+
+  struct Tick {
+    int polling = 1;        // threads that are known to
+    double busy_cores = 0;  // of all of them
+    bool answered = true;   // the probe of the tick before
+  };
+  enum class Change : uint8_t { kNone, kMore, kFewer };
+
+  Change OnTick(const Tick& tick) {
+    if (!tick.answered || tick.busy_cores > kBusy * tick.polling) {
+      calm_ticks_ = 0;
+      return Change::kMore;
+    }
+    const bool one_is_spare = tick.busy_cores < kCalm * std::max(tick.polling - 1, 1);
+    calm_ticks_ = one_is_spare ? std::min(calm_ticks_ + 1, kCalmTicks) : 0;
+    return calm_ticks_ == kCalmTicks ? Change::kFewer : Change::kNone;
+  }
+
+ private:
+  // Shares of one core.
+  static constexpr double kBusy = 0.7;
+  static constexpr double kCalm = 0.5;
+
+  int calm_ticks_ = kCalmTicks;
+};
+
+}  // namespace jangada::server
