@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 namespace jangada::server {
 
@@ -19,7 +20,14 @@ class PollerCount {
   };
   enum class Change : uint8_t { kNone, kMore, kFewer };
 
+  /// A probe costs more than a small request, so it is left out while threads are seen to work a
+  /// little: then they are neither blocked nor caught in a long task.
+  bool WantsProbe() const { return wants_probe_; }
+
   Change OnTick(const Tick& tick) {
+    steady_ticks_ = std::exchange(polling_, tick.polling) == tick.polling ? steady_ticks_ + 1 : 0;
+    wants_probe_ = steady_ticks_ < 2 * kCalmTicks || steady_ticks_ % kTicksBetweenProbes == 0 ||
+                   tick.busy_cores == 0 || tick.busy_cores > kLight;
     if (!tick.answered || tick.busy_cores > kBusy * tick.polling) {
       calm_ticks_ = 0;
       return Change::kMore;
@@ -33,8 +41,14 @@ class PollerCount {
   // Shares of one core.
   static constexpr double kBusy = 0.7;
   static constexpr double kCalm = 0.5;
+  static constexpr double kLight = 0.15;
+  /// A thread of gRPC that has had no callback for a second takes a pause.
+  static constexpr int kTicksBetweenProbes = 10;
 
   int calm_ticks_ = kCalmTicks;
+  int polling_ = 0;
+  int64_t steady_ticks_ = 0;  // since polling_ changed
+  bool wants_probe_ = true;
 };
 
 }  // namespace jangada::server

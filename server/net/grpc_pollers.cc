@@ -70,7 +70,7 @@ class GrpcPollers::Impl {
       ++released_;
       changed_.notify_all();
     }
-    if (!answered) return;
+    if (!answered || !count_.WantsProbe()) return;
     Probe& probe = probes_.emplace_back();
     lock.unlock();
     stub_.UnaryCall(&probe.context, method_, {}, &request_, &probe.response,
