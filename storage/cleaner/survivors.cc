@@ -1,6 +1,7 @@
 #include "storage/cleaner/survivors.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
@@ -9,7 +10,7 @@ namespace {
 
 constexpr size_t kMaxFanIn = 64;
 /// Linear probing is slow in a table that is fuller.
-constexpr size_t kMaxFillPercent = 85;
+constexpr size_t kMaxFillPercent = 80;
 
 /// The blocks of a merge hold an eighth of the table's slots.
 MergeLimits MergeLimitsOf(size_t slots) {
@@ -25,16 +26,31 @@ Survivors::Survivors(size_t slots, Scratch& scratch, const CancellationToken& ca
       max_kept_(slots * 3 / 4),
       kept_runs_(scratch, MergeLimitsOf(slots), cancelled) {
   CHECK_GE(slots, kMinSlots);
+  CHECK_LE(slots, size_t{UINT32_MAX});
   kept_.reserve(max_kept_);
 }
 
+/// In the order of the keys, so that a full table is almost sorted.
+size_t Survivors::HomeOf(const KeyHash& key) const {
+  constexpr int kHalf = 32;
+  return (key.high >> kHalf) * table_.size() >> kHalf;
+}
+
 Status Survivors::Add(const KeyHash& key, const Survivor& record) {
-  size_t at = key.low % table_.size();
-  while (table_[at].record != kFree && table_[at].key != key) {
+  __builtin_prefetch(&table_[HomeOf(key)]);
+  Slot& place = arriving_.at(added_++ % arriving_.size());
+  const Packed packed = static_cast<Packed>(record.offset) << 1 | (record.is_tombstone ? 1 : 0);
+  return Insert(std::exchange(place, {key, packed}));
+}
+
+Status Survivors::Insert(const Slot& slot) {
+  if (slot.record == kFree) return {};
+  size_t at = HomeOf(slot.key);
+  while (table_[at].record != kFree && table_[at].key != slot.key) {
     if (++at == table_.size()) at = 0;
   }
   if (table_[at].record == kFree) ++used_;
-  table_[at] = {key, static_cast<Packed>(record.offset) << 1 | (record.is_tombstone ? 1 : 0)};
+  table_[at] = slot;
   return used_ * 100 < table_.size() * kMaxFillPercent ? Status() : SpillTable();
 }
 
@@ -82,6 +98,9 @@ Status Survivors::SpillKept() {
 }
 
 Status Survivors::Finish() {
+  for (size_t i = 0; i < arriving_.size(); ++i) {
+    TRY(Insert(arriving_.at((added_ + i) % arriving_.size())));
+  }
   if (key_runs_.empty()) {
     for (const Slot& slot : Gather()) TRY(Keep(slot.record));
     table_ = std::vector<Slot>();

@@ -3,6 +3,7 @@
 // file; the runs are merged, and what is left is sorted by offset in the same way.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -53,12 +54,18 @@ class Survivors {
     friend auto operator<=>(const Slot&, const Slot&) = default;
   };
 
+  size_t HomeOf(const KeyHash& key) const;
+  Status Insert(const Slot& slot);
   /// Moves the slots in use to the front of the table, which is none from then on.
   std::span<Slot> Gather();
   Status SpillTable();
   Status MergeKeys();
   Status Keep(Packed record);
   Status SpillKept();
+
+  /// The newest records wait here while their part of the table comes into the processor's cache.
+  std::array<Slot, 8> arriving_{};
+  size_t added_ = 0;
 
   std::vector<Slot> table_;
   size_t used_ = 0;

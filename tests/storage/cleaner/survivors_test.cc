@@ -1,6 +1,7 @@
 #include "storage/cleaner/survivors.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -75,6 +76,28 @@ TEST(Survivors, LeaveNoFileInTheFolder) {
   EXPECT_TRUE(std::filesystem::is_empty(folder));
   std::filesystem::remove_all(folder);
   EXPECT_NE(FindSurvivors(scratch, 100, 500, 5000).error().message.find(folder), std::string::npos);
+}
+
+TEST(Survivors, TakeNoMoreMemoryThanTheirSlotsWhateverTheNumberOfKeys) {
+  constexpr size_t kSlots = 50'000;
+  constexpr int64_t kKeys = 20 * kSlots;
+  const auto heap = [] { return static_cast<int64_t>(mallinfo2().uordblks + mallinfo2().hblkhd); };
+  FolderScratch scratch(std::filesystem::temp_directory_path());
+  const CancellationToken never;
+  Random random(1);
+  const int64_t before = heap();
+  int64_t most = 0;
+  Survivors survivors(kSlots, scratch, never);
+  for (int64_t offset = 0; offset < kKeys; ++offset) {
+    ASSERT_TRUE(survivors.Add({random.Next(), random.Next()}, {.offset = offset}).ok());
+    if (offset % 1'000 == 0) most = std::max(most, heap() - before);
+  }
+  ASSERT_TRUE(survivors.Finish().ok());
+  for (int64_t offset = 0; offset < kKeys; ++offset) {
+    ASSERT_EQ(survivors.Next().value(), Survivor{.offset = offset});
+    if (offset % 1'000 == 0) most = std::max(most, heap() - before);
+  }
+  EXPECT_LE(most, kSlots * Survivors::kBytesPerSlot);
 }
 
 TEST(KeyHasher, HasASecretOfItsOwn) {
