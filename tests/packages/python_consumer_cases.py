@@ -36,6 +36,19 @@ class ConsumerTest(ClusterCase):
     def test_incremental_members_give_up_only_what_moves(self) -> None:
         self.assertEqual(self.share("third", incremental=True), [("assign", 4), ("revoke", 2), ("revoke", 2)])
 
+    def test_what_was_read_ahead_of_the_partitions_that_stay_outlasts_a_rebalance(self) -> None:
+        self.client.create_topic(topic := "stays", partitions=2)
+        self.client.produce_many(topic, [Message(str(number), partition=number % 2) for number in range(2_000)])
+        with Consumer(self.client, topic, topic, incremental=True) as first:
+            read = self.read(first, 1)
+            with Consumer(self.client, topic, topic, incremental=True) as second:
+                wait_until(lambda: read.extend(first.poll(0.1, 1) + second.poll(0.1, 1)) or second.assignment(), WAIT,
+                           "a partition for each")
+                wait_until(lambda: read.extend(first.poll(0.1) + second.poll(0.1)) or len(read) >= 2_000, WAIT,
+                           "all records")
+        for partition in range(2):
+            self.assertEqual([one.offset for one in read if one.partition == partition], list(range(1_000)))
+
     def share(self, other_topic: str, **options: Any) -> list[tuple[str, int]]:
         """A second member comes, and the first leaves; what the first was told."""
         self.client.create_topic(other_topic)

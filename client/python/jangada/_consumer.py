@@ -116,6 +116,7 @@ class Subscription:
         self._member: Member | None = None
         self._holding: _Holding | None = None
         self._ahead: ReadAhead | None = None
+        self._carried: list[Piece] = []  # from the last one to the next
         self._auto_commit: Commit | None = None
         self._auto_commit_at = 0.0
 
@@ -192,8 +193,8 @@ class Subscription:
         with self._lock:
             if self.is_closed or not (coming := sorted(wanted.difference(lease.partitions))):
                 return
+            self._stop_reading(keep=lease.partitions)
             lease.partitions = sorted(lease.partitions + coming)
-            self._stop_reading()
         if self.options.on_assign:
             await waiter.notify(self.options.on_assign, coming)
 
@@ -220,7 +221,8 @@ class Subscription:
 
     async def _hand_over(self, waiter: Waiter, holding: _Holding, partitions: list[TopicPartition], notifies: bool,
                          timeout: float | None = None) -> None:
-        self._stop_reading()
+        if set(partitions).issuperset(holding.lease.partitions):  # else those that stay are read meanwhile
+            self._stop_reading()
         try:
             listener = self.options.on_lost if holding.lease.is_lost else self.options.on_revoke
             if listener and notifies:
@@ -234,8 +236,8 @@ class Subscription:
             with self._lock:
                 self.has_lost_records |= any(holding.returned.get(where, -1) >= holding.committed.get(where, 0)
                                              for where in partitions)
-                self._stop_reading()
                 holding.forget(partitions)
+                self._stop_reading(keep=holding.lease.partitions)
 
     def _take(self, max_records: int) -> list[Record]:
         if (holding := self._holding) is None or self.is_closed or holding.lease.is_lost:
@@ -261,20 +263,25 @@ class Subscription:
         return records
 
     def _start_reading(self, holding: _Holding) -> ReadAhead:
-        wanted = [(where, holding.positions.get(where)) for where in holding.lease.partitions
+        carried, self._carried = self._carried, []
+        positions = holding.positions | {piece.where: piece.next_offset for piece in carried}
+        wanted = [(where, positions.get(where)) for where in holding.lease.partitions
                   if where not in holding.paused]
         # Partitions whose position is known do not wait for a transaction that holds the offsets of others.
         kinds = [one for one in wanted if one[1] is not None], [one for one in wanted if one[1] is None]
         shares = [dict(some[first:first + MAX_PARTITIONS]) for some in kinds
                   for first in range(0, len(some), MAX_PARTITIONS)]
         sources = [functools.partial(_read, self._nodes, self.options, share, holding.starts) for share in shares]
-        return ReadAhead(self._nodes, sources, self._tell)
+        return ReadAhead(self._nodes, sources, self._tell, carried)
 
-    def _stop_reading(self) -> None:
-        """What was read ahead is dropped; the next poll begins at the positions."""
+    def _stop_reading(self, keep: Iterable[TopicPartition] = ()) -> None:
+        """What was read ahead of other partitions is dropped; the next poll begins at their positions."""
         with self._lock:
             if self._ahead:
                 self._ahead.cancel()
+                self._carried = self._ahead.untaken()
+            kept = set(keep)
+            self._carried = [piece for piece in self._carried if piece.where in kept]
             self._ahead = None
         self._tell()
 

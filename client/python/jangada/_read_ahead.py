@@ -19,14 +19,16 @@ Source = Callable[[StreamHandle], Generator[Piece, None, None]]
 class ReadAhead:
     """Safe to share between threads. It calls `on_news` after each piece, and when a source ends."""
 
-    def __init__(self, nodes: Nodes, sources: Sequence[Source], on_news: Callable[[], object]) -> None:
+    def __init__(self, nodes: Nodes, sources: Sequence[Source], on_news: Callable[[], object],
+                 first: Sequence[Piece] = ()) -> None:
+        """`first` was read before, and the sources go on behind it."""
         self._nodes = nodes
         self._on_news = on_news
         self._handles = [StreamHandle() for _ in sources]
         self._room = threading.Condition()  # guards all below
-        self._pieces: collections.deque[Piece] = collections.deque()
+        self._pieces: collections.deque[Piece] = collections.deque(first)
         self._taken = 0  # of the first piece's records
-        self._size = 0
+        self._size = sum(piece.size + PIECE_OVERHEAD_BYTES for piece in first)
         self._running = len(sources)
         self._error: JangadaError | None = None
         for source, handle in zip(sources, self._handles, strict=True):
@@ -37,6 +39,14 @@ class ReadAhead:
             handle.cancel()
         with self._room:
             self._room.notify_all()
+
+    def untaken(self) -> list[Piece]:
+        """Final once this is cancelled."""
+        with self._room:
+            pieces = list(self._pieces)
+            if pieces:
+                pieces[0] = pieces[0]._replace(records=pieces[0].records[self._taken:])
+            return pieces
 
     def has_ended(self) -> bool:
         with self._room:
