@@ -4,6 +4,7 @@
 #include <unordered_set>
 
 #include "base/coding.h"
+#include "base/crc32c.h"
 #include "base/lent_thread.h"
 #include "base/log.h"
 #include "storage/disk/crash_points.h"
@@ -15,6 +16,8 @@ namespace {
 /// One sync carries at most this much, or one larger write: a longer one would make everyone wait
 /// for the slowest.
 constexpr size_t kMaxBatchBytes = 2 << 20;
+/// A smaller write may stay in its rows, which have no use for the CRC.
+constexpr size_t kChecksumEarlyBytes = 4 << 10;
 /// See GroupLog::bulk_until_us.
 constexpr int64_t kBulkUs = 1'000'000;
 
@@ -46,6 +49,11 @@ LogSyncer::LogSyncer(const Context& context, Groups groups, const std::vector<Gr
 
 void LogSyncer::Submit(GroupWrite write, Executor& reply_to, Callback<Status> done) {
   const size_t bytes = RecordBytes(write);
+  // On the caller's thread: there are many of those, and one writer.
+  for (raft::Entry& entry : write.entries) {
+    const bool is_missing = entry.payload_crc == 0 && bytes >= kChecksumEarlyBytes;
+    if (is_missing) entry.payload_crc = Crc32c(entry.payload.view());
+  }
   Enqueue(Write{std::move(write), &reply_to, std::move(done), bytes});
 }
 

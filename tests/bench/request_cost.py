@@ -1,7 +1,8 @@
 """What a request costs three nodes with 3 replicas: wake-ups, system calls, messages between nodes and processor time.
 
-A wake-up is a voluntary context switch of one of the nodes' threads. System calls are counted by strace in a round of
-their own, since it slows the nodes down; without strace they are left out. An idle cluster's share is not taken off."""
+A thread that runs a turn in a sleeping shard's place counts it as its own time. A wake-up is a voluntary context
+switch of one of the nodes' threads. System calls are counted by strace in a round of their own,
+since it slows the nodes down; without strace they are left out. An idle cluster's share is not taken off."""
 
 import argparse
 import collections
