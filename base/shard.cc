@@ -154,12 +154,14 @@ void Shard::Run() {
 
 void Shard::EnterTurn() {
   if (IsCurrent()) return;
+  wants_turn_.store(true, std::memory_order_relaxed);
   turn_mutex_.lock();
+  wants_turn_.store(false, std::memory_order_relaxed);
   current_shard = this;
 }
 
 bool Shard::TryReserveTurn() {
-  if (!turn_mutex_.try_lock()) return false;
+  if (wants_turn_.load(std::memory_order_relaxed) || !turn_mutex_.try_lock()) return false;
   if (running_) return true;
   turn_mutex_.unlock();
   return false;

@@ -83,6 +83,8 @@ class Shard final : public Executor {
   std::atomic<uint64_t> posted_ = 0;
   std::atomic<uint64_t> run_ = 0;  // written in turns
 
+  std::atomic<bool> wants_turn_ = false;  // its own thread does, and no lent one may overtake it
+
   std::mutex turn_mutex_;  // held for a whole turn; guards the rest
   bool running_ = false;   // from Start to Stop
   bool in_task_ = false;   // also while timers fire and a turn ends

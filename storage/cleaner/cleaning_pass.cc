@@ -16,7 +16,8 @@ constexpr int64_t kAwaitTrimUs = 50'000;
 
 /// A short log needs no large table.
 size_t SlotsFor(const CleanerOptions& options, const CleaningJob& job) {
-  const size_t most = options.memory_bytes / Survivors::kBytesPerSlot;
+  const size_t most =
+      std::min(options.memory_bytes / Survivors::kBytesPerSlot, Survivors::kMaxSlots);
   const auto records =
       static_cast<size_t>(std::max<int64_t>(job.clean_point - job.first_offset, 0));
   return std::max(Survivors::kMinSlots, std::min(most, 2 * std::min(records, most)));

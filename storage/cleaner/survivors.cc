@@ -26,7 +26,7 @@ Survivors::Survivors(size_t slots, Scratch& scratch, const CancellationToken& ca
       max_kept_(slots * 3 / 4),
       kept_runs_(scratch, MergeLimitsOf(slots), cancelled) {
   CHECK_GE(slots, kMinSlots);
-  CHECK_LE(slots, size_t{UINT32_MAX});
+  CHECK_LE(slots, kMaxSlots);
   kept_.reserve(max_kept_);
 }
 

@@ -30,6 +30,7 @@ class Survivors {
   /// Memory for each slot of the table: 24 bytes of its own, 6 for offsets and 6 for merging.
   static constexpr size_t kBytesPerSlot = 36;
   static constexpr size_t kMinSlots = 16;
+  static constexpr size_t kMaxSlots = UINT32_MAX;
 
   /// `scratch` and `cancelled` outlive the object.
   Survivors(size_t slots, Scratch& scratch, const CancellationToken& cancelled);
