@@ -91,6 +91,17 @@ Status CheckNotInternal(const std::string& name) {
                   WhatIsKeptIn(name));
 }
 
+/// Offsets and transactions are to be as safe as the records that they refer to, also if they are
+/// first used while a node is out to get a new disk: PlanFillUp adds the replica when it is back.
+int32_t ReplicasOfInternalTopic(const ClusterMetadata& metadata) {
+  constexpr int32_t kAtMost = 3;
+  int32_t wanted = DefaultReplicasOf(metadata);
+  for (const auto& [name, topic] : metadata.topics) {
+    wanted = std::max(wanted, std::min(topic->replication_factor, kAtMost));
+  }
+  return wanted;
+}
+
 /// At least one.
 Result<std::vector<Uuid>> FindInTrash(const ClusterMetadata& metadata, const std::string& name,
                                       const std::optional<Uuid>& wanted) {
@@ -184,9 +195,9 @@ Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, Topic
   body.name = name;
   body.id = id;
   body.kind = kind;
-  body.replication_factor = DefaultReplicasOf(metadata());
-  TRY_ASSIGN(body.assignment,
-             PlacePartitions(metadata(), FitCandidates(), partitions, body.replication_factor));
+  body.replication_factor = ReplicasOfInternalTopic(metadata());
+  TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), partitions,
+                                              DefaultReplicasOf(metadata())));
   return record::Body(std::move(body));
 }
 

@@ -217,6 +217,19 @@ void FindSingleCopies(const Assessment& all, CauseList& causes) {
               .next = "add replicas: jangada topic alter " + single.topic + " --replicas 3"});
 }
 
+/// A topic gets two by default if it is created while one node of three is removed.
+void FindPairs(const Assessment& all, CauseList& causes) {
+  const Selection pairs = Select(
+      all, [](const PartitionFacts& facts) { return facts.partitions->replication_factor() == 2; });
+  if (pairs.count == 0 || all.nodes.size() < 3) return;
+  causes.Add({.kind = "two_replicas",
+              .severity = v1::Cause::NOTICE,
+              .what = Counted(pairs.count, "{partition has|partitions have} only two replicas"),
+              .impact = "a majority needs both, so one node that is down stops writes",
+              .partitions = pairs.count,
+              .next = "add replicas: jangada topic alter " + pairs.topic + " --replicas 3"});
+}
+
 }  // namespace
 
 void FindClusterCauses(const Assessment& all, CauseList& causes) {
@@ -229,6 +242,7 @@ void FindClusterCauses(const Assessment& all, CauseList& causes) {
   FindUpgrade(all, causes);
   FindIdleNodes(all, causes);
   FindSingleCopies(all, causes);
+  FindPairs(all, causes);
 }
 
 }  // namespace jangada::diagnosis

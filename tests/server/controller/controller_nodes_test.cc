@@ -117,6 +117,33 @@ TEST_F(ControllerTest, AWipedNodeIsRemovedAddedAndFilledUpAgain) {
   }
 }
 
+TEST_F(ControllerTest, AnInternalTopicThatIsCreatedWhileANodeIsOutGetsItsThirdReplicaLater) {
+  BootThree();
+  ASSERT_TRUE(CreateTopic(1, Topic("t", 1, 3)).ok());
+  node(3).TakeDown();
+  RunForSeconds(5);
+  node(1).controller->RemoveNode(NodeId(3), [](const Status&) {});
+  RunForSeconds(2);
+  const PartitionInfo left = node(1).metadata->FindTopic("t")->partitions[0];
+  node(1).controller->ReportSettled(left.group, left.revision, [](const Status&) {});
+  RunForSeconds(3);
+  ASSERT_EQ(node(1).metadata->FindNode(NodeId(3)), nullptr);
+
+  server::CreateTopic own = Topic(kGroupsTopic, 2, 1);
+  own.kind = TopicKind::kGroups;
+  ASSERT_TRUE(CreateTopic(2, own).ok());
+  EXPECT_EQ(node(1).metadata->FindTopic(kGroupsTopic)->partitions[0].replicas.size(), 2u);
+
+  ASSERT_TRUE(
+      Wait([&](auto done) { node(2).controller->AddNode(NodeId(3), std::move(done)); }).ok());
+  nodes_.erase(3);
+  Boot(3);
+  RunForSeconds(3);
+  for (const PartitionInfo& partition : node(1).metadata->FindTopic(kGroupsTopic)->partitions) {
+    EXPECT_EQ(partition.replicas.size(), 3u);
+  }
+}
+
 TEST_F(ControllerTest, ANodeThatIsAskedToRemoveItselfAnswersAndEnds) {
   BootThree();
   server::CreateTopic request = Topic("t", 1, 1);

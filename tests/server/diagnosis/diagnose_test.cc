@@ -327,6 +327,12 @@ TEST_F(DiagnoseTest, AdviceWaitsUntilTheIncidentIsOver) {
   EXPECT_EQ(Causes(), "WARNING node_stopping 3");
 }
 
+TEST_F(DiagnoseTest, TwoReplicasOnThreeNodesAreMentioned) {
+  Partitions().mutable_replicas()->Truncate(2);
+  Partitions().set_replication_factor(2);
+  EXPECT_NE(Causes().find("NOTICE two_replicas"), std::string::npos) << Causes();
+}
+
 TEST_F(DiagnoseTest, GroupsOfAllNodesAreListedOnceByName) {
   Report(1).add_groups()->set_group("b");
   Report(2).add_groups()->set_group("b");
