@@ -306,11 +306,16 @@ def conclude(good, problems, workloads, faults_struck):
     return 0 if good and not problems else 1
 
 
+ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
+
+
 def end(*_):
+    for number in ENDING_SIGNALS:
+        signal.signal(number, lambda *_: None)  # a second one would end the clean-up, and leave nodes behind
     sys.exit("chaos.sh: told to end; cleaning up")
 
 
 if __name__ == "__main__":
-    for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
+    for number in ENDING_SIGNALS:
         signal.signal(number, end)
     sys.exit(run(parse_arguments(sys.argv[1:])))
