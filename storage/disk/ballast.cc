@@ -51,18 +51,26 @@ bool Ballast::Take() {
   if (taken ? BlocksOf(path_) < bytes_ : errno == EOPNOTSUPP) taken = Write(file, bytes_);
   ::close(file);
   const int64_t before = std::exchange(held_, BlocksOf(path_));
-  if (!taken && (held_ > before || held_ == 0)) GiveUp(held_ - before);
+  if (!taken && (held_ > before || held_ == 0)) {
+    Cut(held_ - before);
+    SyncCut();
+  }
   return taken;
 }
 
-void Ballast::GiveUp(int64_t bytes) {
+void Ballast::Cut(int64_t bytes) {
   // `held_` also counts the blocks that tell where the others lie, which a cut does not free.
   std::error_code error;
   const auto length = static_cast<int64_t>(std::filesystem::file_size(path_, error));
   const int64_t piece = std::max({bytes, bytes_ / kPieces, kLeastPiece});
   const int64_t left = error ? 0 : std::min(held_, length) - piece;
   if (left <= 0 || ::truncate(path_.c_str(), left) != 0) ::unlink(path_.c_str());
-  // A journal keeps freed blocks back until it has written down that they are free.
+  held_ = BlocksOf(path_);
+  cut_ = true;
+}
+
+bool Ballast::SyncCut() {
+  if (!std::exchange(cut_, false)) return false;
   const std::string folder = std::filesystem::path(path_).parent_path().string();
   const int parent = descriptors::Open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (parent >= 0) {
@@ -70,6 +78,7 @@ void Ballast::GiveUp(int64_t bytes) {
     ::close(parent);
   }
   held_ = BlocksOf(path_);
+  return true;
 }
 
 }  // namespace jangada::storage

@@ -16,9 +16,15 @@ class Ballast {
   /// Takes its blocks. False, and no more is held than before: the disk does not give them.
   bool Take();
   /// When this returns others can have the blocks.
-  void GiveUp() { GiveUp(held_); }
-  /// So much of it, and a 256th of the whole at least.
-  void GiveUp(int64_t bytes);
+  void GiveUp() {
+    Cut(held_);
+    SyncCut();
+  }
+  /// Frees so much of it, and a 256th of the whole at least.
+  void Cut(int64_t bytes);
+  /// A journal keeps freed blocks back until it has written down that they are free. False: nothing
+  /// was cut since the last call.
+  bool SyncCut();
 
   int64_t held() const { return held_; }
   int64_t missing() const { return held_ < bytes_ ? bytes_ - held_ : 0; }
@@ -28,6 +34,7 @@ class Ballast {
   const std::string path_;
   const int64_t bytes_;
   int64_t held_ = 0;  // blocks of the file, in bytes
+  bool cut_ = false;  // since the last SyncCut
 };
 
 }  // namespace jangada::storage

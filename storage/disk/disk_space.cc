@@ -129,8 +129,10 @@ bool DiskSpace::ReleaseBallast(int64_t bytes) {
   if (!ballast_) return false;
   std::unique_lock lock(mutex_);
   taken_.wait(lock, [this] { return !taking_; });
+  // Only for a caller that comes back: during a sync, whoever fills the disk takes the blocks.
+  if (ballast_->SyncCut()) return true;
   if (ballast_->held() == 0) return false;
-  ballast_->GiveUp(bytes);
+  ballast_->Cut(bytes);
   if (const uint64_t times = releases_.Note("", std::time(nullptr) * 1'000'000)) {
     log::Warn(
         "the disk is full; the store releases part of its ballast for essential writes times={} "

@@ -53,7 +53,8 @@ class DiskSpace {
   /// the process.
   Status MakeRoomToStart(const std::string& path, int64_t bytes);
   /// For a write that found the disk full: frees about `bytes`, which the caller must take at once,
-  /// before whoever fills the disk does. False: there is no ballast left.
+  /// before whoever fills the disk does; if it fails, it calls again. False: there is no ballast
+  /// left.
   bool ReleaseBallast(int64_t bytes);
   /// Once a second or so: takes the ballast again where there is space. It is given up only for a
   /// write of the store's own, or else whoever fills the disk would have that space, too.
