@@ -15,7 +15,8 @@ endif()
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
   SOURCES checkpoint.cc damage_table.cc entry_cache.cc markers.cc timestamps.cc
-    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/read_file.cc disk/zero_range.cc
+    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/read_file.cc disk/write_behind.cc
+    disk/zero_range.cc
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
     segments/segment_files.cc
     rocks/db/claiming_env.cc rocks/db/families.cc rocks/db/flush_pace.cc rocks/db/manifest_check.cc

@@ -13,9 +13,8 @@
 namespace jangada::storage {
 namespace {
 
-/// One sync carries at most this much, or one larger write: a longer one would make everyone wait
-/// for the slowest.
-constexpr size_t kMaxBatchBytes = 2 << 20;
+/// So much more than a write needs is asked of the disk, for those that follow it.
+constexpr size_t kSpareBytes = 2 << 20;
 /// A smaller write may stay in its rows, which have no use for the CRC.
 constexpr size_t kChecksumEarlyBytes = 4 << 10;
 /// See GroupLog::bulk_until_us.
@@ -144,7 +143,7 @@ bool LogSyncer::TakeUpTo(size_t largest, size_t* bytes) {
     if (write->bytes > largest || held_up.contains(write->write.group)) continue;
     const size_t left = write->bytes - write->placement.bytes();
     // None behind it either: they may be of its group.
-    if (took && *bytes + std::min(left, room) > kMaxBatchBytes) break;
+    if (took && *bytes + std::min(left, room) > budget_.batch_bytes()) break;
     if (took && left > room && room < small_bytes_) break;  // not worth an extent
     took = true;
     if (left > room && TakePart(write, room)) break;
@@ -169,20 +168,20 @@ bool LogSyncer::Admits(const Write& write) {
   const size_t bytes = write.bytes - write.placement.bytes();
   // A move frees more than it takes, so it may use the space that new records leave alone.
   if (write.moved_at_revision) {
-    return context_.space.HasRoom(static_cast<int64_t>(bytes + kMaxBatchBytes));
+    return context_.space.HasRoom(static_cast<int64_t>(bytes + kSpareBytes));
   }
   // So may a rewrite, as long as a flush has room, without which nothing is freed.
   if (!write.write.replacements.empty() && bytes > 0) {
     return context_.space.AdmitsRecords(bytes) ||
-           context_.space.HasRoom(static_cast<int64_t>(2 * bytes + kMaxBatchBytes) +
+           context_.space.HasRoom(static_cast<int64_t>(2 * bytes + kSpareBytes) +
                                   context_.db.BufferedBytes());
   }
   if (bytes > admitted_bytes_) {
     // The file system is asked once a round, unless space is short.
-    if (!context_.space.AdmitsRecords(bytes + kMaxBatchBytes)) {
+    if (!context_.space.AdmitsRecords(bytes + kSpareBytes)) {
       return context_.space.AdmitsRecords(bytes);
     }
-    admitted_bytes_ = bytes + kMaxBatchBytes;
+    admitted_bytes_ = bytes + kSpareBytes;
   }
   admitted_bytes_ -= bytes;
   return true;

@@ -29,6 +29,7 @@ void SegmentLog::AddToDirectories(const GroupWrite& write, const Placement& plac
   const bool replaces = !write.replacements.empty();
   const std::vector<raft::Entry>& entries = replaces ? write.replacements : write.entries;
   std::optional<std::pair<uint64_t, size_t>> changed;  // the segment, and its use
+  SegmentUse* use = nullptr;
   const auto put_changed = [&] {
     if (!changed) return;
     const auto [segment, number] = *changed;
@@ -36,11 +37,18 @@ void SegmentLog::AddToDirectories(const GroupWrite& write, const Placement& plac
   };
   for (size_t i = 0; i < entries.size(); ++i) {
     for (const Extent& extent : placement.ExtentsOf(i)) {
+      if (!replaces && changed && changed->first == extent.segment) {
+        // Appended entries follow each other, so the use that covers one covers the next.
+        use->indices.last = std::max(use->indices.last, entries[i].index);
+        use->bytes += extent.length;
+        continue;
+      }
       OpenDirectory& directory = directories_[extent.segment];
       const size_t size_before = directory.uses.size();
       const size_t number = directory.Cover(write.group, replaces, entries[i].index);
       if (number == size_before) PutDirectorySize(db_, extent.segment, number + 1, batch);
-      directory.uses[number].bytes += extent.length;
+      use = &directory.uses[number];
+      use->bytes += extent.length;
       if (changed != std::pair(extent.segment, number)) put_changed();
       changed = {extent.segment, number};
     }

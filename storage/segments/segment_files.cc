@@ -3,13 +3,11 @@
 #include <fcntl.h>
 #include <sys/random.h>
 #include <sys/stat.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
-#include <climits>
 #include <cstring>
 #include <ctime>
 #include <deque>
@@ -25,6 +23,7 @@
 #include "storage/disk/crash_points.h"
 #include "storage/disk/read_file.h"
 #include "storage/disk/sync_folder.h"
+#include "storage/disk/write_behind.h"
 #include "storage/disk/zero_range.h"
 #include "storage/segments/direct_read_buffer.h"
 
@@ -50,34 +49,12 @@ class File {
   File(const File&) = delete;
   File& operator=(const File&) = delete;
 
-  int descriptor() const { return descriptor_; }
+  const int& descriptor() const { return descriptor_; }
 
  private:
   const int descriptor_;
 };
 using FilePtr = std::shared_ptr<const File>;
-
-/// False: see errno.
-bool WriteAll(int file, uint64_t offset, std::span<const std::string_view> parts) {
-  std::vector<iovec> vectors;
-  vectors.reserve(parts.size());
-  for (const std::string_view part : parts) {
-    if (!part.empty()) vectors.push_back({const_cast<char*>(part.data()), part.size()});
-  }
-  for (size_t next = 0; next < vectors.size();) {
-    const auto count = static_cast<int>(std::min<size_t>(vectors.size() - next, IOV_MAX));
-    const ssize_t written = ::pwritev(file, &vectors[next], count, static_cast<off_t>(offset));
-    if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return false;
-    auto left = static_cast<size_t>(written);
-    offset += left;
-    while (left > 0 && left >= vectors[next].iov_len) left -= vectors[next++].iov_len;
-    if (left == 0) continue;
-    vectors[next] = {static_cast<char*>(vectors[next].iov_base) + left,
-                     vectors[next].iov_len - left};
-  }
-  return true;
-}
 
 class PosixSegmentFiles final : public SegmentFiles {
  public:
@@ -152,7 +129,8 @@ class PosixSegmentFiles final : public SegmentFiles {
                       std::span<const std::string_view> parts) override {
     TRY_ASSIGN(const FilePtr file, Find(segment));
     if (!file) return Error{ErrorCode::kIoError, PathOf(segment) + " is missing"};
-    if (!WriteAll(file->descriptor(), offset, parts)) return Failed("write", segment);
+    const std::shared_ptr<const int> descriptor(file, &file->descriptor());
+    if (!writer_.Write(descriptor, offset, parts)) return Failed("write", segment);
     ReachCrashPoint(kCrashAfterFrameWrite);
     if (::fdatasync(file->descriptor()) != 0) return Failed("sync", segment);
     return {};
@@ -357,6 +335,7 @@ class PosixSegmentFiles final : public SegmentFiles {
   LogRateLimiter unreadable_;
 
   // Owned by the thread that creates.
+  WriteBehind writer_;
   bool folder_is_durable_ = false;
   uint64_t newest_ = 0;
 

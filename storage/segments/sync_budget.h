@@ -1,7 +1,8 @@
 // SyncBudget: how many bytes of large writes one sync may carry. A small append waits for the sync
 // that is under way, so while there are such appends a sync is kept to a few times the duration of
 // an almost empty one. That is measured: a fixed size would starve large writes on a disk whose
-// syncs are slow whatever they carry. Pure; owned by the log syncer.
+// syncs are slow whatever they carry. Without such appends a sync carries the more the faster the
+// disk is, since each has a fixed cost. Pure; owned by the log syncer.
 #pragma once
 
 #include <algorithm>
@@ -13,18 +14,32 @@ namespace jangada::storage {
 class SyncBudget {
  public:
   static constexpr size_t kMaxBytes = 4 << 20;
+  /// The bounds of batch_bytes().
+  static constexpr size_t kMinBatchBytes = 2 << 20;
+  static constexpr size_t kMaxBatchBytes = 8 << 20;
   static constexpr size_t kSmallAppendBytes = 16 << 10;
   /// So long after a small append the next one is expected.
   static constexpr int64_t kExpectUs = 250'000;
 
   explicit SyncBudget(size_t min_bytes) : min_bytes_(min_bytes), bytes_(min_bytes) {}
 
-  size_t bytes(int64_t now_us) const { return now_us < limited_until_us_ ? bytes_ : kMaxBytes; }
+  size_t bytes(int64_t now_us) const {
+    return now_us < limited_until_us_ ? bytes_ : std::max(kMaxBytes, batch_bytes_);
+  }
+  /// One sync carries at most this much, or one larger write: a longer one would make everyone wait
+  /// for the slowest.
+  size_t batch_bytes() const { return batch_bytes_; }
 
   void OnSmallAppend(int64_t now_us) { limited_until_us_ = now_us + kExpectUs; }
 
   void OnSync(size_t bytes, int64_t took_us) {
     if (took_us <= 0) return;
+    if (bytes >= batch_bytes_ / 2) {
+      const size_t in_time = bytes * kBatchUs / static_cast<size_t>(took_us);
+      const size_t step = batch_bytes_ / kStepDivisor;
+      batch_bytes_ = std::clamp(in_time > batch_bytes_ ? batch_bytes_ + step : batch_bytes_ - step,
+                                kMinBatchBytes, kMaxBatchBytes);
+    }
     if (bytes <= min_bytes_ / 4) {
       // Steps of a fixed ratio find the median, which a stall of the disk hardly moves.
       const int64_t step = small_sync_us_ / kStepDivisor + 1;
@@ -38,11 +53,13 @@ class SyncBudget {
 
  private:
   static constexpr int64_t kSlowdown = 4;
-  static constexpr int64_t kQuickUs = 500;  // on any disk
+  static constexpr int64_t kQuickUs = 500;    // on any disk
+  static constexpr size_t kBatchUs = 10'000;  // how long a full sync may take
   static constexpr int kStepDivisor = 8;
 
   const size_t min_bytes_;
   size_t bytes_;
+  size_t batch_bytes_ = kMinBatchBytes;
   int64_t small_sync_us_ = 0;
   int64_t limited_until_us_ = 0;
 };

@@ -11,15 +11,17 @@
 #include <cstdio>
 #include <filesystem>
 #include <functional>
+#include <latch>
 #include <mutex>
 #include <semaphore>
 #include <thread>
 
 #include "base/crc32c.h"
 #include "base/random.h"
+#include "base/thread_executor.h"
 #include "server/peer/peer_transport.h"
+#include "storage/record_batch/record_batch.h"
 #include "storage/rocks/rocks_log_store.h"
-#include "tests/storage/manual_executor.h"
 
 namespace jangada {
 namespace {
@@ -39,9 +41,9 @@ struct Load {
   double count() const { return static_cast<double>(entries * groups * rounds); }
   double gigabytes() const { return count() * static_cast<double>(entry_bytes) / kGiga; }
 };
-/// A round is what comes in 2 ms at 500,000 requests a second, or in 1 ms at 2 GB/s.
+/// A round is what comes in 2 ms at 500,000 requests a second, or in 4 ms at 2 GB/s.
 constexpr Load kSmall{.entry_bytes = 270, .entries = 16, .groups = kGroups, .rounds = 1'500};
-constexpr Load kLarge{.entry_bytes = 128 << 10, .entries = 1, .groups = 16, .rounds = 500};
+constexpr Load kLarge{.entry_bytes = 128 << 10, .entries = 1, .groups = kGroups, .rounds = 125};
 /// Retention deletes whenever so much was written, and the files are written again.
 constexpr size_t kRetainedBytes = 128 << 20;
 
@@ -56,12 +58,16 @@ class Appends {
  public:
   explicit Appends(const Load& load) : load_(load) {
     constexpr size_t kBeyondCaches = 16 << 20;
+    constexpr size_t kAroundValue = 70;  // the headers of its batch and its record
     Random random(1);
-    std::string noise(kBeyondCaches, '\0');
-    std::ranges::generate(noise, [&random] { return static_cast<char>(random.Next()); });
-    const Bytes all(std::move(noise));
-    for (size_t at = 0; at + load.entry_bytes <= all.size(); at += load.entry_bytes) {
-      const Bytes payload = all.Slice(at, load.entry_bytes);
+    Record record;
+    record.timestamp_ms = 1;
+    std::string& value = record.value.emplace(load.entry_bytes - kAroundValue, '\0');
+    for (size_t bytes = 0; bytes < kBeyondCaches; bytes += load.entry_bytes) {
+      std::ranges::generate(value, [&random] { return static_cast<char>(random.Next()); });
+      storage::BatchBuilder batch;
+      batch.Add(record);
+      const Bytes payload = batch.Build().value();
       // A node leads a third of its partitions, and knows the CRC there.
       payloads_.emplace_back(payload, payloads_.size() % 3 == 0 ? Crc32c(payload.view()) : 0);
     }
@@ -103,32 +109,60 @@ class Appends {
   uint64_t taken_ = 0;
 };
 
-/// The writer's own processor time, once as much was written before; this thread is the writer.
-double WriterSeconds(const Load& load, const std::string& folder) {
-  storage::ManualExecutor writer;
+/// In seconds.
+struct Spent {
+  double processor = 0;
+  double elapsed = 0;  // with the waits for the disk
+
+  void Add(double sign) {
+    processor += sign * Seconds(CLOCK_THREAD_CPUTIME_ID);
+    elapsed += sign * Seconds(CLOCK_MONOTONIC);
+  }
+};
+
+/// Hands the writer all writes at once, and adds the time that it spends on them.
+void WriteRound(std::vector<storage::GroupWrite> writes, storage::LogStore& store,
+                ThreadExecutor& writer, Spent* spent) {
+  std::latch submitted(1);
+  std::latch answered(std::ssize(writes));
+  writer.Post([&] {
+    submitted.wait();
+    spent->Add(-1);
+  });
+  for (storage::GroupWrite& write : writes) {
+    store.Persist(std::move(write), writer, [&answered](const Status& status) {
+      status.value();
+      answered.count_down();
+    });
+  }
+  submitted.count_down();
+  answered.wait();
+  writer.RunAndWait([spent] { spent->Add(1); });
+}
+
+/// The writer's time, once as much was written before.
+Spent WriterSeconds(const Load& load, const std::string& folder) {
+  ThreadExecutor writer("store-write");
   storage::RocksOptions options;
   options.path = folder;
   options.segments.reclaim_every_us = 5'000;  // as its retention is so short
   const auto store = storage::RocksLogStore::Open(options, writer).value();
   Appends appends(load);
-  const auto persist = [&](storage::GroupWrite write) {
-    store->Persist(std::move(write), writer, [](const Status& status) { status.value(); });
-  };
   const size_t rounds_retained = kRetainedBytes / (load.entry_bytes * load.entries * load.groups);
-  double spent = 0;
+  Spent spent;
+  Spent ignored;
   for (size_t round = 1; round <= 2 * load.rounds; ++round) {
-    for (size_t i = 0; i < load.groups; ++i) {
-      storage::GroupWrite write;
-      std::tie(write.group, write.entries) = appends.Next();
-      persist(std::move(write));
-    }
-    const double began = Seconds(CLOCK_THREAD_CPUTIME_ID);
-    while (writer.RunOnce() > 0) continue;
-    if (round > load.rounds) spent += Seconds(CLOCK_THREAD_CPUTIME_ID) - began;
+    std::vector<storage::GroupWrite> writes(load.groups);
+    for (storage::GroupWrite& write : writes) std::tie(write.group, write.entries) = appends.Next();
+    WriteRound(std::move(writes), *store, writer, round > load.rounds ? &spent : &ignored);
     if (round % rounds_retained != 0) continue;
-    for (uint64_t group = 1; group <= kGroups; ++group) persist(appends.Trim(GroupId(group)));
-    while (writer.RunOnce() > 0) continue;
+    std::vector<storage::GroupWrite> trims;
+    for (uint64_t group = 1; group <= kGroups; ++group) {
+      trims.push_back(appends.Trim(GroupId(group)));
+    }
+    WriteRound(std::move(trims), *store, writer, &ignored);
   }
+  writer.Stop();
   return spent;
 }
 
@@ -240,7 +274,7 @@ double ContendedSeconds(const std::function<void()>& use) {
 void PrintPart(const char* name, double small_seconds, double large_seconds) {
   const double each = small_seconds / kSmall.count();
   const double gigabyte = large_seconds / kLarge.gigabytes();
-  std::printf("%-22s %6.2f us a request %6.3f s a GB   at most %9.0f requests/s %5.1f GB/s\n", name,
+  std::printf("%-23s %6.2f us a request %6.3f s a GB   at most %9.0f requests/s %5.1f GB/s\n", name,
               each * kMega, gigabyte, 1 / each, 1 / gigabyte);
 }
 
@@ -250,16 +284,18 @@ void Measure(const std::string& folder) {
   PrintPart("connection, sender", send_small, send_large);
   PrintPart("connection, receiver", receive_small, receive_large);
   const auto writer = [&folder](const Load& load) {
-    const double seconds = WriterSeconds(load, folder);
+    const Spent seconds = WriterSeconds(load, folder);
     std::filesystem::remove_all(folder);
     return seconds;
   };
-  const double writer_small = writer(kSmall);
-  PrintPart("log writer", writer_small, writer(kLarge));
+  const Spent writer_small = writer(kSmall);
+  const Spent writer_large = writer(kLarge);
+  PrintPart("log writer", writer_small.processor, writer_large.processor);
+  PrintPart("  with this disk's time", writer_small.elapsed, writer_large.elapsed);
   std::atomic<uint64_t> counter = 0;
   std::mutex mutex;
-  std::printf("shared counter %14.3f us a use\n", kMega * ContendedSeconds([&] { ++counter; }));
-  std::printf("shared mutex %16.3f us a use\n",
+  std::printf("shared counter %15.3f us a use\n", kMega * ContendedSeconds([&] { ++counter; }));
+  std::printf("shared mutex %17.3f us a use\n",
               kMega * ContendedSeconds([&] { const std::lock_guard lock(mutex); }));
 }
 

@@ -6,7 +6,7 @@ jangada_test(record_batch_test SOURCES record_batch/blank_test.cc record_batch/r
 jangada_test(survivors_test SOURCES cleaner/survivors_test.cc LIBS jangada_cleaner)
 jangada_test(data_folder_test SOURCES data_folder_test.cc LIBS jangada_data_folder)
 jangada_test(entry_cache_test SOURCES entry_cache_test.cc LIBS jangada_storage)
-jangada_test(disk_space_test SOURCES disk/disk_space_test.cc LIBS jangada_storage jangada_record_batch)
+jangada_test(disk_space_test SOURCES disk/disk_space_test.cc disk/write_behind_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(rocks_compaction_test SOURCES rocks/compaction_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_flush_pace_test SOURCES rocks/flush_pace_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_pace_limiter_test SOURCES rocks/pace_limiter_test.cc LIBS jangada_storage rocksdb)

@@ -3,6 +3,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
+#include <rocksdb/perf_level.h>
 #include <unistd.h>
 
 #include <array>
@@ -51,6 +52,12 @@ class Listener final : public rocksdb::EventListener {
     pace_.OnBufferFull(static_cast<int64_t>(rocksdb::Env::Default()->NowNanos() / 1000));
   }
 
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    StopCountingOnThisThread();
+  }
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    StopCountingOnThisThread();
+  }
   void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
     *manifest_grew_ = true;
   }
@@ -233,9 +240,12 @@ rocksdb::Status RocksDb::WriteSynced(rocksdb::WriteBatch* batch) const {
   return db->Write(synced, batch);
 }
 
+void StopCountingOnThisThread() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+
 std::unique_ptr<rocksdb::Iterator> RocksDb::Walk(rocksdb::ColumnFamilyHandle* family,
                                                  const rocksdb::Slice* upper,
                                                  const rocksdb::Slice* lower) const {
+  StopCountingOnThisThread();
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = upper;
   options.iterate_lower_bound = lower;

@@ -109,4 +109,8 @@ bool IsPassing(const rocksdb::Status& status);
 /// Our words for a failed call.
 Error ToError(const rocksdb::Status& status, const std::string& doing);
 
+/// RocksDB counts each comparison of keys for each thread, unless it is told not to. Nobody reads
+/// those counters, and they cost a tenth of an insert.
+void StopCountingOnThisThread();
+
 }  // namespace jangada::storage

@@ -14,10 +14,16 @@ std::string GroupKey(GroupId group) {
   return key;
 }
 
-std::string EntryKey(GroupId group, raft::Index index) {
-  std::string key = GroupKey(group);
-  AppendBig<uint64_t>(&key, index);
+EntryKeyBytes FixedEntryKey(GroupId group, raft::Index index) {
+  EntryKeyBytes key;
+  StoreBig<uint64_t>(key.data(), group.value());
+  StoreBig<uint64_t>(&key[sizeof(uint64_t)], index);
   return key;
+}
+
+std::string EntryKey(GroupId group, raft::Index index) {
+  const EntryKeyBytes key = FixedEntryKey(group, index);
+  return {key.data(), key.size()};
 }
 
 std::string SparseKey(GroupId group, int64_t base_offset, raft::Index index) {
@@ -68,10 +74,8 @@ constexpr size_t kExtentSize = 20;
 
 uint32_t EntryCrc(GroupId group, raft::Index index, std::string_view header_rest,
                   std::string_view payload) {
-  char key[16];
-  StoreBig<uint64_t>(key, group.value());
-  StoreBig<uint64_t>(key + 8, index);
-  const uint32_t crc = ExtendCrc32c(Crc32c({key, sizeof key}), header_rest);
+  const EntryKeyBytes key = FixedEntryKey(group, index);
+  const uint32_t crc = ExtendCrc32c(Crc32c({key.data(), key.size()}), header_rest);
   return ExtendCrc32c(crc, payload);
 }
 
@@ -96,12 +100,15 @@ std::array<char, kEntryHeaderSize> EntryHeader(GroupId group, const raft::Entry&
 
 std::string EncodeEntryReference(GroupId group, const raft::Entry& entry,
                                  std::span<const Extent> extents) {
-  std::string row;
-  row.reserve(kEntryHeaderSize + extents.size() * kExtentSize);
-  row.resize(kEntryHeaderSize);
+  std::string row(kEntryHeaderSize + extents.size() * kExtentSize, '\0');
+  char* at = &row[kEntryHeaderSize];
   for (const Extent& extent : extents) {
-    AppendBig(&row, extent.segment);
-    for (const uint32_t field : {extent.offset, extent.length, extent.crc}) AppendBig(&row, field);
+    StoreBig(at, extent.segment);
+    at += sizeof extent.segment;
+    for (const uint32_t field : {extent.offset, extent.length, extent.crc}) {
+      StoreBig(at, field);
+      at += sizeof field;
+    }
   }
   const auto header =
       HeaderOf(group, entry, kInSegmentsBit, std::string_view(row).substr(kEntryHeaderSize));

@@ -63,6 +63,9 @@ enum class MetaTag : char {
 
 // ---- keys ----
 std::string EntryKey(GroupId group, raft::Index index);
+/// The same bytes without an allocation.
+using EntryKeyBytes = std::array<char, 2 * sizeof(uint64_t)>;
+EntryKeyBytes FixedEntryKey(GroupId group, raft::Index index);
 std::string SparseKey(GroupId group, int64_t base_offset, raft::Index index);
 std::string MetaKey(GroupId group, MetaTag tag);
 std::string MetaKey(GroupId group, MetaTag tag, raft::Index index);

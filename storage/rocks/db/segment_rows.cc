@@ -24,6 +24,7 @@ std::string ReplacedKey(const Replaced& replaced) {
 }
 
 rocksdb::Status WriteUnlogged(const RocksDb& db, rocksdb::WriteBatch* batch) {
+  StopCountingOnThisThread();
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
   return db.db->Write(unlogged, batch);

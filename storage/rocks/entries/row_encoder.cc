@@ -99,16 +99,16 @@ void RowEncoder::PutGap(const raft::Entry& gap, int64_t first_offset) {
 }
 
 void RowEncoder::PutEntry(const raft::Entry& entry, std::span<const Extent> extents) {
-  const std::string key = EntryKey(id_, entry.index);
+  const EntryKeyBytes key_bytes = FixedEntryKey(id_, entry.index);
+  const rocksdb::Slice key(key_bytes.data(), key_bytes.size());
   if (!extents.empty()) {
     return Require(batch_->Put(db_.entries, key, EncodeEntryReference(id_, entry, extents)));
   }
   const std::array<char, kEntryHeaderSize> header = EntryHeader(id_, entry);
-  const rocksdb::Slice key_part(key);
   const rocksdb::Slice value_parts[] = {{header.data(), header.size()},
                                         {entry.payload.data(), entry.payload.size()}};
-  Require(batch_->Put(db_.entries, rocksdb::SliceParts(&key_part, 1),
-                      rocksdb::SliceParts(value_parts, 2)));
+  Require(
+      batch_->Put(db_.entries, rocksdb::SliceParts(&key, 1), rocksdb::SliceParts(value_parts, 2)));
 }
 
 void RowEncoder::Append(const raft::Entry& entry, std::span<const Extent> extents) {

@@ -183,5 +183,20 @@ TEST(SyncBudget, IsSmallWhereSyncsAreQuickAndLargeWhereEachIsSlow) {
   EXPECT_GT(SettledBudget(5000), 2U << 20);
 }
 
+TEST(SyncBudget, AFullSyncFollowsTheSpeedOfTheDisk) {
+  SyncBudget budget(256 << 10);
+  const auto settle = [&budget](size_t bytes_per_us) {
+    for (int round = 0; round < 50; ++round) {
+      const size_t bytes = budget.batch_bytes();
+      budget.OnSync(bytes, static_cast<int64_t>(bytes / bytes_per_us));
+    }
+    return budget.batch_bytes();
+  };
+  EXPECT_EQ(settle(2'000), SyncBudget::kMaxBatchBytes);
+  EXPECT_EQ(budget.bytes(0), SyncBudget::kMaxBatchBytes);
+  EXPECT_NEAR(static_cast<double>(settle(400)), 4e6, 6e5);
+  EXPECT_EQ(settle(100), SyncBudget::kMinBatchBytes);
+}
+
 }  // namespace
 }  // namespace jangada::storage
