@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/lent_thread.h"
 
 namespace jangada {
@@ -135,11 +136,7 @@ ShardStats Shard::stats() const {
   return {.queue = posted > run ? posted - run : 0, .tasks = run, .cpu_us = ThreadCpuUs()};
 }
 
-int64_t Shard::ThreadCpuUs() const {
-  timespec spent{};
-  if (clock_gettime(cpu_clock_, &spent) != 0) return 0;  // the thread has ended
-  return int64_t{spent.tv_sec} * 1'000'000 + spent.tv_nsec / 1'000;
-}
+int64_t Shard::ThreadCpuUs() const { return ClockUs(cpu_clock_); }
 
 bool Shard::IsCurrent() const { return current_shard == this; }
 

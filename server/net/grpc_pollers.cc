@@ -15,20 +15,12 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/thread_executor.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_poller_count.h"
 
 namespace jangada::server {
-namespace {
-
-int64_t SpentUs(clockid_t clock) {
-  timespec spent{};
-  clock_gettime(clock, &spent);
-  return int64_t{spent.tv_sec} * 1'000'000 + spent.tv_nsec / 1'000;
-}
-
-}  // namespace
 
 class GrpcPollers::Impl {
  public:
@@ -81,7 +73,7 @@ class GrpcPollers::Impl {
   double TakeBusyCores() {
     int64_t busy_us = 0;
     for (auto& [clock, before_us] : spent_us_) {
-      const int64_t now_us = SpentUs(clock);
+      const int64_t now_us = ClockUs(clock);
       busy_us += now_us - std::exchange(before_us, now_us);
     }
     const int64_t now_us = ticker_.NowUs();
@@ -94,7 +86,7 @@ class GrpcPollers::Impl {
     clockid_t self{};
     CHECK_EQ(pthread_getcpuclockid(pthread_self(), &self), 0);
     std::unique_lock lock(mutex_);
-    if (!spent_us_.contains(self)) spent_us_[self] = SpentUs(self);
+    if (!spent_us_.contains(self)) spent_us_[self] = ClockUs(self);
     if (parks_ && answered_last_.value_or(self) != self) {
       ++parked_;
       changed_.wait(lock, [this] { return stopping_ || released_ > 0; });

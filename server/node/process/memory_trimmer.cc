@@ -6,6 +6,8 @@
 #include <ctime>
 #include <fstream>
 
+#include "base/clock.h"
+
 // Of tcmalloc; null in programs that do not link it.
 extern "C" __attribute__((weak)) void MallocExtension_ReleaseFreeMemory();
 extern "C" __attribute__((weak)) void MallocExtension_MarkThreadIdle();
@@ -21,12 +23,6 @@ int64_t ResidentBytes() {
   int64_t resident_pages = 0;
   std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
   return resident_pages * sysconf(_SC_PAGESIZE);
-}
-
-int64_t ClockUs(clockid_t clock) {
-  timespec time{};
-  clock_gettime(clock, &time);
-  return static_cast<int64_t>(time.tv_sec) * 1'000'000 + time.tv_nsec / 1'000;
 }
 
 void ReleaseFreeMemory() {

@@ -240,7 +240,7 @@ case "$1" in
     ;;
   tools-lacking)
     create 1
-    # It prints the error at once, and then sits out its time.
+    # It prints the error at once, and then sits out its time, as it does with Kafka.
     (at_cluster kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer --topic "$TOPIC" \
       --timeout-ms 15000) >/dev/null 2>&1 || true
     cat "$scratch/out" "$scratch/err" | says "does not support the share group protocol"
