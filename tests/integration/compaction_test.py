@@ -3,10 +3,12 @@
 import json
 import random
 import re
+import signal
 import subprocess
 import unittest
 from typing import Any
 
+from tests.fixture.local_cluster import BIN
 from tests.fixture.releases import RELEASED
 from tests.integration.cli_harness import Cli
 from tests.integration.cluster_case import PATIENCE, ClusterCase, new_cluster
@@ -125,6 +127,30 @@ class CompactionTest(ClusterCase):
                      "--set", "max.compaction.lag.ms=1h")
         self.refused(2, "--latest excludes", "consume", "keyed", "--latest", "--follow")
         self.refused(2, "--max-memory", "consume", "keyed", "--latest", "--max-memory", "much")
+
+    def test_waiting_ends_when_another_topic_takes_the_name(self) -> None:
+        self.create("brief")
+        self.do("produce", "brief", "--json", data=lines_of(updates(20_000, keys=30)))
+        self.do("config", "set", "compaction.max_bytes_per_second=100000")
+        self.addCleanup(self.do, "config", "unset", "compaction.max_bytes_per_second")
+        waiting = subprocess.Popen([BIN / "jangada", "-b", self.cluster.address(1), "topic", "compact", "brief",
+                                    "--wait", "--timeout", "60"], stderr=subprocess.PIPE, text=True)
+        self.addCleanup(waiting.kill)
+        self.eventually(lambda: self.compaction("brief").get("clean_point"), "the pass to be due")
+        waiting.send_signal(signal.SIGSTOP)  # so that it never sees the name without a topic
+        self.do("topic", "delete", "brief", "-y")
+        self.create("brief")
+        waiting.send_signal(signal.SIGCONT)
+        self.assertIn("brief", waiting.communicate(timeout=PATIENCE)[1])
+        self.assertEqual(waiting.returncode, 3)
+
+    def test_a_partition_without_a_leader_is_explained(self) -> None:
+        self.do("topic", "create", "lonely", "--assignment", "3", "--set", "cleanup.policy=compact")
+        self.addCleanup(self.do, "topic", "delete", "lonely", "-y")
+        self.cluster.stop(3)
+        self.addCleanup(self.cluster.start, 3)
+        self.eventually(lambda: b"no leader" in self.jangada("topic", "compact", "lonely", "--timeout", "1").stderr,
+                        "the advice")
 
     def test_any_node_compacts_all_partitions_and_a_terminal_shows_a_bar(self) -> None:
         self.do("topic", "create", "spread", "--partitions", "3")

@@ -34,16 +34,28 @@ std::string BarOf(int32_t permille, int64_t done, int64_t partitions) {
          Counted(partitions, "partition") + " compacted";
 }
 
+Result<TopicView> DescribeTopic(const Context& context, const std::string& name) {
+  TRY_ASSIGN(TopicsView view, context.client.DescribeTopics({name}, context.timeout_ms));
+  if (view.topics.empty()) return Error{ErrorCode::kUnknownTopic, "there is no topic " + name};
+  return std::move(view.topics.front());
+}
+
 /// Returns the members that are away. It waits as long as the passes take; --timeout bounds only
 /// the time without a leader.
-Result<std::vector<int32_t>> AwaitPasses(const Context& context, const std::string& topic,
+Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView& asked,
                                          const std::map<int32_t, int64_t>& clean_points) {
+  const std::string& topic = asked.name;
   const StopSignal stop;
   Progress bar(context.output);
   int32_t permille = 0;  // partitions shrink as they are cleaned, but the bar never goes back
   int64_t all_led_us = NowUs();
   for (int64_t pause_us = kFirstPauseUs;; pause_us = std::min(2 * pause_us, kLongestPauseUs)) {
     TRY_ASSIGN(const auto states, context.client.DescribePartitions({topic}, context.timeout_ms));
+    TRY_ASSIGN(const TopicView now, DescribeTopic(context, topic));
+    if (now.id != asked.id) {
+      return Error{ErrorCode::kUnknownTopic,
+                   topic + " was deleted meanwhile, and another topic has its name"};
+    }
     TRY_ASSIGN(const CompactionProgress progress, ProgressTowards(clean_points, states));
     if (progress.partitions_done == std::ssize(clean_points)) {
       return std::vector<int32_t>(progress.absent.begin(), progress.absent.end());
@@ -65,12 +77,8 @@ Result<std::vector<int32_t>> AwaitPasses(const Context& context, const std::stri
 Status CompactTopic(const Context& context, const CompactOptions& options) {
   const std::string& topic = options.topic;
   TRY_ASSIGN(const auto partitions, PartitionsOf(context, topic, options.partitions));
-  if (MayAsk(context)) {
-    TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({topic}, context.timeout_ms));
-    if (!view.topics.empty() && view.topics.front().awaits_compaction) {
-      TRY(ConfirmCompaction(context, topic));
-    }
-  }
+  TRY_ASSIGN(const TopicView asked, DescribeTopic(context, topic));
+  if (MayAsk(context) && asked.awaits_compaction) TRY(ConfirmCompaction(context, topic));
   TRY_ASSIGN(const auto clean_points,
              context.client.CompactTopic(topic, partitions, context.timeout_ms));
   const std::string what = Counted(std::ssize(clean_points), "partition") + " of " + topic;
@@ -78,7 +86,7 @@ Status CompactTopic(const Context& context, const CompactOptions& options) {
     return Answer(context, json::Compacted(topic, clean_points, false, {}),
                   "compacting " + what + "; `jangada topic describe " + topic + "` shows how far");
   }
-  TRY_ASSIGN(const std::vector<int32_t> absent, AwaitPasses(context, topic, clean_points));
+  TRY_ASSIGN(const std::vector<int32_t> absent, AwaitPasses(context, asked, clean_points));
   const std::string except = absent.size() == 1
                                  ? ", except on node " + JoinNumbers(absent) + ", which is away"
                                  : ", except on nodes " + JoinNumbers(absent) + ", which are away";

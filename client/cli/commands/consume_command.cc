@@ -340,7 +340,8 @@ std::vector<Option> OptionRows(ConsumeOptions* options) {
           {.names = "--latest",
            .target = &options->latest,
            .help = "Print only the present value of each key, as key, tab and value, once all is "
-                   "read. Deleted keys and records without a key are left out"},
+                   "read. Deleted keys and records without a key are left out. Each partition "
+                   "counts by itself"},
           {.names = "--max-memory",
            .value = "SIZE",
            .target = &options->max_memory,

@@ -63,7 +63,8 @@ Result<CompactionProgress> ProgressTowards(const std::map<int32_t, int64_t>& cle
     if (!partition.compaction) {
       return Error{
           ErrorCode::kFailedPrecondition,
-          "the cleanup.policy of " + partition.where.topic + " no longer includes compact"};
+          "the cleanup.policy of " + partition.where.topic +
+              " no longer includes compact; the nodes still finish the passes that were due"};
     }
     const CompactionState& state = *partition.compaction;
     // Under load the clean point moves on, so that some member is always on its way.

@@ -23,10 +23,18 @@ class RetryLoop : public std::enable_shared_from_this<RetryLoop> {
     const int64_t wait_us = backoff_.Next();
     // No attempt begins after the deadline, so the client learns the reason in time.
     if (wait_us >= scope_.MicrosLeft() || !MayRetry(code, scope_, began_, idempotent_)) {
-      return Finish(FinalError(status.error(), fate_unknown_));
+      return Finish(FinalError(Explained(status.error()), fate_unknown_));
     }
     fate_unknown_ = fate_unknown_ || FateUnknown(code);
     RunAfter(wait_us, [self = shared_from_this()] { self->Attempt(); });
+  }
+
+  /// "Ask its leader" is no advice for a client that left the search for it to this node.
+  Error Explained(Error error) const {
+    if (error.code != ErrorCode::kNotLeader || scope_.forwarded || scope_.no_forward) return error;
+    error.message = "No leader was found in time, and `jangada status` tells why; last answer: " +
+                    error.message;
+    return error;
   }
 
   void Finish(Status status) { std::exchange(done_, nullptr)(std::move(status)); }
