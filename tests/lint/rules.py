@@ -105,10 +105,10 @@ BANS = [
     (r"\bthrow\b", "Result<T> of base/result.h", OURS, []),
     (r"\bstd::(random_device|mt19937)|(?<![\w:])s?rand\(", "Random of base/random.h, seeded", OURS,
      ["server/", "client/", "base/uuid.cc"]),
-    (r"\bstd::chrono::(system|steady|high_resolution)_clock\b|\bclock_gettime\(",
+    (r"\bstd::chrono::(system|steady|high_resolution)_clock\b|\b(clock_gettime|ClockUs)\(",
      "Executor::NowUs or WallNowMs",
      ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "server/transactions/", "base/"],
-     ["base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc"]),
+     ["base/clock.h", "base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),
@@ -117,7 +117,7 @@ BANS = [
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
-                                                      "storage/segments/segment_files.cc", "server/peer/frame_buffer.cc",
+                                                      "storage/disk/write_behind.cc", "server/peer/frame_buffer.cc",
                                                       "server/grpc/intake/intake.cc"]),
 ]
 
