@@ -46,9 +46,26 @@ void Throttle::Load(std::shared_ptr<const QuotaSet> quotas) {
     Ledger& ledger = LedgerOf(direction);
     ledger.has_quotas = std::ranges::any_of(
         OrEmpty(quotas_).rates, [&](const auto& one) { return one.second.Of(direction) > 0; });
-    if (!ledger.has_quotas) ledger.accounts.clear();
+    ApplyQuotas(direction);
   }
   ++revision_;
+}
+
+void Throttle::ApplyQuotas(Direction direction) {
+  auto& accounts = LedgerOf(direction).accounts;
+  for (auto next = accounts.begin(); next != accounts.end();) {
+    auto& [name, account] = *next;
+    const EntityView view = name;
+    const std::optional<Match> match =
+        OrEmpty(quotas_).Find(direction, view.user.value_or(""), view.client_id.value_or(""));
+    if (!match || match->account != view) {
+      next = accounts.erase(next);
+      continue;
+    }
+    account.bytes_per_second = match->bytes_per_second;
+    if (account.credit_bytes < 0) account.debt_ends_us = account.updated_us + account.DebtUs();
+    ++next;
+  }
 }
 
 bool Throttle::MakeRoom(Ledger& ledger, int64_t now_us) {

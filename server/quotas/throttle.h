@@ -106,6 +106,9 @@ class Throttle {
   }
   /// Brought up to `now_us`; nullptr: no quota applies. REQUIRES: mutex_ is held.
   Account* AccountOf(Direction direction, const Client& client, int64_t now_us);
+  /// Gives each account its new rate, and ends those that no client is charged to any more.
+  /// REQUIRES: mutex_ is held.
+  void ApplyQuotas(Direction direction);
   /// Whether one more account fits, if need be after those that are at rest have gone.
   static bool MakeRoom(Ledger& ledger, int64_t now_us);
 

@@ -35,6 +35,9 @@ class QuotaTest(ClusterCase):
         self.refused(2, "give --produce, --fetch or both", "quota", "set", "--default-user")
         self.refused(2, "above 0", "quota", "set", "--default-user", "--produce", "0")
         self.refused(2, "not both", "quota", "set", "--default-user", "--for-user", "a", "--produce", "1")
+        for names in (("--for-user", "alice", "--for-client", ""), ("--for-user", "", "--for-client", "app")):
+            self.assertIn(b"must not be empty", self.jangada("quota", "delete", *names).stderr)
+        self.refused(2, "--default-user", "quota", "set", "--for-user", "<default>", "--produce", "1")
         self.refused(2, "at most 255 bytes", "quota", "set", "--for-client", "x" * 256, "--produce", "1")
 
     def test_clients_of_both_apis_are_named_while_they_wait_and_lose_nothing(self) -> None:

@@ -18,6 +18,8 @@ constexpr const char* kQuotasShape = R"({"quotas": [
   {"user": "string|null", "client_id": "string|null",
    "produce_bytes_per_second": "integer|null", "fetch_bytes_per_second": "integer|null"}]})";
 
+constexpr const char* kDefaultName = "<default>";  // as tables show it
+
 struct QuotaArguments {
   std::string user;
   std::string client_id;
@@ -100,6 +102,9 @@ std::string QuotasJson(const std::vector<QuotaView>& quotas) {
 
 Status SetQuota(const Context& context, const QuotaArguments& given) {
   TRY_ASSIGN(QuotaView change, EntityOf(given));
+  if (change.user == kDefaultName || change.client_id == kDefaultName) {
+    return QuotaMistake("for the default, give --default-user or --default-client");
+  }
   TRY_ASSIGN(change.produce, RateOf(given.produce, "--produce"));
   TRY_ASSIGN(change.fetch, RateOf(given.fetch, "--fetch"));
   std::vector<std::string> rights;
@@ -114,6 +119,12 @@ Status SetQuota(const Context& context, const QuotaArguments& given) {
 Status DeleteQuota(const Context& context, const QuotaArguments& given) {
   TRY_ASSIGN(QuotaView change, EntityOf(given));
   TRY_ASSIGN(const std::vector<QuotaView> all, QuotasOf(context).List());
+  // Kafka's tools store a name with "User:" in front as it is.
+  const bool is_literal =
+      !given.user.empty() && std::ranges::any_of(all, [&](const QuotaView& one) {
+        return one.user == given.user && one.client_id == change.client_id;
+      });
+  if (is_literal) change.user = given.user;
   const auto found = std::ranges::find_if(all, [&change](const QuotaView& one) {
     return one.user == change.user && one.client_id == change.client_id;
   });
@@ -135,7 +146,7 @@ Status ListQuotas(const Context& context) {
   TRY_ASSIGN(const std::vector<QuotaView> quotas, QuotasOf(context).List());
   if (context.output.json) return context.output.Print(QuotasJson(quotas));
   const auto cell = [](const std::optional<std::string>& name) {
-    return name == "" ? "<default>" : name.value_or("");
+    return name == "" ? kDefaultName : name.value_or("");
   };
   Table table({"USER", "CLIENT-ID", "PRODUCE", "FETCH"});
   for (const QuotaView& quota : quotas) {
@@ -149,14 +160,16 @@ std::vector<Option> EntityOptions(QuotaArguments* given) {
   return {{.names = "--for-user",
            .value = "NAME",
            .target = &given->user,
-           .help = "The user that it is for"},
+           .help = "The user that it is for",
+           .refuses_empty = true},
           {.names = "--default-user",
            .target = &given->default_user,
            .help = "It is for each user without a quota of its own"},
           {.names = "--for-client",
            .value = "ID",
            .target = &given->client_id,
-           .help = "The client id that it is for"},
+           .help = "The client id that it is for",
+           .refuses_empty = true},
           {.names = "--default-client",
            .target = &given->default_client,
            .help = "It is for each client id without a quota of its own"}};

@@ -176,6 +176,7 @@ Status Assign(const Option& option, const std::string& text) {
       return {};
     }
   }
+  if (option.refuses_empty && text.empty()) return Mistake(LongName(option) + " must not be empty");
   const std::vector<std::string>& words = option.one_of;
   if (!words.empty() && std::find(words.begin(), words.end(), text) == words.end()) {
     return Mistake(LongName(option) + " must be one of " + Joined(words, ", ") + ", not '" + text +

@@ -45,6 +45,8 @@ struct Option {
   bool comma_separated = false;                    // of lists: "1,2,3"
   std::string default_text = {};                   // shown in place of what the target holds
   Completion completion = Completion::kNothing;
+  /// An empty value, as from a shell variable that is not set, would widen what the command does.
+  bool refuses_empty = false;
 };
 
 struct Example {

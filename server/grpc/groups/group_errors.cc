@@ -89,7 +89,9 @@ Error ErrorOf(GroupError error, const std::string& group) {
     case GroupError::kGroupNotFound:
       return {ErrorCode::kNotFound, "There is no consumer group " + Quoted(group) + "."};
     case GroupError::kNonEmptyGroup:
-      return {ErrorCode::kFailedPrecondition, the_group + " has members: stop them first."};
+      return {ErrorCode::kFailedPrecondition,
+              the_group +
+                  " has members: stop them first. A static member counts until its session ends."};
     case GroupError::kSubscribed:
       return {ErrorCode::kFailedPrecondition, "Members of the consumer group " + Quoted(group) +
                                                   " read that topic: stop them "

@@ -30,7 +30,9 @@ void NameNode(const Call<FindCoordinatorRequest>& call, NodeId coordinator, Answ
 void Take(const Call<FindCoordinatorRequest>& call, const FoundCoordinator& found, Answer* answer) {
   if (found.error == GroupError::kNone) return NameNode(call, found.node, answer);
   answer->error_code = CodeOf(found.error);
-  answer->error_message = "the group has no coordinator; try again";
+  answer->error_message = found.error == GroupError::kInvalidGroupId
+                              ? "a group id has 1 to " + std::to_string(kMaxGroupIdBytes) + " bytes"
+                              : "the group has no coordinator; try again";
 }
 
 void Take(const Call<FindCoordinatorRequest>& call, const Result<NodeId>& found, Answer* answer) {

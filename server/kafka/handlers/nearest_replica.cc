@@ -15,7 +15,9 @@ bool Has(const std::vector<NodeId>& nodes, NodeId node) {
 
 uint64_t ReaderOf(const Call<FetchRequest>& call) {
   constexpr int kCrcBits = 32;
-  return uint64_t{Crc32c(call.connection().address())} << kCrcBits | Crc32c(call.client_id());
+  // Consumers behind one address often have their library's client id.
+  const uint32_t name = ExtendCrc32c(Crc32c(call.client_id()), call.request.rack_id);
+  return uint64_t{Crc32c(call.connection().address())} << kCrcBits | name;
 }
 
 }  // namespace

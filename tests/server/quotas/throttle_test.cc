@@ -97,6 +97,17 @@ TEST_F(ThrottleTest, ADebtIsPaidAtTheNewRateAndEndsWithTheQuota) {
   EXPECT_EQ(Produce(100 * kRate), 0);
 }
 
+TEST_F(ThrottleTest, StatsFollowAQuotaThatIsRaisedOrDeleted) {
+  EXPECT_EQ(Produce(201 * kRate), 200 * kSecondUs);
+  LoadQuotas(throttle_, {{{"alice"}, 200 * kRate}, {{"bob"}, kRate}});
+  const QuotaStats raised = throttle_.Stats(now_us_ + 3 * kSecondUs);
+  ASSERT_EQ(raised.throttled.size(), 1U);
+  EXPECT_EQ(raised.throttled[0].bytes_per_second, 200 * kRate);
+  EXPECT_EQ(raised.throttled[0].ended_ago_us, 2 * kSecondUs);
+  LoadQuotas(throttle_, {{{"bob"}, kRate}});
+  EXPECT_TRUE(throttle_.Stats(now_us_).throttled.empty());
+}
+
 TEST_F(ThrottleTest, OtherChangesOfTheMetadataEndNoPause) {
   const auto quotas = std::make_shared<const QuotaSet>();
   throttle_.Load(quotas);

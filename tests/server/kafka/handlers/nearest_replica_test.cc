@@ -52,6 +52,8 @@ TEST_F(KafkaRacks, ALeaderSendsAReaderToItsRackAndKeepsOneThatComesBack) {
 
   EXPECT_GT(BytesOf(Fetch("r3")), 0U);
   EXPECT_EQ(Fetch("r3", 1).preferred_read_replica, -1);
+  EXPECT_TRUE(Eventually([&] { return Fetch("r2").preferred_read_replica == 2; }))
+      << "a reader of another rack is another reader";
   clock_us += Referrals::kRememberUs;
   EXPECT_TRUE(Eventually([&] { return Fetch("r3", 1).preferred_read_replica == 3; }));
 }
