@@ -19,6 +19,7 @@ constexpr GroupId kFirehose{1};
 constexpr GroupId kKept{2};
 constexpr size_t kKeptBytes = 8000;
 constexpr size_t kFirehoseBytes = 120'000;
+constexpr const char* kLength = "length of the files";
 
 /// Each kept entry is followed by so many of the firehose, which expire soon. Answers the traffic.
 uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept) {
@@ -73,7 +74,7 @@ std::map<std::string, int64_t> CostsAfterAgeing(raft::Index firehose_per_kept) {
     ::stat(file.c_str(), &about);
     ++costs["files"];
     costs["bytes on the disk"] += about.st_blocks * 512;
-    costs["length of the files"] += about.st_size;
+    costs[kLength] += about.st_size;
   }
   store.options.segments.reclaim_every_us = 3'600'000'000;
   const int64_t calls = ReadCalls();
@@ -86,13 +87,16 @@ std::map<std::string, int64_t> CostsAfterAgeing(raft::Index firehose_per_kept) {
 }
 
 /// Costs rise and fall with compactions and tidying, so where one pair of stores differs by too
-/// much the sums of several are compared.
+/// much the sums of several are compared. The tidier leaves a segment that is more than half live,
+/// and how full it leaves them depends on the machine's speed: with their holes, the files of one
+/// store may be twice as long as those of another.
 TEST(Tidying, TenTimesTheTrafficCostsNoMoreAtTheSameRetainedSize) {
   constexpr int kMostPairs = 5;
   std::map<std::string, int64_t> young;
   std::map<std::string, int64_t> aged;
   const auto is_within = [&young](const auto& cost) {
-    return 2 * cost.second <= 3 * young.at(cost.first);
+    const int64_t halves = cost.first == kLength ? 4 : 3;
+    return 2 * cost.second <= halves * young.at(cost.first);
   };
   for (int pair = 0; pair < kMostPairs; ++pair) {
     for (const auto& [name, cost] : CostsAfterAgeing(1)) young[name] += cost;
