@@ -1,4 +1,4 @@
-"""Jangada against Apache Kafka on this machine: three nodes each, one system after the other, under the same loads from
+"""Jangada against Apache Kafka on this machine: three nodes each, one system at a time, under the same loads from
 librdkafka with the same retention. Jangada always syncs before it acknowledges; Kafka does so only where the table
 says it. A memory disk shows what the processor allows, the disk what the machine does.
 
@@ -22,7 +22,7 @@ from collections.abc import Callable
 from tests.bench import comparison_table, rival_kafka
 from tests.bench.comparison_loads import GIGA, RECORD_BYTES, Loads, sync_times
 from tests.bench.comparison_table import KAFKA, OURS, PLAIN, RELEASED, SYNCING, Figures
-from tests.bench.everyday_loads import EverydayLoads
+from tests.bench.everyday_loads import EverydayLoads, Rounds, take_turns
 from tests.fixture import harness
 from tests.fixture.local_cluster import BIN, ROOT, free_offset
 
@@ -111,19 +111,30 @@ class Comparison:
                       folder)
 
     def everyday(self, jars: pathlib.Path | None) -> None:
-        def measure(name: str, system: rival_kafka.Jangada | rival_kafka.Kafka) -> None:
-            with system:
-                loads = EverydayLoads(system, self.figures[name], self.options)
-                loads.start({})
-                for title, action in loads.steps().items():
-                    self.step(f"{name}: {title}", action)
+        """All clusters run side by side, and one at a time has a load."""
+        steps: dict[str, dict[str, Callable[[], Rounds]]] = collections.defaultdict(dict)  # by title and system
 
-        offset, logs = self.options.offset, self.options.dir
-        for name, programs in ((OURS, BIN), (RELEASED, self.options.released)):
-            if programs:
-                self.step(name, measure, name, rival_kafka.Jangada(self.disk / name, offset, programs.resolve(), logs))
-        if jars:
-            self.step(KAFKA, measure, KAFKA, rival_kafka.Kafka([self.disk / KAFKA], offset, jars, logs))
+        def start(name: str, programs: pathlib.Path) -> None:
+            folder, logs = self.disk / name, self.options.dir
+            offset = self.options.offset if name == OURS else free_offset(3)
+            system = (rival_kafka.Kafka([folder], offset, programs, logs) if name == KAFKA
+                      else rival_kafka.Jangada(folder, offset, programs, logs))
+            clusters.enter_context(system)
+            loads = EverydayLoads(system, self.figures[name], self.options)
+            loads.start({})
+            for title, load in loads.steps().items():
+                steps[title][name] = load
+
+        def measure(title: str) -> None:
+            failures = take_turns({name: load() for name, load in steps[title].items()})
+            self.problems += [f"FAILED: {name}: {title}: {error!r}" for name, error in failures.items()]
+
+        with contextlib.ExitStack() as clusters:
+            for name, programs in ((OURS, BIN), (RELEASED, self.options.released), (KAFKA, jars)):
+                if programs:
+                    self.step(f"{name}: start", start, name, programs.resolve())
+            for title in steps:
+                self.step(title, measure, title)
 
     def disk_speed(self) -> None:
         piece = 8 << 20
@@ -194,7 +205,7 @@ def parse_options() -> argparse.Namespace:
     add("--dir", type=pathlib.Path, default=ROOT / "build" / "against-kafka", help="a folder on the disk")
     add("--memory-dir", type=pathlib.Path, default="/dev/shm", help="a folder on a memory disk (%(default)s)")
     add("--space-gb", type=float, default=10, help="on each disk; a round ends early beyond it (%(default)s)")
-    add("--offset", type=int, help="of the ports, as for cluster.sh (any that are free)")
+    add("--offset", type=int, help="of the first cluster's ports, as for cluster.sh (any that are free)")
     options = parser.parse_args()
     if options.rounds < 1 or options.seconds <= 0 or options.space_gb <= 0:
         parser.error("--rounds, --seconds and --space-gb must be above 0")

@@ -1,6 +1,7 @@
 """The table and the verdicts of the comparison with Kafka, on made-up measurements."""
 
 import unittest
+from unittest import mock
 
 from tests.bench import rival_kafka
 from tests.bench.comparison_table import (
@@ -16,6 +17,7 @@ from tests.bench.comparison_table import (
     verdict,
     why_void,
 )
+from tests.bench.everyday_loads import Rounds, take_turns
 
 
 def of(figure: str, ours: float, theirs: float, against: str = KAFKA) -> Figures:
@@ -73,6 +75,23 @@ class VerdictTest(unittest.TestCase):
         """Gigabyte by gigabyte, as one run was: it stood still for a while and then went on."""
         costs = [112.4, 79.4, 60.2, 44.3, 48.5, 44.2, 40.7, 28.1, 29.7, 28.4, 28.0]
         self.assertEqual([count for count in range(len(costs) + 1) if rival_kafka.Kafka.is_warm(costs[:count])], [11])
+
+
+class TurnsTest(unittest.TestCase):
+    def test_systems_alternate_round_by_round_and_one_that_fails_stops_alone(self) -> None:
+        order = []
+        error = RuntimeError("no leader")
+
+        def load(name: str, rounds: int) -> Rounds:
+            for _ in range(rounds):
+                order.append(name)
+                yield
+            if name == "b":
+                raise error
+
+        with mock.patch("os.sync"):
+            failures = take_turns({"a": load("a", 3), "b": load("b", 2), "c": load("c", 3)})
+        self.assertEqual(("".join(order), failures), ("abccbaac", {"b": error}))
 
 
 if __name__ == "__main__":

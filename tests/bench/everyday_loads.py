@@ -1,13 +1,15 @@
 """The loads of `scripts/bench.sh --against kafka --only everyday`: what services send, with default retention, so that
-files grow. Each load has a topic of its own, which is deleted afterwards."""
+files grow. Each load has a topic of its own, which is deleted afterwards. A load is a generator that pauses after each
+round, so that the systems can take turns."""
 
 import concurrent.futures
 import contextlib
 import json
+import os
 import re
 import statistics
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from tests.bench import request_cost
@@ -18,6 +20,27 @@ REPLICAS = 3
 SLOW_PRODUCERS = 40
 READERS = 4
 JAVA_RECORDS_A_SECOND = 25_000  # about; the tool knows no duration
+
+Rounds = Iterator[None]
+
+
+def take_turns(loads: Mapping[str, Rounds]) -> dict[str, Exception]:
+    """Runs one round of each load in turn, so that a change of the machine's speed hits all alike. The order is
+    reversed each time. Answers the failures; the other loads go on."""
+    failures = {}
+    names = list(loads)
+    while names:
+        for name in names.copy():
+            os.sync()  # or this round would wait for what the last one has left unwritten
+            try:
+                next(loads[name])
+            except StopIteration:
+                names.remove(name)
+            except Exception as error:
+                names.remove(name)
+                failures[name] = error
+        names.reverse()
+    return failures
 
 
 class EverydayLoads(Loads):
@@ -37,29 +60,31 @@ class EverydayLoads(Loads):
         """Of one round."""
         return int(self.options.space_gb * GIGA / REPLICAS / len(self.rounds()) / record_bytes)
 
-    def measure(self, figure: str, load: Callable[[], dict[str, float]]) -> None:
+    def measure(self, figure: str, load: Callable[[], dict[str, float]]) -> Rounds:
         """`load` answers its figures, and under "units" what the nodes' processor time is divided by."""
         for turn in self.rounds():
             before = self.cpu()
             found = load()
             found["cpu"] = (self.cpu() - before) / found.pop("units")
-            for name, value in found.items() if turn >= 0 else ():
-                self.note(f"{figure} {name}", value)
+            if turn >= 0:
+                for name, value in found.items():
+                    self.note(f"{figure} {name}", value)
+                yield
 
     def together(self, count: int, command: str, topic: str, *words: object) -> list[Any]:
         with concurrent.futures.ThreadPoolExecutor(count) as pool:
             return list(pool.map(lambda _: self.run(command, topic, *words), range(count)))
 
     def at_full_speed(self, figure: str, record_bytes: int, words: Sequence[object],
-                      partitions: int = PARTITIONS) -> None:
+                      partitions: int = PARTITIONS) -> Rounds:
         def load() -> dict[str, float]:
             report = self.run("produce", figure, "--seconds", self.options.seconds, "--record-bytes", record_bytes,
                               "--records", self.most_records(record_bytes), *words)
             return {"speed": report["mb_per_s"], "units": report["acknowledged"] * record_bytes / GIGA}
         with self.topic(figure, partitions):
-            self.measure(figure, load)
+            yield from self.measure(figure, load)
 
-    def lone_records(self) -> None:
+    def lone_records(self) -> Rounds:
         words = ("--seconds", self.options.seconds, "--rate", 200, "--linger-ms", 0, "--record-bytes", 200)
         with self.topic("lone") as topic:
             for turn in self.rounds():
@@ -68,8 +93,9 @@ class EverydayLoads(Loads):
                 if turn >= 0:
                     self.note("lone wake-ups", wakeups)
                     self.note("lone cpu", micros)
+                    yield
 
-    def to_a_consumer(self, rate: int) -> None:
+    def to_a_consumer(self, rate: int) -> Rounds:
         def load() -> dict[str, float]:
             with concurrent.futures.ThreadPoolExecutor(1) as pool:
                 followed = pool.submit(self.run, "follow", topic, "--seconds", self.options.seconds + 1)
@@ -78,27 +104,27 @@ class EverydayLoads(Loads):
                                 "--stamped")
                 return {"p99": followed.result()["p99_ms"], "units": sent["acknowledged"] / 1e6}
         with self.topic(f"through-{rate}") as topic:
-            self.measure(topic, load)
+            yield from self.measure(topic, load)
 
-    def slow_producers(self) -> None:
+    def slow_producers(self) -> Rounds:
         def load() -> dict[str, float]:
             reports = self.together(SLOW_PRODUCERS, "produce", "slow", "--seconds", self.options.seconds, "--rate", 50,
                                     "--warmup-seconds", self.options.seconds / 4)
             return {"p99": statistics.median(one["p99_ms"] for one in reports),
                     "units": sum(one["acknowledged"] for one in reports) / 1e6}
         with self.topic("slow"):
-            self.measure("slow", load)
+            yield from self.measure("slow", load)
 
-    def readers(self) -> None:
+    def readers(self) -> Rounds:
         def load() -> dict[str, float]:
             reports = self.together(READERS, "consume", "readers")
             read = sum(one["bytes"] for one in reports)
             return {"speed": read / max(one["seconds"] for one in reports) / 1e6, "units": read / GIGA}
         with self.topic("readers") as topic:
             self.run("produce", topic, "--records", int(min(2, self.options.seconds / 5) * GIGA) // RECORD_BYTES)
-            self.measure(topic, load)
+            yield from self.measure(topic, load)
 
-    def java(self) -> None:
+    def java(self) -> Rounds:
         records = int(JAVA_RECORDS_A_SECOND * self.options.seconds)
 
         def load() -> dict[str, float]:
@@ -108,9 +134,9 @@ class EverydayLoads(Loads):
             rate = float(re.findall(r"([0-9.]+) records/sec", printed)[-1])
             return {"speed": rate * RECORD_BYTES / 1e6, "units": records * RECORD_BYTES / GIGA}
         with self.topic("java"):
-            self.measure("java", load)
+            yield from self.measure("java", load)
 
-    def over_grpc(self, records: int, record_bytes: int, in_flight: int) -> None:
+    def over_grpc(self, records: int, record_bytes: int, in_flight: int) -> Rounds:
         """Six producers, each with `in_flight` batches of so many records under way."""
         system = self.system
         if not isinstance(system, Jangada):
@@ -125,10 +151,10 @@ class EverydayLoads(Loads):
             return {"requests": report["records"] / records / self.options.seconds,
                     "units": report["records"] * record_bytes / GIGA}
         with self.topic(f"grpc-{records}") as topic:
-            self.measure(topic, load)
+            yield from self.measure(topic, load)
 
-    def steps(self) -> dict[str, Callable[[], None]]:
-        steps: dict[str, Callable[[], None]] = {
+    def steps(self) -> dict[str, Callable[[], Rounds]]:
+        steps: dict[str, Callable[[], Rounds]] = {
             "large batches": lambda: self.at_full_speed("large", RECORD_BYTES, ()),
             "small keyed records": lambda: self.at_full_speed("keyed", 100, ("--keys", 1000, "--idempotent")),
             "text, lz4": lambda: self.at_full_speed("lz4", 300, ("--text", "--compression", "lz4")),
