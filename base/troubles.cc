@@ -64,9 +64,10 @@ std::string ImpactOf(const Trouble& trouble, std::string_view detail) {
 void Note(const Trouble& trouble, std::string_view detail) {
   Record(trouble, detail);
   if (const uint64_t times = TheRegistry().lines.Note(trouble.what, NowUs())) {
+    const std::string impact = ImpactOf(trouble, detail);
     log::Write(trouble.severity == Severity::kNotice ? log::Level::kInfo : log::Level::kWarn,
-               "this node has {}: {}; {} times={}", trouble.what, ImpactOf(trouble, detail),
-               trouble.next, times);
+               "this node has {}{}{}; {} times={}", trouble.what, impact.empty() ? "" : ": ",
+               impact, trouble.next, times);
   }
 }
 
