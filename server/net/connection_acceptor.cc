@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "base/thread_priority.h"
 #include "server/net/connection_table.h"
 
 namespace jangada::server {
@@ -68,6 +69,9 @@ void ConnectionAcceptor::Stop() {
 // ---- the API's thread ----
 
 void ConnectionAcceptor::Run() {
+  // gRPC's threads have several times as much to do for a handshake as this one. Where cores are
+  // short it must get less of them, or handshakes queue up in front of Raft's messages.
+  if (on_tls_) LowerPriorityOfThisThread();
   while (true) {
     int timeout_ms = -1;
     std::vector<pollfd> awaited = WhatToAwait(&timeout_ms);

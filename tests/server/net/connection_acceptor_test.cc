@@ -26,6 +26,7 @@ class ConnectionAcceptorTest : public ::testing::Test {
       const std::lock_guard lock(mutex_);
       handed_over_.push_back(fd);
       hello_ = hello;
+      niceness_ = getpriority(PRIO_PROCESS, 0);
     };
     door_->Start([keep](int fd) { keep(fd, ""); }, with_tls ? keep : nullptr);
   }
@@ -56,6 +57,7 @@ class ConnectionAcceptorTest : public ::testing::Test {
   std::mutex mutex_;
   std::vector<int> handed_over_;
   std::string hello_;
+  int niceness_ = 0;  // of the thread that handed over
 };
 
 // ---- TLS ----
@@ -80,6 +82,15 @@ TEST_F(ConnectionAcceptorTest, CutsTheOldestTlsHandshakeForANewConnection) {
   ASSERT_TRUE(WaitForHandedOver(1));
   const Connection second = Speaker();
   EXPECT_TRUE(Eventually([&] { return first.IsCut(); }));
+}
+
+TEST_F(ConnectionAcceptorTest, BeginsTlsHandshakesAtALowPriority) {
+  constexpr int kNicest = 19;
+  Open({}, /*with_tls=*/true);
+  const Connection client(door_->port());
+  client.Say(kTlsRecord);
+  ASSERT_TRUE(WaitForHandedOver(1));
+  EXPECT_EQ(niceness_, std::min(getpriority(PRIO_PROCESS, 0) + 10, kNicest));
 }
 
 TEST_F(ConnectionAcceptorTest, PacesTlsHandshakesBeyondABurst) {
