@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "base/openssl_lifetime.h"
 #include "base/x509.h"
 
 namespace jangada::client {
@@ -47,6 +48,7 @@ bool UsesTls(const SecurityOptions& options) {
 
 Result<TlsSettings> LoadTlsSettings(const SecurityOptions& options) {
   if (!UsesTls(options)) return TlsSettings();
+  KeepOpenSslAtExit();
   TlsSettings settings{.enabled = true, .server_name = options.server_name};
   if (!options.ca_file.empty()) {
     TRY_ASSIGN(const std::string bytes, x509::ReadFile(options.ca_file));

@@ -15,3 +15,4 @@ jangada_test(client_refusal_test SOURCES refusal_test.cc
   PRECOMPILED jangada_grpc_test_headers)
 add_subdirectory(cli)
 set_tests_properties(client_test PROPERTIES LABELS slow)
+jangada_test(tls_exit_test SOURCES tls_exit_test.cc LIBS jangada_client OpenSSL::SSL)
