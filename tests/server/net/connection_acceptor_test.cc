@@ -2,6 +2,7 @@
 #include "server/net/connection_acceptor.h"
 
 #include <netinet/tcp.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <cstring>
