@@ -2,8 +2,8 @@
 
 #include <filesystem>
 
-#include "base/openssl_lifetime.h"
 #include "base/x509.h"
+#include "base/x509_lifetime.h"
 
 namespace jangada::client {
 namespace {
@@ -48,7 +48,7 @@ bool UsesTls(const SecurityOptions& options) {
 
 Result<TlsSettings> LoadTlsSettings(const SecurityOptions& options) {
   if (!UsesTls(options)) return TlsSettings();
-  KeepOpenSslAtExit();
+  x509::KeepOpenSslAtExit();
   TlsSettings settings{.enabled = true, .server_name = options.server_name};
   if (!options.ca_file.empty()) {
     TRY_ASSIGN(const std::string bytes, x509::ReadFile(options.ca_file));

@@ -28,8 +28,8 @@
 #include <vector>
 
 #include "base/log.h"
-#include "base/openssl_lifetime.h"
 #include "base/version.h"
+#include "base/x509_lifetime.h"
 #include "server/config/config.h"
 #include "server/config/environment.h"
 #include "server/config/log_level.h"
@@ -245,7 +245,7 @@ int main(int argc, char** argv) {
   // Otherwise gRPC reads in pieces of 64 KiB whatever it is told, and followers must copy every
   // large batch together (server/peer/frame_buffer.h).
   setenv("GRPC_EXPERIMENTS", "-tcp_read_chunks", /*replace=*/0);
-  jangada::KeepOpenSslAtExit();
+  jangada::x509::KeepOpenSslAtExit();
   CLI::App app("A node of a Jangada cluster: a Raft-replicated, partitioned log.",
                "jangada-server");
   app.set_version_flag("--version", jangada::VersionAndCommit());

@@ -1,12 +1,12 @@
 // jangada: the command line. Its table of commands, a line for each part of it; each part is in the
 // file of its name (topic_command.cc, ...). The exit code says how it went (exit_code.h).
-#include "base/openssl_lifetime.h"
+#include "base/x509_lifetime.h"
 #include "client/cli/command_line.h"
 #include "client/cli/commands/cert_command.h"
 #include "client/cli/commands/commands.h"
 
 int main(int argc, char** argv) {
-  jangada::KeepOpenSslAtExit();
+  jangada::x509::KeepOpenSslAtExit();
   using jangada::client::Command;
   Command jangada{.name = "jangada",
                   .about = "The command line of Jangada, a replicated, partitioned log",

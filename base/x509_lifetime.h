@@ -4,9 +4,9 @@
 
 #include <openssl/crypto.h>
 
-namespace jangada {
+namespace jangada::x509 {
 
 /// Has an effect only before the process's first use of OpenSSL.
 inline void KeepOpenSslAtExit() { (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr); }
 
-}  // namespace jangada
+}  // namespace jangada::x509
