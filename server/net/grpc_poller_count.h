@@ -1,6 +1,5 @@
 // PollerCount: decides how many of gRPC's threads should poll (grpc_pollers.h). One more comes at
-// once when they are busy or held up, or have TLS handshakes to do; one goes after a calm second.
-// Pure.
+// once when they are busy or held up; one goes after a calm second. Pure.
 #pragma once
 
 #include <algorithm>
@@ -18,9 +17,6 @@ class PollerCount {
     int polling = 1;        // threads that are known to
     double busy_cores = 0;  // of all of them
     bool answered = true;   // the probe of the tick before
-    /// Each takes a thread milliseconds. On busy cores that shows in no share of a core, and Raft's
-    /// messages wait behind them.
-    bool began_handshakes = false;
   };
   enum class Change : uint8_t { kNone, kMore, kFewer };
 
@@ -32,7 +28,7 @@ class PollerCount {
     steady_ticks_ = std::exchange(polling_, tick.polling) == tick.polling ? steady_ticks_ + 1 : 0;
     wants_probe_ = steady_ticks_ < 2 * kCalmTicks || steady_ticks_ % kTicksBetweenProbes == 0 ||
                    tick.busy_cores == 0 || tick.busy_cores > kLight;
-    if (!tick.answered || tick.began_handshakes || tick.busy_cores > kBusy * tick.polling) {
+    if (!tick.answered || tick.busy_cores > kBusy * tick.polling) {
       calm_ticks_ = 0;
       return Change::kMore;
     }

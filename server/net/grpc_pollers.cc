@@ -19,7 +19,6 @@
 #include "base/thread_executor.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_poller_count.h"
-#include "server/net/open_handshakes.h"
 
 namespace jangada::server {
 
@@ -54,12 +53,10 @@ class GrpcPollers::Impl {
     std::unique_lock lock(mutex_);
     probes_.remove_if([](const Probe& probe) { return probe.returned; });
     const bool answered = std::cmp_equal(probes_.size(), parked_);
-    const uint64_t handshakes = OpenHandshakes::begun_in_process();
     const PollerCount::Change change =
         count_.OnTick({.polling = std::max(static_cast<int>(spent_us_.size()) - parked_, 1),
                        .busy_cores = TakeBusyCores(),
-                       .answered = answered,
-                       .began_handshakes = std::exchange(handshakes_, handshakes) != handshakes});
+                       .answered = answered});
     parks_ = change == PollerCount::Change::kFewer;
     if (change == PollerCount::Change::kMore && released_ < parked_) {
       ++released_;
@@ -114,7 +111,6 @@ class GrpcPollers::Impl {
   PollerCount count_;
   std::map<clockid_t, int64_t> spent_us_;  // of each thread that has answered, at the last tick
   int64_t ticked_at_us_ = 0;
-  uint64_t handshakes_ = 0;                 // begun by then
   std::optional<clockid_t> answered_last_;  // is not parked
   /// Not owned by their callbacks: the last channel of a process must not die on a thread of gRPC.
   std::list<Probe> probes_;

@@ -7,7 +7,6 @@
 namespace jangada::server {
 
 void OpenHandshakes::Begin(const FarEnd& end, Clock::duration patience, Clock::time_point now) {
-  ++begun_in_process_;
   const std::lock_guard lock(mutex_);
   std::erase_if(spans_, [now](const auto& one) { return one.second.until <= now; });
   spans_[end] = {now, now + patience + kLinger};

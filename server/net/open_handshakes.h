@@ -3,9 +3,7 @@
 // bounded by the rate at which the port begins handshakes. Any thread.
 #pragma once
 
-#include <atomic>
 #include <chrono>
-#include <cstdint>
 #include <map>
 #include <mutex>
 #include <string>
@@ -29,16 +27,11 @@ class OpenHandshakes {
   /// Each once; that of the newest handshake first.
   std::vector<std::string> Addresses(Clock::time_point now = Clock::now()) const;
 
-  /// At all ports, which share gRPC's threads.
-  static uint64_t begun_in_process() { return begun_in_process_; }
-
  private:
   struct Span {
     Clock::time_point began;
     Clock::time_point until;
   };
-
-  static inline std::atomic<uint64_t> begun_in_process_ = 0;
 
   mutable std::mutex mutex_;
   std::map<FarEnd, Span> spans_;

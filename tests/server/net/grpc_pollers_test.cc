@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "server/net/grpc_poller_count.h"
-#include "server/net/open_handshakes.h"
 
 namespace jangada::server {
 namespace {
@@ -102,18 +101,6 @@ TEST_F(GrpcPollersTest, ParkedThreadsAreLetGoWhileTheOthersAreHeldUp) {
   release.set_value();
   for (const std::future<void>& one : held) one.wait();
   EXPECT_TRUE(AwaitParked(pollers, 1)) << "they are parked again";
-}
-
-TEST_F(GrpcPollersTest, ParkedThreadsAreLetGoWhileHandshakesBegin) {
-  const GrpcPollers pollers;
-  ASSERT_TRUE(AwaitParked(pollers, 1));
-  OpenHandshakes handshakes;
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (pollers.parked() > 0 && std::chrono::steady_clock::now() < deadline) {
-    handshakes.Begin({"127.0.0.1", 4711}, kPatience);
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  EXPECT_EQ(pollers.parked(), 0);
 }
 
 TEST_F(GrpcPollersTest, AllThreadsWorkAgainAfterItsEnd) {
