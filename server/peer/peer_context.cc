@@ -39,6 +39,10 @@ Status PeerContext::Judge(const PeerIdentity& peer) {
   return sink.CheckPeer(peer);
 }
 
+uint64_t PeerContext::NoteRefusal(int32_t peer, const std::string& what) {
+  return notices.Note(std::to_string(peer) + ": " + what, executor.NowUs());
+}
+
 void PeerContext::Deliver(NodeId from, wire::Incoming incoming) {
   messages_malformed += incoming.malformed;
   messages_received +=

@@ -8,12 +8,14 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/executor.h"
 #include "base/log_rate_limiter.h"
 #include "server/peer/wire.h"
+#include "server/peer/write_completions.h"
 #include "server/replication/transport.h"
 
 namespace jangada::server {
@@ -43,12 +45,16 @@ struct PeerContext {
   /// kPermissionDenied.
   Status Judge(const PeerIdentity& peer);
 
+  /// How often a refusal happened since it was last logged; 0: it is not to be logged now.
+  uint64_t NoteRefusal(int32_t peer, const std::string& what);
+
   /// Hands on what one frame of `from` held.
   void Deliver(NodeId from, wire::Incoming incoming);
 
   PeerSink& sink;
   Executor& executor;      // the transport's own thread: dials, retries, drops
   LogRateLimiter notices;  // what would otherwise fill the log
+  WriteCompletions completions;
   const NodeId self;
   GrpcTls* tls = nullptr;  // set before the first dial; null: plaintext
 

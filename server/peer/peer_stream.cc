@@ -72,15 +72,24 @@ void PeerStream::Kick() {
     if (batch.empty()) return;
     writing_ = true;
   }
-  WriteBatch(batch);
+  Encode(batch);
+  striped_as_ == 0 ? StartWrite(&frame_) : context_.completions.StartAndCollect(*this);
 }
 
-void PeerStream::WriteBatch(const std::vector<Outgoing>& batch) {
+void PeerStream::Encode(const std::vector<Outgoing>& batch) {
   ToBuffer(batch).Swap(&frame_);
   ++context_.frames_sent;
   context_.messages_sent += batch.size();
   counters_.sent_bytes += frame_.Length();
-  StartWrite(&frame_);
+}
+
+void PeerStream::BeginWrite(grpc::CompletionQueue* queue, void* tag) {
+  stripes_.Write(striped_as_, frame_, queue, tag);
+}
+
+void PeerStream::OnWritten(bool ok) {
+  if (!ok) Cancel();  // the peer would wait for this frame, and read none behind it
+  OnWriteDone(ok);
 }
 
 void PeerStream::WriteRefusal() {
@@ -94,6 +103,7 @@ void PeerStream::WriteRefusal() {
 void PeerStream::OnReadDone(bool ok) {
   if (ok) {
     if (!std::exchange(replied_, true)) {
+      striped_as_ = reply_.stream();
       context_.executor.Post(
           [self = self_, reply = std::move(reply_)] { self->events_.on_reply(reply); });
       reply_.Clear();
@@ -101,6 +111,7 @@ void PeerStream::OnReadDone(bool ok) {
     StartRead(&reply_);  // nothing more is said on this side; its failure is the stream's end
     return;
   }
+  stripes_.Cancel();
   bool release = false;
   {
     const std::lock_guard lock(mutex_);
@@ -125,7 +136,10 @@ void PeerStream::OnWriteDone(bool ok) {
     release = !writing_ && ended_;
   }
   if (refuse) WriteRefusal();
-  if (!batch.empty()) WriteBatch(batch);
+  if (!batch.empty()) {
+    Encode(batch);
+    striped_as_ == 0 ? StartWrite(&frame_) : context_.completions.Start(*this);
+  }
   if (release) RemoveHold();
 }
 

@@ -1,7 +1,8 @@
 // PeerStream: one stream that we dialed, from the hello to its end. Takes what waits in its
 // connection's outbox and writes it, one frame at a time: what queues while a frame is on its way
 // leaves as the next frame. Whoever kicks writes the frame: it refers to its payloads, and the
-// socket never blocks, so that costs less than waking another thread.
+// socket never blocks, so that costs less than waking another thread. Frames travel on stripes
+// (stripes.h); to a peer of a release without them, on the call that carried the hello.
 //
 // Kick, Admit, Refuse and Cancel may come from any thread; the events come on gRPC's threads,
 // `on_reply` at most once, `on_end` exactly once and last.
@@ -9,18 +10,23 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "base/callback.h"
 #include "jangada/v1/peer.grpc.pb.h"
 #include "server/peer/outbox.h"
 #include "server/peer/peer_context.h"
+#include "server/peer/stripe_writer.h"
+#include "server/peer/write_completions.h"
 
 namespace jangada::server {
 
-class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::PeerHelloReply> {
+class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::PeerHelloReply>,
+                         private WriteCompletions::Writer {
  public:
   struct Events {
     Callback<const v1::PeerHelloReply&> on_reply;
@@ -50,8 +56,11 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   void OnWriteDone(bool ok) override;
   void OnDone(const grpc::Status& status) override;
 
-  /// REQUIRES: writing_ was set by the caller.
-  void WriteBatch(const std::vector<Outgoing>& batch);
+  void BeginWrite(grpc::CompletionQueue* queue, void* tag) override;
+  void OnWritten(bool ok) override;
+
+  // REQUIRES: writing_ was set by the caller.
+  void Encode(const std::vector<Outgoing>& batch);
   void WriteRefusal();
 
   // Constant after construction.
@@ -64,6 +73,7 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   grpc::ClientContext client_context_;
   v1::PeerHelloReply reply_;
   bool replied_ = false;
+  uint64_t striped_as_ = 0;           // the peer's number for the stream; constant once replied
   std::shared_ptr<PeerStream> self_;  // until OnDone
 
   // Executor only.
@@ -71,6 +81,7 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
 
   // Whoever set writing_.
   grpc::ByteBuffer frame_;
+  StripeWriter stripes_{channel_};
   bool wrote_refusal_ = false;
 
   // One hold keeps gRPC from ending the stream under a thread that is about to write. It is given

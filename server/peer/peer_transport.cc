@@ -25,7 +25,7 @@ namespace {
 
 /// A message that no Flush() took leaves after this, unless a shard has sent it.
 constexpr int64_t kFlushAnywayUs = 25'000;
-/// Each peer has one stream a connection, and asks a question now and then.
+/// A connection has one stream with its stripes, and the peer asks a question now and then.
 constexpr int kMaxStreamsOfConnection = 1024;
 
 using Links = std::map<NodeId, std::shared_ptr<PeerLink>>;

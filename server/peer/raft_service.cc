@@ -1,21 +1,16 @@
 #include "server/peer/raft_service.h"
 
+#include <charconv>
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 
-#include "base/cut_text.h"
-#include "base/lent_thread.h"
 #include "base/log.h"
 
 namespace jangada::server {
 namespace {
-
-grpc::Status Refused(const std::string& sentence) {
-  constexpr size_t kMaxBytes = 1'200;  // of a status that must reach pending
-  return grpc::Status(grpc::StatusCode::PERMISSION_DENIED, CutText(sentence, kMaxBytes));
-}
 
 /// Whether whoever says `from` of itself, and meant to reach `to`, may talk to us.
 Result<PeerIdentity> JudgeCaller(PeerContext& context, const v1::PeerIdentity& from, int32_t to) {
@@ -32,95 +27,78 @@ Result<PeerIdentity> JudgeCaller(PeerContext& context, const v1::PeerIdentity& f
   return *peer;
 }
 
-/// How often it happened since it was last told; 0: it is not to be told now.
-uint64_t NoteRefusal(PeerContext& context, int32_t peer, const std::string& what) {
-  return context.notices.Note(std::to_string(peer) + ": " + what, context.executor.NowUs());
+/// The number in the call's metadata under `key`.
+std::optional<uint64_t> NumberOf(const grpc::CallbackServerContext& call, const char* key) {
+  const auto found = call.client_metadata().find(key);
+  if (found == call.client_metadata().end()) return std::nullopt;
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(found->second.begin(), found->second.end(), number);
+  if (error != std::errc() || end != found->second.end()) return std::nullopt;
+  return number;
 }
 
 }  // namespace
 
-/// One stream that a peer dialed. Reads follow each other, so everything here is one at a time but
-/// the two ways to an end: the last read and the last write.
-class RaftService::Stream final
-    : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+/// The call with which a peer begins a stream. Once the hello is let in, the stream reads and ends
+/// it.
+class RaftService::HelloCall final
+    : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
+      private InboundStream::Call {
  public:
-  Stream(RaftService& service, grpc::CallbackServerContext* context)
-      : service_(service), context_(service.context_), server_context_(context) {
+  HelloCall(RaftService& service, std::string far_end)
+      : service_(service), context_(service.shared_.context), key_(std::move(far_end), 0) {
     StartRead(&received_);
   }
 
  private:
+  void Read() override { StartRead(&received_); }
+  void End(const grpc::Status& status) override { Finish(status); }
+
   void OnReadDone(bool ok) override {
-    if (!ok) return Finish(grpc::Status::OK);  // the peer left, or the server is stopping
-    const size_t bytes = received_.Length();
-    std::optional<wire::Incoming> appends;
-    if (admitted_) appends = service_.appends_.Decode(peer_.node, context_.self, received_);
-    if (!appends && !FromBuffer(&received_, &frame_)) {
+    // Not ok: the peer left, or the server is stopping.
+    if (stream_ == nullptr) return ok ? OnHello() : Finish(grpc::Status::OK);
+    ok ? stream_->OnFrame(*this, &received_) : stream_->End(grpc::Status::OK);
+  }
+
+  void OnHello() {
+    v1::PeerFrame frame;
+    if (!FromBuffer(&received_, &frame)) {
       ++context_.messages_malformed;
       return Finish({grpc::StatusCode::INVALID_ARGUMENT, "the message is not a PeerFrame"});
     }
     received_.Clear();
-    if (!admitted_) return OnHello();
-    if (!frame_.refusal().empty()) {
-      NoteOften("peer refuses this node", frame_.refusal());
-      return Finish(Refused(frame_.refusal()));
-    }
-    if (const Status judged = JudgeAgain(); !judged.ok()) {
-      NoteOften("peer stream ended", judged.error().message);
-      return Finish(Refused(judged.error().message));
-    }
-    counters_->received_bytes += bytes;
-    std::optional<LentThread> lent;
-    if (bytes <= LentThread::kSmallBytes) lent.emplace();
-    context_.Deliver(peer_.node, appends ? *std::move(appends)
-                                         : wire::DecodeFrame(peer_.node, context_.self, &frame_));
-    frame_.Clear();
-    StartRead(&received_);
-  }
-
-  /// Every connection of the peer comes here once a second.
-  void NoteOften(const char* event, const std::string& reason) {
-    if (const uint64_t times = NoteRefusal(context_, peer_.node.value(), event + reason)) {
-      log::Warn("{} peer={} times={} reason=\"{}\"", event, peer_.node.value(), times, reason);
-    }
-  }
-
-  Status JudgeAgain() {
-    const uint64_t judgement = service_.judgement_;
-    if (judgement == judgement_) return {};
-    judgement_ = judgement;
-    return context_.Judge(peer_);
-  }
-
-  void OnHello() {
-    judgement_ = service_.judgement_;
+    const v1::PeerHello& hello = frame.hello();
+    const uint64_t judgement = service_.shared_.judgement;
     wire::EncodeIdentity(context_.identity(), reply_.mutable_identity());
-    const Result<PeerIdentity> judged =
-        JudgeCaller(context_, frame_.hello().from(), frame_.hello().to());
-    if (judged.ok() && !wire::DecodeConnectionClass(frame_.hello().lane())) {
-      return Refuse(
-          {ErrorCode::kUnsupportedVersion, "the hello names an unknown connection class"});
+    const Result<PeerIdentity> judged = JudgeCaller(context_, hello.from(), hello.to());
+    if (!judged.ok()) return Refuse(hello, judged.error().message);
+    if (!wire::DecodeConnectionClass(hello.lane())) {
+      return Refuse(hello, "the hello names an unknown connection class");
     }
-    if (!judged.ok()) return Refuse(judged.error());
-    peer_ = *judged;
-    counters_ = &context_.CountersOf(peer_.node);
-    admitted_ = true;
-    frame_.Clear();
-    StartWrite(EncodedReply());
-    StartRead(&received_);
-    service_.events_.on_known(server_context_->peer());
-    service_.events_.on_admitted(peer_.node);
-    context_.sink.OnPeerAdmitted(peer_);
+    key_.second = ++service_.last_stream_;
+    reply_.set_stream(key_.second);
+    InboundStream::Call& call = *this;
+    stream_ = std::make_shared<InboundStream>(service_.shared_, *judged, judgement, call);
+    {
+      // No stripe finds the stream, and ends it, before the reply and the read have begun.
+      const std::lock_guard lock(service_.mutex_);
+      service_.streams_.emplace(key_, stream_);
+      StartWrite(EncodedReply());
+      Read();
+    }
+    service_.events_.on_known(key_.first);
+    service_.events_.on_admitted(judged->node);
+    context_.sink.OnPeerAdmitted(*judged);
   }
 
-  void Refuse(const Error& error) {
-    const int32_t from = frame_.hello().from().node_id();
-    if (const uint64_t times = NoteRefusal(context_, from, error.message)) {
-      log::Warn("peer connection refused peer={} from={} times={} reason=\"{}\"", from,
-                server_context_->peer(), times, error.message);
+  void Refuse(const v1::PeerHello& hello, const std::string& reason) {
+    const int32_t from = hello.from().node_id();
+    if (const uint64_t times = context_.NoteRefusal(from, reason)) {
+      log::Warn("peer connection refused peer={} from={} times={} reason=\"{}\"", from, key_.first,
+                times, reason);
     }
-    reply_.set_refusal(error.message);
-    StartWriteAndFinish(EncodedReply(), grpc::WriteOptions(), Refused(error.message));
+    reply_.set_refusal(reason);
+    StartWriteAndFinish(EncodedReply(), grpc::WriteOptions(), Refused(reason));
   }
 
   const grpc::ByteBuffer* EncodedReply() {
@@ -128,19 +106,43 @@ class RaftService::Stream final
     return &encoded_reply_;
   }
 
-  void OnDone() override { delete this; }
+  void OnDone() override {
+    {
+      const std::lock_guard lock(service_.mutex_);
+      service_.streams_.erase(key_);
+    }
+    delete this;
+  }
 
   RaftService& service_;
   PeerContext& context_;
-  grpc::CallbackServerContext* const server_context_;
+  StreamKey key_;
   grpc::ByteBuffer received_;
-  v1::PeerFrame frame_;  // what was received, unless it is all append requests
   v1::PeerHelloReply reply_;
   grpc::ByteBuffer encoded_reply_;
-  bool admitted_ = false;
-  PeerIdentity peer_;                              // constant once admitted
-  PeerContext::PeerCounters* counters_ = nullptr;  // likewise
-  uint64_t judgement_ = 0;                         // the service's, when the peer was last judged
+  std::shared_ptr<InboundStream> stream_;  // null until the hello is let in
+};
+
+class RaftService::StripeCall final : public grpc::ServerReadReactor<grpc::ByteBuffer>,
+                                      private InboundStream::Call {
+ public:
+  /// `stream`: null if the call names none of its connection.
+  StripeCall(std::shared_ptr<InboundStream> stream, size_t number) : stream_(std::move(stream)) {
+    if (stream_ != nullptr && stream_->AddStripe(number, *this)) return;
+    Finish(Refused("this connection has no stream with such a free stripe; call Connect first"));
+  }
+
+ private:
+  void Read() override { StartRead(&received_); }
+  void End(const grpc::Status& status) override { Finish(status); }
+
+  void OnReadDone(bool ok) override {
+    ok ? stream_->OnFrame(*this, &received_) : stream_->End(grpc::Status::OK);
+  }
+  void OnDone() override { delete this; }
+
+  const std::shared_ptr<InboundStream> stream_;
+  grpc::ByteBuffer received_;
 };
 
 /// One question. The sink may answer it whenever it likes, from any thread, or never; gRPC may end
@@ -176,12 +178,12 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
   explicit Question(v1::PeerAnswer* answer) : answer_(answer) {}
 
   void Start(RaftService& service, const std::string& far_end, const v1::PeerQuestion& question) {
-    PeerContext& context = service.context_;
+    PeerContext& context = service.shared_.context;
     wire::EncodeIdentity(context.identity(), answer_->mutable_identity());
     const Result<PeerIdentity> judged = JudgeCaller(context, question.from(), question.to());
     if (!judged.ok()) {
       const int32_t from = question.from().node_id();
-      const uint64_t times = NoteRefusal(context, from, "question " + judged.error().message);
+      const uint64_t times = context.NoteRefusal(from, "question " + judged.error().message);
       if (times > 0) {
         log::Warn("peer request refused peer={} method={} times={} reason=\"{}\"", from,
                   question.method(), times, judged.error().message);
@@ -219,7 +221,18 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* RaftService::Connect(
     grpc::CallbackServerContext* context) {
-  return new Stream(*this, context);
+  return new HelloCall(*this, context->peer());
+}
+
+grpc::ServerReadReactor<grpc::ByteBuffer>* RaftService::Stripe(grpc::CallbackServerContext* context,
+                                                               grpc::ByteBuffer* /*never_sent*/) {
+  const StreamKey key{context->peer(), NumberOf(*context, kStreamMetadata).value_or(0)};
+  std::shared_ptr<InboundStream> stream;
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto found = streams_.find(key); found != streams_.end()) stream = found->second;
+  }
+  return new StripeCall(std::move(stream), NumberOf(*context, kStripeMetadata).value_or(kStripes));
 }
 
 grpc::ServerUnaryReactor* RaftService::Ask(grpc::CallbackServerContext* context,
