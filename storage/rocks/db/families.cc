@@ -2,9 +2,11 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/flush_block_policy.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "storage/rocks/db/rows.h"
@@ -50,6 +52,19 @@ class StoreRowsApartFactory final : public rocksdb::FlushBlockBySizePolicyFactor
   }
 };
 
+/// Every sync writes the log's position to each family. With a hint RocksDB inserts it beside its
+/// last version, and need not search thousands of them. No other key may have a hint: RocksDB 7.8
+/// would use it for a range deletion that begins there too, which goes into another list.
+class PositionKeyOnly final : public rocksdb::SliceTransform {
+ public:
+  const char* Name() const override { return "jangada.PositionKeyOnly"; }
+  bool InDomain(const rocksdb::Slice& key) const override { return key == position_key_; }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return key; }
+
+ private:
+  const std::string position_key_ = MetaKey(kStoreRows, MetaTag::kPosition);
+};
+
 }  // namespace
 
 std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& options,
@@ -69,6 +84,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> Families(const RocksOptions& option
       IsOnSmallDisk(options) ? kWaitingTables - 2 : kWaitingTables;
   small.max_bytes_for_level_base = options.compaction_step_bytes / kSmallLevelsInStep;
   small.target_file_size_base = small.max_bytes_for_level_base / 4;
+  small.memtable_insert_with_hint_prefix_extractor = std::make_shared<PositionKeyOnly>();
   small.ttl = 0;
   small.periodic_compaction_seconds = 0;
   small.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
