@@ -1,6 +1,6 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
 add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_quotas.cc grpc_security.cc grpc_trash.cc
-  grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_compaction.cc grpc_produce_stream.cc grpc_recovery.cc
+  grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_compaction.cc grpc_produce_request.cc grpc_produce_stream.cc grpc_recovery.cc
   grpc_group_member.cc grpc_join_stream.cc grpc_transaction_wire.cc grpc_views.cc grpc_wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
@@ -65,7 +65,7 @@ jangada_library(jangada_cli_cert
   PRIVATE nlohmann_json::nlohmann_json)
 set_source_files_properties(cli/commands/cert_command.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")
 add_executable(jangada cli/main.cc)
-target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert)
+target_link_libraries(jangada PRIVATE jangada_options jangada_cli jangada_cli_cert PkgConfig::JANGADA_ABSL_SYNC ${JANGADA_ALLOCATOR})
 target_precompile_headers(jangada REUSE_FROM jangada_std_headers)
 # They run once a command, and optimising the templates of their libraries would take most of their time to compile.
 set_source_files_properties(cli/commands/quota_command.cc cli/parser/arguments.cc cli/output/group_json.cc cli/output/maintenance_json.cc cli/recover/recover_file.cc cli/output/security_json.cc cli/output/transaction_json.cc PROPERTIES COMPILE_OPTIONS "${JANGADA_QUICK_TO_COMPILE}")

@@ -1,10 +1,14 @@
 // A produce stream over gRPC's callback API. gRPC's threads meet the client's loop here: writes
 // come from the loop, answers are posted to it. CallsUnderWay owns the reactor until gRPC's OnDone.
+#include <grpcpp/generic/generic_stub.h>
+
 #include <algorithm>
 #include <deque>
+#include <string>
 #include <utility>
 
 #include "client/grpc_channels.h"
+#include "client/grpc_produce_request.h"
 #include "jangada/v1/log.grpc.pb.h"
 
 namespace jangada::client {
@@ -14,9 +18,15 @@ constexpr int64_t kMostProduceMs = 120'000;  // that nodes take (log.proto)
 /// Less than a try takes by default, so that what waited for a login is known not to be sent.
 constexpr int64_t kLoginWaitMs = 2'000;
 
+/// gRPC refers to the name for as long as a call lives.
+const std::string& StreamMethod() {
+  static const auto* const name = new std::string("/jangada.v1.Log/ProduceStream");
+  return *name;
+}
+
 class StreamReactor final
     : public std::enable_shared_from_this<StreamReactor>,
-      public grpc::ClientBidiReactor<v1::ProduceStreamRequest, v1::ProduceStreamResponse> {
+      public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::ProduceStreamResponse> {
  public:
   StreamReactor(Channels& channels, std::string node, CallsUnderWay& calls, Executor& events,
                 ProduceStreamEvents callbacks)
@@ -37,11 +47,11 @@ class StreamReactor final
 
   /// On the loop. The requests of one turn leave together, at its end: in one packet, so that the
   /// leader replicates and syncs them together, too.
-  void Send(v1::ProduceStreamRequest request) {
+  void Send(const grpc::ByteBuffer& request) {
     {
       const std::lock_guard lock(mutex_);
       if (ended_) return;  // on_broken is on its way
-      waiting_.push_back(std::move(request));
+      waiting_.push_back(request);
       if (std::exchange(writing_, true)) return;
     }
     events_.Defer([self = shared_from_this()] { self->StartWriting(); });
@@ -54,6 +64,7 @@ class StreamReactor final
   }
 
   void OnWriteDone(bool ok) override {
+    current_.Clear();  // it holds the batch
     std::unique_lock lock(mutex_);
     writing_ = ok && !ended_ && !waiting_.empty();  // !ok: the read fails too and ends the stream
     if (!writing_) return;
@@ -94,10 +105,11 @@ class StreamReactor final
 
  private:
   void Open() {
-    stub_ = v1::Log::NewStub(channels_.To(node_));
+    channel_ = channels_.To(node_);
     if (!channels_.IsGateway(node_)) ForbidForwarding(&context_);
     calls_.Add(&context_, shared_from_this());
-    stub_->async()->ProduceStream(&context_, this);
+    grpc::TemplatedGenericStub<grpc::ByteBuffer, v1::ProduceStreamResponse>(channel_)
+        .PrepareBidiStreamingCall(&context_, StreamMethod(), {}, this);
     AddHold();  // writes start outside of reactions; released when the stream ends
     StartRead(&response_);
     StartCall();
@@ -123,7 +135,7 @@ class StreamReactor final
 
   /// REQUIRES: mutex_ is held, waiting_ is not empty and no write is under way.
   grpc::WriteOptions TakeNext() {
-    current_ = std::move(waiting_.front());
+    current_.Swap(&waiting_.front());
     waiting_.pop_front();
     grpc::WriteOptions options;
     if (!waiting_.empty()) options.set_buffer_hint();  // the next one follows at once
@@ -148,7 +160,7 @@ class StreamReactor final
   const std::string node_;
   CallsUnderWay& calls_;
   Executor& events_;
-  std::unique_ptr<v1::Log::Stub> stub_;
+  std::shared_ptr<grpc::Channel> channel_;
 
   // The loop's.
   ProduceStreamEvents callbacks_;
@@ -160,8 +172,8 @@ class StreamReactor final
 
   // Shared, under mutex_. `current_` belongs to gRPC while writing_.
   std::mutex mutex_;
-  std::deque<v1::ProduceStreamRequest> waiting_;
-  v1::ProduceStreamRequest current_;
+  std::deque<grpc::ByteBuffer> waiting_;
+  grpc::ByteBuffer current_;
   bool writing_ = true;  // or not open yet
   bool ended_ = false;
 };
@@ -174,15 +186,12 @@ class GrpcProduceStream final : public ProduceStream {
 
   void Send(int64_t number, const TopicPartition& where, const Bytes& batch,
             const std::string& transactional_id, int64_t timeout_ms) override {
-    v1::ProduceStreamRequest request;
-    request.set_number(number);
-    v1::ProduceRequest* produce = request.mutable_produce();
-    produce->set_topic(where.topic);
-    produce->set_partition(where.partition);
-    produce->set_batch(batch.data(), batch.size());
-    if (!transactional_id.empty()) produce->set_transactional_id(transactional_id);
-    produce->set_timeout_ms(static_cast<int32_t>(std::min(timeout_ms, kMostProduceMs)));
-    reactor_->Send(std::move(request));
+    v1::ProduceRequest produce;
+    produce.set_topic(where.topic);
+    produce.set_partition(where.partition);
+    if (!transactional_id.empty()) produce.set_transactional_id(transactional_id);
+    produce.set_timeout_ms(static_cast<int32_t>(std::min(timeout_ms, kMostProduceMs)));
+    reactor_->Send(EncodeStreamRequest(number, produce, batch));
   }
 
  private:

@@ -36,6 +36,7 @@ void PartitionQueue::Add(const storage::Record& record, size_t charged_bytes, De
   if (has_open_batch() && !HasRoomFor(charged_bytes)) Encode(&batches_.back());
   if (!has_open_batch()) {
     Batch& batch = batches_.emplace_back(options_.compression);
+    batch.builder.Reserve(std::min(last_records_bytes_ + last_records_bytes_ / 8, RecordsLimit()));
     batch.opened_us = now_us;
     batch.expires_us = expires_us;
   }
@@ -72,30 +73,35 @@ void PartitionQueue::BeginTransaction() {
 bool PartitionQueue::Encode(Batch* batch) {
   if (batch == &batches_.back()) flushing_ = false;
   if (transactional_) batch->builder.SetTransactional();
-  Result<Bytes> built = batch->builder.Build();
-  batch->builder = storage::BatchBuilder(options_.compression);
+  last_records_bytes_ = batch->builder.records_bytes();
+  Result<std::string> built = std::move(batch->builder).Finish();
   batch->state = State::kWaiting;
   if (!built.ok()) {
     GiveUp(batch, built.error());
     return false;
   }
-  batch->encoded = std::move(built).value();
+  batch->unsent = std::move(built).value();
   const size_t limit = options_.max_batch_bytes;
-  if (limit == 0 || batch->encoded.size() <= limit) return true;
+  if (limit == 0 || batch->unsent.size() <= limit) return true;
   // What fits in no form goes as it is: the limit may have been raised, and else the node says so.
-  const auto records = storage::DecodeRecords(batch->encoded.view(), 0, limit * kMostExpansion);
+  const auto records = storage::DecodeRecords(batch->unsent, 0, limit * kMostExpansion);
   if (!records.ok()) return true;
-  if (auto fitted = BatchWithin(limit, *records, transactional_))
-    batch->encoded = *std::move(fitted);
+  if (const auto fitted = BatchWithin(limit, *records, transactional_)) {
+    fitted->ToString().swap(batch->unsent);  // which frees the larger one
+  }
   return true;
 }
 
 void PartitionQueue::Number(Batch* batch) {
   batch->numbered = true;
-  if (!options_.idempotent) return;
-  batch->encoded = Bytes(storage::WithProducer(batch->encoded.view(), identity_->producer_id,
-                                               identity_->epoch, next_sequence_));
-  next_sequence_ = AdvanceSequence(next_sequence_, batch->count);
+  // Bytes that were sent may still be with gRPC.
+  std::string bytes = batch->encoded.empty() ? std::move(batch->unsent) : batch->encoded.ToString();
+  if (options_.idempotent) {
+    bytes = storage::WithProducer(std::move(bytes), identity_->producer_id, identity_->epoch,
+                                  next_sequence_);
+    next_sequence_ = AdvanceSequence(next_sequence_, batch->count);
+  }
+  batch->encoded = Bytes(std::move(bytes));
 }
 
 bool PartitionQueue::ReadyToSend(const Batch& batch, int64_t now_us) const {

@@ -103,7 +103,8 @@ class PartitionQueue {
     explicit Batch(storage::Compression compression) : builder(compression) {}
     State state = State::kOpen;
     storage::BatchBuilder builder;  // while kOpen
-    Bytes encoded;                  // afterwards
+    std::string unsent;             // afterwards, until it is numbered for the first time
+    Bytes encoded;                  // from then on
     int32_t count = 0;
     bool numbered = false;                  // has a sequence under the present identity
     bool maybe_written = false;             // a try of unknown fate was made
@@ -145,6 +146,7 @@ class PartitionQueue {
   //     next_sequence_, unless renumber_ is set.
   std::deque<Batch> batches_;
   std::optional<ProducerIdentity> identity_;
+  size_t last_records_bytes_ = 0;  // of the batch that was encoded last; the next is likely alike
   int32_t next_sequence_ = 0;
   int64_t last_number_ = 0;
   int in_flight_ = 0;

@@ -1,6 +1,9 @@
 // BatchBuilder: records are encoded as they are added; the header, the compression and the CRC come
 // at Build.
 #include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
 
 #include "base/coding.h"
 #include "base/crc32c.h"
@@ -57,47 +60,69 @@ void BatchBuilder::Add(const Record& record) {
   // Unsigned: times that lie more than 2^63 ms apart wrap, and DecodeRecords wraps them back.
   const auto timestamp_delta = static_cast<int64_t>(static_cast<uint64_t>(record.timestamp_ms) -
                                                     static_cast<uint64_t>(base_timestamp_ms_));
-  AppendVarint(&records_, static_cast<int64_t>(BodySize(record, timestamp_delta, count_)));
-  records_.push_back(0);  // attributes: none are defined
-  AppendVarint(&records_, timestamp_delta);
-  AppendVarint(&records_, count_);
-  AppendNullable(&records_, record.key);
-  AppendNullable(&records_, record.value);
-  AppendVarint(&records_, static_cast<int64_t>(record.headers.size()));
+  AppendVarint(&batch_, static_cast<int64_t>(BodySize(record, timestamp_delta, count_)));
+  batch_.push_back(0);  // attributes: none are defined
+  AppendVarint(&batch_, timestamp_delta);
+  AppendVarint(&batch_, count_);
+  AppendNullable(&batch_, record.key);
+  AppendNullable(&batch_, record.value);
+  AppendVarint(&batch_, static_cast<int64_t>(record.headers.size()));
   for (const Header& header : record.headers) {
-    AppendField(&records_, header.key);
-    AppendNullable(&records_, header.value);
+    AppendField(&batch_, header.key);
+    AppendNullable(&batch_, header.value);
   }
   ++count_;
 }
 
 Result<Bytes> BatchBuilder::Build() {
-  CHECK_GT(count_, 0);
-  std::string packed;
-  if (compression_ != Compression::kNone) {
-    TRY_ASSIGN(packed, Compress(compression_, records_));
-  }
-  const std::string& records = compression_ == Compression::kNone ? records_ : packed;
-
-  std::string batch;
-  batch.reserve(kBatchHeaderSize + records.size());
-  AppendBig<int64_t>(&batch, 0);
-  AppendBig(&batch, static_cast<int32_t>(kBatchHeaderSize - kLengthCountsFrom + records.size()));
-  AppendBig<int32_t>(&batch, -1);  // leader epoch: the log fills it in
-  AppendBig<int8_t>(&batch, kMagicV2);
-  AppendBig<uint32_t>(&batch, 0);  // CRC, below
-  AppendBig(&batch, static_cast<int16_t>(static_cast<int16_t>(compression_) |
-                                         (transactional_ ? kTransactionalBit : 0)));
-  AppendBig<int32_t>(&batch, count_ - 1);
-  AppendBig<int64_t>(&batch, base_timestamp_ms_);
-  AppendBig<int64_t>(&batch, max_timestamp_ms_);
-  AppendBig<int64_t>(&batch, producer_id_);
-  AppendBig<int16_t>(&batch, producer_epoch_);
-  AppendBig<int32_t>(&batch, base_sequence_);
-  AppendBig<int32_t>(&batch, count_);
-  batch.append(records);
-  StoreBig(batch.data() + kCrcAt, Crc32c(std::string_view(batch).substr(kCrcCoversFrom)));
+  TRY_ASSIGN(std::string batch, CopyOrCompress());
+  WriteHeader(&batch);
   return Bytes(std::move(batch));
+}
+
+Result<std::string> BatchBuilder::Finish() && {
+  // Budgets count a batch by its size.
+  const bool fits = batch_.capacity() <= batch_.size() + batch_.size() / 4;
+  if (compression_ != Compression::kNone || !fits) {
+    TRY_ASSIGN(std::string batch, CopyOrCompress());
+    batch_.swap(batch);
+  }
+  WriteHeader(&batch_);
+  return std::move(batch_);
+}
+
+Result<std::string> BatchBuilder::CopyOrCompress() const {
+  if (compression_ == Compression::kNone) return batch_;
+  TRY_ASSIGN(const std::string packed,
+             Compress(compression_, std::string_view(batch_).substr(kBatchHeaderSize)));
+  std::string batch;
+  batch.reserve(kBatchHeaderSize + packed.size());
+  batch.append(kBatchHeaderSize, 0).append(packed);
+  return batch;
+}
+
+void BatchBuilder::WriteHeader(std::string* batch) const {
+  CHECK_GT(count_, 0);
+  char* at = batch->data();
+  const auto put = [&at](auto value) {
+    StoreBig(at, value);
+    at += sizeof value;
+  };
+  put(int64_t{0});
+  put(static_cast<int32_t>(batch->size() - kLengthCountsFrom));
+  put(int32_t{-1});  // leader epoch: the log fills it in
+  put(int8_t{kMagicV2});
+  put(uint32_t{0});  // CRC, below
+  put(static_cast<int16_t>(static_cast<int16_t>(compression_) |
+                           (transactional_ ? kTransactionalBit : 0)));
+  put(int32_t{count_ - 1});
+  put(base_timestamp_ms_);
+  put(max_timestamp_ms_);
+  put(producer_id_);
+  put(producer_epoch_);
+  put(base_sequence_);
+  put(count_);
+  StoreBig(batch->data() + kCrcAt, Crc32c(std::string_view(*batch).substr(kCrcCoversFrom)));
 }
 
 }  // namespace jangada::storage

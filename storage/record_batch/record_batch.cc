@@ -187,15 +187,14 @@ Result<std::string> WithAppendTime(std::string_view batch, int64_t now_ms) {
   return copy;
 }
 
-std::string WithProducer(std::string_view batch, int64_t producer_id, int16_t epoch,
+std::string WithProducer(std::string batch, int64_t producer_id, int16_t epoch,
                          int32_t base_sequence) {
   CHECK_GE(batch.size(), kBatchHeaderSize);
-  std::string copy(batch);
-  StoreBig(copy.data() + kProducerIdAt, producer_id);
-  StoreBig(copy.data() + kProducerEpochAt, epoch);
-  StoreBig(copy.data() + kBaseSequenceAt, base_sequence);
-  Seal(&copy);
-  return copy;
+  StoreBig(batch.data() + kProducerIdAt, producer_id);
+  StoreBig(batch.data() + kProducerEpochAt, epoch);
+  StoreBig(batch.data() + kBaseSequenceAt, base_sequence);
+  Seal(&batch);
+  return batch;
 }
 
 Result<std::vector<Record>> DecodeRecords(std::string_view batch, int64_t base_offset,

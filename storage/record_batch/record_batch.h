@@ -102,9 +102,9 @@ uint32_t CrcOfValidBatch(std::string_view batch);
 /// The batch with log-append time: attribute bit set, max timestamp = now, CRC made anew. Copies.
 Result<std::string> WithAppendTime(std::string_view batch, int64_t now_ms);
 
-/// The batch under another producer id and sequence, CRC made anew. Copies.
+/// The batch under another producer id and sequence, CRC made anew.
 /// REQUIRES: a whole batch.
-std::string WithProducer(std::string_view batch, int64_t producer_id, int16_t epoch,
+std::string WithProducer(std::string batch, int64_t producer_id, int16_t epoch,
                          int32_t base_sequence);
 
 /// All records of exactly one batch, its CRC checked, with offsets from `base_offset`,
@@ -121,16 +121,24 @@ class BatchBuilder {
   void SetProducer(int64_t producer_id, int16_t epoch, int32_t base_sequence);
   /// The batch belongs to its producer's transaction. Also for the batches built after it.
   void SetTransactional() { transactional_ = true; }
+  /// Makes room for so many bytes of records.
+  void Reserve(size_t records_bytes) { batch_.reserve(kBatchHeaderSize + records_bytes); }
   /// record.offset is ignored.
   void Add(const Record& record);
 
   int32_t count() const { return count_; }
   /// Bytes of the records so far, before compression.
-  size_t records_bytes() const { return records_.size(); }
+  size_t records_bytes() const { return batch_.size() - kBatchHeaderSize; }
   /// REQUIRES: count() > 0. kInvalidArgument for a compression this build does not have.
   Result<Bytes> Build();
+  /// Build, but an uncompressed batch is the builder's own memory, unless much of that is spare.
+  Result<std::string> Finish() &&;
 
  private:
+  /// A batch of its own, with room for the header.
+  Result<std::string> CopyOrCompress() const;
+  void WriteHeader(std::string* batch) const;
+
   Compression compression_;
   bool transactional_ = false;
   int64_t producer_id_ = kNoProducerId;
@@ -139,7 +147,7 @@ class BatchBuilder {
   int64_t base_timestamp_ms_ = 0;
   int64_t max_timestamp_ms_ = -1;
   int32_t count_ = 0;
-  std::string records_;
+  std::string batch_ = std::string(kBatchHeaderSize, 0);  // room for the header, and the records
 };
 
 }  // namespace jangada::storage

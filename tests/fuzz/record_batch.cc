@@ -47,7 +47,8 @@ void CheckServed(const std::string& batch) {
   const std::string served = storage::WithBatchOffset(batch, 7, 3);
   const storage::BatchHeader header = storage::ReadBatchHeader(served).value();
   CHECK_EQ(header.base_offset, 7);
-  CHECK(storage::DecodeRecords(storage::WithProducer(batch, 5, 1, 2), 0, kMaxExpanded).ok());
+  const std::string renumbered = storage::WithProducer(std::string(batch), 5, 1, 2);
+  CHECK(storage::DecodeRecords(renumbered, 0, kMaxExpanded).ok());
   CHECK(storage::DecodeRecords(storage::WithAppendTime(batch, 9).value(), 0, kMaxExpanded).ok());
 }
 

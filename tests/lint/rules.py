@@ -58,7 +58,7 @@ WALLS = {
              "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/settings/password.cc"],
-    "absl/": ["server/node/process/monotonic_waits"],
+    "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],
     "CLI/": ["client/", "server/main.cc"],

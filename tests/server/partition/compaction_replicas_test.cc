@@ -66,7 +66,7 @@ TEST(CompactedReplicas, AFilledReplicaKnowsABatchWhoseRecordsAreGone) {
   CompactedCluster cluster(options);
   cluster.AwaitLeader();
   cluster.Crash(3);
-  const Bytes once(storage::WithProducer(cluster.Batch({"a=1"}).view(), 7, 0, 0));
+  const Bytes once(storage::WithProducer(cluster.Batch({"a=1"}).ToString(), 7, 0, 0));
   ASSERT_TRUE(cluster.Produce(once).ok());
   for (int i = 0; i < 20; ++i) cluster.Write({"a=2", std::to_string(i) + "=x"});
   cluster.Compact();

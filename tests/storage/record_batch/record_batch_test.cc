@@ -112,6 +112,20 @@ TEST(RecordBatch, BuilderWritesTheGoldenBytes) {
   EXPECT_EQ(builder.Build()->view(), GoldenBatch());
 }
 
+TEST(RecordBatch, FinishGivesTheBytesOfBuildAndKeepsLittleSpareMemory) {
+  for (const Compression compression : {Compression::kNone, Compression::kLz4}) {
+    for (const size_t reserved : {0, 10'000, 1'000'000}) {
+      BatchBuilder builder(compression);
+      builder.Reserve(reserved);
+      for (int i = 0; i < 9; ++i) builder.Add({.timestamp_ms = i, .value = std::string(1000, 'v')});
+      const Bytes built = builder.Build().value();
+      const std::string finished = std::move(builder).Finish().value();
+      EXPECT_EQ(finished, built.view());
+      EXPECT_LE(finished.capacity(), finished.size() * 5 / 4) << reserved;
+    }
+  }
+}
+
 TEST(RecordBatch, TimesThatLieFarApartComeBackAlike) {
   BatchBuilder builder;
   std::vector<Record> records;

@@ -1,0 +1,18 @@
+// A request of a produce stream as gRPC's buffer, whose last slice shares the memory of the batch.
+// Protobuf would copy the batch twice: into the message, and out of it. Any thread.
+#pragma once
+
+#include <grpcpp/support/byte_buffer.h>
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "jangada/v1/log.pb.h"
+
+namespace jangada::client {
+
+/// A ProduceStreamRequest. REQUIRES: `produce` has no batch.
+grpc::ByteBuffer EncodeStreamRequest(int64_t number, const v1::ProduceRequest& produce,
+                                     const Bytes& batch);
+
+}  // namespace jangada::client
