@@ -35,8 +35,10 @@ void PartitionQueue::Add(const storage::Record& record, size_t charged_bytes, De
                          int64_t now_us, int64_t expires_us) {
   if (has_open_batch() && !HasRoomFor(charged_bytes)) Encode(&batches_.back());
   if (!has_open_batch()) {
+    // Likely as much as the batch before, and only while that one counts towards the buffer.
+    const size_t likely_bytes = batches_.empty() ? 0 : batches_.back().charged_bytes;
     Batch& batch = batches_.emplace_back(options_.compression);
-    batch.builder.Reserve(std::min(last_records_bytes_ + last_records_bytes_ / 8, RecordsLimit()));
+    batch.builder.Reserve(std::min(likely_bytes, RecordsLimit()));
     batch.opened_us = now_us;
     batch.expires_us = expires_us;
   }
@@ -73,7 +75,6 @@ void PartitionQueue::BeginTransaction() {
 bool PartitionQueue::Encode(Batch* batch) {
   if (batch == &batches_.back()) flushing_ = false;
   if (transactional_) batch->builder.SetTransactional();
-  last_records_bytes_ = batch->builder.records_bytes();
   Result<std::string> built = std::move(batch->builder).Finish();
   batch->state = State::kWaiting;
   if (!built.ok()) {

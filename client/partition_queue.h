@@ -146,7 +146,6 @@ class PartitionQueue {
   //     next_sequence_, unless renumber_ is set.
   std::deque<Batch> batches_;
   std::optional<ProducerIdentity> identity_;
-  size_t last_records_bytes_ = 0;  // of the batch that was encoded last; the next is likely alike
   int32_t next_sequence_ = 0;
   int64_t last_number_ = 0;
   int in_flight_ = 0;

@@ -20,7 +20,7 @@ namespace jangada::server {
 
 class InboundStream {
  public:
-  /// One of gRPC's calls. It lives until it is ended, and calls back on another thread.
+  /// One of gRPC's calls. It lives until it is ended, and never calls back from within these two.
   class Call {
    public:
     /// OnFrame follows, or End if the read fails.

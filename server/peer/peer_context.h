@@ -15,7 +15,6 @@
 #include "base/executor.h"
 #include "base/log_rate_limiter.h"
 #include "server/peer/wire.h"
-#include "server/peer/write_completions.h"
 #include "server/replication/transport.h"
 
 namespace jangada::server {
@@ -54,7 +53,6 @@ struct PeerContext {
   PeerSink& sink;
   Executor& executor;      // the transport's own thread: dials, retries, drops
   LogRateLimiter notices;  // what would otherwise fill the log
-  WriteCompletions completions;
   const NodeId self;
   GrpcTls* tls = nullptr;  // set before the first dial; null: plaintext
 

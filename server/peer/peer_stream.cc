@@ -2,6 +2,7 @@
 
 #include <grpcpp/generic/generic_stub.h>
 
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -73,7 +74,7 @@ void PeerStream::Kick() {
     writing_ = true;
   }
   Encode(batch);
-  striped_as_ == 0 ? StartWrite(&frame_) : context_.completions.StartAndCollect(*this);
+  stripes_ ? stripes_->Write(frame_) : StartWrite(&frame_);
 }
 
 void PeerStream::Encode(const std::vector<Outgoing>& batch) {
@@ -83,11 +84,7 @@ void PeerStream::Encode(const std::vector<Outgoing>& batch) {
   counters_.sent_bytes += frame_.Length();
 }
 
-void PeerStream::BeginWrite(grpc::CompletionQueue* queue, void* tag) {
-  stripes_.Write(striped_as_, frame_, queue, tag);
-}
-
-void PeerStream::OnWritten(bool ok) {
+void PeerStream::OnStripeWritten(bool ok) {
   if (!ok) Cancel();  // the peer would wait for this frame, and read none behind it
   OnWriteDone(ok);
 }
@@ -103,7 +100,10 @@ void PeerStream::WriteRefusal() {
 void PeerStream::OnReadDone(bool ok) {
   if (ok) {
     if (!std::exchange(replied_, true)) {
-      striped_as_ = reply_.stream();
+      if (reply_.stream() != 0) {
+        stripes_.emplace(channel_, reply_.stream(),
+                         std::bind_front(&PeerStream::OnStripeWritten, this));
+      }
       context_.executor.Post(
           [self = self_, reply = std::move(reply_)] { self->events_.on_reply(reply); });
       reply_.Clear();
@@ -111,7 +111,7 @@ void PeerStream::OnReadDone(bool ok) {
     StartRead(&reply_);  // nothing more is said on this side; its failure is the stream's end
     return;
   }
-  stripes_.Cancel();
+  if (stripes_) stripes_->Cancel();
   bool release = false;
   {
     const std::lock_guard lock(mutex_);
@@ -138,7 +138,7 @@ void PeerStream::OnWriteDone(bool ok) {
   if (refuse) WriteRefusal();
   if (!batch.empty()) {
     Encode(batch);
-    striped_as_ == 0 ? StartWrite(&frame_) : context_.completions.Start(*this);
+    stripes_ ? stripes_->WriteInBackground(frame_) : StartWrite(&frame_);
   }
   if (release) RemoveHold();
 }

@@ -10,9 +10,9 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,12 +21,10 @@
 #include "server/peer/outbox.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/stripe_writer.h"
-#include "server/peer/write_completions.h"
 
 namespace jangada::server {
 
-class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::PeerHelloReply>,
-                         private WriteCompletions::Writer {
+class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::PeerHelloReply> {
  public:
   struct Events {
     Callback<const v1::PeerHelloReply&> on_reply;
@@ -56,8 +54,7 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   void OnWriteDone(bool ok) override;
   void OnDone(const grpc::Status& status) override;
 
-  void BeginWrite(grpc::CompletionQueue* queue, void* tag) override;
-  void OnWritten(bool ok) override;
+  void OnStripeWritten(bool ok);
 
   // REQUIRES: writing_ was set by the caller.
   void Encode(const std::vector<Outgoing>& batch);
@@ -69,11 +66,13 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   PeerContext& context_;
   PeerContext::PeerCounters& counters_;
 
+  // Constant once the reply has come. Empty: the peer has no stripes.
+  std::optional<StripeWriter> stripes_;
+
   // gRPC's reactions only.
   grpc::ClientContext client_context_;
   v1::PeerHelloReply reply_;
   bool replied_ = false;
-  uint64_t striped_as_ = 0;           // the peer's number for the stream; constant once replied
   std::shared_ptr<PeerStream> self_;  // until OnDone
 
   // Executor only.
@@ -81,7 +80,6 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
 
   // Whoever set writing_.
   grpc::ByteBuffer frame_;
-  StripeWriter stripes_{channel_};
   bool wrote_refusal_ = false;
 
   // One hold keeps gRPC from ending the stream under a thread that is about to write. It is given

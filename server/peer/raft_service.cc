@@ -1,5 +1,7 @@
 #include "server/peer/raft_service.h"
 
+#include <unistd.h>
+
 #include <charconv>
 #include <memory>
 #include <optional>
@@ -7,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/check.h"
 #include "base/log.h"
 
 namespace jangada::server {
@@ -37,6 +40,13 @@ std::optional<uint64_t> NumberOf(const grpc::CallbackServerContext& call, const 
   return number;
 }
 
+/// Never 0. Only whoever was let in knows it, and no stripe of an earlier process has it.
+uint64_t NewStreamNumber() {
+  uint64_t number = 0;
+  CHECK_EQ(::getentropy(&number, sizeof number), 0);
+  return number | 1;
+}
+
 }  // namespace
 
 /// The call with which a peer begins a stream. Once the hello is let in, the stream reads and ends
@@ -46,7 +56,7 @@ class RaftService::HelloCall final
       private InboundStream::Call {
  public:
   HelloCall(RaftService& service, std::string far_end)
-      : service_(service), context_(service.shared_.context), key_(std::move(far_end), 0) {
+      : service_(service), context_(service.shared_.context), far_end_(std::move(far_end)) {
     StartRead(&received_);
   }
 
@@ -75,18 +85,17 @@ class RaftService::HelloCall final
     if (!wire::DecodeConnectionClass(hello.lane())) {
       return Refuse(hello, "the hello names an unknown connection class");
     }
-    key_.second = ++service_.last_stream_;
-    reply_.set_stream(key_.second);
+    reply_.set_stream(NewStreamNumber());
     InboundStream::Call& call = *this;
     stream_ = std::make_shared<InboundStream>(service_.shared_, *judged, judgement, call);
     {
       // No stripe finds the stream, and ends it, before the reply and the read have begun.
       const std::lock_guard lock(service_.mutex_);
-      service_.streams_.emplace(key_, stream_);
+      service_.streams_.emplace(reply_.stream(), stream_);
       StartWrite(EncodedReply());
       Read();
     }
-    service_.events_.on_known(key_.first);
+    service_.events_.on_known(far_end_);
     service_.events_.on_admitted(judged->node);
     context_.sink.OnPeerAdmitted(*judged);
   }
@@ -94,7 +103,7 @@ class RaftService::HelloCall final
   void Refuse(const v1::PeerHello& hello, const std::string& reason) {
     const int32_t from = hello.from().node_id();
     if (const uint64_t times = context_.NoteRefusal(from, reason)) {
-      log::Warn("peer connection refused peer={} from={} times={} reason=\"{}\"", from, key_.first,
+      log::Warn("peer connection refused peer={} from={} times={} reason=\"{}\"", from, far_end_,
                 times, reason);
     }
     reply_.set_refusal(reason);
@@ -109,14 +118,14 @@ class RaftService::HelloCall final
   void OnDone() override {
     {
       const std::lock_guard lock(service_.mutex_);
-      service_.streams_.erase(key_);
+      service_.streams_.erase(reply_.stream());
     }
     delete this;
   }
 
   RaftService& service_;
   PeerContext& context_;
-  StreamKey key_;
+  const std::string far_end_;
   grpc::ByteBuffer received_;
   v1::PeerHelloReply reply_;
   grpc::ByteBuffer encoded_reply_;
@@ -126,10 +135,14 @@ class RaftService::HelloCall final
 class RaftService::StripeCall final : public grpc::ServerReadReactor<grpc::ByteBuffer>,
                                       private InboundStream::Call {
  public:
-  /// `stream`: null if the call names none of its connection.
-  StripeCall(std::shared_ptr<InboundStream> stream, size_t number) : stream_(std::move(stream)) {
-    if (stream_ != nullptr && stream_->AddStripe(number, *this)) return;
-    Finish(Refused("this connection has no stream with such a free stripe; call Connect first"));
+  StripeCall(RaftService& service, const grpc::CallbackServerContext& call)
+      : stream_(service.FindStream(NumberOf(call, kStreamMetadata).value_or(0))) {
+    const size_t number = NumberOf(call, kStripeMetadata).value_or(kStripes);
+    if (stream_ != nullptr && stream_->AddStripe(number, *this)) {
+      service.events_.on_known(call.peer());  // a proxy may have opened a connection for it
+    } else {
+      Finish(Refused("there is no stream with such a free stripe; call Connect first"));
+    }
   }
 
  private:
@@ -137,7 +150,8 @@ class RaftService::StripeCall final : public grpc::ServerReadReactor<grpc::ByteB
   void End(const grpc::Status& status) override { Finish(status); }
 
   void OnReadDone(bool ok) override {
-    ok ? stream_->OnFrame(*this, &received_) : stream_->End(grpc::Status::OK);
+    if (ok) return stream_->OnFrame(*this, &received_);
+    stream_->End({grpc::StatusCode::UNAVAILABLE, "a stripe of the stream has ended"});
   }
   void OnDone() override { delete this; }
 
@@ -226,13 +240,13 @@ grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* RaftService::Connec
 
 grpc::ServerReadReactor<grpc::ByteBuffer>* RaftService::Stripe(grpc::CallbackServerContext* context,
                                                                grpc::ByteBuffer* /*never_sent*/) {
-  const StreamKey key{context->peer(), NumberOf(*context, kStreamMetadata).value_or(0)};
-  std::shared_ptr<InboundStream> stream;
-  {
-    const std::lock_guard lock(mutex_);
-    if (const auto found = streams_.find(key); found != streams_.end()) stream = found->second;
-  }
-  return new StripeCall(std::move(stream), NumberOf(*context, kStripeMetadata).value_or(kStripes));
+  return new StripeCall(*this, *context);
+}
+
+std::shared_ptr<InboundStream> RaftService::FindStream(uint64_t number) {
+  const std::lock_guard lock(mutex_);
+  const auto found = streams_.find(number);
+  return found == streams_.end() ? nullptr : found->second;
 }
 
 grpc::ServerUnaryReactor* RaftService::Ask(grpc::CallbackServerContext* context,

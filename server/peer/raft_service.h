@@ -5,7 +5,6 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -48,15 +47,15 @@ class RaftService final
   class HelloCall;
   class StripeCall;
   class Question;
-  /// The far end is part of it, so that no other connection can speak on a stream.
-  using StreamKey = std::pair<std::string, uint64_t>;
+
+  /// Null: there is none.
+  std::shared_ptr<InboundStream> FindStream(uint64_t number);
 
   InboundStream::Shared shared_;
   const Events events_;
-  std::atomic<uint64_t> last_stream_ = 0;
 
   std::mutex mutex_;
-  std::map<StreamKey, std::shared_ptr<InboundStream>> streams_;  // until the hello's call is done
+  std::map<uint64_t, std::shared_ptr<InboundStream>> streams_;  // until the hello's call is done
 };
 
 }  // namespace jangada::server

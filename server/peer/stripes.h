@@ -14,7 +14,8 @@ namespace jangada::server {
 inline constexpr size_t kStripes = 8;
 inline constexpr char kStreamMetadata[] = "jangada-stream";
 inline constexpr char kStripeMetadata[] = "jangada-stripe";
-/// Larger frames stay on their stripe, so that one window bounds what waits at the receiver.
+/// Each stripe has a window of its own for what waits unread at the receiver. Larger frames stay on
+/// their stripe, so a run of them fills one window, not eight.
 inline constexpr size_t kSmallFrameBytes = 64 << 10;
 
 /// The stripe of the frame that follows one of `frame_bytes`.

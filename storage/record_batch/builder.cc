@@ -1,5 +1,5 @@
 // BatchBuilder: records are encoded as they are added; the header, the compression and the CRC come
-// at Build.
+// at Build or Finish.
 #include <algorithm>
 #include <string>
 #include <string_view>

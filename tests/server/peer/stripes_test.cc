@@ -206,7 +206,7 @@ TEST(StripesTest, AFrameWaitsForTheOneBeforeItAndALargeOneKeepsTheTurn) {
   ExpectInOrder(b.sink);
 }
 
-TEST(StripesTest, OnlyAFreeStripeOfTheConnectionsOwnStreamIsTaken) {
+TEST(StripesTest, OnlyAFreeStripeOfAStreamIsTakenAlsoFromAnotherConnection) {
   TestNode b(2);
   Dialer dialer(b.endpoint);
   Dialer other(b.endpoint);
@@ -217,13 +217,12 @@ TEST(StripesTest, OnlyAFreeStripeOfTheConnectionsOwnStreamIsTaken) {
   for (const char* number : {"0", "8", "-1", "1x", "", "99999999999999999999999"}) {
     wrong.push_back(dialer.Open(dialer.stream(), number));
   }
-  for (const char* stream : {"0", "", "one"}) wrong.push_back(dialer.Open(stream, "1"));
-  wrong.push_back(other.Open(dialer.stream(), "1"));
+  for (const char* stream : {"0", "1", "2", "", "one"}) wrong.push_back(dialer.Open(stream, "1"));
   for (const auto& stripe : wrong) {
     stripe->Write(99);
     EXPECT_EQ(stripe->AwaitEnd(), grpc::StatusCode::PERMISSION_DENIED);
   }
-  const auto second = dialer.Open(1);
+  const auto second = other.Open(dialer.stream(), "1");  // as a proxy may send it
   second->Write(2);
   ASSERT_TRUE(b.sink.WaitForMessages(2));
   ExpectInOrder(b.sink);
