@@ -19,7 +19,8 @@ PATIENCE = 60  # seconds; only a failure takes so long
 PARTITIONS = 3
 BURST, BURST_SECONDS = 25, float(os.environ.get("JANGADA_BURST_SECONDS", 0.15))
 # A connection that breaks in the middle of a login, because its node stops, is not among them.
-REFUSALS = re.compile(r"authorization failed|SASL authentication error|mechanism handshake failed: Broker|"
+REFUSALS = re.compile(r"authorization failed|SASL authentication error(?!.*Local: Broker transport failure)|"
+                      r"mechanism handshake failed: Broker|"
                       r"verify failed|alert (?!decode)|Delivery failed|fatal|not allowed|may not", re.IGNORECASE)
 
 
