@@ -18,6 +18,7 @@ struct Part {
   Offset start = -1;      // of what it read
   Offset position = 0;    // behind the last that it read
   Offset committed = -1;  // acknowledged
+  Offset kept_at = -1;    // how far it had read, if it was the member's in the assignment before
 };
 
 struct Assignment {
@@ -99,8 +100,15 @@ class MemberChecker {
   void OnAssigned(const Operation& operation) {
     Assignment& assignment = assignments_[operation.process];
     Close(assignment);
-    assignment = {.process = operation.process, .generation = operation.generation};
-    for (const Key key : operation.keys) assignment.parts[key].least = Known(known_, key);
+    const Assignment before = std::exchange(
+        assignment, {.process = operation.process, .generation = operation.generation});
+    for (const Key key : operation.keys) {
+      Part& part = assignment.parts[key];
+      part.least = Known(known_, key);
+      if (const auto kept = before.parts.find(key); kept != before.parts.end()) {
+        part.kept_at = kept->second.start < 0 ? kept->second.kept_at : kept->second.position;
+      }
+    }
     if (operation.generation < 0) return;
     Generation& generation = generations_[operation.generation];
     const Owner owner(operation.instance, operation.instance == 0 ? operation.process : 0);
@@ -205,8 +213,16 @@ class MemberChecker {
     part.position = records.back().offset + 1;
   }
 
+  /// A cooperative member reads on what it keeps, and may learn of a generation after the group has
+  /// gone on without it. Its commits must be refused then, which other checks see to.
+  bool ReadsOnInAPastGeneration(int64_t process, const Part& part) const {
+    const int32_t generation = assignments_.at(process).generation;
+    return part.start == part.kept_at && generation >= 0 &&
+           generation < generations_.rbegin()->first;
+  }
+
   void CheckStart(int64_t process, Key key, const Part& part) {
-    if (part.start < part.least) {
+    if (part.start < part.least && !ReadsOnInAPastGeneration(process, part)) {
       Report("reread-committed", process, key,
              "began to read at " + Text(part.start) + ", though " + Text(part.least) +
                  " was committed");

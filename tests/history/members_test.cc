@@ -109,6 +109,18 @@ TEST(MembersTest, WhoWokeUpLateMayFindMoreCommittedThanItWasTold) {
               IsEmpty());
 }
 
+TEST(MembersTest, WhoLearnsOfAPastGenerationReadsOnWhatItKeptButMayNotCommitIt) {
+  const std::string taken_over =
+      First() + Subscribes(8) + Assigned(8, 3) + Told(8, 5) + Reads(8, 5, 8) + Commits(8, 8);
+  const std::string late = taken_over + Assigned(7, 2) + Told(7, 8);
+  EXPECT_THAT(Names(late + Reads(7, 5, 9) + Asks(7, 9) + Unknown(7, 9) + Leaves(7)), IsEmpty());
+  EXPECT_THAT(Names(late + Reads(7, 5, 9) + Commits(7, 9) + Leaves(7)),
+              ElementsAre("consume-counts"));
+  EXPECT_THAT(Names(late + Reads(7, 0, 9) + Leaves(7)), ElementsAre("reread-committed"));
+  EXPECT_THAT(Names(taken_over + Leaves(8) + Assigned(7, 4) + Reads(7, 5, 9)),
+              ElementsAre("reread-committed"));
+}
+
 TEST(MembersTest, AStaticMemberComesBackToItsPart) {
   EXPECT_THAT(Names(Subscribes(7) + Assigned(7, 1, "[1]", 1) + Leaves(7) + Subscribes(8) +
                     Assigned(8, 1, "[1]", 1)),
