@@ -166,7 +166,7 @@ struct LogEnd {
 Result<LogEnd> ProbeEnd(const RocksDb& db, GroupId group, raft::Index index) {
   for (raft::Index damaged = 0; damaged < kMaxDamagedRun; ++index) {
     rocksdb::PinnableSlice value;
-    const rocksdb::Status status = db.db->Get({}, db.entries, EntryKey(group, index), &value);
+    const rocksdb::Status status = db.Get(db.entries, EntryKey(group, index), &value);
     if (IsPassing(status)) return RowsUnread(status);
     if (status.IsNotFound()) {  // the log's end, or a gap's inside
       TRY_ASSIGN(const RowOrHole next, RowCursor(db, group).At(index));
@@ -253,7 +253,7 @@ bool HasOneMember(const GroupState& state) {
 
 bool HasStoreRows(const RocksDb& db) {
   std::string value;
-  return db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kFormat), &value).ok();
+  return db.Get(db.meta, MetaKey(kStoreRows, MetaTag::kFormat), &value).ok();
 }
 
 Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
@@ -286,13 +286,11 @@ Result<LoadedLogs> LoadLogs(const RocksDb& db, bool check_all) {
   }
   if (!row->status().ok()) return RowsUnread(row->status());
   std::string value;
-  const rocksdb::Status below =
-      db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kErasedBelow), &value);
+  const rocksdb::Status below = db.Get(db.meta, MetaKey(kStoreRows, MetaTag::kErasedBelow), &value);
   if (!below.ok() && !below.IsNotFound()) return RowsUnread(below);
   if (below.ok() && value.size() != sizeof(uint64_t)) return RowsDamaged(kStoreRows, "a row");
   if (below.ok()) loaded.erased_below = GroupId(LoadBig<uint64_t>(value.data()));
-  const rocksdb::Status lost =
-      db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kLostGroups), &value);
+  const rocksdb::Status lost = db.Get(db.meta, MetaKey(kStoreRows, MetaTag::kLostGroups), &value);
   if (!lost.ok() && !lost.IsNotFound()) return RowsUnread(lost);
   loaded.lost_groups = lost.ok();
   return loaded;

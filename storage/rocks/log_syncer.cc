@@ -449,7 +449,7 @@ Status LogSyncer::UpgradeTo(uint32_t format) {
       return {};
     }
     start = *made;
-    PutPosition(db, *start, &batch_);
+    db.PutPosition(*start, &batch_);
     CHECK_EQ(batch_.Count() + 1, kRows);
   }
   db.PutFormat(format, &batch_);

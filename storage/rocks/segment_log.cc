@@ -72,6 +72,7 @@ rocksdb::Status SegmentLog::WriteAndSync(rocksdb::WriteBatch* batch, DiskSpace& 
     }
   }
   ReachCrashPoint(kCrashAfterFrameSync);
+  if (db_.deferred->Add(*batch, frames_.position())) return {};
   return ApplyRows(db_, frames_.position(), batch);
 }
 

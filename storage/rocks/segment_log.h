@@ -1,6 +1,7 @@
 // SegmentLog: how a store of format 2 makes a batch durable. Payloads and rows go into one frame of
-// the segment log; then the database gets the rows, without a log of its own. So every row that the
-// database shows is durable. Owned by the log syncer.
+// the segment log; then the database gets the rows, without a log of its own; those of small frames
+// with a delay (db/deferred_rows.h). So every row that the database shows is durable. Owned by the
+// log syncer.
 #pragma once
 
 #include <map>

@@ -35,7 +35,7 @@ class RowCopier {
       TRY(CopyEntries(group, {log.first, log.last.index}, cut.contains(group)));
     }
     TRY_ASSIGN(const Positions positions, ReadPositions(from_));
-    PutPosition(to_, positions.oldest, &batch_);
+    to_.PutPosition(positions.oldest, &batch_);
     TRY(Write());
     TRY(FlushRows(to_));
     return unread_;
@@ -80,9 +80,7 @@ class RowCopier {
   }
 
   Status Write() {
-    rocksdb::WriteOptions unlogged;
-    unlogged.disableWAL = true;
-    const rocksdb::Status status = to_.db->Write(unlogged, &batch_);
+    const rocksdb::Status status = to_.WriteUnlogged(&batch_);
     batch_.Clear();
     return status.ok() ? Status() : ToError(status, "write the rebuilt store");
   }

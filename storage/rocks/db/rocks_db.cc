@@ -44,8 +44,11 @@ fs::path SuspectFile(const std::string& path) { return fs::path(path) / "suspect
 /// Hears from RocksDB's background threads. After damage it refuses writes, so the node stops.
 class Listener final : public rocksdb::EventListener {
  public:
-  Listener(std::string path, std::shared_ptr<std::atomic<bool>> manifest_grew, FlushPace pace)
-      : path_(std::move(path)), manifest_grew_(std::move(manifest_grew)), pace_(std::move(pace)) {}
+  Listener(std::string path, const RocksDb& db, FlushPace pace)
+      : path_(std::move(path)),
+        manifest_grew_(db.manifest_grew),
+        deferred_(db.deferred),
+        pace_(std::move(pace)) {}
 
   void OnMemTableSealed(const rocksdb::MemTableInfo& buffer) override {
     if (buffer.cf_name != kEntriesFamily) return;
@@ -68,16 +71,17 @@ class Listener final : public rocksdb::EventListener {
     if (status->IsShutdownInProgress()) return;  // a flush that the end of the process cut short
     log::Error("the store failed in the background error=\"{}\"", status->ToString());
     if (status->IsCorruption()) MarkSuspect(path_);
+    deferred_->Stop();
   }
 
  private:
   const std::string path_;
   const std::shared_ptr<std::atomic<bool>> manifest_grew_;
+  const std::shared_ptr<DeferredRows> deferred_;
   FlushPace pace_;
 };
 
-rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
-                                   std::shared_ptr<std::atomic<bool>> manifest_grew) {
+rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new, const RocksDb& told) {
   rocksdb::DBOptions db;
   if (options.env != nullptr) db.env = options.env;
   db.create_if_missing = is_new;
@@ -107,8 +111,7 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new,
   db.bytes_per_sync = kBytesUnderWay;
   FlushPace pace(options.write_buffer_bytes);
   db.rate_limiter = pace.limiter();
-  db.listeners.push_back(
-      std::make_shared<Listener>(options.path, std::move(manifest_grew), std::move(pace)));
+  db.listeners.push_back(std::make_shared<Listener>(options.path, told, std::move(pace)));
   return db;
 }
 
@@ -134,7 +137,7 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
   out->segments = *std::move(segments);
   rocksdb::DB* raw = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DBOptions database = DatabaseOptions(options, is_new, out->manifest_grew);
+  rocksdb::DBOptions database = DatabaseOptions(options, is_new, *out);
   if (options.release_space) {
     out->env = NewClaimingEnv(*database.env, options.release_space);
     database.env = out->env.get();
@@ -157,6 +160,13 @@ Status WriteStoreRows(RocksDb* db, const RocksOptions& options, bool lost_groups
   const rocksdb::Status status = db->WriteSynced(&batch);
   if (!status.ok()) return ToError(status, "write the store's own rows");
   return {};
+}
+
+rocksdb::Status WriteWithoutLog(rocksdb::DB& db, rocksdb::WriteBatch* batch) {
+  StopCountingOnThisThread();
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  return db.Write(unlogged, batch);
 }
 
 /// It may hold the only copy of some records.
@@ -212,12 +222,12 @@ ManifestLength RocksDb::Manifest() const {
 int64_t RocksDb::BufferedBytes() const {
   uint64_t bytes = 0;
   db->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
-  return static_cast<int64_t>(bytes);
+  return static_cast<int64_t>(bytes + deferred->bytes());
 }
 
 Result<uint32_t> RocksDb::Format() const {
   std::string value;
-  const rocksdb::Status status = db->Get({}, meta, MetaKey(kStoreRows, MetaTag::kFormat), &value);
+  const rocksdb::Status status = Get(meta, MetaKey(kStoreRows, MetaTag::kFormat), &value);
   if (status.IsNotFound()) return uint32_t{0};
   if (!status.ok()) return ToError(status, "read the format of the store");
   ByteReader in(value);
@@ -234,10 +244,50 @@ void RocksDb::PutFormat(uint32_t format, rocksdb::WriteBatch* batch) const {
   batch->Put(meta, MetaKey(kStoreRows, MetaTag::kFormat), value);
 }
 
+void RocksDb::PutPosition(const LogPosition& position, rocksdb::WriteBatch* batch) const {
+  const std::string key = MetaKey(kStoreRows, MetaTag::kPosition);
+  const std::string value = EncodeLogPosition(position);
+  for (auto* family : {entries, sparse, meta}) batch->Put(family, key, value);
+}
+
+rocksdb::Status RocksDb::ApplyDeferred() const {
+  if (deferred->empty()) return {};
+  const std::array families = {entries, sparse, meta};
+  return deferred->Apply(families, [this](const LogPosition& end, rocksdb::WriteBatch* rows) {
+    PutPosition(end, rows);
+    return WriteWithoutLog(*db, rows);
+  });
+}
+
 rocksdb::Status RocksDb::WriteSynced(rocksdb::WriteBatch* batch) const {
   rocksdb::WriteOptions synced;
   synced.sync = true;
-  return db->Write(synced, batch);
+  const rocksdb::Status applied = ApplyDeferred();
+  return applied.ok() ? db->Write(synced, batch) : applied;
+}
+
+rocksdb::Status RocksDb::WriteUnlogged(rocksdb::WriteBatch* batch) const {
+  const rocksdb::Status applied = ApplyDeferred();
+  return applied.ok() ? WriteWithoutLog(*db, batch) : applied;
+}
+
+rocksdb::Status RocksDb::Flush() const {
+  const rocksdb::Status applied = ApplyDeferred();
+  return applied.ok() ? db->Flush({}, {entries, sparse, meta}) : applied;
+}
+
+rocksdb::Status RocksDb::Compact(const rocksdb::CompactRangeOptions& options,
+                                 rocksdb::ColumnFamilyHandle* family, const rocksdb::Slice* begin,
+                                 const rocksdb::Slice* end) const {
+  const rocksdb::Status applied = ApplyDeferred();
+  return applied.ok() ? db->CompactRange(options, family, begin, end) : applied;
+}
+
+std::unique_ptr<rocksdb::Iterator> RocksDb::Iterate(rocksdb::ColumnFamilyHandle* family,
+                                                    const rocksdb::ReadOptions& options) const {
+  const rocksdb::Status applied = ApplyDeferred();
+  return std::unique_ptr<rocksdb::Iterator>(applied.ok() ? db->NewIterator(options, family)
+                                                         : rocksdb::NewErrorIterator(applied));
 }
 
 void StopCountingOnThisThread() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
@@ -249,11 +299,11 @@ std::unique_ptr<rocksdb::Iterator> RocksDb::Walk(rocksdb::ColumnFamilyHandle* fa
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = upper;
   options.iterate_lower_bound = lower;
-  return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(options, family));
+  return Iterate(family, options);
 }
 
 rocksdb::Status LookInto(const RocksOptions& options, RocksDb* out) {
-  rocksdb::DBOptions to_look = DatabaseOptions(options, false, out->manifest_grew);
+  rocksdb::DBOptions to_look = DatabaseOptions(options, false, *out);
   to_look.listeners.clear();  // what it meets is for the real start to judge
   std::vector<rocksdb::ColumnFamilyDescriptor> families = Families(options, false);
   std::erase_if(families, [](const rocksdb::ColumnFamilyDescriptor& family) {
@@ -277,8 +327,7 @@ Status CheckStoreRows(const RocksDb& db, const RocksOptions& options) {
   if (format == 0) return none;
   if (options.disk_id.IsZero()) return {};
   std::string value;
-  const rocksdb::Status status =
-      db.db->Get({}, db.meta, MetaKey(kStoreRows, MetaTag::kDisk), &value);
+  const rocksdb::Status status = db.Get(db.meta, MetaKey(kStoreRows, MetaTag::kDisk), &value);
   if (status.IsNotFound()) return none;
   if (!status.ok()) return ToError(status, "read whose store it is");
   if (value == options.disk_id.Raw()) return {};

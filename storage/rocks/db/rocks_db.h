@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "storage/rocks/db/deferred_rows.h"
 #include "storage/rocks/db/manifest_check.h"
 #include "storage/rocks/db/options.h"
 #include "storage/segments/segment_files.h"
@@ -21,7 +22,9 @@ struct RocksDb {
   std::string path;  // the store's folder
   int64_t compaction_step_bytes = 0;
   std::unique_ptr<rocksdb::Env> env;  // of `db`; may be null
+  /// It may lack the deferred rows: rows are read and written through the methods below.
   std::unique_ptr<rocksdb::DB> db;
+  std::shared_ptr<DeferredRows> deferred = std::make_shared<DeferredRows>();
   // Owned by `db`, which destroys them.
   rocksdb::ColumnFamilyHandle* entries = nullptr;
   rocksdb::ColumnFamilyHandle* sparse = nullptr;
@@ -48,13 +51,39 @@ struct RocksDb {
   /// What the row kFormat says; 0: there is none yet. kUnsupportedVersion: an unknown one.
   Result<uint32_t> Format() const;
   void PutFormat(uint32_t format, rocksdb::WriteBatch* batch) const;
+  /// Each family has its own row. RocksDB 7.8 can leave a family out of an atomic flush
+  /// (facebook/rocksdb#11148); replay begins at the oldest, and rows may be applied twice.
+  void PutPosition(const LogPosition& position, rocksdb::WriteBatch* batch) const;
+
+  // ---- RocksDB's calls on rows; each applies the deferred rows first ----
+
   /// Through RocksDB's write-ahead log.
   rocksdb::Status WriteSynced(rocksdb::WriteBatch* batch) const;
+  /// Durable with the next flush.
+  rocksdb::Status WriteUnlogged(rocksdb::WriteBatch* batch) const;
+  /// Of all families.
+  rocksdb::Status Flush() const;
+  rocksdb::Status Compact(const rocksdb::CompactRangeOptions& options,
+                          rocksdb::ColumnFamilyHandle* family,
+                          const rocksdb::Slice* begin = nullptr,
+                          const rocksdb::Slice* end = nullptr) const;
 
+  /// `Value`: std::string or rocksdb::PinnableSlice.
+  template <class Value>
+  rocksdb::Status Get(rocksdb::ColumnFamilyHandle* family, const rocksdb::Slice& key, Value* value,
+                      const rocksdb::ReadOptions& options = {}) const {
+    const rocksdb::Status applied = ApplyDeferred();
+    return applied.ok() ? db->Get(options, family, key, value) : applied;
+  }
+  std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family,
+                                             const rocksdb::ReadOptions& options) const;
   /// Shorthand for a bounded walk over one column family; the bounds must outlive the iterator.
   std::unique_ptr<rocksdb::Iterator> Walk(rocksdb::ColumnFamilyHandle* family,
                                           const rocksdb::Slice* upper,
                                           const rocksdb::Slice* lower = nullptr) const;
+
+ private:
+  rocksdb::Status ApplyDeferred() const;
 };
 
 /// Which part of the truth about the disk the open store still has.

@@ -23,25 +23,12 @@ std::string ReplacedKey(const Replaced& replaced) {
   return key;
 }
 
-rocksdb::Status WriteUnlogged(const RocksDb& db, rocksdb::WriteBatch* batch) {
-  StopCountingOnThisThread();
-  rocksdb::WriteOptions unlogged;
-  unlogged.disableWAL = true;
-  return db.db->Write(unlogged, batch);
-}
-
 }  // namespace
-
-void PutPosition(const RocksDb& db, const LogPosition& position, rocksdb::WriteBatch* batch) {
-  const std::string key = MetaKey(kStoreRows, MetaTag::kPosition);
-  const std::string value = EncodeLogPosition(position);
-  for (auto* family : {db.entries, db.sparse, db.meta}) batch->Put(family, key, value);
-}
 
 rocksdb::Status ApplyRows(const RocksDb& db, const LogPosition& position,
                           rocksdb::WriteBatch* batch) {
-  PutPosition(db, position, batch);
-  return WriteUnlogged(db, batch);
+  db.PutPosition(position, batch);
+  return db.WriteUnlogged(batch);
 }
 
 Result<Positions> ReadPositions(const RocksDb& db, rocksdb::ReadTier tier) {
@@ -51,7 +38,7 @@ Result<Positions> ReadPositions(const RocksDb& db, rocksdb::ReadTier tier) {
   for (auto* family : {db.entries, db.sparse, db.meta}) {
     std::string value;
     const rocksdb::Status status =
-        db.db->Get(options, family, MetaKey(kStoreRows, MetaTag::kPosition), &value);
+        db.Get(family, MetaKey(kStoreRows, MetaTag::kPosition), &value, options);
     if (!status.ok() && !status.IsNotFound()) return ToError(status, "read the log's position");
     const std::optional<LogPosition> position = DecodeLogPosition(value);
     if (!position) return Error{ErrorCode::kDataCorrupt, "the log's position is missing"};
@@ -64,7 +51,7 @@ Result<Positions> ReadPositions(const RocksDb& db, rocksdb::ReadTier tier) {
 
 Status FlushRows(const RocksDb& db) {
   TRY_ASSIGN(const Positions written, ReadPositions(db));
-  const rocksdb::Status status = db.db->Flush({}, {db.entries, db.sparse, db.meta});
+  const rocksdb::Status status = db.Flush();
   if (!status.ok()) return ToError(status, "flush the store's rows");
   // Frames are destroyed on the strength of this, so the tables themselves must say it.
   TRY_ASSIGN(const Positions flushed, ReadPositions(db, rocksdb::kPersistedTier));
@@ -95,7 +82,7 @@ Status DeleteDirectory(const RocksDb& db, uint64_t segment) {
   batch.Delete(db.meta, DirectoryKey(segment));
   batch.Delete(db.meta, ZeroedKey(segment));
   batch.DeleteRange(db.meta, UseKey(segment), UseKey(segment + 1));
-  const rocksdb::Status status = WriteUnlogged(db, &batch);
+  const rocksdb::Status status = db.WriteUnlogged(&batch);
   if (!status.ok()) return ToError(status, "delete the directory of a segment");
   return {};
 }
@@ -107,7 +94,7 @@ Result<SegmentDirectory> ReadDirectory(const RocksDb& db, uint64_t segment) {
   const rocksdb::Slice upper(end);
   const auto row = db.Walk(db.meta, &upper);
   std::string size;
-  const rocksdb::Status status = db.db->Get({}, db.meta, DirectoryKey(segment), &size);
+  const rocksdb::Status status = db.Get(db.meta, DirectoryKey(segment), &size);
   if (!status.ok() && !status.IsNotFound()) return ToError(status, "read " + name);
   SegmentDirectory directory;
   const std::string first = UseKey(segment);
@@ -142,7 +129,7 @@ Result<std::vector<uint64_t>> ListDirectories(const RocksDb& db) {
 
 Result<std::optional<uint64_t>> ReadZeroed(const RocksDb& db, uint64_t segment) {
   std::string value;
-  const rocksdb::Status status = db.db->Get({}, db.meta, ZeroedKey(segment), &value);
+  const rocksdb::Status status = db.Get(db.meta, ZeroedKey(segment), &value);
   if (status.IsNotFound()) return std::optional<uint64_t>();
   if (!status.ok()) return ToError(status, "read what was erased of a segment");
   return std::optional(ByteReader(value).Big<uint64_t>());
@@ -153,7 +140,7 @@ Status NoteZeroed(const RocksDb& db, uint64_t segment, uint64_t contents) {
   AppendBig(&value, contents);
   rocksdb::WriteBatch batch;
   batch.Put(db.meta, ZeroedKey(segment), value);
-  const rocksdb::Status status = WriteUnlogged(db, &batch);
+  const rocksdb::Status status = db.WriteUnlogged(&batch);
   if (!status.ok()) return ToError(status, "note what was erased of a segment");
   return {};
 }
@@ -192,7 +179,7 @@ Status DeleteReplaced(const RocksDb& db, std::span<const Replaced> all) {
   if (all.empty()) return {};
   rocksdb::WriteBatch batch;
   for (const Replaced& replaced : all) DeleteReplaced(db, replaced, &batch);
-  const rocksdb::Status status = WriteUnlogged(db, &batch);
+  const rocksdb::Status status = db.WriteUnlogged(&batch);
   if (!status.ok()) return ToError(status, "forget the replaced entries");
   return {};
 }

@@ -18,10 +18,6 @@ namespace jangada::storage {
 
 // ---- the position ----
 
-/// Each family has its own row. RocksDB 7.8 can leave a family out of an atomic flush
-/// (facebook/rocksdb#11148); replay begins at the oldest, and rows may be applied twice.
-void PutPosition(const RocksDb& db, const LogPosition& position, rocksdb::WriteBatch* batch);
-
 /// Writes `batch` and `position` without RocksDB's write-ahead log.
 rocksdb::Status ApplyRows(const RocksDb& db, const LogPosition& position,
                           rocksdb::WriteBatch* batch);

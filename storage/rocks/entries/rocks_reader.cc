@@ -288,8 +288,7 @@ Result<std::vector<SparseRow>> RocksReader::Sparse(GroupId group, const GroupVie
 
 Result<Checkpoint> RocksReader::ReadCheckpoint(GroupId group) const {
   std::string value;
-  const rocksdb::Status status =
-      db_.db->Get({}, db_.meta, MetaKey(group, MetaTag::kCheckpoint), &value);
+  const rocksdb::Status status = db_.Get(db_.meta, MetaKey(group, MetaTag::kCheckpoint), &value);
   if (status.IsNotFound()) {
     return Error{ErrorCode::kNotFound,
                  "group " + std::to_string(group.value()) + " has no checkpoint yet"};

@@ -19,7 +19,7 @@ std::unique_ptr<rocksdb::Iterator> WalkWithout(const RocksDb& db, std::optional<
   options.table_filter = [table](const rocksdb::TableProperties& properties) {
     return properties.orig_file_number != table;
   };
-  return std::unique_ptr<rocksdb::Iterator>(db.db->NewIterator(options, db.entries));
+  return db.Iterate(db.entries, options);
 }
 
 }  // namespace
@@ -97,7 +97,7 @@ Result<RowCursor::Found> RowCursor::Probe(raft::Index index, raft::Index* from) 
 }
 
 Result<RowCursor::Found> RowCursor::Get(raft::Index index, raft::Index key) {
-  const rocksdb::Status status = db_.db->Get({}, db_.entries, EntryKey(group_, key), &got_);
+  const rocksdb::Status status = db_.Get(db_.entries, EntryKey(group_, key), &got_);
   if (status.IsNotFound()) return Found();
   if (IsPassing(status)) return Unread(status, index);
   if (!status.ok()) {

@@ -25,7 +25,7 @@ class KeyFinder {
     options.ignore_range_deletions = true;
     options.fill_cache = false;
     options.iterate_upper_bound = &upper_;
-    row_.reset(db.db->NewIterator(options, db.entries));
+    row_ = db.Iterate(db.entries, options);
   }
 
   /// Adds the range if its first row is deleted.
@@ -37,7 +37,7 @@ class KeyFinder {
     if (status.ok()) {
       range.begin = row_->key().ToString();
       rocksdb::PinnableSlice value;
-      status = db_.db->Get({}, db_.entries, range.begin, &value);
+      status = db_.Get(db_.entries, range.begin, &value);
       if (status.ok()) return {};  // it was appended just now
     }
     if (IsPassing(status)) return ToError(status, "look for deleted entries");
@@ -103,14 +103,14 @@ Status DropDeletedKeys(const RocksDb& db, const KeyRange& step, std::atomic<bool
   options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kDisable;
   const rocksdb::Slice begin(step.begin);
   const rocksdb::Slice end(step.end);
-  const rocksdb::Status status = db.db->CompactRange(options, db.entries, &begin, &end);
+  const rocksdb::Status status = db.Compact(options, db.entries, &begin, &end);
   return status.ok() ? Status() : ToError(status, "compact the tables of deleted entries");
 }
 
 Status DropDeletedStretches(const RocksDb& db, std::atomic<bool>* canceled) {
   rocksdb::CompactRangeOptions options = BesideOthers(canceled);
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  const rocksdb::Status status = db.db->CompactRange(options, db.sparse, nullptr, nullptr);
+  const rocksdb::Status status = db.Compact(options, db.sparse);
   return status.ok() ? Status() : ToError(status, "compact the tables of sparse rows");
 }
 
@@ -121,7 +121,7 @@ Status EmptyBlobFiles(const RocksDb& db, size_t oldest, size_t count, std::atomi
   // RocksDB rounds the part down to a number of files.
   options.blob_garbage_collection_age_cutoff =
       std::min(1.0, (static_cast<double>(oldest) + 0.5) / static_cast<double>(count));
-  const rocksdb::Status status = db.db->CompactRange(options, db.entries, nullptr, nullptr);
+  const rocksdb::Status status = db.Compact(options, db.entries);
   return status.ok() ? Status() : ToError(status, "copy kept values out of blob files");
 }
 

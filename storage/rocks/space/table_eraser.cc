@@ -42,7 +42,7 @@ void TableEraser::Erase(const std::vector<Replaced>& replaced, Callback<Status> 
 Status TableEraser::CompactTables(const std::vector<Replaced>& replaced) {
   const RocksDb& db = context_.db;
   if (!context_.space.CanWrite(db.BufferedBytes())) return NoSpace();
-  const rocksdb::Status flushed = db.db->Flush({}, {db.entries, db.sparse, db.meta});
+  const rocksdb::Status flushed = db.Flush();
   if (!flushed.ok()) return ToError(flushed, "flush the store's rows");
   TRY_ASSIGN(std::vector<KeyRange> ranges, FindDeletedKeys(db, context_.views));
   for (const Replaced& one : replaced) {
