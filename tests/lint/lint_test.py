@@ -77,6 +77,7 @@ class RuleTest(unittest.TestCase):
                 ("tests/a.h", "using namespace std;", "using declarations"),
                 ("raft/a.h", "assert(x);", "CHECK"),
                 ("server/peer/a.h", "grpc::CreateChannel(address, credentials);", "OpenChannel"),
+                ("storage/rocks/a.h", "store.db->Get({}, family, key, &value);", "deferred rows"),
                 ("client/a.h", "throw Oops();", "Result"),
                 ("raft/a.h", "std::mt19937 r;", "base/random.h"),
                 ("server/controller/a.h", "std::chrono::steady_clock::now();", "NowUs"),

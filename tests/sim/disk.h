@@ -145,7 +145,8 @@ class SimDisk {
     Tables rows;
     Tables flushed;
     std::vector<rocksdb::WriteBatch> unflushed;
-    storage::LogPosition newest;  // that the disk's tables have taken
+    storage::LogPosition newest;                            // that the disk's tables have taken
+    std::map<uint64_t, rocksdb::WriteBatch> deferred = {};  // synced frames that `rows` lacks
   };
   /// What the store reads.
   const Table& shown(Family family, bool only_flushed = false) const {
@@ -157,6 +158,9 @@ class SimDisk {
   void AttachSegments(storage::RocksDb* db);
   storage::MemSegmentFiles::Fate FateOfFrame();
   void NoticeUpgrade(const rocksdb::WriteBatch& batch);
+  void OnFrameSynced(uint64_t segment, uint64_t offset);
+  /// Into the disk's tables. `end`: of the frame that the rows are from.
+  void TakeFrame(rocksdb::WriteBatch* rows, const storage::LogPosition& end);
   void WriteUnlogged(rocksdb::WriteBatch* batch);
   void Flush();
   /// The newest frame, which follows `before`.

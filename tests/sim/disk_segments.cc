@@ -40,6 +40,7 @@ void SimDisk::AttachSegments(storage::RocksDb* db) {
   if (!store_.segments) {
     store_.segments = std::make_shared<storage::MemSegmentFiles>(random_.Next());
     store_.segments->hooks() = {.on_write = [this] { return FateOfFrame(); },
+                                .on_synced = std::bind_front(&SimDisk::OnFrameSynced, this),
                                 .read_fails = [this] { return TakeReadError(); },
                                 .on_recycle = [this] { reached_.Count(Rare::kSegmentRecycled); },
                                 .on_punch = [this] { reached_.Count(Rare::kHolePunched); },
@@ -56,6 +57,7 @@ void SimDisk::AttachSegments(storage::RocksDb* db) {
   if (!store_.database) return;
   store_.database->rows = store_.database->flushed;
   store_.database->unflushed.clear();
+  store_.database->deferred.clear();
 }
 
 Fate SimDisk::FateOfFrame() {
@@ -83,23 +85,47 @@ void SimDisk::NoticeUpgrade(const rocksdb::WriteBatch& batch) {
   reached_.Count(Rare::kStoreUpgraded);
 }
 
+void SimDisk::OnFrameSynced(uint64_t segment, uint64_t offset) {
+  if (writes_before_death_ == 0) return;  // the next start finds it
+  const std::string_view frame = std::string_view(store_.segments->bytes(segment)).substr(offset);
+  const storage::FrameHeader header = storage::DecodeFrameHeader(frame).value();
+  Database& database = store_.database.value();
+  if (header.number <= database.newest.frame) return;  // a start has written it again
+  rocksdb::WriteBatch rows(
+      std::string(frame.substr(header.size() - header.row_bytes, header.row_bytes)));
+  TakeFrame(&rows, header.end());
+  database.deferred.emplace(header.number, std::move(rows));
+}
+
+void SimDisk::TakeFrame(rocksdb::WriteBatch* rows, const storage::LogPosition& end) {
+  const bool missed_groups = may_miss_groups();
+  Apply(rows);
+  CHECK_MSG(missed_groups || !may_miss_groups() || store_.ever_lost_writes,
+            "the store took a torn frame for damage");
+  store_.undo.back().position_before = std::exchange(store_.database->newest, end);
+}
+
 void SimDisk::WriteUnlogged(rocksdb::WriteBatch* batch) {
   if (writes_before_death_ == 0) return;
   Database& database = store_.database.value();
   ApplyTo(&database.rows, *batch);
   database.unflushed.push_back(*batch);
   const storage::LogPosition position = PositionIn(database.rows);
-  if (position.frame <= database.newest.frame) return;  // replayed, or the reclaimer's
-  const bool missed_groups = may_miss_groups();
-  Apply(batch);
-  CHECK_MSG(missed_groups || !may_miss_groups() || store_.ever_lost_writes,
-            "the store took a torn frame for damage");
-  store_.undo.back().position_before = database.newest;
-  const bool is_start = position.salt != std::exchange(database.newest, position).salt;
+  const bool is_start =
+      position.frame > database.newest.frame && position.salt != database.newest.salt;
+  const auto later = database.deferred.upper_bound(position.frame);
+  const auto frames = static_cast<uint64_t>(std::distance(database.deferred.begin(), later));
+  database.deferred.erase(database.deferred.begin(), later);
+  if (position.frame > database.newest.frame) {
+    TakeFrame(batch, position);
+  } else if (frames == 0) {
+    return;  // replayed, or the reclaimer's
+  }
+  if (frames > 1) reached_.Count(Rare::kFramesMerged);
   CHECK_MSG(!is_start || !store_.unnoticed_loss || may_miss_groups(),
             "the store took a damaged frame for a torn one");
-  if (is_start || random_.Chance(1, 256)) return Flush();
-  if (random_.Chance(1, 1024)) {  // a flush that is not atomic
+  if (is_start || random_.Chance(frames, 256)) return Flush();
+  if (random_.Chance(frames, 1024)) {  // a flush that is not atomic
     const size_t family = random_.Between(1, kFamilies - 1);
     database.flushed[family] = database.rows[family];
     store_.undo.clear();
@@ -137,6 +163,8 @@ std::string SimDisk::WithPayload(std::string_view key, std::string_view value) c
 
 void SimDisk::CheckDatabase() const {
   if (!store_.database) return;
+  Tables all = store_.database->rows;
+  for (const auto& [frame, batch] : store_.database->deferred) ApplyTo(&all, batch);
   const std::string store_rows = storage::GroupKey(kStoreRows);
   for (const Family family : {Family::kEntries, Family::kSparse, Family::kMeta}) {
     const auto same = [&](const auto& row, const auto& truth) {
@@ -144,7 +172,7 @@ void SimDisk::CheckDatabase() const {
       return family == Family::kEntries && row.first == truth.first &&
              WithPayload(row.first, row.second) == truth.second;
     };
-    const Table& rows = shown(family);
+    const Table& rows = all[static_cast<size_t>(family)];
     const Table& truth = table(family);
     CHECK_MSG(std::equal(rows.begin(), rows.lower_bound(store_rows), truth.begin(),
                          truth.lower_bound(store_rows), same),

@@ -8,6 +8,7 @@ jangada_test(data_folder_test SOURCES data_folder_test.cc LIBS jangada_data_fold
 jangada_test(entry_cache_test SOURCES entry_cache_test.cc LIBS jangada_storage)
 jangada_test(disk_space_test SOURCES disk/disk_space_test.cc disk/write_behind_test.cc LIBS jangada_storage jangada_record_batch)
 jangada_test(rocks_compaction_test SOURCES rocks/compaction_test.cc LIBS jangada_storage rocksdb)
+jangada_test(rocks_deferred_rows_test SOURCES rocks/deferred_rows_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_flush_pace_test SOURCES rocks/flush_pace_test.cc LIBS jangada_storage rocksdb)
 jangada_test(rocks_pace_limiter_test SOURCES rocks/pace_limiter_test.cc LIBS jangada_storage rocksdb)
 jangada_test(log_store_contract_test SOURCES log_store_contract_test.cc log_store_contract_disk_test.cc log_store_gone_groups_test.cc

@@ -23,6 +23,7 @@ class MemSegmentFiles final : public SegmentFiles {
   };
   struct Hooks {
     std::function<Fate()> on_write = [] { return Fate::kSynced; };
+    std::function<void(uint64_t segment, uint64_t offset)> on_synced = [](uint64_t, uint64_t) {};
     std::function<bool()> read_fails = [] { return false; };
     std::function<void()> on_recycle = [] {};
     std::function<void()> on_punch = [] {};
@@ -79,12 +80,14 @@ class MemSegmentFiles final : public SegmentFiles {
     const Fate fate = hooks_.on_write();
     if (fate == Fate::kDropped) return {};
     File& file = files_.at(segment);
+    const uint64_t begin = offset;
     for (const std::string_view part : parts) {
       CopyInto(&file.cache, offset, part);
       if (fate == Fate::kSynced) CopyInto(&file.disk, offset, part);
       offset += part.size();
     }
     if (fate == Fate::kFailed) return Error{ErrorCode::kIoError, "injected"};
+    if (fate == Fate::kSynced) hooks_.on_synced(segment, begin);
     return {};
   }
 
