@@ -7,6 +7,7 @@
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -19,7 +20,9 @@ namespace {
 namespace asio = boost::asio;
 
 /// The shard whose turn this thread runs.
-thread_local const Shard* current_shard = nullptr;
+thread_local Shard* current_shard = nullptr;
+/// The shard whose turn this thread will run at the end of its LentThread.
+thread_local const Shard* reserved_shard = nullptr;
 
 }  // namespace
 
@@ -79,15 +82,35 @@ void Shard::Stop() {
 }
 
 void Shard::Post(Callback<> task) {
+  const bool from_other = current_shard != nullptr && current_shard != this;
+  if (!from_other || !current_shard->HoldPost(*this, task)) Enqueue(std::move(task));
+}
+
+bool Shard::HoldPost(Shard& to, Callback<>& task) {
+  ReleasePost();
+  if (!std::exchange(holds_next_post_, false)) return false;
+  held_for_ = &to;
+  held_ = std::move(task);
+  return true;
+}
+
+void Shard::ReleasePost() {
+  if (held_for_ != nullptr) std::exchange(held_for_, nullptr)->Enqueue(std::move(held_));
+}
+
+void Shard::Enqueue(Callback<> task) {
   const uint64_t earlier = posted_.fetch_add(1, std::memory_order_relaxed);
-  // Never ahead of a task that waits.
-  if (LentThread::IsOffered() && current_shard == nullptr &&
-      earlier == run_.load(std::memory_order_relaxed) && TryReserveTurn()) {
-    return LentThread::Take([this, task = std::move(task)]() mutable {
-      current_shard = this;
-      RunTask(task);
-      EndTurn();
-    });
+  if (current_shard == nullptr) {
+    const bool joins = reserved_shard == this;
+    // Never ahead of a task that waits.
+    const bool is_next =
+        earlier == run_.load(std::memory_order_relaxed) + (joins ? lent_tasks_.size() : 0);
+    if (is_next && (joins || (LentThread::IsOffered() && TryReserveTurn()))) {
+      lent_tasks_.push_back(std::move(task));
+      reserved_shard = this;
+      if (!joins) LentThread::Take([this] { RunLentTurn(); });
+      return;
+    }
   }
   asio::post(io_, [this, task = std::move(task)]() mutable {
     EnterTurn();
@@ -145,16 +168,23 @@ void Shard::Run() {
   while (io_.run_one() > 0) {
     for (int i = 1; i < Turns::kTasksPerTurn && io_.poll_one() > 0; ++i) {
     }
-    if (IsCurrent()) EndTurn();  // else Asio has only queued a handler
+    if (!IsCurrent()) continue;  // Asio has only queued a handler
+    std::optional<LentThread> lent;
+    if (held_for_ != nullptr) lent.emplace();
+    EndTurn();
   }
 }
 
 void Shard::EnterTurn() {
-  if (IsCurrent()) return;
+  if (IsCurrent()) {
+    is_first_handler_ = false;
+    return ReleasePost();
+  }
   wants_turn_.store(true, std::memory_order_relaxed);
   turn_mutex_.lock();
   wants_turn_.store(false, std::memory_order_relaxed);
   current_shard = this;
+  is_first_handler_ = true;
 }
 
 bool Shard::TryReserveTurn() {
@@ -162,6 +192,14 @@ bool Shard::TryReserveTurn() {
   if (running_) return true;
   turn_mutex_.unlock();
   return false;
+}
+
+void Shard::RunLentTurn() {
+  reserved_shard = nullptr;
+  current_shard = this;
+  for (Callback<>& task : lent_tasks_) RunTask(task);
+  lent_tasks_.clear();
+  EndTurn();
 }
 
 void Shard::RunTask(Callback<>& task) {
@@ -173,11 +211,13 @@ void Shard::RunTask(Callback<>& task) {
 }
 
 void Shard::EndTurn() {
+  is_first_handler_ = false;
   in_task_ = true;
   const bool must_go_on = turns_.EndTurn();
   in_task_ = false;
   if (must_go_on) Post([] {});  // so that the next turn comes at once
   current_shard = nullptr;
+  ReleasePost();  // before the next turn can post
   turn_mutex_.unlock();
 }
 
@@ -192,10 +232,10 @@ void Shard::ArmTimer() {
 }
 
 void Shard::FireTimers() {
-  armed_for_us_ = -1;
   in_task_ = true;
   turns_.FireTimers(NowUs());
   in_task_ = false;
+  armed_for_us_ = -1;  // only now, or a task's After would arm for a timer that is about to fire
   ArmTimer();
 }
 

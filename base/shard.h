@@ -17,6 +17,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "base/executor.h"
 #include "base/shard_stats.h"
@@ -48,6 +49,16 @@ class Shard final : public Executor {
   int64_t WallNowMs() const override;
   bool IsCurrent() const override;
 
+  /// In a handler of io(): calls `dispatch`, which may post a small task to another shard. If the
+  /// turn has nothing else to do, this thread lends itself to that shard after it. The task keeps
+  /// its place among this shard's posts.
+  template <class Dispatch>
+  void DispatchSmall(Dispatch dispatch) {
+    holds_next_post_ = is_first_handler_;
+    dispatch();
+    holds_next_post_ = false;
+  }
+
   /// Any thread.
   ShardStats stats() const;
 
@@ -66,7 +77,13 @@ class Shard final : public Executor {
   void EnterTurn();
   /// False: the shard is at work, or does not run.
   bool TryReserveTurn();
+  void RunLentTurn();
   void RunTask(Callback<>& task);
+  /// In a turn, for a post to another shard. True: the task was taken, to be posted later.
+  bool HoldPost(Shard& to, Callback<>& task);
+  void ReleasePost();
+  /// Post, whatever turn the caller is in.
+  void Enqueue(Callback<> task);
   void EndTurn();
   void ArmTimer();
   void FireTimers();
@@ -91,6 +108,11 @@ class Shard final : public Executor {
   boost::asio::steady_timer wakeup_{io()};
   int64_t armed_for_us_ = -1;  // the deadline that wakeup_ waits for; -1: none
   Turns turns_;
+  std::vector<Callback<>> lent_tasks_;  // what the thread that has reserved the turn has posted
+  bool is_first_handler_ = false;       // of a turn on the own thread
+  bool holds_next_post_ = false;
+  Shard* held_for_ = nullptr;  // null: no post is held
+  Callback<> held_;
 };
 
 }  // namespace jangada

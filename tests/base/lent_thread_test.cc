@@ -5,6 +5,7 @@
 
 #include <array>
 #include <boost/asio/post.hpp>
+#include <chrono>
 #include <future>
 #include <string>
 #include <thread>
@@ -37,11 +38,26 @@ TEST(LentThreadTest, RunsAWholeTurnAtTheEndOfItsScope) {
       steps.emplace_back("task");
     });
     EXPECT_FALSE(shard.IsCurrent());
+    shard.Post([&steps] { steps.emplace_back("next task"); });
     steps.emplace_back("posted");
   }
   EXPECT_FALSE(shard.IsCurrent());
-  EXPECT_EQ(steps, (Steps{"posted", "task", "deferred", "hook"}));
-  EXPECT_EQ(shard.stats().tasks, 1U);
+  EXPECT_EQ(steps, (Steps{"posted", "task", "next task", "deferred", "hook"}));
+  EXPECT_EQ(shard.stats().tasks, 2U);
+}
+
+TEST(LentThreadTest, ItsLaterPostDoesNotOvertakeThatOfAnotherThread) {
+  Shard shard("test");
+  shard.Start();
+  Steps steps;
+  {
+    const LentThread lent;
+    shard.Post([&steps] { steps.emplace_back("first"); });
+    std::jthread([&] { shard.Post([&steps] { steps.emplace_back("other"); }); }).join();
+    shard.Post([&steps] { steps.emplace_back("later"); });
+  }
+  AwaitPosts(shard);
+  EXPECT_EQ(steps, (Steps{"first", "other", "later"}));
 }
 
 TEST(LentThreadTest, ItsTimerFiresOnTheShardsOwnThread) {
@@ -80,6 +96,94 @@ TEST(LentThreadTest, ASecondShardAndABusyOneUseTheirOwnThreads) {
   EXPECT_NE(ran_on[0], std::this_thread::get_id());
   EXPECT_EQ(ran_on[1], std::this_thread::get_id());
   EXPECT_NE(ran_on[2], std::this_thread::get_id());
+}
+
+TEST(LentThreadTest, OnePostAfterItsTurnFindsItOfferedAgain) {
+  Shard first("first");
+  Shard second("second");
+  for (Shard* shard : {&first, &second}) shard->Start();
+  Steps steps;
+  Callback<> refused = [] { ADD_FAILURE() << "a post that was refused has run"; };
+  {
+    const LentThread lent;
+    EXPECT_FALSE(LentThread::PostAfterTurn(refused));
+    first.Post([&, poster = std::this_thread::get_id()] {
+      Callback<> post = [&, poster] {
+        EXPECT_FALSE(first.IsCurrent());
+        second.Post([&, poster] {
+          EXPECT_EQ(std::this_thread::get_id(), poster);
+          EXPECT_FALSE(LentThread::PostAfterTurn(refused)) << "the thread has work of its own";
+          steps.emplace_back("second");
+        });
+      };
+      EXPECT_TRUE(LentThread::PostAfterTurn(post));
+      EXPECT_FALSE(LentThread::PostAfterTurn(refused));
+      steps.emplace_back("first");
+    });
+  }
+  EXPECT_EQ(steps, (Steps{"first", "second"}));
+}
+
+TEST(LentThreadTest, AShardWithNothingElseToDoRunsTheSmallTaskThatItDispatches) {
+  Shard from("from");
+  Shard to("to");
+  std::thread::id dispatcher;
+  std::promise<std::thread::id> ran_on;
+  boost::asio::post(from.io(), [&] {
+    dispatcher = std::this_thread::get_id();
+    from.DispatchSmall([&] {
+      to.Post([&] {
+        EXPECT_TRUE(to.IsCurrent());
+        ran_on.set_value(std::this_thread::get_id());
+      });
+    });
+  });
+  to.Start();
+  from.Start();
+  const std::thread::id runner = ran_on.get_future().get();
+  EXPECT_EQ(runner, dispatcher);
+}
+
+TEST(LentThreadTest, AShardWithMoreToDoKeepsNoDispatchedTaskWaiting) {
+  Shard from("from");
+  Shard to("to");
+  std::promise<void> ran;
+  std::promise<std::future_status> waited;
+  boost::asio::post(from.io(),
+                    [&] { from.DispatchSmall([&] { to.Post([&] { ran.set_value(); }); }); });
+  from.Post([&] { waited.set_value(ran.get_future().wait_for(std::chrono::seconds(20))); });
+  to.Start();
+  from.Start();
+  EXPECT_EQ(waited.get_future().get(), std::future_status::ready);
+}
+
+TEST(LentThreadTest, DispatchedTasksKeepTheirPlaceAmongTheShardsPosts) {
+  constexpr int kRequests = 5'000;
+  Shard from("from");
+  Shard to("to");
+  for (Shard* shard : {&from, &to}) shard->Start();
+  int posted = 0;
+  int last = 0;
+  const auto post = [&] {
+    to.Post([&last, number = ++posted] { EXPECT_EQ(std::exchange(last, number), number - 1); });
+  };
+  for (int i = 0; i < kRequests; ++i) {
+    std::promise<void> handled;
+    const std::future<void> is_handled = handled.get_future();
+    boost::asio::post(from.io(), [&, i] {
+      from.DispatchSmall(post);
+      if (i % 3 == 0) post();
+      if (i % 5 == 0) from.Defer(post);
+      std::promise<void>(std::move(handled)).set_value();
+    });
+    is_handled.wait();
+    const LentThread lent;
+    if (i % 2 == 0) from.Post(post);
+  }
+  AwaitPosts(from);
+  from.Stop();  // its last turn has ended
+  AwaitPosts(to);
+  EXPECT_EQ(last, posted);
 }
 
 TEST(LentThreadTest, RunsNothingBeforeTheStartOrAfterTheStop) {

@@ -9,12 +9,12 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <boost/asio/write.hpp>
 #include <chrono>
 #include <limits>
 #include <span>
 #include <utility>
 
+#include "base/lent_thread.h"
 #include "base/log.h"
 #include "server/kafka/net/session_group.h"
 #include "server/net/sockets.h"
@@ -34,12 +34,8 @@ constexpr int kReadsInARow = 4;
 constexpr int kFramesInARow = 4;
 /// Replies above this count as memory of their address, where nothing else bounds them.
 constexpr size_t kSmallReply = 4 << 10;
-/// A refusal waits so long at most for the answers to what was read with it.
-constexpr std::chrono::milliseconds kLongestHold{500};
 /// A muted connection looks so often whether the quotas have changed.
 constexpr int64_t kMutedCheckUs = 1'000'000;
-/// Replies that leave in one write.
-constexpr size_t kWriteBytes = 1 << 20;
 
 int64_t TimeFor(size_t bytes, int64_t bytes_per_second) {
   return static_cast<int64_t>(bytes) * 1'000'000 / bytes_per_second;
@@ -314,7 +310,11 @@ void Session::HandOn() {
     if (i > 0 && (HasEnough() || MutedUs() > 0 || request_bytes_->full())) return;
     std::optional<Bytes> frame = cutter_.Next();
     if (!frame || RefusesBeforeLogin(frame->size())) return;
-    OnFrame(*std::move(frame));
+    if (frame->size() <= LentThread::kSmallBytes && frame->view().starts_with(kProduceKey)) {
+      group_.shard().DispatchSmall([&] { OnFrame(*std::move(frame)); });
+    } else {
+      OnFrame(*std::move(frame));
+    }
   }
 }
 
@@ -376,103 +376,6 @@ void Session::OnRoom() {
   still_since_us_ = group_.NowUs();
   frame_since_us_ += still_since_us_ - waiting_since_us_;
   reader_wake_.cancel();
-}
-
-// ---- writing ----
-
-void Session::OnReply(uint64_t slot, Reply reply) {
-  if (closed_) return;
-  Slot& waiting = slots_[slot - first_slot_];
-  bytes_ -= waiting.bytes();
-  waiting.reply = std::move(reply);
-  bytes_ += waiting.bytes();
-  if (slot == first_slot_ || hold_for_slot_ != 0) writer_wake_.cancel();
-}
-
-asio::awaitable<void> Session::WriteLoop() {
-  while (!closed_) {
-    std::vector<Slot> ready = TakeReady();
-    if (ready.empty()) {
-      if (draining_ && IsThrough()) Close("the node stops");
-      if (closed_) continue;
-      writer_wake_.expires_at(hold_for_slot_ == 0
-                                  ? asio::steady_timer::time_point::max()
-                                  : asio::steady_timer::clock_type::now() + kLongestHold);
-      co_await writer_wake_.async_wait(kAwait);
-      continue;
-    }
-    if (!co_await Write(ready)) co_return;
-    error_code ignored;
-    const uint64_t arrived = arrived_ + socket_.available(ignored);
-    for (Slot& slot : ready) {
-      bytes_ -= slot.bytes();
-      if (slot.reply->places.empty()) continue;
-      rejected_batches_.Keep(std::move(slot.reply->places), arrived, group_.NowUs());
-    }
-    if (ready.back().reply->close) Refuse(*ready.back().reply->close);
-    reader_wake_.cancel();  // there may be room again
-  }
-}
-
-bool Session::HoldsRefusal() {
-  if (slots_.empty() || !slots_.front().reply) return false;
-  const int64_t now_us = group_.NowUs();
-  if (hold_for_slot_ == 0) {
-    const std::vector<ProduceOrder::Place>& places = slots_.front().reply->places;
-    if (std::none_of(places.begin(), places.end(),
-                     [](const ProduceOrder::Place& place) { return place.ComesAgain(); })) {
-      return false;
-    }
-    hold_for_slot_ = first_slot_ + slots_.size();
-    held_since_us_ = now_us;
-  }
-  const auto end = slots_.begin() + static_cast<std::ptrdiff_t>(std::min<uint64_t>(
-                                        hold_for_slot_ - first_slot_, slots_.size()));
-  const bool all_answered =
-      std::all_of(slots_.begin(), end, [](const Slot& slot) { return slot.reply || slot.parked; });
-  if (!all_answered && now_us - held_since_us_ < std::chrono::microseconds(kLongestHold).count())
-    return true;
-  hold_for_slot_ = 0;
-  return false;
-}
-
-/// What stands at the front with its reply. A reply that closes is the last one.
-std::vector<Session::Slot> Session::TakeReady() {
-  std::vector<Slot> ready;
-  if (HoldsRefusal()) return ready;
-  size_t bytes = 0;
-  while (!slots_.empty() && slots_.front().reply && bytes < kWriteBytes) {
-    ready.push_back(std::move(slots_.front()));
-    slots_.pop_front();
-    ++first_slot_;
-    bytes += ready.back().bytes();
-    if (ready.back().reply->close) break;
-  }
-  return ready;
-}
-
-/// False: the connection is closed.
-asio::awaitable<bool> Session::Write(const std::vector<Slot>& slots) {
-  std::vector<asio::const_buffer> buffers;
-  for (const Slot& slot : slots) {
-    for (const Bytes& piece : slot.reply->frame) buffers.emplace_back(piece.data(), piece.size());
-  }
-  if (buffers.empty()) co_return true;
-  active_us_ = write_since_us_ = taken_us_ = group_.NowUs();
-  writing_bytes_ = asio::buffer_size(buffers);
-  const auto on_progress = [this](const error_code& error, size_t) -> size_t {
-    active_us_ = taken_us_ = group_.NowUs();
-    return error ? 0 : kWriteBytes;
-  };
-  error_code error;
-  if (tls_ != nullptr) {
-    error = co_await WriteRecords(buffers);
-  } else {
-    error = std::get<0>(co_await asio::async_write(socket_, buffers, on_progress, kAwait));
-  }
-  if (error) Close("the connection failed: " + error.message());
-  writing_bytes_ = 0;
-  co_return !closed_;
 }
 
 }  // namespace jangada::server::kafka

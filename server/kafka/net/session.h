@@ -1,11 +1,12 @@
 // Session: one connection of a Kafka client. One coroutine reads: it cuts frames and hands them to
-// the dispatcher; the other writes the replies, in the order of their requests, as many at once as
-// are ready. When too much of a connection, or of the node, is under way, the socket is not read.
-// What cannot be served, garbage, silence and slowness close it. TLS is in session_tls.cc. On its
-// group's thread.
+// the dispatcher. The replies leave in the order of their requests, as many at once as are ready
+// (session_write.cc). When too much of a connection, or of the node, is under way, the socket is
+// not read. What cannot be served, garbage, silence and slowness close it. TLS is in
+// session_tls.cc. On its group's thread.
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <boost/asio/buffer.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <deque>
@@ -59,8 +60,6 @@ class Session : public std::enable_shared_from_this<Session> {
   };
 
   boost::asio::awaitable<void> ReadLoop();
-  boost::asio::awaitable<void> WriteLoop();
-  boost::asio::awaitable<bool> Write(const std::vector<Slot>& slots);
   void OnLoopEnd();
   /// Why the peer is too slow, with replies or with a request; nullopt: it is not.
   std::optional<std::string> TakesSlowly(int64_t now_us);
@@ -83,7 +82,6 @@ class Session : public std::enable_shared_from_this<Session> {
   /// Hands the next whole frames to the dispatcher, a few at a time.
   void HandOn();
   void OnFrame(Bytes frame);
-  void OnReply(uint64_t slot, Reply reply);
   /// Everything that was read is answered.
   bool IsThrough() const { return slots_.empty() && !cutter_.has_whole(); }
   /// As much is under way as one connection may have: its socket is not read.
@@ -92,7 +90,17 @@ class Session : public std::enable_shared_from_this<Session> {
   /// For how long the client stays over its quota, and is not read.
   int64_t MutedUs() const { return draining_ ? 0 : connection_->MutedUs(); }
   void OnRoom();
-  std::vector<Slot> TakeReady();
+
+  // session_write.cc
+  void OnReply(uint64_t slot, Reply reply);
+  /// Writes what the socket takes without waiting, and wakes WriteLoop for the rest.
+  void WriteAtOnce();
+  boost::asio::awaitable<void> WriteLoop();
+  /// Until all of unwritten_ has left, or the connection is closed.
+  boost::asio::awaitable<void> Write();
+  /// Moves what stands at the front with its reply to writing_. A reply that closes is the last.
+  void BeginWrite();
+  void EndWrite();
   /// Whether the first answer, a refusal, waits for those of what was read with it: its client must
   /// not send anything again before it knows of all that was refused.
   bool HoldsRefusal();
@@ -135,8 +143,11 @@ class Session : public std::enable_shared_from_this<Session> {
   // 1. slots_[i] is request first_slot_ + i.
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;
-  uint64_t arrived_ = 0;    // bytes that were read
-  uint64_t handed_on_ = 0;  // of those, in whole frames
+  std::vector<Slot> writing_;                         // they came before slots_
+  std::vector<boost::asio::const_buffer> unwritten_;  // of their replies
+  bool write_deferred_ = false;                       // to the end of the turn
+  uint64_t arrived_ = 0;                              // bytes that were read
+  uint64_t handed_on_ = 0;                            // of those, in whole frames
   RejectedBatches rejected_batches_;
   uint64_t hold_for_slot_ = 0;  // a refusal waits for the answers before this one; 0: none does
   int64_t held_since_us_ = 0;

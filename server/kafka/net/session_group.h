@@ -48,6 +48,7 @@ class SessionGroup {
   void CloseAll(const std::string& why);
 
   // ---- for its sessions ----
+  Shard& shard() const { return context_.shard; }
   const ListenerOptions& options() const { return context_.options; }
   Dispatcher& dispatcher() const { return context_.dispatcher; }
   const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 
 #include "tests/server/kafka/net/listener_fixture.h"
 
@@ -85,6 +86,31 @@ TEST_F(KafkaListener, LargeRequestsAndRepliesComeWhole) {
   ASSERT_TRUE(client.Send(EncodeRequest(fetch, 11)));
   const auto response = testing::DecodeResponse<FetchRequest>(client.Receive(), 11);
   EXPECT_GT(response.topics[0].partitions[0].records->size(), 8 * value.size());
+}
+
+// Each is written at once, until the socket takes only a part of one.
+TEST_F(KafkaListener, SmallRepliesThatFillTheSocketComeWhole) {
+  constexpr int32_t kFetches = 400;
+  Start();
+  Client client(port());
+  Produce(ProduceOf("t", BatchOf({std::string(25'000, 'v') + "end"})));
+  FetchRequest fetch{.max_bytes = 1 << 20};
+  fetch.topics = {{.name = "t", .partitions = {{.index = 0, .max_bytes = 1 << 20}}}};
+  const auto deadline = steady_clock::now() + seconds(20);
+  for (int32_t id = 1; id <= kFetches; ++id) {
+    ASSERT_TRUE(client.Send(EncodeRequest(fetch, 11, id)));
+    while (std::cmp_less(Answered("Fetch"), id)) {
+      ASSERT_LT(steady_clock::now(), deadline) << id;
+      std::this_thread::yield();
+    }
+  }
+  const std::string first = client.Receive();
+  ASSERT_THAT(first, ::testing::HasSubstr("vend"));
+  for (int32_t id = 2; id <= kFetches; ++id) {
+    const std::string reply = client.Receive();
+    ASSERT_EQ(testing::CorrelationIdOf(reply), id);
+    ASSERT_TRUE(reply.substr(8) == first.substr(8)) << id;
+  }
 }
 
 TEST_F(KafkaListener, GarbageIsClosedAndOthersAreServedOn) {
