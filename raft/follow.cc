@@ -134,10 +134,16 @@ void Raft::AfterFollowerPersist() {
 
 void Raft::HandleHeartbeat(const Message& message, const Heartbeat& heartbeat) {
   FollowerState& follower = Follow(message);
+  // A member that is being removed is kept until it answers.
+  const bool only_tells_commit = heartbeat.commit > log_.commit() &&
+                                 heartbeat.commit <= log_.durable() && heartbeat.read_id == 0 &&
+                                 !IsDamaged() && IsMembershipCommitted();
   // A replica that forgot its term may be answering a leader that was replaced long ago.
-  Send(message.from, HeartbeatReply{.read_id = loss_.forgot_votes ? 0 : heartbeat.read_id,
-                                    .last = log_.durable(),
-                                    .loss = loss_});
+  if (!only_tells_commit || !options_.silent_commit_notices) {
+    Send(message.from, HeartbeatReply{.read_id = loss_.forgot_votes ? 0 : heartbeat.read_id,
+                                      .last = log_.durable(),
+                                      .loss = loss_});
+  }
   // The leader says no more than what it knows to match here. A replica that lost entries goes by
   // what was verified since.
   LearnCommit(follower, heartbeat.commit,

@@ -15,6 +15,8 @@ constexpr size_t kMaxReplayBytes = size_t{1} << 30;
 constexpr size_t kMaxBacklogBytes = size_t{256} << 20;
 
 constexpr int64_t kTickMs = 10;
+/// An election timeout of so many heartbeat intervals can spare the answer to one heartbeat.
+constexpr raft::Ticks kSilenceIntervals = 5;
 
 /// A coordinator keeps no record, so that only its checkpoints bound what is on disk.
 constexpr size_t kCoordinatorCheckpointBytes = 8 << 20;
@@ -238,6 +240,8 @@ ReplicaOptions ReplicaManager::OptionsOf(GroupId group) const {
   // Every node applies the controller's log: what is committed is news at once.
   options.raft.eager_commit = group == kControllerGroup;
   options.raft.eager_first_commit = true;
+  options.raft.silent_commit_notices =
+      options.raft.election_ticks >= kSilenceIntervals * options.raft.heartbeat_ticks;
   if (group != kControllerGroup) options.raft.quiet_start_ticks = QuietStartTicks(options.raft);
   return options;
 }

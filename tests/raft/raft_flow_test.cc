@@ -226,6 +226,39 @@ TEST(RaftFlow, EagerFirstCommitTellsOfNoOtherCommit) {
   EXPECT_EQ(solo.SentTo<Heartbeat>(2).size(), 1u);
 }
 
+TEST(RaftFlow, AHeartbeatThatOnlyTellsOfACommitIsNotAnswered) {
+  Options options = SoloOptions(1);
+  options.silent_commit_notices = true;
+  Solo solo(SeedNode(3, {1, 1, 1}, {.term = 1}), options);
+  const auto is_answered = [&solo](const Heartbeat& heartbeat) {
+    solo.Forget();
+    solo.Step(2, 1, heartbeat);
+    solo.Settle();
+    return solo.LastTo<HeartbeatReply>(2).has_value();
+  };
+  EXPECT_FALSE(is_answered({.commit = 1}));
+  EXPECT_EQ(solo.committed, 1U);
+  EXPECT_TRUE(is_answered({.commit = 1})) << "the leader may have heard nothing since";
+  EXPECT_TRUE(is_answered({.commit = 2, .read_id = 5}));
+  EXPECT_TRUE(is_answered({.commit = 4})) << "it lacks what the leader believes it to hold";
+}
+
+TEST(RaftFlow, AMemberAnswersTheHeartbeatThatCommitsItsRemoval) {
+  Options options = SoloOptions(1);
+  options.silent_commit_notices = true;
+  Solo solo(SeedNode(3, {1}, {.term = 1}), options);
+  const Entry removal{.index = 2,
+                      .term = 1,
+                      .type = EntryType::kMembership,
+                      .payload = EncodeMembership({.voters = {NodeId(2), NodeId(3)}})};
+  solo.Step(2, 1, AppendRequest{.prev = {1, 1}, .entries = {removal}, .commit = 1});
+  solo.Settle();
+  solo.Step(2, 1, Heartbeat{.commit = 2});
+  solo.Settle();
+  EXPECT_EQ(solo.committed, 2U);
+  EXPECT_TRUE(solo.LastTo<HeartbeatReply>(2).has_value());
+}
+
 TEST(RaftFlow, AQuietStartWaitsForSigns) {
   Options options = SoloOptions(1);
   options.quiet_start_ticks = 30;

@@ -55,6 +55,7 @@ Options SmallOptions(uint64_t seed, Random& random) {
   options.max_uncommitted_bytes = random.Between(100, 2000);
   options.eager_commit = random.Chance(1, 2);
   options.eager_first_commit = seed % 3 != 0;
+  options.silent_commit_notices = seed % 5 < 3;
   options.quiet_start_ticks = seed % 2 == 0 ? 6 : 0;
   return options;
 }
