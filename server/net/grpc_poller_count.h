@@ -21,13 +21,15 @@ class PollerCount {
   enum class Change : uint8_t { kNone, kMore, kFewer };
 
   /// A probe costs more than a small request, so it is left out while threads are seen to work a
-  /// little: then they are neither blocked nor caught in a long task.
+  /// little: then they are neither blocked nor caught in a long task. On an idle node they work in
+  /// every other tick, for the heartbeats.
   bool WantsProbe() const { return wants_probe_; }
 
   Change OnTick(const Tick& tick) {
     steady_ticks_ = std::exchange(polling_, tick.polling) == tick.polling ? steady_ticks_ + 1 : 0;
+    still_ticks_ = tick.busy_cores == 0 ? std::min(still_ticks_ + 1, kStillTicks) : 0;
     wants_probe_ = steady_ticks_ < 2 * kCalmTicks || steady_ticks_ % kTicksBetweenProbes == 0 ||
-                   tick.busy_cores == 0 || tick.busy_cores > kLight;
+                   still_ticks_ == kStillTicks || tick.busy_cores > kLight;
     if (!tick.answered || tick.busy_cores > kBusy * tick.polling) {
       calm_ticks_ = 0;
       return Change::kMore;
@@ -43,10 +45,13 @@ class PollerCount {
   static constexpr double kCalm = 0.5;
   static constexpr double kLight = 0.15;
   /// A thread of gRPC that has had no callback for a second takes a pause.
-  static constexpr int kTicksBetweenProbes = 10;
+  static constexpr int kTicksBetweenProbes = 14;
+  /// Threads that have not run for so long may be blocked.
+  static constexpr int kStillTicks = 2;
 
   int calm_ticks_ = kCalmTicks;
   int polling_ = 0;
+  int still_ticks_ = 0;
   int64_t steady_ticks_ = 0;  // since polling_ changed
   bool wants_probe_ = true;
 };

@@ -58,18 +58,22 @@ std::vector<std::pair<const char*, int>> CommonChannelArguments() {
   return {
       {GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, kMaxFrame},
       {GRPC_ARG_MAX_SEND_MESSAGE_LENGTH, kMaxFrame},
-      {GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs},
       {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPatientKeepaliveTimeoutMs},
       {GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1},
       {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0},  // no limit
       {GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kLeastPingIntervalMs},
       {GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes},
+      // Each of these would touch every frame, and nodes use none of them.
+      {GRPC_ARG_ENABLE_CHANNELZ, 0},
+      {GRPC_ARG_ENABLE_PER_MESSAGE_COMPRESSION, 0},
+      {GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0},
   };
 }
 
 grpc::ChannelArguments DialerArguments(ConnectionClass kind) {
   grpc::ChannelArguments arguments;
   for (const auto& [name, value] : CommonChannelArguments()) arguments.SetInt(name, value);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   if (kind == ConnectionClass::kControl) {
     arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   }

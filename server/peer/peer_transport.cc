@@ -27,6 +27,8 @@ namespace {
 constexpr int64_t kFlushAnywayUs = 25'000;
 /// A connection has one stream with its stripes, and the peer asks a question now and then.
 constexpr int kMaxStreamsOfConnection = 1024;
+/// A dialer that lives pings sooner, so an idle connection carries the pings of one side only.
+constexpr int kListenerKeepaliveTimeMs = kKeepaliveTimeMs * 3 / 2;
 
 using Links = std::map<NodeId, std::shared_ptr<PeerLink>>;
 
@@ -151,6 +153,7 @@ Status PeerTransport::Start(const Endpoint& listen) {
   grpc::ServerBuilder builder;
   for (const auto& [name, value] : CommonChannelArguments())
     builder.AddChannelArgument(name, value);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kListenerKeepaliveTimeMs);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsOfConnection);
   for (const char* size : {GRPC_ARG_TCP_READ_CHUNK_SIZE, GRPC_ARG_TCP_MIN_READ_CHUNK_SIZE,
                            GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE}) {

@@ -44,6 +44,13 @@ std::optional<T> FirstOf(const std::optional<T>& first, const std::optional<T>& 
   return first ? first : second;
 }
 
+/// Version 1 has a dozen hierarchies; version 2 has one, which names no controller.
+bool SetsLimits(const std::string& controllers) {
+  const std::string listed = "," + controllers + ",";
+  const auto has = [&listed](const char* name) { return listed.find(name) != std::string::npos; };
+  return controllers.empty() || has(",cpu,") || has(",memory,") || has(",pids,");
+}
+
 /// The folders of this process's groups and of those above them, the innermost first. A container
 /// sees its own group at the top.
 std::vector<fs::path> FoldersOfGroups(const std::string& root) {
@@ -53,7 +60,9 @@ std::vector<fs::path> FoldersOfGroups(const std::string& root) {
     const size_t first = line.find(':');
     const size_t second = line.find(':', first + 1);
     if (second == std::string::npos) continue;
-    const fs::path top = root + "/sys/fs/cgroup/" + line.substr(first + 1, second - first - 1);
+    const std::string controllers = line.substr(first + 1, second - first - 1);
+    if (!SetsLimits(controllers)) continue;
+    const fs::path top = root + "/sys/fs/cgroup/" + controllers;
     for (fs::path group = fs::path(line.substr(second + 1)).relative_path(); !group.empty();
          group = group.parent_path()) {
       folders.push_back(top / group);

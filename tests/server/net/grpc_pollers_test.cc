@@ -46,8 +46,14 @@ TEST(PollerCountTest, ThreadsThatWorkALittleAreSeldomProbed) {
   EXPECT_EQ(probes_in_a_second(0.05), PollerCount::kCalmTicks);  // others may be found yet
   probes_in_a_second(0.05);
   EXPECT_EQ(probes_in_a_second(0.05), 2);
-  EXPECT_EQ(probes_in_a_second(0), PollerCount::kCalmTicks);
+  EXPECT_EQ(probes_in_a_second(0), PollerCount::kCalmTicks - 1);
   EXPECT_EQ(probes_in_a_second(0.3), PollerCount::kCalmTicks);
+  int probes_when_idle = 0;
+  for (int i = 0; i < PollerCount::kCalmTicks; ++i) {
+    count.OnTick({.busy_cores = i % 2 == 0 ? 0.01 : 0});  // heartbeats
+    probes_when_idle += count.WantsProbe() ? 1 : 0;
+  }
+  EXPECT_EQ(probes_when_idle, 1);
 }
 
 class GrpcPollersTest : public testing::Test {
