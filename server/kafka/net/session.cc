@@ -237,6 +237,10 @@ asio::awaitable<void> Session::ReadLoop() {
     // No memory is held for a connection that says nothing: first it becomes readable.
     const auto [error] = co_await socket_.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
     if (error) Close("the connection failed: " + error.message());
+    if (write_deferred_) {  // the read may meet the connection's end, which drops the replies
+      writer_wake_.cancel();
+      co_await asio::post(socket_.get_executor(), asio::use_awaitable);
+    }
     if (!closed_ && !draining_ && MutedUs() == 0 && !MustPause()) ReadAvailable();
   }
 }

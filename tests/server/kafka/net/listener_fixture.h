@@ -54,6 +54,8 @@ class Client {
     }
     return true;
   }
+  /// It sends no more, and reads on.
+  void EndSending() const { shutdown(fd_, SHUT_WR); }
   /// A frame with its length; empty when the connection ended.
   std::string Receive() {
     std::string frame = ReceiveBytes(4);

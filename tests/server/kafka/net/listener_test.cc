@@ -66,6 +66,18 @@ TEST_F(KafkaListener, RepliesLeaveInTheOrderOfTheirRequests) {
   }
 }
 
+TEST_F(KafkaListener, AReplyThatIsReadyLeavesThoughTheClientSendsNoMore) {
+  Start();
+  for (int32_t id = 1; id <= 50; ++id) {
+    Client client(port());
+    ASSERT_TRUE(client.Send(Versions(id)));
+    client.EndSending();
+    const std::string reply = client.Receive();
+    ASSERT_FALSE(reply.empty()) << id;
+    EXPECT_EQ(testing::CorrelationIdOf(reply), id);
+  }
+}
+
 TEST_F(KafkaListener, OneByteAtATimeIsARequestToo) {
   Start();
   Client client(port());
