@@ -46,9 +46,9 @@ struct Options {
   /// The same for the first commit of a term. It decides what the last leader left uncommitted,
   /// whose producers wait there and send nothing that would carry the news.
   bool eager_first_commit = false;
-  /// A follower answers no heartbeat that only brings it a new commit index: the leader has heard
-  /// it since the heartbeat before, or it could not tell it of that commit. The leader may then
-  /// hear nothing of it for two intervals.
+  /// A follower answers no heartbeat that only brings it a new commit index. It answers the next
+  /// one, unless it has acknowledged more entries by then; so its leader may hear nothing of it for
+  /// two intervals.
   bool silent_commit_notices = false;
   /// For a shell that gives signs of life, which take a few heartbeat intervals to begin: the first
   /// leader of a group sends no round of heartbeats for so long.

@@ -55,6 +55,8 @@ struct RocksDb {
   /// (facebook/rocksdb#11148); replay begins at the oldest, and rows may be applied twice.
   void PutPosition(const LogPosition& position, rocksdb::WriteBatch* batch) const;
 
+  rocksdb::Status ApplyDeferred() const;
+
   // ---- RocksDB's calls on rows; each applies the deferred rows first ----
 
   /// Through RocksDB's write-ahead log.
@@ -81,9 +83,6 @@ struct RocksDb {
   std::unique_ptr<rocksdb::Iterator> Walk(rocksdb::ColumnFamilyHandle* family,
                                           const rocksdb::Slice* upper,
                                           const rocksdb::Slice* lower = nullptr) const;
-
- private:
-  rocksdb::Status ApplyDeferred() const;
 };
 
 /// Which part of the truth about the disk the open store still has.

@@ -55,6 +55,8 @@ SpaceReclaimer::SpaceReclaimer(const SpaceContext& context, const SegmentReclaim
 }
 
 void SpaceReclaimer::Look() {
+  // An idle store keeps no rows waiting, which an error in the background would keep from readers.
+  db_.ApplyDeferred().PermitUncheckedError();  // the next frame meets it too
   space_.Tend();
   const int64_t dropped = context_.writer.bytes_dropped();
   rocksdb::ColumnFamilyMetaData family;
