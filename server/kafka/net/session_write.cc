@@ -141,10 +141,12 @@ void Session::EndWrite() {
 }
 
 bool Session::HoldsRefusal() {
-  if (slots_.empty() || !slots_.front().reply) return false;
+  if (slots_.empty()) return false;
+  const std::optional<Reply>& first = slots_.front().reply;
+  if (!first) return false;
   const int64_t now_us = group_.NowUs();
   if (hold_for_slot_ == 0) {
-    if (!ComesAgain(*slots_.front().reply)) return false;
+    if (!ComesAgain(*first)) return false;
     hold_for_slot_ = first_slot_ + slots_.size();
     held_since_us_ = now_us;
   }
