@@ -164,6 +164,8 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// at once from now on.
   std::optional<NodeId> ChooseFollowerToRead(const std::vector<NodeId>& nodes);
 
+  /// False while it is stopped or starts again. status() then tells of a core that it has left.
+  bool IsRunning() const { return core_.running(); }
   bool IsReadyLeader() const;
   /// kNotLeader or kUnavailable with a sentence, or OK for the ready leader.
   Status CheckReadyLeader() const;

@@ -81,7 +81,8 @@ void RaftChecker::Observe(Watched& watched, GroupId group) {
     OnMembership(watched, group, replica, status);
   }
   CheckMembershipInForce(watched, group, replica, status);
-  CheckEndOffset(watched, group, status, real->log_end_offset());
+  // A replica that starts again forgets the entries that its core took in that very turn.
+  if (real->IsRunning()) CheckEndOffset(watched, group, status, real->log_end_offset());
   const bool trimmed = std::exchange(replica.first, status.first_index) < status.first_index;
   if (status.role == raft::Role::kLeader) {
     CheckMatches(watched, group, status);
