@@ -64,6 +64,7 @@ ConsumerGroup::ConsumerGroup(const GroupOptions& options, Random& random,
     Entry& entry = *members_.try_emplace(id).first;
     Member& member = entry.second;
     member.record = kept;
+    member.commits = CommitOrder(now_us);
     member.confirmation_due_us = now_us + kConfirmationUs;
     KeepAlive(&member, now_us);
     if (!kept.revoking.empty()) StartReleaseTimer(&member, now_us);
@@ -354,6 +355,11 @@ GroupError ConsumerGroup::CheckCommit(const CommitOffsets& request, const Moment
     return found != held.end() && found->second <= caller.generation;
   };
   return std::ranges::all_of(request.offsets, owned_then) ? GroupError::kNone : stale;
+}
+
+CommitOrder* ConsumerGroup::CommitOrderOf(const std::string& member_id) {
+  const auto found = members_.find(member_id);
+  return found == members_.end() ? nullptr : &found->second.commits;
 }
 
 // ---- time ----

@@ -62,6 +62,8 @@ class ConsumerGroup {
   /// Of classic members, or by an administrator of any.
   LeftGroup Leave(const LeaveGroup& request);
   GroupError CheckCommit(const CommitOffsets& request, const Moment& now);
+  /// nullptr: there is no such member.
+  CommitOrder* CommitOrderOf(const std::string& member_id);
 
   // ---- time ----
   void OnTime(int64_t now_us);
@@ -102,6 +104,7 @@ class ConsumerGroup {
     std::optional<std::vector<std::string>> matches;
     TopicFilter may_see;
     bool outgrown = false;  // the group has no room for what its pattern matches now
+    CommitOrder commits;
   };
   using Members = std::map<std::string, Member>;
   using Entry = Members::value_type;

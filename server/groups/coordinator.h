@@ -166,6 +166,9 @@ class Coordinator final : public ReplicatedLog {
   void MaybeBecomeClassic(const std::string& id, Live* live);
 
   GroupError CheckCommitter(const CommitOffsets& request);
+  /// nullptr: the commit is no member's, or has no connection of its own.
+  CommitOrder* CommitOrderOf(const CommitOffsets& request);
+  bool Rewinds(const CommitOffsets& request) const;
   GroupError CheckOffset(const ClusterMetadata& metadata, const std::string& group,
                          const OffsetToCommit& offset) const;
   /// Proposes the offsets that pass their checks, as staged ones if there is a `producer_id`.

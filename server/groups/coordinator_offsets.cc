@@ -53,6 +53,23 @@ GroupError Coordinator::CheckCommitter(const CommitOffsets& request) {
                                               : GroupError::kUnknownMember;
 }
 
+CommitOrder* Coordinator::CommitOrderOf(const CommitOffsets& request) {
+  const auto live = live_.find(request.member.group);
+  if (!request.connected_us || live == live_.end()) return nullptr;
+  return live->second.With(
+      [&](auto& group) { return group.CommitOrderOf(request.member.member_id); });
+}
+
+bool Coordinator::Rewinds(const CommitOffsets& request) const {
+  const ClusterMetadataPtr metadata = options_.metadata();
+  return std::ranges::any_of(request.offsets, [&](const OffsetToCommit& offset) {
+    const TopicInfo* const topic = TopicOf(*metadata, offset.where);
+    if (topic == nullptr) return false;
+    const OffsetRecord* kept = state_.FindOffset(request.member.group, offset.where, topic->id);
+    return kept != nullptr && offset.offset < kept->offset;
+  });
+}
+
 /// Where the shard is full, what is there may still move on.
 GroupError Coordinator::CheckOffset(const ClusterMetadata& metadata, const std::string& group,
                                     const OffsetToCommit& offset) const {
@@ -72,7 +89,20 @@ void Coordinator::Commit(CommitOffsets request, Callback<OffsetErrors> done) {
   }
   if (error == GroupError::kNone) error = CheckCommitter(request);
   if (error != GroupError::kNone) return done({.error = error, .each = {}});
-  WriteOffsets(std::move(request), std::nullopt, std::move(done));
+  CommitOrder::Ticket ticket;
+  if (CommitOrder* const order = CommitOrderOf(request)) {
+    if (order->IsLate(*request.connected_us, Rewinds(request))) {
+      log::Info("refused a commit over a member's former connection id=\"{}\" member=\"{}\"",
+                ForLog(request.member.group), ForLog(request.member.member_id));
+      return done({.error = GroupError::kLateCommit, .each = {}});
+    }
+    ticket = order->Enter(*request.connected_us);
+  }
+  WriteOffsets(std::move(request), std::nullopt,
+               [ticket = std::move(ticket), done = std::move(done)](OffsetErrors errors) mutable {
+                 ticket.reset();
+                 done(std::move(errors));
+               });
 }
 
 void Coordinator::WriteOffsets(CommitOffsets request, std::optional<int64_t> producer_id,

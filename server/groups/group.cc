@@ -32,6 +32,7 @@ Group::Group(std::string id, const GroupOptions& options, Random& random, const 
     Member& member = members_[says.member_id];
     member.says = says;
     member.is_new = false;
+    member.commits = CommitOrder(now_us);
     KeepAlive(&member, now_us);
     if (says.instance_id) statics_[*says.instance_id] = says.member_id;
   }
@@ -82,6 +83,11 @@ GroupError Group::CheckCommit(const GroupMembership& member, int64_t now_us) {
   // they may still commit: that is how they hand over.
   return state_ == GroupState::kCompletingRebalance ? GroupError::kRebalanceInProgress
                                                     : GroupError::kNone;
+}
+
+CommitOrder* Group::CommitOrderOf(const std::string& member_id) {
+  const auto found = members_.find(member_id);
+  return found == members_.end() ? nullptr : &found->second.commits;
 }
 
 LeftGroup Group::Leave(const LeaveGroup& request, int64_t now_us) {

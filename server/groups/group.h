@@ -22,6 +22,7 @@
 
 #include "base/callback.h"
 #include "base/random.h"
+#include "server/groups/commit_order.h"
 #include "server/groups/rebalance_notes.h"
 #include "server/groups/records.h"
 #include "server/groups/requests.h"
@@ -73,6 +74,8 @@ class Group {
   LeftGroup Leave(const LeaveGroup& request, int64_t now_us);
   /// Whether this member may commit offsets. A sign of life, as a heartbeat is.
   GroupError CheckCommit(const GroupMembership& member, int64_t now_us);
+  /// nullptr: there is no such member.
+  CommitOrder* CommitOrderOf(const std::string& member_id);
 
   /// Unless one is under way.
   void StartRebalance(RebalanceCause cause, int64_t now_us, const std::string& member_id = {});
@@ -121,6 +124,7 @@ class Group {
     bool owes_sync = false;   // it was told of this generation, and has not asked for its part
     Callback<JoinedGroup> joining;
     Callback<SyncedGroup> syncing;
+    CommitOrder commits;
     int64_t session_us() const { return says.session_timeout_ms * 1000; }
   };
   using Members = std::map<std::string, Member>;

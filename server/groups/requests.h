@@ -24,6 +24,7 @@ enum class GroupError : uint8_t {
   kLoading,       // it was just elected, or does not know the newest topics yet
   kNotAvailable,  // nobody leads the group's partition, or it takes nothing just now
   kTimeout,       // the fate of what was to be written is unknown; the same again changes no more
+  kLateCommit,    // see CommitOrder; nothing was done, and a new connection may bring it again
   // The caller is not, or no longer, what it says it is.
   kUnknownMember,
   kIllegalGeneration,
@@ -151,6 +152,9 @@ struct OffsetToCommit {
 struct CommitOffsets {
   GroupMembership member;  // generation -1 and no member id: whoever keeps offsets without joining
   std::vector<OffsetToCommit> offsets;
+  /// When its connection was opened, by this node's monotonic clock. nullopt: all commits of its
+  /// member come over one stream.
+  std::optional<int64_t> connected_us = std::nullopt;
 };
 
 /// Offsets that take effect if a transaction commits. Generation -1 without a member id passes also

@@ -35,6 +35,7 @@ Error ErrorOf(GroupError error, const std::string& group) {
               the_group +
                   " has a new coordinator, which does not serve yet: nothing was done; try "
                   "again shortly."};
+    case GroupError::kLateCommit:  // no commit of this API names a connection
     case GroupError::kNotAvailable:
       return {ErrorCode::kUnavailable,
               the_group + " has no coordinator: nothing was done; try again shortly."};

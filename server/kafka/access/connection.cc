@@ -15,6 +15,7 @@ Connection::Connection(HandlerContext& shared, std::shared_ptr<const ListenerPol
     : shared_(shared),
       listener_(std::move(listener)),
       post_(std::move(post)),
+      opened_us_(shared.NowUs()),
       caller_(std::make_shared<security::Caller>(
           security::Caller{.host = security::CanonicalHost(address), .api = "kafka"})) {}
 

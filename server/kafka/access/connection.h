@@ -42,6 +42,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   const ListenerPolicy& listener() const { return *listener_; }
   const std::string& address() const { return caller_->host; }
+  /// By the API's clock.
+  int64_t opened_us() const { return opened_us_; }
   /// A call that ends on another thread keeps a copy.
   const std::shared_ptr<const security::Caller>& caller() const { return caller_; }
 
@@ -81,6 +83,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   HandlerContext& shared_;
   const std::shared_ptr<const ListenerPolicy> listener_;
   const Post post_;
+  const int64_t opened_us_;
 
   std::shared_ptr<const security::Caller> caller_;
   Proof proof_ = Proof::kNone;

@@ -4,6 +4,7 @@
 // offsets are kept as the operator says (groups.offsets_retention_minutes).
 #include <memory>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
 
@@ -18,7 +19,8 @@ void HandleOffsetCommit(Call<OffsetCommitRequest> call) {
                                   .generation = asked.generation_id,
                                   .member_id = asked.member_id,
                                   .instance_id = asked.group_instance_id},
-                       .offsets = {}};
+                       .offsets = {},
+                       .connected_us = call.connection().opened_us()};
   for (OffsetCommitRequest::Topic& topic : asked.topics) {
     for (OffsetCommitRequest::Partition& partition : topic.partitions) {
       commit.offsets.push_back({.where = {topic.name, partition.index},
@@ -40,7 +42,9 @@ void HandleOffsetCommit(Call<OffsetCommitRequest> call) {
         line.partitions.push_back({partition.index, CodeOf(error)});
       }
     }
-    call.Answer(response);
+    if (errors.error != GroupError::kLateCommit) return call.Answer(response);
+    // A client that still uses this connection succeeds over a new one.
+    call.AnswerAndClose(response, "its member may have committed over a newer connection");
   });
 }
 

@@ -10,7 +10,8 @@ Code CodeOf(GroupError error) {
     case GroupError::kNotAvailable: return Code::kCoordinatorNotAvailable;
     // Of commits and deletions, which may be repeated. All clients do so after this code, while
     // franz-go and Java's admin client hand REQUEST_TIMED_OUT to the program.
-    case GroupError::kTimeout: return Code::kCoordinatorNotAvailable;
+    case GroupError::kTimeout:
+    case GroupError::kLateCommit: return Code::kCoordinatorNotAvailable;
     case GroupError::kUnknownMember: return Code::kUnknownMemberId;
     case GroupError::kIllegalGeneration: return Code::kIllegalGeneration;
     case GroupError::kRebalanceInProgress: return Code::kRebalanceInProgress;

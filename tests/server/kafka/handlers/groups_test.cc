@@ -258,6 +258,16 @@ TEST_F(GroupApiTest, ACommitWhoseFateIsUnknownGetsTheCodeThatAllClientsRepeat) {
   }
 }
 
+TEST_F(GroupApiTest, ALateCommitIsToldToRepeatAndLosesItsConnection) {
+  groups().commit.answer = {.error = GroupError::kLateCommit, .each = {}};
+  const int64_t before_us = SteadyNowUs();
+  const Reply reply = Get(Send(EncodeRequest(Commits(), 7)));
+  EXPECT_GE(groups().commit.asked.at(0).connected_us, before_us);
+  EXPECT_TRUE(reply.close.has_value());
+  const auto response = DecodeResponse<OffsetCommitRequest>(Join(reply.frame), 7);
+  EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, Code::kCoordinatorNotAvailable);
+}
+
 TEST_F(GroupApiTest, OffsetsAreFetchedByTheFormOfEachVersion) {
   groups().fetch.answer = {.offsets = {{.where = {"t", 0}, .offset = 5, .metadata = "m"},
                                        {.where = {"t", 1}},
