@@ -147,8 +147,8 @@ struct Node::Impl {
   std::unique_ptr<RollbackGuard> rollback_guard;
   ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
   std::unique_ptr<NodeCleaner> cleaner;              // stops before the store goes
-  std::unique_ptr<storage::RocksLogStore> store;
-  std::unique_ptr<ThreadExecutor> writer;  // stops before the store goes
+  std::unique_ptr<ThreadExecutor> writer;            // likewise
+  std::unique_ptr<storage::RocksLogStore> store;     // stops before the shards go
   std::unique_ptr<security::Security> security;
   quotas::Throttle throttle;
   // Made with the APIs; but what partitions still hold of Kafka calls refers to it.
@@ -181,6 +181,7 @@ Node::Impl::~Impl() {
   if (transport) transport->Shutdown();
   StopShards();
   if (writer) writer->Stop();
+  if (store) store->Stop();
 }
 
 void Node::Impl::StopShards() {

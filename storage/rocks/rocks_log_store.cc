@@ -65,12 +65,18 @@ struct RocksLogStore::Impl {
   }
 
   ~Impl() {
+    StopThreads();
+    db.abandoned = writer.met_io_error();
+  }
+
+  /// All stop before one is destroyed, for they post to each other.
+  void StopThreads() {
     if (segment_reclaimer) segment_reclaimer->Cancel();
     if (reclaimer) reclaimer->Cancel();
-    // Each posts to the other.
     if (segment_thread) segment_thread->Stop();
     if (space_thread) space_thread->Stop();
-    db.abandoned = writer.met_io_error();
+    for (const auto& reader : reader_threads) reader->Stop();
+    if (prefetch_thread) prefetch_thread->Stop();
   }
 
   SpaceContext SpaceOn(Executor& executor) { return {db, *space, views, writer, executor}; }
@@ -203,6 +209,8 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::OpenOn(StoreParts parts, E
 
 RocksLogStore::RocksLogStore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 RocksLogStore::~RocksLogStore() = default;
+
+void RocksLogStore::Stop() { impl_->StopThreads(); }
 
 void RocksLogStore::ReclaimSegmentsOn(Executor& executor) {
   CHECK(!impl_->segment_reclaimer);

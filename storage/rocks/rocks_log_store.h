@@ -3,8 +3,9 @@
 // write; cold reads are served by a small pool of its own. What it promises about damage is in
 // docs/storage-format.md.
 //
-// Threads: as LogStore says. Open blocks. The destructor waits for the calls that are being carried
-// out; the writer's executor must have stopped, or must never run a task again, before.
+// Threads: as LogStore says. Open blocks. The store's own threads post to the writer's executor and
+// to those of callers until Stop or the destructor has returned, so these must live that long. The
+// writer's executor must have stopped, or must never run a task again, before either.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +33,11 @@ class RocksLogStore final : public LogStore {
   static Result<std::unique_ptr<RocksLogStore>> Open(const RocksOptions& options, Executor& writer);
   /// On a database, a mark and readers of the caller's. It starts no thread.
   static Result<std::unique_ptr<RocksLogStore>> OpenOn(StoreParts parts, Executor& writer);
-  ~RocksLogStore() override;
+  ~RocksLogStore() override;  // stops, if Stop was not called
+
+  /// Ends the store's own threads after the calls that they are carrying out. What still waits is
+  /// never answered. Idempotent.
+  void Stop();
 
   /// For a store from OpenOn, once. `executor` stops before the store is destroyed.
   void ReclaimSegmentsOn(Executor& executor);

@@ -44,6 +44,9 @@ foreach(test slow_line_test stopped_nodes_test handshake_storm_test)
   set_tests_properties(${test} PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
 endforeach()
 
+# A node stops while its store is at work.
+jangada_python_test(busy_stop_test TIMEOUT 300 LABELS integration)
+
 # What jangada status says. With JANGADA_RELEASED=FOLDER in its environment also of that release's nodes.
 jangada_python_test(status_test TIMEOUT 300 LABELS integration)
 
