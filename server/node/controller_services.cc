@@ -37,13 +37,14 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
                                                                    .transport = context.transport,
                                                                    .liveness = liveness_,
                                                                    .host = context.host}) {
-  reconciler_ = std::make_unique<Reconciler>(Reconciler::Options{.self = self.id},
-                                             Reconciler::Context{.executor = executor_,
-                                                                 .transport = context.transport,
-                                                                 .liveness = liveness_,
-                                                                 .host = context.replicas,
-                                                                 .settle = controller_},
-                                             context.replicas.LoadedPartitions());
+  reconciler_ = std::make_unique<Reconciler>(
+      Reconciler::Options{.self = self.id, .preferred_live_us = context.preferred_live_us},
+      Reconciler::Context{.executor = executor_,
+                          .transport = context.transport,
+                          .liveness = liveness_,
+                          .host = context.replicas,
+                          .settle = controller_},
+      context.replicas.LoadedPartitions());
   auto machine = std::make_unique<ControllerMachine>(controller_);
   machine_ = machine.get();
   ReplicaOptions options = context.replicas.OptionsOf(kControllerGroup);

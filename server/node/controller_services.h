@@ -34,6 +34,7 @@ class ControllerServices {
     MetadataCache& metadata;
     ControllerHost& host;
     ReplicaObserver& observer;
+    int64_t preferred_live_us;  // see Reconciler::Options
   };
 
   ControllerServices(const Context& context, const NodeInfo& self, const NodeIdentity& identity,

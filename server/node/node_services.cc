@@ -36,6 +36,7 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                             std::vector<storage::GroupState> loaded) {
   store_ = &surroundings.store;
   network_ = &surroundings.network;
+  preferred_live_us_ = surroundings.preferred_live_us;
   on_status_round_ = surroundings.on_status_round;
   on_current_ = surroundings.on_current;
   on_current_metadata_ = surroundings.on_current_metadata;
@@ -147,14 +148,15 @@ void NodeServices::FindCluster() {
 
 void NodeServices::StartController(const NodeIdentity& known) {
   network_->SetIdentity(IdentityForPeers());
-  controller_services_ =
-      std::make_unique<ControllerServices>(ControllerServices::Context{.config = config_,
-                                                                       .transport = *network_,
-                                                                       .replicas = *replicas_,
-                                                                       .metadata = metadata_,
-                                                                       .host = *this,
-                                                                       .observer = *this},
-                                           Self(), known, config_.cluster.seed_nodes, seed_);
+  controller_services_ = std::make_unique<ControllerServices>(
+      ControllerServices::Context{.config = config_,
+                                  .transport = *network_,
+                                  .replicas = *replicas_,
+                                  .metadata = metadata_,
+                                  .host = *this,
+                                  .observer = *this,
+                                  .preferred_live_us = preferred_live_us_},
+      Self(), known, config_.cluster.seed_nodes, seed_);
   dispatcher_.SetControllerServices(controller_services_.get());
   const storage::GroupState loaded = replicas_->TakeLoaded(kControllerGroup);
   const raft::Index applied = loaded.checkpoint ? loaded.checkpoint->meta.last.index : 0;

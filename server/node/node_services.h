@@ -55,6 +55,7 @@ class NodeServices final : public ReplicasObserver,
     std::string_view commit = {};  // of the program, for the other nodes
     Upkeep::Memory upkeep_memory = {};
     storage::Cleaner* cleaner = nullptr;  // see ReplicaContext
+    int64_t preferred_live_us = Reconciler::Options().preferred_live_us;
   };
 
   /// `config` and `identity` outlive the services. `seed`: for ids. `on_fatal`: the node must end
@@ -149,6 +150,7 @@ class NodeServices final : public ReplicasObserver,
   RollbackGuard* const rollback_guard_;
   storage::LogStore* store_ = nullptr;
   PeerNetwork* network_ = nullptr;
+  int64_t preferred_live_us_ = 0;
   std::function<void()> on_status_round_;
   std::function<void()> on_current_;
   std::function<void(const ClusterMetadata&)> on_current_metadata_;

@@ -19,9 +19,8 @@ TEST_F(ClientTest, ALeaderThatDiesWithItsAnswersUnsentLosesAndDoublesNothing) {
   for (int i = 0; i < kCount / 2; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
   ASSERT_TRUE(deliveries.Await(200));
   nodes_[1]->broker.HoldAnswers(true);  // written from here on, but nobody hears of it
-  const int before = nodes_[1]->broker.produces;
   for (int i = kCount / 2; i < kCount; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
-  ASSERT_TRUE(Eventually([&] { return nodes_[1]->broker.produces > before; }));
+  ASSERT_TRUE(Eventually([&] { return nodes_[1]->broker.held() > 0; }));
   CutOff(1);
   SetLeader(At("t", 0), std::nullopt);
   std::this_thread::sleep_for(std::chrono::milliseconds(50));  // an election

@@ -45,7 +45,6 @@ void Succeed(const std::string& what, const std::function<void(Callback<Status>)
   CHECK(false);
 }
 
-/// The records of tests are of 1970, and no test is to find them gone: retention looks never.
 constexpr int64_t kNeverUs = int64_t{1} << 50;
 
 uint16_t Port(int base, NodeId node) { return static_cast<uint16_t>(base + node.value()); }
@@ -159,7 +158,9 @@ void MemoryCluster::Launch(NodeId node) {
   process->network = network_->MakeEnd(process->services->IdentityForPeers());
   NodeServices::Surroundings surroundings{
       .store = *machine.store, .network = *process->network, .shards = {}, .base = {}};
+  // However long a test takes, its records of 1970 stay, and so do the leaders that it has chosen.
   surroundings.base.retention_check_us = kNeverUs;
+  surroundings.preferred_live_us = kNeverUs;
   const int64_t shards = std::max<int64_t>(1, machine.config.shards);
   for (int64_t i = 0; i < shards; ++i) {
     process->shards.push_back(std::make_unique<Shard>("n" + std::to_string(node.value()) +
@@ -301,7 +302,12 @@ void MemoryCluster::CreateTopic(const std::string& name,
                                     done(id.ok() ? Status() : Status(id.error()));
                                   });
   });
-  for (int32_t i = 0; i < static_cast<int32_t>(replicas.size()); ++i) AwaitLeader({name, i});
+  for (size_t i = 0; i < replicas.size(); ++i) {
+    const TopicPartition where{name, static_cast<int32_t>(i)};
+    const NodeId first = replicas[i].front();
+    // On a busy machine another replica may have won the first election.
+    if (AwaitLeader(where).node != first && IsUp(first)) MoveLeadership(where, first);
+  }
 }
 
 void MemoryCluster::CreatePartitions(const std::string& topic, int32_t total) {

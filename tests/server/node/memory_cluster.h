@@ -74,7 +74,7 @@ class MemoryCluster {
   KnownLeader AwaitLeader(const TopicPartition& where);
   /// The partition is to have these replicas; returns when that is decided, and not yet done.
   void MovePartition(const TopicPartition& where, const std::vector<NodeId>& replicas);
-  /// Hands the partition over to another of its replicas.
+  /// Hands the partition over to another of its replicas, which does not give it back by itself.
   void MoveLeadership(const TopicPartition& where, NodeId to);
   /// All records that the partition holds and a consumer may read.
   std::vector<storage::Record> Records(const TopicPartition& where);
