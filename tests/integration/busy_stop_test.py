@@ -1,4 +1,4 @@
-"""A node that is told to stop while the threads of its store are at work ends cleanly: what they post to outlives them."""
+"""A node that is told to stop while the threads of its store are at work ends cleanly."""
 
 import os
 import pathlib
