@@ -5,6 +5,7 @@ round, so that the systems can take turns."""
 import concurrent.futures
 import contextlib
 import json
+import mmap
 import os
 import re
 import statistics
@@ -19,6 +20,7 @@ from tests.bench.rival_kafka import Jangada, Kafka, run_tool
 REPLICAS = 3
 SLOW_PRODUCERS = 40
 READERS = 4
+TOUCHED_SHARE = 1.5  # of a round's space: the clients take memory too, and the host takes some back meanwhile
 JAVA_RECORDS_A_SECOND = 25_000  # about; the tool knows no duration
 
 Rounds = Iterator[None]
@@ -43,6 +45,13 @@ def take_turns(loads: Mapping[str, Rounds]) -> dict[str, Exception]:
     return failures
 
 
+def touch_free_memory(size: int) -> None:
+    """Uses and frees so many bytes, and at most half of what is free. A virtual machine may give free pages back to its
+    host. The first write to such a page costs ten times a write to the page cache, and chance would decide who pays."""
+    size = min(size, os.sysconf("SC_AVPHYS_PAGES") * mmap.PAGESIZE // 2)
+    mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+
+
 class EverydayLoads(Loads):
     @contextlib.contextmanager
     def topic(self, name: str, partitions: int = PARTITIONS) -> Iterator[str]:
@@ -60,9 +69,11 @@ class EverydayLoads(Loads):
         """Of one round."""
         return int(self.options.space_gb * GIGA / REPLICAS / len(self.rounds()) / record_bytes)
 
-    def measure(self, figure: str, load: Callable[[], dict[str, float]]) -> Rounds:
+    def measure(self, figure: str, load: Callable[[], dict[str, float]], writes_much: bool = False) -> Rounds:
         """`load` answers its figures, and under "units" what the nodes' processor time is divided by."""
         for turn in self.rounds():
+            if writes_much and turn >= 0:
+                touch_free_memory(int(TOUCHED_SHARE * self.options.space_gb * GIGA / self.options.rounds))
             before = self.cpu()
             found = load()
             found["cpu"] = (self.cpu() - before) / found.pop("units")
@@ -82,7 +93,7 @@ class EverydayLoads(Loads):
                               "--records", self.most_records(record_bytes), *words)
             return {"speed": report["mb_per_s"], "units": report["acknowledged"] * record_bytes / GIGA}
         with self.topic(figure, partitions):
-            yield from self.measure(figure, load)
+            yield from self.measure(figure, load, writes_much=True)
 
     def lone_records(self) -> Rounds:
         words = ("--seconds", self.options.seconds, "--rate", 200, "--linger-ms", 0, "--record-bytes", 200)
@@ -134,7 +145,7 @@ class EverydayLoads(Loads):
             rate = float(re.findall(r"([0-9.]+) records/sec", printed)[-1])
             return {"speed": rate * RECORD_BYTES / 1e6, "units": records * RECORD_BYTES / GIGA}
         with self.topic("java"):
-            yield from self.measure("java", load)
+            yield from self.measure("java", load, writes_much=True)
 
     def over_grpc(self, records: int, record_bytes: int, in_flight: int) -> Rounds:
         """Six producers, each with `in_flight` batches of so many records under way."""
@@ -151,11 +162,13 @@ class EverydayLoads(Loads):
             return {"requests": report["records"] / records / self.options.seconds,
                     "units": report["records"] * record_bytes / GIGA}
         with self.topic(f"grpc-{records}") as topic:
-            yield from self.measure(topic, load)
+            yield from self.measure(topic, load, writes_much=records > 1)
 
     def steps(self) -> dict[str, Callable[[], Rounds]]:
         steps: dict[str, Callable[[], Rounds]] = {
             "large batches": lambda: self.at_full_speed("large", RECORD_BYTES, ()),
+            # The table divides this by the last, and a machine's speed drifts.
+            "gRPC, 250 records a batch": lambda: self.over_grpc(250, 1000, 16),
             "small keyed records": lambda: self.at_full_speed("keyed", 100, ("--keys", 1000, "--idempotent")),
             "text, lz4": lambda: self.at_full_speed("lz4", 300, ("--text", "--compression", "lz4")),
             "text, zstd": lambda: self.at_full_speed("zstd", 300, ("--text", "--compression", "zstd")),
@@ -166,6 +179,5 @@ class EverydayLoads(Loads):
             "readers": self.readers,
             "gRPC, single records": lambda: self.over_grpc(1, 200, 1),
             "gRPC, 16 records a batch": lambda: self.over_grpc(16, 1000, 1),
-            "gRPC, 250 records a batch": lambda: self.over_grpc(250, 1000, 16),
             "1,000 partitions": lambda: self.at_full_speed("many", RECORD_BYTES, ("--keys", 100_000), 1000)}
         return {"Java's producer": self.java, **steps} if self.options.jars else steps
