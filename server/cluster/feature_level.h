@@ -34,6 +34,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 4},  // 8: transactions
     {.peer_protocol = 1, .store_format = 5},  // 9: compaction
     {.peer_protocol = 1, .store_format = 5},  // 10: groups that the server assigns; quotas
+    {.peer_protocol = 1, .store_format = 5},  // 11: restores and recoveries fence producers
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
