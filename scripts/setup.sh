@@ -5,8 +5,8 @@
 #   scripts/setup.sh [--format] [--lint] [--docs] [--browser] [--kafka] [--fuzz] [--package] [--package-test]
 #                    [--arm64] [--check] [--list]
 #
-#   --format  also clang-format, and Python's venv, into which a test installs the linter and the type checker of Python
-#   --lint    also these and clang-tidy
+#   --format  also clang-format
+#   --lint    also clang-format and clang-tidy
 #   --docs    also Go, where there is none, and the certificates that it fetches with: the tests of the docs build grpcurl
 #   --browser also Chromium and Selenium, with which the console is tested
 #   --kafka   also Java and Maven, where there are none: bench.sh runs Apache Kafka beside us
@@ -33,6 +33,7 @@ packages=(
   libgoogle-perftools-dev                                                 # tcmalloc
   libsystemd-dev                                                          # the watchdog
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests
+  python3-venv                                                            # tests install Python clients and linters
   kcat                                                                    # tests with a stock Kafka client
   e2fsprogs xfsprogs mount procps iproute2                                # crash tests, cluster.sh
   openssl                                                                 # tests: another authority's certificates
@@ -40,7 +41,7 @@ packages=(
   curl                                                                    # the README's tour
   nftables strace libfaketime librdkafka-dev                              # chaos.sh
 )
-formatter=(clang-format-19 python3-venv)  # each version lays out some code in its own way
+formatter=(clang-format-19)  # each version lays out some code in its own way
 check_only=false
 list_only=false
 for argument in "$@"; do
@@ -56,7 +57,7 @@ for argument in "$@"; do
     --format) packages+=("${formatter[@]}") ;;
     --lint) packages+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
     --fuzz) packages+=(clang libclang-rt-dev) ;;
-    --package) packages+=(ca-certificates file python3-venv) ;;
+    --package) packages+=(ca-certificates file) ;;
     --package-test) packages+=(debootstrap git skopeo systemd-container umoci) ;;
     --arm64) packages+=(g++-aarch64-linux-gnu qemu-user) ;;
     --check) check_only=true ;;

@@ -2,20 +2,17 @@
 package, three nodes on free ports.
 """
 
-import fcntl
-import hashlib
 import os
 import pathlib
 import re
 import subprocess
-import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("JANGADA_BUILD", ROOT / "build" / "release"))
 INSTALLED = pathlib.Path(os.environ.get("JANGADA_INSTALLED", BUILD / "installed"))
 os.environ.setdefault("JANGADA_BIN", str(INSTALLED / "bin"))
 
-from tests.fixture import harness  # noqa: E402  (reads JANGADA_BIN)
+from tests.fixture import harness, python_clients  # noqa: E402  (reads JANGADA_BIN)
 
 
 def run(*words, timeout=250, **options):
@@ -35,17 +32,7 @@ def build_outside(source, build, more_flags=""):
 
 def python_with_package() -> pathlib.Path:
     """A Python into which pip has installed the checkout's package. It is kept until the package's sources change."""
-    folder = BUILD / "tools" / "python"
-    sources = [ROOT / "pyproject.toml", *ROOT.glob("client/python/**/*.py"), *ROOT.glob("proto/**/*.proto")]
-    digest = hashlib.sha256(b"".join(path.read_bytes() for path in sorted(sources))).hexdigest()
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with open(folder.with_suffix(".lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests may need it at once
-        if not (folder / digest).exists():
-            run(sys.executable, "-m", "venv", "--clear", folder)
-            run(folder / "bin" / "pip", "install", ROOT)
-            (folder / digest).touch()
-    return folder / "bin" / "python3"
+    return python_clients.with_package("python")
 
 
 def three_nodes(folder):
