@@ -14,4 +14,6 @@ inline int64_t ClockUs(clockid_t clock) {
   return int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1'000;
 }
 
+inline constexpr int64_t kMinuteUs = 60'000'000;
+
 }  // namespace jangada

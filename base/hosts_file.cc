@@ -10,12 +10,12 @@
 namespace jangada {
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r";
+constexpr std::string_view kHostsBlanks = " \t\r";
 
 /// Removes the first word from `text`; empty: there is none.
 std::string_view TakeWord(std::string_view& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  const std::string_view word = text.substr(0, text.find_first_of(kBlanks));
+  text.remove_prefix(std::min(text.find_first_not_of(kHostsBlanks), text.size()));
+  const std::string_view word = text.substr(0, text.find_first_of(kHostsBlanks));
   text.remove_prefix(word.size());
   return word;
 }

@@ -7,12 +7,13 @@
 namespace jangada::client {
 namespace {
 
-using Stub = v1::Maintenance::Stub;
+using MaintenanceStub = v1::Maintenance::Stub;
 
 template <class Request, class Response>
-Result<Response> Call(Channels& channels, const NodeView& node,
-                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
-                      const Request& request, int64_t timeout_ms) {
+Result<Response> CallNode(Channels& channels, const NodeView& node,
+                          grpc::Status (MaintenanceStub::*method)(grpc::ClientContext*,
+                                                                  const Request&, Response*),
+                          const Request& request, int64_t timeout_ms) {
   Reply<Response> reply = channels.Call(node.grpc_address, method, request, timeout_ms);
   if (reply.ok()) return std::move(reply.value());
   const Failure& failure = reply.failure();
@@ -38,19 +39,19 @@ MaintenanceCalls::MaintenanceCalls(Client& client, int64_t timeout_ms)
 Status MaintenanceCalls::SetDrained(const NodeView& node, bool drained) {
   v1::SetDrainedRequest request;
   request.set_drained(drained);
-  TRY(Call(channels_, node, &Stub::SetDrained, request, timeout_ms_));
+  TRY(CallNode(channels_, node, &MaintenanceStub::SetDrained, request, timeout_ms_));
   return {};
 }
 
 Result<MaintenanceCalls::StopVerdict> MaintenanceCalls::CheckStop(const NodeView& node) {
-  TRY_ASSIGN(const auto answer,
-             Call(channels_, node, &Stub::CheckStop, v1::CheckStopRequest(), timeout_ms_));
+  TRY_ASSIGN(const auto answer, CallNode(channels_, node, &MaintenanceStub::CheckStop,
+                                         v1::CheckStopRequest(), timeout_ms_));
   return StopVerdict{{answer.obstacles().begin(), answer.obstacles().end()}, answer.permanent()};
 }
 
 Result<MaintenanceCalls::Replicas> MaintenanceCalls::DescribeReplicas(const NodeView& node) {
-  TRY_ASSIGN(const auto answer, Call(channels_, node, &Stub::DescribeReplicas,
-                                     v1::DescribeReplicasRequest(), timeout_ms_));
+  TRY_ASSIGN(const auto answer, CallNode(channels_, node, &MaintenanceStub::DescribeReplicas,
+                                         v1::DescribeReplicasRequest(), timeout_ms_));
   Replicas replicas{.bytes = {}, .removing = answer.removing()};
   for (const auto& replica : answer.replicas()) {
     replicas.bytes[{replica.topic(), replica.partition()}] = replica.log_bytes();
@@ -64,14 +65,15 @@ Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartitio
   request.set_topic(where.topic);
   request.set_partition(where.partition);
   request.set_bytes_per_second(bytes_per_second);
-  TRY(Call(channels_, node, &Stub::LimitCopyRate, request, timeout_ms_));
+  TRY(CallNode(channels_, node, &MaintenanceStub::LimitCopyRate, request, timeout_ms_));
   return {};
 }
 
 Result<MaintenanceCalls::Erased> MaintenanceCalls::Erase(const NodeView& node, bool start) {
   v1::EraseRequest request;
   request.set_start(start);
-  TRY_ASSIGN(const auto answer, Call(channels_, node, &Stub::Erase, request, timeout_ms_));
+  TRY_ASSIGN(const auto answer,
+             CallNode(channels_, node, &MaintenanceStub::Erase, request, timeout_ms_));
   return Erased{.running = answer.running(),
                 .erased_before_ms = answer.erased_before_ms(),
                 .error = answer.error(),
@@ -81,7 +83,8 @@ Result<MaintenanceCalls::Erased> MaintenanceCalls::Erase(const NodeView& node, b
 Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node, bool start) {
   v1::ScrubRequest request;
   request.set_start(start);
-  TRY_ASSIGN(const auto answer, Call(channels_, node, &Stub::Scrub, request, timeout_ms_));
+  TRY_ASSIGN(const auto answer,
+             CallNode(channels_, node, &MaintenanceStub::Scrub, request, timeout_ms_));
   return Scrubbed{.running = answer.running(),
                   .checked_bytes = answer.checked_bytes(),
                   .total_bytes = answer.total_bytes(),

@@ -8,7 +8,7 @@
 namespace jangada::client {
 namespace {
 
-using Stub = v1::Security::Stub;
+using SecurityStub = v1::Security::Stub;
 using AclMessages = google::protobuf::RepeatedPtrField<v1::Acl>;
 
 template <class Enum>
@@ -68,8 +68,8 @@ Request PasswordRequest(const std::string& name, const NewPassword& password) {
 }  // namespace
 
 Result<std::vector<UserView>> SecurityCalls::ListUsers() const {
-  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead, &Stub::ListUsers,
-                                              v1::ListUsersRequest()));
+  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead,
+                                              &SecurityStub::ListUsers, v1::ListUsersRequest()));
   std::vector<UserView> users;
   for (const auto& user : response.users()) {
     users.push_back({user.name(), {}});
@@ -81,13 +81,13 @@ Result<std::vector<UserView>> SecurityCalls::ListUsers() const {
 }
 
 Status SecurityCalls::CreateUser(const std::string& name, const NewPassword& password) const {
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &Stub::CreateUser,
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &SecurityStub::CreateUser,
                   PasswordRequest<v1::CreateUserRequest>(name, password)));
   return {};
 }
 
 Status SecurityCalls::SetPassword(const std::string& name, const NewPassword& password) const {
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &Stub::SetPassword,
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &SecurityStub::SetPassword,
                   PasswordRequest<v1::SetPasswordRequest>(name, password)));
   return {};
 }
@@ -95,7 +95,7 @@ Status SecurityCalls::SetPassword(const std::string& name, const NewPassword& pa
 Status SecurityCalls::DeleteUser(const std::string& name) const {
   v1::DeleteUserRequest request;
   request.set_name(name);
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &Stub::DeleteUser, request));
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &SecurityStub::DeleteUser, request));
   return {};
 }
 
@@ -103,7 +103,7 @@ Result<AclListView> SecurityCalls::ListAcls(const std::vector<AclView>& filters)
   v1::ListAclsRequest request;
   WriteAcls(filters, request.mutable_filters());
   TRY_ASSIGN(const auto response,
-             CallAnyNode(client, timeout_ms, CallKind::kRead, &Stub::ListAcls, request));
+             CallAnyNode(client, timeout_ms, CallKind::kRead, &SecurityStub::ListAcls, request));
   return AclListView{ReadAcls(response.acls()),
                      response.enforced(),
                      {response.warnings().begin(), response.warnings().end()}};
@@ -112,16 +112,16 @@ Result<AclListView> SecurityCalls::ListAcls(const std::vector<AclView>& filters)
 Result<AclListView> SecurityCalls::CreateAcls(const std::vector<AclView>& acls) const {
   v1::CreateAclsRequest request;
   WriteAcls(acls, request.mutable_acls());
-  TRY_ASSIGN(const auto response,
-             CallAnyNode(client, timeout_ms, CallKind::kChange, &Stub::CreateAcls, request));
+  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kChange,
+                                              &SecurityStub::CreateAcls, request));
   return AclListView{acls, response.enforced()};
 }
 
 Result<std::vector<AclView>> SecurityCalls::DeleteAcls(const std::vector<AclView>& filters) const {
   v1::DeleteAclsRequest request;
   WriteAcls(filters, request.mutable_filters());
-  TRY_ASSIGN(const auto response,
-             CallAnyNode(client, timeout_ms, CallKind::kChange, &Stub::DeleteAcls, request));
+  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kChange,
+                                              &SecurityStub::DeleteAcls, request));
   return ReadAcls(response.acls());
 }
 

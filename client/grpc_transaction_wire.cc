@@ -10,7 +10,7 @@
 namespace jangada::client {
 namespace {
 
-using Stub = v1::Transactions::Stub::async_interface;
+using TransactionStub = v1::Transactions::Stub::async_interface;
 
 template <class Request>
 void SetTransaction(Request* request, const TransactionIdentity& transaction) {
@@ -85,7 +85,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
                                                                                    std::move(done));
     call->request.set_transactional_id(options.transactional_id);
     call->request.set_transaction_timeout_ms(static_cast<int32_t>(options.transaction_timeout_ms));
-    Start<v1::Transactions>(call, &Stub::Init, ToIdentity<v1::InitTransactionsResponse>);
+    Start<v1::Transactions>(call, &TransactionStub::Init, ToIdentity<v1::InitTransactionsResponse>);
   }
 
   void CommitOffsets(const std::string& node, const TransactionIdentity& transaction,
@@ -109,7 +109,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
       out->set_offset(offset.offset);
       out->set_metadata(offset.metadata);
     }
-    Start<v1::Transactions>(call, &Stub::CommitOffsets, FirstFailure);
+    Start<v1::Transactions>(call, &TransactionStub::CommitOffsets, FirstFailure);
   }
 
   void End(const std::string& node, const TransactionIdentity& transaction, bool commit,
@@ -118,7 +118,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
                                                                                std::move(done));
     SetTransaction(&call->request, transaction);
     call->request.set_commit(commit);
-    Start<v1::Transactions>(call, &Stub::End, ToIdentity<v1::EndTransactionResponse>);
+    Start<v1::Transactions>(call, &TransactionStub::End, ToIdentity<v1::EndTransactionResponse>);
   }
 
   void FetchStableOffsets(const std::string& node, const std::string& group, int64_t timeout_ms,
@@ -136,7 +136,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
                                                                                    std::move(done));
     call->request.set_include_ended(filter.include_ended);
     call->request.set_limit(filter.limit);
-    Start<v1::Transactions>(call, &Stub::List, ToList);
+    Start<v1::Transactions>(call, &TransactionStub::List, ToList);
   }
 
   void Describe(const std::string& node, const std::string& transactional_id, int64_t timeout_ms,
@@ -144,7 +144,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
     auto call = NewCall<v1::DescribeTransactionRequest, v1::TransactionInfo>(node, timeout_ms,
                                                                              std::move(done));
     call->request.set_transactional_id(transactional_id);
-    Start<v1::Transactions>(call, &Stub::Describe, ToTransaction);
+    Start<v1::Transactions>(call, &TransactionStub::Describe, ToTransaction);
   }
 
   void Abort(const std::string& node, const std::string& transactional_id,
@@ -153,7 +153,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
                                                                                    std::move(done));
     call->request.set_transactional_id(transactional_id);
     if (start_ms.has_value()) call->request.set_start_ms(*start_ms);
-    Start<v1::Transactions>(call, &Stub::Abort, ToNothing<v1::AbortTransactionResponse>);
+    Start<v1::Transactions>(call, &TransactionStub::Abort, ToNothing<v1::AbortTransactionResponse>);
   }
 };
 

@@ -6,13 +6,13 @@ namespace jangada::client {
 namespace {
 
 // The enumerations of the protocol and ours have the same order; what a newer node adds is unknown.
-ReplicaCondition ToView(v1::ReplicaCondition condition) {
+ReplicaCondition ConditionOf(v1::ReplicaCondition condition) {
   static_assert(static_cast<int>(ReplicaCondition::kCatchingUp) == v1::REPLICA_CATCHING_UP);
   return v1::ReplicaCondition_IsValid(condition) ? static_cast<ReplicaCondition>(condition)
                                                  : ReplicaCondition::kUnspecified;
 }
 
-PartitionHealth ToView(v1::PartitionHealth health) {
+PartitionHealth HealthOf(v1::PartitionHealth health) {
   static_assert(static_cast<int>(PartitionHealth::kWithoutLeader) == v1::PARTITION_WITHOUT_LEADER);
   return v1::PartitionHealth_IsValid(health) ? static_cast<PartitionHealth>(health)
                                              : PartitionHealth::kUnspecified;
@@ -40,7 +40,7 @@ GroupDoor ToDoor(v1::GroupDoor door) {
   }
 }
 
-CompactionState ToView(const v1::CompactionState& state) {
+CompactionState CompactionOf(const v1::CompactionState& state) {
   return {.clean_point = state.clean_point(),
           .cleaned_on_leader = state.cleaned_on_leader(),
           .cleaned_everywhere = state.cleaned_everywhere(),
@@ -118,10 +118,10 @@ PartitionStateView ToView(const v1::PartitionState& state) {
       .high_watermark = state.high_watermark(),
       .reassigning = state.reassigning(),
       .desired_replicas = {state.desired_replicas().begin(), state.desired_replicas().end()},
-      .health = ToView(state.health()),
+      .health = HealthOf(state.health()),
       .problems = {},
       .why = state.why()};
-  if (state.has_compaction()) view.compaction = ToView(state.compaction());
+  if (state.has_compaction()) view.compaction = CompactionOf(state.compaction());
   if (state.has_holding_transaction()) {
     const v1::HoldingTransaction& holding = state.holding_transaction();
     view.holding_transaction = {.transactional_id = holding.transactional_id(),
@@ -130,7 +130,7 @@ PartitionStateView ToView(const v1::PartitionState& state) {
   }
   for (const v1::ReplicaProblem& problem : state.problems()) {
     view.problems.push_back({.node = problem.node_id(),
-                             .condition = ToView(problem.condition()),
+                             .condition = ConditionOf(problem.condition()),
                              .lag_entries = problem.lag_entries()});
   }
   for (const v1::ReplicaState& replica : state.replicas()) {

@@ -67,22 +67,22 @@ class Socket {
   Clock::time_point deadline_;
 };
 
-enum class Outcome { kUnknown, kAccepted, kRejected };
+enum class ProbeOutcome { kUnknown, kAccepted, kRejected };
 
-Outcome TryPlaintext(const HostPort& to, int64_t timeout_ms) {
+ProbeOutcome TryPlaintext(const HostPort& to, int64_t timeout_ms) {
   const Socket socket(to, timeout_ms);
-  if (!socket.connected()) return Outcome::kUnknown;
-  if (send(socket.fd(), kPreface.data(), kPreface.size(), 0) < 0) return Outcome::kRejected;
-  if (!socket.Await(POLLIN)) return Outcome::kUnknown;
+  if (!socket.connected()) return ProbeOutcome::kUnknown;
+  if (send(socket.fd(), kPreface.data(), kPreface.size(), 0) < 0) return ProbeOutcome::kRejected;
+  if (!socket.Await(POLLIN)) return ProbeOutcome::kUnknown;
   constexpr char kSettings = 4;
   std::array<char, 4> frame{};  // its length and its type
   const ssize_t received = recv(socket.fd(), frame.data(), frame.size(), 0);
-  if (received > 0 && received < std::ssize(frame)) return Outcome::kUnknown;
-  return frame[3] == kSettings ? Outcome::kAccepted : Outcome::kRejected;
+  if (received > 0 && received < std::ssize(frame)) return ProbeOutcome::kUnknown;
+  return frame[3] == kSettings ? ProbeOutcome::kAccepted : ProbeOutcome::kRejected;
 }
 
 struct Handshake {
-  Outcome outcome = Outcome::kUnknown;
+  ProbeOutcome outcome = ProbeOutcome::kUnknown;
   bool saw_certificate = false;
   bool certificate_requested = false;
   int verify_error = X509_V_OK;
@@ -125,13 +125,15 @@ void Configure(SSL_CTX* context, const TlsSettings& tls) {
 
 /// Repeats a call of OpenSSL while it waits for the socket.
 template <class Step>
-Outcome Complete(const Socket& socket, SSL* ssl, const Step& step) {
+ProbeOutcome Complete(const Socket& socket, SSL* ssl, const Step& step) {
   while (true) {
     ERR_clear_error();
     const int error = SSL_get_error(ssl, step());
-    if (error == SSL_ERROR_NONE) return Outcome::kAccepted;
-    if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE) return Outcome::kRejected;
-    if (!socket.Await(error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT)) return Outcome::kUnknown;
+    if (error == SSL_ERROR_NONE) return ProbeOutcome::kAccepted;
+    if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
+      return ProbeOutcome::kRejected;
+    if (!socket.Await(error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT))
+      return ProbeOutcome::kUnknown;
   }
 }
 
@@ -153,7 +155,7 @@ Handshake TryTls(const HostPort& to, const std::string& name, const TlsSettings&
   SSL_set_connect_state(ssl);
   handshake.outcome =
       Complete(socket, ssl, [ssl] { return SSL_write(ssl, kPreface.data(), kPreface.size()); });
-  if (handshake.outcome != Outcome::kAccepted) return handshake;
+  if (handshake.outcome != ProbeOutcome::kAccepted) return handshake;
   // In TLS 1.3 a client learns only now that its certificate was refused.
   char byte = 0;
   handshake.outcome = Complete(socket, ssl, [ssl, &byte] { return SSL_read(ssl, &byte, 1); });
@@ -193,16 +195,16 @@ std::string DiagnoseHandshake(const std::string& address, const TlsSettings& tls
   const std::string node = "node " + address;
   const std::string& name = tls.server_name.empty() ? to->host : tls.server_name;
   if (!tls.enabled) {
-    if (TryPlaintext(*to, timeout_ms) != Outcome::kRejected) return {};
+    if (TryPlaintext(*to, timeout_ms) != ProbeOutcome::kRejected) return {};
     if (!TryTls(*to, name, tls, timeout_ms).saw_certificate) return {};
     return node + " requires TLS; give the cluster's authority (--tls-ca), or a folder with it " +
            "and a client certificate (--tls-dir)";
   }
   const Handshake handshake = TryTls(*to, name, tls, timeout_ms);
   if (handshake.verify_error != X509_V_OK) return WhyNotTrusted(handshake, node, name);
-  if (handshake.outcome != Outcome::kRejected) return {};
+  if (handshake.outcome != ProbeOutcome::kRejected) return {};
   if (!handshake.saw_certificate) {
-    if (TryPlaintext(*to, timeout_ms) != Outcome::kAccepted) return {};
+    if (TryPlaintext(*to, timeout_ms) != ProbeOutcome::kAccepted) return {};
     return node + " does not speak TLS; set tls.dir there, or connect in plaintext (--tls off)";
   }
   if (!handshake.certificate_requested) return {};

@@ -6,40 +6,29 @@
 #include <memory>
 #include <utility>
 
+#include "base/invalid.h"
 #include "client/cli/context.h"
 #include "client/cli/output/exit_code.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/arguments.h"
+#include "client/cli/parser/command.h"
 #include "client/cli/parser/completion.h"
 #include "client/cli/parser/help.h"
 #include "client/cli/parser/manual.h"
 #include "client/cli/parser/suggest.h"
+#include "client/cli/settings/environment.h"
 #include "client/cli/settings/security_settings.h"
 #include "client/cli/stop_signal.h"
 
 namespace jangada::client {
 namespace {
 
-constexpr int64_t kUsualTimeoutMs = 10'000;
+constexpr int64_t kUsualCallTimeoutMs = 10'000;
 /// What a completion may wait for a cluster.
 constexpr int64_t kCompletionTimeoutMs = 1'000;
 
-Error Mistake(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
-
-std::optional<std::string> FromEnvironment(const std::string& name) {
-  const char* value = std::getenv(name.c_str());
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-}
-
 // ---- finding the command ----
-
-const Command* FindIn(const Command& group, const std::string& word) {
-  for (const Command& command : group.commands) {
-    if (command.name == word) return &command;
-  }
-  return nullptr;
-}
 
 /// What was probably meant: a word that people use for it elsewhere, or one that looks like it.
 Error UnknownCommand(const Command& group, const std::string& path, const std::string& word) {
@@ -50,16 +39,16 @@ Error UnknownCommand(const Command& group, const std::string& path, const std::s
     if (command.is_hidden()) continue;
     names.push_back(command.name);
     if (std::find(command.also.begin(), command.also.end(), word) != command.also.end()) {
-      return Mistake(sentence + "; did you mean '" + command.name + "'?");
+      return Invalid(sentence + "; did you mean '" + command.name + "'?");
     }
   }
-  return Mistake(sentence + DidYouMean(word, names, "; `" + of + " --help` lists them"));
+  return Invalid(sentence + DidYouMean(word, names, "; `" + of + " --help` lists them"));
 }
 
 Error UnknownOption(const std::string& word, const std::vector<Option>& options) {
   std::vector<std::string> names;
   for (const Option& option : options) names.push_back(NamesOf(option).back());
-  return Mistake("there is no option '" + word + "' before a command" +
+  return Invalid("there is no option '" + word + "' before a command" +
                  DidYouMean(word, names, "; put a command's own options behind it"));
 }
 
@@ -132,15 +121,15 @@ class Run {
                                 .client_id = globals_.client_id});
     if (!client.ok()) return Fail(client.error(), "");
     const bool given = globals_.timeout.ms > 0;
-    const Context context{
-        .client = **client,
-        .timeout_ms = given ? globals_.timeout.ms : connection.timeout_ms.value_or(kUsualTimeoutMs),
-        .timeout_given = given || connection.timeout_ms.has_value(),
-        .assume_yes = globals_.yes,
-        .output = OutputFor(globals_.output == "json"),
-        .connection = connection,
-        .security = *security,
-        .client_id = globals_.client_id};
+    const Context context{.client = **client,
+                          .timeout_ms = given ? globals_.timeout.ms
+                                              : connection.timeout_ms.value_or(kUsualCallTimeoutMs),
+                          .timeout_given = given || connection.timeout_ms.has_value(),
+                          .assume_yes = globals_.yes,
+                          .output = OutputFor(globals_.output == "json"),
+                          .connection = connection,
+                          .security = *security,
+                          .client_id = globals_.client_id};
     const Status status = command.run(context);
     if (status.ok()) return kExitDone;
     return Fail(WithNextStep(status.error(), command, context), "");

@@ -20,16 +20,28 @@ import tempfile
 
 FINDING = re.compile(r"^\S.*:\d+:\d+: (?:warning|error): ")
 COUNTS = re.compile(r"^\d+ (?:warnings?|errors?)(?: and \d+ errors?)? generated\.$|^Suppressed |^Use -header-filter")
-GCC_ONLY = re.compile(r" -include \S*/cmake_pch\.hxx| -Winvalid-pch| --param=\S+| -Wno-(?:restrict|stringop-\w+)")
+GCC_ONLY = re.compile(r" -include \S*/cmake_pch\.hxx| -Winvalid-pch| --param=\S+"
+                      r"| -Wno-(?:restrict|stringop-\w+|subobject-linkage|maybe-uninitialized)")
 PROGRESS_EVERY = 20  # files
-CONFIG = pathlib.Path(__file__).resolve().parents[2] / ".clang-tidy"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+CONFIG = ROOT / ".clang-tidy"
 # Version 22 skips system headers, which makes it several times as fast as older ones.
 PROGRAM = shutil.which("clang-tidy-22") or "clang-tidy"
 
 
+def single_commands(command):
+    """A unity file's command as one command for each file that it includes, so that a missing include shows."""
+    unity_file = command["file"]
+    if not unity_file.endswith(".unity.cc"):
+        return [command]
+    paths = [str(ROOT / name) for name in re.findall(r'#include "(.*)"', pathlib.Path(unity_file).read_text())]
+    return [dict(command, file=path, command=command["command"].replace(unity_file, path)) for path in paths]
+
+
 def write_commands(build, folder):
     """The compile commands without GCC's precompiled headers and other options that clang refuses."""
-    commands = json.loads((build / "compile_commands.json").read_text())
+    commands = [single for command in json.loads((build / "compile_commands.json").read_text())
+                for single in single_commands(command)]
     for command in commands:
         command["command"] = GCC_ONLY.sub("", command["command"])
     (folder / "compile_commands.json").write_text(json.dumps(commands))

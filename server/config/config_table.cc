@@ -5,16 +5,12 @@
 #include <utility>
 
 #include "server/config/log_level.h"
+#include "server/config/sizes.h"
 
 namespace jangada::server {
 namespace {
 
-constexpr int64_t kKiB = 1 << 10;
-constexpr int64_t kMiB = 1 << 20;
-constexpr int64_t kGiB = 1 << 30;
-constexpr int64_t kTiB = int64_t{1} << 40;
 constexpr int64_t kHourMs = 3600 * 1000;
-constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
 
 /// The field's accessor, of the type that the variant knows it by.
 #define FIELD(path) +[](Config& c) -> auto& { return c.path; }

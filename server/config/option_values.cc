@@ -9,15 +9,10 @@
 #include "base/utf8.h"
 #include "server/config/config_table.h"
 #include "server/config/security_config.h"
+#include "server/config/sizes.h"
 
 namespace jangada::server {
 namespace {
-
-constexpr int64_t kKiB = 1 << 10;
-constexpr int64_t kMiB = 1 << 20;
-constexpr int64_t kGiB = 1 << 30;
-constexpr int64_t kTiB = int64_t{1} << 40;
-constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
 
 Error Wrong(std::string sentence) {
   return Error{ErrorCode::kInvalidArgument, std::move(sentence)};

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "server/cluster/fields.h"
 #include "server/controller/lost_disk.h"
+#include "server/controller/nodes.h"
 #include "server/controller/removal.h"
 #include "server/controller/upgrade.h"
 
@@ -16,10 +17,6 @@ namespace {
 constexpr const char* kSurveyMethod = "admission.survey";
 constexpr int64_t kSurveyTimeoutUs = 2'000'000;
 static_assert(kSurveyTimeoutUs < kAdmissionTimeoutUs, "the node is to learn what the survey found");
-
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
-
-Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
 
 /// Collects groups from `missing` answers.
 struct Gathering {

@@ -6,17 +6,12 @@
 
 #include "server/cluster/topic_config.h"
 #include "server/controller/lost_disk.h"
+#include "server/controller/nodes.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
 
 namespace jangada::server {
 namespace {
-
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
 
 Error UnknownTopic(const std::string& name) {
   return {ErrorCode::kUnknownTopic,

@@ -4,11 +4,12 @@
 #include <utility>
 
 #include "server/cluster/fields.h"
+#include "server/controller/nodes.h"
 
 namespace jangada::server {
 namespace {
 
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
+using server::Name;
 
 std::string Name(const SeedNode& seed_node) {
   return Name(seed_node.node) + " at " + seed_node.peer.ToString();

@@ -14,7 +14,7 @@
 namespace jangada::server {
 namespace {
 
-constexpr int64_t kRegisterPatienceUs = 5'000'000;
+constexpr int64_t kFirstRegisterPatienceUs = 5'000'000;
 
 }  // namespace
 
@@ -192,7 +192,7 @@ void BootstrapDriver::Impl::Register(const BootstrapJoin& join) {
   NodeInfo self;
   self.id = identity.node;
   self.disk_id = identity.disk_id;
-  router->Submit(request::RegisterNode{{}, self}, kRegisterPatienceUs,
+  router->Submit(request::RegisterNode{{}, self}, kFirstRegisterPatienceUs,
                  [weak = weak_from_this(), join](const request::Answer& answer) {
                    auto self = weak.lock();
                    if (!self || self->finished) return;

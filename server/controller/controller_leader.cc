@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/membership_driver.h"
+#include "server/controller/nodes.h"
 #include "server/controller/placement.h"
 #include "server/controller/removal.h"
 #include "server/controller/upgrade.h"
@@ -27,10 +28,6 @@ bool DependsOnWhoIsUp(const request::Request& request) {
          !std::holds_alternative<request::SettleReplicas>(request) &&
          !std::holds_alternative<request::AllotProducerIds>(request) &&
          !std::holds_alternative<request::AddNode>(request);
-}
-
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
 Assignment NewPartitionsOf(const record::Body& body) {

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <optional>
 
+#include "server/controller/nodes.h"
+
 namespace jangada::server {
 namespace {
 
@@ -13,10 +15,6 @@ Nodes Sorted(Nodes nodes) {
   std::sort(nodes.begin(), nodes.end());
   nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
   return nodes;
-}
-
-bool Contains(const Nodes& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
 /// a without b; both sorted.

@@ -4,12 +4,10 @@
 #include <tuple>
 #include <utility>
 
+#include "server/controller/nodes.h"
+
 namespace jangada::server {
 namespace {
-
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
 
 /// What every node already carries, kept up to date while more is placed.
 class Load {

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "server/cluster/fields.h"
 #include "server/controller/membership_driver.h"
+#include "server/controller/nodes.h"
 
 namespace jangada::server {
 namespace {
@@ -44,10 +45,6 @@ struct ExcludedAnswer {
   raft::Index membership_index = 0;  // of the committed membership
   static void Fields(auto& m, auto& v) { v(m.excluded), v(m.term), v(m.membership_index); }
 };
-
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
 
 bool HasMember(const raft::Membership& membership, NodeId node) {
   return Contains(membership.voters, node) || Contains(membership.outgoing, node) ||

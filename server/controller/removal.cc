@@ -3,16 +3,10 @@
 #include <algorithm>
 #include <string>
 
+#include "server/controller/nodes.h"
+
 namespace jangada::server {
 namespace {
-
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
-
-Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
 
 /// How many of some members are up.
 struct Quorum {

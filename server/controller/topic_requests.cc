@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/invalid.h"
 #include "server/cluster/topic_config.h"
 #include "server/controller/apply_record.h"
 #include "server/controller/controller_leader.h"
+#include "server/controller/nodes.h"
 #include "server/controller/placement.h"
 #include "server/controller/trash.h"
 
@@ -18,14 +20,8 @@ using TopicPtr = std::shared_ptr<const TopicInfo>;
 /// Altered like a config of a topic, but not stored as one.
 constexpr const char* kReplicationFactor = "replication.factor";
 
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
-
-Error Invalid(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
-
 /// What nobody may do to the topic of the consumer groups.
 Error OwnTopic(std::string sentence) { return {ErrorCode::kPermissionDenied, std::move(sentence)}; }
-
-Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
 
 /// For a topic that lost replicas with removed nodes, and is to ask for no more than `factor`.
 Result<record::ChangeReplicas> KeepPresentReplicas(const TopicInfo& topic,
@@ -65,10 +61,6 @@ record::Body SameAgain(const std::string& name, const Uuid& id) {
   body.name = name;
   body.id = id;
   return body;
-}
-
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
 Result<TopicPtr> FindTopicToDelete(const ClusterMetadata& metadata, const std::string& name) {

@@ -5,7 +5,7 @@
 namespace jangada::server::groups {
 namespace {
 
-constexpr size_t kOverhead = 256;  // of its nodes in two maps, about
+constexpr size_t kStagedOverhead = 256;  // of its nodes in two maps, about
 
 template <class Line>
 size_t PlaceOf(const Line& line, int64_t producer_id) {
@@ -17,7 +17,8 @@ size_t PlaceOf(const Line& line, int64_t producer_id) {
 }  // namespace
 
 size_t StagedOffsets::SizeOf(const Where& where, const Staged& staged) {
-  return kOverhead + where.first.size() + where.second.topic.size() + staged.offset.metadata.size();
+  return kStagedOverhead + where.first.size() + where.second.topic.size() +
+         staged.offset.metadata.size();
 }
 
 void StagedOffsets::Index(const Where& where, const Staged& staged) {

@@ -15,7 +15,7 @@ namespace {
 
 using Families = std::vector<Family>;
 
-constexpr double kMicrosPerSecond = 1e6;
+constexpr double kUsPerSecond = 1e6;
 constexpr double kMillisPerSecond = 1e3;
 
 Family& Counter(Families& out, const char* name, const char* help) {
@@ -247,7 +247,7 @@ void AddStore(const NodeStats& stats, Families& out) {
       .Add(Number(writer.queue));
   Gauge(out, "jangada_sync_under_way_seconds",
         "How long the synced write that is under way has taken so far; 0: there is none.")
-      .Add(Number(writer.writing_us) / kMicrosPerSecond);
+      .Add(Number(writer.writing_us) / kUsPerSecond);
   Histogram(out, "jangada_cold_read_duration_seconds", "Reads that went to the disk.")
       .Add(stats.store.cold_read);
   Gauge(out, "jangada_disk_free_bytes", "Free space on the disk of the data folder.")
@@ -292,7 +292,7 @@ void AddShards(const std::vector<ShardSample>& shards, Families& out) {
   each(Counter(out, "jangada_shard_tasks_total", "Tasks that the shard has run."),
        [](const auto& shard) { return Number(shard.stats.tasks); });
   each(Counter(out, "jangada_shard_cpu_seconds_total", "CPU time of the shard's thread."),
-       [](const auto& shard) { return Number(shard.stats.cpu_us) / kMicrosPerSecond; });
+       [](const auto& shard) { return Number(shard.stats.cpu_us) / kUsPerSecond; });
 }
 
 void AddTransport(const TransportStats& transport, Families& out) {

@@ -17,14 +17,14 @@ namespace {
 namespace asio = boost::asio;
 using Socket = asio::ip::tcp::socket;
 
-constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
+constexpr auto kAwaitStream = asio::as_tuple(asio::use_awaitable);
 
 }  // namespace
 
 asio::awaitable<bool> HttpStream::Accept(const TlsContext& tls, ClientCertificates certificates) {
   char first = 0;
   auto [error, bytes] =
-      co_await socket_.async_receive(asio::buffer(&first, 1), Socket::message_peek, kAwait);
+      co_await socket_.async_receive(asio::buffer(&first, 1), Socket::message_peek, kAwaitStream);
   if (!error) socket_.native_non_blocking(true, error);
   if (error) co_return false;
   if (first != SSL3_RT_HANDSHAKE) co_return true;
@@ -40,7 +40,7 @@ asio::awaitable<bool> HttpStream::Accept(const TlsContext& tls, ClientCertificat
 
 asio::awaitable<size_t> HttpStream::ReadSome(asio::mutable_buffer into) {
   if (!is_tls()) {
-    auto [error, bytes] = co_await socket_.async_read_some(into, kAwait);
+    auto [error, bytes] = co_await socket_.async_read_some(into, kAwaitStream);
     co_return error ? 0 : bytes;
   }
   size_t bytes = 0;
@@ -53,7 +53,7 @@ asio::awaitable<size_t> HttpStream::ReadSome(asio::mutable_buffer into) {
 
 asio::awaitable<bool> HttpStream::Write(std::string_view text) {
   if (!is_tls()) {
-    auto [error, bytes] = co_await asio::async_write(socket_, asio::buffer(text), kAwait);
+    auto [error, bytes] = co_await asio::async_write(socket_, asio::buffer(text), kAwaitStream);
     co_return !error;
   }
   size_t bytes = 0;
@@ -80,7 +80,7 @@ asio::awaitable<bool> HttpStream::Complete(const std::function<int()>& call) {
     const int need = SSL_get_error(ssl_.get(), result);
     if (need != SSL_ERROR_WANT_READ && need != SSL_ERROR_WANT_WRITE) break;
     const auto event = need == SSL_ERROR_WANT_READ ? Socket::wait_read : Socket::wait_write;
-    auto [error] = co_await socket_.async_wait(event, kAwait);
+    auto [error] = co_await socket_.async_wait(event, kAwaitStream);
     if (error) break;
   }
   co_return false;

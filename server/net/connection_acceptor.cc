@@ -18,17 +18,13 @@
 #include "base/log.h"
 #include "base/thread_priority.h"
 #include "server/net/connection_table.h"
+#include "server/net/steady_time.h"
 
 namespace jangada::server {
 namespace {
 
 /// Where no descriptor is left, so long between two looks whether there is one again.
 constexpr int kNoDescriptorsMs = 100;
-
-int64_t NowUs() {
-  using namespace std::chrono;
-  return duration_cast<microseconds>(steady_clock::now().time_since_epoch()).count();
-}
 
 }  // namespace
 
@@ -98,7 +94,7 @@ std::vector<pollfd> ConnectionAcceptor::WhatToAwait(int* timeout_ms) {
   std::vector<pollfd> awaited{{wake_fd_, POLLIN, 0}};
   for (const int fd : listening_.sockets) awaited.push_back({fd, POLLIN, 0});
   const std::lock_guard lock(mutex_);
-  const int64_t now_us = NowUs();
+  const int64_t now_us = SteadyNowUs();
   CutLate(now_us);
   int64_t wake_us = pending_.empty() ? 0 : pending_.front().since_us + options_.patience_us;
   for (PendingConnection& pending : pending_) {
@@ -167,7 +163,7 @@ void ConnectionAcceptor::Remember(int fd) {
     CutOldestOf(std::string(most->second > by_address_.at(oldest) ? most->first : oldest),
                 "too many unauthenticated connections");
   }
-  pending_.push_back({.fd = fd, .far_end = *end, .since_us = NowUs()});
+  pending_.push_back({.fd = fd, .far_end = *end, .since_us = SteadyNowUs()});
   by_far_end_[*end] = std::prev(pending_.end());
   ++by_address_[end->first];
 }
@@ -232,7 +228,7 @@ void ConnectionAcceptor::ReadHello(PendingConnections::iterator pending) {
 /// The address with the fewest pending connections goes first, so that one address cannot starve
 /// the others; then the newest connection, whose client is the least likely to have given up.
 void ConnectionAcceptor::BeginHandshakes(std::vector<Handover>& handed_over) {
-  const int64_t now_us = NowUs();
+  const int64_t now_us = SteadyNowUs();
   const int64_t interval_us = options_.handshake_interval_us;
   next_handshake_us_ =
       std::max(next_handshake_us_, now_us - (options_.handshake_burst - 1) * interval_us);
@@ -267,7 +263,7 @@ ConnectionAcceptor::Handover ConnectionAcceptor::HandOver(PendingConnections::it
 void ConnectionAcceptor::Answer(PendingConnections::iterator pending, Spoken spoken) {
   const std::string why =
       spoken == Spoken::kHttp2 ? "it uses no TLS, which this port requires" : LooksLike(spoken);
-  if (const uint64_t times = notices_.Note(why, NowUs())) {
+  if (const uint64_t times = notices_.Note(why, SteadyNowUs())) {
     log::Warn("connection to the {} port refused from={} times={} reason=\"{}; {}\"", options_.name,
               pending->far_end.first, times, why, options_.answer);
   }
@@ -296,7 +292,7 @@ void ConnectionAcceptor::Drain(PendingConnections::iterator pending) {
 
 void ConnectionAcceptor::Cut(PendingConnections::iterator pending, const char* why) {
   if (pending->state != State::kAnswered) {
-    if (const uint64_t times = notices_.Note(why, NowUs())) {
+    if (const uint64_t times = notices_.Note(why, SteadyNowUs())) {
       log::Warn("connection to the {} port cut from={} times={} reason=\"{}\"", options_.name,
                 pending->far_end.first, times, why);
     }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/troubles.h"
+#include "server/net/steady_time.h"
 
 namespace jangada::server {
 namespace {
@@ -26,11 +27,6 @@ constexpr troubles::Trouble kFull = {
     .impact = "clients hold all that its limits of open files and of memory leave for them",
     .next = "find the client that leaks them, or raise the limit (ulimit -n, LimitNOFILE)"};
 
-int64_t NowUs() {
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-}
-
 /// 0: `fd` is no socket.
 ino_t SocketOf(int fd) {
   struct stat file{};
@@ -43,7 +39,7 @@ bool ConnectionTable::Admit(int fd, Port port, const FarEnd& far_end) {
   size_t capacity = capacity_();
   if (port != Port::kGrpc) capacity -= std::min(capacity / 4, kMostForAdministrators);
   const std::lock_guard lock(mutex_);
-  const int64_t now_us = NowUs();
+  const int64_t now_us = SteadyNowUs();
   Forget(fd);
   if (const auto earlier = unproved_.find({port, far_end}); earlier != unproved_.end()) {
     if (SocketOf(earlier->second) != connections_.at(earlier->second).socket) {

@@ -22,3 +22,5 @@ pkg_check_modules(JANGADA_ABSL_SYNC REQUIRED IMPORTED_TARGET GLOBAL absl_synchro
 add_library(jangada_monotonic_waits OBJECT process/monotonic_waits.cc)
 target_link_libraries(jangada_monotonic_waits PRIVATE jangada_options PkgConfig::JANGADA_ABSL_SYNC)
 target_link_options(jangada_monotonic_waits INTERFACE "LINKER:--export-dynamic-symbol=AbslInternalPerThreadSem*")
+# sim_canary replaces this file: tests/sim/CMakeLists.txt.
+set_source_files_properties(peers/peer_directory.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

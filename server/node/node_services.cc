@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "server/cluster/feature_level.h"
 
@@ -11,7 +12,6 @@ namespace {
 
 /// Of group 0's log in one read.
 constexpr size_t kReadBytes = 1 << 20;
-constexpr int64_t kMinuteUs = 60'000'000;
 
 Endpoint Advertised(const Config::Listener& listener) {
   return listener.advertised.value_or(listener.listen);

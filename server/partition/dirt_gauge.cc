@@ -12,9 +12,9 @@
 namespace jangada::server {
 namespace {
 
-constexpr size_t kReadBytes = 2 * storage::kSparseBytes;
+constexpr size_t kGaugeReadBytes = 2 * storage::kSparseBytes;
 /// Where only the records tell their age, so much is read for one measurement.
-constexpr int64_t kMostJudgedBytes = 256 << 20;
+constexpr int64_t kMostGaugedBytes = 256 << 20;
 
 }  // namespace
 
@@ -37,7 +37,7 @@ void DirtGauge::Measure(int64_t from, int64_t limit, Callback<Dirt> done) {
 
 void DirtGauge::OnRows(const Result<std::vector<storage::SparseRow>>& rows) {
   if (rows.ok()) now_->rows = *rows;
-  replica_->ReadOffset(now_->from, kReadBytes,
+  replica_->ReadOffset(now_->from, kGaugeReadBytes,
                        IfCurrent([this](const auto& read) { OnFirstEntries(read); }));
 }
 
@@ -80,8 +80,8 @@ void DirtGauge::OnFirstEntries(const Result<std::vector<raft::Entry>>& read) {
 void DirtGauge::JudgeAges() {
   if (aged_to_ >= now_->limit) return Finish(now_->limit);
   ages_at_ms_ = 0;  // unless a record says when
-  if (!context_.MayDeleteByAge() || now_->judged_bytes >= kMostJudgedBytes) return Finish(aged_to_);
-  replica_->ReadOffset(aged_to_, kReadBytes, IfCurrent([this](const auto& read) {
+  if (!context_.MayDeleteByAge() || now_->judged_bytes >= kMostGaugedBytes) return Finish(aged_to_);
+  replica_->ReadOffset(aged_to_, kGaugeReadBytes, IfCurrent([this](const auto& read) {
                          if (!read.ok() || read->empty()) return Finish(aged_to_);
                          for (const raft::Entry& entry : *read) {
                            if (!IsOldEnough(entry)) return Finish(aged_to_);

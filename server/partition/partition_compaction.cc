@@ -10,7 +10,7 @@
 namespace jangada::server {
 namespace {
 
-constexpr size_t kScanBytes = 1 << 20;
+constexpr size_t kCompactionScanBytes = 1 << 20;
 
 }  // namespace
 
@@ -72,7 +72,8 @@ void Partition::ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak bes
     if (best.timestamp_ms < 0) return done(ListedOffset{});
     FindGreatest(std::max(best.base_offset, state_.log_start_offset()), std::move(done));
   };
-  replica_.ReadOffset(std::max(offset, state_.log_start_offset()), kScanBytes, std::move(on_read));
+  replica_.ReadOffset(std::max(offset, state_.log_start_offset()), kCompactionScanBytes,
+                      std::move(on_read));
 }
 
 }  // namespace jangada::server

@@ -5,7 +5,7 @@
 namespace jangada::server {
 namespace {
 
-constexpr const char* kMethod = "replica.cleaned";
+constexpr const char* kCleanedMethod = "replica.cleaned";
 
 struct Question {
   GroupId group;
@@ -14,10 +14,10 @@ struct Question {
 
 }  // namespace
 
-bool IsCleaningCall(const PeerCall& call) { return call.method == kMethod; }
+bool IsCleaningCall(const PeerCall& call) { return call.method == kCleanedMethod; }
 
 PeerCall EncodeCleaningQuestion(GroupId group) {
-  return {kMethod, fields::Encode(Question{group})};
+  return {kCleanedMethod, fields::Encode(Question{group})};
 }
 
 Result<GroupId> DecodeCleaningQuestion(const PeerCall& call) {

@@ -11,8 +11,8 @@ namespace jangada::server {
 namespace {
 
 constexpr int64_t kAwaitCheckpointUs = 20'000;
-constexpr int64_t kFirstPauseUs = 1'000'000;
-constexpr int64_t kLongestPauseUs = 60'000'000;
+constexpr int64_t kFirstCleaningPauseUs = 1'000'000;
+constexpr int64_t kLongestCleaningPauseUs = 60'000'000;
 
 }  // namespace
 
@@ -79,7 +79,7 @@ void LogCleaning::CleanIfDue() {
   const raft::Index last = state.applied;
   checkpointer_.Take([this, progress = progress_, wanted, last](const Status& durable) {
     if (progress->cancelled.cancelled()) return;
-    if (!durable.ok()) return TryAgainAfter(kFirstPauseUs);
+    if (!durable.ok()) return TryAgainAfter(kFirstCleaningPauseUs);
     Submit(wanted, last);
   });
 }
@@ -155,7 +155,7 @@ void LogCleaning::OnFailed(const Error& error) {
     log::Warn("cannot compact a log, and will try again group={} reason=\"{}\"",
               core_.group().value(), error.message);
   }
-  pause_us_ = std::clamp(2 * pause_us_, kFirstPauseUs, kLongestPauseUs);
+  pause_us_ = std::clamp(2 * pause_us_, kFirstCleaningPauseUs, kLongestCleaningPauseUs);
   TryAgainAfter(pause_us_);
   driver_.ScheduleTurn();
   if (error.code == ErrorCode::kDataCorrupt) driver_.OnStoreError(error);

@@ -9,7 +9,7 @@
 namespace jangada::server {
 namespace {
 
-constexpr const char* kMethod = "replica.entries";
+constexpr const char* kEntriesMethod = "replica.entries";
 
 struct WireRequest {
   RepairRequest request;
@@ -44,10 +44,10 @@ struct WireAnswer {
 
 }  // namespace
 
-bool IsRepairCall(const PeerCall& call) { return call.method == kMethod; }
+bool IsRepairCall(const PeerCall& call) { return call.method == kEntriesMethod; }
 
 PeerCall EncodeRepairRequest(const RepairRequest& request) {
-  return {kMethod, fields::Encode(WireRequest{request})};
+  return {kEntriesMethod, fields::Encode(WireRequest{request})};
 }
 
 Result<RepairRequest> DecodeRepairRequest(const PeerCall& call) {

@@ -4,14 +4,13 @@
 
 #include <array>
 
+#include "base/invalid.h"
 #include "base/utf8.h"
 
 namespace jangada::server::security {
 namespace {
 
 constexpr size_t kMaxHostBytes = 255;
-
-Error Invalid(std::string message) { return {ErrorCode::kInvalidArgument, std::move(message)}; }
 
 template <class Enum>
 Status CheckRange(Enum value, Enum first, Enum last, const std::string& what) {

@@ -7,7 +7,7 @@ namespace jangada::server::security {
 namespace {
 
 constexpr auto kAcl = [](const auto& entry) -> const Acl& { return entry->acl; };
-constexpr auto kName = [](const auto& entry) -> std::string_view {
+constexpr auto kResourceName = [](const auto& entry) -> std::string_view {
   return entry->acl.resource_name;
 };
 constexpr auto kPrincipal = [](const auto& entry) -> std::string_view {
@@ -75,13 +75,13 @@ AclSet AclSet::With(std::span<const Acl> add, std::span<const Acl> remove) const
 }
 
 AclSet::Entries AclSet::Named(Entries entries, std::string_view name) {
-  const auto first = std::ranges::lower_bound(entries, name, {}, kName);
+  const auto first = std::ranges::lower_bound(entries, name, {}, kResourceName);
   // Most names have few ACLs, so the end is sought near the beginning.
   const Entries rest(first, entries.end());
   size_t reach = 0;
-  while (reach < rest.size() && kName(rest[reach]) == name) reach = 2 * reach + 1;
+  while (reach < rest.size() && kResourceName(rest[reach]) == name) reach = 2 * reach + 1;
   const Entries near = rest.first(std::min(reach, rest.size()));
-  return {near.begin(), std::ranges::upper_bound(near, name, {}, kName)};
+  return {near.begin(), std::ranges::upper_bound(near, name, {}, kResourceName)};
 }
 
 AclSet::Verdict AclSet::Judge(Entries pattern, const Caller& caller, Operation operation) {
@@ -112,9 +112,9 @@ AclSet::Verdict AclSet::DecideByWildcardAndPrefixes(const Caller& caller, Operat
   Entries rest = lists_.at(ListOf(resource.type, kPrefixes));
   std::string_view name = resource.name;
   while (!name.empty()) {
-    rest = Entries(rest.begin(), std::ranges::upper_bound(rest, name, {}, kName));
+    rest = Entries(rest.begin(), std::ranges::upper_bound(rest, name, {}, kResourceName));
     if (rest.empty()) break;
-    const std::string_view last = kName(rest.back());
+    const std::string_view last = kResourceName(rest.back());
     if (name.starts_with(last)) {
       verdict = std::max(verdict, Judge(Named(rest, last), caller, operation));
       name = name.substr(0, last.size() - 1);

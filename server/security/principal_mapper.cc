@@ -6,12 +6,12 @@
 #include <array>
 #include <cctype>
 
+#include "base/invalid.h"
+
 namespace jangada::server::security {
 namespace {
 
 constexpr int kMaxGroup = 9;
-
-Error Invalid(std::string message) { return {ErrorCode::kInvalidArgument, std::move(message)}; }
 
 bool Take(std::string_view& text, std::string_view word) {
   if (!text.starts_with(word)) return false;

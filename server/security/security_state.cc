@@ -6,7 +6,7 @@
 namespace jangada::server::security {
 namespace {
 
-constexpr auto kName = [](const auto& user) -> std::string_view { return user->name; };
+constexpr auto kUserName = [](const auto& user) -> std::string_view { return user->name; };
 
 Status CheckAclLimits(size_t count, size_t text_bytes) {
   if (count <= kMaxAcls && text_bytes <= kMaxAclTextBytes) return {};
@@ -51,7 +51,7 @@ Result<User> Changed(const User* before, const UserChange& change) {
 }  // namespace
 
 const User* SecurityState::FindUser(std::string_view name) const {
-  const auto it = std::ranges::lower_bound(users, name, {}, kName);
+  const auto it = std::ranges::lower_bound(users, name, {}, kUserName);
   return it != users.end() && (*it)->name == name ? it->get() : nullptr;
 }
 
@@ -99,7 +99,7 @@ Result<SecurityState> SecurityState::WithUser(const UserChange& change,
   SecurityState next = *this;
   if (token_key.empty()) next.token_key = first_token_key;
   ++next.users_revision;
-  auto place = std::ranges::lower_bound(next.users, std::string_view(change.name), {}, kName);
+  auto place = std::ranges::lower_bound(next.users, std::string_view(change.name), {}, kUserName);
   if (before != nullptr) place = next.users.erase(place);
   if (!user.credentials.empty())
     next.users.insert(place, std::make_shared<const User>(std::move(user)));

@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <set>
 
+#include "base/invalid.h"
 #include "base/utf8.h"
 #include "server/security/acl.h"
 #include "server/security/caller.h"
 
 namespace jangada::server::security {
 namespace {
-
-Error Invalid(std::string message) { return {ErrorCode::kInvalidArgument, std::move(message)}; }
 
 Status CheckCredential(const ScramCredential& credential) {
   TRY(CheckScramParameters(credential.mechanism, credential.iterations));

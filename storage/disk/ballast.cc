@@ -11,13 +11,13 @@
 
 #include "base/descriptors.h"
 #include "base/random.h"
+#include "storage/disk/blocks.h"
 
 namespace jangada::storage {
 namespace {
 
 constexpr int64_t kPieces = 256;  // that it can be given up in
 constexpr int64_t kLeastPiece = 64 << 10;
-constexpr int64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
 
 int64_t BlocksOf(const std::string& path) {
   struct stat file;

@@ -12,10 +12,10 @@
 namespace jangada::storage {
 namespace {
 
-constexpr size_t kBlockBytes = 4096;  // O_DIRECT needs whole, aligned blocks
+constexpr size_t kAlignedBytes = 4096;  // O_DIRECT needs whole, aligned blocks
 
-struct alignas(kBlockBytes) Block {
-  char bytes[kBlockBytes];
+struct alignas(kAlignedBytes) Block {
+  char bytes[kAlignedBytes];
 };
 
 }  // namespace
@@ -36,14 +36,14 @@ ReadBytes ReadAt(int descriptor, uint64_t offset, std::span<char> into) {
 ReadBytes ReadDirect(const std::string& path, uint64_t offset, std::span<char> into) {
   const int descriptor = descriptors::Open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
   if (descriptor < 0) return {.error = errno};
-  const size_t skipped = offset % kBlockBytes;
-  const size_t count = (skipped + into.size() + kBlockBytes - 1) / kBlockBytes;
+  const size_t skipped = offset % kAlignedBytes;
+  const size_t count = (skipped + into.size() + kAlignedBytes - 1) / kAlignedBytes;
   const auto blocks = std::make_unique_for_overwrite<Block[]>(count);
   char* const buffer = reinterpret_cast<char*>(blocks.get());
-  ReadBytes read = ReadAt(descriptor, offset - skipped, {buffer, count * kBlockBytes});
+  ReadBytes read = ReadAt(descriptor, offset - skipped, {buffer, count * kAlignedBytes});
   ::close(descriptor);
   // A file that ends within a block leaves the next call unaligned.
-  if (read.count % kBlockBytes != 0 && read.error == EINVAL) read.error = 0;
+  if (read.count % kAlignedBytes != 0 && read.error == EINVAL) read.error = 0;
   read.count = std::min(into.size(), read.count - std::min(read.count, skipped));
   std::copy_n(buffer + skipped, read.count, into.data());
   return read;

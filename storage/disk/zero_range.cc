@@ -12,7 +12,7 @@
 namespace jangada::storage {
 namespace {
 
-constexpr uint64_t kChunkBytes = 64 << 10;
+constexpr uint64_t kZerosBytes = 64 << 10;
 
 /// The start of the first chunk that is not zero, or cannot be read; `end` if there is none.
 uint64_t SkipZeros(int file, uint64_t at, uint64_t end) {
@@ -22,7 +22,7 @@ uint64_t SkipZeros(int file, uint64_t at, uint64_t end) {
     if (data < 0 && errno == ENXIO) return end;
     if (data > 0) at = static_cast<uint64_t>(data);
     if (at >= end) break;
-    chunk.assign(std::min(kChunkBytes, end - at), '\0');
+    chunk.assign(std::min(kZerosBytes, end - at), '\0');
     const ReadBytes read = ReadAt(file, at, chunk);
     if (read.error != 0 || chunk.find_first_not_of('\0') != std::string::npos) return at;
     at += chunk.size();
@@ -31,10 +31,10 @@ uint64_t SkipZeros(int file, uint64_t at, uint64_t end) {
 }
 
 bool WriteZeros(int file, uint64_t at, uint64_t end) {
-  const std::string zeros(kChunkBytes, '\0');
+  const std::string zeros(kZerosBytes, '\0');
   while ((at = SkipZeros(file, at, end)) < end) {
     const ssize_t written =
-        ::pwrite(file, zeros.data(), std::min(kChunkBytes, end - at), static_cast<off_t>(at));
+        ::pwrite(file, zeros.data(), std::min(kZerosBytes, end - at), static_cast<off_t>(at));
     if (written <= 0) return false;
     at += static_cast<uint64_t>(written);
   }

@@ -30,7 +30,7 @@ constexpr int kZstdLevel = 3;
 constexpr size_t kZstdUsualRatio = 4;
 constexpr size_t kZstdGrowth = 4;
 
-Error Corrupt(const char* codec) {
+Error CorruptPayload(const char* codec) {
   return {ErrorCode::kCorruptRecord, std::string("the records of the batch are not valid ") +
                                          codec + " data; send them again"};
 }
@@ -59,7 +59,7 @@ Result<std::string> DecodeStream(const char* codec, std::string_view in, size_t 
   bool complete = false;
   while (!in.empty() || !complete) {
     const Turn turn = decode(in, buffer.get(), kChunk);
-    if (turn.failed || (turn.consumed == 0 && turn.produced == 0)) return Corrupt(codec);
+    if (turn.failed || (turn.consumed == 0 && turn.produced == 0)) return CorruptPayload(codec);
     if (turn.produced > max_bytes - out.size()) return TooLarge(max_bytes);
     in.remove_prefix(turn.consumed);
     out.append(buffer.get(), turn.produced);
@@ -118,7 +118,7 @@ Result<std::string> Unzstd(std::string_view in, size_t max_bytes) {
   if (context == nullptr) {
     return Error{ErrorCode::kInternal, "zstd could not be started; is there memory left?"};
   }
-  if (in.empty()) return Corrupt("zstd");
+  if (in.empty()) return CorruptPayload("zstd");
   std::string out;
   for (size_t room = std::min(max_bytes, std::max(kChunk, in.size() * kZstdUsualRatio));;) {
     out.resize(room);
@@ -127,7 +127,7 @@ Result<std::string> Unzstd(std::string_view in, size_t max_bytes) {
       out.resize(size);
       return out;
     }
-    if (ZSTD_getErrorCode(size) != ZSTD_error_dstSize_tooSmall) return Corrupt("zstd");
+    if (ZSTD_getErrorCode(size) != ZSTD_error_dstSize_tooSmall) return CorruptPayload("zstd");
     if (room == max_bytes) return TooLarge(max_bytes);
     room = std::min(max_bytes, room * kZstdGrowth);
   }
@@ -138,12 +138,13 @@ Status UnsnappyBlock(std::string_view in, size_t max_bytes, std::string* out) {
   size_t length = 0;
   if (!snappy::GetUncompressedLength(in.data(), in.size(), &length) ||
       length > in.size() * kSnappyMaxRatio) {
-    return Corrupt("snappy");
+    return CorruptPayload("snappy");
   }
   if (length > max_bytes - out->size()) return TooLarge(max_bytes);
   const size_t before = out->size();
   out->resize(before + length);
-  if (!snappy::RawUncompress(in.data(), in.size(), out->data() + before)) return Corrupt("snappy");
+  if (!snappy::RawUncompress(in.data(), in.size(), out->data() + before))
+    return CorruptPayload("snappy");
   return {};
 }
 
@@ -155,14 +156,14 @@ Result<std::string> Unsnappy(std::string_view in, size_t max_bytes) {
   }
   while (!in.empty()) {
     if (in.starts_with(kXerialMagic)) {  // at the front, and where two streams were joined
-      if (in.size() < kXerialHeaderSize) return Corrupt("snappy");
+      if (in.size() < kXerialHeaderSize) return CorruptPayload("snappy");
       in.remove_prefix(kXerialHeaderSize);
       continue;
     }
     ByteReader reader(in);
     const auto length = reader.Big<int32_t>();
     if (!reader.ok() || length <= 0 || static_cast<size_t>(length) > reader.remaining()) {
-      return Corrupt("snappy");
+      return CorruptPayload("snappy");
     }
     TRY(UnsnappyBlock(reader.Take(static_cast<size_t>(length)), max_bytes, &out));
     in.remove_prefix(sizeof length + static_cast<size_t>(length));

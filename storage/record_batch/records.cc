@@ -10,7 +10,7 @@
 namespace jangada::storage {
 namespace {
 
-Error Corrupt(const char* what) {
+Error CorruptRecord(const char* what) {
   return {ErrorCode::kCorruptRecord,
           std::string("the batch is damaged: ") + what + "; send it again"};
 }
@@ -57,15 +57,15 @@ RecordWalker::RecordWalker(std::string_view records, const BatchHeader& header)
       believable_(left_ > 0 && static_cast<size_t>(left_) <= records.size() / kSmallestRecord) {}
 
 Result<std::optional<RecordView>> RecordWalker::Next() {
-  if (!believable_) return Corrupt("it declares more records than its bytes can hold");
+  if (!believable_) return CorruptRecord("it declares more records than its bytes can hold");
   if (left_ == 0) {
-    if (!in_.AtEnd()) return Corrupt("bytes are left after its last record");
+    if (!in_.AtEnd()) return CorruptRecord("bytes are left after its last record");
     return std::optional<RecordView>();
   }
   const int32_t length = Varint32(in_);
-  if (!in_.ok() || length < 0) return Corrupt("a record's length is not valid");
+  if (!in_.ok() || length < 0) return CorruptRecord("a record's length is not valid");
   const std::string_view body = in_.Take(static_cast<size_t>(length));
-  if (!in_.ok()) return Corrupt("a record is longer than the batch");
+  if (!in_.ok()) return CorruptRecord("a record is longer than the batch");
 
   ByteReader record(body);
   RecordView view;
@@ -74,16 +74,17 @@ Result<std::optional<RecordView>> RecordWalker::Next() {
   view.offset_delta = Varint32(record);
   if (!record.ok() || view.offset_delta < next_delta_ ||
       int64_t{view.offset_delta} + left_ - 1 > last_delta_) {
-    return Corrupt("a record's offset delta is not the next one");
+    return CorruptRecord("a record's offset delta is not the next one");
   }
-  if (!TakeNullable(record, &view.key)) return Corrupt("a record's key is longer than the record");
+  if (!TakeNullable(record, &view.key))
+    return CorruptRecord("a record's key is longer than the record");
   if (!TakeNullable(record, &view.value)) {
-    return Corrupt("a record's value is longer than the record");
+    return CorruptRecord("a record's value is longer than the record");
   }
   view.header_count = Varint32(record);
   view.headers = body.substr(body.size() - record.remaining());
   if (!record.ok() || !SkipHeaders(record, view.header_count) || !record.AtEnd()) {
-    return Corrupt("a record's headers do not end where the record does");
+    return CorruptRecord("a record's headers do not end where the record does");
   }
   --left_;
   next_delta_ = int64_t{view.offset_delta} + 1;

@@ -10,6 +10,7 @@
 #include "storage/disk/crash_points.h"
 #include "storage/rocks/entries/row_cursor.h"
 #include "storage/rocks/entries/row_encoder.h"
+#include "storage/rocks/slices.h"
 
 namespace jangada::storage {
 namespace {
@@ -17,8 +18,6 @@ namespace {
 /// More entries than one block of a table holds.
 constexpr raft::Index kMaxDamagedRun = 1024;
 constexpr size_t kInspectBytes = 4 << 20;
-
-std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
 Error RowsDamaged(GroupId group, const char* which) {
   return {ErrorCode::kDataCorrupt,

@@ -20,6 +20,7 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
+#include "storage/disk/blocks.h"
 #include "storage/disk/crash_points.h"
 #include "storage/disk/read_file.h"
 #include "storage/disk/sync_folder.h"
@@ -35,7 +36,6 @@ namespace fs = std::filesystem;
 constexpr char kSegmentSuffix[] = ".seg";
 constexpr char kSpareSuffix[] = ".spare";
 constexpr size_t kNameDigits = 12;
-constexpr uint64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
 /// Linux cuts a request to read ahead to the device's window, which is this large by default.
 constexpr uint64_t kPrefetchStep = 128 << 10;
 

@@ -11,16 +11,16 @@
 namespace jangada::chaos {
 namespace {
 
-constexpr const char* kName = "grpc";
-constexpr size_t kMostPolled = 500;
+constexpr const char* kGrpcName = "grpc";
+constexpr size_t kGrpcMostPolled = 500;
 
 void Tell(const std::string& what, const Error& error) {
   std::cerr << "grpc: " + what + ": " + ErrorCodeName(error.code) + ": " + error.message + "\n";
 }
 
-class Writer final : public BankWriter {
+class GrpcWriter final : public BankWriter {
  public:
-  explicit Writer(std::unique_ptr<client::TransactionalProducer> producer)
+  explicit GrpcWriter(std::unique_ptr<client::TransactionalProducer> producer)
       : producer_(std::move(producer)) {}
 
   void Send(const std::string& topic, int32_t partition, std::optional<std::string> key,
@@ -37,7 +37,8 @@ class Writer final : public BankWriter {
 
   void AddOffsets(const std::string& topic, const Offsets& offsets) override {
     for (const auto& [partition, offset] : offsets) {
-      producer_->AddOffsets({.group = kName}, {{.where = {topic, partition}, .offset = offset}});
+      producer_->AddOffsets({.group = kGrpcName},
+                            {{.where = {topic, partition}, .offset = offset}});
     }
   }
 
@@ -73,9 +74,9 @@ class Writer final : public BankWriter {
   bool usable_ = true;
 };
 
-class Reader final : public BankReader {
+class GrpcReader final : public BankReader {
  public:
-  Reader(client::Client& client, std::string topic)
+  GrpcReader(client::Client& client, std::string topic)
       : client_(client), topic_(std::move(topic)), consumer_(client, {}) {}
 
   void ReadFrom(const Offsets& offsets) override {
@@ -83,7 +84,7 @@ class Reader final : public BankReader {
   }
 
   std::optional<Offsets> Committed(const Offsets& partitions) override {
-    auto committed = client_.CommittedOffsets(kName, kBankCallMs);
+    auto committed = client_.CommittedOffsets(kGrpcName, kBankCallMs);
     if (!committed.ok()) {
       Tell("committed offsets", committed.error());
       return std::nullopt;
@@ -95,7 +96,7 @@ class Reader final : public BankReader {
 
   std::optional<std::vector<SeenRecord>> Poll() override {
     std::vector<SeenRecord> seen;
-    while (seen.size() < kMostPolled) {
+    while (seen.size() < kGrpcMostPolled) {
       const auto polled = consumer_.Poll(seen.empty() ? 200 : 0);
       if (!polled.ok()) {
         Tell("poll", polled.error());
@@ -124,11 +125,11 @@ class Reader final : public BankReader {
   client::Consumer consumer_;
 };
 
-class Api final : public BankApi {
+class GrpcApi final : public BankApi {
  public:
-  explicit Api(client::Client& client) : client_(client) {}
+  explicit GrpcApi(client::Client& client) : client_(client) {}
 
-  std::string name() const override { return kName; }
+  std::string name() const override { return kGrpcName; }
 
   std::unique_ptr<BankWriter> NewWriter(const std::string& transactional_id) override {
     auto made = client::TransactionalProducer::Make(
@@ -137,13 +138,13 @@ class Api final : public BankApi {
          .transaction_timeout_ms = kBankTransactionMs,
          .producer = {.linger_ms = 2, .delivery_timeout_ms = kBankTransactionMs}},
         2 * kBankCallMs);
-    if (made.ok()) return std::make_unique<Writer>(*std::move(made));
+    if (made.ok()) return std::make_unique<GrpcWriter>(*std::move(made));
     Tell("init", made.error());
     return nullptr;
   }
 
   std::unique_ptr<BankReader> NewReader(const std::string& topic) override {
-    return std::make_unique<Reader>(client_, topic);
+    return std::make_unique<GrpcReader>(client_, topic);
   }
 
  private:
@@ -153,7 +154,7 @@ class Api final : public BankApi {
 }  // namespace
 
 std::unique_ptr<BankApi> MakeGrpcBankApi(client::Client& client) {
-  return std::make_unique<Api>(client);
+  return std::make_unique<GrpcApi>(client);
 }
 
 }  // namespace jangada::chaos

@@ -11,8 +11,8 @@
 namespace jangada::chaos {
 namespace {
 
-constexpr const char* kName = "kafka";
-constexpr size_t kMostPolled = 500;
+constexpr const char* kKafkaName = "kafka";
+constexpr size_t kKafkaMostPolled = 500;
 /// librdkafka keeps one epoch for many transactions, so a request that it gave up on may fall into
 /// a later one (KAFKA-17754). A transaction that took so long may have left such a request behind,
 /// and its writer is replaced.
@@ -38,9 +38,10 @@ std::unique_ptr<Handle> Create(const KafkaOptions& options, const Settings& sett
   std::exit(2);
 }
 
-class Writer final : public BankWriter {
+class KafkaWriter final : public BankWriter {
  public:
-  Writer(std::unique_ptr<RdKafka::Producer> producer, const RdKafka::ConsumerGroupMetadata& group)
+  KafkaWriter(std::unique_ptr<RdKafka::Producer> producer,
+              const RdKafka::ConsumerGroupMetadata& group)
       : producer_(std::move(producer)), group_(group) {}
 
   void Send(const std::string& topic, int32_t partition, std::optional<std::string> key,
@@ -107,11 +108,11 @@ class Writer final : public BankWriter {
   bool usable_ = true;
 };
 
-class Reader final : public BankReader {
+class KafkaReader final : public BankReader {
  public:
-  Reader(std::unique_ptr<RdKafka::KafkaConsumer> consumer, std::string topic)
+  KafkaReader(std::unique_ptr<RdKafka::KafkaConsumer> consumer, std::string topic)
       : consumer_(std::move(consumer)), topic_(std::move(topic)) {}
-  ~Reader() override { consumer_->close(); }
+  ~KafkaReader() override { consumer_->close(); }
 
   void ReadFrom(const Offsets& offsets) override {
     positions_ = offsets;
@@ -133,7 +134,7 @@ class Reader final : public BankReader {
 
   std::optional<std::vector<SeenRecord>> Poll() override {
     std::vector<SeenRecord> seen;
-    while (seen.size() < kMostPolled) {
+    while (seen.size() < kKafkaMostPolled) {
       const std::unique_ptr<RdKafka::Message> message(consumer_->consume(seen.empty() ? 200 : 0));
       if (message->err() == RdKafka::ERR_NO_ERROR) {
         seen.push_back({message->partition(), message->offset(),
@@ -161,17 +162,17 @@ class Reader final : public BankReader {
   Offsets positions_;
 };
 
-class Api final : public BankApi {
+class KafkaApi final : public BankApi {
  public:
-  explicit Api(const std::string& bootstrap) {
+  explicit KafkaApi(const std::string& bootstrap) {
     options_.bootstrap = bootstrap;
-    options_.group = kName;
+    options_.group = kKafkaName;
     const std::unique_ptr<RdKafka::KafkaConsumer> consumer = NewConsumer();
     group_.reset(consumer->groupMetadata());
     consumer->close();
   }
 
-  std::string name() const override { return kName; }
+  std::string name() const override { return kKafkaName; }
 
   std::unique_ptr<BankWriter> NewWriter(const std::string& transactional_id) override {
     auto producer = Create<RdKafka::Producer>(
@@ -180,11 +181,11 @@ class Api final : public BankApi {
                    {"linger.ms", "2"}});
     if (!Succeeded("init", KafkaError(producer->init_transactions(2 * kBankCallMs))))
       return nullptr;
-    return std::make_unique<Writer>(std::move(producer), *group_);
+    return std::make_unique<KafkaWriter>(std::move(producer), *group_);
   }
 
   std::unique_ptr<BankReader> NewReader(const std::string& topic) override {
-    return std::make_unique<Reader>(NewConsumer(), topic);
+    return std::make_unique<KafkaReader>(NewConsumer(), topic);
   }
 
  private:
@@ -202,7 +203,7 @@ class Api final : public BankApi {
 }  // namespace
 
 std::unique_ptr<BankApi> MakeKafkaBankApi(const std::string& bootstrap) {
-  return std::make_unique<Api>(bootstrap);
+  return std::make_unique<KafkaApi>(bootstrap);
 }
 
 }  // namespace jangada::chaos

@@ -22,7 +22,7 @@ using history::Type;
 constexpr int kPollMs = 200;
 constexpr size_t kPollRecords = 100;
 constexpr int64_t kCommitEveryMs = 500;
-constexpr int kAskMs = 5'000;
+constexpr int kMemberAskMs = 5'000;
 
 volatile std::sig_atomic_t told_to_end = 0;
 
@@ -193,7 +193,7 @@ class Member final : RdKafka::RebalanceCb {
     std::map<int64_t, int64_t> committed;
     for (const history::Key key : keys) committed[key] = -1;
     std::string why;
-    if (AskCommitted(*consumer_, options_.topic, kAskMs, &committed, &why)) {
+    if (AskCommitted(*consumer_, options_.topic, kMemberAskMs, &committed, &why)) {
       asked.ends = committed;
       history_.End(asked, Type::kOk);
     } else {

@@ -53,8 +53,8 @@ History Commits(int64_t process, int32_t generation, uint64_t number, Offset off
           Event(Kind::kDone, process, generation, number, offset)};
 }
 
-std::vector<std::string> Names(const std::vector<History>& parts, Offset end = 0,
-                               Offset start = 0) {
+std::vector<std::string> GroupAnomalies(const std::vector<History>& parts, Offset end = 0,
+                                        Offset start = 0) {
   GroupChecker checker;
   for (const History& part : parts) {
     for (const GroupEvent& event : part) checker.Take(event);
@@ -67,123 +67,131 @@ std::vector<std::string> Names(const std::vector<History>& parts, Offset end = 0
 
 TEST(GroupCheckerTest, AHandOverAtTheCommittedOffsetIsGood) {
   EXPECT_THAT(
-      Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Takes(2, 2, 3, 9), Commits(2, 2, 1, 9)}, 9),
+      GroupAnomalies(
+          {Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Takes(2, 2, 3, 9), Commits(2, 2, 1, 9)}, 9),
       IsEmpty());
 }
 
 TEST(GroupCheckerTest, ACommitOfUnknownFateMayBeSeenOrNot) {
   const History open = {Event(Kind::kCommits, 1, 1, 2, 5)};
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), open, Takes(2, 2, 3, 5)}), IsEmpty());
-  const History done = {Event(Kind::kLogged, 1, 1, 2, 5)};
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), open, done, Takes(2, 2, 5, 8)}),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), open, Takes(2, 2, 3, 5)}),
               IsEmpty());
+  const History done = {Event(Kind::kLogged, 1, 1, 2, 5)};
+  EXPECT_THAT(
+      GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), open, done, Takes(2, 2, 5, 8)}),
+      IsEmpty());
 }
 
 TEST(GroupCheckerTest, ACommitDuringTheQuestionMayBeInTheAnswerOrNot) {
   for (const Offset told : {3, 5}) {
-    EXPECT_THAT(Names({Takes(1, 1, -1, 5),
-                       Commits(1, 1, 1, 3),
-                       {Assigned(2, 2), Event(Kind::kAsks, 2, 2, 1, 0)},
-                       Commits(1, 1, 2, 5),
-                       {Event(Kind::kTold, 2, 2, 1, told)}}),
+    EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5),
+                                Commits(1, 1, 1, 3),
+                                {Assigned(2, 2), Event(Kind::kAsks, 2, 2, 1, 0)},
+                                Commits(1, 1, 2, 5),
+                                {Event(Kind::kTold, 2, 2, 1, told)}}),
                 IsEmpty());
   }
 }
 
 TEST(GroupCheckerTest, AStaticMemberMayComeBackIntoItsGeneration) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5, 7), Commits(1, 1, 1, 5), Takes(2, 1, 5, 6, 7),
-                     Commits(2, 1, 1, 6)}),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5, 7), Commits(1, 1, 1, 5), Takes(2, 1, 5, 6, 7),
+                              Commits(2, 1, 1, 6)}),
               IsEmpty());
 }
 
 TEST(GroupCheckerTest, AMemberMayCommitLowerItself) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 5), Commits(1, 1, 2, 4)}), IsEmpty());
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 5), Commits(1, 1, 2, 4)}),
+              IsEmpty());
 }
 
 TEST(GroupCheckerTest, WhatRetentionDeletedMayBeSkipped) {
   const History parts = {Assigned(1, 1), Event(Kind::kAsks, 1, 1, 1, 0),
                          Event(Kind::kTold, 1, 1, 1, -1), Event(Kind::kSkipped, 1, 1, 0, 4),
                          Read(1, 1, 4, 6)};
-  EXPECT_THAT(Names({parts, Commits(1, 1, 1, 6)}, 6, 4), IsEmpty());
-  EXPECT_THAT(Names({parts, Commits(1, 1, 1, 6)}, 6, 3), ElementsAre("skipped-unread"));
+  EXPECT_THAT(GroupAnomalies({parts, Commits(1, 1, 1, 6)}, 6, 4), IsEmpty());
+  EXPECT_THAT(GroupAnomalies({parts, Commits(1, 1, 1, 6)}, 6, 3), ElementsAre("skipped-unread"));
 }
 
 TEST(GroupCheckerTest, OnePartitionToTwoInOneGenerationIsTwoOwners) {
-  EXPECT_THAT(Names({{Assigned(1, 1), Assigned(2, 1)}}), ElementsAre("two-owners"));
-  EXPECT_THAT(Names({{Assigned(1, 1, 7), Assigned(2, 1, 8)}}), ElementsAre("two-owners"));
+  EXPECT_THAT(GroupAnomalies({{Assigned(1, 1), Assigned(2, 1)}}), ElementsAre("two-owners"));
+  EXPECT_THAT(GroupAnomalies({{Assigned(1, 1, 7), Assigned(2, 1, 8)}}), ElementsAre("two-owners"));
 }
 
 TEST(GroupCheckerTest, TwoPartsOfOneGenerationAreTwoAssignments) {
   GroupEvent other = Assigned(1, 1);
   other.offsets = {{kKey + 1, 0}};
-  EXPECT_THAT(Names({{Assigned(1, 1), other}}), ElementsAre("two-assignments"));
+  EXPECT_THAT(GroupAnomalies({{Assigned(1, 1), other}}), ElementsAre("two-assignments"));
 }
 
 TEST(GroupCheckerTest, AnOldCommittedOffsetIsStale) {
-  EXPECT_THAT(
-      Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Commits(1, 1, 2, 5), Takes(2, 2, 3, 9)}),
-      ElementsAre("stale-committed"));
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Takes(2, 2, -1, 9)}),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Commits(1, 1, 2, 5),
+                              Takes(2, 2, 3, 9)}),
+              ElementsAre("stale-committed"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Takes(2, 2, -1, 9)}),
               ElementsAre("stale-committed"));
 }
 
 TEST(GroupCheckerTest, AnOffsetThatNobodyCommittedIsMadeUp) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Takes(2, 2, 4, 9)}),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3), Takes(2, 2, 4, 9)}),
               ElementsAre("made-up-committed"));
 }
 
 TEST(GroupCheckerTest, ALowerCommitBehindAnothersWentBack) {
-  EXPECT_THAT(
-      Names({Takes(1, 1, -1, 5), Takes(2, 2, -1, 4), Commits(1, 1, 1, 5), Commits(2, 2, 1, 4)}),
-      ElementsAre("commit-went-back"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Takes(2, 2, -1, 4), Commits(1, 1, 1, 5),
+                              Commits(2, 2, 1, 4)}),
+              ElementsAre("commit-went-back"));
 }
 
 TEST(GroupCheckerTest, ACommitOfAnOlderGenerationIsOfThePast) {
-  EXPECT_THAT(
-      Names({Takes(1, 1, -1, 5), Takes(2, 2, -1, 4), Commits(2, 2, 1, 4), Commits(1, 1, 1, 5)}),
-      ElementsAre("commit-of-the-past"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Takes(2, 2, -1, 4), Commits(2, 2, 1, 4),
+                              Commits(1, 1, 1, 5)}),
+              ElementsAre("commit-of-the-past"));
 }
 
 TEST(GroupCheckerTest, GenerationsNeverGoBack) {
   const GroupEvent first = Event(Kind::kBootstrapped, 0, 1, 0, 0);
   const GroupEvent second = Event(Kind::kBootstrapped, 0, 2, 0, 0);
-  EXPECT_THAT(Names({{first, first, second}}), IsEmpty());
-  EXPECT_THAT(Names({{first, second, first}}), ElementsAre("generation-went-back"));
+  EXPECT_THAT(GroupAnomalies({{first, first, second}}), IsEmpty());
+  EXPECT_THAT(GroupAnomalies({{first, second, first}}), ElementsAre("generation-went-back"));
 }
 
 TEST(GroupCheckerTest, ACommitBeyondWhatWasReadIsUnread) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 6)}), ElementsAre("commit-unread"));
-  EXPECT_THAT(Names({Commits(1, 1, 1, 6)}), ElementsAre("commit-unread"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 6)}),
+              ElementsAre("commit-unread"));
+  EXPECT_THAT(GroupAnomalies({Commits(1, 1, 1, 6)}), ElementsAre("commit-unread"));
 }
 
 TEST(GroupCheckerTest, ACommitOfWhoBeganAboveTheCommittedSkips) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 5), Takes(2, 2, 5, 9),
-                     Commits(1, 1, 2, 4), Commits(2, 2, 1, 9)}),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 5), Takes(2, 2, 5, 9),
+                              Commits(1, 1, 2, 4), Commits(2, 2, 1, 9)}),
               ElementsAre("commit-skip"));
 }
 
 TEST(GroupCheckerTest, AnAcknowledgedCommitMustBeLogged) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), {Event(Kind::kDone, 1, 1, 1, 5)}}),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), {Event(Kind::kDone, 1, 1, 1, 5)}}),
               ElementsAre("commit-not-logged"));
 }
 
 TEST(GroupCheckerTest, ARefusedCommitMustNotBeLogged) {
   const GroupEvent refused = Event(Kind::kRefused, 1, 1, 1, 5);
   const GroupEvent logged = Event(Kind::kLogged, 1, 1, 1, 5);
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), {refused}}), IsEmpty());
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), {refused, logged}}), ElementsAre("refused-commit-done"));
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), {logged, refused}}), ElementsAre("refused-commit-done"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), {refused}}), IsEmpty());
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), {refused, logged}}),
+              ElementsAre("refused-commit-done"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), {logged, refused}}),
+              ElementsAre("refused-commit-done"));
 }
 
 TEST(GroupCheckerTest, ReadsThatDoNotJoinAreAGap) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), {Read(1, 1, 6, 8)}}), ElementsAre("read-gap"));
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), {Event(Kind::kSkipped, 1, 1, 0, 2)}}, 0, 2),
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), {Read(1, 1, 6, 8)}}), ElementsAre("read-gap"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), {Event(Kind::kSkipped, 1, 1, 0, 2)}}, 0, 2),
               ElementsAre("read-gap"));
 }
 
 TEST(GroupCheckerTest, WhatTheGroupNeverCommittedIsUnconsumed) {
-  EXPECT_THAT(Names({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3)}, 5), ElementsAre("unconsumed"));
-  EXPECT_THAT(Names({{Assigned(1, 1)}}, 5), ElementsAre("unconsumed"));
+  EXPECT_THAT(GroupAnomalies({Takes(1, 1, -1, 5), Commits(1, 1, 1, 3)}, 5),
+              ElementsAre("unconsumed"));
+  EXPECT_THAT(GroupAnomalies({{Assigned(1, 1)}}, 5), ElementsAre("unconsumed"));
 }
 
 }  // namespace

@@ -7,15 +7,14 @@
 namespace jangada::history {
 namespace {
 
-using Operation = MetadataOperation;
-using Function = Operation::Function;
-using Answer = Operation::Answer;
+using MetadataFunction = MetadataOperation::Function;
+using MetadataAnswer = MetadataOperation::Answer;
 using State = std::optional<TopicSeen>;
 
 /// Histories that take longer to judge are called undecided.
 constexpr size_t kMaxTried = 1'000'000;
 
-void Change(const Operation& operation, TopicSeen* topic) {
+void Change(const MetadataOperation& operation, TopicSeen* topic) {
   for (const auto& [key, value] : operation.changes) {
     if (value) {
       topic->configs[key] = *value;
@@ -26,11 +25,12 @@ void Change(const Operation& operation, TopicSeen* topic) {
 }
 
 /// What `before` is after the operation was done; nullopt: it cannot be done.
-std::optional<State> Apply(const Operation& operation, const State& before) {
-  if (before.has_value() == (operation.function == Function::kCreate)) return std::nullopt;
-  if (operation.function == Function::kDelete) return State();
+std::optional<State> Apply(const MetadataOperation& operation, const State& before) {
+  if (before.has_value() == (operation.function == MetadataFunction::kCreate)) return std::nullopt;
+  if (operation.function == MetadataFunction::kDelete) return State();
   TopicSeen after = before.value_or(TopicSeen());
-  if (operation.function == Function::kCreate || operation.function == Function::kGrow) {
+  if (operation.function == MetadataFunction::kCreate ||
+      operation.function == MetadataFunction::kGrow) {
     if (operation.partitions <= after.partitions) return std::nullopt;
     after.partitions = operation.partitions;
   }
@@ -38,18 +38,19 @@ std::optional<State> Apply(const Operation& operation, const State& before) {
   return State(std::move(after));
 }
 
-bool IsMutation(const Operation& operation) {
-  return operation.function != Function::kRead &&
-         (operation.answer == Answer::kDone || operation.answer == Answer::kUnknown);
+bool IsMutation(const MetadataOperation& operation) {
+  return operation.function != MetadataFunction::kRead &&
+         (operation.answer == MetadataAnswer::kDone ||
+          operation.answer == MetadataAnswer::kUnknown);
 }
 
 /// Of what changes nothing: whether it tells the truth.
-bool Agrees(const Operation& operation, const State& state) {
+bool Agrees(const MetadataOperation& operation, const State& state) {
   switch (operation.answer) {
-    case Answer::kThere: return state.has_value();
-    case Answer::kNotThere: return !state.has_value();
-    case Answer::kDone: return state == operation.seen;
-    case Answer::kUnknown: return true;
+    case MetadataAnswer::kThere: return state.has_value();
+    case MetadataAnswer::kNotThere: return !state.has_value();
+    case MetadataAnswer::kDone: return state == operation.seen;
+    case MetadataAnswer::kUnknown: return true;
   }
   return false;
 }
@@ -61,7 +62,7 @@ std::string Describe(const State& state) {
   return out;
 }
 
-std::string Describe(const Operation& operation) {
+std::string Describe(const MetadataOperation& operation) {
   static constexpr const char* kFunctions[] = {"create", "delete", "grow", "alter", "read"};
   static constexpr const char* kAnswers[] = {"done", "refused, there is one",
                                              "refused, there is none", "of unknown fate"};
@@ -69,15 +70,15 @@ std::string Describe(const Operation& operation) {
   if (operation.partitions > 0) out += " to " + std::to_string(operation.partitions);
   for (const auto& [key, value] : operation.changes) out += " " + key + "=" + value.value_or("-");
   out += std::string(" (") + kAnswers[static_cast<size_t>(operation.answer)];
-  if (operation.function == Function::kRead) out += ": " + Describe(operation.seen);
+  if (operation.function == MetadataFunction::kRead) out += ": " + Describe(operation.seen);
   return out + ") of " + std::to_string(operation.began) + " to " +
-         (operation.ended == Operation::kNever ? "?" : std::to_string(operation.ended));
+         (operation.ended == MetadataOperation::kNever ? "?" : std::to_string(operation.ended));
 }
 
 /// The search for one topic.
 class Search {
  public:
-  Search(const std::vector<Operation>& history, std::vector<size_t> numbers)
+  Search(const std::vector<MetadataOperation>& history, std::vector<size_t> numbers)
       : history_(history), numbers_(std::move(numbers)), done_(numbers_.size()) {
     for (size_t i = 0; i < numbers_.size(); ++i) place_of_[numbers_[i]] = i;
   }
@@ -94,11 +95,11 @@ class Search {
   }
 
  private:
-  const Operation& At(size_t place) const { return history_[numbers_[place]]; }
+  const MetadataOperation& At(size_t place) const { return history_[numbers_[place]]; }
 
   /// Before the first answer of what is not done yet nothing else can have ended.
   int64_t Horizon() const {
-    int64_t horizon = Operation::kNever;
+    int64_t horizon = MetadataOperation::kNever;
     for (size_t i = 0; i < done_.size(); ++i) {
       if (!done_[i]) horizon = std::min(horizon, At(i).ended);
     }
@@ -132,22 +133,22 @@ class Search {
     std::vector<size_t> placed;
     PlaceReads(state, &placed);
     const int64_t horizon = Horizon();
-    if (horizon == Operation::kNever) return true;
+    if (horizon == MetadataOperation::kNever) return true;
     Remember(state, horizon);
     if (tried_.size() <= kMaxTried && tried_.insert({done_, Describe(state)}).second) {
-      if (TryNext(Answer::kDone, state, horizon)) return true;
-      if (TryNext(Answer::kUnknown, state, horizon)) return true;
+      if (TryNext(MetadataAnswer::kDone, state, horizon)) return true;
+      if (TryNext(MetadataAnswer::kUnknown, state, horizon)) return true;
     }
     for (const size_t i : placed) done_[i] = false;
     return false;
   }
 
   /// What was surely done comes first: what perhaps was is there to explain what else nothing does.
-  bool TryNext(Answer answer, const State& state, int64_t horizon) {
+  bool TryNext(MetadataAnswer answer, const State& state, int64_t horizon) {
     for (size_t i = 0; i < done_.size(); ++i) {
       if (At(i).answer != answer || !IsMutation(At(i)) || !MayBeNext(i, horizon)) continue;
       const std::optional<State> after = Apply(At(i), state);
-      if (!after || (answer == Answer::kUnknown && *after == state)) continue;
+      if (!after || (answer == MetadataAnswer::kUnknown && *after == state)) continue;
       done_[i] = true;
       if (Explain(*after)) return true;
       done_[i] = false;
@@ -165,7 +166,7 @@ class Search {
     stuck_at_ += "; there was then: " + Describe(state);
   }
 
-  const std::vector<Operation>& history_;
+  const std::vector<MetadataOperation>& history_;
   const std::vector<size_t> numbers_;  // of the topic's operations in the history
   std::map<size_t, size_t> place_of_;  // number -> place
   std::vector<bool> done_;             // by place

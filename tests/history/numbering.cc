@@ -7,7 +7,7 @@ namespace jangada::history {
 namespace {
 
 /// Of the numbers in Operation::keys.
-enum Place : size_t { kKey, kOffset, kCount, kProducer, kEpoch, kSequence, kPlaces };
+enum Field : size_t { kKey, kOffset, kCount, kProducer, kEpoch, kSequence, kPlaces };
 
 constexpr int64_t kSequences = int64_t{1} << 31;  // then they begin again at 0
 

@@ -22,34 +22,39 @@ std::string Batch(int offset, int count, int epoch, int64_t sequence, int produc
   return line.str();
 }
 
-std::vector<Operation> Parse(const std::string& text) {
+std::vector<Operation> OperationsOf(const std::string& text) {
   std::istringstream in(text);
   auto history = ReadEdn(in);
   EXPECT_TRUE(history.ok()) << (history.ok() ? "" : history.error().message);
   return history.ok() ? *history : std::vector<Operation>{};
 }
 
-std::vector<std::string> Names(const std::string& text) {
+std::vector<std::string> NumberingAnomalies(const std::string& text) {
   std::vector<std::string> names;
-  const Numbering numbering(Parse(text));
+  const Numbering numbering(OperationsOf(text));
   for (const Anomaly& anomaly : numbering.found()) names.push_back(anomaly.name);
   return names;
 }
 
 TEST(NumberingTest, NumbersThatFollowEachOtherAreGood) {
-  EXPECT_THAT(Names(Batch(0, 3, 0, 0) + Batch(3, 1, 0, 0, 8) + Batch(4, 2, 0, 3)), IsEmpty());
-  EXPECT_THAT(Names(Batch(0, 3, 0, 0) + Batch(3, 1, 1, 0) + Batch(4, 2, 1, 1)), IsEmpty());
-  EXPECT_THAT(Names(Batch(0, 3, -1, -1, -1) + Batch(3, 1, -1, -1, -1)), IsEmpty());
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, 0, 0) + Batch(3, 1, 0, 0, 8) + Batch(4, 2, 0, 3)),
+              IsEmpty());
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, 0, 0) + Batch(3, 1, 1, 0) + Batch(4, 2, 1, 1)),
+              IsEmpty());
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, -1, -1, -1) + Batch(3, 1, -1, -1, -1)), IsEmpty());
 }
 
 TEST(NumberingTest, ANumberAtTwoOffsets) {
-  EXPECT_THAT(Names(Batch(0, 3, 0, 0) + Batch(3, 3, 0, 0)), ElementsAre("repeated-sequence"));
-  EXPECT_THAT(Names(Batch(0, 3, 0, 0) + Batch(3, 2, 0, 2)), ElementsAre("repeated-sequence"));
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, 0, 0) + Batch(3, 3, 0, 0)),
+              ElementsAre("repeated-sequence"));
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, 0, 0) + Batch(3, 2, 0, 2)),
+              ElementsAre("repeated-sequence"));
 }
 
 TEST(NumberingTest, NumbersThatWereLeftOut) {
-  EXPECT_THAT(Names(Batch(0, 3, 0, 0) + Batch(3, 1, 0, 4)), ElementsAre("sequence-gap"));
-  EXPECT_THAT(Names(Batch(0, 3, 0, 2)), ElementsAre("sequence-gap"));
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, 0, 0) + Batch(3, 1, 0, 4)),
+              ElementsAre("sequence-gap"));
+  EXPECT_THAT(NumberingAnomalies(Batch(0, 3, 0, 2)), ElementsAre("sequence-gap"));
 }
 
 /// Value 10 at offsets 0 and 2 of key 1.
@@ -62,7 +67,7 @@ std::string Twice(const std::string& batches) {
 
 std::vector<std::string> Judged(const std::string& text, size_t* sent_twice) {
   std::vector<std::string> names;
-  const std::vector<Operation> history = Parse(text);
+  const std::vector<Operation> history = OperationsOf(text);
   const Numbering numbering(history);
   for (const Anomaly& anomaly : Check(history, {.numbering = &numbering, .sent_twice = sent_twice}))
     names.push_back(anomaly.name);

@@ -6,9 +6,9 @@
 namespace jangada::history {
 namespace {
 
-using Kind = PartitionModel::Kind;
+using EntryKind = PartitionModel::Kind;
 
-std::string Place(Key key, Offset offset) {
+std::string PlaceName(Key key, Offset offset) {
   return "offset " + std::to_string(offset) + " of key " + std::to_string(key);
 }
 
@@ -96,7 +96,7 @@ void TransactionChecker::Consume(TransactionNumber number, const Consumed& consu
   if (other != ranges.end() && other->second < consumed.to) {
     const Offset shared = std::max(other->second, consumed.from);
     Report("consumed-twice", Name(number) + " and another one consumed " +
-                                 Place(consumed.key, shared) + ", and both are committed");
+                                 PlaceName(consumed.key, shared) + ", and both are committed");
   }
   ranges[consumed.to] = consumed.from;
 }
@@ -110,7 +110,7 @@ void TransactionChecker::OnBatch(Key key, const std::vector<Value>& values,
   for (const Value value : values) {
     const auto [first, is_new] = offsets_.try_emplace(value, offset);
     if (!is_new) {
-      Report("duplicate", "value " + std::to_string(value) + " is at " + Place(key, offset) +
+      Report("duplicate", "value " + std::to_string(value) + " is at " + PlaceName(key, offset) +
                               " and at offset " + std::to_string(first->second));
     }
     ++offset;
@@ -132,14 +132,14 @@ void TransactionChecker::OnRead(const CommittedRead& read) {
   Partition& partition = partitions_[read.key];
   const PartitionModel& log = partition.log;
   if (read.next > std::max(read.from, std::min(read.stable_offset, log.stable_offset()))) {
-    return Report("uncommitted-read", "a reader went on to " + Place(read.key, read.next) +
+    return Report("uncommitted-read", "a reader went on to " + PlaceName(read.key, read.next) +
                                           ", beyond the last stable offset");
   }
   CheckNotAhead(read.key, read.stable_offset, read.log_start);
   CheckRecords(read, log);
   for (const Abort& abort : read.aborts) {
     if (log.MarkerOf(abort).value_or(-1) >= read.from) continue;
-    Report("made-up-abort", "a fetch from " + Place(read.key, read.from) +
+    Report("made-up-abort", "a fetch from " + PlaceName(read.key, read.from) +
                                 " names an abort of producer " + std::to_string(abort.producer_id) +
                                 " from offset " + std::to_string(abort.first_offset));
   }
@@ -151,26 +151,26 @@ void TransactionChecker::CheckRecords(const CommittedRead& read, const Partition
   for (Offset offset = read.from; offset < read.next; ++offset) {
     const PartitionModel::Slot& slot = log.At(offset);
     if (record == read.records.end() || record->offset != offset) {
-      if (slot.kind != Kind::kVisible) continue;
-      return Report("committed-skipped", "a reader left out " + Place(read.key, offset));
+      if (slot.kind != EntryKind::kVisible) continue;
+      return Report("committed-skipped", "a reader left out " + PlaceName(read.key, offset));
     }
-    if (slot.kind == Kind::kAborted) {
-      return Report("aborted-read", "a reader got " + Place(read.key, offset) + ", of " +
+    if (slot.kind == EntryKind::kAborted) {
+      return Report("aborted-read", "a reader got " + PlaceName(read.key, offset) + ", of " +
                                         Name(senders_[slot.value]) + ", which is aborted");
     }
-    if (slot.kind == Kind::kMarker || slot.value != record->value) break;
+    if (slot.kind == EntryKind::kMarker || slot.value != record->value) break;
     ++record;
   }
   if (record == read.records.end()) return;
   Report("made-up-read", "a reader got value " + std::to_string(record->value) + " at " +
-                             Place(read.key, record->offset));
+                             PlaceName(read.key, record->offset));
 }
 
 /// Deleted records hold no reader back: nobody could read them.
 void TransactionChecker::CheckNotAhead(Key key, Offset stable_offset, Offset log_start) {
   const Offset truth = StableOffset(key);
   if (stable_offset <= std::max(truth, log_start)) return;
-  Report("stable-offset-ahead", Place(key, stable_offset) + " was said to be stable, and " +
+  Report("stable-offset-ahead", PlaceName(key, stable_offset) + " was said to be stable, and " +
                                     std::to_string(truth) + " is");
 }
 
@@ -188,7 +188,7 @@ Offset TransactionChecker::GroupOffset(Key key) const {
 void TransactionChecker::OnListed(Key key, Offset least, Offset stable_offset, Offset log_start) {
   CheckNotAhead(key, stable_offset, log_start);
   if (stable_offset >= least) return;
-  Report("stale-stable-offset", Place(key, stable_offset) +
+  Report("stale-stable-offset", PlaceName(key, stable_offset) +
                                     " was listed as the last stable one, and " +
                                     std::to_string(least) + " was stable before the question");
 }
@@ -197,11 +197,11 @@ void TransactionChecker::OnGroupOffset(Key key, Offset least, Offset offset,
                                        TransactionNumber staged_by) {
   const Consumed staged = transactions_[staged_by].consumed.value_or(Consumed{.key = key});
   if (staged.key != key || staged.to != offset) {
-    return Report("torn-offsets", "the group is at " + Place(key, offset) + ", which " +
+    return Report("torn-offsets", "the group is at " + PlaceName(key, offset) + ", which " +
                                       Name(staged_by) + " did not stage");
   }
   if (offset < least) {
-    return Report("torn-offsets", "the group is at " + Place(key, offset) +
+    return Report("torn-offsets", "the group is at " + PlaceName(key, offset) +
                                       ", and a transaction that consumed up to " +
                                       std::to_string(least) + " was committed before");
   }
@@ -214,9 +214,9 @@ void TransactionChecker::End(const std::set<Key>& existing, const std::set<Key>&
     const Offset stable = partition.log.stable_offset();
     if (stable < partition.log.end()) {
       Report("hanging-transaction", Name(senders_[partition.log.At(stable).value]) +
-                                        " is still open at " + Place(key, stable));
+                                        " is still open at " + PlaceName(key, stable));
     } else if (read.contains(key) && partition.read_to < stable) {
-      Report("unseen", "nobody read on from " + Place(key, partition.read_to));
+      Report("unseen", "nobody read on from " + PlaceName(key, partition.read_to));
     }
   }
 }

@@ -19,6 +19,7 @@ case "$file" in
   header*) printf '/x/base/a.h:7:3: error: explicit it [google]\\n  A(B b)\\n  ^\\n'; exit 1 ;;
   warn*) printf '/x/%s:1:2: warning: slow [performance]\\n' "$file" ;;
   crash*) printf 'Stack dump:\\n12 warnings generated.\\n' >&2; exit 139 ;;
+  commands*) echo "/x/$file:1:2: warning: $(cat "$3/compile_commands.json")" ;;
   hang*) exec sleep 60 ;;
 esac
 """
@@ -39,6 +40,15 @@ class LintTest(unittest.TestCase):
         environment = dict(os.environ, PATH=path or f"{self.folder}:{os.environ['PATH']}")
         return subprocess.run([sys.executable, SCRIPT, "--build", self.folder, "--seconds", str(seconds), *files],
                               env=environment, text=True, capture_output=True, timeout=60)
+
+    def test_each_file_of_a_unity_file_has_a_command_of_its_own(self):
+        unity = self.folder / "all.1.unity.cc"
+        unity.write_text('#include "base/a.cc"\n#include "base/b.cc"\n')
+        (self.folder / "compile_commands.json").write_text(
+            json.dumps([{"directory": "/b", "command": f"c++ -c {unity}", "file": str(unity)}]))
+        commands = json.loads(self.lint("commands.cc").stdout.partition("warning: ")[2].splitlines()[0])
+        files = [str(SCRIPT.parents[2] / "base" / name) for name in ("a.cc", "b.cc")]
+        self.assertEqual(commands, [{"directory": "/b", "command": f"c++ -c {file}", "file": file} for file in files])
 
     def test_good_files_pass_and_their_counts_are_not_printed(self):
         result = self.lint("good1.cc", "good2.cc")

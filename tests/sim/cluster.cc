@@ -4,13 +4,9 @@
 #include <utility>
 
 #include "base/log.h"
+#include "tests/sim/durations.h"
 
 namespace jangada::sim {
-namespace {
-
-constexpr int64_t kMs = 1'000;
-
-}  // namespace
 
 Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached)
     : world_(world),

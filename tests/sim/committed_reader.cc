@@ -10,8 +10,8 @@ namespace {
 using history::Offset;
 using server::ListedOffset;
 
-constexpr int64_t kRetryUs = 100'000;
-constexpr int64_t kLongPollUs = 300'000;
+constexpr int64_t kReaderRetryUs = 100'000;
+constexpr int64_t kCommittedPollUs = 300'000;
 constexpr uint64_t kShortJump = 30;
 
 }  // namespace
@@ -48,7 +48,7 @@ void CommittedReader::Poll(Place& place) {
   if (size < 2) request.max_bytes = size == 0 ? 1 : 1 + random_.Below(4'000);
   if (random_.Chance(1, 3)) {
     request.min_bytes = 1;
-    request.max_wait_us = kLongPollUs;
+    request.max_wait_us = kCommittedPollUs;
   }
   reads_.Fetch(request, [this, &place](const Result<Offset>& next) {
     if (!next.ok()) return RetryLater([this] { Think(); });
@@ -59,7 +59,7 @@ void CommittedReader::Poll(Place& place) {
 }
 
 void CommittedReader::RetryLater(std::function<void()> task) {
-  context_.world.After(static_cast<int64_t>(random_.Below(kRetryUs)), std::move(task));
+  context_.world.After(static_cast<int64_t>(random_.Below(kReaderRetryUs)), std::move(task));
 }
 
 // ---- at the end ----

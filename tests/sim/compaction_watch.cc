@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "storage/rocks/db/rows.h"
+#include "tests/sim/durations.h"
 
 namespace jangada::sim {
 namespace {
@@ -10,10 +11,9 @@ using history::Anomaly;
 using server::TopicPartition;
 using Verdict = CompactedLog::Verdict;
 
-constexpr int64_t kMs = 1'000;
 constexpr int64_t kLookAfterUs = 100'000;
 
-std::string Name(NodeId node) { return "node " + std::to_string(node.value()); }
+std::string NodeName(NodeId node) { return "node " + std::to_string(node.value()); }
 
 }  // namespace
 
@@ -124,7 +124,7 @@ Verdict CompactionWatch::JudgeEverywhere(const Partition& partition, raft::Index
     if (cleaned_to >= points.cleaned_everywhere) continue;
     if (cluster_.checker().HasLostRows(member, group)) continue;
     return Anomaly{"cleaned-everywhere", "it says " + std::to_string(points.cleaned_everywhere) +
-                                             ", and " + Name(member) + " has cleaned up to " +
+                                             ", and " + NodeName(member) + " has cleaned up to " +
                                              std::to_string(cleaned_to)};
   }
   return std::nullopt;
@@ -137,9 +137,10 @@ void CompactionWatch::OnCleaned(NodeId node, GroupId group, const raft::Entry& e
   const CompactedLog& log = Of(where);
   Excerpt left{.from = log.OffsetOf(entry.first_index()), .to = log.OffsetOf(entry.index + 1)};
   if (entry.type == raft::EntryType::kRecords) {
-    Report(Name(node), where, CompactedLog::Unpack(entry.payload.view(), entry.base_offset, &left));
+    Report(NodeName(node), where,
+           CompactedLog::Unpack(entry.payload.view(), entry.base_offset, &left));
   }
-  Report(Name(node), where, log.Judge(left));
+  Report(NodeName(node), where, log.Judge(left));
   LookSoon(node, group);
 }
 
@@ -181,7 +182,7 @@ CompactionWatch::Copy CompactionWatch::ReadCopy(NodeId node, const TopicPartitio
     next = entry.index + 1;
     const bool has_records = entry.type == raft::EntryType::kRecords;
     if (has_records) {
-      Report(Name(node), where,
+      Report(NodeName(node), where,
              CompactedLog::Unpack(entry.payload.view(), entry.base_offset, &copy.held));
     }
     const bool is_gap = !has_records && entry.type != raft::EntryType::kMembership;
@@ -190,10 +191,10 @@ CompactionWatch::Copy CompactionWatch::ReadCopy(NodeId node, const TopicPartitio
     gap_term = is_gap ? entry.term : 0;
   }
   if (next != range.last + 1) {
-    Report(Name(node), where,
+    Report(NodeName(node), where,
            Anomaly{"disk-order", "no row, or more than one, has entry " + std::to_string(next)});
   }
-  Report(Name(node), where, log.JudgeReplica(copy.held, CleanedTo(node, group)));
+  Report(NodeName(node), where, log.JudgeReplica(copy.held, CleanedTo(node, group)));
   return copy;
 }
 
@@ -209,7 +210,7 @@ std::string CompactionWatch::WhyNotClean(const TopicPartition& where) {
   const auto voters = cluster_.VotersOf(partition.group);
   if (!voters) return name + " has no leader, or changes its members";
   for (const NodeId node : *voters) {
-    const std::string who = name + " on " + Name(node);
+    const std::string who = name + " on " + NodeName(node);
     const Copy copy = ReadCopy(node, where);
     if (copy.held.to < log.end()) return who + " has not caught up";
     if (const int64_t offset = log.FirstLeftOver(copy.held); offset >= 0) {

@@ -15,7 +15,6 @@ namespace jangada::sim {
 namespace {
 
 using rocksdb::Slice;
-using rocksdb::Status;
 using storage::RocksOpened;
 
 std::string_view View(const Slice& slice) { return {slice.data(), slice.size()}; }
@@ -25,7 +24,9 @@ class FamilyHandle final : public rocksdb::ColumnFamilyHandle {
   explicit FamilyHandle(Family family) : family_(family) {}
   const std::string& GetName() const override { return name_; }
   uint32_t GetID() const override { return static_cast<uint32_t>(family_); }
-  Status GetDescriptor(rocksdb::ColumnFamilyDescriptor*) override { return Status::NotSupported(); }
+  rocksdb::Status GetDescriptor(rocksdb::ColumnFamilyDescriptor*) override {
+    return rocksdb::Status::NotSupported();
+  }
   const rocksdb::Comparator* GetComparator() const override {
     return rocksdb::BytewiseComparator();
   }
@@ -70,7 +71,7 @@ class SimRows final : public rocksdb::Iterator {
         unreadable_(family == Family::kMeta && disk.store_.meta_rotten),
         upper_(upper == nullptr ? std::nullopt : std::optional<std::string>(View(*upper))),
         at_(table_.end()) {
-    if (disk.TakeReadError()) status_ = Status::IOError("injected");
+    if (disk.TakeReadError()) status_ = rocksdb::Status::IOError("injected");
   }
 
   bool Valid() const override { return status_.ok() && at_ != table_.end() && !IsBeyond(); }
@@ -85,19 +86,19 @@ class SimRows final : public rocksdb::Iterator {
   void Prev() override { MoveTo(at_ == table_.begin() ? table_.end() : std::prev(at_)); }
   Slice key() const override { return at_->first; }
   Slice value() const override { return flipped_.empty() ? Slice(at_->second) : Slice(flipped_); }
-  Status status() const override { return status_; }
+  rocksdb::Status status() const override { return status_; }
 
  private:
   bool IsBeyond() const { return upper_ && at_->first >= *upper_; }
   void MoveTo(SimDisk::Table::const_iterator at) {
     at_ = at;
     flipped_.clear();
-    if (unreadable_ && at_ != table_.end()) status_ = Status::Corruption("injected");
+    if (unreadable_ && at_ != table_.end()) status_ = rocksdb::Status::Corruption("injected");
     if (!checks_rot_ || at_ == table_.end() || IsBeyond()) return;
     const auto rotten = disk_.store_.rotten.find(at_->first);
     if (rotten == disk_.store_.rotten.end()) return;
     if (rotten->second) {
-      status_ = Status::Corruption("injected");
+      status_ = rocksdb::Status::Corruption("injected");
     } else {
       flipped_ = at_->second;
       flipped_[flipped_.size() / 2] ^= 0x10;
@@ -111,50 +112,51 @@ class SimRows final : public rocksdb::Iterator {
   const std::optional<std::string> upper_;
   SimDisk::Table::const_iterator at_;
   std::string flipped_;
-  Status status_;
+  rocksdb::Status status_;
 };
 
 class SimDb final : public rocksdb::StackableDB {
  public:
   explicit SimDb(SimDisk& disk) : StackableDB(static_cast<rocksdb::DB*>(nullptr)), disk_(disk) {}
 
-  Status Close() override { return Status::OK(); }
-  Status DestroyColumnFamilyHandle(rocksdb::ColumnFamilyHandle* handle) override {
+  rocksdb::Status Close() override { return rocksdb::Status::OK(); }
+  rocksdb::Status DestroyColumnFamilyHandle(rocksdb::ColumnFamilyHandle* handle) override {
     const std::unique_ptr<rocksdb::ColumnFamilyHandle> gone(handle);
-    return Status::OK();
+    return rocksdb::Status::OK();
   }
   using StackableDB::Write;
-  Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch* batch) override {
+  rocksdb::Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch* batch) override {
     CHECK_MSG(options.sync != options.disableWAL, "a write is synced here, or it was in a frame");
     if (options.sync) return disk_.Write(batch);
     disk_.WriteUnlogged(batch);
-    return Status::OK();
+    return rocksdb::Status::OK();
   }
   using StackableDB::Flush;
-  Status Flush(const rocksdb::FlushOptions&,
-               const std::vector<rocksdb::ColumnFamilyHandle*>&) override {
+  rocksdb::Status Flush(const rocksdb::FlushOptions&,
+                        const std::vector<rocksdb::ColumnFamilyHandle*>&) override {
     disk_.Flush();
-    return Status::OK();
+    return rocksdb::Status::OK();
   }
   bool GetAggregatedIntProperty(const Slice&, uint64_t*) override { return false; }
   using StackableDB::Get;
 #if ROCKSDB_MAJOR >= 9  // all other overloads call the one with a timestamp
-  Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
-             const Slice& key, rocksdb::PinnableSlice* value, std::string*) override {
+  rocksdb::Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
+                      const Slice& key, rocksdb::PinnableSlice* value, std::string*) override {
 #else
-  Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
-             const Slice& key, rocksdb::PinnableSlice* value) override {
+  rocksdb::Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
+                      const Slice& key, rocksdb::PinnableSlice* value) override {
 #endif
-    if (disk_.TakeReadError()) return Status::IOError("injected");
+    if (disk_.TakeReadError()) return rocksdb::Status::IOError("injected");
     const Family family = FamilyOf(handle);
-    if (family == Family::kMeta && disk_.store_.meta_rotten) return Status::Corruption("injected");
+    if (family == Family::kMeta && disk_.store_.meta_rotten)
+      return rocksdb::Status::Corruption("injected");
     const SimDisk::Table& table = disk_.shown(family, options.read_tier == rocksdb::kPersistedTier);
     const auto row = table.find(View(key));
-    if (row == table.end()) return Status::NotFound();
+    if (row == table.end()) return rocksdb::Status::NotFound();
     if (family == Family::kEntries && disk_.store_.rotten.contains(row->first))
-      return Status::Corruption("injected");
+      return rocksdb::Status::Corruption("injected");
     value->PinSelf(row->second);
-    return Status::OK();
+    return rocksdb::Status::OK();
   }
   using StackableDB::NewIterator;
   rocksdb::Iterator* NewIterator(const rocksdb::ReadOptions& options,
@@ -163,10 +165,10 @@ class SimDb final : public rocksdb::StackableDB {
         .release();
   }
   rocksdb::SequenceNumber GetLatestSequenceNumber() const override { return disk_.sequence(); }
-  Status GetLiveFiles(std::vector<std::string>& files, uint64_t* size, bool) override {
+  rocksdb::Status GetLiveFiles(std::vector<std::string>& files, uint64_t* size, bool) override {
     files = {"/MANIFEST-000001"};
     *size = 1;
-    return Status::OK();
+    return rocksdb::Status::OK();
   }
 
  private:
@@ -241,7 +243,7 @@ Result<RocksOpened> NewDb(std::unique_ptr<rocksdb::DB> db, bool is_new, bool los
     batch.Put(opened.db.meta, storage::MetaKey(storage::kStoreRows, storage::MetaTag::kLostGroups),
               "");
   }
-  const Status status = opened.db.WriteSynced(&batch);
+  const rocksdb::Status status = opened.db.WriteSynced(&batch);
   if (!status.ok()) return storage::ToError(status, "start a new store");
   return opened;
 }
@@ -279,8 +281,8 @@ Result<storage::StoreParts> SimDisk::Open(std::vector<Executor*> readers) {
 }
 
 void SimDisk::FailNextSync(bool no_space) {
-  next_failure_ =
-      no_space ? Status::IOError(Status::SubCode::kNoSpace) : Status::IOError("injected");
+  next_failure_ = no_space ? rocksdb::Status::IOError(rocksdb::Status::SubCode::kNoSpace)
+                           : rocksdb::Status::IOError("injected");
 }
 
 void SimDisk::Mend() {
@@ -298,19 +300,19 @@ bool SimDisk::TakeReadError() {
 
 // ---- writing ----
 
-Status SimDisk::Write(rocksdb::WriteBatch* batch) {
-  if (writes_before_death_ == 0) return Status::OK();  // nobody will ever hear of it
+rocksdb::Status SimDisk::Write(rocksdb::WriteBatch* batch) {
+  if (writes_before_death_ == 0) return rocksdb::Status::OK();  // nobody will ever hear of it
   if (writes_before_death_ > 0) --writes_before_death_;
   if (meanwhile_) meanwhile_();
   if (next_failure_) {
-    const Status failure = *std::exchange(next_failure_, std::nullopt);
+    const rocksdb::Status failure = *std::exchange(next_failure_, std::nullopt);
     // A failed sync tells nothing: the pages may have been written all the same, and are clean now.
     if (random_.Chance(1, 2)) Apply(batch);
     reached_.Count(Rare::kFailedSync);
     return failure;
   }
   Apply(batch);
-  return Status::OK();
+  return rocksdb::Status::OK();
 }
 
 void SimDisk::Apply(rocksdb::WriteBatch* batch) {
@@ -325,7 +327,7 @@ void SimDisk::Apply(rocksdb::WriteBatch* batch) {
                      [this](Family family, std::string_view begin, std::string_view end) {
                        DeleteRange(family, begin, end);
                      });
-  const Status status = batch->Iterate(&reader);
+  const rocksdb::Status status = batch->Iterate(&reader);
   CHECK_MSG(status.ok(), status.ToString());
   undoing_ = nullptr;
   // What shorter copies leave open of a damaged gap stays damaged.

@@ -7,13 +7,13 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "tests/sim/choice.h"
+#include "tests/sim/durations.h"
 
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kSecond = 1'000'000;
-constexpr int64_t kLookEveryUs = 100'000;
-constexpr int64_t kPatienceUs = 5 * kSecond;
+constexpr int64_t kLookAtDiskEveryUs = 100'000;
+constexpr int64_t kReplacementPatienceUs = 5 * kSecond;
 constexpr int64_t kAskAgainUs = kSecond / 2;
 constexpr int64_t kRefusalPatienceUs = 20 * kSecond;
 
@@ -38,7 +38,7 @@ void DiskReplacement::Look() {
     CountRefusal();
     if (!asking_) TakeStep();
   }
-  cluster_.world().After(kLookEveryUs, [this] { Look(); });
+  cluster_.world().After(kLookAtDiskEveryUs, [this] { Look(); });
 }
 
 /// A removal of unknown fate may be carried out when all seemed to be over.
@@ -94,7 +94,7 @@ void DiskReplacement::Ask(std::function<void(server::Broker&, Callback<Status>)>
   std::erase(others, *node_);
   asking_ = true;
   cluster_.client_network().Ask<Unit>(
-      OneOf(others, random_), kPatienceUs,
+      OneOf(others, random_), kReplacementPatienceUs,
       [ask = std::move(ask)](server::Broker& broker, Callback<Result<Unit>> reply) {
         ask(broker, AsUnit(std::move(reply)));
       },

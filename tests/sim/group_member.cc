@@ -21,7 +21,7 @@ using server::kafka::SyncGroupRequest;
 using server::kafka::SyncGroupResponse;
 namespace groups = server::groups;
 
-constexpr int64_t kBackoffUs = 100'000;
+constexpr int64_t kMemberBackoffUs = 100'000;
 constexpr int64_t kSlowUs = 5'000;  // what took longer was parked at the coordinator
 
 }  // namespace
@@ -165,7 +165,7 @@ void GroupMember::Go() {
 }
 
 void GroupMember::Later() {
-  After(1 + static_cast<int64_t>(random_.Below(kBackoffUs)), [this] { Go(); });
+  After(1 + static_cast<int64_t>(random_.Below(kMemberBackoffUs)), [this] { Go(); });
 }
 
 // ---- what all calls share ----

@@ -7,14 +7,14 @@
 #include "base/log.h"
 #include "server/broker/group_broker.h"
 #include "tests/sim/choice.h"
+#include "tests/sim/durations.h"
 
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kSecond = 1'000'000;
-constexpr int64_t kLookEveryUs = 100'000;
-constexpr int64_t kPatienceUs = 5 * kSecond;
-constexpr int64_t kAskAgainUs = kSecond / 2;
+constexpr int64_t kLookAtGrowthEveryUs = 100'000;
+constexpr int64_t kGrowthPatienceUs = 5 * kSecond;
+constexpr int64_t kAskToGrowAgainUs = kSecond / 2;
 
 }  // namespace
 
@@ -36,7 +36,7 @@ void Growth::BeginGroups() {
   using server::FoundCoordinator;
   asking_ = true;
   cluster_.client_network().Ask<FoundCoordinator>(
-      OneOf(cluster_.ids(), random_), kPatienceUs,
+      OneOf(cluster_.ids(), random_), kGrowthPatienceUs,
       [](server::Broker& broker, Callback<Result<FoundCoordinator>> reply) {
         broker.groups().FindCoordinator("group-0",
                                         [reply = std::move(reply)](FoundCoordinator found) mutable {
@@ -49,7 +49,7 @@ void Growth::BeginGroups() {
 void Growth::Look() {
   if (!IsUnderWay()) return;
   if (!asking_) TakeStep();
-  cluster_.world().After(kLookEveryUs, [this] { Look(); });
+  cluster_.world().After(kLookAtGrowthEveryUs, [this] { Look(); });
 }
 
 void Growth::TakeStep() {
@@ -150,7 +150,7 @@ void Growth::Ask(std::function<void(server::Broker&, Callback<Status>)> ask, Err
   if (step_ == Step::kRemove) std::erase(others, NodeId(removed_ + 1));
   asking_ = true;
   cluster_.client_network().Ask<Unit>(
-      OneOf(others, random_), kPatienceUs,
+      OneOf(others, random_), kGrowthPatienceUs,
       [ask = std::move(ask)](server::Broker& broker, Callback<Result<Unit>> reply) {
         ask(broker, AsUnit(std::move(reply)));
       },
@@ -160,7 +160,7 @@ void Growth::Ask(std::function<void(server::Broker&, Callback<Status>)> ask, Err
           return done();
         }
         log::Info("growing: {}", answer.error().message);
-        cluster_.world().After(kAskAgainUs, [this] { asking_ = false; });
+        cluster_.world().After(kAskToGrowAgainUs, [this] { asking_ = false; });
       });
 }
 

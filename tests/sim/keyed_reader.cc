@@ -16,8 +16,8 @@ using server::FetchedBatch;
 using server::FetchResult;
 using server::ListedOffset;
 
-constexpr uint64_t kRetryUs = 100'000;
-constexpr int64_t kLongPollUs = 300'000;
+constexpr uint64_t kKeyedReaderRetryUs = 100'000;
+constexpr int64_t kKeyedPollUs = 300'000;
 /// One fetch may be overtaken by the records that it tells the end of.
 constexpr int kMostFruitless = 4;
 
@@ -41,7 +41,7 @@ KeyedReader::KeyedReader(ClientContext& context, CompactionWatch& watch, Random 
 }
 
 void KeyedReader::Later(std::function<void()> task) {
-  context_.world.After(static_cast<int64_t>(random_.Below(kRetryUs)), std::move(task));
+  context_.world.After(static_cast<int64_t>(random_.Below(kKeyedReaderRetryUs)), std::move(task));
 }
 
 void KeyedReader::Think() {
@@ -58,7 +58,7 @@ void KeyedReader::Think() {
     if (size < 2) request.max_bytes = size == 0 ? 1 : 1 + random_.Below(4'000);
     if (random_.Chance(1, 4)) {
       request.min_bytes = 1;
-      request.max_wait_us = kLongPollUs;
+      request.max_wait_us = kKeyedPollUs;
     }
     request.read_committed = random_.Chance(3, 4);
     request.follower_may_serve = random_.Chance(1, 4);

@@ -10,7 +10,7 @@ namespace {
 using server::ProduceResult;
 using server::ProducerIdentity;
 
-constexpr int64_t kRetryUs = 100'000;
+constexpr int64_t kKeyedWriterRetryUs = 100'000;
 /// Long enough for a pass, and often for a restart.
 constexpr int64_t kLingerUs = 3'000'000;
 constexpr uint64_t kLongestPadding = 150;
@@ -57,7 +57,7 @@ void KeyedWriter::Think() {
 
 void KeyedWriter::BeginAnew() {
   identity_.reset();
-  After(kRetryUs, [this] { Think(); });
+  After(kKeyedWriterRetryUs, [this] { Think(); });
 }
 
 void KeyedWriter::AskForIdentity() {
@@ -158,7 +158,8 @@ void KeyedWriter::OnAcknowledged(int64_t offset) {
 void KeyedWriter::OnRefused(const Error& error) {
   last_error_ = error.message;
   if (batch_.has_keyless && !IsPassing(error)) context_.reached.Count(Rare::kKeylessRefused);
-  if (kind_ != Kind::kPlain && IsPassing(error)) return After(kRetryUs, [this] { Send(); });
+  if (kind_ != Kind::kPlain && IsPassing(error))
+    return After(kKeyedWriterRetryUs, [this] { Send(); });
   const bool is_forgotten =
       error.code == ErrorCode::kUnknownProducer || error.code == ErrorCode::kOutOfOrderSequence;
   if (is_forgotten && kind_ == Kind::kIdempotent && !context_.swarm.IsCrowded()) {

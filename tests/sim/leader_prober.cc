@@ -8,7 +8,7 @@
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kLookEveryUs = 5'000;
+constexpr int64_t kProbeEveryUs = 5'000;
 constexpr uint64_t kAskOneIn = 16;  // where nobody was replaced unknowingly
 
 /// Of no producer that any log knows, and not its first one: in no log does it come next.
@@ -30,7 +30,7 @@ LeaderProber::LeaderProber(ClientContext& context, Cluster& cluster,
 
 void LeaderProber::Look() {
   if (finishing_) return;
-  context_.world.After(kLookEveryUs, [this] { Look(); });
+  context_.world.After(kProbeEveryUs, [this] { Look(); });
   const server::ClusterMetadataPtr metadata = cluster_.Metadata();
   std::vector<Leader> leaders;
   std::vector<Leader> replaced;

@@ -6,13 +6,13 @@
 
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/durations.h"
 #include "tests/sim/nemesis.h"
 
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kMs = 1'000;
-constexpr int64_t kLookEveryUs = 50 * kMs;
+constexpr int64_t kLookAtMachinesEveryUs = 50 * kMs;
 constexpr int64_t kStopUs = 5'000 * kMs;
 
 /// So many of them that each number is as likely as another, and often all.
@@ -59,10 +59,11 @@ void Nemesis::MoveOnceDown(const Fault& fault, std::vector<NodeId> movers, bool 
   const auto is_up = [this](NodeId id) { return cluster_.node(id).IsUp(); };
   if (clean && std::any_of(movers.begin(), movers.end(), is_up)) {
     Fault rest = fault;
-    rest.for_us -= kLookEveryUs;
-    cluster_.world().After(kLookEveryUs, [this, rest, movers = std::move(movers), random] {
-      if (!over_) MoveOnceDown(rest, movers, rest.for_us > 0, random);
-    });
+    rest.for_us -= kLookAtMachinesEveryUs;
+    cluster_.world().After(kLookAtMachinesEveryUs,
+                           [this, rest, movers = std::move(movers), random] {
+                             if (!over_) MoveOnceDown(rest, movers, rest.for_us > 0, random);
+                           });
     return;
   }
   for (const NodeId id : movers) {

@@ -10,10 +10,10 @@ namespace {
 using history::TopicSeen;
 using Operation = history::MetadataOperation;
 using Answer = Operation::Answer;
-using Function = Operation::Function;
+using MetadataFunction = Operation::Function;
 
 constexpr int64_t kThinkUs = 700'000;
-constexpr int64_t kPatienceUs = 5'000'000;
+constexpr int64_t kMetadataPatienceUs = 5'000'000;
 /// Of changes of a topic of which nobody knows whether they were made. Each doubles the histories
 /// to think of.
 constexpr size_t kMostUnknown = 10;
@@ -23,7 +23,7 @@ constexpr size_t kMostUnknown = 10;
 // ---- MetadataRecorder ----
 
 size_t MetadataRecorder::Begin(Operation operation) {
-  operation.began = operation.function == Function::kRead ? 0 : ++now_;
+  operation.began = operation.function == MetadataFunction::kRead ? 0 : ++now_;
   operation.answer = Answer::kUnknown;
   history_.push_back(std::move(operation));
   return history_.size() - 1;
@@ -62,7 +62,7 @@ void MetadataRecorder::OnRead(size_t number, std::optional<TopicSeen> seen) {
 
 void MetadataRecorder::Void(size_t number) {
   Operation& operation = history_[number];
-  operation.function = Function::kRead;  // one that was never answered
+  operation.function = MetadataFunction::kRead;  // one that was never answered
   operation.changes.clear();
   operation.partitions = 0;
 }
@@ -78,7 +78,7 @@ void MetadataRecorder::AddRead(const std::string& topic, std::optional<TopicSeen
 size_t MetadataRecorder::UnknownOf(const std::string& topic) const {
   return static_cast<size_t>(
       std::count_if(history_.begin(), history_.end(), [&](const Operation& operation) {
-        return operation.topic == topic && operation.function != Function::kRead &&
+        return operation.topic == topic && operation.function != MetadataFunction::kRead &&
                operation.answer == Answer::kUnknown;
       }));
 }
@@ -121,7 +121,7 @@ void MetadataClient::Ask(Operation operation, NodeId at, Call call) {
   const size_t number = recorder_.Begin(std::move(operation));
   auto life = std::make_shared<uint64_t>(0);
   context_.client_network.Ask<T>(
-      at, kPatienceUs,
+      at, kMetadataPatienceUs,
       [this, at, life, call = std::move(call)](server::Broker& broker, Callback<Result<T>> reply) {
         *life = context_.client_network.LifeOf(at);
         call(broker, std::move(reply));
@@ -158,7 +158,7 @@ void MetadataClient::Create(const std::string& topic, NodeId at) {
   request.replication_factor = std::min(context_.swarm.nodes, 3);
   Operation operation;
   operation.topic = topic;
-  operation.function = Function::kCreate;
+  operation.function = MetadataFunction::kCreate;
   operation.partitions = 1;
   if (random_.Chance(1, 2)) {
     request.configs["retention.ms"] = "86400000";
@@ -173,7 +173,7 @@ void MetadataClient::Create(const std::string& topic, NodeId at) {
 void MetadataClient::Delete(const std::string& topic, NodeId at) {
   Operation operation;
   operation.topic = topic;
-  operation.function = Function::kDelete;
+  operation.function = MetadataFunction::kDelete;
   Ask<Unit>(std::move(operation), at,
             [topic](server::Broker& broker, Callback<Result<Unit>> reply) {
               broker.DeleteTopic(topic, AsUnit(std::move(reply)));
@@ -183,7 +183,7 @@ void MetadataClient::Delete(const std::string& topic, NodeId at) {
 void MetadataClient::Grow(const std::string& topic, NodeId at) {
   Operation operation;
   operation.topic = topic;
-  operation.function = Function::kGrow;
+  operation.function = MetadataFunction::kGrow;
   const auto total = operation.partitions = static_cast<int32_t>(2 + random_.Below(2));
   Ask<Unit>(std::move(operation), at,
             [topic, total](server::Broker& broker, Callback<Result<Unit>> reply) {
@@ -194,7 +194,7 @@ void MetadataClient::Grow(const std::string& topic, NodeId at) {
 void MetadataClient::Alter(const std::string& topic, NodeId at) {
   Operation operation;
   operation.topic = topic;
-  operation.function = Function::kAlter;
+  operation.function = MetadataFunction::kAlter;
   std::optional<std::string> value = std::to_string(1'000'000 + random_.Below(1'000));
   if (random_.Chance(1, 4)) value = std::nullopt;
   operation.changes[random_.Chance(1, 2) ? "max.message.bytes" : "retention.ms"] = value;
@@ -211,7 +211,7 @@ void MetadataClient::Read(const std::string& topic, NodeId at) {
   operation.topic = topic;
   const size_t number = recorder_.Begin(std::move(operation));
   context_.client_network.Ask<Seen>(
-      at, kPatienceUs,
+      at, kMetadataPatienceUs,
       [this, number, topic, at](server::Broker& broker, Callback<Result<Seen>> reply) {
         recorder_.OnServed(number, at, context_.client_network.LifeOf(at));
         reply(SeenIn(*broker.metadata(), topic));

@@ -10,7 +10,7 @@
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kLookEveryUs = 1'000;
+constexpr int64_t kLookAtCheckpointsEveryUs = 1'000;
 constexpr int kLooks = 500;
 
 }  // namespace
@@ -38,7 +38,7 @@ void Nemesis::SendCheckpointOnceOpen(GroupId group, NodeId to, int looks_left) {
   const std::optional<NodeId> leader = cluster_.LeaderOf(group);
   if (over_ || looks_left == 0 || !follower.IsUp() || !leader || *leader == to) return;
   if (follower.FindReplica(group) == nullptr) {
-    cluster_.world().After(kLookEveryUs, [this, group, to, looks_left] {
+    cluster_.world().After(kLookAtCheckpointsEveryUs, [this, group, to, looks_left] {
       SendCheckpointOnceOpen(group, to, looks_left - 1);
     });
     return;

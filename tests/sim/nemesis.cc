@@ -7,12 +7,12 @@
 #include "base/log.h"
 #include "tests/sim/choice.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/durations.h"
 #include "tests/sim/rot.h"
 
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kMs = 1'000;
 constexpr int64_t kReviveEveryUs = 250 * kMs;
 constexpr int64_t kFlapUs = 300 * kMs;
 

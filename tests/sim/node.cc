@@ -10,7 +10,7 @@
 namespace jangada::sim {
 namespace {
 
-constexpr int kReaders = 2;
+constexpr int kReaderThreads = 2;
 constexpr int64_t kTurnUs = 20;  // from a post to the turn, at most, on a quiet machine
 
 }  // namespace
@@ -46,7 +46,7 @@ SimNode::SimNode(World& world, SimNetwork& network, Reached& reached, Options op
   writer_ = std::make_unique<SimExecutor>(world_, clock_, name + "writer", [this] {
     return Jitter(pace_.min_sync_us, pace_.max_sync_us);
   });
-  for (int i = 0; i < kReaders; ++i) {
+  for (int i = 0; i < kReaderThreads; ++i) {
     readers_.push_back(std::make_unique<SimExecutor>(
         world_, clock_, name + "read-" + std::to_string(i),
         [this] { return Jitter(pace_.min_read_us, pace_.max_read_us); }));

@@ -14,7 +14,7 @@ using history::Type;
 using server::Broker;
 using server::ProduceResult;
 
-constexpr int64_t kRetryUs = 100'000;
+constexpr int64_t kProducerRetryUs = 100'000;
 constexpr int64_t kIdentityPatienceUs = 5'000'000;
 constexpr int64_t kEpochs = 1 << 16;
 
@@ -270,7 +270,7 @@ void PartitionProducer::OnError(Batch& batch, NodeId asked, const Error& error,
 /// Once none is under way any more all are sent again, in order.
 void PartitionProducer::RetryLater() {
   if (std::exchange(retry_armed_, true)) return;
-  context_.world.After(static_cast<int64_t>(random_.Below(kRetryUs)), [this] {
+  context_.world.After(static_cast<int64_t>(random_.Below(kProducerRetryUs)), [this] {
     retry_armed_ = false;
     const bool busy = std::any_of(batches_.begin(), batches_.end(),
                                   [](const Batch& batch) { return batch.under_way; });

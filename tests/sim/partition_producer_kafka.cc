@@ -20,7 +20,7 @@ constexpr int16_t kAllAcks = -1;
 constexpr uint64_t kLowestProduce = 3;
 constexpr uint64_t kHighestProduce = 11;
 constexpr uint64_t kHighestInitProducerId = 4;
-constexpr int64_t kIdentityPatienceUs = 5'000'000;
+constexpr int64_t kInitPatienceUs = 5'000'000;
 
 /// What a client takes the code for: whether the batch surely was not written, above all.
 Error ErrorOf(const ProduceResponse::Partition& answer) {
@@ -71,7 +71,7 @@ void PartitionProducer::ProduceByKafka(NodeId to, const Batch& batch, Answered d
 void PartitionProducer::AskForIdentityByKafka() {
   const auto version = static_cast<int16_t>(random_.Below(kHighestInitProducerId + 1));
   AskKafka<InitProducerIdRequest>(
-      context_.client_network, leader_.Get(), kIdentityPatienceUs, "producer", version, {},
+      context_.client_network, leader_.Get(), kInitPatienceUs, "producer", version, {},
       [this](const Result<InitProducerIdResponse>& response) {
         if (!response.ok()) return OnIdentity(response.error());
         if (response->error_code != Code::kNone) {

@@ -16,7 +16,7 @@ using server::SyncedGroup;
 
 constexpr int64_t kSessionMs = 1'000;
 constexpr int64_t kHeartbeatUs = 150'000;
-constexpr int64_t kRetryUs = 50'000;
+constexpr int64_t kPipelineRetryUs = 50'000;
 constexpr int64_t kWaitForStableUs = 200'000;
 constexpr const char* kProtocolType = "pipeline";
 
@@ -68,7 +68,7 @@ void PipelineMember::Join() {
       [this](const Result<JoinedGroup>& joined) {
         if (joined.ok() && joined->error == GroupError::kNone) return Sync(*joined);
         if (joined.ok()) member_.member_id.clear();
-        Later(kRetryUs, &PipelineMember::Join);
+        Later(kPipelineRetryUs, &PipelineMember::Join);
       },
       kSessionMs * 1000);
 }
@@ -96,7 +96,7 @@ void PipelineMember::Sync(const JoinedGroup& joined) {
       },
       [this, &input](const Result<SyncedGroup>& synced) {
         if (!synced.ok() || synced->error != GroupError::kNone) {
-          return Later(kRetryUs, &PipelineMember::Join);
+          return Later(kPipelineRetryUs, &PipelineMember::Join);
         }
         for (const char partition : synced->assignment)
           assigned_.push_back({input.name, partition});

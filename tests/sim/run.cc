@@ -13,6 +13,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/compaction_workload.h"
 #include "tests/sim/dead_nodes.h"
+#include "tests/sim/durations.h"
 #include "tests/sim/finalization.h"
 #include "tests/sim/group_workload.h"
 #include "tests/sim/leader_prober.h"
@@ -25,7 +26,6 @@
 namespace jangada::sim {
 namespace {
 
-constexpr int64_t kSecond = 1'000'000;
 constexpr int64_t kSetupUs = 60 * kSecond;
 /// After everything was mended: elections, restarts, repairs.
 constexpr int64_t kConvergeUs = 60 * kSecond;

@@ -4,11 +4,10 @@
 #include <set>
 #include <utility>
 
+#include "tests/sim/durations.h"
+
 namespace jangada::sim {
 namespace {
-
-constexpr int64_t kMs = 1'000;
-constexpr int64_t kSecond = 1'000'000;
 
 /// From low to high, each order of magnitude as likely as another. Integers all the way, so that
 /// every machine draws the same.

@@ -32,7 +32,7 @@ constexpr Versions kOlderOffsets{3, 4};  // those that name the member
 constexpr Versions kOffsetsV2{5, 5, true};
 constexpr Versions kOlderEnd{0, 4};
 constexpr Versions kEndV2{5, 5, true};
-constexpr int16_t kAllAcks = -1;
+constexpr int16_t kAcksOfAll = -1;
 
 /// What a client takes the code for: whether the request surely was not carried out, above all.
 ErrorCode ErrorCodeOf(Code code) {
@@ -109,7 +109,7 @@ class KafkaCalls final : public TransactionCalls {
     const server::InTransaction transaction = request.transaction.value_or(server::InTransaction());
     kafka::ProduceRequest frame;
     frame.transactional_id = transaction.transactional_id;
-    frame.acks = kAllAcks;
+    frame.acks = kAcksOfAll;
     frame.timeout_ms = static_cast<int32_t>(request.timeout_us / 1000);
     kafka::ProduceRequest::Partition partition;
     partition.index = request.where.partition;

@@ -14,7 +14,7 @@ using history::TransactionChecker;
 using server::ProduceResult;
 using server::ProducerIdentity;
 
-constexpr uint64_t kRetryUs = 100'000;
+constexpr uint64_t kTransactionRetryUs = 100'000;
 
 }  // namespace
 
@@ -45,7 +45,7 @@ void TransactionalProducer::After(int64_t delay_us, std::function<void()> task) 
 }
 
 void TransactionalProducer::RetryLater(std::function<void()> task) {
-  After(static_cast<int64_t>(random_.Below(kRetryUs)), std::move(task));
+  After(static_cast<int64_t>(random_.Below(kTransactionRetryUs)), std::move(task));
 }
 
 void TransactionalProducer::Init() {

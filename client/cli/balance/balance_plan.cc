@@ -24,9 +24,10 @@ bool Holds(const Partition& partition, int32_t node) {
 
 /// A layout that is changed step by step. Each step lowers a sum of squares of one goal and raises
 /// that of no earlier goal, so every loop ends.
-class Planner {
+class BalancePlanner {
  public:
-  explicit Planner(Layout layout) : layout_(std::move(layout)), original_(layout_.partitions) {
+  explicit BalancePlanner(Layout layout)
+      : layout_(std::move(layout)), original_(layout_.partitions) {
     for (const auto& [id, node] : layout_.nodes) {
       total_[id] = {};
       if (node.trouble.empty()) available_.push_back(id);
@@ -53,7 +54,7 @@ class Planner {
   }
 
   void LevelReplicas() {
-    while (Sweep(&Planner::Spread) || Sweep(&Planner::ShiftBytes)) {
+    while (Sweep(&BalancePlanner::Spread) || Sweep(&BalancePlanner::ShiftBytes)) {
     }
   }
 
@@ -64,7 +65,7 @@ class Planner {
             available_, [&, &one = topic](int32_t node) { return ShedLeader(one, node); })) {
         }
       }
-      changed = Sweep(&Planner::ShiftOddLeader);
+      changed = Sweep(&BalancePlanner::ShiftOddLeader);
     }
   }
 
@@ -126,7 +127,7 @@ class Planner {
   }
 
   /// Tries one step on each partition. True: one was made.
-  bool Sweep(bool (Planner::*step)(Topic&, Partition&)) {
+  bool Sweep(bool (BalancePlanner::*step)(Topic&, Partition&)) {
     bool changed = false;
     for (auto& [name, topic] : topics_) {
       for (Partition* partition : topic.partitions) changed |= (this->*step)(topic, *partition);
@@ -309,7 +310,7 @@ class Planner {
 }  // namespace
 
 BalancePlan PlanBalance(Layout layout, const std::vector<std::string>& topics, bool leaders_only) {
-  Planner planner(std::move(layout));
+  BalancePlanner planner(std::move(layout));
   if (!topics.empty()) planner.Only(topics);
   if (!leaders_only) planner.LevelReplicas();
   planner.LevelLeaders();
@@ -323,7 +324,7 @@ Result<BalancePlan> PlanReplicas(Layout layout, const std::vector<std::string>& 
                  Counted(replicas, "replica") + " need as many nodes, and the cluster has " +
                      std::to_string(layout.nodes.size()) + ": ask for fewer, or add nodes"};
   }
-  Planner planner(std::move(layout));
+  BalancePlanner planner(std::move(layout));
   planner.Only(topics);
   for (const std::string& topic : topics) TRY(planner.Resize(topic, static_cast<size_t>(replicas)));
   if (!planner.Plan().moves.empty()) planner.LevelLeaders();

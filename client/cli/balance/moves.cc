@@ -14,7 +14,7 @@
 namespace jangada::client {
 namespace {
 
-constexpr int64_t kLookEveryUs = 200'000;
+constexpr int64_t kLookAtMovesEveryUs = 200'000;
 constexpr int64_t kCallTimeoutMs = 5'000;
 /// Moves that copy nothing are cheap, and the nodes pace their hand-overs themselves.
 constexpr size_t kFreeMovesAtOnce = 32;
@@ -65,7 +65,7 @@ class Mover {
         return Unfinished({ErrorCode::kTimeout, "not done within --timeout" + waits_for_});
       }
       // A look at thousands of partitions is work for the cluster, too.
-      if (!stop.WaitFor(std::clamp(NowUs() - look_us, kLookEveryUs, kRenewEveryUs))) {
+      if (!stop.WaitFor(std::clamp(NowUs() - look_us, kLookAtMovesEveryUs, kRenewEveryUs))) {
         return Unfinished({ErrorCode::kInternal, "interrupted"});
       }
     }

@@ -20,7 +20,7 @@ std::string Shape(bool with_enforced) {
   return acls + (with_enforced ? ",\n \"enforced\": \"boolean\"}" : "}");
 }
 
-SecurityCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
+SecurityCalls AclCallsOf(const Context& context) { return {context.client, context.timeout_ms}; }
 
 std::string TableOf(const Context& context, const std::vector<AclView>& acls) {
   Table table({"PERMISSION", "PRINCIPAL", "HOST", "OPERATION", "RESOURCE", "PATTERN", "NAME"});
@@ -47,13 +47,13 @@ Status Print(const Context& context, const AclListView& view) {
 
 Status CreateAcls(const Context& context, const AclArguments& given) {
   TRY_ASSIGN(const std::vector<AclView> acls, AclsOf(given));
-  TRY_ASSIGN(const AclListView created, Calls(context).CreateAcls(acls));
+  TRY_ASSIGN(const AclListView created, AclCallsOf(context).CreateAcls(acls));
   return Print(context, created);
 }
 
 Status ListAcls(const Context& context, const AclArguments& given) {
   TRY_ASSIGN(const std::vector<AclView> filters, AclFiltersOf(given));
-  TRY_ASSIGN(const AclListView found, Calls(context).ListAcls(filters));
+  TRY_ASSIGN(const AclListView found, AclCallsOf(context).ListAcls(filters));
   return Print(context, found);
 }
 
@@ -67,12 +67,12 @@ Status DeleteAcls(const Context& context, const AclArguments& given) {
   const Error none{ErrorCode::kNotFound,
                    "no ACL matches, so none was deleted; see `jangada acl list`"};
   if (!context.assume_yes && StdinIsTerminal()) {
-    TRY_ASSIGN(const AclListView found, Calls(context).ListAcls(filters));
+    TRY_ASSIGN(const AclListView found, AclCallsOf(context).ListAcls(filters));
     if (found.acls.empty()) return none;
     TRY(Confirm(context, TableOf(context, found.acls) + "Delete " +
                              Counted(std::ssize(found.acls), "ACL") + "?"));
   }
-  TRY_ASSIGN(const std::vector<AclView> deleted, Calls(context).DeleteAcls(filters));
+  TRY_ASSIGN(const std::vector<AclView> deleted, AclCallsOf(context).DeleteAcls(filters));
   if (deleted.empty()) return none;
   return Answer(context, json::Acls(deleted, std::nullopt),
                 TableOf(context, deleted) + "\ndeleted " + Counted(std::ssize(deleted), "ACL"));
@@ -161,7 +161,7 @@ Command DenyRow() {
   return WithAclOptions(command, given, CreateAcls);
 }
 
-Command ListRow() {
+Command AclListRow() {
   const Command command = {
       .name = "list",
       .about = "The ACLs, or those that match",
@@ -173,7 +173,7 @@ Command ListRow() {
   return WithAclOptions(command, std::make_shared<AclArguments>(), ListAcls);
 }
 
-Command DeleteRow() {
+Command AclDeleteRow() {
   const auto given = std::make_shared<AclArguments>();
   const Command command = {
       .name = "delete",
@@ -194,7 +194,7 @@ Command AclCommands() {
           .about = "Say who may do what, at both APIs",
           .examples = {{"A producer", "jangada acl allow alice --producer --topic orders"}},
           .also = {"acls"},
-          .commands = {AllowRow(), DenyRow(), ListRow(), DeleteRow()}};
+          .commands = {AllowRow(), DenyRow(), AclListRow(), AclDeleteRow()}};
 }
 
 }  // namespace jangada::client

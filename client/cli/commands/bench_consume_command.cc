@@ -19,7 +19,7 @@ namespace jangada::client {
 namespace {
 
 /// How often a wait for records looks whether the run is over.
-constexpr int64_t kPollMs = 50;
+constexpr int64_t kBenchPollMs = 50;
 
 struct ConsumeBenchOptions {
   std::string topic;
@@ -30,7 +30,7 @@ struct ConsumeBenchOptions {
 };
 
 /// What all consumers of a run know.
-struct Plan {
+struct ConsumePlan {
   const ConsumeBenchOptions& options;
   ClientOptions client;
   int64_t measured_from_us = 0;
@@ -44,9 +44,9 @@ struct Range {
 };
 
 /// One consumer with a client of its own.
-class Worker {
+class ConsumeWorker {
  public:
-  Worker(Plan& plan, const StopSignal& stop) : plan_(plan), stop_(stop) {}
+  ConsumeWorker(ConsumePlan& plan, const StopSignal& stop) : plan_(plan), stop_(stop) {}
 
   void Add(const TopicPartition& where, const Range& range) {
     if (plan_.options.follow || range.start < range.end) ranges_[where] = range;
@@ -63,7 +63,7 @@ class Worker {
     int64_t asked_us = NowUs();  // since then a piece is waited for
     while (!ranges_.empty() && !stop_.requested() && NowUs() < plan_.ends_us &&
            plan_.records_left > 0) {
-      const auto polled = consumer.Poll(kPollMs);
+      const auto polled = consumer.Poll(kBenchPollMs);
       if (!polled.ok()) {
         error_ = polled.error();
         return;
@@ -123,7 +123,7 @@ class Worker {
     if (const auto stamp = ReadStamp(*record.value)) latency_.Add(WallNowUs() - *stamp);
   }
 
-  Plan& plan_;
+  ConsumePlan& plan_;
   const StopSignal& stop_;
   std::map<TopicPartition, Range> ranges_;  // that are still read
   std::atomic<int64_t> read_ = 0;
@@ -153,17 +153,17 @@ Result<std::map<TopicPartition, Range>> FindRanges(const Context& context,
   return ranges;
 }
 
-BenchReport Drive(const Context& context, const std::map<TopicPartition, Range>& ranges, Plan* plan,
-                  std::optional<Error>* error) {
+BenchReport Drive(const Context& context, const std::map<TopicPartition, Range>& ranges,
+                  ConsumePlan* plan, std::optional<Error>* error) {
   const StopSignal stop;
   const ConsumeBenchOptions& options = plan->options;
   const double cpu_before = CpuSeconds();
   plan->measured_from_us = options.length.MeasuredFromUs(NowUs());
   plan->ends_us = options.length.EndsUs(plan->measured_from_us);
   if (options.length.records > 0) plan->records_left = options.length.records;
-  std::vector<std::unique_ptr<Worker>> workers;
+  std::vector<std::unique_ptr<ConsumeWorker>> workers;
   for (int i = 0; i < options.consumers; ++i) {
-    workers.push_back(std::make_unique<Worker>(*plan, stop));
+    workers.push_back(std::make_unique<ConsumeWorker>(*plan, stop));
   }
   size_t next = 0;
   for (const auto& [where, range] : ranges) workers[next++ % workers.size()]->Add(where, range);
@@ -194,10 +194,10 @@ BenchReport Drive(const Context& context, const std::map<TopicPartition, Range>&
 Status BenchConsume(const Context& context, const ConsumeBenchOptions& options) {
   TRY(options.length.Check());
   TRY_ASSIGN(const auto ranges, FindRanges(context, options));
-  Plan plan{.options = options,
-            .client = {.bootstrap = context.connection.bootstrap,
-                       .security = context.security,
-                       .client_id = context.client_id}};
+  ConsumePlan plan{.options = options,
+                   .client = {.bootstrap = context.connection.bootstrap,
+                              .security = context.security,
+                              .client_id = context.client_id}};
   std::optional<Error> error;
   const BenchReport report = Drive(context, ranges, &plan, &error);
   TRY(context.output.Print(context.output.json ? json::Bench(report) : TextOf(report)));

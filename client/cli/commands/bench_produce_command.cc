@@ -44,7 +44,7 @@ struct ProduceBenchOptions {
 };
 
 /// What all producers of a run know.
-struct Plan {
+struct ProducePlan {
   const ProduceBenchOptions& options;
   ProducerOptions producer_options;
   ClientOptions client;
@@ -54,9 +54,9 @@ struct Plan {
 };
 
 /// One producer with a client of its own, as a program of its own would be.
-class Worker {
+class ProduceWorker {
  public:
-  Worker(const Plan& plan, int number, const StopSignal& stop)
+  ProduceWorker(const ProducePlan& plan, int number, const StopSignal& stop)
       : plan_(plan), number_(number), stop_(stop), random_(static_cast<uint64_t>(number)) {
     filler_.resize(static_cast<size_t>(plan.options.record_bytes.value) * 2 + 4096);
     for (char& c : filler_) c = static_cast<char>(random_());
@@ -155,7 +155,7 @@ class Worker {
     room_.notify_one();
   }
 
-  const Plan& plan_;
+  const ProducePlan& plan_;
   const int number_;
   const StopSignal& stop_;
   std::mt19937_64 random_;
@@ -195,16 +195,16 @@ BenchReport MakeReport(const ProduceBenchOptions& options) {
 }
 
 /// Runs the producers and watches them.
-BenchReport Drive(const Context& context, Plan* plan, std::optional<Error>* error) {
+BenchReport Drive(const Context& context, ProducePlan* plan, std::optional<Error>* error) {
   const StopSignal stop;
   const ProduceBenchOptions& options = plan->options;
   const double cpu_before = CpuSeconds();
   plan->started_us = NowUs();
   plan->measured_from_us = options.length.MeasuredFromUs(plan->started_us);
   plan->ends_us = options.length.EndsUs(plan->measured_from_us);
-  std::vector<std::unique_ptr<Worker>> workers;
+  std::vector<std::unique_ptr<ProduceWorker>> workers;
   for (int i = 0; i < options.producers; ++i) {
-    workers.push_back(std::make_unique<Worker>(*plan, i, stop));
+    workers.push_back(std::make_unique<ProduceWorker>(*plan, i, stop));
   }
   Crew crew;
   for (const auto& worker : workers) crew.Start([worker = worker.get()] { worker->Run(); });
@@ -235,13 +235,14 @@ Status CheckOptions(const ProduceBenchOptions& options) {
 
 Status BenchProduce(const Context& context, ProduceBenchOptions options) {
   TRY(CheckOptions(options));
-  Plan plan{.options = options,
-            .producer_options = {.linger_ms = options.linger.ms,
-                                 .batch_bytes = static_cast<size_t>(options.batch_bytes.value),
-                                 .delivery_timeout_ms = context.timeout_ms},
-            .client = {.bootstrap = context.connection.bootstrap,
-                       .security = context.security,
-                       .client_id = context.client_id}};
+  ProducePlan plan{
+      .options = options,
+      .producer_options = {.linger_ms = options.linger.ms,
+                           .batch_bytes = static_cast<size_t>(options.batch_bytes.value),
+                           .delivery_timeout_ms = context.timeout_ms},
+      .client = {.bootstrap = context.connection.bootstrap,
+                 .security = context.security,
+                 .client_id = context.client_id}};
   TRY_ASSIGN(plan.producer_options.compression, CompressionByName(options.compression));
   if (options.one_per_request) {
     plan.producer_options.batch_bytes = 1;  // the first record fills it

@@ -34,7 +34,7 @@ std::string BarOf(int32_t permille, int64_t done, int64_t partitions) {
          Counted(partitions, "partition") + " compacted";
 }
 
-Result<TopicView> DescribeTopic(const Context& context, const std::string& name) {
+Result<TopicView> TopicNamed(const Context& context, const std::string& name) {
   TRY_ASSIGN(TopicsView view, context.client.DescribeTopics({name}, context.timeout_ms));
   if (view.topics.empty()) return Error{ErrorCode::kUnknownTopic, "there is no topic " + name};
   return std::move(view.topics.front());
@@ -51,7 +51,7 @@ Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView
   int64_t all_led_us = NowUs();
   for (int64_t pause_us = kFirstPauseUs;; pause_us = std::min(2 * pause_us, kLongestPauseUs)) {
     TRY_ASSIGN(const auto states, context.client.DescribePartitions({topic}, context.timeout_ms));
-    TRY_ASSIGN(const TopicView now, DescribeTopic(context, topic));
+    TRY_ASSIGN(const TopicView now, TopicNamed(context, topic));
     if (now.id != asked.id) {
       return Error{ErrorCode::kUnknownTopic,
                    topic + " was deleted meanwhile, and another topic has its name"};
@@ -77,7 +77,7 @@ Result<std::vector<int32_t>> AwaitPasses(const Context& context, const TopicView
 Status CompactTopic(const Context& context, const CompactOptions& options) {
   const std::string& topic = options.topic;
   TRY_ASSIGN(const auto partitions, PartitionsOf(context, topic, options.partitions));
-  TRY_ASSIGN(const TopicView asked, DescribeTopic(context, topic));
+  TRY_ASSIGN(const TopicView asked, TopicNamed(context, topic));
   if (MayAsk(context) && asked.awaits_compaction) TRY(ConfirmCompaction(context, topic));
   TRY_ASSIGN(const auto clean_points,
              context.client.CompactTopic(topic, partitions, context.timeout_ms));

@@ -15,12 +15,14 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-constexpr const char* kChangedShape = R"({"set": {"*": "string"}, "unset": ["string"]})";
+constexpr const char* kChangedConfigShape = R"({"set": {"*": "string"}, "unset": ["string"]})";
 
-ClusterConfigCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
+ClusterConfigCalls ConfigCallsOf(const Context& context) {
+  return {context.client, context.timeout_ms};
+}
 
 Status ListOptions(const Context& context) {
-  TRY_ASSIGN(const std::vector<ClusterOption> options, Calls(context).List());
+  TRY_ASSIGN(const std::vector<ClusterOption> options, ConfigCallsOf(context).List());
   if (context.output.json) return context.output.Print(json::ClusterOptions(options));
   Table table({"OPTION", "VALUE", "SOURCE", "UNIT"});
   for (const ClusterOption& option : options) {
@@ -38,19 +40,19 @@ Status SetOptions(const Context& context, Words words) {
   TRY_ASSIGN(const auto values, ParsePairs(words, "`config set`"));
   TRY_ASSIGN(const Settings plain, WithoutUnits(values));
   TRY(ConfirmOptionChanges(context, {.set = plain, .reset = {}}));
-  TRY(Calls(context).Alter(plain, {}));
+  TRY(ConfigCallsOf(context).Alter(plain, {}));
   return Answer(context, json::AlteredOptions({.set = values, .reset = {}}),
                 "set for all nodes: " + Joined(words, ", "));
 }
 
 Status UnsetOptions(const Context& context, const Words& keys) {
   TRY(ConfirmOptionChanges(context, {.set = {}, .reset = keys}));
-  TRY(Calls(context).Alter({}, keys));
+  TRY(ConfigCallsOf(context).Alter({}, keys));
   return Answer(context, json::AlteredOptions({.set = {}, .reset = keys}),
                 "each node uses its own value of " + Joined(keys, ", "));
 }
 
-Command ListRow() {
+Command ConfigListRow() {
   return {.name = "list",
           .about = "The options that can be changed without a restart",
           .more =
@@ -80,7 +82,7 @@ Command SetRow() {
                      .required = true}},
       .examples = {{"Kafka clients no longer create topics by using them",
                     "jangada config set kafka.auto_create_topics=false"}},
-      .json = kChangedShape,
+      .json = kChangedConfigShape,
       .also = {"alter", "edit", "update"},
       .run = [words](const Context& context) { return SetOptions(context, *words); }};
 }
@@ -93,7 +95,7 @@ Command UnsetRow() {
       .arguments =
           {{.names = "KEY", .target = keys.get(), .help = "An option's name", .required = true}},
       .examples = {{"Back to each node's file, or the default", "jangada config unset log.level"}},
-      .json = kChangedShape,
+      .json = kChangedConfigShape,
       .also = {"reset", "delete", "rm"},
       .run = [keys](const Context& context) { return UnsetOptions(context, *keys); }};
 }
@@ -105,7 +107,7 @@ Command ConfigCommands() {
           .about = "Change options of all nodes while they run",
           .examples = {{"What can be changed", "jangada config list"}},
           .also = {"configs", "settings"},
-          .commands = {ListRow(), SetRow(), UnsetRow()}};
+          .commands = {ConfigListRow(), SetRow(), UnsetRow()}};
 }
 
 }  // namespace jangada::client

@@ -20,11 +20,11 @@ namespace {
 using Phase = Membership::Phase;
 
 /// How often a wait looks whether it should end.
-constexpr int64_t kPollMs = 100;
+constexpr int64_t kGroupPollMs = 100;
 /// After a kill the next member prints again what was printed within this time.
 constexpr int64_t kCommitEveryUs = 1'000'000;
 /// How long a trouble lasts before it is told while there is no end to give up at.
-constexpr int64_t kTellTroubleUs = 3'000'000;
+constexpr int64_t kTellGroupTroubleUs = 3'000'000;
 
 void Tell(const std::string& text) { std::cerr << "jangada: " << Sentence(text) << "\n"; }
 
@@ -61,7 +61,7 @@ class Share {
 
   /// Prints the next records, at most `limit`, and answers how many.
   Result<int64_t> PrintNext(const RecordFormat& format, int64_t limit) {
-    TRY_ASSIGN(const ConsumedRecords polled, consumer_.Poll(kPollMs));
+    TRY_ASSIGN(const ConsumedRecords polled, consumer_.Poll(kGroupPollMs));
     if (!unfinished_.contains(polled.where)) {
       for (const TopicPartition& where : std::set(unfinished_)) Advance(where, std::nullopt);
       return 0;
@@ -185,7 +185,7 @@ class GroupPrinter {
   Status Step() {
     // A member that the group does not hear may have lost its partitions.
     const bool reads = share_ && member_.trouble().empty();
-    TRY_ASSIGN(const Membership membership, member_.Await(version_, reads ? 0 : kPollMs));
+    TRY_ASSIGN(const Membership membership, member_.Await(version_, reads ? 0 : kGroupPollMs));
     if (membership.version != version_) return Follow(membership);
     if (reads && share_) {
       const int64_t limit = options_.count > 0 ? options_.count - printed_ : INT64_MAX;
@@ -254,7 +254,7 @@ class GroupPrinter {
     }
     const int64_t waited_us = NowUs() - waits_since_us_;
     if (EndsOnlyByStop()) {
-      if (waited_us >= kTellTroubleUs && !std::exchange(told_trouble_, true)) {
+      if (waited_us >= kTellGroupTroubleUs && !std::exchange(told_trouble_, true)) {
         Tell("waiting: " + Sentence(trouble));
       }
       return {};

@@ -16,7 +16,7 @@
 namespace jangada::client {
 namespace {
 
-constexpr int64_t kLookEveryUs = 100'000;
+constexpr int64_t kLookAtErasureEveryUs = 100'000;
 
 struct NodeErasure {
   NodeView node;
@@ -78,7 +78,7 @@ Status Erase(const Context& context, const std::vector<int32_t>& ids) {
       progress.Show("erasing: " + std::to_string(ended) + " of " + std::to_string(nodes.size()) +
                     " nodes are done");
     }
-    if (!stop.WaitFor(kLookEveryUs)) {
+    if (!stop.WaitFor(kLookAtErasureEveryUs)) {
       return Error{ErrorCode::kInternal, "stopped waiting; the nodes go on erasing"};
     }
   }

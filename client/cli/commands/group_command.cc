@@ -100,7 +100,7 @@ Status ListGroups(const Context& context) {
       "these nodes did not answer, so that groups may be missing: " + JoinNumbers(view.unanswered)};
 }
 
-Command ListRow() {
+Command GroupListRow() {
   return {.name = "list",
           .about = "All consumer groups, of both APIs, and their lag",
           .more =
@@ -197,7 +197,7 @@ Status DescribeGroup(const Context& context, const DescribeOptions& options) {
   return {};
 }
 
-Command DescribeRow() {
+Command GroupDescribeRow() {
   const auto options = std::make_shared<DescribeOptions>();
   return {
       .name = "describe",
@@ -245,7 +245,7 @@ struct ResetOptions {
 };
 
 /// Both ends of each partition, and the offset at the time if one is asked for.
-struct Place {
+struct OffsetPlace {
   int64_t start = 0;
   int64_t end = 0;
   int64_t at_time = -1;
@@ -253,9 +253,9 @@ struct Place {
   int64_t records_end = 0;  // before the markers and aborted records that follow the last record
 };
 
-Result<std::vector<Place>> FindPlaces(const Context& context, const ResetOptions& options,
-                                      const StartPosition& to,
-                                      const std::vector<int32_t>& partitions) {
+Result<std::vector<OffsetPlace>> FindPlaces(const Context& context, const ResetOptions& options,
+                                            const StartPosition& to,
+                                            const std::vector<int32_t>& partitions) {
   using At = OffsetQuery::At;
   const bool by_time = to.kind == StartPosition::Kind::kTime;
   std::vector<OffsetQuery> queries;
@@ -268,7 +268,7 @@ Result<std::vector<Place>> FindPlaces(const Context& context, const ResetOptions
     }
   }
   TRY_ASSIGN(const auto answers, context.client.ListOffsets(queries, context.timeout_ms));
-  std::vector<Place> places;
+  std::vector<OffsetPlace> places;
   for (size_t i = 0; i < answers.size(); i += by_time ? 3 : 2) {
     places.push_back({.start = answers[i].offset,
                       .end = answers[i + 1].offset,
@@ -279,7 +279,8 @@ Result<std::vector<Place>> FindPlaces(const Context& context, const ResetOptions
   return places;
 }
 
-Result<int64_t> OffsetAt(const StartPosition& to, const Place& place, const TopicPartition& where) {
+Result<int64_t> OffsetAt(const StartPosition& to, const OffsetPlace& place,
+                         const TopicPartition& where) {
   switch (to.kind) {
     case StartPosition::Kind::kBeginning: return place.start;
     case StartPosition::Kind::kEnd: return place.stable_end;
@@ -298,7 +299,7 @@ Status ResetOffsets(const Context& context, const ResetOptions& options) {
   TRY_ASSIGN(const StartPosition to, ParseStartPosition(options.to));
   TRY_ASSIGN(const std::vector<int32_t> partitions,
              PartitionsOf(context, options.topic, options.partitions));
-  TRY_ASSIGN(const std::vector<Place> places, FindPlaces(context, options, to, partitions));
+  TRY_ASSIGN(const std::vector<OffsetPlace> places, FindPlaces(context, options, to, partitions));
   std::vector<GroupOffset> offsets;
   for (size_t i = 0; i < partitions.size(); ++i) {
     const TopicPartition where{options.topic, partitions[i]};
@@ -361,7 +362,7 @@ Status DeleteGroup(const Context& context, const std::string& group) {
   return Answer(context, json::DeletedGroup(group), "deleted group " + group);
 }
 
-Command DeleteRow() {
+Command GroupDeleteRow() {
   const auto group = std::make_shared<std::string>();
   return {.name = "delete",
           .about = "Delete a group without members, with what it has committed",
@@ -379,7 +380,7 @@ Command GroupCommands() {
           .about = "List, describe or delete consumer groups, or reset their offsets",
           .examples = {{"All groups", "jangada group list"}},
           .also = {"groups", "consumer-groups"},
-          .commands = {ListRow(), DescribeRow(), ResetRow(), DeleteRow()}};
+          .commands = {GroupListRow(), GroupDescribeRow(), ResetRow(), GroupDeleteRow()}};
 }
 
 }  // namespace jangada::client

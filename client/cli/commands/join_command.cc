@@ -12,6 +12,7 @@
 #include "client/cli/machine/local_node.h"
 #include "client/cli/machine/system.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/node_name.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
 #include "client/grpc_trash.h"
@@ -36,8 +37,6 @@ struct JoinOptions {
 Error Refusal(std::string sentence) {
   return {ErrorCode::kFailedPrecondition, std::move(sentence)};
 }
-
-std::string Name(int32_t id) { return "node " + std::to_string(id); }
 
 /// The node with this id, unless it was only admitted and has never started.
 const NodeView* FindRegistered(const ClusterView& cluster, int32_t id) {

@@ -11,7 +11,7 @@
 namespace jangada::client {
 namespace {
 
-constexpr int64_t kPollUs = 100'000;
+constexpr int64_t kListenPollUs = 100'000;
 
 /// cluster.seed_nodes with the node's own entry at `host`; empty: the default, the node alone.
 std::string SeedNodesAt(const ConfigFile& config, const std::string& host) {
@@ -40,7 +40,7 @@ Status AwaitNewAddress(const Context& context, const LocalNode& node, const Conf
     for (const NodeView& member : cluster->nodes) {
       if (member.peer_address == config.Get("peer.advertised")) return {};
     }
-  } while (NowUs() < give_up_us && stop.WaitFor(kPollUs));
+  } while (NowUs() < give_up_us && stop.WaitFor(kListenPollUs));
   return Error{ErrorCode::kUnavailable,
                "the node was restarted, but its cluster has not recorded the new address yet; " +
                    node.WhereToLook()};

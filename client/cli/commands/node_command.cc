@@ -49,7 +49,7 @@ Command AddRow() {
 
 constexpr int64_t kUsualRemovalMs = 60'000;
 /// One look at a removal: it must not hang on a node that does.
-constexpr int64_t kLookTimeoutMs = 5'000;
+constexpr int64_t kNodeLookTimeoutMs = 5'000;
 
 /// Until the node holds nothing any more. To ask again changes nothing.
 Status RemoveNode(const Context& context, int32_t node) {
@@ -58,7 +58,8 @@ Status RemoveNode(const Context& context, int32_t node) {
   const int64_t give_up_us = NowUs() + patience_ms * 1000;
   Progress progress(context.output);
   for (bool asked = false;; asked = true) {
-    const int64_t left_ms = std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kLookTimeoutMs);
+    const int64_t left_ms =
+        std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kNodeLookTimeoutMs);
     const Status removed = context.client.RemoveNode(node, left_ms);
     if (removed.ok() || (asked && removed.error().code == ErrorCode::kNotFound)) return {};
     const ErrorCode code = removed.error().code;

@@ -15,16 +15,16 @@ namespace jangada::client {
 namespace {
 
 /// Between two looks at a change that takes its time.
-constexpr int64_t kLookEveryUs = 250'000;
+constexpr int64_t kLookAtPartitionEveryUs = 250'000;
 
 // ---- list ----
 
-struct ListOptions {
+struct PartitionListOptions {
   std::vector<std::string> topics;
   bool troubled = false;
 };
 
-Status ListPartitions(const Context& context, const ListOptions& options) {
+Status ListPartitions(const Context& context, const PartitionListOptions& options) {
   TRY_ASSIGN(const auto states,
              context.client.DescribePartitions(options.topics, context.timeout_ms));
   std::vector<PartitionReport> reports = Examine(states);
@@ -35,8 +35,8 @@ Status ListPartitions(const Context& context, const ListOptions& options) {
   return context.output.Print(PartitionTable(reports, true, context.output.color));
 }
 
-Command ListRow() {
-  const auto options = std::make_shared<ListOptions>();
+Command PartitionListRow() {
+  const auto options = std::make_shared<PartitionListOptions>();
   return {.name = "list",
           .about = "Partitions with their leaders, replicas, ends and state",
           .more =
@@ -103,7 +103,7 @@ Status FollowMove(const Context& context, const MoveOptions& options) {
       return Error{ErrorCode::kTimeout,
                    "the move continues, but is not done within --timeout: " + now};
     }
-    if (!stop.WaitFor(kLookEveryUs)) {
+    if (!stop.WaitFor(kLookAtPartitionEveryUs)) {
       return Error{ErrorCode::kInternal, "stopped waiting; the move continues: " + now};
     }
   }
@@ -182,7 +182,7 @@ Status TransferLeader(const Context& context, const TransferOptions& options) {
                                             " as yet; look again with `jangada partition list " +
                                             options.where.topic + "`"};
     }
-    if (!stop.WaitFor(kLookEveryUs / 10)) {
+    if (!stop.WaitFor(kLookAtPartitionEveryUs / 10)) {
       return Error{ErrorCode::kInternal, "stopped waiting: " + present};
     }
   }
@@ -216,7 +216,7 @@ Command PartitionCommands() {
           .about = "List partitions, move them between nodes, transfer leadership",
           .examples = {{"All of a topic's", "jangada partition list events"}},
           .also = {"partitions"},
-          .commands = {ListRow(), MoveRow(), TransferRow()}};
+          .commands = {PartitionListRow(), MoveRow(), TransferRow()}};
 }
 
 }  // namespace jangada::client

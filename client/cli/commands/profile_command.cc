@@ -8,6 +8,7 @@
 #include "client/cli/output/json.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
+#include "client/cli/settings/environment.h"
 #include "client/cli/settings/security_settings.h"
 
 namespace jangada::client {
@@ -18,11 +19,6 @@ constexpr const char* kAboutTheFile =
     "'profiles:' holds names, each with 'bootstrap: [HOST:PORT, ...]' and, if wanted, 'timeout: "
     "30s' and credentials, named like their options ('tls_dir', 'user'); 'default: NAME' chooses "
     "one of them.";
-
-std::optional<std::string> FromEnvironment(const std::string& name) {
-  const char* value = std::getenv(name.c_str());
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-}
 
 Status ListProfiles(const Context& context) {
   TRY_ASSIGN(const Profiles profiles, ReadProfiles(ProfilesPath(FromEnvironment)));

@@ -18,8 +18,8 @@ namespace jangada::client {
 namespace {
 
 constexpr int64_t kUsualPatienceMs = 60'000;
-constexpr int64_t kLookEveryUs = 200'000;
-constexpr size_t kWidth = 100;  // of what is said below the table
+constexpr int64_t kLookAtNodesEveryUs = 200'000;
+constexpr size_t kAdviceWidth = 100;  // of what is said below the table
 
 struct RecoverOptions {
   std::vector<std::string> give_up;
@@ -94,7 +94,9 @@ bool Has(const v1::RecoveryPlan& plan, v1::GroupFate fate) {
                      [fate](const auto& group) { return group.fate() == fate; });
 }
 
-std::string Paragraph(const std::string& text) { return "\n" + Wrapped(text, 0, kWidth) + "\n"; }
+std::string Paragraph(const std::string& text) {
+  return "\n" + Wrapped(text, 0, kAdviceWidth) + "\n";
+}
 
 std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) {
   std::string advice;
@@ -176,13 +178,13 @@ Result<v1::RecoveryPlan> SettledPlan(const Context& context, const RecoverOption
       plan = checked.ok() ? MakePlan(*checked, wishes) : checked.error();
     }
     if (plan.ok() || plan.error().code != ErrorCode::kUnavailable || NowUs() >= give_up_us ||
-        !stop.WaitFor(kLookEveryUs)) {
+        !stop.WaitFor(kLookAtNodesEveryUs)) {
       return plan;
     }
   }
 }
 
-Status Plan(const Context& context, const RecoverOptions& options) {
+Status PlanRecovery(const Context& context, const RecoverOptions& options) {
   TRY_ASSIGN(const v1::RecoveryPlan plan, SettledPlan(context, options));
   if (!options.save.empty()) TRY(WritePlan(plan, options.save));
   return context.output.Print(context.output.json ? PlanText(plan)
@@ -225,7 +227,7 @@ Status Apply(const Context& context, const RecoverOptions& options) {
                     "are restored automatically");
 }
 
-constexpr const char* kShape = R"({
+constexpr const char* kRecoverShape = R"({
   "format": "integer", "cluster_id": "string",
   "nodes": [{"node_id": "integer", "grpc_address": "string", "disk_id": "string", "gone": "boolean", "remove": "boolean"}],
   "groups": [{"group_id": "integer", "topic": "string", "partition": "integer", "fate": "string", "node_id": "integer",
@@ -280,10 +282,10 @@ Command RecoverRow() {
                    {"Save it", "jangada recover --apply plan.json"},
                    {"The only replica of a partition is gone",
                     "jangada recover --give-up events/3 --save plan.json"}},
-      .json = kShape,
+      .json = kRecoverShape,
       .also = {"rescue", "repair", "restore", "force", "salvage"},
       .run = [options](const Context& context) {
-        return options->apply.empty() ? Plan(context, *options) : Apply(context, *options);
+        return options->apply.empty() ? PlanRecovery(context, *options) : Apply(context, *options);
       }};
 }
 

@@ -18,10 +18,10 @@
 namespace jangada::client {
 namespace {
 
-constexpr int64_t kLookEveryUs = 100'000;
+constexpr int64_t kLookAtScrubEveryUs = 100'000;
 /// Repairs that make no progress for so long wait for a node that is down.
-constexpr int64_t kRepairPatienceUs = 5'000'000;
-constexpr int64_t kBarWidth = 30;
+constexpr int64_t kScrubRepairPatienceUs = 5'000'000;
+constexpr int64_t kScrubBarWidth = 30;
 
 struct NodeScrub {
   NodeView node;
@@ -46,8 +46,8 @@ void Look(MaintenanceCalls& calls, NodeScrub& scrub) {
   if (state->running || state->waiting_entries != scrub.state.waiting_entries)
     scrub.progressed_us = NowUs();
   scrub.state = *state;
-  scrub.ended = !state->running &&
-                (state->waiting_entries == 0 || NowUs() - scrub.progressed_us > kRepairPatienceUs);
+  scrub.ended = !state->running && (state->waiting_entries == 0 ||
+                                    NowUs() - scrub.progressed_us > kScrubRepairPatienceUs);
 }
 
 std::string ProgressLine(const std::vector<NodeScrub>& scrubs) {
@@ -59,9 +59,10 @@ std::string ProgressLine(const std::vector<NodeScrub>& scrubs) {
     total += scrub.state.total_bytes;
     damaged += scrub.state.damaged_entries;
   }
-  std::string bar(
-      std::clamp<int64_t>(kBarWidth * checked / std::max<int64_t>(total, 1), 0, kBarWidth), '#');
-  bar.resize(kBarWidth, '.');
+  std::string bar(std::clamp<int64_t>(kScrubBarWidth * checked / std::max<int64_t>(total, 1), 0,
+                                      kScrubBarWidth),
+                  '#');
+  bar.resize(kScrubBarWidth, '.');
   return "[" + bar + "] " + BytesText(checked) + " of " + BytesText(total) + ", " +
          std::to_string(damaged) + " damaged";
 }
@@ -134,7 +135,7 @@ Status Scrub(const Context& context, const std::vector<int32_t>& ids) {
     }
     if (std::ranges::all_of(scrubs, &NodeScrub::ended)) break;
     if (progress.Due()) progress.Show(ProgressLine(scrubs));
-    if (!stop.WaitFor(kLookEveryUs))
+    if (!stop.WaitFor(kLookAtScrubEveryUs))
       return Error{ErrorCode::kInternal, "stopped waiting; the nodes go on scrubbing"};
   }
   progress.Wipe();

@@ -71,7 +71,7 @@ Status CreateTopic(const Context& context, const CreateOptions& options) {
                                 : "created topic " + options.name + " (" + id + ")");
 }
 
-Command CreateRow() {
+Command TopicCreateRow() {
   const auto options = std::make_shared<CreateOptions>();
   return {
       .name = "create",
@@ -128,7 +128,7 @@ Status ListTopics(const Context& context) {
   return context.output.Print(table.ToString(context.output.color));
 }
 
-Command ListRow() {
+Command TopicListRow() {
   return {.name = "list",
           .about = "All topics",
           .examples = {{"Names only", "jangada topic list -o json | jq -r '.topics[].topic'"}},
@@ -181,7 +181,7 @@ Status DescribeTopic(const Context& context, const std::string& name) {
                               CompactionTable(states, context.output.color));
 }
 
-Command DescribeRow() {
+Command TopicDescribeRow() {
   const auto name = std::make_shared<std::string>();
   return {.name = "describe",
           .about = "A topic, its settings and its partitions",
@@ -333,8 +333,8 @@ Command TopicCommands() {
           .examples = {{"All topics", "jangada topic list"},
                        {"All about a command", "jangada topic create --help"}},
           .also = {"topics"},
-          .commands = {CreateRow(), ListRow(), SizesRow(), DescribeRow(), AlterTopicRow(),
-                       TrimRow(), CompactTopicRow(), DeleteTopicRow(), TrashRow(),
+          .commands = {TopicCreateRow(), TopicListRow(), SizesRow(), TopicDescribeRow(),
+                       AlterTopicRow(), TrimRow(), CompactTopicRow(), DeleteTopicRow(), TrashRow(),
                        UndeleteTopicRow(), PurgeTopicRow()}};
 }
 

@@ -15,7 +15,7 @@ namespace {
 
 constexpr int32_t kMostListed = 10'000;  // that nodes take (transaction.proto)
 
-constexpr const char* kShape =
+constexpr const char* kTransactionShape =
     R"({"transactional_id": "string", "state": "string",
  "producer_id": "integer", "producer_epoch": "integer", "timeout_ms": "integer",
  "start_ms": "integer|null", "open_ms": "integer|null", "coordinator": "integer",
@@ -67,7 +67,7 @@ Status List(const Context& context, const TransactionFilter& filter) {
                    JoinNumbers(view.unanswered)};
 }
 
-Command ListRow() {
+Command TransactionListRow() {
   const auto filter = std::make_shared<TransactionFilter>();
   return {.name = "list",
           .about = "The open transactions of both APIs, the oldest first",
@@ -84,7 +84,7 @@ Command ListRow() {
                        .help = "At most so many, up to 10000",
                        .at_least = 1}},
           .examples = {{"Who holds readers back", "jangada transaction list"}},
-          .json = "{\"transactions\": [\n" + std::string(kShape) +
+          .json = "{\"transactions\": [\n" + std::string(kTransactionShape) +
                   "],\n \"truncated\": \"boolean\", \"unanswered\": [\"integer\"]}",
           .also = {"ls", "find-hanging"},
           .run = [filter](const Context& context) { return List(context, *filter); }};
@@ -106,7 +106,7 @@ Status Describe(const Context& context, const std::string& id) {
   return context.output.Print(out);
 }
 
-Command DescribeRow() {
+Command TransactionDescribeRow() {
   const auto id = std::make_shared<std::string>();
   return {
       .name = "describe",
@@ -114,7 +114,7 @@ Command DescribeRow() {
       .more = "The offsets that it commits for groups appear as partitions of __consumer_offsets.",
       .arguments = {IdArgument(id.get())},
       .examples = {{"Where it has written", "jangada transaction describe settlement-1"}},
-      .json = kShape,
+      .json = kTransactionShape,
       .also = {"show", "status", "info"},
       .run = [id](const Context& context) { return Describe(context, *id); }};
 }
@@ -156,7 +156,7 @@ Command TransactionCommands() {
           .about = "List, describe or abort transactions",
           .examples = {{"Who holds readers back", "jangada transaction list"}},
           .also = {"transactions", "txn", "tx"},
-          .commands = {ListRow(), DescribeRow(), AbortRow()}};
+          .commands = {TransactionListRow(), TransactionDescribeRow(), AbortRow()}};
 }
 
 }  // namespace jangada::client

@@ -20,7 +20,7 @@ struct TrashOptions {
   bool purge = false;
 };
 
-TrashCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
+TrashCalls TrashCallsOf(const Context& context) { return {context.client, context.timeout_ms}; }
 
 Option DeletedTopicArgument(std::string* name) {
   return {
@@ -30,7 +30,7 @@ Option DeletedTopicArgument(std::string* name) {
 /// The question says whether the deletion can be undone, which only the cluster knows.
 Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
   if (!MayAsk(context)) return {};
-  const Result<TrashView> trash = options.purge ? TrashView() : Calls(context).List();
+  const Result<TrashView> trash = options.purge ? TrashView() : TrashCallsOf(context).List();
   if (!trash.ok() && trash.error().code != ErrorCode::kUnsupportedVersion) return trash.error();
   const std::string question =
       "delete topic " + options.name + " with " + ItsRecords(context, options.name);
@@ -41,7 +41,7 @@ Status ConfirmDeletion(const Context& context, const TrashOptions& options) {
 
 /// False also where the cluster does not say.
 bool HasNoTrash(const Context& context) {
-  const Result<TrashView> trash = Calls(context).List();
+  const Result<TrashView> trash = TrashCallsOf(context).List();
   if (!trash.ok()) return trash.error().code == ErrorCode::kUnsupportedVersion;
   return trash->retention_ms == 0 && trash->topics.empty();
 }
@@ -56,7 +56,7 @@ Status DeleteTopic(const Context& context, const TrashOptions& options) {
 }
 
 Status ListTrash(const Context& context) {
-  TRY_ASSIGN(const TrashView trash, Calls(context).List());
+  TRY_ASSIGN(const TrashView trash, TrashCallsOf(context).List());
   if (context.output.json) return context.output.Print(json::Trash(trash));
   if (trash.retention_ms == 0 && trash.topics.empty()) {
     return context.output.Print(
@@ -73,7 +73,7 @@ Status ListTrash(const Context& context) {
 
 Status UndeleteTopic(const Context& context, const TrashOptions& options) {
   const Status undeleted =
-      Calls(context).Undelete(options.name, Trimmed(options.id), options.new_name);
+      TrashCallsOf(context).Undelete(options.name, Trimmed(options.id), options.new_name);
   // The node's advice would be to finalize the upgrade, which cannot be taken back and won't help.
   if (!undeleted.ok() && undeleted.error().code == ErrorCode::kFailedPrecondition &&
       HasNoTrash(context)) {
@@ -91,7 +91,7 @@ Status PurgeTopic(const Context& context, const TrashOptions& options) {
   const std::string which = options.id.empty() ? "every" : "that";
   TRY(Confirm(context,
               "erase " + which + " deleted topic called " + options.name + " permanently?"));
-  TRY(Calls(context).Purge(options.name, Trimmed(options.id)));
+  TRY(TrashCallsOf(context).Purge(options.name, Trimmed(options.id)));
   return Answer(context, json::DeletedTopic(options.name),
                 "purged " + options.name + " from the trash");
 }
@@ -99,7 +99,7 @@ Status PurgeTopic(const Context& context, const TrashOptions& options) {
 }  // namespace
 
 Status EraseTopic(const Context& context, const std::string& name) {
-  Status erased = Calls(context).Erase(name);
+  Status erased = TrashCallsOf(context).Erase(name);
   if (erased.ok() || erased.error().code != ErrorCode::kUnsupportedVersion) return erased;
   return context.client.DeleteTopic(name, context.timeout_ms);  // such a cluster has no trash
 }

@@ -12,7 +12,7 @@
 namespace jangada::client {
 namespace {
 
-constexpr const char* kChangedShape = R"({"name": "string", "principal": "string"})";
+constexpr const char* kChangedUserShape = R"({"name": "string", "principal": "string"})";
 
 struct UserArguments {
   std::string name;
@@ -21,7 +21,7 @@ struct UserArguments {
   bool if_not_exists = false;
 };
 
-SecurityCalls Calls(const Context& context) { return {context.client, context.timeout_ms}; }
+SecurityCalls UserCallsOf(const Context& context) { return {context.client, context.timeout_ms}; }
 
 /// Also takes the name as ACLs write it.
 Result<std::string> UserName(const std::string& given) {
@@ -51,7 +51,7 @@ Result<std::string> ReadNewPassword(const UserArguments& given) {
 Status CreateUser(const Context& context, UserArguments given) {
   TRY_ASSIGN(const std::string name, UserName(given.name));
   TRY_ASSIGN(given.password.password, ReadNewPassword(given));
-  const Status created = Calls(context).CreateUser(name, given.password);
+  const Status created = UserCallsOf(context).CreateUser(name, given.password);
   if (!created.ok() && created.error().code == ErrorCode::kAlreadyExists && given.if_not_exists) {
     return Answer(context, json::ChangedUser(name), "user " + name + " exists; its password stays");
   }
@@ -63,20 +63,20 @@ Status CreateUser(const Context& context, UserArguments given) {
 Status SetPassword(const Context& context, UserArguments given) {
   TRY_ASSIGN(const std::string name, UserName(given.name));
   TRY_ASSIGN(given.password.password, ReadNewPassword(given));
-  TRY(Calls(context).SetPassword(name, given.password));
+  TRY(UserCallsOf(context).SetPassword(name, given.password));
   return Answer(context, json::ChangedUser(name), "changed the password of user " + name);
 }
 
 Status DeleteUser(const Context& context, const std::string& given) {
   TRY_ASSIGN(const std::string name, UserName(given));
   TRY(Confirm(context, "Delete user " + name + "?"));
-  TRY(Calls(context).DeleteUser(name));
+  TRY(UserCallsOf(context).DeleteUser(name));
   return Answer(context, json::ChangedUser(name),
                 "deleted user " + name + "; ACLs that name it stay until `jangada acl delete`");
 }
 
 Status ListUsers(const Context& context) {
-  TRY_ASSIGN(const std::vector<UserView> users, Calls(context).ListUsers());
+  TRY_ASSIGN(const std::vector<UserView> users, UserCallsOf(context).ListUsers());
   if (context.output.json) return context.output.Print(json::Users(users));
   Table table({"USER", "MECHANISMS", "ITERATIONS"});
   for (const UserView& user : users) {
@@ -116,7 +116,7 @@ std::vector<Option> PasswordOptions(UserArguments* given) {
            .at_least = 4'096}};
 }
 
-Command CreateRow() {
+Command UserCreateRow() {
   const auto given = std::make_shared<UserArguments>();
   std::vector<Option> options = PasswordOptions(given.get());
   options.push_back({.names = "--if-not-exists",
@@ -131,7 +131,7 @@ Command CreateRow() {
           .options = options,
           .examples = {{"Asks for the password", "jangada user create alice"},
                        {"In a script", "jangada user create alice --new-password-file alice.txt"}},
-          .json = kChangedShape,
+          .json = kChangedUserShape,
           .also = {"add", "new"},
           .run = [given](const Context& context) { return CreateUser(context, *given); }};
 }
@@ -144,12 +144,12 @@ Command SetPasswordRow() {
           .arguments = {NameArgument(&given->name)},
           .options = PasswordOptions(given.get()),
           .examples = {{"Asks for the password", "jangada user set-password alice"}},
-          .json = kChangedShape,
+          .json = kChangedUserShape,
           .also = {"passwd", "password", "update", "alter"},
           .run = [given](const Context& context) { return SetPassword(context, *given); }};
 }
 
-Command DeleteRow() {
+Command UserDeleteRow() {
   const auto name = std::make_shared<std::string>();
   return {.name = "delete",
           .about = "Delete a user",
@@ -158,12 +158,12 @@ Command DeleteRow() {
               "must log in again; `jangada acl delete NAME` takes their rights away.",
           .arguments = {NameArgument(name.get())},
           .examples = {{"Without a question", "jangada user delete alice --yes"}},
-          .json = kChangedShape,
+          .json = kChangedUserShape,
           .also = {"rm", "remove"},
           .run = [name](const Context& context) { return DeleteUser(context, *name); }};
 }
 
-Command ListRow() {
+Command UserListRow() {
   return {.name = "list",
           .about = "The users that have a password",
           .examples = {{"With their mechanisms", "jangada user list"}},
@@ -180,7 +180,7 @@ Command UserCommands() {
           .about = "Manage the users that log in with a password",
           .examples = {{"A new user", "jangada user create alice"}},
           .also = {"users"},
-          .commands = {CreateRow(), SetPasswordRow(), DeleteRow(), ListRow()}};
+          .commands = {UserCreateRow(), SetPasswordRow(), UserDeleteRow(), UserListRow()}};
 }
 
 }  // namespace jangada::client

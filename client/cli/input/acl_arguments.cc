@@ -6,6 +6,7 @@
 #include <cctype>
 #include <set>
 
+#include "base/invalid.h"
 #include "base/utf8.h"
 #include "client/cli/parser/values.h"
 
@@ -13,8 +14,6 @@ namespace jangada::client {
 namespace {
 
 using Words = std::vector<std::string>;
-
-Error Mistake(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
 
 Words OperationsOn(const std::string& type) {
   if (type == "topic") {
@@ -45,7 +44,7 @@ Result<std::string> OperationOf(const std::string& given) {
       known.insert(operation);
     }
   }
-  return Mistake("--operation must be one of " + Joined(Words(known.begin(), known.end()), ", ") +
+  return Invalid("--operation must be one of " + Joined(Words(known.begin(), known.end()), ", ") +
                  ", not '" + given + "'");
 }
 
@@ -65,7 +64,7 @@ Result<std::set<std::string>> OperationsFor(const AclArguments& given, const std
   if (given.consumer && type == "group") add({"read"});
   if (!operations.empty()) return operations;
   if (!given.producer && !given.consumer) return std::set<std::string>{""};
-  return Mistake(std::string(given.producer ? "--producer" : "--consumer") +
+  return Invalid(std::string(given.producer ? "--producer" : "--consumer") +
                  " gives no right on --" + type + "; use --operation in a command of its own");
 }
 
@@ -101,12 +100,12 @@ Status CheckWords(const AclArguments& given) {
        {&given.principals, &given.hosts, &given.topics, &given.groups, &given.transactional_ids}) {
     for (const std::string& word : *words) {
       if (word.empty() || !IsUtf8(word))
-        return Mistake("a name is empty or not UTF-8; '*' stands for all");
+        return Invalid("a name is empty or not UTF-8; '*' stands for all");
     }
   }
-  if (given.match && given.prefixed) return Mistake("give --match or --prefixed, not both");
+  if (given.match && given.prefixed) return Invalid("give --match or --prefixed, not both");
   if ((given.producer || given.consumer) && given.topics.empty()) {
-    return Mistake("--producer and --consumer need --topic");
+    return Invalid("--producer and --consumer need --topic");
   }
   return {};
 }
@@ -121,7 +120,7 @@ Status CheckName(const AclView& acl) {
   const std::string& name = acl.resource_name;
   if (name == "*" && acl.pattern_type == "literal") return {};
   if (name.ends_with('*')) {
-    return Mistake("'" + name +
+    return Invalid("'" + name +
                    "' is not a pattern; give '*' alone for all, or the beginning of the names with "
                    "--prefixed");
   }
@@ -129,23 +128,23 @@ Status CheckName(const AclView& acl) {
     return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
   };
   if (acl.resource_type != "topic" || std::ranges::all_of(name, is_legal)) return {};
-  return Mistake("no topic can be named '" + name +
+  return Invalid("no topic can be named '" + name +
                  "'; names have letters, digits, '.', '_' and '-'");
 }
 
 Status CheckCanApply(const AclView& acl) {
   if (acl.resource_type.empty())
-    return Mistake("name a resource with --topic, --group, --transactional-id or --cluster");
+    return Invalid("name a resource with --topic, --group, --transactional-id or --cluster");
   const Words operations = OperationsOn(acl.resource_type);
   if (std::ranges::find(operations, acl.operation) == operations.end()) {
-    return Mistake("--" + acl.resource_type + " needs an --operation among " +
+    return Invalid("--" + acl.resource_type + " needs an --operation among " +
                    Joined(operations, ", "));
   }
   if (!acl.principal.starts_with("User:") || acl.principal == "User:") {
-    return Mistake("nobody has the principal '" + acl.principal + "'; write NAME or User:NAME");
+    return Invalid("nobody has the principal '" + acl.principal + "'; write NAME or User:NAME");
   }
   if (acl.host != "*" && !IsAddress(acl.host.substr(0, acl.host.find('/')))) {
-    return Mistake("--host takes an IP address or a range such as 10.0.0.0/8, not '" + acl.host +
+    return Invalid("--host takes an IP address or a range such as 10.0.0.0/8, not '" + acl.host +
                    "'");
   }
   return CheckName(acl);
@@ -176,7 +175,7 @@ Result<std::vector<AclView>> AclFiltersOf(const AclArguments& given) {
 Result<std::vector<AclView>> AclsOf(const AclArguments& given) {
   TRY_ASSIGN(std::vector<AclView> acls, AclFiltersOf(given));
   if (given.consumer && given.groups.empty()) {
-    return Mistake("--consumer needs --group; for a reader without a group give --operation read");
+    return Invalid("--consumer needs --group; for a reader without a group give --operation read");
   }
   for (AclView& acl : acls) {
     if (acl.host.empty()) acl.host = "*";

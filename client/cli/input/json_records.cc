@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/cut_text.h"
+#include "base/invalid.h"
 #include "base/utf8.h"
 #include "client/cli/parser/suggest.h"
 #include "client/cli/parser/values.h"
@@ -15,17 +16,15 @@
 namespace jangada::client {
 namespace {
 
-using Json = nlohmann::json;
+using InputJson = nlohmann::json;
 using Names = std::vector<std::string>;
 using OptionalBytes = std::optional<std::string>;
 
 constexpr size_t kMaxShownBytes = 64;
 
-Error Invalid(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
-
 std::string Quoted(const std::string& name) { return '"' + name + '"'; }
 
-Status CheckFields(const Json& object, const char* what, const Names& known) {
+Status CheckFields(const InputJson& object, const char* what, const Names& known) {
   for (auto field = object.begin(); field != object.end(); ++field) {
     if (std::find(known.begin(), known.end(), field.key()) != known.end()) continue;
     const std::string name = CutText(field.key(), kMaxShownBytes);
@@ -37,16 +36,16 @@ Status CheckFields(const Json& object, const char* what, const Names& known) {
 }
 
 /// nullptr: it is absent or null.
-const Json* Find(const Json& object, const std::string& name) {
+const InputJson* Find(const InputJson& object, const std::string& name) {
   const auto field = object.find(name);
   return field == object.end() || field->is_null() ? nullptr : &*field;
 }
 
 /// Of the field `name`, or `name`_base64.
-Result<OptionalBytes> BytesOf(const Json& object, const std::string& name) {
+Result<OptionalBytes> BytesOf(const InputJson& object, const std::string& name) {
   const std::string encoded_name = name + "_base64";
-  const Json* text = Find(object, name);
-  const Json* encoded = Find(object, encoded_name);
+  const InputJson* text = Find(object, name);
+  const InputJson* encoded = Find(object, encoded_name);
   if (text != nullptr && encoded != nullptr) {
     return Invalid(Quoted(name) + " and " + Quoted(encoded_name) +
                    " exclude each other; give one of them");
@@ -64,20 +63,20 @@ Result<OptionalBytes> BytesOf(const Json& object, const std::string& name) {
 }
 
 /// nullopt: it is absent or null.
-Result<std::optional<int64_t>> IntegerOf(const Json& object, const std::string& name) {
-  const Json* field = Find(object, name);
+Result<std::optional<int64_t>> IntegerOf(const InputJson& object, const std::string& name) {
+  const InputJson* field = Find(object, name);
   if (field == nullptr) return std::optional<int64_t>();
   const bool too_large = field->is_number_unsigned() && field->get<uint64_t>() > INT64_MAX;
   if (field->is_number_integer() && !too_large) return std::optional(field->get<int64_t>());
   return Invalid(Quoted(name) + " must be a 64-bit integer, without quotes or a decimal point");
 }
 
-Result<std::vector<RecordHeader>> ReadHeaders(Json& list) {
+Result<std::vector<RecordHeader>> ReadHeaders(InputJson& list) {
   static const Names kFields = {"name", "name_base64", "value", "value_base64"};
   constexpr const char* kShape = R"("headers" must be like [{"name": "n", "value": "v"}])";
   if (!list.is_array() && !list.is_null()) return Invalid(kShape);
   std::vector<RecordHeader> headers;
-  for (Json& header : list) {
+  for (InputJson& header : list) {
     if (!header.is_object()) return Invalid(kShape);
     TRY(CheckFields(header, "a header", kFields));
     // Beside the exact bytes, consume writes a readable form of a name that is not UTF-8.
@@ -105,7 +104,7 @@ Error NoObject(std::string_view line) {
 Result<PlacedRecord> ParseJsonRecord(std::string_view line) {
   static const Names kFields = {"key",          "key_base64", "value", "value_base64", "headers",
                                 "timestamp_ms", "partition",  "topic", "offset"};
-  Json object = Json::parse(line, nullptr, /*allow_exceptions=*/false);
+  InputJson object = InputJson::parse(line, nullptr, /*allow_exceptions=*/false);
   // The parser takes a zero byte for the end, and would drop what follows.
   if (!object.is_object() || line.find('\0') != line.npos) return NoObject(line);
   TRY(CheckFields(object, "a record", kFields));

@@ -4,20 +4,12 @@
 
 #include "client/cli/output/group_names.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/json_values.h"
 
 namespace jangada::client::json {
 namespace {
 
-using Json = nlohmann::ordered_json;
-
-std::string Document(const Json& value) {
-  return value.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
-}
-
-/// Negative: not known, or not there.
-Json OrNull(int64_t number) { return number < 0 ? Json() : Json(number); }
 Json SecondsOrNull(int64_t ms) { return ms < 0 ? Json() : Json(static_cast<double>(ms) / 1000); }
-Json TextOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
 }  // namespace
 

@@ -6,28 +6,19 @@
 
 #include "base/base64.h"
 #include "base/utf8.h"
+#include "client/cli/output/json_values.h"
 #include "client/cli/parser/values.h"
 #include "client/grpc_cluster_config.h"
 
 namespace jangada::client::json {
 namespace {
 
-using Json = nlohmann::ordered_json;
-
-/// For a person's eyes as well. What is no UTF-8 is replaced.
-std::string Document(const Json& value) {
-  return value.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
-}
-
 std::string Line(const Json& value) {
   return value.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-/// Negative: not known, or not there.
-Json OrNull(int64_t number) { return number < 0 ? Json() : Json(number); }
 /// Node ids and epochs count from 1.
 Json NodeOrNull(int32_t node) { return node == 0 ? Json() : Json(node); }
-Json TextOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
 /// Nothing is known of a node that was never heard from.
 Json DiskBytes(const NodeView& node, int64_t bytes) {

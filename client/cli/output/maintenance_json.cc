@@ -2,14 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "client/cli/output/json_values.h"
+
 namespace jangada::client::json {
 namespace {
-
-using Json = nlohmann::ordered_json;
-
-std::string Document(const Json& value) {
-  return value.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
-}
 
 Json LoadOf(const NodeLoad& load) {
   return {{"leaders", load.leaders}, {"replicas", load.replicas}, {"bytes", load.bytes}};

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "client/cli/output/json_values.h"
+
 namespace jangada::client {
 
 const char* NameOf(TransactionState state) {
@@ -19,12 +21,6 @@ const char* NameOf(TransactionState state) {
 
 namespace json {
 namespace {
-
-using Json = nlohmann::ordered_json;
-
-std::string Document(const Json& value) {
-  return value.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
-}
 
 Json TransactionOf(const TransactionView& view) {
   Json partitions = Json::array();

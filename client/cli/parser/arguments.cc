@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/invalid.h"
 #include "client/cli/parser/suggest.h"
 #include "client/cli/parser/values.h"
 #include "client/waits.h"
@@ -11,12 +12,10 @@
 namespace jangada::client {
 namespace {
 
-Error Mistake(std::string sentence) { return {ErrorCode::kInvalidArgument, std::move(sentence)}; }
-
 std::string LongName(const Option& option) { return NamesOf(option).back(); }
 
 Error WrongValue(const Option& option, const std::string& wanted, const std::string& text) {
-  return Mistake(LongName(option) + " must be " + wanted + ", not '" + text + "'");
+  return Invalid(LongName(option) + " must be " + wanted + ", not '" + text + "'");
 }
 
 /// A number between the option's lower bound and what T can hold.
@@ -134,14 +133,14 @@ std::vector<std::string> Split(const std::vector<Option>& options,
 Error Unreadable(const std::vector<Option>& options, const std::vector<std::string>& words,
                  const std::string& otherwise) {
   const Option* last = words.empty() ? nullptr : FindOption(options, words.back());
-  if (last == nullptr || IsFlag(*last)) return Mistake(otherwise);
-  return Mistake(LongName(*last) + " needs a value: " + Shown(*last));
+  if (last == nullptr || IsFlag(*last)) return Invalid(otherwise);
+  return Invalid(LongName(*last) + " needs a value: " + Shown(*last));
 }
 
 Error Unexpected(const std::string& path, const std::vector<Option>& options,
                  const std::string& word) {
   if (!word.starts_with('-') || word == "-") {
-    return Mistake("'" + word + "' is one word too many for 'jangada " + path + "'");
+    return Invalid("'" + word + "' is one word too many for 'jangada " + path + "'");
   }
   std::vector<std::string> names;
   for (const Option& option : options) {
@@ -149,7 +148,7 @@ Error Unexpected(const std::string& path, const std::vector<Option>& options,
   }
   const std::string name = word.substr(0, word.find('='));
   const bool is_letter = name.size() == 2;  // as near to each other
-  return Mistake("'jangada " + path + "' has no option '" + name + "'" +
+  return Invalid("'jangada " + path + "' has no option '" + name + "'" +
                  (is_letter ? "" : DidYouMean(name, names, "")));
 }
 
@@ -176,10 +175,10 @@ Status Assign(const Option& option, const std::string& text) {
       return {};
     }
   }
-  if (option.refuses_empty && text.empty()) return Mistake(LongName(option) + " must not be empty");
+  if (option.refuses_empty && text.empty()) return Invalid(LongName(option) + " must not be empty");
   const std::vector<std::string>& words = option.one_of;
   if (!words.empty() && std::find(words.begin(), words.end(), text) == words.end()) {
-    return Mistake(LongName(option) + " must be one of " + Joined(words, ", ") + ", not '" + text +
+    return Invalid(LongName(option) + " must be one of " + Joined(words, ", ") + ", not '" + text +
                    "'" + DidYouMean(text, words, ""));
   }
   return std::visit([&](auto* target) { return AssignTo(option, text, target); }, option.target);
@@ -204,7 +203,7 @@ Status ParseArguments(const std::string& path, const std::vector<Option>& argume
   }
   for (const auto& [option, parsed] : all) {
     if (parsed->results().empty() && option->required) {
-      return Mistake(IsArgument(*option) ? option->names + " is missing"
+      return Invalid(IsArgument(*option) ? option->names + " is missing"
                                          : "'jangada " + path + "' needs " + Shown(*option));
     }
     TRY(Assign(*option, parsed->results()));

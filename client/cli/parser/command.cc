@@ -47,4 +47,11 @@ std::string DefaultOf(const Option& option) {
   return std::visit([](const auto* held) { return Text(*held); }, option.target);
 }
 
+const Command* FindIn(const Command& group, const std::string& word) {
+  for (const Command& command : group.commands) {
+    if (command.name == word) return &command;
+  }
+  return nullptr;
+}
+
 }  // namespace jangada::client

@@ -93,4 +93,7 @@ std::string Shown(const Option& option);
 /// The default as text; empty: there is none worth showing.
 std::string DefaultOf(const Option& option);
 
+/// The command of `group` that `word` names; nullptr: none.
+const Command* FindIn(const Command& group, const std::string& word);
+
 }  // namespace jangada::client

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/cli/parser/command.h"
+
 namespace jangada::client {
 namespace {
 
@@ -12,13 +14,6 @@ struct Place {
   size_t arguments = 0;                  // that were given
   bool only_arguments = false;           // "--" was given
 };
-
-const Command* FindIn(const Command& group, const std::string& word) {
-  for (const Command& command : group.commands) {
-    if (command.name == word) return &command;
-  }
-  return nullptr;
-}
 
 void Step(const std::string& word, const std::vector<Option>& global_options, Place* place) {
   if (place->awaits_value != nullptr) {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "client/cli/output/node_name.h"
 #include "client/cli/output/output.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/recover/recover_plan.h"
@@ -18,13 +19,11 @@ namespace {
 constexpr int64_t kLookMs = 4'000;
 constexpr int64_t kConnectMs = 1'000;
 constexpr int64_t kStepMs = 10'000;
-constexpr int64_t kLookEveryUs = 100'000;
+constexpr int64_t kLookAtStepEveryUs = 100'000;
 
 Error NotAsPlanned(const std::string& sentence) {
   return {ErrorCode::kFailedPrecondition, sentence + ": make a new plan"};
 }
-
-std::string Name(int32_t node) { return "node " + std::to_string(node); }
 
 bool MayPass(const Status& status) {
   if (status.ok()) return false;
@@ -107,7 +106,7 @@ Status Recoverer::Persist(const std::function<Status()>& step) const {
   for (;;) {
     const Status status = step();
     if (!MayPass(status) || NowUs() >= give_up_us) return status;
-    if (!stop.WaitFor(kLookEveryUs)) {
+    if (!stop.WaitFor(kLookAtStepEveryUs)) {
       return Error{ErrorCode::kInternal, "interrupted: give the same plan again to continue"};
     }
   }

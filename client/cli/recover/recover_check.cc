@@ -10,10 +10,10 @@
 namespace jangada::client {
 namespace {
 
-constexpr int64_t kStepMs = 60'000;
+constexpr int64_t kCheckStepMs = 60'000;
 /// Repairs that make no progress for so long have no copy to take. A replica asks again every 2 s.
 constexpr int64_t kRepairPatienceUs = 3'000'000;
-constexpr int64_t kLookEveryUs = 200'000;
+constexpr int64_t kLookAtCheckEveryUs = 200'000;
 
 using Surveys = std::vector<v1::SurveyResponse>;
 
@@ -25,7 +25,7 @@ Status CheckCopy(RecoveryCalls* calls, const std::string& address,
   request.set_group_id(replica.group_id());
   request.set_last_index(replica.last().index());
   do {
-    const Result<uint64_t> next = calls->CheckReplica(address, request, kStepMs);
+    const Result<uint64_t> next = calls->CheckReplica(address, request, kCheckStepMs);
     if (!next.ok() && next.error().code == ErrorCode::kUnsupportedVersion) return {};
     if (!next.ok()) return next.error();
     if (stop.requested()) return Interrupted();
@@ -53,7 +53,7 @@ Result<Surveys> AwaitRepairs(RecoveryCalls* calls, const std::vector<std::string
     const uint64_t damaged = DamagedEntries(surveys);
     if (std::exchange(before, damaged) != damaged) progressed_us = NowUs();
     if (damaged == 0 || NowUs() - progressed_us > kRepairPatienceUs) return surveys;
-    if (!stop.WaitFor(kLookEveryUs)) return Interrupted();
+    if (!stop.WaitFor(kLookAtCheckEveryUs)) return Interrupted();
   }
 }
 

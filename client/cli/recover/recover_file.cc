@@ -16,18 +16,18 @@
 namespace jangada::client {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using PlanJson = nlohmann::ordered_json;
 namespace util = google::protobuf::util;
 
 /// The fields that hold words; Protobuf writes 64-bit numbers as strings, too.
 constexpr std::array<std::string_view, 5> kWords = {"cluster_id", "grpc_address", "disk_id",
                                                     "topic", "fate"};
 
-void NumbersAsNumbers(Json* value, const std::string& key) {
+void NumbersAsNumbers(PlanJson* value, const std::string& key) {
   if (value->is_string() && std::find(kWords.begin(), kWords.end(), key) == kWords.end()) {
     *value = std::stoll(value->get<std::string>());
   } else if (value->is_array()) {
-    for (Json& inner : *value) NumbersAsNumbers(&inner, key);
+    for (PlanJson& inner : *value) NumbersAsNumbers(&inner, key);
   } else if (value->is_object()) {
     for (auto& [name, inner] : value->items()) NumbersAsNumbers(&inner, name);
   }
@@ -41,7 +41,7 @@ std::string PlanText(const v1::RecoveryPlan& plan) {
   options.preserve_proto_field_names = true;
   std::string text;
   CHECK(util::MessageToJsonString(plan, &text, options).ok());
-  Json document = Json::parse(text);
+  PlanJson document = PlanJson::parse(text);
   NumbersAsNumbers(&document, "");
   return document.dump(2) + "\n";
 }

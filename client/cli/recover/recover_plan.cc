@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "client/cli/output/node_name.h"
 #include "client/cli/parser/values.h"
 
 namespace jangada::client {
@@ -22,8 +23,6 @@ constexpr uint64_t kMissedTerms = 1'000;
 Error NotNow(std::string sentence) { return {ErrorCode::kFailedPrecondition, std::move(sentence)}; }
 /// Time may help.
 Error NotYet(std::string sentence) { return {ErrorCode::kUnavailable, std::move(sentence)}; }
-
-std::string Name(int32_t node) { return "node " + std::to_string(node); }
 
 /// One group's replica on a node that answers.
 struct Copy {
@@ -187,9 +186,9 @@ bool LivesOn(const Case& one, const std::optional<Copy>& best, const Cluster& cl
   return IsMajority(members, voting) || (led && IsMajority(members, present));
 }
 
-class Planner {
+class RecoveryPlanner {
  public:
-  Planner(const Cluster& cluster, const PlanOptions& options)
+  RecoveryPlanner(const Cluster& cluster, const PlanOptions& options)
       : cluster_(cluster), options_(options) {
     for (const auto& [id, survey] : cluster.left) load_[id] = 0;
     for (const v1::SurveyedPartition& partition : cluster.newest->partitions()) {
@@ -387,7 +386,7 @@ uint64_t LowestTerm(int64_t seconds_since_1970) {
 Result<v1::RecoveryPlan> MakePlan(const std::vector<v1::SurveyResponse>& surveys,
                                   const PlanOptions& options) {
   TRY_ASSIGN(const Cluster cluster, ClusterOf(surveys));
-  return Planner(cluster, options).Make();
+  return RecoveryPlanner(cluster, options).Make();
 }
 
 bool ChangesAnything(const v1::RecoveryPlan& plan) {

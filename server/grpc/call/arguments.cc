@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/invalid.h"
 #include "server/broker/limits.h"
 #include "server/cluster/topic_config.h"
 #include "server/grpc/intake/wire_message.h"
@@ -11,8 +12,6 @@
 
 namespace jangada::server::grpc_api {
 namespace {
-
-Error Invalid(std::string message) { return {ErrorCode::kInvalidArgument, std::move(message)}; }
 
 bool IsTopicCharacter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||

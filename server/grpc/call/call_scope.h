@@ -50,4 +50,7 @@ struct CallScope {
 CallScope ScopeOf(const grpc::CallbackServerContext& context, int64_t limit_us,
                   std::shared_ptr<CancellationToken> cancellation);
 
+/// A stream without a deadline lasts as long as its client likes.
+inline constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
+
 }  // namespace jangada::server::grpc_api

@@ -2,12 +2,11 @@
 
 #include <string>
 
+#include "base/invalid.h"
 #include "server/grpc/call/arguments.h"
 
 namespace jangada::server::grpc_api {
 namespace {
-
-Error Invalid(std::string message) { return {ErrorCode::kInvalidArgument, std::move(message)}; }
 
 Status CheckWait(const char* field, int32_t milliseconds, int32_t most) {
   if (milliseconds >= 0 && milliseconds <= most) return {};

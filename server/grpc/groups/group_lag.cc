@@ -12,7 +12,7 @@ namespace {
 
 /// Fetches for the age of one partition's lag. From the second on, each asks for four times as
 /// much.
-constexpr int kMaxTries = 6;
+constexpr int kMaxLagTries = 6;
 constexpr size_t kSecondFetchBytes = 4 << 10;
 
 class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
@@ -61,7 +61,7 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   /// The first batch holds that record, unless it is a marker or was aborted. Behind an open
   /// transaction, or very many aborted records, any record must do.
   void AskFirstUnread(int64_t offset, int tries) {
-    const bool committed = offset < last_stable_offset_ && tries < kMaxTries - 1;
+    const bool committed = offset < last_stable_offset_ && tries < kMaxLagTries - 1;
     const size_t max_bytes = tries == 0 ? 1 : kSecondFetchBytes << (2 * (tries - 1));
     shared_.forwarding.Fetch(
         {.where = where_, .offset = offset, .max_bytes = max_bytes, .min_bytes = 0},
@@ -69,7 +69,7 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
         [self = shared_from_this(), offset, tries](const Result<FetchResult>& fetched) {
           if (fetched.ok() && !fetched->batches.empty()) {
             self->Date(fetched->batches.front(), offset);
-          } else if (fetched.ok() && fetched->next_offset > offset && tries + 1 < kMaxTries) {
+          } else if (fetched.ok() && fetched->next_offset > offset && tries + 1 < kMaxLagTries) {
             return self->AskFirstUnread(fetched->next_offset, tries + 1);
           }
           self->done_();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/groups/partition_of_group.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_errors.h"
@@ -18,8 +19,6 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-/// A stream without a deadline lasts as long as its client likes.
-constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
 /// Commits that are read and not answered. Beyond, the stream is not read.
 constexpr size_t kMaxCommitsInFlight = 64;
 /// Messages that the client has not taken yet. Beyond, the stream is not read either.

@@ -12,7 +12,7 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-constexpr int64_t kRetryUs = 100'000;
+constexpr int64_t kHeartbeatRetryUs = 100'000;
 /// Few, since each keeps a member alive whose client may be gone.
 constexpr int kOwnBeats = 10;
 
@@ -191,7 +191,7 @@ void IncrementalMember::OnAnswer(ConsumerAnswer answer) {
   is_known_ = answer.error == GroupError::kNone;
   if (!is_known_) {
     reported_.reset();
-    if (IsTransient(answer.error)) return BeatAfter(kRetryUs);
+    if (IsTransient(answer.error)) return BeatAfter(kHeartbeatRetryUs);
     if (answer.error == GroupError::kUnknownMember || answer.error == GroupError::kFencedEpoch) {
       return OnLost();
     }
@@ -293,7 +293,7 @@ void IncrementalMember::OnFetched(const FetchedOffsets& fetched) {
     Inform();
   });
   if (fetched.error == GroupError::kNone && !IsUnstable(fetched)) return go_on();
-  after_(kRetryUs, std::move(go_on));
+  after_(kHeartbeatRetryUs, std::move(go_on));
 }
 
 void IncrementalMember::TellAssignment(const std::vector<CommittedOffset>& added) {

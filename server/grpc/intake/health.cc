@@ -17,13 +17,13 @@ using Request = google::protobuf::StringValue;
 using Response = google::protobuf::Int32Value;
 enum class ServingStatus : uint8_t { kServing = 1, kNotServing = 2, kServiceUnknown = 3 };
 
-constexpr size_t kMaxRequestBytes = 4 << 10;
+constexpr size_t kMaxHealthRequestBytes = 4 << 10;
 
 /// nullopt: it is no such request.
 std::optional<std::string> ServiceIn(grpc::ByteBuffer wire) {
   Request request;
-  const bool parsed = Expand(wire, kMaxRequestBytes).ok() && wire.Length() <= kMaxRequestBytes &&
-                      ParseRequest(wire, &request).ok();
+  const bool parsed = Expand(wire, kMaxHealthRequestBytes).ok() &&
+                      wire.Length() <= kMaxHealthRequestBytes && ParseRequest(wire, &request).ok();
   return parsed ? std::optional(request.value()) : std::nullopt;
 }
 

@@ -13,7 +13,7 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-constexpr size_t kMaxRequestBytes = 4 << 10;
+constexpr size_t kMaxReflectionRequestBytes = 4 << 10;
 constexpr int kMaxThreads = 16;
 
 class Relay final : public grpc::ServerGenericBidiReactor {
@@ -25,7 +25,8 @@ class Relay final : public grpc::ServerGenericBidiReactor {
  private:
   void OnReadDone(bool ok) override {
     if (!ok) return Finish(grpc::Status::OK);
-    if (!Expand(request_, kMaxRequestBytes).ok() || request_.Length() > kMaxRequestBytes) {
+    if (!Expand(request_, kMaxReflectionRequestBytes).ok() ||
+        request_.Length() > kMaxReflectionRequestBytes) {
       return Finish({grpc::StatusCode::INVALID_ARGUMENT, "The request is too long for a name."});
     }
     context_ = std::make_unique<grpc::ClientContext>();

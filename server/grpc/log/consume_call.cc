@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/grpc/call/arguments.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/cursor.h"
@@ -15,9 +16,6 @@
 
 namespace jangada::server::grpc_api {
 namespace {
-
-/// A stream without a deadline lasts as long as its client likes.
-constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
 
 class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
                           public std::enable_shared_from_this<ConsumeCall> {

@@ -8,6 +8,7 @@
 
 #include "base/lent_thread.h"
 #include "server/grpc/call/arguments.h"
+#include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/produce_queue.h"
@@ -18,8 +19,6 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-/// A stream without a deadline lasts as long as its client likes.
-constexpr int64_t kUnboundedUs = int64_t{10} * 365 * 24 * 3600 * 1'000'000;
 /// A new stream of a client in debt waits so long at most before its first request is read: no ack
 /// has told the client yet that the node is alive.
 constexpr int64_t kMaxFirstPauseUs = 1'000'000;

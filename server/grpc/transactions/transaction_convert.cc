@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/invalid.h"
 #include "base/utf8.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/groups/group_arguments.h"
@@ -11,8 +12,6 @@ namespace jangada::server::grpc_api {
 namespace {
 
 constexpr int64_t kDefaultTransactionTimeoutMs = 60'000;
-
-Error Invalid(std::string message) { return {ErrorCode::kInvalidArgument, std::move(message)}; }
 
 template <class Request>
 Result<ProducerIdentity> ProducerOf(const Request& request) {

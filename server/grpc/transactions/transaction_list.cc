@@ -16,7 +16,7 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-using Listing = v1::ListTransactionsResponse;
+using TransactionListing = v1::ListTransactionsResponse;
 
 constexpr int32_t kDefaultLimit = 1'000;
 constexpr int32_t kMaxLimit = 10'000;
@@ -24,7 +24,7 @@ constexpr int32_t kMaxLimit = 10'000;
 constexpr size_t kMaxListingBytes = 3 << 20;
 constexpr size_t kMaxListedPartitions = 10;
 /// How long a node may take.
-constexpr int64_t kPartUs = 3'000'000;
+constexpr int64_t kListPartUs = 3'000'000;
 
 bool ComesFirst(const v1::TransactionInfo* a, const v1::TransactionInfo* b) {
   if ((a->start_ms() < 0) != (b->start_ms() < 0)) return b->start_ms() < 0;
@@ -34,7 +34,8 @@ bool ComesFirst(const v1::TransactionInfo* a, const v1::TransactionInfo* b) {
 
 /// Moves the first of all `parts` into `out`; each id once, though two nodes may name it while its
 /// coordinator changes.
-void Merge(std::map<NodeId, std::optional<Listing>>& parts, int32_t limit, Listing* out) {
+void Merge(std::map<NodeId, std::optional<TransactionListing>>& parts, int32_t limit,
+           TransactionListing* out) {
   std::vector<v1::TransactionInfo*> all;
   for (auto& [node, part] : parts) {
     if (!part) {
@@ -57,7 +58,7 @@ void Merge(std::map<NodeId, std::optional<Listing>>& parts, int32_t limit, Listi
   }
 }
 
-void ListHere(Broker& broker, bool include_ended, Callback<Result<Listing>> done) {
+void ListHere(Broker& broker, bool include_ended, Callback<Result<TransactionListing>> done) {
   broker.transactions().List(
       {.include_ended = include_ended, .max_participants = kMaxListedPartitions},
       [self = broker.self(),
@@ -65,7 +66,7 @@ void ListHere(Broker& broker, bool include_ended, Callback<Result<Listing>> done
         if (!listed.ok()) return done(listed.error());
         // Copying and sorting many ids is not for the thread that answers for a shard.
         RunAfter(0, [self, descriptions = *std::move(listed), done = std::move(done)]() mutable {
-          Listing listing;
+          TransactionListing listing;
           for (const TransactionDescription& description : descriptions) {
             ToProto(description, self, listing.add_transactions());
           }
@@ -76,7 +77,8 @@ void ListHere(Broker& broker, bool include_ended, Callback<Result<Listing>> done
 
 }  // namespace
 
-void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request, Listing* response) {
+void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request,
+                TransactionListing* response) {
   if (request.limit() < 0 || request.limit() > kMaxLimit) {
     return call->Fail({ErrorCode::kInvalidArgument, "limit is " + std::to_string(request.limit()) +
                                                         ": it must be 0 (the default) to " +
@@ -85,7 +87,7 @@ void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request, Lis
   ServiceContext& shared = call->shared();
   const int32_t limit = request.limit() == 0 ? kDefaultLimit : request.limit();
   const bool is_alone = call->scope().local_only();
-  const CallScope scope = call->scope().WithDeadline(AfterNow(kPartUs));
+  const CallScope scope = call->scope().WithDeadline(AfterNow(kListPartUs));
   // The other nodes do not know what the caller may see, and that must not use its limit up.
   v1::ListTransactionsRequest passed_on = request;
   if (shared.gate.enforces_acls()) passed_on.set_limit(kMaxLimit);
@@ -95,14 +97,15 @@ void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request, Lis
     for (const auto& [id, node] : metadata->nodes) nodes.insert(id);
   }
   // Each answer is written to a place of its own, so there is no lock.
-  const auto parts = std::make_shared<std::map<NodeId, std::optional<Listing>>>();
+  const auto parts = std::make_shared<std::map<NodeId, std::optional<TransactionListing>>>();
   const auto latch =
       std::make_shared<Latch>(static_cast<int>(nodes.size()), [call, parts, limit, response] {
         Merge(*parts, limit, response);
         call->Answer();
       });
   for (const NodeId node : nodes) {
-    auto take = [call, is_alone, latch, part = &(*parts)[node]](Result<Listing> listing) {
+    auto take = [call, is_alone, latch,
+                 part = &(*parts)[node]](Result<TransactionListing> listing) {
       if (!listing.ok() && is_alone) return call->Fail(listing.error());
       if (listing.ok()) call->Hide(&part->emplace(*std::move(listing)));
       latch->Done();

@@ -8,13 +8,13 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr Code kDenied = Code::kClusterAuthorizationFailed;
+constexpr Code kClusterDenied = Code::kClusterAuthorizationFailed;
 
 /// For responses with one error for the whole request.
 template <class Request>
 bool GuardWhole(Call<Request>& call, Gate& gate) {
   return gate.AllowsCluster() ||
-         Refuse(call, {.error_code = kDenied, .error_message = kDeniedMessage});
+         Refuse(call, {.error_code = kClusterDenied, .error_message = kDeniedMessage});
 }
 
 /// For responses with `count` results in the order of the request.
@@ -22,7 +22,7 @@ template <class Request>
 bool GuardResults(Call<Request>& call, Gate& gate, size_t count) {
   if (gate.AllowsCluster()) return true;
   typename Request::Response response;
-  response.results.assign(count, {.error_code = kDenied, .error_message = kDeniedMessage});
+  response.results.assign(count, {.error_code = kClusterDenied, .error_message = kDeniedMessage});
   return Refuse(call, response);
 }
 
@@ -40,11 +40,12 @@ bool Guard(Call<InitProducerIdRequest>& call, Gate& gate) {
     return gate.AllowsTransactionalId(*id) ||
            Refuse(call, {.error_code = Code::kTransactionalIdAuthorizationFailed});
   }
-  return gate.AllowsAnyTopic() || gate.AllowsCluster() || Refuse(call, {.error_code = kDenied});
+  return gate.AllowsAnyTopic() || gate.AllowsCluster() ||
+         Refuse(call, {.error_code = kClusterDenied});
 }
 
 bool Guard(Call<DescribeLogDirsRequest>& call, Gate& gate) {
-  if (!gate.AllowsCluster()) return Refuse(call, {.error_code = kDenied});
+  if (!gate.AllowsCluster()) return Refuse(call, {.error_code = kClusterDenied});
   call.BeforeAnswer([gate](const auto&, DescribeLogDirsResponse& response) {
     for (auto& folder : response.results) HideTopics(folder.topics, gate);
   });
@@ -56,16 +57,16 @@ bool Guard(Call<ElectLeadersRequest>& call, Gate& gate) {
     call.BeforeAnswer([gate](const auto&, auto& response) { HideTopics(response.topics, gate); });
   }
   if (gate.AllowsCluster()) return true;
-  const ElectLeadersResponse response{.error_code = kDenied};
+  const ElectLeadersResponse response{.error_code = kClusterDenied};
   const auto& topics = call.request.topics;
-  return Refuse(call, topics ? RefuseAll(response, *topics, kDenied) : response);
+  return Refuse(call, topics ? RefuseAll(response, *topics, kClusterDenied) : response);
 }
 
 bool Guard(Call<AlterPartitionReassignmentsRequest>& call, Gate& gate) {
   if (gate.AllowsCluster()) return true;
-  const AlterPartitionReassignmentsResponse response{.error_code = kDenied,
+  const AlterPartitionReassignmentsResponse response{.error_code = kClusterDenied,
                                                      .error_message = kDeniedMessage};
-  return Refuse(call, RefuseAll(response, call.request.topics, kDenied));
+  return Refuse(call, RefuseAll(response, call.request.topics, kClusterDenied));
 }
 
 bool Guard(Call<ListPartitionReassignmentsRequest>& call, Gate& gate) {
@@ -91,7 +92,7 @@ bool Guard(Call<AlterClientQuotasRequest>& call, Gate& gate) {
   if (gate.AllowsCluster()) return true;
   AlterClientQuotasResponse response;
   for (const auto& asked : call.request.entries) {
-    response.entries.push_back({kDenied, kDeniedMessage, asked.entity});
+    response.entries.push_back({kClusterDenied, kDeniedMessage, asked.entity});
   }
   return Refuse(call, response);
 }
@@ -106,7 +107,8 @@ bool Guard(Call<AlterUserScramCredentialsRequest>& call, Gate& gate) {
   for (const auto& deletion : call.request.deletions) users.insert(deletion.name);
   for (const auto& upsertion : call.request.upsertions) users.insert(upsertion.name);
   AlterUserScramCredentialsResponse response;
-  for (const std::string& user : users) response.results.push_back({user, kDenied, kDeniedMessage});
+  for (const std::string& user : users)
+    response.results.push_back({user, kClusterDenied, kDeniedMessage});
   return Refuse(call, response);
 }
 

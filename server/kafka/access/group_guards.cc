@@ -13,7 +13,7 @@ namespace jangada::server::kafka {
 namespace {
 
 using security::Resource;
-constexpr Code kDenied = Code::kGroupAuthorizationFailed;
+constexpr Code kGroupDenied = Code::kGroupAuthorizationFailed;
 constexpr int16_t kFirstOffsetFetchWithError = 2;
 constexpr int16_t kFirstOffsetFetchOfMany = 8;
 constexpr int16_t kFirstFindCoordinatorOfMany = 4;
@@ -38,9 +38,9 @@ bool GuardOffsetsOfOne(Call<OffsetFetchRequest>& call, Gate& gate) {
   const OffsetFetchRequest& request = call.request;
   if (!gate.AllowsGroup(request.group_id)) {
     if (call.version() >= kFirstOffsetFetchWithError || !request.topics) {
-      return Refuse(call, {.error_code = kDenied});
+      return Refuse(call, {.error_code = kGroupDenied});
     }
-    return Refuse(call, RefuseAll(OffsetFetchResponse(), *request.topics, kDenied));
+    return Refuse(call, RefuseAll(OffsetFetchResponse(), *request.topics, kGroupDenied));
   }
   call.BeforeAnswer(
       [gate, named = request.topics.has_value()](const auto&, auto& response) mutable {
@@ -90,7 +90,7 @@ bool GuardGroups(Call<Request>& call, Gate& gate, std::vector<std::string>& name
   RemoveDenied(call, names, answers, [&gate](const std::string& name) -> std::optional<Answer> {
     if (gate.AllowsGroup(name)) return std::nullopt;
     Answer answer{.group_id = name};
-    answer.error_code = kDenied;
+    answer.error_code = kGroupDenied;
     return answer;
   });
   return true;
@@ -100,7 +100,7 @@ bool GuardGroups(Call<Request>& call, Gate& gate, std::vector<std::string>& name
 
 bool Guard(Call<OffsetCommitRequest>& call, Gate& gate) {
   if (!gate.AllowsGroup(call.request.group_id)) {
-    return Refuse(call, RefuseAll(OffsetCommitResponse(), call.request.topics, kDenied));
+    return Refuse(call, RefuseAll(OffsetCommitResponse(), call.request.topics, kGroupDenied));
   }
   RemoveDeniedTopics(call, gate);
   return !call.request.topics.empty() || Refuse(call, {});
@@ -115,7 +115,7 @@ bool Guard(Call<OffsetFetchRequest>& call, Gate& gate) {
   const auto refusal_of = [&](const OffsetFetchRequest::Group& asked) -> std::optional<Answer> {
     if (asked.topics) with_topics.insert(asked.group_id);
     if (gate.AllowsGroup(asked.group_id)) return std::nullopt;
-    return Answer{.group_id = asked.group_id, .error_code = kDenied};
+    return Answer{.group_id = asked.group_id, .error_code = kGroupDenied};
   };
   RemoveDenied(call, call.request.groups, &OffsetFetchResponse::groups, refusal_of);
   call.BeforeAnswer([gate, named = std::move(with_topics)](const auto&, auto& response) mutable {
@@ -129,7 +129,7 @@ bool Guard(Call<OffsetFetchRequest>& call, Gate& gate) {
 bool Guard(Call<FindCoordinatorRequest>& call, Gate& gate) {
   using Answer = FindCoordinatorResponse::Coordinator;
   const bool transaction = call.request.key_type == FindCoordinatorRequest::kTransactionalId;
-  const Code code = transaction ? Code::kTransactionalIdAuthorizationFailed : kDenied;
+  const Code code = transaction ? Code::kTransactionalIdAuthorizationFailed : kGroupDenied;
   const auto refusal_of = [&](const std::string& key) -> std::optional<Answer> {
     if (transaction ? gate.AllowsTransactionalId(key) : gate.AllowsGroup(key)) return std::nullopt;
     return Answer{.key = key, .error_code = code};
@@ -143,25 +143,25 @@ bool Guard(Call<FindCoordinatorRequest>& call, Gate& gate) {
 }
 
 bool Guard(Call<JoinGroupRequest>& call, Gate& gate) {
-  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kDenied});
+  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kGroupDenied});
 }
 
 bool Guard(Call<HeartbeatRequest>& call, Gate& gate) {
-  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kDenied});
+  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kGroupDenied});
 }
 
 bool Guard(Call<LeaveGroupRequest>& call, Gate& gate) {
-  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kDenied});
+  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kGroupDenied});
 }
 
 bool Guard(Call<SyncGroupRequest>& call, Gate& gate) {
-  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kDenied});
+  return gate.AllowsGroup(call.request.group_id) || Refuse(call, {.error_code = kGroupDenied});
 }
 
 /// The topics of a pattern are chosen by the coordinator, with the member's rights.
 bool Guard(Call<ConsumerGroupHeartbeatRequest>& call, Gate& gate) {
   if (!gate.AllowsGroup(call.request.group_id)) {
-    return Refuse(call, {.error_code = kDenied, .error_message = kDeniedMessage});
+    return Refuse(call, {.error_code = kGroupDenied, .error_message = kDeniedMessage});
   }
   const auto& topics = call.request.subscribed_topic_names;
   const auto allowed = [&gate](const std::string& topic) { return gate.AllowsTopic(topic); };
@@ -199,7 +199,7 @@ bool Guard(Call<ListGroupsRequest>& call, Gate& gate) {
 }
 
 bool Guard(Call<OffsetDeleteRequest>& call, Gate& gate) {
-  if (!gate.AllowsGroup(call.request.group_id)) return Refuse(call, {.error_code = kDenied});
+  if (!gate.AllowsGroup(call.request.group_id)) return Refuse(call, {.error_code = kGroupDenied});
   RemoveDeniedTopics(call, gate);
   return true;
 }

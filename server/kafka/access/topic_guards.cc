@@ -11,7 +11,7 @@ namespace {
 
 using security::Operation;
 using security::Resource;
-constexpr Code kDenied = Code::kTopicAuthorizationFailed;
+constexpr Code kTopicDenied = Code::kTopicAuthorizationFailed;
 constexpr int16_t kFirstFetchById = 13;
 
 /// A guard must answer unknown ids itself: by the time the handler looks, the topic may exist.
@@ -46,7 +46,7 @@ std::optional<DeleteTopicsResponse::Topic> RefuseDeletion(const DeleteTopicsRequ
   if (gate.AllowsTopic(*name) && sees) return std::nullopt;
   if (sees) refusal.name = *name;
   const bool missing = sees && broker.metadata()->FindTopic(*name) == nullptr;
-  refusal.error_code = missing ? Code::kUnknownTopicOrPartition : kDenied;
+  refusal.error_code = missing ? Code::kUnknownTopicOrPartition : kTopicDenied;
   if (!missing) refusal.error_message = kDeniedMessage;
   return refusal;
 }
@@ -56,7 +56,7 @@ bool GuardConfigs(Call<Request>& call, Gate& gate, std::vector<Answer> Response:
   const auto refusal_of = [&gate](const auto& asked) -> std::optional<Answer> {
     const bool is_topic = asked.type == ResourceType::kTopic;
     if (is_topic ? gate.AllowsTopic(asked.name) : gate.AllowsCluster()) return std::nullopt;
-    return Answer{is_topic ? kDenied : Code::kClusterAuthorizationFailed, kDeniedMessage,
+    return Answer{is_topic ? kTopicDenied : Code::kClusterAuthorizationFailed, kDeniedMessage,
                   asked.type, asked.name};
   };
   RemoveDenied(call, call.request.resources, answers, refusal_of);
@@ -72,7 +72,7 @@ bool Guard(Call<ProduceRequest>& call, Gate& gate) {
   const auto refusal_of = [&](const ProduceRequest::Topic& topic) -> std::optional<Answer> {
     if (!id_denied && gate.AllowsTopic(topic.name)) return std::nullopt;
     return RefusePartitions<Answer>(
-        topic, id_denied ? Code::kTransactionalIdAuthorizationFailed : kDenied);
+        topic, id_denied ? Code::kTransactionalIdAuthorizationFailed : kTopicDenied);
   };
   RemoveDenied(call, call.request.topics, &ProduceResponse::topics, refusal_of);
   return true;
@@ -86,7 +86,7 @@ bool Guard(Call<FetchRequest>& call, Gate& gate) {
         call.version() >= kFirstFetchById ? names.Find(topic.id) : &topic.name;
     if (name != nullptr && gate.AllowsTopic(*name)) return std::nullopt;
     auto answer =
-        RefusePartitions<Answer>(topic, name == nullptr ? Code::kUnknownTopicId : kDenied);
+        RefusePartitions<Answer>(topic, name == nullptr ? Code::kUnknownTopicId : kTopicDenied);
     for (FetchResponse::Partition& partition : answer.partitions) partition.records.emplace();
     return answer;
   };
@@ -113,14 +113,14 @@ bool Guard(Call<CreateTopicsRequest>& call, Gate& gate) {
   using Answer = CreateTopicsResponse::Topic;
   const auto refusal_of = [&gate](const auto& topic) -> std::optional<Answer> {
     if (gate.AllowsTopic(topic.name)) return std::nullopt;
-    return Answer{.name = topic.name, .error_code = kDenied, .error_message = kDeniedMessage};
+    return Answer{.name = topic.name, .error_code = kTopicDenied, .error_message = kDeniedMessage};
   };
   RemoveDenied(call, call.request.topics, &CreateTopicsResponse::topics, refusal_of);
   // KIP-525: the new topic's settings are told only to a caller that may describe them.
   call.BeforeAnswer([gate](const CreateTopicsRequest&, CreateTopicsResponse& response) {
     for (Answer& topic : response.topics) {
       if (gate.May(Operation::kDescribeConfigs, Resource::Topic(topic.name))) continue;
-      topic.config_error_code = kDenied;
+      topic.config_error_code = kTopicDenied;
       topic.num_partitions = topic.replication_factor = -1;
       topic.configs.emplace();
     }
@@ -143,7 +143,7 @@ bool Guard(Call<CreatePartitionsRequest>& call, Gate& gate) {
   using Answer = CreatePartitionsResponse::Result;
   const auto refusal_of = [&gate](const auto& topic) -> std::optional<Answer> {
     if (gate.AllowsTopic(topic.name)) return std::nullopt;
-    return Answer{topic.name, kDenied, kDeniedMessage};
+    return Answer{topic.name, kTopicDenied, kDeniedMessage};
   };
   RemoveDenied(call, call.request.topics, &CreatePartitionsResponse::results, refusal_of);
   return true;

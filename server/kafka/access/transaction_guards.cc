@@ -10,11 +10,11 @@ namespace jangada::server::kafka {
 namespace {
 
 using security::Resource;
-constexpr Code kDenied = Code::kTransactionalIdAuthorizationFailed;
+constexpr Code kIdDenied = Code::kTransactionalIdAuthorizationFailed;
 
 /// For a request that names a transactional id and a group.
 Code CheckIdAndGroup(const auto& request, Gate& gate) {
-  if (!gate.AllowsTransactionalId(request.transactional_id)) return kDenied;
+  if (!gate.AllowsTransactionalId(request.transactional_id)) return kIdDenied;
   return gate.AllowsGroup(request.group_id) ? Code::kNone : Code::kGroupAuthorizationFailed;
 }
 
@@ -24,7 +24,7 @@ Code CheckIdAndGroup(const auto& request, Gate& gate) {
 bool Guard(Call<AddPartitionsToTxnRequest>& call, Gate& gate) {
   const AddPartitionsToTxnRequest& request = call.request;
   if (!gate.AllowsTransactionalId(request.transactional_id)) {
-    return Refuse(call, RefuseAll(AddPartitionsToTxnResponse(), request.topics, kDenied));
+    return Refuse(call, RefuseAll(AddPartitionsToTxnResponse(), request.topics, kIdDenied));
   }
   const size_t asked = request.topics.size();
   RemoveDeniedTopics(call, gate);
@@ -40,7 +40,7 @@ bool Guard(Call<AddOffsetsToTxnRequest>& call, Gate& gate) {
 
 bool Guard(Call<EndTxnRequest>& call, Gate& gate) {
   return gate.AllowsTransactionalId(call.request.transactional_id) ||
-         Refuse(call, {.error_code = kDenied});
+         Refuse(call, {.error_code = kIdDenied});
 }
 
 bool Guard(Call<WriteTxnMarkersRequest>& call, Gate& gate) {
@@ -72,7 +72,7 @@ bool Guard(Call<DescribeTransactionsRequest>& call, Gate& gate) {
   RemoveDenied(call, call.request.transactional_ids, &DescribeTransactionsResponse::transactions,
                [&gate](const std::string& id) -> std::optional<Answer> {
                  if (gate.AllowsTransactionalId(id)) return std::nullopt;
-                 return Answer{.error_code = kDenied, .transactional_id = id};
+                 return Answer{.error_code = kIdDenied, .transactional_id = id};
                });
   call.BeforeAnswer([gate](const auto&, DescribeTransactionsResponse& response) {
     for (Answer& answer : response.transactions) {

@@ -20,9 +20,9 @@ namespace {
 
 using security::Resource;
 
-constexpr int16_t kFirstWithIds = 10;     // in the response, and as a field of the request
-constexpr int16_t kFirstLookupById = 12;  // ... that is looked at
-constexpr int64_t kCreateUs = 5'000'000;  // then the client asks again
+constexpr int16_t kFirstMetadataWithIds = 10;  // in the response, and as a field of the request
+constexpr int16_t kFirstLookupById = 12;       // ... that is looked at
+constexpr int64_t kCreateUs = 5'000'000;       // then the client asks again
 
 struct MetadataWork {
   explicit MetadataWork(Call<MetadataRequest> its_call) : call(std::move(its_call)) {}
@@ -60,7 +60,7 @@ MetadataResponse::Topic Describe(const ClusterView& view, const TopicInfo& topic
 MetadataResponse::Topic Find(MetadataWork& work, const ClusterView& view,
                              const MetadataRequest::Topic& asked) {
   const int16_t version = work.call.version();
-  if (version >= kFirstWithIds && version < kFirstLookupById &&
+  if (version >= kFirstMetadataWithIds && version < kFirstLookupById &&
       (!asked.name || !asked.id.IsZero())) {
     return Missing(Code::kInvalidRequest, {.id = asked.id, .name = asked.name.value_or("")});
   }
@@ -83,7 +83,7 @@ MetadataResponse::Topic Find(MetadataWork& work, const ClusterView& view,
                  asked);
 }
 
-void Answer(MetadataWork& work) {
+void AnswerMetadata(MetadataWork& work) {
   const ClusterView view(work.call);
   const MetadataRequest& request = work.call.request;
   MetadataResponse response;
@@ -142,10 +142,10 @@ void HandleMetadata(Call<MetadataRequest> call) {
   HandlerContext& shared = work->call.shared();
   const int32_t replicas = DefaultReplicas(shared, *shared.broker.metadata());
   if (work->created.empty() || static_cast<int32_t>(shared.broker.LiveNodes().size()) < replicas) {
-    return shared.broker.AwaitHandovers([work] { Answer(*work); });
+    return shared.broker.AwaitHandovers([work] { AnswerMetadata(*work); });
   }
-  auto left =
-      std::make_shared<Latch>(static_cast<int>(work->created.size()), [work] { Answer(*work); });
+  auto left = std::make_shared<Latch>(static_cast<int>(work->created.size()),
+                                      [work] { AnswerMetadata(*work); });
   for (const auto& [name, code] : work->created) {
     if (code == Code::kTopicAuthorizationFailed) {
       left->Done();

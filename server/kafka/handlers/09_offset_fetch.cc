@@ -13,7 +13,7 @@ namespace jangada::server::kafka {
 namespace {
 
 using Asked = OffsetFetchRequest::Group;
-using Answer = OffsetFetchResponse::Group;
+using GroupOffsets = OffsetFetchResponse::Group;
 
 /// Long enough for the marker of a commit that was just answered, and short, because a consumer's
 /// heartbeats wait behind it.
@@ -51,8 +51,8 @@ void AddOffset(const CommittedOffset& offset, bool require_stable,
                                        .metadata = offset.metadata});
 }
 
-struct Work {
-  explicit Work(Call<OffsetFetchRequest> its_call) : call(std::move(its_call)) {}
+struct OffsetFetchWork {
+  explicit OffsetFetchWork(Call<OffsetFetchRequest> its_call) : call(std::move(its_call)) {}
 
   void Finish() {
     OffsetFetchResponse response;
@@ -78,13 +78,13 @@ struct Work {
 
   Call<OffsetFetchRequest> call;
   std::vector<Asked> asked;
-  std::vector<Answer> answers;  // in their order
+  std::vector<GroupOffsets> answers;  // in their order
 };
 
 }  // namespace
 
 void HandleOffsetFetch(Call<OffsetFetchRequest> call) {
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<OffsetFetchWork>(std::move(call));
   OffsetFetchRequest& request = work->call.request;
   work->asked = std::move(request.groups);
   if (work->call.version() < 8) {
@@ -98,7 +98,7 @@ void HandleOffsetFetch(Call<OffsetFetchRequest> call) {
     work->answers[i].group_id = work->asked[i].group_id;
     work->call.broker().groups().Fetch(QuestionOf(work->asked[i], request.require_stable),
                                        [work, left, i](const FetchedOffsets& fetched) {
-                                         Answer& answer = work->answers[i];
+                                         GroupOffsets& answer = work->answers[i];
                                          answer.error_code = CodeOf(fetched.error);
                                          for (const CommittedOffset& offset : fetched.offsets) {
                                            AddOffset(offset, work->call.request.require_stable,

@@ -13,9 +13,10 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Answer = FindCoordinatorResponse::Coordinator;
+using CoordinatorAnswer = FindCoordinatorResponse::Coordinator;
 
-void NameNode(const Call<FindCoordinatorRequest>& call, NodeId coordinator, Answer* answer) {
+void NameNode(const Call<FindCoordinatorRequest>& call, NodeId coordinator,
+              CoordinatorAnswer* answer) {
   const auto node = ClusterView(call).EndpointOf(coordinator);
   if (!node) {
     answer->error_code = Code::kCoordinatorNotAvailable;
@@ -27,7 +28,8 @@ void NameNode(const Call<FindCoordinatorRequest>& call, NodeId coordinator, Answ
   answer->port = node->port;
 }
 
-void Take(const Call<FindCoordinatorRequest>& call, const FoundCoordinator& found, Answer* answer) {
+void Take(const Call<FindCoordinatorRequest>& call, const FoundCoordinator& found,
+          CoordinatorAnswer* answer) {
   if (found.error == GroupError::kNone) return NameNode(call, found.node, answer);
   answer->error_code = CodeOf(found.error);
   answer->error_message = found.error == GroupError::kInvalidGroupId
@@ -35,14 +37,15 @@ void Take(const Call<FindCoordinatorRequest>& call, const FoundCoordinator& foun
                               : "the group has no coordinator; try again";
 }
 
-void Take(const Call<FindCoordinatorRequest>& call, const Result<NodeId>& found, Answer* answer) {
+void Take(const Call<FindCoordinatorRequest>& call, const Result<NodeId>& found,
+          CoordinatorAnswer* answer) {
   if (found.ok()) return NameNode(call, *found, answer);
   answer->error_code = ReportTransactionError(call, found.error());
   answer->error_message = found.error().message;
 }
 
-struct Work {
-  explicit Work(Call<FindCoordinatorRequest> its_call) : call(std::move(its_call)) {}
+struct FindCoordinatorWork {
+  explicit FindCoordinatorWork(Call<FindCoordinatorRequest> its_call) : call(std::move(its_call)) {}
 
   void Finish() {
     FindCoordinatorResponse response;
@@ -50,7 +53,7 @@ struct Work {
       response.coordinators = std::move(answers);
       return call.Answer(response);
     }
-    const Answer& only = answers.front();
+    const CoordinatorAnswer& only = answers.front();
     response.error_code = only.error_code;
     response.error_message = only.error_message;
     response.node_id = only.node_id;
@@ -60,13 +63,13 @@ struct Work {
   }
 
   Call<FindCoordinatorRequest> call;
-  std::vector<Answer> answers;  // one a key
+  std::vector<CoordinatorAnswer> answers;  // one a key
 };
 
 }  // namespace
 
 void HandleFindCoordinator(Call<FindCoordinatorRequest> call) {
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<FindCoordinatorWork>(std::move(call));
   FindCoordinatorRequest& request = work->call.request;
   const std::vector<std::string> keys =
       work->call.version() >= 4 ? request.coordinator_keys : std::vector{request.key};
@@ -74,7 +77,7 @@ void HandleFindCoordinator(Call<FindCoordinatorRequest> call) {
   const auto left =
       std::make_shared<Latch>(static_cast<int>(keys.size()) + 1, [work] { work->Finish(); });
   for (size_t i = 0; i < keys.size(); ++i) {
-    Answer* answer = &work->answers[i];
+    CoordinatorAnswer* answer = &work->answers[i];
     answer->key = keys[i];
     const auto done = [work, left, answer](const auto& found) {
       Take(work->call, found, answer);

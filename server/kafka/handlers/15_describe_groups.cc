@@ -37,8 +37,8 @@ void Take(GroupDescription description, int16_t version, DescribeGroupsResponse:
   }
 }
 
-struct Work {
-  explicit Work(Call<DescribeGroupsRequest> its_call) : call(std::move(its_call)) {}
+struct DescribeGroupsWork {
+  explicit DescribeGroupsWork(Call<DescribeGroupsRequest> its_call) : call(std::move(its_call)) {}
   Call<DescribeGroupsRequest> call;
   DescribeGroupsResponse response;
 };
@@ -48,7 +48,7 @@ struct Work {
 void HandleDescribeGroups(Call<DescribeGroupsRequest> call) {
   OnceEach(call.request.groups);
   const Gate gate(call);
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<DescribeGroupsWork>(std::move(call));
   const std::vector<std::string>& names = work->call.request.groups;
   work->response.groups.resize(names.size());
   const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1,

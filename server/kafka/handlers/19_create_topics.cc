@@ -13,28 +13,27 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Topic = CreateTopicsRequest::Topic;
-using Answer = CreateTopicsResponse::Topic;
-
-using Refusal = ConfigRefusal;
+using TopicToCreate = CreateTopicsRequest::Topic;
+using CreatedTopic = CreateTopicsResponse::Topic;
 
 /// What the broker is asked, or why it is not.
-using Plan = std::variant<server::CreateTopic, Refusal>;
+using TopicPlan = std::variant<server::CreateTopic, ConfigRefusal>;
 
-std::optional<Refusal> ReadAssignment(const Topic& asked, server::CreateTopic* create) {
+std::optional<ConfigRefusal> ReadAssignment(const TopicToCreate& asked,
+                                            server::CreateTopic* create) {
   create->assignment.resize(asked.assignments.size());
   for (const CreateTopicsRequest::Assignment& assignment : asked.assignments) {
     const auto place = static_cast<size_t>(assignment.partition);
     if (assignment.partition < 0 || place >= create->assignment.size() ||
         !create->assignment[place].empty()) {
-      return Refusal{Code::kInvalidReplicaAssignment,
-                     "the partitions of an assignment must be 0, 1, 2... without a gap"};
+      return ConfigRefusal{Code::kInvalidReplicaAssignment,
+                           "the partitions of an assignment must be 0, 1, 2... without a gap"};
     }
     for (const int32_t node : assignment.nodes) create->assignment[place].emplace_back(node);
     if (create->assignment[place].empty() ||
         assignment.nodes.size() != asked.assignments.front().nodes.size()) {
-      return Refusal{Code::kInvalidReplicaAssignment,
-                     "every partition needs replicas, and as many as the others"};
+      return ConfigRefusal{Code::kInvalidReplicaAssignment,
+                           "every partition needs replicas, and as many as the others"};
     }
   }
   create->partitions = static_cast<int32_t>(create->assignment.size());
@@ -42,15 +41,15 @@ std::optional<Refusal> ReadAssignment(const Topic& asked, server::CreateTopic* c
   return std::nullopt;
 }
 
-std::optional<Refusal> ReadCounts(const HandlerContext& shared, const Topic& asked,
-                                  server::CreateTopic* create) {
+std::optional<ConfigRefusal> ReadCounts(const HandlerContext& shared, const TopicToCreate& asked,
+                                        server::CreateTopic* create) {
   const ClusterMetadataPtr metadata = shared.broker.metadata();
   create->partitions =
       asked.num_partitions == -1 ? shared.default_partitions.load() : asked.num_partitions;
   create->replication_factor = asked.replication_factor == -1 ? DefaultReplicas(shared, *metadata)
                                                               : asked.replication_factor;
   if (create->partitions < 1 || create->partitions > kMaxPartitionsOfTopic) {
-    return Refusal{
+    return ConfigRefusal{
         Code::kInvalidPartitions,
         "a topic has from 1 to " + std::to_string(kMaxPartitionsOfTopic) + " partitions"};
   }
@@ -58,35 +57,35 @@ std::optional<Refusal> ReadCounts(const HandlerContext& shared, const Topic& ask
   // know.
   const int32_t nodes = CountStayingNodes(*metadata);
   if (create->replication_factor < 1 || create->replication_factor > nodes) {
-    return Refusal{Code::kInvalidReplicationFactor,
-                   "replication factor " + std::to_string(create->replication_factor) +
-                       " needs as many nodes; there are " + std::to_string(nodes)};
+    return ConfigRefusal{Code::kInvalidReplicationFactor,
+                         "replication factor " + std::to_string(create->replication_factor) +
+                             " needs as many nodes; there are " + std::to_string(nodes)};
   }
   return std::nullopt;
 }
 
-Plan PlanNew(const Call<CreateTopicsRequest>& call, const Topic& asked) {
+TopicPlan PlanNew(const Call<CreateTopicsRequest>& call, const TopicToCreate& asked) {
   server::CreateTopic create{.name = asked.name,
                              .timeout_us = TimeoutUs(call.request.timeout_ms),
                              .validate_only = call.request.validate_only};
   if (const Status name = CheckTopicName(asked.name); !name.ok()) {
-    return Refusal{Code::kInvalidTopic, name.error().message};
+    return ConfigRefusal{Code::kInvalidTopic, name.error().message};
   }
   if (!asked.assignments.empty() &&
       (asked.num_partitions != -1 || asked.replication_factor != -1)) {
-    return Refusal{Code::kInvalidRequest,
-                   "a topic gets either an assignment or numbers of partitions and replicas"};
+    return ConfigRefusal{Code::kInvalidRequest,
+                         "a topic gets either an assignment or numbers of partitions and replicas"};
   }
-  const std::optional<Refusal> refusal = asked.assignments.empty()
-                                             ? ReadCounts(call.shared(), asked, &create)
-                                             : ReadAssignment(asked, &create);
+  const std::optional<ConfigRefusal> refusal = asked.assignments.empty()
+                                                   ? ReadCounts(call.shared(), asked, &create)
+                                                   : ReadAssignment(asked, &create);
   if (refusal) return *refusal;
   for (const CreateTopicsRequest::Config& config : asked.configs) {
     if (!config.value) {
-      return Refusal{Code::kInvalidConfig, "the config " + config.name + " has no value"};
+      return ConfigRefusal{Code::kInvalidConfig, "the config " + config.name + " has no value"};
     }
     if (const Status valid = ValidateTopicConfig(config.name, *config.value); !valid.ok()) {
-      return Refusal{Code::kInvalidConfig, valid.error().message};
+      return ConfigRefusal{Code::kInvalidConfig, valid.error().message};
     }
     if (config.name == "min.insync.replicas") {
       ConfigRefusal too_many = CheckMinInSync(create.replication_factor, *config.value);
@@ -95,27 +94,27 @@ Plan PlanNew(const Call<CreateTopicsRequest>& call, const Topic& asked) {
     create.configs[config.name] = *config.value;
   }
   const Status agree = CheckSettingsAgree({}, {create.configs.begin(), create.configs.end()});
-  if (!agree.ok()) return Refusal{Code::kInvalidConfig, agree.error().message};
+  if (!agree.ok()) return ConfigRefusal{Code::kInvalidConfig, agree.error().message};
   return create;
 }
 
 /// Who creates topics "unless they are there" must hear that they are, also where they could not be
 /// made just now.
-Plan PlanFor(const Call<CreateTopicsRequest>& call, const Topic& asked) {
-  Plan plan = PlanNew(call, asked);
-  if (!std::holds_alternative<Refusal>(plan)) return plan;
+TopicPlan PlanFor(const Call<CreateTopicsRequest>& call, const TopicToCreate& asked) {
+  TopicPlan plan = PlanNew(call, asked);
+  if (!std::holds_alternative<ConfigRefusal>(plan)) return plan;
   if (call.broker().metadata()->FindTopic(asked.name) == nullptr) return plan;
-  return Refusal{Code::kTopicAlreadyExists, "topic '" + asked.name + "' already exists"};
+  return ConfigRefusal{Code::kTopicAlreadyExists, "topic '" + asked.name + "' already exists"};
 }
 
-Code CodeOfCreate(ErrorCode code, const Topic& asked) {
+Code CodeOfCreate(ErrorCode code, const TopicToCreate& asked) {
   const bool by_hand = !asked.assignments.empty();
   if (code == ErrorCode::kInvalidArgument && by_hand) return Code::kInvalidReplicaAssignment;
   if (code == ErrorCode::kFailedPrecondition && !by_hand) return Code::kInvalidReplicationFactor;
   return AdminCodeOf(code);
 }
 
-void TakeConfigs(const std::map<std::string, std::string>& overrides, Answer* answer) {
+void TakeConfigs(const std::map<std::string, std::string>& overrides, CreatedTopic* answer) {
   answer->configs.emplace();
   for (TopicConfigRow& row : DescribeTopicConfig(overrides)) {
     const ConfigSource source = row.is_default ? ConfigSource::kDefault : ConfigSource::kTopic;
@@ -135,19 +134,20 @@ struct CreateTopicsWork {
 
 void HandleCreateTopics(Call<CreateTopicsRequest> call) {
   auto work = std::make_shared<CreateTopicsWork>(std::move(call));
-  const std::vector<Topic>& topics = work->call.request.topics;
+  const std::vector<TopicToCreate>& topics = work->call.request.topics;
   work->response.topics.resize(topics.size());
   std::map<std::string, int> times_named;
-  for (const Topic& topic : topics) ++times_named[topic.name];
+  for (const TopicToCreate& topic : topics) ++times_named[topic.name];
   auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1,
                                       [work] { work->call.Answer(work->response); });
   for (size_t i = 0; i < topics.size(); ++i) {
-    Answer* answer = &work->response.topics[i];
+    CreatedTopic* answer = &work->response.topics[i];
     answer->name = topics[i].name;
-    Plan plan = times_named[topics[i].name] > 1
-                    ? Refusal{Code::kInvalidRequest, "the request names this topic twice"}
-                    : PlanFor(work->call, topics[i]);
-    if (auto* refusal = std::get_if<Refusal>(&plan)) {
+    TopicPlan plan =
+        times_named[topics[i].name] > 1
+            ? ConfigRefusal{Code::kInvalidRequest, "the request names this topic twice"}
+            : PlanFor(work->call, topics[i]);
+    if (auto* refusal = std::get_if<ConfigRefusal>(&plan)) {
       answer->error_code = refusal->code;
       answer->error_message = std::move(refusal->message);
       left->Done();

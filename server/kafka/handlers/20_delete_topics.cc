@@ -8,7 +8,7 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr int16_t kFirstWithIds = 6;
+constexpr int16_t kFirstDeleteWithIds = 6;
 
 struct DeleteTopicsWork {
   explicit DeleteTopicsWork(Call<DeleteTopicsRequest> its_call) : call(std::move(its_call)) {}
@@ -19,7 +19,7 @@ struct DeleteTopicsWork {
 /// What is to be deleted, each with its name, or with the reason why not.
 std::vector<DeleteTopicsResponse::Topic> Resolve(const Call<DeleteTopicsRequest>& call) {
   std::vector<DeleteTopicsResponse::Topic> topics;
-  if (call.version() < kFirstWithIds) {
+  if (call.version() < kFirstDeleteWithIds) {
     for (const std::string& name : call.request.topic_names) topics.push_back({.name = name});
     return topics;
   }

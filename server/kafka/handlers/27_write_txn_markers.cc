@@ -12,15 +12,15 @@
 namespace jangada::server::kafka {
 namespace {
 
-struct Work {
-  explicit Work(Call<WriteTxnMarkersRequest> its_call) : call(std::move(its_call)) {}
+struct WriteMarkersWork {
+  explicit WriteMarkersWork(Call<WriteTxnMarkersRequest> its_call) : call(std::move(its_call)) {}
 
   Call<WriteTxnMarkersRequest> call;
   WriteTxnMarkersResponse response;  // each partition's part is written by its own completion
 };
 
 /// Gives the response the form of the request, and counts the partitions of its aborts.
-int Prepare(Work& work) {
+int Prepare(WriteMarkersWork& work) {
   int aborts = 0;
   for (const WriteTxnMarkersRequest::Marker& asked : work.call.request.markers) {
     WriteTxnMarkersResponse::Marker& marker = work.response.markers.emplace_back();
@@ -40,7 +40,7 @@ int Prepare(Work& work) {
 }  // namespace
 
 void HandleWriteTxnMarkers(Call<WriteTxnMarkersRequest> call) {
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<WriteMarkersWork>(std::move(call));
   const auto left =
       std::make_shared<Latch>(Prepare(*work) + 1, [work] { work->call.Answer(work->response); });
   for (size_t i = 0; i < work->response.markers.size(); ++i) {

@@ -11,11 +11,11 @@
 namespace jangada::server::kafka {
 namespace {
 
-constexpr int16_t kFirstThatAdds = 5;
+constexpr int16_t kFirstThatAddsGroup = 5;
 
 StageOffsets QuestionOf(TxnOffsetCommitRequest& asked, int16_t version) {
   StageOffsets stage{.transaction = {.transactional_id = asked.transactional_id,
-                                     .adds = version >= kFirstThatAdds},
+                                     .adds = version >= kFirstThatAddsGroup},
                      .producer = {asked.producer_id, asked.producer_epoch},
                      .commit = {.member = {.group = asked.group_id,
                                            .generation = asked.generation_id,

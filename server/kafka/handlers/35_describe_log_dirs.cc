@@ -15,18 +15,18 @@ namespace jangada::server::kafka {
 namespace {
 
 /// nullopt: all.
-using Asked = std::optional<std::map<std::string, std::set<int32_t>>>;
+using AskedPartitions = std::optional<std::map<std::string, std::set<int32_t>>>;
 
-Asked AskedFor(const DescribeLogDirsRequest& request) {
+AskedPartitions AskedFor(const DescribeLogDirsRequest& request) {
   if (!request.topics) return std::nullopt;
-  Asked asked(std::in_place);
+  AskedPartitions asked(std::in_place);
   for (const DescribeLogDirsRequest::Topic& topic : *request.topics) {
     (*asked)[topic.name].insert(topic.partitions.begin(), topic.partitions.end());
   }
   return asked;
 }
 
-bool IsAsked(const Asked& asked, const TopicPartition& where) {
+bool IsAsked(const AskedPartitions& asked, const TopicPartition& where) {
   if (!asked) return true;
   const auto topic = asked->find(where.topic);
   return topic != asked->end() && topic->second.contains(where.partition);
@@ -36,7 +36,7 @@ bool IsAsked(const Asked& asked, const TopicPartition& where) {
 
 void HandleDescribeLogDirs(Call<DescribeLogDirsRequest> call) {
   LogDirView view = call.broker().LogDir();
-  const Asked asked = AskedFor(call.request);
+  const AskedPartitions asked = AskedFor(call.request);
   DescribeLogDirsResponse::Result folder{.error_code = Code::kNone,
                                          .log_dir = std::move(view.path),
                                          .topics = {},

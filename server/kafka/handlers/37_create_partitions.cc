@@ -9,8 +9,8 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Topic = CreatePartitionsRequest::Topic;
-using Answer = CreatePartitionsResponse::Result;
+using TopicToGrow = CreatePartitionsRequest::Topic;
+using GrownTopic = CreatePartitionsResponse::Result;
 
 struct CreatePartitionsWork {
   explicit CreatePartitionsWork(Call<CreatePartitionsRequest> its_call)
@@ -19,13 +19,13 @@ struct CreatePartitionsWork {
   CreatePartitionsResponse response;
 };
 
-void Refuse(Answer* answer, Code code, std::string why) {
+void Refuse(GrownTopic* answer, Code code, std::string why) {
   answer->error_code = code;
   answer->error_message = std::move(why);
 }
 
 /// What is wrong with it goes into `answer`.
-void Check(const Broker& broker, const Topic& asked, Answer* answer) {
+void Check(const Broker& broker, const TopicToGrow& asked, GrownTopic* answer) {
   const auto topic = broker.metadata()->FindTopic(asked.name);
   if (topic == nullptr) {
     return Refuse(answer, Code::kUnknownTopicOrPartition, "there is no topic '" + asked.name + "'");
@@ -48,12 +48,12 @@ void Check(const Broker& broker, const Topic& asked, Answer* answer) {
 
 void HandleCreatePartitions(Call<CreatePartitionsRequest> call) {
   auto work = std::make_shared<CreatePartitionsWork>(std::move(call));
-  const std::vector<Topic>& topics = work->call.request.topics;
+  const std::vector<TopicToGrow>& topics = work->call.request.topics;
   work->response.results.resize(topics.size());
   auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1,
                                       [work] { work->call.Answer(work->response); });
   for (size_t i = 0; i < topics.size(); ++i) {
-    Answer* answer = &work->response.results[i];
+    GrownTopic* answer = &work->response.results[i];
     answer->name = topics[i].name;
     Check(work->call.broker(), topics[i], answer);
     if (answer->error_code != Code::kNone || work->call.request.validate_only) {

@@ -9,8 +9,8 @@
 namespace jangada::server::kafka {
 namespace {
 
-struct Work {
-  explicit Work(Call<DeleteGroupsRequest> its_call) : call(std::move(its_call)) {}
+struct DeleteGroupsWork {
+  explicit DeleteGroupsWork(Call<DeleteGroupsRequest> its_call) : call(std::move(its_call)) {}
   Call<DeleteGroupsRequest> call;
   DeleteGroupsResponse response;
 };
@@ -18,7 +18,7 @@ struct Work {
 }  // namespace
 
 void HandleDeleteGroups(Call<DeleteGroupsRequest> call) {
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<DeleteGroupsWork>(std::move(call));
   const std::vector<std::string>& names = work->call.request.groups_names;
   work->response.results.resize(names.size());
   const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1,

@@ -11,7 +11,7 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Answer = ElectLeadersResponse::Partition;
+using ElectedPartition = ElectLeadersResponse::Partition;
 constexpr int8_t kUnclean = 1;
 
 struct ElectLeadersWork {
@@ -23,7 +23,7 @@ struct ElectLeadersWork {
     if (!call.request.topics) {
       // Asked for all: only those that had something to elect are named.
       for (ElectLeadersResponse::Topic& topic : response.topics) {
-        std::erase_if(topic.partitions, [](const Answer& partition) {
+        std::erase_if(topic.partitions, [](const ElectedPartition& partition) {
           return partition.error_code == Code::kElectionNotNeeded;
         });
       }
@@ -33,7 +33,7 @@ struct ElectLeadersWork {
   }
 };
 
-void Refuse(Answer* answer, Code code, std::string why) {
+void Refuse(ElectedPartition* answer, Code code, std::string why) {
   answer->error_code = code;
   answer->error_message = std::move(why);
 }
@@ -61,7 +61,7 @@ std::vector<ElectLeadersResponse::Topic> AskedFor(const ClusterView& view,
 
 /// Who should lead; nullopt: nobody else, and `answer` says why.
 std::optional<NodeId> Electable(const Broker& broker, const ClusterView& view,
-                                const std::string& name, int8_t type, Answer* answer) {
+                                const std::string& name, int8_t type, ElectedPartition* answer) {
   const TopicInfo* topic = view.FindTopic(name);
   if (topic == nullptr || answer->index < 0 ||
       static_cast<size_t>(answer->index) >= topic->partitions.size()) {
@@ -101,7 +101,7 @@ void HandleElectLeaders(Call<ElectLeadersRequest> call) {
   }
   auto left = std::make_shared<Latch>(partitions + 1, [work] { work->End(); });
   for (ElectLeadersResponse::Topic& topic : work->response.topics) {
-    for (Answer& answer : topic.partitions) {
+    for (ElectedPartition& answer : topic.partitions) {
       const auto preferred =
           Electable(broker, view, topic.name, work->call.request.election_type, &answer);
       if (!preferred) {

@@ -11,7 +11,7 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Answer = AlterPartitionReassignmentsResponse::Partition;
+using ReassignedPartition = AlterPartitionReassignmentsResponse::Partition;
 
 struct AlterReassignmentsWork {
   explicit AlterReassignmentsWork(Call<AlterPartitionReassignmentsRequest> its_call)
@@ -20,7 +20,7 @@ struct AlterReassignmentsWork {
   AlterPartitionReassignmentsResponse response;
 };
 
-void Take(const Status& moved, Answer* answer) {
+void Take(const Status& moved, ReassignedPartition* answer) {
   if (moved.ok()) return;
   const bool bad_replicas = moved.error().code == ErrorCode::kInvalidArgument;
   answer->error_code =
@@ -58,7 +58,8 @@ bool HasOtherNumber(const Broker& broker, const TopicPartition& where, size_t co
 }
 
 /// Undoes the move under way. `done` once the answer says how that went.
-void GiveUpMove(Broker& broker, const TopicPartition& where, Answer* answer, Callback<> done) {
+void GiveUpMove(Broker& broker, const TopicPartition& where, ReassignedPartition* answer,
+                Callback<> done) {
   broker.InspectPartition(where, [&broker, where, answer, done = std::move(done)](
                                      const Result<PartitionView>& view) mutable {
     if (!view.ok()) {
@@ -104,7 +105,7 @@ void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> 
     for (size_t p = 0; p < topics[t].partitions.size(); ++p) {
       const auto& asked = topics[t].partitions[p];
       const TopicPartition where{topics[t].name, asked.index};
-      Answer* answer = &work->response.topics[t].partitions[p];
+      ReassignedPartition* answer = &work->response.topics[t].partitions[p];
       answer->index = asked.index;
       if (!asked.replicas) {
         GiveUpMove(work->call.broker(), where, answer, [work, left] { left->Done(); });

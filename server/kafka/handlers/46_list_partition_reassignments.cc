@@ -14,17 +14,17 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Response = ListPartitionReassignmentsResponse;
+using Reassignments = ListPartitionReassignmentsResponse;
 
 struct ListReassignmentsWork {
   explicit ListReassignmentsWork(Call<ListPartitionReassignmentsRequest> its_call)
       : call(std::move(its_call)) {}
   Call<ListPartitionReassignmentsRequest> call;
   std::mutex mutex;
-  std::map<TopicPartition, Response::Partition> moving;  // guarded by mutex
+  std::map<TopicPartition, Reassignments::Partition> moving;  // guarded by mutex
 
   void End() {
-    Response response;
+    Reassignments response;
     for (auto& [where, partition] : moving) {
       if (response.topics.empty() || response.topics.back().name != where.topic) {
         response.topics.push_back({.name = where.topic});
@@ -39,8 +39,8 @@ bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
-Response::Partition Describe(const PartitionInfo& info, const PartitionView& view) {
-  Response::Partition partition{.index = info.partition};
+Reassignments::Partition Describe(const PartitionInfo& info, const PartitionView& view) {
+  Reassignments::Partition partition{.index = info.partition};
   for (const NodeId node : info.replicas) {
     partition.replicas.push_back(node.value());
     const bool votes = std::any_of(
@@ -57,8 +57,8 @@ Response::Partition Describe(const PartitionInfo& info, const PartitionView& vie
 }
 
 /// Without its leader's word: tools take who is added off the replicas that there should be.
-Response::Partition DescribeFromAfar(const PartitionInfo& info) {
-  Response::Partition partition{.index = info.partition};
+Reassignments::Partition DescribeFromAfar(const PartitionInfo& info) {
+  Reassignments::Partition partition{.index = info.partition};
   for (const NodeId node : info.replicas) partition.replicas.push_back(node.value());
   for (const NodeId node : info.leaving) {
     partition.replicas.push_back(node.value());

@@ -9,10 +9,10 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Response = DescribeUserScramCredentialsResponse;
+using DescribedCredentials = DescribeUserScramCredentialsResponse;
 
-Response::Result ResultOf(const security::UserDescription& user) {
-  Response::Result result{.user = user.name};
+DescribedCredentials::Result ResultOf(const security::UserDescription& user) {
+  DescribedCredentials::Result result{.user = user.name};
   for (const auto& credential : user.credentials) {
     result.credentials.push_back(
         {static_cast<int8_t>(credential.mechanism), credential.iterations});
@@ -26,8 +26,8 @@ void HandleDescribeUserScramCredentials(Call<DescribeUserScramCredentialsRequest
   security::Security* security = call.shared().options.security;
   if (security == nullptr) return call.Answer({.error_code = Code::kSecurityDisabled});
   const auto users = security->admin().ListUsers();
-  if (!users.ok()) return call.Answer(Failure<Response>(users.error()));
-  Response response;
+  if (!users.ok()) return call.Answer(Failure<DescribedCredentials>(users.error()));
+  DescribedCredentials response;
   if (!call.request.users || call.request.users->empty()) {
     for (const auto& user : *users) response.results.push_back(ResultOf(user));
     return call.Answer(response);

@@ -16,17 +16,17 @@ namespace {
 
 using security::ScramMechanism;
 using Request = AlterUserScramCredentialsRequest;
-using Answer = Request::Response::Result;
+using AlteredUser = Request::Response::Result;
 
-Answer AnswerTo(const Error& error) {
-  auto answer = Failure<Answer>(error);
+AlteredUser AnswerTo(const Error& error) {
+  auto answer = Failure<AlteredUser>(error);
   if (error.code == ErrorCode::kNotFound) answer.error_code = Code::kResourceNotFound;
   if (error.code == ErrorCode::kInvalidArgument) answer.error_code = Code::kUnacceptableCredential;
   return answer;
 }
 
 /// What the request asks of one user.
-struct Plan {
+struct CredentialsPlan {
   /// False: the user's change is refused, for this mechanism or an earlier one.
   bool Claim(ScramMechanism mechanism) {
     if (mechanism != ScramMechanism::kSha256 && mechanism != ScramMechanism::kSha512) {
@@ -39,18 +39,18 @@ struct Plan {
 
   security::UserChange change;
   std::set<ScramMechanism> claimed;
-  Answer answer;
+  AlteredUser answer;
 };
 
-std::map<std::string, Plan> PlanByUser(const Request& request) {
-  std::map<std::string, Plan> plans;
+std::map<std::string, CredentialsPlan> PlanByUser(const Request& request) {
+  std::map<std::string, CredentialsPlan> plans;
   for (const Request::Deletion& asked : request.deletions) {
-    Plan& plan = plans[asked.name];
+    CredentialsPlan& plan = plans[asked.name];
     const auto mechanism = static_cast<ScramMechanism>(asked.mechanism);
     if (plan.Claim(mechanism)) plan.change.remove.push_back(mechanism);
   }
   for (const Request::Upsertion& asked : request.upsertions) {
-    Plan& plan = plans[asked.name];
+    CredentialsPlan& plan = plans[asked.name];
     const auto mechanism = static_cast<ScramMechanism>(asked.mechanism);
     if (!plan.Claim(mechanism)) continue;
     auto credential = security::CredentialFromSaltedPassword(
@@ -69,7 +69,8 @@ std::map<std::string, Plan> PlanByUser(const Request& request) {
 void HandleAlterUserScramCredentials(Call<Request> call) {
   security::Security* security = call.shared().options.security;
   const auto caller = call.connection().caller();
-  const auto plans = std::make_shared<std::map<std::string, Plan>>(PlanByUser(call.request));
+  const auto plans =
+      std::make_shared<std::map<std::string, CredentialsPlan>>(PlanByUser(call.request));
   auto finish = [plans, call = std::move(call)]() mutable {
     Request::Response response;
     for (auto& [name, plan] : *plans) {

@@ -14,9 +14,9 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Answer = DescribeTransactionsResponse::Transaction;
+using DescribedTransaction = DescribeTransactionsResponse::Transaction;
 
-void Take(const TransactionDescription& described, Answer* answer) {
+void Take(const TransactionDescription& described, DescribedTransaction* answer) {
   answer->state = NameOf(described.state);
   answer->timeout_ms = static_cast<int32_t>(
       std::min<int64_t>(described.timeout_ms, std::numeric_limits<int32_t>::max()));
@@ -31,8 +31,9 @@ void Take(const TransactionDescription& described, Answer* answer) {
   }
 }
 
-struct Work {
-  explicit Work(Call<DescribeTransactionsRequest> its_call) : call(std::move(its_call)) {}
+struct DescribeTransactionsWork {
+  explicit DescribeTransactionsWork(Call<DescribeTransactionsRequest> its_call)
+      : call(std::move(its_call)) {}
 
   Call<DescribeTransactionsRequest> call;
   DescribeTransactionsResponse response;  // each id's part is written by its own completion
@@ -42,14 +43,14 @@ struct Work {
 
 void HandleDescribeTransactions(Call<DescribeTransactionsRequest> call) {
   OnceEach(call.request.transactional_ids);
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<DescribeTransactionsWork>(std::move(call));
   for (std::string& id : work->call.request.transactional_ids) {
     work->response.transactions.push_back({.transactional_id = std::move(id)});
   }
   const auto left =
       std::make_shared<Latch>(static_cast<int>(work->response.transactions.size()) + 1,
                               [work] { work->call.Answer(work->response); });
-  for (Answer& answer : work->response.transactions) {
+  for (DescribedTransaction& answer : work->response.transactions) {
     work->call.broker().transactions().Describe(
         answer.transactional_id,
         [work, left, &answer](const Result<TransactionDescription>& described) {

@@ -13,10 +13,10 @@
 namespace jangada::server::kafka {
 namespace {
 
-using Response = ConsumerGroupDescribeResponse;
+using DescribedGroups = ConsumerGroupDescribeResponse;
 
-Response::Assignment AssignmentOf(std::vector<PartitionsOfTopic> topics) {
-  Response::Assignment assignment;
+DescribedGroups::Assignment AssignmentOf(std::vector<PartitionsOfTopic> topics) {
+  DescribedGroups::Assignment assignment;
   for (PartitionsOfTopic& topic : topics) {
     if (topic.name.empty()) continue;
     assignment.topic_partitions.push_back(
@@ -25,24 +25,24 @@ Response::Assignment AssignmentOf(std::vector<PartitionsOfTopic> topics) {
   return assignment;
 }
 
-Response::Member MemberOf(GroupDescription::Member member) {
-  Response::Member line{.member_id = std::move(member.member_id),
-                        .instance_id = std::move(member.instance_id),
-                        .rack_id = std::move(member.rack),
-                        .member_epoch = member.epoch,
-                        .client_id = std::move(member.client_id),
-                        .client_host = std::move(member.client_host),
-                        .subscribed_topic_names = std::move(member.topics),
-                        .assignment = AssignmentOf(std::move(member.assigned)),
-                        .target_assignment = AssignmentOf(std::move(member.target)),
-                        .member_type = member.type == GroupType::kClassic
-                                           ? Response::kClassicMember
-                                           : Response::kConsumerMember};
+DescribedGroups::Member MemberOf(GroupDescription::Member member) {
+  DescribedGroups::Member line{.member_id = std::move(member.member_id),
+                               .instance_id = std::move(member.instance_id),
+                               .rack_id = std::move(member.rack),
+                               .member_epoch = member.epoch,
+                               .client_id = std::move(member.client_id),
+                               .client_host = std::move(member.client_host),
+                               .subscribed_topic_names = std::move(member.topics),
+                               .assignment = AssignmentOf(std::move(member.assigned)),
+                               .target_assignment = AssignmentOf(std::move(member.target)),
+                               .member_type = member.type == GroupType::kClassic
+                                                  ? DescribedGroups::kClassicMember
+                                                  : DescribedGroups::kConsumerMember};
   if (!member.pattern.empty()) line.subscribed_topic_regex = std::move(member.pattern);
   return line;
 }
 
-void Take(GroupDescription description, Response::Group* group) {
+void Take(GroupDescription description, DescribedGroups::Group* group) {
   group->error_code = CodeOf(description.error);
   if (description.error != GroupError::kNone) return;
   if (description.type != GroupType::kConsumer) {
@@ -61,10 +61,11 @@ void Take(GroupDescription description, Response::Group* group) {
   }
 }
 
-struct Work {
-  explicit Work(Call<ConsumerGroupDescribeRequest> its_call) : call(std::move(its_call)) {}
+struct ConsumerGroupDescribeWork {
+  explicit ConsumerGroupDescribeWork(Call<ConsumerGroupDescribeRequest> its_call)
+      : call(std::move(its_call)) {}
   Call<ConsumerGroupDescribeRequest> call;
-  Response response;
+  DescribedGroups response;
 };
 
 }  // namespace
@@ -72,13 +73,13 @@ struct Work {
 void HandleConsumerGroupDescribe(Call<ConsumerGroupDescribeRequest> call) {
   OnceEach(call.request.group_ids);
   const Gate gate(call);
-  const auto work = std::make_shared<Work>(std::move(call));
+  const auto work = std::make_shared<ConsumerGroupDescribeWork>(std::move(call));
   const std::vector<std::string>& names = work->call.request.group_ids;
   work->response.groups.resize(names.size());
   const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1,
                                             [work] { work->call.Answer(work->response); });
   for (size_t i = 0; i < names.size(); ++i) {
-    Response::Group* group = &work->response.groups[i];
+    DescribedGroups::Group* group = &work->response.groups[i];
     group->group_id = names[i];
     if (work->call.request.include_authorized_operations) {
       group->authorized_operations = gate.OperationsOn(security::Resource::Group(names[i]));

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/troubles.h"
 #include "server/kafka/dispatcher.h"
+#include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
 #include "server/net/connection_table.h"
 
@@ -26,7 +27,6 @@ namespace {
 namespace asio = boost::asio;
 using asio::ip::tcp;
 using boost::system::error_code;
-constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 /// Before the next try when there are no file descriptors left.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 

@@ -16,6 +16,7 @@
 
 #include "base/lent_thread.h"
 #include "base/log.h"
+#include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
 #include "server/net/sockets.h"
 
@@ -23,7 +24,6 @@ namespace jangada::server::kafka {
 namespace {
 
 namespace asio = boost::asio;
-constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 using boost::system::error_code;
 
 /// The first two bytes of a produce: its key, 0.

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <utility>
 
+#include "server/kafka/net/await.h"
 #include "server/kafka/net/session.h"
 #include "server/kafka/net/session_group.h"
 #include "server/kafka/net/tls_stream.h"
@@ -19,7 +20,6 @@ namespace {
 namespace asio = boost::asio;
 using asio::ip::tcp;
 using boost::system::error_code;
-constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 
 /// The type of a TLS handshake record. As the first byte of a request it would mean 369 MB.
 constexpr char kHandshakeRecord = 0x16;

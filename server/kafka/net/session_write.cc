@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/lent_thread.h"
+#include "server/kafka/net/await.h"
 #include "server/kafka/net/session.h"
 #include "server/kafka/net/session_group.h"
 
@@ -18,7 +19,6 @@ namespace jangada::server::kafka {
 namespace {
 
 namespace asio = boost::asio;
-constexpr auto kAwait = asio::as_tuple(asio::use_awaitable);
 using boost::system::error_code;
 
 /// A refusal waits so long at most for the answers to what was read with it.

@@ -9,7 +9,7 @@ namespace jangada::server {
 namespace {
 
 constexpr const char* kMethod = "replica.check";
-constexpr size_t kStepBytes = 4 << 20;
+constexpr size_t kCheckStepBytes = 4 << 20;
 constexpr int64_t kAnswerTimeoutUs = 30'000'000;
 
 }  // namespace
@@ -60,7 +60,7 @@ void CopyChecker::CheckHere(const CopyQuestion& question, Callback<Result<CopyAn
       done(answer);
     });
   };
-  context_.store.Verify(question.group, {question.first, question.last}, kStepBytes,
+  context_.store.Verify(question.group, {question.first, question.last}, kCheckStepBytes,
                         context_.executor, std::move(on_verified));
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "server/cluster/feature_level.h"
 #include "server/cluster/fields.h"
@@ -11,13 +12,11 @@
 namespace jangada::server {
 namespace {
 
-/// Between two looks at the date. A node that has just started catches up first.
-constexpr int64_t kMinuteUs = 60'000'000;
 constexpr int64_t kRetryUs = 10 * kMinuteUs;
 constexpr size_t kMaxVisits = 64;
 /// A replica may be about to learn of a deletion, be busy with a checkpoint, or be being removed.
 constexpr int kTries = 150;
-constexpr int64_t kTryEveryUs = 20'000;
+constexpr int64_t kTryToEraseEveryUs = 20'000;
 
 }  // namespace
 
@@ -106,7 +105,7 @@ void Eraser::OnTried(Visit visit, const Status& status) {
   if (stopped_) return;
   const bool has_failed = !status.ok() && context_.store.LogBytes(visit.group).has_value();
   if (has_failed && visit.tries_left-- > 0) {
-    context_.executor.After(kTryEveryUs, [this, visit] {
+    context_.executor.After(kTryToEraseEveryUs, [this, visit] {
       if (!stopped_) Try(visit);
     });
     return;

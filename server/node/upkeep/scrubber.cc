@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "server/cluster/fields.h"
 
@@ -13,8 +14,6 @@ constexpr int64_t kStepBytes = 1 << 20;
 constexpr double kLeastBytesPerSecond = 1 << 20;
 /// Of a step, so that thousands of small partitions are no burst of reads.
 constexpr int64_t kLeastPauseUs = 10'000;
-/// Between two looks at the date, and two saves. A node that has just started catches up first.
-constexpr int64_t kMinuteUs = 60'000'000;
 
 }  // namespace
 

@@ -21,7 +21,7 @@ constexpr size_t kBlock = 32768;
 constexpr size_t kHeader = 7;
 constexpr std::string_view kNamePrefix = "MANIFEST-";
 
-uint32_t LittleEndian(std::string_view bytes) {
+uint32_t LittleEndian32(std::string_view bytes) {
   uint32_t value = 0;
   for (size_t i = bytes.size(); i-- > 0;) value = value << 8 | static_cast<uint8_t>(bytes[i]);
   return value;
@@ -53,10 +53,10 @@ size_t SoundBytes(std::string_view log) {
     const size_t left_in_block = kBlock - at % kBlock;
     if (left_in_block < kHeader) at += left_in_block;
     if (at + kHeader > log.size()) return at;
-    const size_t length = LittleEndian(log.substr(at + 4, 2));
+    const size_t length = LittleEndian32(log.substr(at + 4, 2));
     if (length > kBlock - at % kBlock - kHeader || at + kHeader + length > log.size()) return at;
     const std::string_view covered = log.substr(at + 6, length + 1);
-    if (LittleEndian(log.substr(at, 4)) != Mask(Crc32c(covered))) return at;
+    if (LittleEndian32(log.substr(at, 4)) != Mask(Crc32c(covered))) return at;
     at += kHeader + length;
   }
 }

@@ -7,6 +7,7 @@
 #include "storage/rocks/entries/index_ranges.h"
 #include "storage/rocks/entries/payload_reader.h"
 #include "storage/rocks/entries/row_cursor.h"
+#include "storage/rocks/slices.h"
 
 namespace jangada::storage {
 namespace {
@@ -14,8 +15,6 @@ namespace {
 /// A reader that catches up is at most this many of its reads behind the disk.
 constexpr uint64_t kReadsAhead = 16;
 constexpr size_t kMaxPrefetchBytes = 32 << 20;  // by one read
-
-std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
 /// Why a walk over sparse rows ended early. They are few and small, and all of them stand in table
 /// files that also hold others: if one is damaged, the store as a whole is in doubt.
@@ -30,8 +29,6 @@ Error SparseFailed(const RocksDb& db, GroupId group, const rocksdb::Iterator& ro
 bool Joins(int64_t end_offset, const EntryRow& row) {
   return row.is_gap() ? row.entry.base_offset >= end_offset : row.entry.base_offset == end_offset;
 }
-
-GroupId NextGroup(GroupId group) { return GroupId(group.value() + 1); }
 
 }  // namespace
 

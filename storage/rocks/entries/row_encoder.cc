@@ -7,6 +7,7 @@
 #include "storage/markers.h"
 #include "storage/rocks/entries/aborted_rows.h"
 #include "storage/rocks/entries/rocks_reader.h"
+#include "storage/rocks/slices.h"
 #include "storage/timestamps.h"
 
 namespace jangada::storage {
@@ -14,8 +15,6 @@ namespace {
 
 /// Puts of RocksDB fail only for a batch over its size limit, which our batches are far from.
 void Require(const rocksdb::Status& status) { CHECK_MSG(status.ok(), status.ToString()); }
-
-GroupId NextGroup(GroupId group) { return GroupId(group.value() + 1); }
 
 bool Truncates(const GroupWrite& write, const GroupLog& log) {
   return !write.entries.empty() && !log.empty() &&

@@ -7,13 +7,14 @@
 #include <system_error>
 #include <utility>
 
+#include "storage/disk/blocks.h"
+
 namespace jangada::storage {
 namespace {
 
 namespace fs = std::filesystem;
 
 constexpr int64_t kRefreshUs = 1'000'000;
-constexpr int64_t kStatBlock = 512;  // POSIX: the unit of st_blocks
 
 int64_t BytesUnder(const fs::path& folder) {
   std::error_code error;

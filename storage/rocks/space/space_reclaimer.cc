@@ -22,7 +22,7 @@ constexpr int kLooksUntilSure = 5;
 constexpr int64_t kWorthCompacting = 256 << 20;
 constexpr int64_t kWorthCompactingPart = 16;
 constexpr int64_t kRewrittenPerFreedByte = 4;
-constexpr int64_t kBlockBytes = 4096;
+constexpr int64_t kFileBlockBytes = 4096;
 /// What it is worth, in freed bytes, that no reader steps over a dead row any more; and from how
 /// much on, since a compaction begins with a flush.
 constexpr int64_t kDeadRowBytes = 256;
@@ -153,7 +153,7 @@ void SpaceReclaimer::DropKeys(int64_t room_for_a_step, int64_t weight) {
     const int64_t beside = std::min(room_for_a_step, db_.compaction_step_bytes / 2);
     for (const KeyRange& step : JoinIntoSteps(db_, std::move(ranges))) {
       // Sizes are exact to a block, and the tables at both ends are rewritten whole.
-      const int64_t freed = weight * (step.deleted_bytes + kBlockBytes);
+      const int64_t freed = weight * (step.deleted_bytes + kFileBlockBytes);
       if (weight != 0 && kRewrittenPerFreedByte * freed < step.live_bytes + beside) continue;
       if (!space_.CanWrite(room_for_a_step + db_.BufferedBytes())) break;
       TRY(DropDeletedKeys(db_, step, &canceled_));
@@ -178,7 +178,7 @@ Status SpaceReclaimer::DropRewritten(int64_t room_for_a_step, bool full) {
     rocksdb::ColumnFamilyMetaData sparse;
     db_.db->GetColumnFamilyMetaData(db_.sparse, &sparse);
     const auto size = static_cast<int64_t>(sparse.size);
-    if (dead_stretches_ * kBlockBytes >= size && space_.HasRoom(size + db_.BufferedBytes())) {
+    if (dead_stretches_ * kFileBlockBytes >= size && space_.HasRoom(size + db_.BufferedBytes())) {
       dead_stretches_ = 0;
       TRY(DropDeletedStretches(db_, &canceled_));
     }

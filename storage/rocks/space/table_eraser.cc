@@ -16,7 +16,7 @@ namespace fs = std::filesystem;
 
 constexpr size_t kPileOfBlobFiles = 64;
 constexpr uint64_t kSmallBlobFileBytes = 1 << 20;
-constexpr int64_t kLookEveryUs = 50'000;
+constexpr int64_t kLookAtTablesEveryUs = 50'000;
 constexpr int kMaxLooks = 6000;  // five minutes: a compaction may be writing one of the files
 
 Error NoSpace() {
@@ -112,10 +112,10 @@ void TableEraser::AwaitRemoval(std::set<std::string> files, int looks_left, Call
     return done(Error{ErrorCode::kTimeout,
                       "RocksDB has not removed " + context_.db.db->GetName() + *files.begin()});
   }
-  context_.executor.After(
-      kLookEveryUs, [this, files = std::move(files), looks_left, done = std::move(done)]() mutable {
-        AwaitRemoval(std::move(files), looks_left - 1, std::move(done));
-      });
+  context_.executor.After(kLookAtTablesEveryUs, [this, files = std::move(files), looks_left,
+                                                 done = std::move(done)]() mutable {
+    AwaitRemoval(std::move(files), looks_left - 1, std::move(done));
+  });
 }
 
 }  // namespace jangada::storage

@@ -11,7 +11,7 @@
 namespace jangada::server {
 namespace {
 
-constexpr GroupId kGroup{7};
+constexpr GroupId kHostedGroup{7};
 const raft::Membership kAlone{.voters = {NodeId(1)}, .outgoing = {}, .learners = {}};
 
 class ShardHostTest : public testing::Test {
@@ -19,10 +19,10 @@ class ShardHostTest : public testing::Test {
   void Start(const raft::Membership& bootstrap) {
     PartitionOptions options;
     options.where = {"topic", 0};
-    options.replica.group = kGroup;
+    options.replica.group = kHostedGroup;
     options.replica.raft.self = NodeId(1);
     storage::GroupState nothing;
-    nothing.group = kGroup;
+    nothing.group = kHostedGroup;
     host_.StartPartition(options, nothing, bootstrap);
   }
   void RunShard() {
@@ -52,30 +52,30 @@ TEST_F(ShardHostTest, GroupThatComesBackStartsOnceItsOldReplicaIsErased) {
   Start(kAlone);
   RunAll();
   ASSERT_TRUE(IsStored());
-  host_.Find(kGroup)->replica().TakeCheckpoint(nullptr);
+  host_.Find(kHostedGroup)->replica().TakeCheckpoint(nullptr);
   RunShard();
   ASSERT_GT(disk_.waiting(), 0u) << "a write is under way";
 
-  host_.ErasePartition(kGroup);
+  host_.ErasePartition(kHostedGroup);
   Start(kAlone);  // as the only voter, so that it writes without having to hear of others
   RunShard();
-  EXPECT_EQ(host_.Find(kGroup), nullptr) << "two replicas of one group would write at once";
+  EXPECT_EQ(host_.Find(kHostedGroup), nullptr) << "two replicas of one group would write at once";
   RunAll();
-  EXPECT_NE(host_.Find(kGroup), nullptr);
+  EXPECT_NE(host_.Find(kHostedGroup), nullptr);
   EXPECT_TRUE(IsStored()) << "the old one's erasure took what the new one had written";
 }
 
 TEST_F(ShardHostTest, GroupThatComesBackAndGoesAgainMeanwhileDoesNotStart) {
   Start(kAlone);
   RunAll();
-  host_.Find(kGroup)->replica().TakeCheckpoint(nullptr);
+  host_.Find(kHostedGroup)->replica().TakeCheckpoint(nullptr);
   RunShard();
 
-  host_.ErasePartition(kGroup);
+  host_.ErasePartition(kHostedGroup);
   Start({});
-  host_.ErasePartition(kGroup);
+  host_.ErasePartition(kHostedGroup);
   RunAll();
-  EXPECT_EQ(host_.Find(kGroup), nullptr);
+  EXPECT_EQ(host_.Find(kHostedGroup), nullptr);
   EXPECT_FALSE(IsStored());
 }
 

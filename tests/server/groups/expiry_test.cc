@@ -7,7 +7,7 @@
 namespace jangada::server::groups::testing {
 namespace {
 
-constexpr int64_t kSecond = GroupsCluster::kSecond;
+constexpr int64_t kSecondUs = GroupsCluster::kSecond;
 constexpr int64_t kDayMs = 24 * 3'600'000;
 
 TEST(GroupExpiry, GroupsThatNobodyUsesExpireAndThoseWithMembersDoNot) {
@@ -21,7 +21,7 @@ TEST(GroupExpiry, GroupsThatNobodyUsesExpireAndThoseWithMembersDoNot) {
   EXPECT_EQ(cluster.Commit(leader, cluster.MembershipOf("leaves", leaves), "t", 0, 3).each.at(0),
             GroupError::kNone);
   for (int i = 0; i < 20; ++i) {  // 40 s
-    cluster.RunFor(2 * kSecond);
+    cluster.RunFor(2 * kSecondUs);
     EXPECT_EQ(cluster.Heartbeat(leader, "lives", lives), GroupError::kNone);
     EXPECT_EQ(cluster.Heartbeat(leader, "leaves", leaves), GroupError::kNone);
   }
@@ -30,13 +30,13 @@ TEST(GroupExpiry, GroupsThatNobodyUsesExpireAndThoseWithMembersDoNot) {
                              std::move(done));
   });
   for (int i = 0; i < 20; ++i) {
-    cluster.RunFor(2 * kSecond);
+    cluster.RunFor(2 * kSecondUs);
     EXPECT_EQ(cluster.Heartbeat(leader, "lives", lives), GroupError::kNone);
   }
   EXPECT_EQ(cluster.at(leader).state().Find("simple"), nullptr);
   EXPECT_EQ(cluster.Fetch(leader, "leaves", "t", 0), 3);  // it is empty since 40 s
   for (int i = 0; i < 20; ++i) {
-    cluster.RunFor(2 * kSecond);
+    cluster.RunFor(2 * kSecondUs);
     EXPECT_EQ(cluster.Heartbeat(leader, "lives", lives), GroupError::kNone);
   }
   EXPECT_EQ(cluster.Fetch(leader, "leaves", "t", 0), -1);
@@ -50,17 +50,17 @@ TEST(GroupExpiry, ALeaderWhoseClockMostNodesContradictForgetsNobody) {
   VirtualExecutor& clock = cluster.executor(leader);
   cluster.date(leader).Tell(clock, 0);
   EXPECT_EQ(cluster.CommitSimply(leader, "early", "t", 0, 1), GroupError::kNone);
-  cluster.RunFor(40 * kSecond);
+  cluster.RunFor(40 * kSecondUs);
   const int64_t right_ms = clock.WallNowMs();
   clock.SetWallShift(30 * kDayMs);
   EXPECT_EQ(cluster.CommitSimply(leader, "late", "t", 0, 2), GroupError::kNone);
   const KeptGroup* late = cluster.at(leader).state().Find("late");
   ASSERT_NE(late, nullptr);
   EXPECT_LT(late->idle_since_ms - right_ms, 1'000) << "the others' date";
-  cluster.RunFor(40 * kSecond);
+  cluster.RunFor(40 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(leader, "early", "t", 0), 1);
   clock.SetWallShift(0);
-  cluster.RunFor(11 * kSecond);
+  cluster.RunFor(11 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(leader, "early", "t", 0), -1) << "it is idle since 90 s";
   EXPECT_EQ(cluster.Fetch(leader, "late", "t", 0), 2);
 }
@@ -74,15 +74,15 @@ TEST(GroupExpiry, WhatWasCommittedAtAWrongDateIsAsYoungAsItIs) {
   set_clocks(-30 * kDayMs);
   const int first = cluster.AwaitLeader();
   EXPECT_EQ(cluster.CommitSimply(first, "g", "t", 0, 5), GroupError::kNone);
-  cluster.RunFor(20 * kSecond);
+  cluster.RunFor(20 * kSecondUs);
   set_clocks(0);
-  cluster.RunFor(20 * kSecond);
+  cluster.RunFor(20 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(first, "g", "t", 0), 5);
   cluster.Crash(first);
   const int second = cluster.AwaitLeader(first);
-  cluster.RunFor(11 * kSecond);
+  cluster.RunFor(11 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(second, "g", "t", 0), 5) << "whoever leads next knows it, too";
-  cluster.RunFor(50 * kSecond);
+  cluster.RunFor(50 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(second, "g", "t", 0), -1);
 }
 
@@ -91,9 +91,9 @@ constexpr int64_t kShortRetentionMs = 300'000;
 /// The offset of "g" is there for almost its retention from now on, and then goes.
 void ExpectTimeToReturn(GroupsCluster& cluster) {
   const int leader = cluster.AwaitLeader();
-  cluster.RunFor(kShortRetentionMs * 1000 - 20 * kSecond);
+  cluster.RunFor(kShortRetentionMs * 1000 - 20 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(leader, "g", "t", 0), 5);
-  cluster.RunFor(60 * kSecond);
+  cluster.RunFor(60 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(leader, "g", "t", 0), -1);
 }
 
@@ -101,7 +101,7 @@ TEST(GroupExpiry, AfterAllNodesStoodStillConsumersHaveTimeToReturn) {
   GroupsCluster cluster({.offsets_retention_ms = kShortRetentionMs});
   EXPECT_EQ(cluster.CommitSimply(cluster.AwaitLeader(), "g", "t", 0, 5), GroupError::kNone);
   for (const int node : {1, 2, 3}) cluster.Crash(node);
-  cluster.RunFor(1'000 * kSecond);
+  cluster.RunFor(1'000 * kSecondUs);
   for (const int node : {1, 2, 3}) cluster.Start(node);
   ExpectTimeToReturn(cluster);
 }
@@ -111,7 +111,7 @@ TEST(GroupExpiry, NodesThatRanWithoutAMajorityGiveThatTimeToo) {
   EXPECT_EQ(cluster.CommitSimply(cluster.AwaitLeader(), "g", "t", 0, 5), GroupError::kNone);
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Converged(); }));
   for (const int node : {1, 2, 3}) cluster.Isolate(node);
-  cluster.RunFor(1'000 * kSecond);
+  cluster.RunFor(1'000 * kSecondUs);
   cluster.Heal();
   ExpectTimeToReturn(cluster);
 }
@@ -120,10 +120,10 @@ TEST(GroupExpiry, AChangeOfLeadersDoesNotPutItOff) {
   GroupsCluster cluster({.offsets_retention_ms = kShortRetentionMs});
   const int first = cluster.AwaitLeader();
   EXPECT_EQ(cluster.CommitSimply(first, "g", "t", 0, 5), GroupError::kNone);
-  cluster.RunFor(kShortRetentionMs * 1000 - 20 * kSecond);
+  cluster.RunFor(kShortRetentionMs * 1000 - 20 * kSecondUs);
   cluster.Crash(first);
   const int second = cluster.AwaitLeader(first);
-  cluster.RunFor(60 * kSecond);
+  cluster.RunFor(60 * kSecondUs);
   EXPECT_EQ(cluster.Fetch(second, "g", "t", 0), -1);
 }
 
@@ -137,9 +137,9 @@ TEST(GroupExpiry, AnEmptyGroupWithoutOffsetsIsSoonForgotten) {
       cluster.at(leader).Leave({.group = id, .members = {{joined.member_id, {}}}}, std::move(done));
     });
   }
-  cluster.RunFor(500 * kSecond);
+  cluster.RunFor(500 * kSecondUs);
   EXPECT_NE(cluster.at(leader).state().Find("looks"), nullptr);
-  cluster.RunFor(200 * kSecond);
+  cluster.RunFor(200 * kSecondUs);
   EXPECT_EQ(cluster.at(leader).state().Find("looks"), nullptr);
   EXPECT_NE(cluster.at(leader).state().Find("reads"), nullptr);
 }

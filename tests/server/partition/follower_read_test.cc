@@ -7,8 +7,8 @@ namespace jangada::testing {
 namespace {
 
 using Fetched = Result<server::FetchResult>;
-using Answer = std::shared_ptr<std::optional<Fetched>>;
-constexpr int64_t kSecond = TestCluster::kSecond;
+using FollowerAnswer = std::shared_ptr<std::optional<Fetched>>;
+constexpr int64_t kSecondUs = TestCluster::kSecond;
 
 class FollowerReadTest : public ::testing::Test {
  protected:
@@ -17,26 +17,26 @@ class FollowerReadTest : public ::testing::Test {
     leader_ = cluster_.Leader();
     follower_ = leader_ % 3 + 1;
     other_ = follower_ % 3 + 1;
-    cluster_.RunFor(kSecond);
+    cluster_.RunFor(kSecondUs);
   }
 
-  Answer Begin(int node, server::FetchRequest request) {
+  FollowerAnswer Begin(int node, server::FetchRequest request) {
     auto answer = std::make_shared<std::optional<Fetched>>();
     cluster_.partition(node).Read(std::move(request),
                                   [answer](Fetched result) { *answer = std::move(result); });
     return answer;
   }
-  Fetched Await(const Answer& answer) {
+  Fetched Await(const FollowerAnswer& answer) {
     cluster_.RunUntil([&] { return answer->has_value(); });
     return answer->value_or(Error{ErrorCode::kInternal, "no answer"});
   }
   Fetched AtFollower(int64_t offset) {
     return Await(Begin(follower_, {.offset = offset, .follower_may_serve = true}));
   }
-  Answer Poll(int64_t offset) {
+  FollowerAnswer Poll(int64_t offset) {
     return Begin(follower_, {.offset = offset,
                              .min_bytes = 1,
-                             .max_wait_us = 15 * kSecond,
+                             .max_wait_us = 15 * kSecondUs,
                              .follower_may_serve = true});
   }
   Fetched AskToBeSent(int64_t offset = 0) {
@@ -62,7 +62,7 @@ TEST_F(FollowerReadTest, WhatItHoldsIsNotServedBeforeItsCommit) {
   cluster_.Isolate(other_);
   cluster_.CutOneWay(follower_, leader_);
   cluster_.Append(leader_, BatchOf({"uncommitted"}));
-  cluster_.RunFor(kSecond / 10);
+  cluster_.RunFor(kSecondUs / 10);
   ASSERT_EQ(cluster_.partition(follower_).replica().log_end_offset(), 3);
   EXPECT_EQ(AtFollower(0)->batches.size(), 1U);
   EXPECT_TRUE(AtFollower(2)->batches.empty());
@@ -70,7 +70,7 @@ TEST_F(FollowerReadTest, WhatItHoldsIsNotServedBeforeItsCommit) {
 
 TEST_F(FollowerReadTest, NoOffsetIsOutOfRange) {
   cluster_.DeleteRecords(leader_, 1).value();
-  cluster_.RunFor(kSecond);
+  cluster_.RunFor(kSecondUs);
   for (const int64_t offset : {-1, 0, 3}) {
     EXPECT_EQ(AtFollower(offset).error().code, ErrorCode::kNotLeader) << offset;
     EXPECT_EQ(AskToBeSent(offset).error().code, ErrorCode::kOffsetOutOfRange) << offset;
@@ -79,7 +79,7 @@ TEST_F(FollowerReadTest, NoOffsetIsOutOfRange) {
 
 TEST_F(FollowerReadTest, AReaderThatIsAMomentAheadIsWaitedFor) {
   ASSERT_TRUE(AskToBeSent().ok());
-  const Answer ahead = Begin(follower_, {.offset = 3, .follower_may_serve = true});
+  const FollowerAnswer ahead = Begin(follower_, {.offset = 3, .follower_may_serve = true});
   cluster_.Produce(BatchOf({"c", "d"})).value();
   EXPECT_EQ(Await(ahead).value().batches.at(0).base_offset, 2);
 }
@@ -89,7 +89,7 @@ TEST_F(FollowerReadTest, AFollowerWithReadersLearnsOfCommitsWithoutAHeartbeat) {
   EXPECT_EQ(sent.read_from, NodeId(follower_));
   EXPECT_TRUE(sent.batches.empty());
   for (int64_t offset = 2; offset < 10; ++offset) {
-    const Answer poll = Poll(offset);
+    const FollowerAnswer poll = Poll(offset);
     cluster_.Produce(BatchOf({"x"})).value();
     cluster_.RunFor(3'000);
     ASSERT_TRUE(poll->has_value()) << offset;
@@ -98,16 +98,16 @@ TEST_F(FollowerReadTest, AFollowerWithReadersLearnsOfCommitsWithoutAHeartbeat) {
 }
 
 TEST_F(FollowerReadTest, AFollowerThatIsCutOffEndsItsPollsAndGetsNoReaders) {
-  const Answer poll = Poll(2);
+  const FollowerAnswer poll = Poll(2);
   cluster_.Isolate(follower_);
-  cluster_.RunFor(3 * kSecond);
+  cluster_.RunFor(3 * kSecondUs);
   EXPECT_TRUE(poll->has_value());
   EXPECT_EQ(AtFollower(0).error().code, ErrorCode::kNotLeader);
   EXPECT_EQ(cluster_.Leader(), leader_) << "it had sent no reader there";
   EXPECT_EQ(AskToBeSent()->read_from, std::nullopt);
   EXPECT_EQ(AskToBeSent()->batches.size(), 1U);
   cluster_.Heal();
-  cluster_.RunFor(3 * kSecond);
+  cluster_.RunFor(3 * kSecondUs);
   EXPECT_EQ(AskToBeSent()->read_from, NodeId(follower_));
   EXPECT_TRUE(AtFollower(0).ok());
 }
@@ -116,7 +116,7 @@ TEST_F(FollowerReadTest, TheLeaderChangesOnceWhenAFollowerWithReadersDies) {
   ASSERT_EQ(AskToBeSent()->read_from, NodeId(follower_));
   const raft::Term term = cluster_.partition(leader_).replica().status().term;
   cluster_.Crash(follower_);
-  cluster_.RunFor(20 * kSecond);
+  cluster_.RunFor(20 * kSecondUs);
   EXPECT_EQ(cluster_.Leader(), other_);
   EXPECT_EQ(cluster_.partition(other_).replica().status().term, term + 1);
 }
@@ -124,7 +124,7 @@ TEST_F(FollowerReadTest, TheLeaderChangesOnceWhenAFollowerWithReadersDies) {
 TEST_F(FollowerReadTest, AFollowerThatAnswersAndFallsBehindGetsNoReaders) {
   cluster_.store(follower_).SetFull(true);
   cluster_.Produce(BatchOf({"c"})).value();
-  cluster_.RunFor(4 * kSecond);
+  cluster_.RunFor(4 * kSecondUs);
   ASSERT_EQ(cluster_.partition(follower_).high_watermark(), 2);
   EXPECT_EQ(AskToBeSent()->read_from, std::nullopt);
 }
@@ -139,7 +139,7 @@ TEST_F(FollowerReadTest, AFollowerThatIsRepairedSendsReadersOn) {
   ASSERT_TRUE(replica.vitals().repairing);
   EXPECT_EQ(AtFollower(0).error().code, ErrorCode::kNotLeader);
   cluster_.Heal();
-  cluster_.RunFor(5 * kSecond);
+  cluster_.RunFor(5 * kSecondUs);
   EXPECT_EQ(AtFollower(0).value().batches.size(), 1U);
 }
 

@@ -11,8 +11,8 @@
 namespace jangada::server {
 namespace {
 
-constexpr NodeId kFrom{1};
-constexpr NodeId kTo{2};
+constexpr NodeId kLeader{1};
+constexpr NodeId kFollower{2};
 
 using Messages = std::vector<std::pair<GroupId, raft::Message>>;
 
@@ -74,7 +74,7 @@ std::optional<Messages> DecodeInPieces(std::string_view frame, Random& random) {
     pieces.push_back({*piece, piece});
     frame.remove_prefix(piece->size());
   }
-  return wire::DecodeAppendFrame(kFrom, kTo, pieces);
+  return wire::DecodeAppendFrame(kLeader, kFollower, pieces);
 }
 
 TEST(AppendFrame, HasProtobufsBytesAndIsReadBackFromAnyPieces) {
@@ -101,7 +101,7 @@ TEST(AppendFrame, ADamagedFrameIsLeftToProtobufOrReadAsProtobufReadsIt) {
     ++accepted;
     v1::PeerFrame frame;
     ASSERT_TRUE(frame.ParseFromString(bytes)) << round;
-    const wire::Incoming expected = wire::DecodeFrame(kFrom, kTo, &frame);
+    const wire::Incoming expected = wire::DecodeFrame(kLeader, kFollower, &frame);
     ASSERT_EQ(expected.malformed, 0U) << round;
     ASSERT_EQ(ByProtobuf(*messages), ByProtobuf(expected.messages)) << round;
   }
@@ -128,7 +128,8 @@ class FrameBuffer : public ::testing::Test {
 
   /// The entry of `request_`, as it comes out of the buffer that it is sent in.
   raft::Entry Pass() {
-    return FirstEntry(receiver_.Decode(kFrom, kTo, ToBuffer(BatchOf(request_))).value().messages);
+    return FirstEntry(
+        receiver_.Decode(kLeader, kFollower, ToBuffer(BatchOf(request_))).value().messages);
   }
   bool IsShared(const raft::Entry& entry) const {
     EXPECT_EQ(entry, request_.entries[0]);

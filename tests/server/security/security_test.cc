@@ -19,7 +19,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-const Caller kAlice{"User:alice", "10.0.0.1", "kafka"};
+const Caller kAliceOverKafka{"User:alice", "10.0.0.1", "kafka"};
 const Resource kOrders = Resource::Topic("orders");
 
 std::shared_ptr<SecurityState> AliceMayRead() {
@@ -34,7 +34,7 @@ std::shared_ptr<SecurityState> AliceMayRead() {
 Result<Token> Login(Security& security, const std::string& password) {
   std::promise<Result<Token>> promise;
   auto answer = promise.get_future();
-  security.Login(kAlice, "alice", password,
+  security.Login(kAliceOverKafka, "alice", password,
                  [promise = std::move(promise)](Result<Token> token) mutable {
                    promise.set_value(std::move(token));
                  });
@@ -44,17 +44,17 @@ Result<Token> Login(Security& security, const std::string& password) {
 TEST(Security, OnlySuperUsersPassUntilTheStateIsLoaded) {
   const auto security = *Security::Open(
       {.enforce_acls = true, .super_users = {"User:root"}, .allow_everyone_if_no_acl = true});
-  EXPECT_EQ(security->Authorize(kAlice, Operation::kRead, kOrders, "Fetch").error().code,
+  EXPECT_EQ(security->Authorize(kAliceOverKafka, Operation::kRead, kOrders, "Fetch").error().code,
             ErrorCode::kUnavailable);
-  EXPECT_EQ(security->AllowedOperations(kAlice, kOrders), 0);
-  EXPECT_FALSE(security->AllowsAny(kAlice, Operation::kWrite, ResourceType::kTopic));
+  EXPECT_EQ(security->AllowedOperations(kAliceOverKafka, kOrders), 0);
+  EXPECT_FALSE(security->AllowsAny(kAliceOverKafka, Operation::kWrite, ResourceType::kTopic));
   EXPECT_EQ(Login(*security, "right").error().code, ErrorCode::kUnavailable);
   EXPECT_TRUE(security->Allows({"User:root"}, Operation::kAlter, Resource::Cluster()));
   EXPECT_TRUE(security->Allows({.super_user = true}, Operation::kAlter, Resource::Cluster()));
 
   security->Load(AliceMayRead());
-  EXPECT_EQ(security->AllowedOperations(kAlice, kOrders), 1 << 3 | 1 << 8);
-  EXPECT_TRUE(security->AllowsAny(kAlice, Operation::kWrite, ResourceType::kTopic));
+  EXPECT_EQ(security->AllowedOperations(kAliceOverKafka, kOrders), 1 << 3 | 1 << 8);
+  EXPECT_TRUE(security->AllowsAny(kAliceOverKafka, Operation::kWrite, ResourceType::kTopic));
   EXPECT_TRUE(security->Allows({}, Operation::kRead, Resource::Topic("without-acl")));
   EXPECT_EQ(security->Authorize({}, Operation::kRead, kOrders, "Fetch").error().code,
             ErrorCode::kPermissionDenied);
@@ -67,7 +67,8 @@ TEST(Security, AWrongPasswordIsAnsweredLateAndCounted) {
   const auto began = std::chrono::steady_clock::now();
   EXPECT_EQ(Login(*security, "wrong").error().code, ErrorCode::kPermissionDenied);
   EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(99));
-  EXPECT_EQ(*security->PrincipalOfToken(kAlice, Login(*security, "right")->text), "User:alice");
+  EXPECT_EQ(*security->PrincipalOfToken(kAliceOverKafka, Login(*security, "right")->text),
+            "User:alice");
   EXPECT_EQ(security->stats().failed_logins, 1U);
   security->workers().Stop();
   EXPECT_EQ(Login(*security, "right").error().code, ErrorCode::kThrottled);
@@ -246,7 +247,7 @@ class AuditLogTest : public ::testing::Test {
 
 TEST_F(AuditLogTest, AnyNameMakesOneLineOfJsonAlsoAfterATornOne) {
   std::ofstream(folder_ / "audit.log") << "{torn";
-  log_.Record(kAlice, {"DeleteTopics", "topic", "a\"\\\n\xff"}, {});
+  log_.Record(kAliceOverKafka, {"DeleteTopics", "topic", "a\"\\\n\xff"}, {});
   EXPECT_EQ(Read("audit.log"),
             "{torn\n"
             R"({"time":"1970-01-01T00:00:00.000Z","node":7,"principal":"User:alice",)"
@@ -257,8 +258,8 @@ TEST_F(AuditLogTest, AnyNameMakesOneLineOfJsonAlsoAfterATornOne) {
 
 TEST_F(AuditLogTest, RefusalsAreBoundedAndPushNoChangeOut) {
   const Error denied{ErrorCode::kPermissionDenied, "no"};
-  log_.Record(kAlice, {"CreateTopics", "topic"}, Error{ErrorCode::kTimeout, "late"});
-  for (int i = 0; i < 1'050; ++i) log_.Record(kAlice, {"Produce", "topic"}, denied);
+  log_.Record(kAliceOverKafka, {"CreateTopics", "topic"}, Error{ErrorCode::kTimeout, "late"});
+  for (int i = 0; i < 1'050; ++i) log_.Record(kAliceOverKafka, {"Produce", "topic"}, denied);
   log_.Record({"User:bob", "10.0.0.2"}, {"Fetch", "topic"}, denied);
   EXPECT_NE(Read("audit.log").find(R"("outcome":"unknown")"), std::string::npos);
   const std::string refused = Read("audit.refused.log.1") + Read("audit.refused.log");
@@ -268,9 +269,10 @@ TEST_F(AuditLogTest, RefusalsAreBoundedAndPushNoChangeOut) {
 }
 
 TEST_F(AuditLogTest, OtherChangesPushNoChangeOfUsersOrAclsOut) {
-  log_.Record(kAlice, {"CreateUser", "user", "bob"}, {});
-  log_.Record(kAlice, {"CreateAcls", "acl", "orders"}, {});
-  for (int i = 0; i < 200; ++i) log_.Record(kAlice, {"DeleteRecords", "topic", "mine"}, {});
+  log_.Record(kAliceOverKafka, {"CreateUser", "user", "bob"}, {});
+  log_.Record(kAliceOverKafka, {"CreateAcls", "acl", "orders"}, {});
+  for (int i = 0; i < 200; ++i)
+    log_.Record(kAliceOverKafka, {"DeleteRecords", "topic", "mine"}, {});
   const std::string kept = Read("audit.access.log");
   EXPECT_NE(kept.find("CreateUser"), std::string::npos);
   EXPECT_NE(kept.find("CreateAcls"), std::string::npos);
@@ -280,8 +282,8 @@ TEST_F(AuditLogTest, OtherChangesPushNoChangeOfUsersOrAclsOut) {
 TEST_F(AuditLogTest, OfAClientThatCommitsAllTheTimeOnlyTheFirstCommitsAreWritten) {
   const AuditEvent commit{
       .action = "OffsetCommit", .resource_type = "group", .resource = "g", .routine = true};
-  for (int i = 0; i < 100; ++i) log_.Record(kAlice, commit, {});
-  log_.Record({"User:admin", kAlice.host}, commit, {});
+  for (int i = 0; i < 100; ++i) log_.Record(kAliceOverKafka, commit, {});
+  log_.Record({"User:admin", kAliceOverKafka.host}, commit, {});
   const std::string lines = Read("audit.log.1") + Read("audit.log");
   EXPECT_EQ(std::ranges::count(lines, '\n'), AuditLog::kMaxRoutineLines + 1);
   EXPECT_NE(lines.find("further ones are left out"), std::string::npos);
@@ -291,7 +293,7 @@ TEST_F(AuditLogTest, OfAClientThatCommitsAllTheTimeOnlyTheFirstCommitsAreWritten
 TEST_F(AuditLogTest, LinesThatCouldNotBeWrittenAreReportedLater) {
   fs::remove_all(folder_);
   EXPECT_FALSE(log_.Open().ok());
-  log_.Record(kAlice, {"CreateTopics", "topic"}, {});
+  log_.Record(kAliceOverKafka, {"CreateTopics", "topic"}, {});
   EXPECT_EQ(Read("audit.log"), "");
   fs::create_directory(folder_);
   EXPECT_TRUE(Read("audit.log").ends_with("\"LinesDropped\",\"count\":1}\n"));

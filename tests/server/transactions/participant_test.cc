@@ -14,21 +14,23 @@ namespace {
 using Cluster = TransactionsCluster;
 using jangada::testing::BatchFrom;
 using jangada::testing::BatchOf;
-constexpr GroupId kFirst = Cluster::kFirst;
-constexpr int64_t kSecondUs = Cluster::kSecondUs;
+constexpr GroupId kFirstGroup = Cluster::kFirst;
+constexpr int64_t kOneSecondUs = Cluster::kSecondUs;
 constexpr int64_t kSettleUs = 20'000;
 
-GroupMembership NoMember() { return {.group = "g"}; }
+GroupMembership Outsider() { return {.group = "g"}; }
 
 Result<ProduceResult> Append(Cluster& cluster, const Bytes& batch) {
-  return cluster.Await(Cluster::Begin<Result<ProduceResult>>(
-      [&](auto done) { cluster.partition(kFirst).Append({.batch = batch}, std::move(done)); }));
+  return cluster.Await(Cluster::Begin<Result<ProduceResult>>([&](auto done) {
+    cluster.partition(kFirstGroup).Append({.batch = batch}, std::move(done));
+  }));
 }
 
 ListedOffset List(Cluster& cluster, int64_t timestamp_ms) {
   return cluster
-      .Await(Cluster::Begin<Result<ListedOffset>>(
-          [&](auto done) { cluster.partition(kFirst).ListOffset(timestamp_ms, std::move(done)); }))
+      .Await(Cluster::Begin<Result<ListedOffset>>([&](auto done) {
+        cluster.partition(kFirstGroup).ListOffset(timestamp_ms, std::move(done));
+      }))
       .value();
 }
 
@@ -39,9 +41,9 @@ void EndEverywhere(Cluster& cluster, Producer& producer, bool commit) {
 
 void RestartFromCheckpoints(Cluster& cluster) {
   for (int node = 1; node <= Cluster::kNodes; ++node) {
-    cluster.MoveLeader(kFirst, node);
+    cluster.MoveLeader(kFirstGroup, node);
     cluster.MoveLeader(Cluster::kGroups, node);
-    cluster.partition(kFirst).replica().TakeCheckpoint(nullptr);
+    cluster.partition(kFirstGroup).replica().TakeCheckpoint(nullptr);
     cluster.groups().replica().TakeCheckpoint(nullptr);
     cluster.RunFor(kSettleUs);
   }
@@ -55,14 +57,14 @@ TEST(Participant, ALateBatchOpensNoTransactionThatNobodyWouldEnd) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
   cluster.HoldAnswers(true);
-  const auto late = cluster.BeginProduce(producer, kFirst, {"late"});
+  const auto late = cluster.BeginProduce(producer, kFirstGroup, {"late"});
   cluster.RunFor(kSettleUs);
   cluster.HoldAnswers(false);
   EndEverywhere(cluster, producer, false);
   cluster.Release();
   EXPECT_EQ(CodeOf(cluster.Await(late)), ErrorCode::kProducerFenced);
-  EXPECT_EQ(cluster.partition(kFirst).high_watermark(), 1) << "the marker alone";
-  EXPECT_FALSE(cluster.partition(kFirst).participant().HasOpen(producer.identity.producer_id));
+  EXPECT_EQ(cluster.partition(kFirstGroup).high_watermark(), 1) << "the marker alone";
+  EXPECT_FALSE(cluster.partition(kFirstGroup).participant().HasOpen(producer.identity.producer_id));
 }
 
 TEST(Participant, WhatAnOldClientLeftWaitingFallsIntoNoLaterTransaction) {
@@ -70,7 +72,7 @@ TEST(Participant, WhatAnOldClientLeftWaitingFallsIntoNoLaterTransaction) {
   Producer producer = cluster.Init("x", /*v2=*/false);
   ASSERT_TRUE(cluster.Await(cluster.BeginAdd(producer, Cluster::kGroups)).ok());
   cluster.HoldAnswers(true);
-  const auto given_up = cluster.BeginStage(producer, NoMember(), 7);
+  const auto given_up = cluster.BeginStage(producer, Outsider(), 7);
   cluster.RunFor(kSettleUs);
   cluster.HoldAnswers(false);
   EndEverywhere(cluster, producer, false);
@@ -85,8 +87,8 @@ TEST(Participant, OnlyTheBatchesOfAProducerWhoseCoordinatorIsAskedWait) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
   cluster.HoldAnswers(true);
-  const auto first = cluster.BeginProduce(producer, kFirst, {"a"});
-  const auto second = cluster.BeginProduce(producer, kFirst, {"b"});
+  const auto first = cluster.BeginProduce(producer, kFirstGroup, {"a"});
+  const auto second = cluster.BeginProduce(producer, kFirstGroup, {"b"});
   EXPECT_EQ(Append(cluster, BatchOf({"plain"}))->base_offset, 0);
   cluster.RunFor(kSettleUs);
   cluster.Release();
@@ -97,42 +99,44 @@ TEST(Participant, OnlyTheBatchesOfAProducerWhoseCoordinatorIsAskedWait) {
 TEST(Participant, ABatchMustMatchWhatItsCoordinatorKnows) {
   Cluster cluster;
   Producer old = cluster.Init("old", /*v2=*/false);
-  EXPECT_EQ(CodeOf(cluster.Await(cluster.BeginProduce(old, kFirst, {"not added"}))),
+  EXPECT_EQ(CodeOf(cluster.Await(cluster.BeginProduce(old, kFirstGroup, {"not added"}))),
             ErrorCode::kInvalidTransactionState);
 
   Producer producer = cluster.Init("x");
   Producer skipping = producer;
-  skipping.sequences[kFirst] = 1;
-  EXPECT_EQ(CodeOf(cluster.Produce(skipping, kFirst, {"second"})), ErrorCode::kOutOfOrderSequence);
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"first"}).ok());
+  skipping.sequences[kFirstGroup] = 1;
+  EXPECT_EQ(CodeOf(cluster.Produce(skipping, kFirstGroup, {"second"})),
+            ErrorCode::kOutOfOrderSequence);
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"first"}).ok());
   Producer impostor = producer;
   impostor.id = "old";
-  EXPECT_EQ(CodeOf(cluster.Produce(impostor, kFirst, {"another id"})), ErrorCode::kProducerFenced);
+  EXPECT_EQ(CodeOf(cluster.Produce(impostor, kFirstGroup, {"another id"})),
+            ErrorCode::kProducerFenced);
   EXPECT_EQ(CodeOf(Append(cluster, BatchFrom(producer.identity.producer_id, 0, 1, {"plain"}))),
             ErrorCode::kInvalidTransactionState);
-  EXPECT_EQ(cluster.partition(kFirst).high_watermark(), 1);
+  EXPECT_EQ(cluster.partition(kFirstGroup).high_watermark(), 1);
 }
 
 TEST(Participant, AProducerWithAnOpenTransactionIsNeverEvicted) {
   Cluster cluster({.max_producers = 4});
   Producer producer = cluster.Init("x");
   Producer repeating = producer;
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"a"}).ok());
   for (int other = 100; other < 110; ++other) {
     ASSERT_TRUE(Append(cluster, BatchFrom(other, 0, 0, {"other"})).ok());
   }
-  EXPECT_TRUE(cluster.Await(cluster.BeginProduce(repeating, kFirst, {"a"}))->duplicate);
-  EXPECT_TRUE(cluster.Produce(producer, kFirst, {"b"}).ok());
-  EXPECT_EQ(cluster.partition(kFirst).DescribeProducers()->size(), 4U);
+  EXPECT_TRUE(cluster.Await(cluster.BeginProduce(repeating, kFirstGroup, {"a"}))->duplicate);
+  EXPECT_TRUE(cluster.Produce(producer, kFirstGroup, {"b"}).ok());
+  EXPECT_EQ(cluster.partition(kFirstGroup).DescribeProducers()->size(), 4U);
 }
 
 TEST(Participant, AFollowerDescribesItsProducers) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
-  const Partition& first_leader = cluster.partition(kFirst);
-  cluster.MoveLeader(kFirst, 2);
-  ASSERT_NE(&cluster.partition(kFirst), &first_leader);
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"a"}).ok());
+  const Partition& first_leader = cluster.partition(kFirstGroup);
+  cluster.MoveLeader(kFirstGroup, 2);
+  ASSERT_NE(&cluster.partition(kFirstGroup), &first_leader);
   const auto described = first_leader.DescribeProducers();
   ASSERT_TRUE(described.ok());
   EXPECT_EQ(described->at(0).transaction_first_offset, 0);
@@ -141,15 +145,15 @@ TEST(Participant, AFollowerDescribesItsProducers) {
 TEST(Participant, ATransactionThatNoCoordinatorKnowsIsAbortedAndCounted) {
   Cluster cluster;
   Producer producer = cluster.Init("x", true, 1'000);
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"orphan"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"orphan"}).ok());
   cluster.HoldMarkers(true);
-  cluster.RunFor(20 * kSecondUs);
-  EXPECT_EQ(cluster.partition(kFirst).last_stable_offset(), 0) << "its coordinator knows it";
+  cluster.RunFor(20 * kOneSecondUs);
+  EXPECT_EQ(cluster.partition(kFirstGroup).last_stable_offset(), 0) << "its coordinator knows it";
   cluster.ForgetTransactions();
-  cluster.RunFor(10 * kSecondUs);
-  EXPECT_EQ(cluster.partition(kFirst).last_stable_offset(), 2);
-  EXPECT_EQ(cluster.partition(kFirst).counters().orphans_aborted, 1U);
-  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
+  cluster.RunFor(10 * kOneSecondUs);
+  EXPECT_EQ(cluster.partition(kFirstGroup).last_stable_offset(), 2);
+  EXPECT_EQ(cluster.partition(kFirstGroup).counters().orphans_aborted, 1U);
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup), Values());
 }
 
 // ---- what its readers see ----
@@ -158,30 +162,31 @@ TEST(Participant, ReadersOfCommittedRecordsWaitAtTheLastStableOffset) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
   ASSERT_TRUE(Append(cluster, BatchOf({"before"})).ok());
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"open"}).ok());
   ASSERT_TRUE(Append(cluster, BatchOf({"behind"}, 2000)).ok());
-  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"before"});
-  EXPECT_EQ(cluster.ReadCommitted(kFirst, 2), Values());
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup), Values{"before"});
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup, 2), Values());
   EXPECT_EQ(AsCommitted(List(cluster, kLatestOffset), kLatestOffset).offset, 1);
   EXPECT_EQ(AsCommitted(List(cluster, 1500), 1500).offset, -1);
-  EXPECT_EQ(cluster.partition(kFirst).View().holding.at(0).transactional_id, "x");
+  EXPECT_EQ(cluster.partition(kFirstGroup).View().holding.at(0).transactional_id, "x");
 
   const auto polled = cluster.BeginFetch(
-      kFirst, {.offset = 1, .min_bytes = 1, .max_wait_us = 50 * kSecondUs, .read_committed = true});
+      kFirstGroup,
+      {.offset = 1, .min_bytes = 1, .max_wait_us = 50 * kOneSecondUs, .read_committed = true});
   ASSERT_TRUE(Append(cluster, BatchOf({"further"})).ok());
-  cluster.RunFor(kSecondUs);
+  cluster.RunFor(kOneSecondUs);
   EXPECT_FALSE(polled->has_value());
   EndEverywhere(cluster, producer, true);
   ASSERT_TRUE(polled->has_value());
   EXPECT_EQ(cluster.Await(polled)->last_stable_offset, 5);
-  EXPECT_EQ(cluster.ReadCommitted(kFirst, 1), (Values{"open", "behind", "further"}));
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup, 1), (Values{"open", "behind", "further"}));
 }
 
 TEST(Participant, MarkersAndAbortedRecordsAreNoLagAndNoAnswerToATime) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
   for (const bool commit : {true, false}) {
-    ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a", "b"}).ok());
+    ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"a", "b"}).ok());
     EndEverywhere(cluster, producer, commit);
   }
   RestartFromCheckpoints(cluster);
@@ -195,11 +200,11 @@ TEST(Participant, AReaderThatKnowsNoTransactionsStopsBeforeTheFirst) {
   Cluster cluster;
   Producer producer = cluster.Init("x");
   ASSERT_TRUE(Append(cluster, BatchOf({"a", "b"})).ok());
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"c"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"c"}).ok());
   EndEverywhere(cluster, producer, true);
   const auto read = [&](int64_t offset) {
-    return BeforeTransactions(cluster.Await(cluster.BeginFetch(kFirst, {.offset = offset})).value(),
-                              offset);
+    return BeforeTransactions(
+        cluster.Await(cluster.BeginFetch(kFirstGroup, {.offset = offset})).value(), offset);
   };
   EXPECT_EQ(read(1)->batches.size(), 1U);
   EXPECT_EQ(read(1)->next_offset, 2);
@@ -226,7 +231,7 @@ Model WriteInterleaved(Cluster& cluster) {
   std::vector<std::vector<int64_t>> open(producers.size());
   const auto end = [&](size_t who, bool commit) {
     Producer& producer = producers[who];
-    EXPECT_TRUE(cluster.Await(cluster.BeginAdd(producer, kFirst)).ok());  // it may be empty
+    EXPECT_TRUE(cluster.Await(cluster.BeginAdd(producer, kFirstGroup)).ok());  // it may be empty
     EndEverywhere(cluster, producer, commit);
     const std::vector<int64_t> offsets = std::exchange(open[who], {});
     if (!commit && !offsets.empty()) {
@@ -243,7 +248,7 @@ Model WriteInterleaved(Cluster& cluster) {
       end(who, random.Below(2) == 0);
       continue;
     }
-    EXPECT_TRUE(cluster.Produce(producers[who], kFirst, {std::to_string(model.end)}).ok());
+    EXPECT_TRUE(cluster.Produce(producers[who], kFirstGroup, {std::to_string(model.end)}).ok());
     open[who].push_back(model.end++);
   }
   for (size_t who = 0; who < producers.size(); ++who) end(who, true);
@@ -259,7 +264,7 @@ TEST(Participant, EveryFetchNamesExactlyTheAbortsThatReachIntoIt) {
       for (const size_t max_bytes : {1, 400}) {
         const FetchRequest request{
             .offset = offset, .max_bytes = max_bytes, .read_committed = true};
-        const FetchResult fetched = cluster.Await(cluster.BeginFetch(kFirst, request)).value();
+        const FetchResult fetched = cluster.Await(cluster.BeginFetch(kFirstGroup, request)).value();
         std::vector<AbortedRecords> expected;
         for (const Model::Aborted& one : model.aborted) {
           if (one.marker_offset >= offset &&
@@ -273,7 +278,7 @@ TEST(Participant, EveryFetchNamesExactlyTheAbortsThatReachIntoIt) {
       for (auto at = model.committed.lower_bound(offset); at != model.committed.end(); ++at) {
         expected.push_back(at->second);
       }
-      ASSERT_EQ(cluster.ReadCommitted(kFirst, offset, 1000), expected) << offset;
+      ASSERT_EQ(cluster.ReadCommitted(kFirstGroup, offset, 1000), expected) << offset;
     }
   }
 }
@@ -284,22 +289,22 @@ TEST(Participant, ALeaderWithASlowDiskServesNoRecordWithoutItsAbort) {
   cluster.store(1).LetRowsPassWrites();
   Producer producer = cluster.Init("x");
   cluster.SetSyncDelay(1, 200'000);
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"aborted"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"aborted"}).ok());
   EndEverywhere(cluster, producer, false);
-  ASSERT_EQ(cluster.partition(kFirst).last_stable_offset(), 2);
-  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
+  ASSERT_EQ(cluster.partition(kFirstGroup).last_stable_offset(), 2);
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup), Values());
 }
 
 TEST(Participant, AFollowerNamesAbortsAndEndsAtTheLastStableOffset) {
   Cluster cluster;
-  Partition& follower = cluster.partition(kFirst);
-  cluster.MoveLeader(kFirst, 2);
+  Partition& follower = cluster.partition(kFirstGroup);
+  cluster.MoveLeader(kFirstGroup, 2);
   Producer producer = cluster.Init("x");
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"aborted"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"aborted"}).ok());
   const int64_t producer_id = producer.identity.producer_id;
   EndEverywhere(cluster, producer, false);
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
-  cluster.RunFor(kSecondUs);
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"open"}).ok());
+  cluster.RunFor(kOneSecondUs);
   const auto answer = Cluster::Begin<Result<FetchResult>>([&](auto done) {
     follower.Read({.read_committed = true, .follower_may_serve = true}, std::move(done));
   });
@@ -315,21 +320,21 @@ TEST(Participant, CheckpointsKeepWhatIsOpenAndDoNotGrowWithAborts) {
   Producer producer = cluster.Init("x");
   const auto size_after_aborts = [&](int aborts) {
     for (int i = 0; i < aborts; ++i) {
-      EXPECT_TRUE(cluster.Produce(producer, kFirst, {"aborted"}).ok());
+      EXPECT_TRUE(cluster.Produce(producer, kFirstGroup, {"aborted"}).ok());
       EndEverywhere(cluster, producer, false);
     }
-    return cluster.partition(kFirst).replica().machine().EncodeState().size();
+    return cluster.partition(kFirstGroup).replica().machine().EncodeState().size();
   };
   const size_t few = size_after_aborts(130);  // as many as a checkpoint keeps peaks of time
   EXPECT_LT(size_after_aborts(500), few + 10);
 
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"open"}).ok());
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, NoMember(), 7)).ok());
+  ASSERT_TRUE(cluster.Produce(producer, kFirstGroup, {"open"}).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, Outsider(), 7)).ok());
   RestartFromCheckpoints(cluster);
-  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values());
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup), Values());
   EXPECT_TRUE(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).unstable);
   EndEverywhere(cluster, producer, true);
-  EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"open"});
+  EXPECT_EQ(cluster.ReadCommitted(kFirstGroup), Values{"open"});
   EXPECT_EQ(cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset, 7);
 }
 
@@ -339,13 +344,13 @@ TEST(Participant, AStableReadWaitsForTheEndOfTheTransaction) {
   for (const bool commit : {true, false}) {
     Cluster cluster;
     Producer producer = cluster.Init("x");
-    ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, NoMember(), 7)).ok());
+    ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, Outsider(), 7)).ok());
     const CommittedOffset impatient = cluster.Await(cluster.BeginFetchOffset(1000)).offsets.at(0);
     EXPECT_TRUE(impatient.unstable);
     EXPECT_EQ(impatient.offset, -1);
 
-    const auto patient = cluster.BeginFetchOffset(50 * kSecondUs);
-    cluster.RunFor(kSecondUs);
+    const auto patient = cluster.BeginFetchOffset(50 * kOneSecondUs);
+    cluster.RunFor(kOneSecondUs);
     EndEverywhere(cluster, producer, commit);
     ASSERT_TRUE(patient->has_value());
     EXPECT_FALSE(cluster.Await(patient).offsets.at(0).unstable);
@@ -360,15 +365,15 @@ TEST(Participant, OfTwoCommitsOfAnOffsetTheLaterInTheLogWins) {
   const auto offset = [&] {
     return cluster.Await(cluster.BeginFetchOffset()).offsets.at(0).offset;
   };
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, NoMember(), 1)).ok());
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, NoMember(), 2)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, Outsider(), 1)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, Outsider(), 2)).ok());
   EndEverywhere(cluster, second, true);
   EndEverywhere(cluster, first, true);
   EXPECT_EQ(offset(), 2);
 
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, NoMember(), 3)).ok());
-  cluster.groups().Commit({NoMember(), {{.where = {"t", 0}, .offset = 4}}}, [](const auto&) {});
-  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, NoMember(), 5)).ok());
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(first, Outsider(), 3)).ok());
+  cluster.groups().Commit({Outsider(), {{.where = {"t", 0}, .offset = 4}}}, [](const auto&) {});
+  ASSERT_TRUE(cluster.Await(cluster.BeginStage(second, Outsider(), 5)).ok());
   EndEverywhere(cluster, first, true);
   EXPECT_EQ(offset(), 4);
   EndEverywhere(cluster, second, true);

@@ -16,7 +16,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr GroupId kFirehose{1};
-constexpr GroupId kKept{2};
+constexpr GroupId kUntouched{2};
 constexpr size_t kKeptBytes = 8000;
 constexpr size_t kFirehoseBytes = 120'000;
 constexpr const char* kLength = "length of the files";
@@ -25,7 +25,7 @@ constexpr const char* kLength = "length of the files";
 uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept) {
   raft::Entry firehose = BusyStore::EntryOf(1, kFirehoseBytes);
   for (raft::Index index = 1; index <= kept; ++index) {
-    store.Append(kKept, BusyStore::EntryOf(index, kKeptBytes));
+    store.Append(kUntouched, BusyStore::EntryOf(index, kKeptBytes));
     for (raft::Index i = 0; i < firehose_per_kept; ++i, ++firehose.index, ++firehose.base_offset) {
       store.Append(kFirehose, firehose);
     }
@@ -35,7 +35,7 @@ uint64_t Age(BusyStore& store, raft::Index kept, raft::Index firehose_per_kept) 
 }
 
 void ExpectKept(BusyStore& store, raft::Index first, raft::Index last) {
-  const auto read = store.call().Read(kKept, {first, last}).value();
+  const auto read = store.call().Read(kUntouched, {first, last}).value();
   ASSERT_EQ(read.size(), last - first + 1);
   for (const raft::Entry& entry : read) {
     ASSERT_TRUE(entry == BusyStore::EntryOf(entry.index, kKeptBytes)) << entry.index;
@@ -128,10 +128,10 @@ TEST(Tidying, MovedEntriesDoNotMakeTheirOlderNeighboursGarbageAndGoWithATrim) {
   store.Start();
   Age(store, 32, 2);
   ASSERT_TRUE(Eventually([&] { return IsTidy(store, 32); }));
-  store.TrimTo(kKept, 10);
+  store.TrimTo(kUntouched, 10);
   ASSERT_TRUE(store.call().EraseDeleted().ok());
   ExpectKept(store, 11, 32);
-  store.TrimTo(kKept, 32);
+  store.TrimTo(kUntouched, 32);
   EXPECT_TRUE(Eventually([&] { return store.Files(".seg").size() == 1; }));
 }
 
@@ -140,7 +140,7 @@ TEST(Tidying, SegmentsThatAreAThirdLiveAreCopiedOnlyAsFarAsTheCreditGoes) {
   store.Start();
   constexpr raft::Index kEntries = 100;
   for (raft::Index index = 1; index <= kEntries; ++index) {
-    store.Append(kKept, BusyStore::EntryOf(index, 40'000));
+    store.Append(kUntouched, BusyStore::EntryOf(index, 40'000));
     store.Append(kFirehose, BusyStore::EntryOf(index, 80'000));
     store.Append(GroupId(3), BusyStore::EntryOf(index, 10));
   }
@@ -164,8 +164,8 @@ TEST(Tidying, ADamagedEntryStaysWhereItIsAndItsNeighboursMove) {
   store.options.format = 3;
   store.Start();
   EXPECT_TRUE(Eventually([&] { return store.Files(".seg").size() <= 5; }));
-  EXPECT_EQ(store.call().Read(kKept, {5, 5}).error().code, ErrorCode::kDataCorrupt);
-  ASSERT_TRUE(store.call().Replace(kKept, {damaged}).ok());
+  EXPECT_EQ(store.call().Read(kUntouched, {5, 5}).error().code, ErrorCode::kDataCorrupt);
+  ASSERT_TRUE(store.call().Replace(kUntouched, {damaged}).ok());
   store.Start();
   ExpectKept(store, 1, 32);
 }
@@ -183,13 +183,13 @@ TEST(Tidying, AMoveNeverBringsBackAPayloadThatWasReplacedMeanwhile) {
   const raft::Entry replacement = BusyStore::EntryOf(3, kKeptBytes, "new");
   std::promise<void> released;
   writer.Post([&released] { released.get_future().wait(); });
-  real->Persist({.group = kKept, .replacements = {replacement}}, shard, [](const Status&) {});
+  real->Persist({.group = kUntouched, .replacements = {replacement}}, shard, [](const Status&) {});
   EXPECT_TRUE(Eventually([&] { return real->stats().writer.queue > 1; })) << "a move is behind it";
   released.set_value();
   EXPECT_TRUE(Eventually([&] { return real->stats().writer.queue == 0; }));
   Caller call(*real, shard);
-  EXPECT_TRUE(call.Reload(kKept).ok());
-  EXPECT_TRUE(call.Read(kKept, {3, 3}).value().front() == replacement);
+  EXPECT_TRUE(call.Reload(kUntouched).ok());
+  EXPECT_TRUE(call.Read(kUntouched, {3, 3}).value().front() == replacement);
   writer.Stop();
 }
 
@@ -198,7 +198,7 @@ TEST(Tidying, SmallRecordsBesideAFirehoseMakeNoBlobFiles) {
   store.Start();
   store.Start();
   for (raft::Index index = 1; index <= 40; ++index) {
-    store.Append(kKept, BusyStore::EntryOf(index, 1000));
+    store.Append(kUntouched, BusyStore::EntryOf(index, 1000));
     store.Append(kFirehose, BusyStore::EntryOf(index, kFirehoseBytes));
   }
   store.Start();
@@ -212,7 +212,7 @@ TEST(Tidying, ErasingOneGroupLeavesMostTablesOfAnotherAlone) {
   store.Start();
   store.Append(kFirehose, BusyStore::EntryOf(1, 1000));
   for (raft::Index index = 1; index <= 400; ++index) {
-    store.Append(kKept, BusyStore::EntryOf(index, 20'000));
+    store.Append(kUntouched, BusyStore::EntryOf(index, 20'000));
   }
   store.TrimTo(kFirehose, 1);
   ASSERT_TRUE(store.call().EraseDeleted().ok());
@@ -248,13 +248,13 @@ TEST(Tidying, TheRangeDeletionsOfTrimsDoNotNest) {
   GroupLog log;
   SparseDeletions deletions;
   for (raft::Index index = 1; index <= 10; ++index) {
-    GroupWrite write{.group = kKept, .entries = {BusyStore::EntryOf(index, 70'000)}};
+    GroupWrite write{.group = kUntouched, .entries = {BusyStore::EntryOf(index, 70'000)}};
     if (index > 3) {
       write.checkpoint = CheckpointAt({index - 3, 1}, static_cast<int64_t>(index) - 3);
       write.trim_below = index - 2;
     }
     rocksdb::WriteBatch batch;
-    ASSERT_TRUE(RowEncoder(db, &batch, kKept, &log).Apply(write, {}).ok());
+    ASSERT_TRUE(RowEncoder(db, &batch, kUntouched, &log).Apply(write, {}).ok());
     ASSERT_TRUE(batch.Iterate(&deletions).ok());
     ASSERT_TRUE(db.db->Write({}, &batch).ok());
   }

@@ -12,15 +12,17 @@ namespace jangada::storage {
 namespace {
 
 constexpr GroupId kGroup{1};
-constexpr size_t kEntryBytes = 10'000;
+constexpr size_t kReadEntryBytes = 10'000;
 
 TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   const TempFolder folder;
   RocksOptions options = SmallOptions(folder.path());
   options.format = 2;
   options.segments = {};
-  ASSERT_TRUE(
-      RunningStore(options).call().Append(kGroup, MakeEntries(1, 100, 1, 0, 1, kEntryBytes)).ok());
+  ASSERT_TRUE(RunningStore(options)
+                  .call()
+                  .Append(kGroup, MakeEntries(1, 100, 1, 0, 1, kReadEntryBytes))
+                  .ok());
   {
     const RunningStore flushes_the_rows(options);
   }
@@ -35,9 +37,9 @@ TEST(ReadAheadTest, OnlyAReadThatGoesOnAsksBeyondItsEnd) {
   const GroupView view{.first = 1, .last = 100, .end_offset = 100, .terms = {{1, 1}}};
 
   ASSERT_TRUE(reader.Read(kGroup, view, {.range = {1, 3}, .max_bytes = SIZE_MAX}).ok());
-  EXPECT_LT(asked_to, 4 * kEntryBytes);
+  EXPECT_LT(asked_to, 4 * kReadEntryBytes);
   ASSERT_TRUE(reader.Read(kGroup, view, {.range = {4, 6}, .max_bytes = SIZE_MAX}).ok());
-  EXPECT_GT(asked_to, 30 * kEntryBytes);
+  EXPECT_GT(asked_to, 30 * kReadEntryBytes);
 }
 
 }  // namespace
