@@ -11,8 +11,10 @@
 namespace jangada::server {
 namespace {
 
-/// Then the coordinator hears that a marker's fate is unknown, and sends it again.
+/// Then the coordinator hears that a marker is not committed yet, and sends it again.
 constexpr int64_t kProposalUs = 1'500'000;
+/// A leader remembers a marker for so long after it last came: several of its coordinator's tries.
+constexpr int64_t kRememberMarkerUs = 10'000'000;
 /// How often a leader looks for transactions that have outlived their time-outs, and how long it
 /// leaves them to their coordinators before it asks, and between two questions.
 constexpr int64_t kWatchUs = 1'000'000;
@@ -61,6 +63,7 @@ void Participant::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(timer_, 0));
   proposed_ = {};
   watched_.clear();
+  markers_.clear();
   for (auto& [producer_id, asking] : std::exchange(asking_, {})) {
     for (Joining& joining : asking.waiting) joining.done(NotLeading());
   }
@@ -180,8 +183,22 @@ void Participant::End(const TransactionEnd& end, Callback<Status> done) {
     Inquire(producer_id);
     return done(TryAgain("the producer's last transaction has not ended here"));
   }
+  if (open == nullptr) {
+    if (const std::optional<Status> answer = AnswerRepeatedMarker(end)) return done(*answer);
+  }
   // Also where nothing is open: only the commit proves that no other leader has opened it.
   WriteMarker(end, std::move(done));
+}
+
+/// A second marker would be as slow as the first, so the coordinator might never hear of either.
+std::optional<Status> Participant::AnswerRepeatedMarker(const TransactionEnd& end) {
+  const auto found = markers_.find(end.producer.producer_id);
+  if (found == markers_.end() || found->second.number < end.number) return std::nullopt;
+  ProposedMarker& marker = found->second;
+  marker.asked_us = context_.executor.NowUs();
+  // A leader never replaces its own entries.
+  if (replica_->applied() >= marker.index) return Status();
+  return Status(Error{ErrorCode::kTimeout, "the marker is not committed yet"});
 }
 
 void Participant::WriteMarker(const TransactionEnd& end, Callback<Status> done) {
@@ -203,6 +220,10 @@ void Participant::WriteMarker(const TransactionEnd& end, Callback<Status> done) 
       });
   if (proposed.ok()) {
     watched_.erase(producer_id);
+    markers_[producer_id] = {.number = end.number,
+                             .index = replica_->status().last.index,
+                             .asked_us = context_.executor.NowUs()};
+    ArmTimer();
     return ending_[key].push_back(std::move(done));
   }
   if (open) proposed_.Begin(open->begun);
@@ -246,13 +267,16 @@ void Participant::Watch(const BeginTransaction& begun) {
 }
 
 void Participant::ArmTimer() {
-  if (timer_ != 0 || watched_.empty()) return;
+  if (timer_ != 0 || (watched_.empty() && markers_.empty())) return;
   timer_ = context_.executor.After(kWatchUs, [this] {
     timer_ = 0;
     const int64_t now_us = context_.executor.NowUs();
     for (const auto& [producer_id, watched] : watched_) {
       if (watched.inquire_at_us <= now_us) Inquire(producer_id);
     }
+    std::erase_if(markers_, [now_us](const auto& marker) {
+      return now_us - marker.second.asked_us >= kRememberMarkerUs;
+    });
     ArmTimer();
   });
 }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -64,7 +65,8 @@ class Participant {
     proposed_.NoteRecords(producer_id, base_offset, end_offset);
   }
 
-  /// `done` once the marker is committed. After an error the coordinator sends it again.
+  /// `done` once the marker is committed. After an error the coordinator sends it again, which does
+  /// not make this leader write it again.
   void End(const TransactionEnd& end, Callback<Status> done);
   /// See TransactionBroker::AbortOpen.
   void Abort(const ProducerIdentity& producer, Callback<Status> done);
@@ -86,9 +88,17 @@ class Participant {
     int64_t inquire_at_us = 0;
     bool inquiring = false;
   };
+  /// The last marker that this leader has proposed for a producer.
+  struct ProposedMarker {
+    TransactionNumber number;
+    raft::Index index = 0;
+    int64_t asked_us = 0;  // when its coordinator last sent it
+  };
 
   void OnAnswer(int64_t producer_id, const Result<Admission>& answer);
   Status Begin(const TransactionClaim& claim, const Admission& admission, TransactionNumber ended);
+  /// The answer to a marker that is in this leader's log already; nullopt if it is not.
+  std::optional<Status> AnswerRepeatedMarker(const TransactionEnd& end);
   void WriteMarker(const TransactionEnd& end, Callback<Status> done);
   /// An error: the entry was refused, and `done` is not called.
   Status Propose(raft::EntryType type, Bytes payload, Callback<Status> done);
@@ -111,6 +121,7 @@ class Participant {
   std::map<int64_t, Watched> watched_;
   std::map<int64_t, Asking> asking_;
   std::map<std::pair<int64_t, TransactionNumber>, std::vector<Callback<Status>>> ending_;
+  std::map<int64_t, ProposedMarker> markers_;  // until their coordinators stop sending them
   std::shared_ptr<bool> leadership_;
   Executor::TimerId timer_ = 0;
 
