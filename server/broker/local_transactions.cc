@@ -28,6 +28,16 @@ bool IsAboutToFinalize(const Broker& broker) {
          });
 }
 
+/// Whether only an operator can make way for the topic of transactions. Clients give up after such
+/// an answer, so it is not for nodes that are down or drained.
+bool NeedsOperator(const Broker& broker) {
+  const ClusterMetadataPtr metadata = broker.metadata();
+  if (const auto topic = metadata->FindTopic(kTransactionsTopic)) {
+    return topic->kind != TopicKind::kTransactions;
+  }
+  return metadata->feature_level < kTransactionsFeatureLevel && !IsAboutToFinalize(broker);
+}
+
 }  // namespace
 
 LocalTransactions::LocalTransactions(const TransactionRouter::Context& context, int32_t partitions)
@@ -61,9 +71,13 @@ void LocalTransactions::FindCoordinator(std::string transactional_id,
   }
   topic_.Make(
       [this, id = std::move(transactional_id), done = std::move(done)](const Status& made) mutable {
-        if (made.ok() || made.error().code != ErrorCode::kFailedPrecondition ||
-            IsAboutToFinalize(context_.broker)) {
+        if (made.ok() || made.error().code != ErrorCode::kFailedPrecondition) {
           return done(KnownCoordinator(id));
+        }
+        if (!NeedsOperator(context_.broker)) {
+          return done(Error{ErrorCode::kUnavailable,
+                            "the topic of transactions is created once enough nodes are up and "
+                            "not drained; try again, and see `jangada status`"});
         }
         done(Error{ErrorCode::kFailedPrecondition,
                    "transactions cannot be used yet: " + made.error().message});

@@ -221,8 +221,10 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
   if (const Status serving = CheckServing(id); !serving.ok()) return done(serving.error());
   switch (question.kind) {
     case TransactionQuestion::Kind::kAdd:
-      if (const Status room = CheckRoom(options_.max_bytes + options_.max_bytes / 2); !room.ok()) {
-        return done(room.error());
+      // Only open transactions take a shard that far, and they end.
+      if (!CheckRoom(options_.max_bytes + options_.max_bytes / 2).ok()) {
+        return done(Error{ErrorCode::kThrottled,
+                          "the coordinator has no room until open transactions end; try again"});
       }
       return Propose(AddCommand{SubjectOf(id), question.producer, std::move(participants)},
                      [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {

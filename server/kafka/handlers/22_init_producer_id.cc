@@ -37,14 +37,9 @@ void HandleInitProducerId(Call<InitProducerIdRequest> call) {
   if (call.request.transactional_id) return InitTransactional(std::move(call));
   Broker& broker = call.broker();
   broker.InitProducer([call = std::move(call)](const Result<ProducerIdentity>& made) mutable {
-    if (!made.ok()) {
-      // Clients try again after this one, as of a broker that has just begun; Java's before 3.4
-      // take any other as final, REQUEST_TIMED_OUT too.
-      const bool passes =
-          made.error().code == ErrorCode::kUnavailable || made.error().code == ErrorCode::kTimeout;
-      return call.Answer({.error_code = passes ? Code::kCoordinatorLoadInProgress
-                                               : AdminCodeOf(made.error().code)});
-    }
+    // The request has no arguments, so no error is the client's. Clients try again after this code;
+    // Java's before 3.4 take any other as final, REQUEST_TIMED_OUT too.
+    if (!made.ok()) return call.Answer({.error_code = Code::kCoordinatorLoadInProgress});
     call.Answer({.producer_id = made->producer_id, .producer_epoch = made->epoch});
   });
 }
