@@ -15,6 +15,12 @@ Error Moved() {
           "the coordinator changed before the call was answered; the same again changes no more"};
 }
 
+/// Whether the request commits a transaction that has not begun, and may not.
+bool CommitsNothing(const EndTransaction& request, const KeptId* kept) {
+  return request.commit && request.raises_epoch && !request.may_be_empty && kept != nullptr &&
+         kept->producer == request.producer && !kept->ongoing;
+}
+
 }  // namespace
 
 // ---- the state machine ----
@@ -203,6 +209,20 @@ void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>>
   if (const Status serving = CheckServing(request.transactional_id); !serving.ok()) {
     return done(serving.error());
   }
+  const std::string id = request.transactional_id;
+  if (!CommitsNothing(request, table_.Find(id))) {
+    return ProposeEnd(std::move(request), std::move(done));
+  }
+  // The transaction may have begun under a leader that has replaced this one.
+  Read(id, [this, request = std::move(request),
+            done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+    if (!kept.ok()) return done(kept.error());
+    if (!CommitsNothing(request, *kept)) return ProposeEnd(std::move(request), std::move(done));
+    done(Error{ErrorCode::kInvalidTransactionState, "no transaction is ongoing: it cannot commit"});
+  });
+}
+
+void Coordinator::ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done) {
   const EndCommand command{SubjectOf(std::move(request.transactional_id)), request.producer,
                            request.commit, request.raises_epoch};
   Judged answer = [done = std::move(done)](const Result<const KeptId*>& kept) mutable {

@@ -107,6 +107,7 @@ class Coordinator final : public ReplicatedLog {
   void Propose(const Command& command, Judged done);
   /// Linearizably; nullptr where the id is not known.
   void Read(std::string transactional_id, Judged done);
+  void ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done);
   void Admit(const std::string& transactional_id, const Result<const KeptId*>& kept,
              Callback<Result<Admission>> done);
   void Verify(const TransactionQuestion& question, std::vector<GroupId> participants,

@@ -37,8 +37,11 @@ struct EndTransaction {
   ProducerIdentity producer;
   bool commit = false;
   /// Transactions v2 and gRPC: the next transaction has another identity, so that nothing of this
-  /// one can fall into it. It may then end without having begun.
+  /// one can fall into it. It may then abort without having begun.
   bool raises_epoch = true;
+  /// With raises_epoch: it may also commit without having begun. Kafka's clients commit only after
+  /// they have written, so for them a commit with nothing ongoing means that records were lost.
+  bool may_be_empty = true;
 };
 
 struct AbortTransaction {

@@ -116,6 +116,10 @@ void TransactionalProducer::NextStep() {
     case Step::kEnd:
       // The older protocol has no empty transaction.
       if (!options_.v2 && !transaction_.added) return Finish(identity_, false);
+      // Kafka's clients commit only what has begun.
+      if (options_.by_kafka && transaction_.batches.empty() && !transaction_.work.input) {
+        return Abort(/*by_init=*/false);
+      }
       return transaction_.work.commit ? Commit() : Abort(/*by_init=*/false);
   }
 }

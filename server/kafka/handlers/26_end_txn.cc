@@ -1,6 +1,6 @@
 // EndTxn, key 26, v0 to v5, at the coordinator of the transactional id. It is answered once the
 // decision is committed, before the markers are. Version 5 (transactions v2) raises the epoch and
-// answers the identity of the next transaction.
+// answers the identity of the next transaction. Only its abort may find nothing ongoing.
 #include <utility>
 
 #include "server/broker/transaction_broker.h"
@@ -19,7 +19,8 @@ void HandleEndTxn(Call<EndTxnRequest> call) {
   EndTransaction end{.transactional_id = asked.transactional_id,
                      .producer = {asked.producer_id, asked.producer_epoch},
                      .commit = asked.commit,
-                     .raises_epoch = call.version() >= kFirstThatRaisesEpoch};
+                     .raises_epoch = call.version() >= kFirstThatRaisesEpoch,
+                     .may_be_empty = false};
   TransactionBroker& transactions = call.broker().transactions();
   transactions.End(
       std::move(end), [call = std::move(call)](const Result<ProducerIdentity>& next) mutable {
