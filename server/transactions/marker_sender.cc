@@ -29,12 +29,20 @@ void MarkerSender::OnChanged(std::string_view transactional_id) {
   const KeptId* kept = context_.table.Find(transactional_id);
   auto line = lines_.find(transactional_id);
   if (kept == nullptr || kept->decided.empty()) {
-    // Only this sender's word completes one, so nothing is under way, and nobody waits.
-    if (line != lines_.end()) lines_.erase(line);
+    if (line == lines_.end()) return;
+    Line ended = std::move(lines_.extract(line).mapped());
+    context_.executor.Cancel(ended.timer);
+    for (Waiting& one : ended.waiting) one.done({});
     return;
   }
   if (line == lines_.end()) line = lines_.emplace(transactional_id, Line()).first;
-  if (line->second.missing.empty()) SendNext(line);
+  Line& state = line->second;
+  if (!state.missing.empty() && state.sending.number < kept->decided.front().transaction.number) {
+    context_.executor.Cancel(std::exchange(state.timer, 0));
+    state.missing.clear();
+    state.failed.clear();
+  }
+  if (state.missing.empty()) SendNext(line);
 }
 
 void MarkerSender::SendNext(Lines::iterator line) {
@@ -55,23 +63,25 @@ void MarkerSender::SendNext(Lines::iterator line) {
     for (const GroupId participant : transaction.participants) Send(id, state.sending, participant);
     break;
   }
-  Answer(state.waiting,
-         [delivered = state.delivered](const Waiting& one) { return one.through <= delivered; },
-         {});
+  const auto has_ended = [idle = state.missing.empty(), next = state.sending.number](
+                             const Waiting& one) { return idle || one.through < next; };
+  Answer(state.waiting, has_ended, {});
 }
 
 void MarkerSender::Send(const std::string& transactional_id, const TransactionEnd& end,
                         GroupId participant) {
   context_.calls.End(
       context_.group, participant, end,
-      [this, alive = std::weak_ptr<bool>(life_), transactional_id, participant](bool ended) {
-        if (!alive.expired()) OnAnswer(transactional_id, participant, ended);
+      [this, alive = std::weak_ptr<bool>(life_), transactional_id, number = end.number, participant](bool ended) {
+        if (!alive.expired()) OnAnswer(transactional_id, number, participant, ended);
       });
 }
 
-void MarkerSender::OnAnswer(const std::string& transactional_id, GroupId participant, bool ended) {
+void MarkerSender::OnAnswer(const std::string& transactional_id, TransactionNumber number, GroupId participant, bool ended) {
   const auto found = lines_.find(transactional_id);
+  if (found == lines_.end()) return;
   Line& line = found->second;
+  if (line.sending.number != number || !line.missing.contains(participant)) return;
   if (ended) {
     line.missing.erase(participant);
     if (!line.missing.empty()) return;

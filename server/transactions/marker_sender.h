@@ -37,7 +37,8 @@ class MarkerSender {
   MarkerSender(const MarkerSender&) = delete;
   MarkerSender& operator=(const MarkerSender&) = delete;
 
-  /// The table has changed for the id.
+  /// The table has changed for the id. It may have dropped a transaction whose markers are under way:
+  /// a command can bring the word of an earlier leader.
   void OnChanged(std::string_view transactional_id);
   /// `done` once the transactions that the id has decided so far have ended everywhere, perhaps at
   /// once; kThrottled after kHoldUs.
@@ -72,13 +73,15 @@ class MarkerSender {
 
   void SendNext(Lines::iterator line);
   void Send(const std::string& transactional_id, const TransactionEnd& end, GroupId participant);
-  void OnAnswer(const std::string& transactional_id, GroupId participant, bool ended);
+  void OnAnswer(const std::string& transactional_id, TransactionNumber number, GroupId participant,
+                bool ended);
 
   // Constant after construction.
   const Context context_;
   const int32_t coordinator_epoch_;
 
   // 1. For each missing participant one call is under way, or it is among the failed ones.
+  // 2. While participants are missing, `sending` is a decided transaction of the table.
   Lines lines_;
   std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
 };
