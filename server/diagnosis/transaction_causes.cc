@@ -84,6 +84,10 @@ void FindTransactionCauses(const Assessment& all, CauseList& causes) {
     finding.next =
         "it ends once its partitions have leaders; see which: jangada transaction describe " +
         AsArgument(decided.oldest->transactional_id());
+    // The partitions of deleted topics are counted, but not named.
+    if (decided.oldest->partitions_size() == 0 && decided.oldest->partition_count() > 0) {
+      finding.next += "; if they belong to deleted topics, purge those: jangada topic trash";
+    }
     causes.Add(finding);
   }
   if (overdue.oldest != nullptr) {

@@ -89,11 +89,19 @@ void Coordinator::CountDecision(const KeptId* kept, TransactionNumber was_ongoin
 }
 
 void Coordinator::OnLeaderReady(raft::Term term) {
+  const auto is_in_trash = [host = options_.host](GroupId participant) {
+    const auto topic = host->metadata()->FindTopicOfGroup(participant);
+    return topic != nullptr && topic->deleted_at_ms.has_value();
+  };
+  const auto epoch = static_cast<int32_t>(term);
   markers_ = std::make_unique<MarkerSender>(MarkerSender::Context{.group = options_.replica.group,
                                                                   .executor = context_.executor,
                                                                   .calls = *options_.host,
-                                                                  .table = table_},
-                                            static_cast<int32_t>(term));
+                                                                  .table = table_,
+                                                                  .is_in_trash = is_in_trash},
+                                            epoch);
+  deferred_markers_ =
+      std::make_unique<DeferredMarkers>(options_.replica.group, *options_.host, table_, epoch);
   for (const auto& [id, open] : open_since_us_) markers_->OnChanged(id);
   ArmTick();
   if (!table_.ids().empty()) {
@@ -106,6 +114,7 @@ void Coordinator::OnLeaderReady(raft::Term term) {
 void Coordinator::OnLeadershipLost() {
   context_.executor.Cancel(std::exchange(tick_timer_, 0));
   timing_out_.clear();
+  deferred_markers_.reset();
   if (const std::unique_ptr<MarkerSender> markers = std::move(markers_)) markers->EndWaits(Moved());
 }
 
@@ -190,8 +199,11 @@ void Coordinator::Init(InitTransactions request, Callback<Result<ProducerIdentit
                           std::to_string(options_.max_timeout_ms) +
                           " ms; choose such a one, or raise transactions.max_timeout_ms"});
   }
-  if (table_.Find(id) == nullptr) {
+  if (const KeptId* known = table_.Find(id); known == nullptr) {
     if (const Status room = CheckRoom(options_.max_bytes); !room.ok()) return done(room.error());
+  } else if (!known->ongoing) {
+    // There is nothing to abort, and each try would spend an epoch.
+    if (const Status moves = markers_->CheckNotStalled(id); !moves.ok()) return done(moves.error());
   }
   ProposeRaising(InitCommand{SubjectOf(id), request.timeout_ms, request.current},
                  [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
@@ -246,12 +258,12 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
         return done(Error{ErrorCode::kThrottled,
                           "the coordinator has no room until open transactions end; try again"});
       }
-      return Propose(AddCommand{SubjectOf(id), question.producer, std::move(participants)},
-                     [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+      return Propose(AddCommand{SubjectOf(id), question.producer, participants},
+                     [this, id, participants, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
                        if (!kept.ok() && kept.error().code == ErrorCode::kFailedPrecondition) {
                          troubles::Note(kTransactionsFull);
                        }
-                       Admit(id, kept, std::move(done));
+                       Admit(id, std::move(participants), kept, std::move(done));
                      });
     case TransactionQuestion::Kind::kVerify:
       return Verify(question, std::move(participants), std::move(done));
@@ -263,15 +275,20 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
 
 /// An old client keeps its epoch: were it answered earlier, its next batch could join the
 /// transaction that is ending.
-void Coordinator::Admit(const std::string& transactional_id, const Result<const KeptId*>& kept,
+void Coordinator::Admit(const std::string& transactional_id, std::vector<GroupId> participants, const Result<const KeptId*>& kept,
                         Callback<Result<Admission>> done) {
   if (!kept.ok()) return done(kept.error());
   const std::optional<Transaction>& ongoing = (*kept)->ongoing;
   if (markers_ == nullptr || !ongoing) return done(Moved());
   const Admission admission{ongoing->number, (*kept)->timeout_ms};
   markers_->Await(transactional_id,
-                  [admission, done = std::move(done)](const Status& ended) mutable {
+                  [this, transactional_id, participants = std::move(participants), admission, done = std::move(done)](const Status& ended) mutable {
                     if (!ended.ok()) return done(ended.error());
+                    if (table_.IsDeferredIn(transactional_id, participants)) {
+                      return done(Error{ErrorCode::kThrottled,
+                                        "an earlier transaction of the id has not ended in a topic "
+                                        "that was deleted; try again"});
+                    }
                     done(admission);
                   });
 }
@@ -290,7 +307,7 @@ void Coordinator::Verify(const TransactionQuestion& question, std::vector<GroupI
           Error{ErrorCode::kInvalidTransactionState,
                 "the producer has no ongoing transaction to which it added this partition"});
     }
-    Admit(question.transactional_id, kept, std::move(done));
+    Admit(question.transactional_id, std::move(participants), kept, std::move(done));
   });
 }
 
@@ -298,22 +315,20 @@ void Coordinator::Inquire(const TransactionQuestion& question, Callback<Result<A
   Read(question.transactional_id,
        [this, question, done = std::move(done)](const Result<const KeptId*>& read) mutable {
          if (!read.ok()) return done(read.error());
-         const Error unknown{ErrorCode::kNotFound, "no such transaction is ongoing or decided"};
-         const KeptId* kept = *read;
-         if (kept == nullptr) return done(unknown);
-         const Admission known{question.number, kept->timeout_ms};
+         const KeptId* kept = *read;  // the id of a deferred transaction may have expired
+         const Admission known{question.number, kept == nullptr ? 0 : kept->timeout_ms};
          const bool aborts = question.kind == TransactionQuestion::Kind::kAbort;
-         if (kept->ongoing && kept->ongoing->number == question.number) {
+         if (kept != nullptr && kept->ongoing && kept->ongoing->number == question.number) {
            if (!aborts) return done(known);
            return AbortOngoing(question.transactional_id, question.number,
                                [known, done = std::move(done)](const Status& aborted) mutable {
                                  done(aborted.ok() ? Result(known) : aborted.error());
                                });
          }
-         const auto decided = std::ranges::find_if(kept->decided, [&question](const Decided& one) {
-           return one.transaction.number == question.number;
-         });
-         if (decided == kept->decided.end()) return done(unknown);
+         const Decided* decided = table_.FindDecided(question.transactional_id, question.number);
+         if (decided == nullptr) {
+           return done(Error{ErrorCode::kNotFound, "no such transaction is ongoing or decided"});
+         }
          if (!aborts || !decided->commit) return done(known);
          done(Error{ErrorCode::kInvalidTransactionState,
                     "the transaction is committed, and its marker is on its way"});

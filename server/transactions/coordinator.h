@@ -4,7 +4,8 @@
 //
 // A decision is answered once it is applied, and only then do its markers leave. What would let the
 // id's next transaction reach a participant is proposed at once, but answered only when the earlier
-// markers are committed: so a producer needs no back-off.
+// markers are committed: so a producer needs no back-off. Markers for deleted topics hold back
+// only those topics (DeferredMarkers).
 //
 // All calls on the shard that owns it; each ends in one call of its `done`, there too, possibly
 // before it returns. A `done` must not destroy the coordinator. See TransactionBroker for the
@@ -26,6 +27,7 @@
 #include "server/cluster/cluster_metadata.h"
 #include "server/groups/time_in_service.h"
 #include "server/replication/replicated_log.h"
+#include "server/transactions/deferred_markers.h"
 #include "server/transactions/marker_sender.h"
 #include "server/transactions/requests.h"
 #include "server/transactions/transaction_table.h"
@@ -108,7 +110,7 @@ class Coordinator final : public ReplicatedLog {
   /// Linearizably; nullptr where the id is not known.
   void Read(std::string transactional_id, Judged done);
   void ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done);
-  void Admit(const std::string& transactional_id, const Result<const KeptId*>& kept,
+  void Admit(const std::string& transactional_id, std::vector<GroupId> participants, const Result<const KeptId*>& kept,
              Callback<Result<Admission>> done);
   void Verify(const TransactionQuestion& question, std::vector<GroupId> participants,
               Callback<Result<Admission>> done);
@@ -119,6 +121,7 @@ class Coordinator final : public ReplicatedLog {
   void NoteOpen(std::string_view transactional_id);
   void ArmTick();
   void OnTick();
+  void DeferMarkers();
   void TimeOut(const std::string& transactional_id, TransactionNumber number);
   void ArmHousekeeping();
   void ExpireIds();
@@ -144,8 +147,9 @@ class Coordinator final : public ReplicatedLog {
 
   // Where it is the ready leader; else empty.
   std::unique_ptr<MarkerSender> markers_;
+  std::unique_ptr<DeferredMarkers> deferred_markers_;
   std::set<std::string> timing_out_;
-  Executor::TimerId tick_timer_ = 0;  // set while any transaction is open
+  Executor::TimerId tick_timer_ = 0;  // set while any transaction is open or deferred
   int64_t oldest_open_us_ = 0;        // at the last tick
 
   std::shared_ptr<bool> life_ = std::make_shared<bool>(true);

@@ -1,5 +1,5 @@
 // What a coordinator does by itself: it aborts transactions that outlive their time-outs, notes in
-// its log which have ended everywhere, and forgets idle ids.
+// its log which have ended everywhere or wait only for deleted topics, and forgets idle ids.
 #include <algorithm>
 
 #include "base/log.h"
@@ -9,6 +9,7 @@
 namespace jangada::server::transactions {
 namespace {
 
+constexpr uint32_t kDeferredMarkersFeatureLevel = 11;
 constexpr int64_t kTickUs = 200'000;
 constexpr size_t kIdsInCommand = 1'000;
 /// A shard that is nearly full forgets ids that are idle for so long: Flink uses each id once.
@@ -41,7 +42,8 @@ void Coordinator::NoteOpen(std::string_view transactional_id) {
 }
 
 void Coordinator::ArmTick() {
-  if (tick_timer_ != 0 || markers_ == nullptr || open_since_us_.empty()) return;
+  if (tick_timer_ != 0 || markers_ == nullptr) return;
+  if (open_since_us_.empty() && table_.deferred().empty()) return;
   tick_timer_ = context_.executor.After(kTickUs, [this] {
     tick_timer_ = 0;
     OnTick();
@@ -64,6 +66,23 @@ void Coordinator::OnTick() {
   // Nobody waits for this: a busy producer's own commands say the same.
   CompleteCommand complete = markers_->Completions(kIdsInCommand);
   if (!complete.ids.empty()) Propose(std::move(complete), [](const Result<const KeptId*>&) {});
+  DeferMarkers();
+}
+
+void Coordinator::DeferMarkers() {
+  deferred_markers_->Send(context_.executor.NowUs());
+  if (DeferCommand progress = deferred_markers_->Progress(kIdsInCommand); !progress.ids.empty()) {
+    Propose(std::move(progress), [](const Result<const KeptId*>&) {});
+  }
+  if (options_.host->metadata()->feature_level < kDeferredMarkersFeatureLevel) return;
+  DeferCommand defer = markers_->Deferrals(kIdsInCommand);
+  if (defer.ids.empty()) return;
+  const size_t count = defer.ids.size();
+  Propose(std::move(defer),
+          [group = options_.replica.group, count](const Result<const KeptId*>& applied) {
+            if (!applied.ok()) return;
+            log::Info("deferred markers for deleted topics group={} transactions={}", group.value(), count);
+          });
 }
 
 void Coordinator::TimeOut(const std::string& transactional_id, TransactionNumber number) {

@@ -17,7 +17,7 @@ TransactionState LastStateOf(const KeptId& kept) {
   return aborted ? TransactionState::kCompleteAbort : TransactionState::kEmpty;
 }
 
-/// The first `most` of them that still exist.
+/// The first `most` of them whose topics are not deleted: such a name may be another topic's.
 std::vector<TopicPartition> NamesOf(const std::vector<GroupId>& participants,
                                     const ClusterMetadata& metadata, size_t most) {
   std::vector<TopicPartition> names;
@@ -25,7 +25,8 @@ std::vector<TopicPartition> NamesOf(const std::vector<GroupId>& participants,
     if (names.size() == most) break;
     const PartitionInfo* partition = metadata.FindGroup(group);
     if (partition == nullptr) continue;
-    names.push_back({metadata.FindTopicOfGroup(group)->name, partition->partition});
+    const auto topic = metadata.FindTopicOfGroup(group);
+    if (!topic->deleted_at_ms) names.push_back({topic->name, partition->partition});
   }
   std::ranges::sort(names);
   return names;

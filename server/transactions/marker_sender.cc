@@ -59,6 +59,7 @@ void MarkerSender::SendNext(Lines::iterator line) {
                      .commit = decided.commit,
                      .coordinator_epoch = coordinator_epoch_};
     state.missing = {transaction.participants.begin(), transaction.participants.end()};
+    state.sending_since_us = context_.executor.NowUs();
     state.backoff_us = kFirstBackoffUs;
     for (const GroupId participant : transaction.participants) Send(id, state.sending, participant);
     break;
@@ -106,15 +107,37 @@ void MarkerSender::Await(std::string_view transactional_id, Callback<Status> don
        .done = std::move(done)});
 }
 
+bool MarkerSender::WaitsOnlyForTrash(const Line& line) const {
+  return !line.missing.empty() && std::ranges::all_of(line.missing, std::cref(context_.is_in_trash));
+}
+
+/// It names no topic: the caller may have no right to know of it.
+Error MarkerSender::WhyLate(const Line& line) const {
+  if (WaitsOnlyForTrash(line)) {
+    return {ErrorCode::kThrottled,
+            "the id's last transaction waits for a deleted topic whose partition is unavailable; "
+            "run `jangada cluster finalize-upgrade`, or find the topic with `jangada topic trash` "
+            "and purge it"};
+  }
+  return {ErrorCode::kThrottled,
+          "the id's last transaction has not ended in all its partitions; try again, and see "
+          "which with `jangada transaction describe`"};
+}
+
+Status MarkerSender::CheckNotStalled(std::string_view transactional_id) const {
+  const auto line = lines_.find(transactional_id);
+  if (line == lines_.end() || line->second.missing.empty()) return {};
+  if (context_.executor.NowUs() - line->second.sending_since_us < kHoldUs) return {};
+  return WhyLate(line->second);
+}
+
 void MarkerSender::EndWaits(const std::optional<Error>& error) {
-  const Error late{ErrorCode::kThrottled,
-                   "the id's last transaction has not ended in all its partitions; try again"};
   const int64_t now_us = context_.executor.NowUs();
   for (auto& [id, line] : lines_) {
     if (line.waiting.empty()) continue;
     Answer(
         line.waiting, [&](const Waiting& one) { return error || one.deadline_us <= now_us; },
-        error.value_or(late));
+        error ? *error : WhyLate(line));
   }
 }
 
@@ -129,6 +152,16 @@ CompleteCommand MarkerSender::Completions(size_t most) const {
     if (command.ids.size() == most) break;
     if (context_.table.Find(id)->decided.front().transaction.number > line.delivered) continue;
     command.ids.push_back({id, line.delivered});
+  }
+  return command;
+}
+
+DeferCommand MarkerSender::Deferrals(size_t most) const {
+  DeferCommand command;
+  for (const auto& [id, line] : lines_) {
+    if (command.ids.size() == most) break;
+    if (!WaitsOnlyForTrash(line)) continue;
+    command.ids.push_back({id, line.sending.number, {line.missing.begin(), line.missing.end()}});
   }
   return command;
 }

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/executor.h"
@@ -23,16 +24,18 @@ class MarkerSender {
   /// Then whoever waits for markers is told to try again.
   static constexpr int64_t kHoldUs = 5'000'000;
 
-  /// All outlive the sender.
+  /// What it refers to outlives the sender.
   struct Context {
     GroupId group;
     Executor& executor;
     TransactionCalls& calls;
     const TransactionTable& table;
+    /// Whether the participant's topic is deleted, and not purged.
+    std::function<bool(GroupId)> is_in_trash;
   };
 
-  MarkerSender(const Context& context, int32_t coordinator_epoch)
-      : context_(context), coordinator_epoch_(coordinator_epoch) {}
+  MarkerSender(Context context, int32_t coordinator_epoch)
+      : context_(std::move(context)), coordinator_epoch_(coordinator_epoch) {}
   ~MarkerSender();
   MarkerSender(const MarkerSender&) = delete;
   MarkerSender& operator=(const MarkerSender&) = delete;
@@ -43,6 +46,8 @@ class MarkerSender {
   /// `done` once the transactions that the id has decided so far have ended everywhere, perhaps at
   /// once; kThrottled after kHoldUs.
   void Await(std::string_view transactional_id, Callback<Status> done);
+  /// The kThrottled of Await, if a transaction of the id has waited for its markers for kHoldUs.
+  Status CheckNotStalled(std::string_view transactional_id) const;
   /// Answers those that have waited for too long; with `error`, all.
   void EndWaits(const std::optional<Error>& error = std::nullopt);
 
@@ -50,6 +55,8 @@ class MarkerSender {
   TransactionNumber Delivered(std::string_view transactional_id) const;
   /// What the table does not know yet of that, for `most` ids.
   CompleteCommand Completions(size_t most) const;
+  /// The transactions that wait only for topics in the trash, for `most` ids.
+  DeferCommand Deferrals(size_t most) const;
   /// The participants that have yet to commit its marker.
   std::vector<GroupId> Missing(std::string_view transactional_id, const Decided& decided) const;
 
@@ -63,6 +70,7 @@ class MarkerSender {
   struct Line {
     TransactionNumber delivered;
     TransactionEnd sending;  // while `missing` is not empty
+    int64_t sending_since_us = 0;
     std::set<GroupId> missing;
     std::vector<GroupId> failed;  // of those; `timer` sends their markers again
     Executor::TimerId timer = 0;
@@ -71,6 +79,8 @@ class MarkerSender {
   };
   using Lines = std::map<std::string, Line, std::less<>>;
 
+  bool WaitsOnlyForTrash(const Line& line) const;
+  Error WhyLate(const Line& line) const;
   void SendNext(Lines::iterator line);
   void Send(const std::string& transactional_id, const TransactionEnd& end, GroupId participant);
   void OnAnswer(const std::string& transactional_id, TransactionNumber number, GroupId participant,

@@ -94,10 +94,25 @@ struct ExpireCommand {
   friend bool operator==(const ExpireCommand&, const ExpireCommand&) = default;
 };
 
+/// Decided transactions have ended everywhere but in `participants`, whose topics were deleted. The
+/// decisions are kept for those, and the ids go on. A later command names fewer, and in the end none.
+struct DeferCommand {
+  struct Remaining {
+    std::string transactional_id;
+    TransactionNumber number;
+    std::vector<GroupId> participants;
+    static void Fields(auto& m, auto& v) { v(m.transactional_id), v(m.number), v(m.participants); }
+    friend bool operator==(const Remaining&, const Remaining&) = default;
+  };
+  std::vector<Remaining> ids;
+  static void Fields(auto& m, auto& v) { v(m.ids); }
+  friend bool operator==(const DeferCommand&, const DeferCommand&) = default;
+};
+
 /// Never reorder: the place is the kind on disk.
 using Command =
-    std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand, ExpireCommand>;
-static_assert(std::variant_size_v<Command> == 6,
+    std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand, ExpireCommand, DeferCommand>;
+static_assert(std::variant_size_v<Command> == 7,
               "programs without a new kind of command stop at it: give it a feature level");
 
 Bytes EncodeCommand(const Command& command);

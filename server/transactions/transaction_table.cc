@@ -11,17 +11,26 @@ namespace jangada::server::transactions {
 namespace {
 
 constexpr uint8_t kStateVersion = 1;
+constexpr uint8_t kStateVersionWithDeferred = 2;
 // In memory, about.
 constexpr size_t kIdBytes = sizeof(KeptId) + 64;  // with its node of the map
 constexpr size_t kDecidedBytes = sizeof(Decided) + 16;
 
+size_t SizeOf(std::string_view id, const std::vector<Decided>& decisions) {
+  size_t participants = 0;
+  for (const Decided& decided : decisions) participants += decided.transaction.participants.size();
+  return id.size() + kDecidedBytes * decisions.size() + sizeof(GroupId) * participants;
+}
+
 size_t SizeOf(std::string_view id, const KeptId& kept) {
-  size_t participants = kept.ongoing ? kept.ongoing->participants.size() : 0;
-  for (const Decided& decided : kept.decided) {
-    participants += decided.transaction.participants.size();
-  }
-  return kIdBytes + id.size() + kDecidedBytes * kept.decided.size() +
-         sizeof(GroupId) * participants;
+  const size_t ongoing = kept.ongoing ? kept.ongoing->participants.size() : 0;
+  return kIdBytes + SizeOf(id, kept.decided) + sizeof(GroupId) * ongoing;
+}
+
+const Decided* WithNumber(const std::vector<Decided>& decisions, TransactionNumber number) {
+  const auto found = std::ranges::find_if(
+      decisions, [number](const Decided& one) { return one.transaction.number == number; });
+  return found == decisions.end() ? nullptr : &*found;
 }
 
 Error Unknown() {
@@ -93,6 +102,24 @@ Result<const KeptId*> TransactionTable::CheckProducer(std::string_view transacti
   if (kept == nullptr) return Unknown();
   if (producer != kept->producer) return Outdated(*kept, producer);
   return kept;
+}
+
+bool TransactionTable::IsDeferredIn(std::string_view transactional_id,
+                                    const std::vector<GroupId>& participants) const {
+  const auto found = deferred_.find(transactional_id);
+  if (found == deferred_.end()) return false;
+  return std::ranges::any_of(found->second, [&participants](const Decided& one) {
+    return std::ranges::find_first_of(participants, one.transaction.participants) != participants.end();
+  });
+}
+
+const Decided* TransactionTable::FindDecided(std::string_view transactional_id,
+                                             TransactionNumber number) const {
+  if (const KeptId* kept = Find(transactional_id)) {
+    if (const Decided* decided = WithNumber(kept->decided, number)) return decided;
+  }
+  const auto found = deferred_.find(transactional_id);
+  return found == deferred_.end() ? nullptr : WithNumber(found->second, number);
 }
 
 Status TransactionTable::Apply(const Command& command, TransactionNumber place) {
@@ -219,27 +246,58 @@ Status TransactionTable::Do(const ExpireCommand& command, TransactionNumber) {
   return {};
 }
 
+Status TransactionTable::Do(const DeferCommand& command, TransactionNumber place) {
+  for (const DeferCommand::Remaining& remaining : command.ids) {
+    const std::string& id = remaining.transactional_id;
+    const Decided* known = FindDecided(id, remaining.number);
+    if (known == nullptr) continue;
+    Decided decided = *known;
+    decided.transaction.participants = remaining.participants;
+    TRY(Do(CompleteCommand{{{id, remaining.number}}}, place));
+
+    const auto [entry, is_new] = deferred_.try_emplace(id);
+    std::vector<Decided>& decisions = entry->second;
+    if (!is_new) bytes_ -= SizeOf(id, decisions);
+    const auto number_of = [](const Decided& one) { return one.transaction.number; };
+    std::erase_if(decisions, [&](const Decided& one) { return number_of(one) == remaining.number; });
+    if (!remaining.participants.empty()) decisions.push_back(std::move(decided));
+    std::ranges::sort(decisions, {}, number_of);
+    if (decisions.empty()) {
+      deferred_.erase(entry);
+    } else {
+      bytes_ += SizeOf(id, decisions);
+    }
+  }
+  return {};
+}
+
 // ---- checkpoints ----
 
 Bytes TransactionTable::Encode() const {
   fields::Writer writer;
-  writer(kStateVersion), writer(ids_.size());
+  writer(deferred_.empty() ? kStateVersion : kStateVersionWithDeferred), writer(ids_.size());
   for (const auto& [id, kept] : ids_) writer(id), writer(kept);
+  if (!deferred_.empty()) {
+    writer(deferred_.size());
+    for (const auto& [id, decisions] : deferred_) writer(id), writer(decisions);
+  }
   return Bytes(std::move(writer.out));
 }
 
 Status TransactionTable::Restore(std::string_view state) {
   std::map<std::string, KeptId> ids;
+  std::map<std::string, std::vector<Decided>> deferred;
   if (!state.empty()) {
     fields::Reader reader(state);
     int64_t version = 0;
     reader(version);
-    if (version != kStateVersion) {
+    if (version != kStateVersion && version != kStateVersionWithDeferred) {
       return Error{ErrorCode::kUnsupportedVersion,
                    "a checkpoint of transactions has format version " + std::to_string(version) +
                        ", which this program does not know; run the version that wrote it"};
     }
     reader(ids);
+    if (version == kStateVersionWithDeferred) reader(deferred);
     if (!reader.AtEnd()) {
       return Error{ErrorCode::kDataCorrupt,
                    "a checkpoint of transactions is damaged; the replica must be repaired from its "
@@ -248,7 +306,9 @@ Status TransactionTable::Restore(std::string_view state) {
   }
   *this = {};
   ids_.merge(ids);
+  deferred_.merge(deferred);
   for (const auto& [id, kept] : ids_) bytes_ += SizeOf(id, kept);
+  for (const auto& [id, decisions] : deferred_) bytes_ += SizeOf(id, decisions);
   return {};
 }
 

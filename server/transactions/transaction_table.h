@@ -72,6 +72,8 @@ struct KeptId {
 class TransactionTable {
  public:
   using Ids = std::map<std::string, KeptId, std::less<>>;
+  /// By transactional id, oldest first. Each names only the participants that lack its marker.
+  using Deferred = std::map<std::string, std::vector<Decided>, std::less<>>;
 
   /// `place`: of the command in the log. The errors are those of TransactionBroker; kUnavailable
   /// where it needed a spare producer id. A refused command decides nothing.
@@ -82,6 +84,13 @@ class TransactionTable {
   /// The id, if `producer` is its present identity.
   Result<const KeptId*> CheckProducer(std::string_view transactional_id,
                                       const ProducerIdentity& producer) const;
+  /// Decisions that wait for deleted topics, which may come back (DeferCommand). They neither count
+  /// as open nor expire with their ids.
+  const Deferred& deferred() const { return deferred_; }
+  /// Whether one of the participants lacks a deferred marker of the id.
+  bool IsDeferredIn(std::string_view transactional_id, const std::vector<GroupId>& participants) const;
+  /// Deferred or not; nullptr if the transaction is ongoing, or has ended everywhere.
+  const Decided* FindDecided(std::string_view transactional_id, TransactionNumber number) const;
   /// What the table takes in memory, about; a checkpoint takes less.
   size_t bytes() const { return bytes_; }
 
@@ -99,12 +108,14 @@ class TransactionTable {
   Status Do(const AbortCommand& command, TransactionNumber place);
   Status Do(const CompleteCommand& command, TransactionNumber place);
   Status Do(const ExpireCommand& command, TransactionNumber place);
+  Status Do(const DeferCommand& command, TransactionNumber place);
   /// Runs `change` on the id, once what `subject` calls completed is gone.
   Status Change(const Subject& subject, const std::function<Status(KeptId&)>& change);
 
-  // 1. bytes_ is the sum of the sizes of all ids.
+  // 1. bytes_ is the sum of the sizes of all ids and deferred decisions.
   // 2. The numbers of an id's decided transactions ascend, and are below that of its ongoing one.
   Ids ids_;
+  Deferred deferred_;
   size_t bytes_ = 0;
 };
 

@@ -51,6 +51,7 @@ std::vector<std::string> Seeds() {
       transactions::AddCommand{subject, {5, 1}, {GroupId(3)}},
       transactions::AbortCommand{subject, {1, 4}},
       transactions::CompleteCommand{{{"x", {1, 2}}}},
+      transactions::DeferCommand{{{"x", {1, 4}, {GroupId(3)}}}},
       transactions::ExpireCommand{{{"x", 0}}}};
   std::string all;
   for (const transactions::Command& command : commands) {
