@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/coding.h"
 #include "server/kafka/access/audit.h"
 #include "server/kafka/access/guards.h"
 #include "server/kafka/api_access.h"
@@ -58,7 +59,7 @@ struct Versions {
 };
 
 template <class Request, void (*kHandle)(Call<Request>)>
-Api Row(const char* name, Versions versions) {
+Api Row(const char* name, Versions versions, Ordering ordering = Ordering::kExclusive) {
   return {.key = Request::kKey,
           .name = name,
           .min_version = versions.min,
@@ -66,34 +67,36 @@ Api Row(const char* name, Versions versions) {
           .advertised_min = std::min(versions.min, versions.advertised_min),
           .flexible_since = Request::kFlexibleSince,
           .parks = versions.parks,
+          .ordering = ordering,
           .serve = &Serve<Request, kHandle>};
 }
 
 /// Keys below 29.
 std::vector<Api> LowerRows() {
+  using enum Ordering;
   return {
       // librdkafka before 2.11 turns compression off where Produce does not begin at 0.
-      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 13, .advertised_min = 0}),
-      Row<FetchRequest, HandleFetch>("Fetch", {.min = 4, .max = 18}),
-      Row<ListOffsetsRequest, HandleListOffsets>("ListOffsets", {.min = 1, .max = 11}),
-      Row<MetadataRequest, HandleMetadata>("Metadata", {.min = 0, .max = 13}),
-      Row<OffsetCommitRequest, HandleOffsetCommit>("OffsetCommit", {.min = 1, .max = 10}),
-      Row<OffsetFetchRequest, HandleOffsetFetch>("OffsetFetch", {.min = 1, .max = 10}),
-      Row<FindCoordinatorRequest, HandleFindCoordinator>("FindCoordinator", {.min = 0, .max = 6}),
-      Row<JoinGroupRequest, HandleJoinGroup>("JoinGroup", {.min = 0, .max = 9, .parks = true}),
+      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 13, .advertised_min = 0}, kProduce),
+      Row<FetchRequest, HandleFetch>("Fetch", {.min = 4, .max = 18}, kPoll),
+      Row<ListOffsetsRequest, HandleListOffsets>("ListOffsets", {.min = 1, .max = 11}, kRead),
+      Row<MetadataRequest, HandleMetadata>("Metadata", {.min = 0, .max = 13}, kLookup),
+      Row<OffsetCommitRequest, HandleOffsetCommit>("OffsetCommit", {.min = 1, .max = 10}, kCommit),
+      Row<OffsetFetchRequest, HandleOffsetFetch>("OffsetFetch", {.min = 1, .max = 10}, kRead),
+      Row<FindCoordinatorRequest, HandleFindCoordinator>("FindCoordinator", {.min = 0, .max = 6}, kLookup),
+      Row<JoinGroupRequest, HandleJoinGroup>("JoinGroup", {.min = 0, .max = 9, .parks = true}, kJoin),
       Row<HeartbeatRequest, HandleHeartbeat>("Heartbeat", {.min = 0, .max = 4}),
       Row<LeaveGroupRequest, HandleLeaveGroup>("LeaveGroup", {.min = 0, .max = 5}),
-      Row<SyncGroupRequest, HandleSyncGroup>("SyncGroup", {.min = 0, .max = 5, .parks = true}),
+      Row<SyncGroupRequest, HandleSyncGroup>("SyncGroup", {.min = 0, .max = 5, .parks = true}, kJoin),
       Row<DescribeGroupsRequest, HandleDescribeGroups>("DescribeGroups", {.min = 0, .max = 6}),
       Row<ListGroupsRequest, HandleListGroups>("ListGroups", {.min = 0, .max = 5}),
       Row<SaslHandshakeRequest, HandleSaslHandshake>("SaslHandshake", {.min = 0, .max = 1}),
-      Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 5}),
+      Row<ApiVersionsRequest, HandleApiVersions>("ApiVersions", {.min = 0, .max = 5}, kLookup),
       Row<CreateTopicsRequest, HandleCreateTopics>("CreateTopics", {.min = 0, .max = 7}),
       Row<DeleteTopicsRequest, HandleDeleteTopics>("DeleteTopics", {.min = 0, .max = 6}),
       Row<DeleteRecordsRequest, HandleDeleteRecords>("DeleteRecords", {.min = 0, .max = 2}),
       Row<InitProducerIdRequest, HandleInitProducerId>("InitProducerId", {.min = 0, .max = 5}),
       Row<OffsetForLeaderEpochRequest, HandleOffsetForLeaderEpoch>("OffsetForLeaderEpoch",
-                                                                   {.min = 2, .max = 4}),
+                                                                   {.min = 2, .max = 4}, kRead),
       Row<AddPartitionsToTxnRequest, HandleAddPartitionsToTxn>("AddPartitionsToTxn",
                                                                {.min = 0, .max = 3}),
       Row<AddOffsetsToTxnRequest, HandleAddOffsetsToTxn>("AddOffsetsToTxn", {.min = 0, .max = 4}),
@@ -167,6 +170,11 @@ const Api* FindApi(int16_t key) {
   const auto found = std::lower_bound(table.begin(), table.end(), key,
                                       [](const Api& api, int16_t k) { return api.key < k; });
   return found == table.end() || found->key != key ? nullptr : &*found;
+}
+
+Ordering OrderingOf(std::string_view frame) {
+  const Api* api = frame.size() < sizeof(int16_t) ? nullptr : FindApi(LoadBig<int16_t>(frame.data()));
+  return api == nullptr ? Ordering::kExclusive : api->ordering;
 }
 
 ApiVersionsResponse AdvertisedVersions() {

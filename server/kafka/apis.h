@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "server/kafka/call.h"
 #include "server/kafka/protocol/messages/18_api_versions.h"
+#include "server/kafka/request_order.h"
 
 namespace jangada::server::kafka {
 
@@ -20,6 +22,7 @@ struct Api {
   int16_t flexible_since = kNoVersion;
   /// A call may wait for minutes, and its handler keeps nothing of the frame meanwhile.
   bool parks = false;
+  Ordering ordering = Ordering::kExclusive;
   /// Reads the body and hands it to the handler.
   void (*serve)(Incoming) = nullptr;
 };
@@ -28,6 +31,8 @@ struct Api {
 const std::vector<Api>& Apis();
 /// nullptr: not spoken here.
 const Api* FindApi(int16_t key);
+/// `frame`: a request without its length. kExclusive if it cannot be served.
+Ordering OrderingOf(std::string_view frame);
 
 /// What ApiVersions answers.
 ApiVersionsResponse AdvertisedVersions();

@@ -16,6 +16,7 @@
 
 #include "base/lent_thread.h"
 #include "base/log.h"
+#include "server/kafka/apis.h"
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session_group.h"
 #include "server/net/sockets.h"
@@ -116,6 +117,7 @@ void Session::Close(const std::string& why) {
   reader_wake_.cancel();
   writer_wake_.cancel();
   slots_.clear();
+  queued_.reset();
   frame_share_ = {};
 }
 
@@ -217,18 +219,19 @@ bool Session::HoldsBack() const {
 
 asio::awaitable<void> Session::ReadLoop() {
   if (connection_->listener().tls != TlsMode::kOff) co_await Negotiate();
-  while (!closed_ && !(draining_ && !cutter_.has_whole())) {
+  while (!closed_ && !(draining_ && !HasFrame())) {
     if (const int64_t muted_us = MutedUs(); muted_us > 0) {
       reader_wake_.expires_after(std::chrono::microseconds(std::min(muted_us, kMutedCheckUs)));
       co_await reader_wake_.async_wait(kAwait);
       reader_wake_.expires_at(asio::steady_timer::time_point::max());
       continue;
     }
-    if (MustPause()) {
+    // A queued request has its room already.
+    if (!QueuedMayStart() && MustPause()) {
       co_await reader_wake_.async_wait(kAwait);
       continue;
     }
-    if (cutter_.has_whole()) {
+    if (HasFrame()) {
       HandOn();
       co_await asio::post(socket_.get_executor(), asio::use_awaitable);  // behind the replies
       continue;
@@ -312,14 +315,31 @@ void Session::AfterBytes() {
 void Session::HandOn() {
   for (int i = 0; i < kFramesInARow; ++i) {
     if (i > 0 && (HasEnough() || MutedUs() > 0 || request_bytes_->full())) return;
-    std::optional<Bytes> frame = cutter_.Next();
-    if (!frame || RefusesBeforeLogin(frame->size())) return;
+    std::optional<Bytes> frame = TakeFrame();
+    if (!frame) return;
     if (frame->size() <= LentThread::kSmallBytes && frame->view().starts_with(kProduceKey)) {
       group_.shard().DispatchSmall([&] { OnFrame(*std::move(frame)); });
     } else {
       OnFrame(*std::move(frame));
     }
   }
+}
+
+std::optional<Bytes> Session::TakeFrame() {
+  if (queued_) {
+    if (!QueuedMayStart()) return std::nullopt;
+    Bytes frame = std::move(queued_->frame);
+    queued_.reset();
+    return frame;
+  }
+  std::optional<Bytes> frame = cutter_.Next();
+  if (!frame || RefusesBeforeLogin(frame->size())) return std::nullopt;
+  const Ordering ordering = OrderingOf(frame->view());
+  if (request_order_.MayStart(ordering)) return frame;
+  const size_t bytes = frame->size();
+  request_bytes_->Take(bytes);
+  queued_ = Queued{*std::move(frame), ordering, BudgetShare(*request_bytes_, bytes)};
+  return std::nullopt;
 }
 
 void Session::OnFrame(Bytes frame) {
@@ -330,7 +350,9 @@ void Session::OnFrame(Bytes frame) {
   }
   const uint64_t slot = first_slot_ + slots_.size();
   request_bytes_->Take(frame.size());
-  slots_.push_back({.request = BudgetShare(*request_bytes_, frame.size())});
+  const Ordering ordering = OrderingOf(frame.view());
+  slots_.push_back({.request = BudgetShare(*request_bytes_, frame.size()), .ordering = ordering});
+  request_order_.OnStarted(ordering);
   if (frame.view().starts_with(kProduceKey)) slots_.back().produce_since_us = group_.NowUs();
   bytes_ += frame.size();
   const bool was_served = connection_->was_served();
@@ -354,7 +376,7 @@ void Session::OnFrame(Bytes frame) {
 }
 
 bool Session::HasEnough() const {
-  if (connection_->verifying()) return true;
+  if (queued_ || connection_->verifying()) return true;
   if (connection_->must_log_in()) return bytes_ >= kMaxLoginFrameBytes;
   return slots_.size() >= kMaxKafkaRequestsInFlight || bytes_ >= kMaxKafkaConnectionBytes;
 }

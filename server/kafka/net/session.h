@@ -1,5 +1,5 @@
 // Session: one connection of a Kafka client. One coroutine reads: it cuts frames and hands them to
-// the dispatcher. The replies leave in the order of their requests, as many at once as are ready
+// the dispatcher, each when its turn has come (request_order.h). The replies leave in the order of their requests, as many at once as are ready
 // (session_write.cc). When too much of a connection, or of the node, is under way, the socket is
 // not read. What cannot be served, garbage, silence and slowness close it. TLS is in
 // session_tls.cc. On its group's thread.
@@ -21,6 +21,7 @@
 #include "server/kafka/call.h"
 #include "server/kafka/net/frame_cutter.h"
 #include "server/kafka/net/rejected_batches.h"
+#include "server/kafka/request_order.h"
 #include "server/net/dead_peer_detector.h"
 
 namespace jangada::server::kafka {
@@ -54,9 +55,16 @@ class Session : public std::enable_shared_from_this<Session> {
   struct Slot {
     BudgetShare request;
     std::optional<Reply> reply;
+    Ordering ordering = Ordering::kExclusive;
     bool parked = false;  // it may wait for minutes: for the other members of a group
     std::optional<int64_t> produce_since_us = {};  // when it was read, if it is a produce
     size_t bytes() const;
+  };
+  /// A request that waits for the answers to earlier ones.
+  struct Queued {
+    Bytes frame;
+    Ordering ordering = Ordering::kExclusive;
+    BudgetShare share;
   };
 
   boost::asio::awaitable<void> ReadLoop();
@@ -81,10 +89,15 @@ class Session : public std::enable_shared_from_this<Session> {
   bool RefusesBeforeLogin(size_t frame_bytes);
   /// Hands the next whole frames to the dispatcher, a few at a time.
   void HandOn();
+  /// The next request if it may start. If it may not, it is queued.
+  std::optional<Bytes> TakeFrame();
   void OnFrame(Bytes frame);
+  /// A whole request was read, and is not handed on yet.
+  bool HasFrame() const { return queued_.has_value() || cutter_.has_whole(); }
+  bool QueuedMayStart() const { return queued_ && request_order_.MayStart(queued_->ordering); }
   /// Everything that was read is answered.
-  bool IsThrough() const { return slots_.empty() && !cutter_.has_whole(); }
-  /// As much is under way as one connection may have: its socket is not read.
+  bool IsThrough() const { return slots_.empty() && !HasFrame(); }
+  /// As much is under way as one connection may have, or a request is queued: its socket is not read.
   bool HasEnough() const;
   bool MustPause();
   /// For how long the client stays over its quota, and is not read.
@@ -140,6 +153,8 @@ class Session : public std::enable_shared_from_this<Session> {
   size_t low_watermark_ = 1;            // SO_RCVLOWAT
   FrameCutter cutter_;
   BudgetShare frame_share_;  // of the frame under way
+  RequestOrder request_order_;
+  std::optional<Queued> queued_;  // it came behind slots_, and before the cutter's frames
   // 1. slots_[i] is request first_slot_ + i.
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;

@@ -46,6 +46,8 @@ void Session::OnReply(uint64_t slot, Reply reply) {
   bytes_ -= waiting.bytes();
   waiting.reply = std::move(reply);
   bytes_ += waiting.bytes();
+  request_order_.OnAnswered(waiting.ordering);
+  if (QueuedMayStart()) reader_wake_.cancel();
   if (slot != first_slot_ && hold_for_slot_ == 0) return;
   if (tls_ != nullptr) {
     writer_wake_.cancel();
