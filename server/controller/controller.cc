@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "server/controller/controller_impl.h"
+#include "server/controller/producer_ids.h"
 #include "server/controller/upgrade.h"
 
 namespace jangada::server {
@@ -141,8 +142,8 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
 // ---- producers ----
 
 void Controller::Impl::InitProducer(Callback<Result<ProducerIdentity>> done) {
-  if (next_producer_id < producer_ids_end) {
-    return done(ProducerIdentity{next_producer_id++, 0});
+  if (next_serial_number < serial_numbers_end) {
+    return done(ProducerIdentity{MakeProducerId(block_ms, next_serial_number++), 0});
   }
   producers.push_back(std::move(done));
   if (std::exchange(block_asked, true)) return;
@@ -157,8 +158,9 @@ void Controller::Impl::OnBlock(const Answer& answer) {
     for (auto& done : waiters) done(Error{*answer.error, answer.message});
     return;
   }
-  next_producer_id = answer.value;
-  producer_ids_end = answer.value + kProducerIdsPerBlock;
+  next_serial_number = answer.value;
+  serial_numbers_end = answer.value + kProducerIdsPerBlock;
+  block_ms = context.executor.WallNowMs();
   for (auto& done : waiters) InitProducer(std::move(done));
 }
 

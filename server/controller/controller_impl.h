@@ -47,8 +47,9 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   Executor::TimerId maintenance_timer = 0;
   bool maintenance_posted = false;
   std::list<Callback<Result<ProducerIdentity>>> producers;  // waiting for a block of ids
-  int64_t next_producer_id = 0;
-  int64_t producer_ids_end = 0;
+  int64_t next_serial_number = 0;                           // of the block: producer_ids.h
+  int64_t serial_numbers_end = 0;
+  int64_t block_ms = 0;
   bool block_asked = false;
   bool registered = false;
   int64_t register_again_from_us = 0;

@@ -131,7 +131,7 @@ struct SettleReplicas {
   friend bool operator==(const SettleReplicas&, const SettleReplicas&) = default;
 };
 
-/// Answers the first of `count` producer ids that nobody else gets.
+/// Answers the first of `count` new serial numbers for producer ids (producer_ids.h).
 struct AllotProducerIds {
   int64_t count = 0;
   friend bool operator==(const AllotProducerIds&, const AllotProducerIds&) = default;

@@ -423,6 +423,24 @@ TEST_F(ControllerTest, ProducerIdsAreUniqueAndMostCostNoRecord) {
   EXPECT_LE(log_.last - before, 9u);
 }
 
+TEST_F(ControllerTest, NoProducerIdIsGivenAgainAfterTheLogWentBack) {
+  BootThree();
+  const Bytes backup = node(1).machine->EncodeState();
+  std::set<int64_t> ids;
+  for (const int at : {1, 2, 3}) {
+    node(at).controller->InitProducer([&](Result<ProducerIdentity> result) {
+      ASSERT_TRUE(result.ok()) << result.error();
+      EXPECT_GE(result->producer_id, 0);
+      ids.insert(result->producer_id);
+    });
+    RunForSeconds(1);
+    for (const int id : {1, 2, 3}) {
+      ASSERT_TRUE(node(id).machine->RestoreState(backup.view(), 0, 0).ok());
+    }
+  }
+  EXPECT_EQ(ids.size(), 3u);
+}
+
 TEST_F(ControllerTest, AProducerWithoutALeaderIsToldSo) {
   BootThree();
   log_.leader.reset();
