@@ -34,6 +34,7 @@
 #include "server/config/environment.h"
 #include "server/config/log_level.h"
 #include "server/net/grpc_pollers.h"
+#include "server/node/identity/restore.h"
 #include "server/node/node.h"
 #include "server/node/process/async_logger.h"
 #include "server/node/process/health_check.h"
@@ -239,6 +240,19 @@ int CheckPage(const Config& config, const std::string& path) {
   return page.ok ? 0 : 1;
 }
 
+int MarkAsRestored(const Config& config, const std::string& name) {
+  const jangada::Result<jangada::Uuid> cluster_id =
+      jangada::server::MarkFolderAsRestored(config.data_dir, config.self(), name);
+  if (!cluster_id.ok()) {
+    PrintError("jangada-server: " + cluster_id.error().message);
+    return 1;
+  }
+  std::cout << "node " << config.node.id << " is restored as '" << name << "', in cluster "
+            << *cluster_id << "\nDo the same on every other node. Then start them, with all of "
+            << "them in cluster.seed_nodes.\n";
+  return 0;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -251,6 +265,7 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", jangada::VersionAndCommit());
   std::string file;
   std::vector<std::string> settings;
+  std::optional<std::string> restore;
   bool print = false;
   bool check_ready = false;
   bool check_alive = false;
@@ -264,6 +279,10 @@ int main(int argc, char** argv) {
   app.add_flag("--check-ready", check_ready,
                "ask the running node for /readyz/node, and exit with 0 if it is ready");
   app.add_flag("--check-alive", check_alive, "the same for /healthz")->excludes("--check-ready");
+  app.add_option("--restore", restore,
+                 "mark data_dir as restored from a backup, and exit; give all nodes one new name")
+      ->type_name("NAME")
+      ->excludes("--print-config", "--check-ready", "--check-alive");
   app.footer([] {
     return "A variable such as JANGADA_SET_NODE_ID=2 sets an option too, and\n"
            "JANGADA_SET_NODE_ID_FILE names a file with its value. Both win over --config.\n\n"
@@ -292,6 +311,7 @@ int main(int argc, char** argv) {
     std::cout << jangada::server::ConfigToText(loaded.config);
     return 0;
   }
+  if (restore) return MarkAsRestored(loaded.config, *restore);
   RaiseOpenFileLimit();
   // A pipe can be read only once.
   if (std::error_code ignored; !file.empty() && !std::filesystem::is_regular_file(file, ignored)) {

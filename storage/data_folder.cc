@@ -57,16 +57,26 @@ std::optional<std::string_view> Unseal(std::string_view bytes) {
   return body;
 }
 
+/// The oldest one that holds all of `meta`, so that older programs read it where they can.
+uint32_t FormatVersionOf(const DataFolderMeta& meta) {
+  if (!meta.restore_name.empty()) return DataFolderMeta::kFormatVersion;
+  return meta.feature_level > 0 ? DataFolderMeta::kFeatureLevelFormatVersion
+                                : DataFolderMeta::kFirstFormatVersion;
+}
+
 std::string Encode(const DataFolderMeta& meta) {
   std::string body;
-  const bool has_level = meta.feature_level > 0;
-  AppendBig(&body,
-            has_level ? DataFolderMeta::kFormatVersion : DataFolderMeta::kFirstFormatVersion);
+  const uint32_t version = FormatVersionOf(meta);
+  AppendBig(&body, version);
   AppendBig(&body, meta.node.value());
   body += meta.disk_id.Raw();
   body += meta.cluster_id.Raw();
   AppendSized(&body, meta.seed_disks);
-  if (has_level) AppendBig(&body, meta.feature_level);
+  if (version != DataFolderMeta::kFirstFormatVersion) AppendBig(&body, meta.feature_level);
+  if (version == DataFolderMeta::kFormatVersion) {
+    AppendSized(&body, meta.restore_name);
+    body += meta.restored_from.Raw();
+  }
   return Seal(body);
 }
 
@@ -93,6 +103,10 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
   const auto cluster_id = Uuid::FromRaw(reader.Take(16));
   meta.seed_disks = std::string(reader.Sized());
   if (version != DataFolderMeta::kFirstFormatVersion) meta.feature_level = reader.Big<uint32_t>();
+  if (version == DataFolderMeta::kFormatVersion) {
+    meta.restore_name = std::string(reader.Sized());
+    meta.restored_from = Uuid::FromRaw(reader.Take(16)).value_or(Uuid());
+  }
   if (!reader.AtEnd() || !disk_id || !cluster_id) return damaged;
   meta.disk_id = *disk_id;
   meta.cluster_id = *cluster_id;
@@ -157,6 +171,11 @@ Result<std::unique_ptr<DataFolder>> DataFolder::Open(const std::string& path, No
   }
   TRY(folder->LoadOrMake(node, new_disk_id));
   return folder;
+}
+
+bool DataFolder::Exists(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::exists(path + "/meta", error) || error;  // Open reports the error
 }
 
 DataFolder::~DataFolder() { close(lock_fd_); }

@@ -19,7 +19,9 @@ namespace jangada::storage {
 struct DataFolderMeta {
   static constexpr uint32_t kFirstFormatVersion = 1;
   /// Has `feature_level`, and is written only once that is set: older programs refuse it.
-  static constexpr uint32_t kFormatVersion = 2;
+  static constexpr uint32_t kFeatureLevelFormatVersion = 2;
+  /// Has `restore_name` and `restored_from`, and is written only in a restored folder.
+  static constexpr uint32_t kFormatVersion = 3;
 
   NodeId node;
   Uuid disk_id;            // made with the folder
@@ -28,6 +30,10 @@ struct DataFolderMeta {
                            // not bootstrapped here
   /// A program must know this feature level to open the log; 0: not recorded.
   uint32_t feature_level = 0;
+  /// The operator's name for the last restore of this folder; empty: it was never restored.
+  std::string restore_name = {};
+  /// The cluster id of the backup, until the controller's log has recorded the restore; else zero.
+  Uuid restored_from = {};
 
   /// The node has bootstrapped or joined a cluster: from then on its log may hold votes and
   /// acknowledgements.
@@ -46,6 +52,8 @@ class DataFolder {
   /// cannot be read or written.
   static Result<std::unique_ptr<DataFolder>> Open(const std::string& path, NodeId node,
                                                   const Uuid& new_disk_id);
+  /// Whether a node has made its folder at `path`.
+  static bool Exists(const std::string& path);
   ~DataFolder();
   DataFolder(const DataFolder&) = delete;
   DataFolder& operator=(const DataFolder&) = delete;

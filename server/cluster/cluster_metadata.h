@@ -176,7 +176,9 @@ struct ClusterMetadata {
   /// them is ever a member again.
   std::vector<Uuid> lost_disks;
   uint64_t next_group = 1;
-  int64_t next_producer_id = 1;
+  int64_t next_producer_id = 1;  // a serial number: server/controller/producer_ids.h
+  /// The cluster was restored from a backup, and got `cluster_id` then.
+  bool restored = false;
   /// Options that `jangada config set` gave to all nodes (server/config/dynamic_config.h).
   std::map<std::string, std::string> cluster_configs;
   /// Users and ACLs; nullptr until the first is created. It holds secrets.

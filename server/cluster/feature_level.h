@@ -64,6 +64,9 @@ inline constexpr uint32_t kLostDiskFeatureLevel = 10;
 inline constexpr uint32_t kFollowerReadsFeatureLevel = 10;
 /// Topics may have the settings and values of Kafka 4 that earlier programs refuse.
 inline constexpr uint32_t kKafka4SettingsFeatureLevel = 10;
+/// The controller records a restore, and a coordinator of transactions fences its producers after a
+/// restore or a recovery. Older programs refuse a restored folder, so its cluster rises at once.
+inline constexpr uint32_t kRestoreFeatureLevel = 11;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -103,6 +106,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Image.quotas", .level = 10},
     {.field = "jangada.v1.controller.RemoveNode.lost_disk", .level = 10},
     {.field = "jangada.v1.controller.Image.lost_disks", .level = 10},
+    {.field = "jangada.v1.controller.Command.restore_cluster", .level = 11},
+    {.field = "jangada.v1.controller.Image.restored", .level = 11},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

@@ -39,6 +39,7 @@ jangada_library(jangada_controller
     controller_client.cc
     records_envelope.cc
     requests.cc
+    restored_cluster.cc
     security_records.cc
     topic_requests.cc
     trash.cc

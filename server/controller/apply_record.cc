@@ -7,6 +7,7 @@
 #include "server/cluster/topic_config.h"
 #include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
+#include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
 
@@ -58,6 +59,10 @@ Result<int64_t> Apply(const record::FoundCluster& command, ClusterMetadata* meta
     node.peer = seed_node.peer;
   }
   return 0;
+}
+
+Result<int64_t> Apply(const record::RestoreCluster& command, ClusterMetadata* metadata) {
+  return ApplyRestore(command, metadata);
 }
 
 Result<int64_t> Apply(const record::RegisterNode& command, ClusterMetadata* metadata) {

@@ -259,7 +259,8 @@ Status AdmitPeer(const NodeIdentity& self, const ClusterMetadata* metadata,
   if (!self.cluster_id.IsZero() && self.cluster_id != peer.cluster_id) {
     return denied(Name(peer.node) + " belongs to cluster " + peer.cluster_id.ToString() + ", " +
                   Name(self.node) + " to " + self.cluster_id.ToString() +
-                  ": correct cluster.seed_nodes, or the data_dir of one of them");
+                  ": correct cluster.seed_nodes, or the data_dir of one of them (a restore needs "
+                  "`jangada-server --restore` with one name on all nodes)");
   }
   if (metadata != nullptr && !metadata->cluster_id.IsZero()) {
     const NodeInfo* known = metadata->FindNode(peer.node);

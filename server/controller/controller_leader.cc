@@ -9,6 +9,7 @@
 #include "server/controller/nodes.h"
 #include "server/controller/placement.h"
 #include "server/controller/removal.h"
+#include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
 
@@ -99,6 +100,9 @@ void ControllerLeader::Handle(const request::Request& request, bool confirmed, A
     answer.leader = group_.status().leader;
     if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
     return done(std::move(answer));
+  }
+  if (PredatesRestore(metadata(), options_.cluster_id)) {
+    return done(request::Refusal({ErrorCode::kUnavailable, "the cluster is being restored"}));
   }
   if (DependsOnWhoIsUp(request)) {
     const Status knows = CheckKnowsWhoIsUp();
@@ -324,6 +328,7 @@ std::optional<record::Body> ControllerLeader::NextTask() {
               options_.seed_disks.size());
     return record::FoundCluster{cluster_id, options_.seed_disks};
   }
+  if (std::optional<record::Body> step = PlanRestore(metadata(), options_.cluster_id)) return step;
   if (std::optional<record::Body> purge = NextPurge()) return purge;
   if (!CheckKnowsWhoIsUp().ok()) return std::nullopt;
   const std::vector<Candidate> candidates = FitCandidates();

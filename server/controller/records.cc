@@ -268,6 +268,10 @@ void Write(const AllotProducerIds& body, pb::Command* out) {
   out->mutable_allot_producer_ids()->set_count(body.count);
 }
 
+void Write(const RestoreCluster& body, pb::Command* out) {
+  ToProto(body.cluster_id, out->mutable_restore_cluster()->mutable_cluster_id());
+}
+
 void Write(const SetFeatureLevel& body, pb::Command* out) {
   out->mutable_set_feature_level()->set_level(body.level);
 }
@@ -326,6 +330,8 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kAlterAcls: return ReadAlterAcls(in.alter_acls(), good);
     case pb::Command::kAlterQuotas: return ReadAlterQuotas(in.alter_quotas());
     case pb::Command::kStartCompaction: return Read(in.start_compaction(), good);
+    case pb::Command::kRestoreCluster:
+      return RestoreCluster{ReadUuid(in.restore_cluster().cluster_id(), good)};
     case pb::Command::BODY_NOT_SET: return std::nullopt;
   }
   return std::nullopt;
@@ -428,6 +434,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   }
   out.set_next_group(metadata.next_group);
   out.set_next_producer_id(metadata.next_producer_id);
+  out.set_restored(metadata.restored);
   ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
   if (metadata.security) WriteSecurity(*metadata.security, out.mutable_security());
   if (metadata.quotas) WriteQuotas(*metadata.quotas, &out);
@@ -467,6 +474,7 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
   metadata.lost_disks = ReadUuids(in.lost_disks(), &good);
   metadata.next_group = in.next_group();
   metadata.next_producer_id = in.next_producer_id();
+  metadata.restored = in.restored();
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());
   if (in.has_security()) metadata.security = ReadSecurity(in.security(), &good);
   metadata.quotas = ReadQuotas(in, &good);

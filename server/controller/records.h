@@ -188,11 +188,18 @@ struct AlterQuotas {
   friend bool operator==(const AlterQuotas&, const AlterQuotas&) = default;
 };
 
+/// The cluster was restored from a backup and has this id from now on. It forgets where its nodes
+/// listened, because the original may still run there; each node registers again.
+struct RestoreCluster {
+  Uuid cluster_id;
+  friend bool operator==(const RestoreCluster&, const RestoreCluster&) = default;
+};
+
 using Body =
     std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
                  DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
                  AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
-                 AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction>;
+                 AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction, RestoreCluster>;
 
 /// One kCommand entry of group 0.
 struct Command {

@@ -5,6 +5,7 @@
 
 #include "server/controller/apply_record.h"
 #include "server/controller/placement.h"
+#include "server/controller/restored_cluster.h"
 #include "server/node/controller_services.h"
 
 namespace jangada::server {
@@ -24,7 +25,8 @@ void ControllerServices::ApplyRest(ClusterMetadata metadata,
                                    Callback<Result<ClusterMetadataPtr>> done) {
   const raft::Index last = replica_->status().durable;
   if (metadata.version >= last) {
-    return done(ClusterMetadataPtr(std::make_shared<const ClusterMetadata>(std::move(metadata))));
+    return done(AsRestored(std::make_shared<const ClusterMetadata>(std::move(metadata)),
+                           identity_.cluster_id, self_));
   }
   const raft::IndexRange range{metadata.version + 1, last};
   context_.replicas.controller_host().context().store.Read(

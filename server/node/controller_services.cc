@@ -17,6 +17,7 @@ Controller::Options FrontOptions(const NodeInfo& self, const NodeIdentity& ident
   Controller::Options options;
   options.self = self;
   options.seed_disks = identity.seed_disks;
+  options.cluster_id = identity.cluster_id;
   for (const SeedNode& seed_node : seed_nodes) {
     if (seed_node.node != self.id) options.first_peers.push_back(seed_node.node);
   }
@@ -30,6 +31,7 @@ ControllerServices::ControllerServices(const Context& context, const NodeInfo& s
                                        const NodeIdentity& identity,
                                        const std::vector<SeedNode>& seed_nodes, uint64_t seed)
     : context_(context),
+      self_(self),
       identity_(identity),
       executor_(context.replicas.controller_host().shard()),
       liveness_(self.id),

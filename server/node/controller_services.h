@@ -68,6 +68,7 @@ class ControllerServices {
   void ApplyRest(ClusterMetadata metadata, Callback<Result<ClusterMetadataPtr>> done);
 
   const Context context_;
+  const NodeInfo self_;
   const NodeIdentity identity_;
   Executor& executor_;
 

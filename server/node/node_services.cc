@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "server/cluster/feature_level.h"
+#include "server/controller/restored_cluster.h"
 
 namespace jangada::server {
 namespace {
@@ -160,7 +161,9 @@ void NodeServices::StartController(const NodeIdentity& known) {
   dispatcher_.SetControllerServices(controller_services_.get());
   const storage::GroupState loaded = replicas_->TakeLoaded(kControllerGroup);
   const raft::Index applied = loaded.checkpoint ? loaded.checkpoint->meta.last.index : 0;
-  LearnPeersFromLog({std::max(applied + 1, loaded.first_index), loaded.last.index});
+  if (!identity_.IsRestoring()) {  // else the log has the addresses of the original cluster
+    LearnPeersFromLog({std::max(applied + 1, loaded.first_index), loaded.last.index});
+  }
   if (const Status started = controller_services_->Start(loaded); !started.ok()) {
     Fatal(started.error());
   }
@@ -358,6 +361,7 @@ void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
   if (const Status saved = identity_.SaveFeatureLevel(metadata->feature_level); !saved.ok()) {
     log::Warn("cannot record the feature level reason=\"{}\"", saved.error().message);
   }
+  metadata = FollowRestore(std::move(metadata));
   if (metadata->lost_disks != metadata_.Get()->lost_disks) {
     // After a crash a node knows only its checkpoint until the controller has a leader, and a lost
     // disk must not help to elect that one.
@@ -374,6 +378,20 @@ void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
     if (on_current_metadata_) on_current_metadata_(*metadata);
   }
   controller_services_->reconciler().OnMetadata(std::move(metadata));
+}
+
+ClusterMetadataPtr NodeServices::FollowRestore(ClusterMetadataPtr metadata) {
+  const Uuid cluster_id = identity_.Get().cluster_id;
+  if (PredatesRestore(*metadata, cluster_id)) {
+    return AsRestored(std::move(metadata), cluster_id, Self());
+  }
+  if (!identity_.IsRestoring() || metadata->cluster_id != cluster_id) return metadata;
+  if (const Status saved = identity_.SaveRestored(); saved.ok()) {
+    log::Info("restored from a backup cluster={}", cluster_id.ToString());
+  } else {  // the next version retries
+    log::Warn("cannot record the end of a restore reason=\"{}\"", saved.error().message);
+  }
+  return metadata;
 }
 
 void NodeServices::FollowMetadata(const ClusterMetadata& next) {

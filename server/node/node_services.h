@@ -119,6 +119,8 @@ class NodeServices final : public ReplicasObserver,
   void OnRoleChange(GroupId group, const raft::RoleChange& change, bool ready) override;
   void OnFatal(GroupId group, const Error& error) override { Fatal(error); }
 
+  /// Notes when a restore is recorded. Answers the metadata that the node's parts may see.
+  ClusterMetadataPtr FollowRestore(ClusterMetadataPtr metadata);
   /// Nodes may have joined, moved or left.
   void FollowMetadata(const ClusterMetadata& metadata);
   void FollowClusterConfig();

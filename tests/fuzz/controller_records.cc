@@ -87,6 +87,7 @@ std::vector<record::Body> Story() {
                               .assignment = {Nodes({1})},
                               .configs = {{"cleanup.policy", "compact"}}},
           record::StartCompaction{"u", IdOf(10)},
+          record::RestoreCluster{IdOf(11)},
           record::TrashTopic{"u", IdOf(10), 1},
           record::UndeleteTopic{IdOf(10), "v"},
           record::TrashTopic{"v", IdOf(10), 2},

@@ -338,13 +338,23 @@ class RecoveryPlanner {
     return highest;
   }
 
+  /// In a restored cluster that never had a majority, each node knows only its own address.
+  std::string AddressOf(const v1::SurveyedNode& node) const {
+    const auto left = cluster_.left.find(node.node_id());
+    if (!node.grpc_address().empty() || left == cluster_.left.end()) return node.grpc_address();
+    for (const v1::SurveyedNode& own : left->second->nodes()) {
+      if (own.node_id() == node.node_id()) return own.grpc_address();
+    }
+    return "";
+  }
+
   void AddNodes() {
     for (const v1::SurveyedNode& node : cluster_.newest->nodes()) {
       const bool gone = cluster_.gone.contains(node.node_id());
       if (!gone && !cluster_.left.contains(node.node_id())) continue;
       v1::PlannedNode* planned = plan_.add_nodes();
       planned->set_node_id(node.node_id());
-      planned->set_grpc_address(node.grpc_address());
+      planned->set_grpc_address(AddressOf(node));
       planned->set_disk_id(node.disk_id());
       planned->set_gone(gone);
       planned->set_remove(gone && overruled_.contains(node.node_id()));

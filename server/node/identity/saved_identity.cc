@@ -72,4 +72,13 @@ Status SavedIdentity::SaveFeatureLevel(uint32_t level) {
   return {};
 }
 
+Status SavedIdentity::SaveRestored() {
+  if (!IsRestoring()) return {};
+  storage::DataFolderMeta next = meta_;
+  next.restored_from = Uuid();
+  TRY(save_(next));
+  meta_ = std::move(next);
+  return {};
+}
+
 }  // namespace jangada::server

@@ -32,6 +32,11 @@ class SavedIdentity final : public IdentityStore {
   Status SaveCluster(const Uuid& cluster_id) override;
   /// From now on a program that does not know `level` refuses the folder. Writes only if it rose.
   Status SaveFeatureLevel(uint32_t level);
+  /// The folder was restored, and the controller's log may not have recorded that yet. On the
+  /// thread that saves.
+  bool IsRestoring() const { return !meta_.restored_from.IsZero(); }
+  /// The controller's log has recorded the restore. Writes only if IsRestoring().
+  Status SaveRestored();
 
  private:
   const Save save_;

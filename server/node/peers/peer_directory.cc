@@ -28,6 +28,10 @@ bool PeerDirectory::OnLogged(const raft::Entry& entry) {
     logged_[registration->node.id] = registration->node.peer;
     return true;
   }
+  if (std::holds_alternative<record::RestoreCluster>(command->body)) {
+    logged_.clear();  // the original cluster may run there
+    return true;
+  }
   const auto* seed_disks = std::get_if<record::FoundCluster>(&command->body);
   if (seed_disks == nullptr) return false;
   for (const SeedDisk& seed_node : seed_disks->seed_nodes) logged_[seed_node.node] = seed_node.peer;

@@ -21,7 +21,7 @@ class PeerDirectory {
 
   /// A node of this cluster said so of itself. True: that is news.
   bool OnHeard(NodeId node, const Endpoint& address);
-  /// An entry of the controller's log that may never be committed. True: it holds an address.
+  /// An entry of the controller's log that may never be committed. True: it changes addresses.
   bool OnLogged(const raft::Entry& entry);
   /// `current`: the metadata holds all that was decided. From then on only its nodes are peers.
   void OnMetadata(const ClusterMetadata& metadata, bool current);

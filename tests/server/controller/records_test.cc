@@ -49,7 +49,8 @@ std::vector<record::Body> EveryKind() {
       record::AlterUser{user, "key"},
       record::AlterAcls{{acl}, {acl, {}}},
       record::AlterQuotas{{{{"alice", ""}, 5, 0}, {.entity = {.client_id = "app"}, .fetch = 7}}},
-      record::StartCompaction{"orders", MakeUuid(10)}};
+      record::StartCompaction{"orders", MakeUuid(10)},
+      record::RestoreCluster{MakeUuid(11)}};
 }
 
 TEST(Records, EveryKindOfCommandSurvivesItsBytes) {

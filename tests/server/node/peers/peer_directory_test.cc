@@ -42,6 +42,15 @@ TEST(PeerDirectoryTest, MembersOfTheLogAreKnownBeforeAnyoneSaysThatItIsCommitted
                           Pair(NodeId(4), ElementsAre(At(4)))));
 }
 
+TEST(PeerDirectoryTest, AddressesThatWereLoggedBeforeARestoreAreNotDialed) {
+  PeerDirectory peers({});
+  peers.OnLogged(Registration(2, At(2)));
+  peers.OnLogged(Registration(3, At(3)));
+  peers.OnLogged(EntryOf(record::RestoreCluster()));
+  peers.OnLogged(Registration(2, At(12)));
+  EXPECT_THAT(peers.Addresses(), ElementsAre(Pair(NodeId(2), ElementsAre(At(12)))));
+}
+
 TEST(PeerDirectoryTest, EveryAddressOfANodeIsKeptTheSurestFirst) {
   PeerDirectory peers({{NodeId(2), At(12)}});
   ClusterMetadata metadata;
