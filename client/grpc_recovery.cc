@@ -40,6 +40,15 @@ Status RecoveryCalls::ContinueAlone(const std::string& address,
       CallAddress(channels_, address, &RecoveryStub::ContinueAlone, request, timeout_ms));
 }
 
+Result<uint64_t> RecoveryCalls::AbortTransactions(const std::string& address,
+                                                  const v1::AbortTransactionsRequest& request,
+                                                  int64_t timeout_ms) {
+  TRY_ASSIGN(
+      const v1::AbortTransactionsResponse response,
+      CallAddress(channels_, address, &RecoveryStub::AbortTransactions, request, timeout_ms));
+  return response.aborted();
+}
+
 Result<uint64_t> RecoveryCalls::CheckReplica(const std::string& address,
                                              const v1::CheckReplicaRequest& request,
                                              int64_t timeout_ms) {

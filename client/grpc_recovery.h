@@ -20,6 +20,10 @@ class RecoveryCalls {
   Result<v1::SurveyResponse> Survey(const std::string& address, int64_t timeout_ms);
   Status ContinueAlone(const std::string& address, const v1::ContinueAloneRequest& request,
                        int64_t timeout_ms);
+  /// Answers how many it aborted.
+  Result<uint64_t> AbortTransactions(const std::string& address,
+                                     const v1::AbortTransactionsRequest& request,
+                                     int64_t timeout_ms);
   /// Answers where to go on; 0: nowhere.
   Result<uint64_t> CheckReplica(const std::string& address, const v1::CheckReplicaRequest& request,
                                 int64_t timeout_ms);

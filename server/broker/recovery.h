@@ -75,6 +75,9 @@ class Recovery {
   virtual ~Recovery() = default;
   virtual void Survey(Callback<Result<NodeSurvey>> done) = 0;
   virtual void ContinueAlone(const server::ContinueAlone& order, Callback<Status> done) = 0;
+  /// See transactions::Coordinator::AbortInvolving; only where `coordinator` is led.
+  virtual void AbortTransactions(GroupId coordinator, std::vector<GroupId> participants,
+                                 Callback<Result<size_t>> done) = 0;
   /// Reads a part of a log from the device, from entry `first` on, and has its damage repaired.
   /// Answers where to go on; 0: at `last`, or the log's end, it is done.
   virtual void CheckReplica(GroupId group, uint64_t first, uint64_t last,

@@ -55,7 +55,10 @@ Participant::~Participant() { context_.executor.Cancel(timer_); }
 void Participant::OnLeaderReady(const OpenTransactions& applied) {
   leadership_ = std::make_shared<bool>(true);
   proposed_ = applied;
-  for (const auto& [producer_id, open] : proposed_.all()) Watch(open.begun);
+  for (const auto& [producer_id, open] : proposed_.all()) {
+    Watch(open.begun);
+    unconfirmed_.insert(producer_id);
+  }
 }
 
 void Participant::OnLeadershipLost() {
@@ -64,6 +67,7 @@ void Participant::OnLeadershipLost() {
   proposed_ = {};
   watched_.clear();
   markers_.clear();
+  unconfirmed_.clear();
   for (auto& [producer_id, asking] : std::exchange(asking_, {})) {
     for (Joining& joining : asking.waiting) joining.done(NotLeading());
   }
@@ -108,6 +112,7 @@ Status Participant::Propose(raft::EntryType type, Bytes payload, Callback<Status
 // ---- beginnings ----
 
 bool Participant::IsOpen(const TransactionClaim& claim) const {
+  if (!claim.adds && unconfirmed_.contains(claim.producer.producer_id)) return false;
   const OpenTransaction* open = proposed_.Find(claim.producer.producer_id);
   return open != nullptr && open->begun.producer == claim.producer &&
          open->begun.transactional_id == claim.transactional_id;
@@ -150,7 +155,12 @@ Status Participant::Begin(const TransactionClaim& claim, const Admission& admiss
   }
   // No second marker would come (KIP-890). Asked anew, the coordinator says what has happened.
   if (admission.number <= ended) return {};
-  if (HasOpen(claim.producer.producer_id)) {
+  const OpenTransaction* open = proposed_.Find(claim.producer.producer_id);
+  if (open == nullptr || open->begun.number == admission.number) {
+    unconfirmed_.erase(claim.producer.producer_id);
+    if (IsOpen(claim)) return {};
+  }
+  if (open != nullptr) {
     Inquire(claim.producer.producer_id);
     return TryAgain("the producer's last transaction has not ended here");
   }

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -54,7 +55,7 @@ class Participant {
   void OnLeaderReady(const OpenTransactions& applied);
   void OnLeadershipLost();
 
-  /// Whether what is proposed now belongs to the claimed transaction.
+  /// Whether what is proposed now is known to belong to the claimed transaction.
   bool IsOpen(const TransactionClaim& claim) const;
   bool HasOpen(int64_t producer_id) const { return proposed_.Find(producer_id) != nullptr; }
   /// Asks the coordinator, and proposes the beginning. After an OK the caller looks at IsOpen
@@ -119,6 +120,9 @@ class Participant {
   // 1. watched_ has the producers of proposed_.
   OpenTransactions proposed_;
   std::map<int64_t, Watched> watched_;
+  /// Transactions that were open when this replica began to lead, until their coordinators confirm
+  /// them. A recovered log may lack the marker of one, and an old client's next has the same epoch.
+  std::set<int64_t> unconfirmed_;
   std::map<int64_t, Asking> asking_;
   std::map<std::pair<int64_t, TransactionNumber>, std::vector<Callback<Status>>> ending_;
   std::map<int64_t, ProposedMarker> markers_;  // until their coordinators stop sending them

@@ -46,6 +46,9 @@ struct LoneContinuation {
   raft::Term term = 0;
   /// Nothing of the group is left anywhere: it begins anew here, empty, at this offset.
   std::optional<int64_t> begin_at;
+  /// A command that tells the state machine that entries may be lost. It is written in the same
+  /// step, so the group never serves without it. Not used with `begin_at`.
+  std::optional<Bytes> command = {};
 };
 
 /// Told of what concerns others than the group itself. On the shard.

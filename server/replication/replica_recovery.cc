@@ -22,15 +22,22 @@ Error Stopping() {
 }
 
 /// The log goes on: what it holds is kept, and commits when this replica leads.
-storage::GroupWrite GoOn(const storage::GroupState& state, raft::Term term,
+storage::GroupWrite GoOn(const storage::GroupState& state, const LoneContinuation& order,
                          const raft::Membership& alone, const std::optional<raft::Entry>& gap) {
   storage::GroupWrite write;
   if (gap) write.entries.push_back(*gap);
   write.entries.push_back({.index = (gap ? gap->index : state.last.index) + 1,
-                           .term = term,
+                           .term = order.term,
                            .type = raft::EntryType::kMembership,
                            .base_offset = gap ? gap->base_offset : state.end_offset,
                            .payload = raft::EncodeMembership(alone)});
+  if (order.command) {
+    write.entries.push_back({.index = write.entries.back().index + 1,
+                             .term = order.term,
+                             .type = raft::EntryType::kCommand,
+                             .base_offset = write.entries.back().base_offset,
+                             .payload = *order.command});
+  }
   return write;
 }
 
@@ -152,7 +159,7 @@ void Replica::OverruleMembers(Recovery recovery, Result<storage::GroupState> sta
   const raft::Membership alone{
       .voters = {core_.options().raft.self}, .outgoing = {}, .learners = {}};
   storage::GroupWrite write = order.begin_at ? BeginAnew(*state, order.term, alone, *order.begin_at)
-                                             : GoOn(*state, order.term, alone, *gap);
+                                             : GoOn(*state, order, alone, *gap);
   write.group = core_.group();
   write.hard_state = raft::HardState{.term = order.term, .vote = core_.options().raft.self};
   must_mark_join_ = false;

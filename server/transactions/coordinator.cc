@@ -75,6 +75,7 @@ void Coordinator::Apply(const raft::Entry& entry) {
       before != nullptr && before->ongoing ? before->ongoing->number : TransactionNumber();
   last_verdict_ = {entry.index, table_.Apply(*command, {entry.term, entry.index})};
   for (const std::string_view id : ids) NoteOpen(id);
+  if (std::holds_alternative<FenceCommand>(*command)) return OnFenced();
   if (markers_ == nullptr || ids.empty()) return;
   CountDecision(table_.Find(ids.front()), was_ongoing);
   for (const std::string_view id : ids) markers_->OnChanged(id);
@@ -104,6 +105,7 @@ void Coordinator::OnLeaderReady(raft::Term term) {
       std::make_unique<DeferredMarkers>(options_.replica.group, *options_.host, table_, epoch);
   for (const auto& [id, open] : open_since_us_) markers_->OnChanged(id);
   ArmTick();
+  FenceIfRestored();
   if (!table_.ids().empty()) {
     log::Info("coordinates transactions group={} partition={} ids={} open={}",
               options_.replica.group.value(), options_.where.partition, table_.ids().size(),
@@ -123,6 +125,9 @@ void Coordinator::OnLeadershipLost() {
 Status Coordinator::CheckServing(std::string_view transactional_id) const {
   TRY(CheckTransactionalId(transactional_id));
   const Status ready = replica_.CheckReadyLeader();
+  if (ready.ok() && MustFence()) {
+    return Error{ErrorCode::kUnavailable, "the cluster is being restored; try again"};
+  }
   if (ready.ok() || ready.error().code == ErrorCode::kUnavailable) return ready;
   // Nothing was begun, so another node may be asked at once, also where this one shuts down.
   return Error{ErrorCode::kNotLeader, "this node does not coordinate the transactional id"};

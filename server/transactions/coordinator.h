@@ -83,6 +83,11 @@ class Coordinator final : public ReplicatedLog {
               Callback<Result<Admission>> done);
   void Abort(AbortTransaction request, Callback<Status> done);
 
+  // ---- after logs went back in time: coordinator_fencing.cc ----
+  /// Aborts the ongoing transactions in which one of these groups takes part, because it may have
+  /// lost their records. Answers how many there were.
+  void AbortInvolving(std::vector<GroupId> participants, Callback<Result<size_t>> done);
+
   // ---- what can be seen: coordinator_views.cc ----
   void Describe(const std::string& transactional_id, Callback<Result<TransactionDescription>> done);
   Result<std::vector<TransactionDescription>> List(const ListTransactions& request) const;
@@ -110,8 +115,8 @@ class Coordinator final : public ReplicatedLog {
   /// Linearizably; nullptr where the id is not known.
   void Read(std::string transactional_id, Judged done);
   void ProposeEnd(EndTransaction request, Callback<Result<ProducerIdentity>> done);
-  void Admit(const std::string& transactional_id, std::vector<GroupId> participants, const Result<const KeptId*>& kept,
-             Callback<Result<Admission>> done);
+  void Admit(const std::string& transactional_id, std::vector<GroupId> participants,
+             const Result<const KeptId*>& kept, Callback<Result<Admission>> done);
   void Verify(const TransactionQuestion& question, std::vector<GroupId> participants,
               Callback<Result<Admission>> done);
   void Inquire(const TransactionQuestion& question, Callback<Result<Admission>> done);
@@ -125,6 +130,12 @@ class Coordinator final : public ReplicatedLog {
   void TimeOut(const std::string& transactional_id, TransactionNumber number);
   void ArmHousekeeping();
   void ExpireIds();
+
+  // ---- coordinator_fencing.cc ----
+  bool MustFence() const;
+  void FenceIfRestored();
+  void ProposeFence(int64_t delay_us);
+  void OnFenced();
 
   // ---- coordinator_views.cc ----
   TransactionDescription DescriptionOf(const std::string& transactional_id, const KeptId& kept,
@@ -148,6 +159,7 @@ class Coordinator final : public ReplicatedLog {
   // Where it is the ready leader; else empty.
   std::unique_ptr<MarkerSender> markers_;
   std::unique_ptr<DeferredMarkers> deferred_markers_;
+  Uuid restored_cluster_;  // as the metadata had it when this replica began to lead
   std::set<std::string> timing_out_;
   Executor::TimerId tick_timer_ = 0;  // set while any transaction is open or deferred
   int64_t oldest_open_us_ = 0;        // at the last tick

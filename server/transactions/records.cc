@@ -16,7 +16,7 @@ std::vector<std::string_view> IdsOf(const Command& command) {
       [&ids](const auto& body) {
         if constexpr (requires { body.subject; }) {
           ids.emplace_back(body.subject.transactional_id);
-        } else {
+        } else if constexpr (requires { body.ids; }) {
           for (const auto& one : body.ids) ids.emplace_back(one.transactional_id);
         }
       },

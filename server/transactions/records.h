@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/uuid.h"
 #include "server/partition/transaction_calls.h"
 
 namespace jangada::server::transactions {
@@ -95,7 +96,8 @@ struct ExpireCommand {
 };
 
 /// Decided transactions have ended everywhere but in `participants`, whose topics were deleted. The
-/// decisions are kept for those, and the ids go on. A later command names fewer, and in the end none.
+/// decisions are kept for those, and the ids go on. A later command names fewer, and in the end
+/// none.
 struct DeferCommand {
   struct Remaining {
     std::string transactional_id;
@@ -109,17 +111,26 @@ struct DeferCommand {
   friend bool operator==(const DeferCommand&, const DeferCommand&) = default;
 };
 
+/// The log went back in time, so producers may have come further than it knows. Aborts what is
+/// ongoing and ends every identity. From kRestoreFeatureLevel on.
+struct FenceCommand {
+  /// The id of the restored cluster, for which only the first command counts; zero: a recovery.
+  Uuid restored_cluster;
+  static void Fields(auto& m, auto& v) { v(m.restored_cluster); }
+  friend bool operator==(const FenceCommand&, const FenceCommand&) = default;
+};
+
 /// Never reorder: the place is the kind on disk.
-using Command =
-    std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand, ExpireCommand, DeferCommand>;
-static_assert(std::variant_size_v<Command> == 7,
+using Command = std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand,
+                             ExpireCommand, DeferCommand, FenceCommand>;
+static_assert(std::variant_size_v<Command> == 8,
               "programs without a new kind of command stop at it: give it a feature level");
 
 Bytes EncodeCommand(const Command& command);
 /// kUnsupportedVersion or kDataCorrupt.
 Result<Command> DecodeCommand(std::string_view bytes);
 
-/// The ids whose state the command may change.
+/// The ids that the command names. A FenceCommand names none, and changes all.
 std::vector<std::string_view> IdsOf(const Command& command);
 
 }  // namespace jangada::server::transactions

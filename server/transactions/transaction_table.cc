@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateVersionWithDeferred = 2;
+constexpr uint8_t kRestoredStateVersion = 3;  // version 2, and the id of the restored cluster
 // In memory, about.
 constexpr size_t kIdBytes = sizeof(KeptId) + 64;  // with its node of the map
 constexpr size_t kDecidedBytes = sizeof(Decided) + 16;
@@ -68,14 +69,18 @@ void Decide(KeptId& kept, ProducerIdentity marker, bool commit) {
   kept.ongoing.reset();
 }
 
+ProducerIdentity WithNextEpoch(const ProducerIdentity& producer) {
+  return {producer.producer_id,
+          static_cast<int16_t>(std::min<int>(producer.epoch + 1, kFencedEpoch))};
+}
+
 /// Ends the identity, and with it what is ongoing.
 Status RaiseEpoch(KeptId& kept, const Subject& subject, Ending why) {
   const bool runs_out = kept.producer.epoch >= kLastEpoch;
   if (runs_out && subject.spare_producer_id < 0) {
     return Error{ErrorCode::kUnavailable, "the producer needs a new id first; try again"};
   }
-  const ProducerIdentity raised{kept.producer.producer_id,
-                                static_cast<int16_t>(kept.producer.epoch + 1)};
+  const ProducerIdentity raised = WithNextEpoch(kept.producer);
   Decide(kept, raised, why == Ending::kCommitted);
   kept.previous = kept.producer;
   kept.previous_ended = why;
@@ -109,7 +114,8 @@ bool TransactionTable::IsDeferredIn(std::string_view transactional_id,
   const auto found = deferred_.find(transactional_id);
   if (found == deferred_.end()) return false;
   return std::ranges::any_of(found->second, [&participants](const Decided& one) {
-    return std::ranges::find_first_of(participants, one.transaction.participants) != participants.end();
+    return std::ranges::find_first_of(participants, one.transaction.participants) !=
+           participants.end();
   });
 }
 
@@ -259,7 +265,8 @@ Status TransactionTable::Do(const DeferCommand& command, TransactionNumber place
     std::vector<Decided>& decisions = entry->second;
     if (!is_new) bytes_ -= SizeOf(id, decisions);
     const auto number_of = [](const Decided& one) { return one.transaction.number; };
-    std::erase_if(decisions, [&](const Decided& one) { return number_of(one) == remaining.number; });
+    std::erase_if(decisions,
+                  [&](const Decided& one) { return number_of(one) == remaining.number; });
     if (!remaining.participants.empty()) decisions.push_back(std::move(decided));
     std::ranges::sort(decisions, {}, number_of);
     if (decisions.empty()) {
@@ -271,33 +278,57 @@ Status TransactionTable::Do(const DeferCommand& command, TransactionNumber place
   return {};
 }
 
+/// Raising the epoch would not do: a surviving producer may have any later one.
+Status TransactionTable::Do(const FenceCommand& command, TransactionNumber) {
+  if (!command.restored_cluster.IsZero()) {
+    if (command.restored_cluster == restored_cluster_) return {};
+    restored_cluster_ = command.restored_cluster;
+  }
+  for (auto& [id, kept] : ids_) {
+    bytes_ -= SizeOf(id, kept);
+    Decide(kept, WithNextEpoch(kept.producer), /*commit=*/false);
+    kept.previous = kept.producer;
+    kept.previous_ended = Ending::kReplaced;
+    kept.producer.epoch = kFencedEpoch;
+    kept.ended_in_epoch = Ending::kNone;
+    bytes_ += SizeOf(id, kept);
+  }
+  return {};
+}
+
 // ---- checkpoints ----
 
 Bytes TransactionTable::Encode() const {
   fields::Writer writer;
-  writer(deferred_.empty() ? kStateVersion : kStateVersionWithDeferred), writer(ids_.size());
+  // The oldest version that holds the state, so that older programs can read it where possible.
+  uint8_t version = deferred_.empty() ? kStateVersion : kStateVersionWithDeferred;
+  if (!restored_cluster_.IsZero()) version = kRestoredStateVersion;
+  writer(version), writer(ids_.size());
   for (const auto& [id, kept] : ids_) writer(id), writer(kept);
-  if (!deferred_.empty()) {
+  if (version >= kStateVersionWithDeferred) {
     writer(deferred_.size());
     for (const auto& [id, decisions] : deferred_) writer(id), writer(decisions);
   }
+  if (version >= kRestoredStateVersion) writer(restored_cluster_);
   return Bytes(std::move(writer.out));
 }
 
 Status TransactionTable::Restore(std::string_view state) {
   std::map<std::string, KeptId> ids;
   std::map<std::string, std::vector<Decided>> deferred;
+  Uuid restored_cluster;
   if (!state.empty()) {
     fields::Reader reader(state);
     int64_t version = 0;
     reader(version);
-    if (version != kStateVersion && version != kStateVersionWithDeferred) {
+    if (version < kStateVersion || version > kRestoredStateVersion) {
       return Error{ErrorCode::kUnsupportedVersion,
                    "a checkpoint of transactions has format version " + std::to_string(version) +
                        ", which this program does not know; run the version that wrote it"};
     }
     reader(ids);
-    if (version == kStateVersionWithDeferred) reader(deferred);
+    if (version >= kStateVersionWithDeferred) reader(deferred);
+    if (version >= kRestoredStateVersion) reader(restored_cluster);
     if (!reader.AtEnd()) {
       return Error{ErrorCode::kDataCorrupt,
                    "a checkpoint of transactions is damaged; the replica must be repaired from its "
@@ -307,6 +338,7 @@ Status TransactionTable::Restore(std::string_view state) {
   *this = {};
   ids_.merge(ids);
   deferred_.merge(deferred);
+  restored_cluster_ = restored_cluster;
   for (const auto& [id, kept] : ids_) bytes_ += SizeOf(id, kept);
   for (const auto& [id, decisions] : deferred_) bytes_ += SizeOf(id, decisions);
   return {};

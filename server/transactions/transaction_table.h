@@ -20,6 +20,8 @@ namespace jangada::server::transactions {
 
 /// The last epoch that a producer is given. The marker that ends it carries one more.
 inline constexpr int16_t kLastEpoch = std::numeric_limits<int16_t>::max() - 1;
+/// Of an id after a FenceCommand. No producer has this epoch, and the next gets a new producer id.
+inline constexpr int16_t kFencedEpoch = kLastEpoch + 1;
 /// Transactions of one id that are decided and wait for a participant. Beyond, none begins.
 inline constexpr size_t kMaxDecided = 8;
 
@@ -46,7 +48,7 @@ enum class Ending : uint8_t {
   kAborted = 2,
   kAbortedByOthers = 3,  // its time-out, or an operator
   kRenewed = 4,          // by its own producer's Init
-  kReplaced = 5,         // by another producer's
+  kReplaced = 5,         // by another producer's, or by a FenceCommand
 };
 
 struct KeptId {
@@ -88,11 +90,14 @@ class TransactionTable {
   /// as open nor expire with their ids.
   const Deferred& deferred() const { return deferred_; }
   /// Whether one of the participants lacks a deferred marker of the id.
-  bool IsDeferredIn(std::string_view transactional_id, const std::vector<GroupId>& participants) const;
+  bool IsDeferredIn(std::string_view transactional_id,
+                    const std::vector<GroupId>& participants) const;
   /// Deferred or not; nullptr if the transaction is ongoing, or has ended everywhere.
   const Decided* FindDecided(std::string_view transactional_id, TransactionNumber number) const;
   /// What the table takes in memory, about; a checkpoint takes less.
   size_t bytes() const { return bytes_; }
+  /// The last restored cluster whose producers were fenced; zero: none.
+  const Uuid& restored_cluster() const { return restored_cluster_; }
 
   /// Its own, versioned encoding.
   Bytes Encode() const;
@@ -109,6 +114,7 @@ class TransactionTable {
   Status Do(const CompleteCommand& command, TransactionNumber place);
   Status Do(const ExpireCommand& command, TransactionNumber place);
   Status Do(const DeferCommand& command, TransactionNumber place);
+  Status Do(const FenceCommand& command, TransactionNumber place);
   /// Runs `change` on the id, once what `subject` calls completed is gone.
   Status Change(const Subject& subject, const std::function<Status(KeptId&)>& change);
 
@@ -117,6 +123,7 @@ class TransactionTable {
   Ids ids_;
   Deferred deferred_;
   size_t bytes_ = 0;
+  Uuid restored_cluster_;
 };
 
 }  // namespace jangada::server::transactions

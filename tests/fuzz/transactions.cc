@@ -52,6 +52,7 @@ std::vector<std::string> Seeds() {
       transactions::AbortCommand{subject, {1, 4}},
       transactions::CompleteCommand{{{"x", {1, 2}}}},
       transactions::DeferCommand{{{"x", {1, 4}, {GroupId(3)}}}},
+      transactions::FenceCommand{Uuid::FromRaw(std::string(16, 'r')).value_or(Uuid())},
       transactions::ExpireCommand{{{"x", 0}}}};
   std::string all;
   for (const transactions::Command& command : commands) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "client/cli/output/node_name.h"
@@ -20,6 +21,7 @@ constexpr int64_t kLookMs = 4'000;
 constexpr int64_t kConnectMs = 1'000;
 constexpr int64_t kStepMs = 10'000;
 constexpr int64_t kLookAtStepEveryUs = 100'000;
+constexpr std::string_view kCoordinatorsTopic = "__transaction_state";
 
 Error NotAsPlanned(const std::string& sentence) {
   return {ErrorCode::kFailedPrecondition, sentence + ": make a new plan"};
@@ -39,11 +41,12 @@ const v1::SurveyedReplica* ReplicaOf(const v1::SurveyResponse& survey, uint64_t 
   return nullptr;
 }
 
-/// The one whose metadata is the controller's own, or nullptr.
-const v1::SurveyResponse* LeaderAmong(const std::vector<v1::SurveyResponse>& surveys) {
+/// The node that leads the group, or nullptr. The controller's leader has the newest metadata.
+const v1::SurveyResponse* LeaderAmong(const std::vector<v1::SurveyResponse>& surveys,
+                                      uint64_t group = 0) {
   for (const v1::SurveyResponse& survey : surveys) {
-    const v1::SurveyedReplica* controller = ReplicaOf(survey, 0);
-    if (controller != nullptr && controller->leads()) return &survey;
+    const v1::SurveyedReplica* replica = ReplicaOf(survey, group);
+    if (replica != nullptr && replica->leads()) return &survey;
   }
   return nullptr;
 }
@@ -199,6 +202,66 @@ bool Recoverer::HasNobodyLost(const v1::PlannedGroup& group) {
   return false;
 }
 
+Status Recoverer::ContinuePartitions(bool coordinators) {
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (group.fate() != v1::GROUP_CONTINUES || group.group_id() == 0) continue;
+    if ((group.topic() == kCoordinatorsTopic) != coordinators) continue;
+    TRY(Continue(group, 0));
+    TRY(Place(group));
+  }
+  return {};
+}
+
+/// A coordinator that cannot be asked must not keep the partitions down, so that is only reported.
+Status Recoverer::AbortTransactionsAtRisk() {
+  v1::AbortTransactionsRequest request;
+  std::set<uint64_t> done;
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (group.group_id() == 0) continue;
+    if (group.may_lack_records()) request.add_participant_group_ids(group.group_id());
+    if (group.fate() != v1::GROUP_CONTINUES) done.insert(group.group_id());  // it knows none
+  }
+  if (request.participant_group_ids().empty()) return {};
+  Status asked;
+  const Status waited = Persist([&] {
+    asked = AbortAtCoordinators(request, &done);
+    return MayPass(asked) ? asked : Status();
+  });
+  if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
+  if (!asked.ok()) {
+    to_.say("open transactions may have lost records, and could not be aborted (" +
+            asked.error().message + "): restart the transactional producers");
+  }
+  return {};
+}
+
+Status Recoverer::AbortAtCoordinators(v1::AbortTransactionsRequest request,
+                                      std::set<uint64_t>* done) {
+  TRY_ASSIGN(const Surveys surveys, Look());
+  const v1::SurveyResponse* controller = LeaderAmong(surveys);
+  if (controller == nullptr) return Error{ErrorCode::kUnavailable, "the controller has no leader"};
+  Status outcome;
+  for (const v1::SurveyedPartition& partition : controller->partitions()) {
+    if (partition.topic() != kCoordinatorsTopic || done->contains(partition.group_id())) continue;
+    const std::string name = partition.topic() + "/" + std::to_string(partition.partition());
+    const v1::SurveyResponse* leader = LeaderAmong(surveys, partition.group_id());
+    request.set_coordinator_group_id(partition.group_id());
+    const Result<uint64_t> aborted =
+        leader == nullptr
+            ? Error{ErrorCode::kUnavailable, name + " has no leader"}
+            : to_.calls.AbortTransactions(AddressOf(leader->node_id()), request, kStepMs);
+    if (!aborted.ok()) {
+      if (!MayPass(outcome)) outcome = aborted.error();
+      continue;
+    }
+    done->insert(partition.group_id());
+    if (*aborted == 0) continue;
+    to_.say("open transactions that may have lost records are aborted: " +
+            std::to_string(*aborted) + " in " + name);
+  }
+  return outcome;
+}
+
 /// Until everybody who was told to go on does.
 Status Recoverer::AwaitLeaders(v1::GroupFate fate, bool controller) {
   return Persist([&]() -> Status {
@@ -297,11 +360,10 @@ Status Recoverer::Run() {
     if (group.group_id() == 0) TRY(Continue(group, 0));
   }
   TRY(AwaitLeaders(v1::GROUP_CONTINUES, /*controller=*/true));
-  for (const v1::PlannedGroup& group : plan_.groups()) {
-    if (group.fate() != v1::GROUP_CONTINUES || group.group_id() == 0) continue;
-    TRY(Continue(group, 0));
-    TRY(Place(group));
-  }
+  // Transactions are aborted while their partitions are still down, so none commits in between.
+  TRY(ContinuePartitions(/*coordinators=*/true));
+  TRY(AbortTransactionsAtRisk());
+  TRY(ContinuePartitions(/*coordinators=*/false));
   TRY(AwaitLeaders(v1::GROUP_CONTINUES, /*controller=*/false));
   for (const v1::PlannedGroup& group : plan_.groups()) {
     if (group.fate() != v1::GROUP_BEGINS_ANEW) continue;

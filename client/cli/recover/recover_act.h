@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,10 @@ class Recoverer {
   Status Continue(const v1::PlannedGroup& group, int64_t begin_at);
   Status Place(const v1::PlannedGroup& group);
   bool HasNobodyLost(const v1::PlannedGroup& group);
+  Status ContinuePartitions(bool coordinators);
+  Status AbortTransactionsAtRisk();
+  /// One attempt at each coordinator of transactions that is not in `done` yet.
+  Status AbortAtCoordinators(v1::AbortTransactionsRequest request, std::set<uint64_t>* done);
   Status AwaitLeaders(v1::GroupFate fate, bool controller);
   Result<int64_t> BeginOf(const v1::PlannedGroup& group);
   Status GiveUp(const v1::PlannedLoss& loss);

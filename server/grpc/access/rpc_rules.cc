@@ -134,6 +134,7 @@ const RpcRule kRules[] = {
 
   {"Recovery.Survey", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
   {"Recovery.ContinueAlone", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
+  {"Recovery.AbortTransactions", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
   {"Recovery.CheckReplica", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
   {"Recovery.GiveUpLost", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
   {"Recovery.PlaceReplicas", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},

@@ -105,6 +105,22 @@ grpc::ServerUnaryReactor* RecoveryService::ContinueAlone(grpc::CallbackServerCon
   });
 }
 
+grpc::ServerUnaryReactor* RecoveryService::AbortTransactions(
+    grpc::CallbackServerContext* context, const v1::AbortTransactionsRequest* request,
+    v1::AbortTransactionsResponse* response) {
+  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
+    std::vector<GroupId> participants;
+    for (const uint64_t group : request->participant_group_ids()) participants.emplace_back(group);
+    recovery_.AbortTransactions(
+        GroupId(request->coordinator_group_id()), std::move(participants),
+        [response, answer = std::move(answer)](const Result<size_t>& aborted) mutable {
+          if (!aborted.ok()) return answer(aborted.error());
+          response->set_aborted(*aborted);
+          answer({});
+        });
+  });
+}
+
 grpc::ServerUnaryReactor* RecoveryService::CheckReplica(grpc::CallbackServerContext* context,
                                                         const v1::CheckReplicaRequest* request,
                                                         v1::CheckReplicaResponse* response) {

@@ -20,6 +20,9 @@ class RecoveryService final : public v1::Recovery::CallbackService {
   grpc::ServerUnaryReactor* ContinueAlone(grpc::CallbackServerContext* context,
                                           const v1::ContinueAloneRequest* request,
                                           v1::ContinueAloneResponse* response) override;
+  grpc::ServerUnaryReactor* AbortTransactions(grpc::CallbackServerContext* context,
+                                              const v1::AbortTransactionsRequest* request,
+                                              v1::AbortTransactionsResponse* response) override;
   grpc::ServerUnaryReactor* CheckReplica(grpc::CallbackServerContext* context,
                                          const v1::CheckReplicaRequest* request,
                                          v1::CheckReplicaResponse* response) override;

@@ -46,7 +46,7 @@ using grpc::CallbackServerContext;
 #define JANGADA_QUOTAS_CALLS(X) \
   X(ListQuotas) X(AlterQuotas)
 #define JANGADA_RECOVERY_CALLS(X) \
-  X(Survey) X(ContinueAlone) X(CheckReplica) X(GiveUpLost) X(PlaceReplicas)
+  X(Survey) X(ContinueAlone) X(AbortTransactions) X(CheckReplica) X(GiveUpLost) X(PlaceReplicas)
 #define JANGADA_SECURITY_CALLS(X) \
   X(ListUsers) X(CreateUser) X(SetPassword) X(DeleteUser) X(ListAcls) X(CreateAcls) \
   X(DeleteAcls)

@@ -4,12 +4,21 @@
 
 #include "server/broker/replica_survey.h"
 #include "server/cluster/feature_level.h"
+#include "server/transactions/coordinator.h"
 
 namespace jangada::server {
 namespace {
 
 Error NoCluster() {
   return {ErrorCode::kUnavailable, "this node has not found its cluster, or is about to stop"};
+}
+
+/// A coordinator of transactions that has lost entries must fence its producers.
+std::optional<Bytes> CommandAfterRecovery(const ClusterMetadata& metadata, GroupId group) {
+  const std::shared_ptr<const TopicInfo> topic = metadata.FindTopicOfGroup(group);
+  if (topic == nullptr || topic->kind != TopicKind::kTransactions) return std::nullopt;
+  if (metadata.feature_level < kRestoreFeatureLevel) return std::nullopt;
+  return transactions::EncodeCommand(transactions::FenceCommand());
 }
 
 }  // namespace
@@ -41,7 +50,8 @@ void LocalRecovery::Survey(Callback<Result<NodeSurvey>> done) {
 
 void LocalRecovery::ContinueAlone(const server::ContinueAlone& order, Callback<Status> done) {
   const LoneContinuation continuation{
-      .last = {order.last.index, order.last.term}, .term = order.term, .begin_at = order.begin_at};
+      .last = {order.last.index, order.last.term}, .term = order.term, .begin_at = order.begin_at,
+      .command = CommandAfterRecovery(*context_.metadata(), order.group)};
   if (order.group == kControllerGroup) {
     return executor().Post([this, continuation, done = std::move(done)]() mutable {
       ControllerServices* const controller_services = context_.controller_services();
@@ -57,6 +67,19 @@ void LocalRecovery::ContinueAlone(const server::ContinueAlone& order, Callback<S
         }
         hosted->replica().ContinueAlone(continuation, std::move(done));
       });
+}
+
+void LocalRecovery::AbortTransactions(GroupId coordinator, std::vector<GroupId> participants,
+                                      Callback<Result<size_t>> done) {
+  ShardReplicas& host = context_.replicas.HostOf(coordinator);
+  host.shard().Post([&host, coordinator, participants = std::move(participants),
+                     done = std::move(done)]() mutable {
+    transactions::Coordinator* const found = host.FindTransactions(coordinator);
+    if (found == nullptr) {
+      return done(Error{ErrorCode::kNotLeader, "no such coordinator of transactions runs here"});
+    }
+    found->AbortInvolving(std::move(participants), std::move(done));
+  });
 }
 
 void LocalRecovery::CheckReplica(GroupId group, uint64_t first, uint64_t last,

@@ -28,6 +28,8 @@ class LocalRecovery final : public Recovery {
 
   void Survey(Callback<Result<NodeSurvey>> done) override;
   void ContinueAlone(const server::ContinueAlone& order, Callback<Status> done) override;
+  void AbortTransactions(GroupId coordinator, std::vector<GroupId> participants,
+                         Callback<Result<size_t>> done) override;
   void CheckReplica(GroupId group, uint64_t first, uint64_t last,
                     Callback<Result<uint64_t>> done) override;
   void GiveUpLost(GroupId group, const LostRange& range, Callback<Status> done) override;

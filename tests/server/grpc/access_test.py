@@ -71,6 +71,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Maintenance/LimitCopyRate": ("alter describe:t", T),
     "Maintenance/Scrub": ("alter", {}),
     "Maintenance/Erase": ("alter describe:*", {}),
+    "Recovery/AbortTransactions": ("cluster_action describe:*", {}),
     "Recovery/CheckReplica": ("cluster_action describe:*", {}),
     "Recovery/GiveUpLost": ("cluster_action describe:*", {}),
     "Recovery/Survey": ("cluster_action describe:*", {}),

@@ -183,6 +183,37 @@ TEST_F(TableTest, OnlyAnIdThatIsStillIdleExpires) {
   EXPECT_EQ(Add(producer), ErrorCode::kUnknownProducer);
 }
 
+TEST_F(TableTest, AFenceEndsEveryEpochThatASurvivingProducerMayHave) {
+  const ProducerIdentity known = Open();
+  ASSERT_EQ(Apply(FenceCommand()), kOk);
+  ASSERT_EQ(kept().decided.size(), 1U);
+  EXPECT_FALSE(kept().decided.front().commit);
+  const auto expect_fenced = [&] {
+    for (const int16_t epoch : {known.epoch, int16_t{1}, int16_t{2}, kLastEpoch}) {
+      const ProducerIdentity survivor{known.producer_id, epoch};
+      EXPECT_EQ(End(survivor, true), ErrorCode::kProducerFenced) << epoch;
+      EXPECT_EQ(Add(survivor), ErrorCode::kProducerFenced) << epoch;
+      EXPECT_EQ(Init(survivor), ErrorCode::kProducerFenced) << epoch;
+    }
+  };
+  expect_fenced();
+  EXPECT_NE(Open().producer_id, known.producer_id);
+  expect_fenced();
+}
+
+TEST_F(TableTest, EachRestoreFencesOnce) {
+  Random random(1);
+  for (int restores = 0; restores < 2; ++restores) {
+    const FenceCommand fence{Uuid::Make(random)};
+    const ProducerIdentity before = Open();
+    ASSERT_EQ(Apply(fence), kOk);
+    EXPECT_EQ(End(before, true), ErrorCode::kProducerFenced);
+    const ProducerIdentity after = Open();
+    ASSERT_EQ(Apply(fence), kOk);
+    EXPECT_EQ(End(after, true), kOk);
+  }
+}
+
 TEST_F(TableTest, BytesThatNoVersionWroteAreRefused) {
   Open();
   const std::string state(table_.Encode().view());
@@ -193,7 +224,7 @@ TEST_F(TableTest, BytesThatNoVersionWroteAreRefused) {
   for (size_t size = 0; size < command.size(); ++size) {
     EXPECT_EQ(CodeOf(DecodeCommand(command.substr(0, size))), ErrorCode::kDataCorrupt);
   }
-  EXPECT_EQ(CodeOf(table_.Restore("\x04" + state.substr(1))), ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(CodeOf(table_.Restore("\x06" + state.substr(1))), ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(CodeOf(DecodeCommand("\x02\x7e")), ErrorCode::kUnsupportedVersion);
 }
 

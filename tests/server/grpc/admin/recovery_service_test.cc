@@ -15,6 +15,10 @@ class FakeRecovery final : public Recovery {
     orders.push_back(order);
     done(answer);
   }
+  void AbortTransactions(GroupId, std::vector<GroupId> participants,
+                         Callback<Result<size_t>> done) override {
+    done(participants.size());
+  }
   void CheckReplica(GroupId, uint64_t, uint64_t, Callback<Result<uint64_t>> done) override {
     done(uint64_t{0});
   }
