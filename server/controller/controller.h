@@ -77,8 +77,8 @@ class Controller final : public MachineListener, public ReconcilerFront {
   struct Options {
     NodeInfo self;  // as it registers
     std::vector<SeedDisk>
-        seed_disks;  // from the data folder: what the first leader makes the cluster of
-    Uuid cluster_id;                  // likewise; zero before the cluster is bootstrapped
+        seed_disks;   // from the data folder: what the first leader makes the cluster of
+    Uuid cluster_id;  // likewise; zero before the cluster is bootstrapped
     std::vector<NodeId> first_peers;  // whom to ask while there is no metadata: cluster.seed_nodes
     uint64_t seed = 0;
     int64_t maintenance_us = 500'000;

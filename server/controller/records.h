@@ -195,11 +195,11 @@ struct RestoreCluster {
   friend bool operator==(const RestoreCluster&, const RestoreCluster&) = default;
 };
 
-using Body =
-    std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode, CreateTopic,
-                 DeleteTopic, AddPartitions, AlterTopicConfigs, ChangeReplicas, SettleReplicas,
-                 AllotProducerIds, SetFeatureLevel, TrashTopic, UndeleteTopic, PurgeTopics,
-                 AlterClusterConfigs, AlterUser, AlterAcls, AlterQuotas, StartCompaction, RestoreCluster>;
+using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
+                          CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
+                          ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
+                          TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs, AlterUser,
+                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster>;
 
 /// One kCommand entry of group 0.
 struct Command {

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 from tests.integration.cli_harness import Cli, harness
+from tests.integration.open_transaction import OpenTransaction
 
 PATIENCE = "60s"
 
@@ -103,6 +104,18 @@ class RecoverTest(unittest.TestCase):
         self.assertEqual(read, {0: 0, 1: 10, 2: 0}, group)
         self.expect_everything_from_three_nodes(numbers(7000, 7010))
 
+    def test_a_producer_that_outlives_its_coordinators_majority_is_fenced(self) -> None:
+        transaction = OpenTransaction(self, self.cli, "one")
+        transaction.write("9000", partition=0)
+        self.do("wait", "--caught-up", "--timeout", PATIENCE)
+        self.lose(2, 3)
+        self.recover_from_node_1()
+        code, errors = transaction.commit()
+        self.assertEqual(code, 5, errors)
+        self.do("produce", "one", "--partition", "0", "--transaction", "--transactional-id", "survivor",
+                "--value", "9001")
+        self.assertEqual(self.held("one", 0), [*numbers(0, 1000), "9001"])
+
     def test_it_does_so_after_a_power_loss_too(self) -> None:
         self.lose(2, 3)
         self.cluster.kill(1)
@@ -125,6 +138,17 @@ class RecoverTest(unittest.TestCase):
         self.assertEqual(self.held("one"), numbers(0, 3000))
 
     # ---- one of three disks ----
+
+    def test_a_transaction_that_lost_records_is_aborted(self) -> None:
+        transaction = OpenTransaction(self, self.cli, "one")
+        transaction.write("9000", partition=0)
+        transaction.write("9001", partition=1)
+        self.lose(2)
+        self.make_plan("--give-up", "one/1")
+        self.do("recover", "--apply", self.plan, "--yes")
+        code, errors = transaction.commit()
+        self.assertEqual(code, 5, errors)
+        self.assertEqual(self.held("one", 0), numbers(0, 1000))
 
     def test_a_partition_whose_only_replica_is_lost_is_given_up_by_name(self) -> None:
         self.do("group", "reset-offsets", "readers", "one", "--to", "400", "--yes")

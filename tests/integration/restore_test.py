@@ -1,13 +1,17 @@
 """Data folders are put back from copies: all nodes go back together, and one alone is refused, because it has forgotten
-records that it acknowledged.
+records that it acknowledged. With `jangada-server --restore` they become a cluster of their own, and fence the producers
+of the original.
 """
 
+import json
 import re
 import shutil
+import subprocess
 import unittest
 
 from tests.fixture import local_cluster
 from tests.integration.cli_harness import Cli, harness
+from tests.integration.open_transaction import OpenTransaction
 
 PATIENCE_S = 60
 # The file "generations" up to the node's own, once that is above 0 (docs/storage-format.md).
@@ -127,6 +131,122 @@ class RestoreTest(unittest.TestCase):
         (self.cluster.members[3].data / "generations").write_bytes(b"damaged")
         self.cluster.start(3)
         self.expect_records("before the backup", "after the backup")
+
+
+class ExplicitStepTest(unittest.TestCase):
+    def mark(self, node: local_cluster.Node, name: str, refusal: str = "") -> None:
+        ran = subprocess.run([local_cluster.BIN / "jangada-server", f"--set=data_dir={node.data}",
+                              f"--set=node.id={node.number}", "--restore", name],
+                             capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        self.assertEqual(ran.returncode, 1 if refusal else 0, ran)
+        self.assertIn(refusal, ran.stderr)
+
+    def new_cluster(self, nodes: int = 3) -> local_cluster.Cluster:
+        """It is not started."""
+        cluster = local_cluster.Cluster(nodes=nodes, settings=["transactions.partitions=1"])
+        self.addCleanup(cluster.__exit__)
+        return cluster
+
+    def original(self, nodes: int = 3) -> local_cluster.Cluster:
+        cluster = self.new_cluster(nodes)
+        cluster.start()
+        cluster.run("topic", "create", "events", "--partitions", "1")
+        cluster.run("produce", "events", "--value", "backed-up")
+        cluster.run("wait", "--caught-up", "--timeout", "50s")
+        return cluster
+
+    def copy_of(self, original: local_cluster.Cluster) -> local_cluster.Cluster:
+        """At other addresses. Both clusters are stopped."""
+        original.stop()
+        copy = self.new_cluster(original.nodes)
+        for number, node in copy.members.items():
+            shutil.copytree(original.members[number].data, node.data)
+            self.mark(node, "drill")
+        return copy
+
+    def records(self, cluster: local_cluster.Cluster) -> list[str]:
+        return cluster.run("consume", "events", "--timeout", "50s").split()
+
+    def test_a_copy_and_its_original_never_meet(self) -> None:
+        original = self.original()
+        copy = self.copy_of(original)
+        copy.start(1, 2)
+        copy.run("produce", "events", "--value", "drill")
+        original.start()
+        original.run("produce", "events", "--value", "real")
+        self.assertNotIn(original.address(3), copy.run("cluster", "nodes"))
+        copy.start(3)
+        for cluster, value in ((original, "real"), (copy, "drill")):
+            cluster.run("wait", "--caught-up", "--timeout", "50s")
+            self.assertEqual(self.records(cluster), ["backed-up", value])
+            for node in cluster.members.values():
+                self.assertNotIn("belongs to cluster " + self.cluster_id(copy), node.log.read_text())
+        self.assertNotEqual(self.cluster_id(original), self.cluster_id(copy))
+
+        # A node that joins replays the log from before the restore.
+        copy.kill(3)
+        copy.wipe(3)
+        copy.run("node", "remove", "3", "--yes")
+        copy.run("node", "add", "3")
+        copy.start(3)
+        copy.run("wait", "--caught-up", "--timeout", "50s")
+
+    def cluster_id(self, cluster: local_cluster.Cluster) -> str:
+        return str(json.loads(cluster.run("cluster", "status", "-o", "json"))["cluster_id"])
+
+    def test_the_copy_of_one_node_is_recovered_beside_the_original(self) -> None:
+        original = self.original()
+        copy = self.copy_of(original)
+        original.start()
+        copy.start(1, wait=False)
+        harness.wait_until(lambda: harness.listens(copy.port("grpc", 1)), PATIENCE_S, "node 1")
+        plan = str(copy.folder / "plan.json")
+        copy.run("recover", "--save", plan)
+        copy.run("recover", "--apply", plan, "--yes")
+        self.assertEqual(self.records(copy), ["backed-up"])
+        original.run("wait", "--caught-up", "--timeout", "50s")
+
+    def test_a_surviving_producer_is_fenced_by_each_restore_and_by_no_restart(self) -> None:
+        cluster = self.original(nodes=1)
+        node, cli = cluster.members[1], Cli(cluster.addresses())
+        for name in ("first", "second"):
+            transaction = OpenTransaction(self, cli, "events")
+            transaction.write(f"{name}-debit")
+            cluster.stop()
+            shutil.copytree(node.data, node.folder / "backup")
+            cluster.start()
+            transaction.write(f"{name}-credit")
+            cluster.stop()
+            cluster.wipe(1)
+            (node.folder / "backup").rename(node.data)
+            self.mark(node, name)
+            cluster.start()
+            code, errors = transaction.commit()
+            self.assertEqual(code, 5, errors)
+        transaction = OpenTransaction(self, cli, "events")
+        transaction.write("after")
+        cluster.restart(1)
+        self.assertEqual(transaction.commit()[0], 0)
+        self.assertEqual(self.records(cluster), ["backed-up", "after"])
+
+    def test_the_step_can_be_repeated_and_corrected_until_the_cluster_has_run(self) -> None:
+        cluster = self.original(nodes=1)
+        node = cluster.members[1]
+        self.mark(node, "one", "in use by another process")
+        cluster.stop()
+        self.mark(node, "two words", "no space")
+        self.mark(local_cluster.Node(1, cluster.folder / "missing"), "one", "holds no node of a cluster")
+        self.assertFalse((cluster.folder / "missing").exists())
+        self.mark(node, "one")
+        marked = (node.data / "meta").read_bytes()
+        (node.data / "meta.new").write_bytes(marked[:20])  # as a kill leaves it
+        for name in ("one", "a-typo", "one"):
+            self.mark(node, name)
+        self.assertEqual((node.data / "meta").read_bytes(), marked)
+        cluster.start()
+        self.assertEqual(self.records(cluster), ["backed-up"])
+        cluster.stop()
+        self.mark(node, "one", "is complete in this data_dir")
 
 
 if __name__ == "__main__":

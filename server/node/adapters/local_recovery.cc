@@ -50,7 +50,9 @@ void LocalRecovery::Survey(Callback<Result<NodeSurvey>> done) {
 
 void LocalRecovery::ContinueAlone(const server::ContinueAlone& order, Callback<Status> done) {
   const LoneContinuation continuation{
-      .last = {order.last.index, order.last.term}, .term = order.term, .begin_at = order.begin_at,
+      .last = {order.last.index, order.last.term},
+      .term = order.term,
+      .begin_at = order.begin_at,
       .command = CommandAfterRecovery(*context_.metadata(), order.group)};
   if (order.group == kControllerGroup) {
     return executor().Post([this, continuation, done = std::move(done)]() mutable {

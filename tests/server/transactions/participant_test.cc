@@ -156,6 +156,26 @@ TEST(Participant, ATransactionThatNoCoordinatorKnowsIsAbortedAndCounted) {
   EXPECT_EQ(cluster.ReadCommitted(kFirstGroup), Values());
 }
 
+TEST(Participant, AnOldClientsTransactionDoesNotFallIntoOneWhoseMarkerWasLost) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x", /*v2=*/false);
+  const BeginTransaction forgotten{"x", producer.identity, {0, 1}, 60'000};
+  cluster.partition(kFirst).replica().Append(raft::EntryType::kCommand,
+                                             server::EncodeCommand(forgotten), 0,
+                                             [](const Result<Proposed>&) {});
+  cluster.RunFor(kSettleUs);
+  cluster.MoveLeader(kFirst, 2);
+  EXPECT_EQ(CodeOf(cluster.Produce(producer, kFirst, {"first"})), ErrorCode::kThrottled);
+  cluster.RunFor(kSettleUs);
+  producer.sequences.clear();
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"first"}).ok());
+  cluster.MoveLeader(kFirst, 3);
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"second"}).ok());
+  ASSERT_TRUE(cluster.End(producer, true).ok());
+  cluster.RunFor(kSecondUs);
+  EXPECT_EQ(cluster.ReadCommitted(kFirst), (Values{"first", "second"}));
+}
+
 // ---- what its readers see ----
 
 TEST(Participant, ReadersOfCommittedRecordsWaitAtTheLastStableOffset) {
