@@ -76,17 +76,21 @@ std::vector<Api> LowerRows() {
   using enum Ordering;
   return {
       // librdkafka before 2.11 turns compression off where Produce does not begin at 0.
-      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 13, .advertised_min = 0}, kProduce),
+      Row<ProduceRequest, HandleProduce>("Produce", {.min = 3, .max = 13, .advertised_min = 0},
+                                         kProduce),
       Row<FetchRequest, HandleFetch>("Fetch", {.min = 4, .max = 18}, kPoll),
       Row<ListOffsetsRequest, HandleListOffsets>("ListOffsets", {.min = 1, .max = 11}, kRead),
       Row<MetadataRequest, HandleMetadata>("Metadata", {.min = 0, .max = 13}, kLookup),
       Row<OffsetCommitRequest, HandleOffsetCommit>("OffsetCommit", {.min = 1, .max = 10}, kCommit),
       Row<OffsetFetchRequest, HandleOffsetFetch>("OffsetFetch", {.min = 1, .max = 10}, kRead),
-      Row<FindCoordinatorRequest, HandleFindCoordinator>("FindCoordinator", {.min = 0, .max = 6}, kLookup),
-      Row<JoinGroupRequest, HandleJoinGroup>("JoinGroup", {.min = 0, .max = 9, .parks = true}, kJoin),
+      Row<FindCoordinatorRequest, HandleFindCoordinator>("FindCoordinator", {.min = 0, .max = 6},
+                                                         kLookup),
+      Row<JoinGroupRequest, HandleJoinGroup>("JoinGroup", {.min = 0, .max = 9, .parks = true},
+                                             kJoin),
       Row<HeartbeatRequest, HandleHeartbeat>("Heartbeat", {.min = 0, .max = 4}),
       Row<LeaveGroupRequest, HandleLeaveGroup>("LeaveGroup", {.min = 0, .max = 5}),
-      Row<SyncGroupRequest, HandleSyncGroup>("SyncGroup", {.min = 0, .max = 5, .parks = true}, kJoin),
+      Row<SyncGroupRequest, HandleSyncGroup>("SyncGroup", {.min = 0, .max = 5, .parks = true},
+                                             kJoin),
       Row<DescribeGroupsRequest, HandleDescribeGroups>("DescribeGroups", {.min = 0, .max = 6}),
       Row<ListGroupsRequest, HandleListGroups>("ListGroups", {.min = 0, .max = 5}),
       Row<SaslHandshakeRequest, HandleSaslHandshake>("SaslHandshake", {.min = 0, .max = 1}),
@@ -173,7 +177,8 @@ const Api* FindApi(int16_t key) {
 }
 
 Ordering OrderingOf(std::string_view frame) {
-  const Api* api = frame.size() < sizeof(int16_t) ? nullptr : FindApi(LoadBig<int16_t>(frame.data()));
+  const Api* api =
+      frame.size() < sizeof(int16_t) ? nullptr : FindApi(LoadBig<int16_t>(frame.data()));
   return api == nullptr ? Ordering::kExclusive : api->ordering;
 }
 

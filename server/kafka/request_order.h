@@ -1,7 +1,7 @@
 // RequestOrder: makes the requests of one connection take effect in the order in which they came.
-// Kafka gets that by serving one at a time. Here a request starts once those before it are answered,
-// unless its Ordering says that it cannot overtake them, or that no client could tell. On the
-// connection's thread.
+// Kafka gets that by serving one at a time. Here a request starts once those before it are
+// answered, unless its Ordering says that it cannot overtake them, or that no client could tell. On
+// the connection's thread.
 #pragma once
 
 #include <array>

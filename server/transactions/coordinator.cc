@@ -264,7 +264,8 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
                           "the coordinator has no room until open transactions end; try again"});
       }
       return Propose(AddCommand{SubjectOf(id), question.producer, participants},
-                     [this, id, participants, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+                     [this, id, participants,
+                      done = std::move(done)](const Result<const KeptId*>& kept) mutable {
                        if (!kept.ok() && kept.error().code == ErrorCode::kFailedPrecondition) {
                          troubles::Note(kTransactionsFull);
                        }
@@ -280,14 +281,15 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
 
 /// An old client keeps its epoch: were it answered earlier, its next batch could join the
 /// transaction that is ending.
-void Coordinator::Admit(const std::string& transactional_id, std::vector<GroupId> participants, const Result<const KeptId*>& kept,
-                        Callback<Result<Admission>> done) {
+void Coordinator::Admit(const std::string& transactional_id, std::vector<GroupId> participants,
+                        const Result<const KeptId*>& kept, Callback<Result<Admission>> done) {
   if (!kept.ok()) return done(kept.error());
   const std::optional<Transaction>& ongoing = (*kept)->ongoing;
   if (markers_ == nullptr || !ongoing) return done(Moved());
   const Admission admission{ongoing->number, (*kept)->timeout_ms};
   markers_->Await(transactional_id,
-                  [this, transactional_id, participants = std::move(participants), admission, done = std::move(done)](const Status& ended) mutable {
+                  [this, transactional_id, participants = std::move(participants), admission,
+                   done = std::move(done)](const Status& ended) mutable {
                     if (!ended.ok()) return done(ended.error());
                     if (table_.IsDeferredIn(transactional_id, participants)) {
                       return done(Error{ErrorCode::kThrottled,

@@ -78,11 +78,11 @@ void Coordinator::DeferMarkers() {
   DeferCommand defer = markers_->Deferrals(kIdsInCommand);
   if (defer.ids.empty()) return;
   const size_t count = defer.ids.size();
-  Propose(std::move(defer),
-          [group = options_.replica.group, count](const Result<const KeptId*>& applied) {
-            if (!applied.ok()) return;
-            log::Info("deferred markers for deleted topics group={} transactions={}", group.value(), count);
-          });
+  Propose(std::move(defer), [group = options_.replica.group,
+                             count](const Result<const KeptId*>& applied) {
+    if (!applied.ok()) return;
+    log::Info("deferred markers for deleted topics group={} transactions={}", group.value(), count);
+  });
 }
 
 void Coordinator::TimeOut(const std::string& transactional_id, TransactionNumber number) {

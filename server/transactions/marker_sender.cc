@@ -71,14 +71,15 @@ void MarkerSender::SendNext(Lines::iterator line) {
 
 void MarkerSender::Send(const std::string& transactional_id, const TransactionEnd& end,
                         GroupId participant) {
-  context_.calls.End(
-      context_.group, participant, end,
-      [this, alive = std::weak_ptr<bool>(life_), transactional_id, number = end.number, participant](bool ended) {
-        if (!alive.expired()) OnAnswer(transactional_id, number, participant, ended);
-      });
+  context_.calls.End(context_.group, participant, end,
+                     [this, alive = std::weak_ptr<bool>(life_), transactional_id,
+                      number = end.number, participant](bool ended) {
+                       if (!alive.expired()) OnAnswer(transactional_id, number, participant, ended);
+                     });
 }
 
-void MarkerSender::OnAnswer(const std::string& transactional_id, TransactionNumber number, GroupId participant, bool ended) {
+void MarkerSender::OnAnswer(const std::string& transactional_id, TransactionNumber number,
+                            GroupId participant, bool ended) {
   const auto found = lines_.find(transactional_id);
   if (found == lines_.end()) return;
   Line& line = found->second;
@@ -108,7 +109,8 @@ void MarkerSender::Await(std::string_view transactional_id, Callback<Status> don
 }
 
 bool MarkerSender::WaitsOnlyForTrash(const Line& line) const {
-  return !line.missing.empty() && std::ranges::all_of(line.missing, std::cref(context_.is_in_trash));
+  return !line.missing.empty() &&
+         std::ranges::all_of(line.missing, std::cref(context_.is_in_trash));
 }
 
 /// It names no topic: the caller may have no right to know of it.

@@ -40,8 +40,8 @@ class MarkerSender {
   MarkerSender(const MarkerSender&) = delete;
   MarkerSender& operator=(const MarkerSender&) = delete;
 
-  /// The table has changed for the id. It may have dropped a transaction whose markers are under way:
-  /// a command can bring the word of an earlier leader.
+  /// The table has changed for the id. It may have dropped a transaction whose markers are under
+  /// way: a command can bring the word of an earlier leader.
   void OnChanged(std::string_view transactional_id);
   /// `done` once the transactions that the id has decided so far have ended everywhere, perhaps at
   /// once; kThrottled after kHoldUs.

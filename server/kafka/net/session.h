@@ -1,8 +1,8 @@
 // Session: one connection of a Kafka client. One coroutine reads: it cuts frames and hands them to
-// the dispatcher, each when its turn has come (request_order.h). The replies leave in the order of their requests, as many at once as are ready
-// (session_write.cc). When too much of a connection, or of the node, is under way, the socket is
-// not read. What cannot be served, garbage, silence and slowness close it. TLS is in
-// session_tls.cc. On its group's thread.
+// the dispatcher, each when its turn has come (request_order.h). The replies leave in the order of
+// their requests, as many at once as are ready (session_write.cc). When too much of a connection,
+// or of the node, is under way, the socket is not read. What cannot be served, garbage, silence and
+// slowness close it. TLS is in session_tls.cc. On its group's thread.
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
@@ -97,7 +97,8 @@ class Session : public std::enable_shared_from_this<Session> {
   bool QueuedMayStart() const { return queued_ && request_order_.MayStart(queued_->ordering); }
   /// Everything that was read is answered.
   bool IsThrough() const { return slots_.empty() && !HasFrame(); }
-  /// As much is under way as one connection may have, or a request is queued: its socket is not read.
+  /// As much is under way as one connection may have, or a request is queued: its socket is not
+  /// read.
   bool HasEnough() const;
   bool MustPause();
   /// For how long the client stays over its quota, and is not read.

@@ -113,6 +113,8 @@ TEST_F(DiagnoseTest, WhoHoldsReadersBackIsNamedAndWarnedOfOnceItShouldHaveEnded)
   EXPECT_THAT(FirstLine(), HasSubstr("a transaction has outlived its time-out"));
   held.set_decided(true);
   EXPECT_EQ(Causes(), "WARNING transaction_unfinished, NOTICE transaction_open");
+  held.clear_partitions();
+  EXPECT_THAT(FirstLine(), ::testing::EndsWith("purge those: jangada topic trash"));
 }
 
 TEST_F(DiagnoseTest, ACleaningThatIsSlowHeldBackOrFailedIsNamed) {

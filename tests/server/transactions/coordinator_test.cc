@@ -31,6 +31,26 @@ void ExpectNothingOpen(Cluster& cluster) {
   EXPECT_EQ(cluster.coordinator().vitals().open_transactions, 0U);
 }
 
+/// A producer of the id "x" with its last epoch.
+Producer WithLastEpoch(Cluster& cluster, bool v2) {
+  cluster.Init("x");
+  for (int epoch = 0; epoch < kLastEpoch - 1; ++epoch) {
+    cluster.coordinator().Init({"x", 60'000}, [](const auto&) {});
+    if (epoch % 1000 == 0) cluster.RunFor(10'000);
+  }
+  return cluster.Init("x", v2);
+}
+
+/// Commits "a" in kFirst and "b" in kSecond, which does not get its marker.
+Producer CommitWithSecondCutOff(Cluster& cluster, bool v2) {
+  Producer producer = cluster.Init("x", v2, 10'000);
+  EXPECT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+  EXPECT_TRUE(cluster.Produce(producer, kSecond, {"b"}).ok());
+  cluster.CutOff(kSecond);
+  EXPECT_TRUE(cluster.End(producer, true).ok());
+  return producer;
+}
+
 TEST(Transactions, ACommitTakesOneRoundAndAThousandInARowMeetNoRefusal) {
   for (const bool v2 : {true, false}) {
     Cluster cluster;
@@ -125,6 +145,106 @@ TEST(Transactions, AMarkerThatComesAgainEndsNoLaterTransaction) {
   EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"first"});
 }
 
+TEST(Transactions, ASlowMarkerIsWrittenOnceAndEndsItsTransaction) {
+  for (const int64_t sync_us : {1'600'000, 3'000'000, 5'000'000}) {
+    Cluster cluster;
+    Producer producer = cluster.Init("x");
+    ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+    ASSERT_TRUE(cluster.Await(cluster.BeginStage(producer, NoMember(), 7)).ok());
+    cluster.HoldMarkers(true);
+    ASSERT_TRUE(cluster.End(producer, true).ok());
+    for (int node = 1; node <= Cluster::kNodes; ++node) cluster.SetSyncDelay(node, sync_us);
+    cluster.Release();
+    cluster.RunFor(40 * kSecondUs);
+    ExpectNothingOpen(cluster);
+    EXPECT_EQ(cluster.partition(kFirst).high_watermark(), 2) << sync_us;
+  }
+}
+
+TEST(Transactions, ACommandOfAnEarlierTermMayCompleteMarkersThatAreUnderWayAgain) {
+  for (const bool begins_next : {false, true}) {
+    Cluster cluster;
+    Producer producer = WithLastEpoch(cluster, /*v2=*/false);
+    ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a"}).ok());
+    ASSERT_TRUE(cluster.End(producer, true).ok());
+    cluster.RunFor(3 * Cluster::kRoundUs);
+    ASSERT_EQ(Describe(cluster, "x")->state, TransactionState::kCompleteCommit);
+    cluster.HoldProducerIds(true);
+    const auto started = Cluster::Begin<Result<ProducerIdentity>>(
+        [&](auto done) { cluster.coordinator().Init({"x", 60'000}, std::move(done)); });
+    cluster.HoldMarkers(true);
+    cluster.MoveLeader(Cluster::kCoordinator, 2);
+    cluster.MoveLeader(Cluster::kCoordinator, 1);
+    ASSERT_EQ(Describe(cluster, "x")->state, TransactionState::kPrepareCommit);
+    if (begins_next) cluster.BeginAdd(producer, kSecond);
+
+    cluster.HoldProducerIds(false);
+    cluster.RunFor(3 * kSecondUs);
+    cluster.Release();
+    EXPECT_TRUE(cluster.Await(started).ok());
+    cluster.RunFor(kSecondUs);
+    ExpectNothingOpen(cluster);
+    EXPECT_EQ(cluster.ReadCommitted(kFirst), Values{"a"});
+  }
+}
+
+TEST(Transactions, ADeletedTopicBlocksNoIdAndGetsItsMarkerWhenItComesBack) {
+  for (const bool v2 : {true, false}) {
+    Cluster cluster({.id_retention_ms = 30'000});
+    Producer producer = CommitWithSecondCutOff(cluster, v2);
+    // The producer tries on, until the id has as many decisions as it may.
+    for (size_t decided = 1; decided < kMaxDecided; ++decided) {
+      ASSERT_EQ(CodeOf(cluster.Await(cluster.BeginAdd(producer, kSecond))), ErrorCode::kThrottled);
+      ASSERT_TRUE(cluster.End(producer, false).ok());
+    }
+    cluster.SetSecondDeleted(true);
+    cluster.RunFor(3 * kSecondUs);
+    ASSERT_EQ(CodeOf(cluster.Produce(producer, kFirst, {"c"})), std::nullopt);
+    ASSERT_TRUE(cluster.End(producer, true).ok());
+
+    cluster.RunFor(60 * kSecondUs);
+    EXPECT_EQ(cluster.coordinator().table().Find("x"), nullptr) << "the id has expired";
+    cluster.Crash(cluster.LeaderOf(Cluster::kCoordinator));
+    cluster.RunFor(30 * kSecondUs);
+    cluster.SetSecondDeleted(false);
+    cluster.CutOff(std::nullopt);
+    cluster.RunFor(5 * kSecondUs);
+    EXPECT_EQ(cluster.ReadCommitted(kFirst), (Values{"a", "c"}));
+    EXPECT_EQ(cluster.ReadCommitted(kSecond), Values{"b"});
+    ExpectNothingOpen(cluster);
+    EXPECT_EQ(cluster.coordinator().table().bytes(), 0U);
+  }
+}
+
+TEST(Transactions, AnUndeletedTopicJoinsNoTransactionBeforeItHasTheLastMarker) {
+  Cluster cluster;
+  Producer producer = CommitWithSecondCutOff(cluster, /*v2=*/false);
+  cluster.SetSecondDeleted(true);
+  ASSERT_TRUE(cluster.Await(cluster.BeginAdd(producer, kFirst)).ok());
+  cluster.SetSecondDeleted(false);
+  EXPECT_EQ(CodeOf(cluster.Produce(producer, kSecond, {"aborted"})), ErrorCode::kThrottled);
+  cluster.CutOff(std::nullopt);
+  cluster.RunFor(2 * kSecondUs);
+  ASSERT_TRUE(cluster.Produce(producer, kSecond, {"aborted"}).ok());
+  ASSERT_TRUE(cluster.End(producer, false).ok());
+  cluster.RunFor(kSecondUs);
+  EXPECT_EQ(cluster.ReadCommitted(kSecond), Values{"b"});
+}
+
+TEST(Transactions, BeforeAnUpgradeIsFinalizedAnIdThatWaitsForADeletedTopicSaysSo) {
+  Cluster cluster({.feature_level = kConsumerProtocolFeatureLevel});
+  const Producer producer = CommitWithSecondCutOff(cluster, /*v2=*/true);
+  cluster.SetSecondDeleted(true);
+  cluster.RunFor(10 * kSecondUs);
+  const Error refusal = cluster.TryInit({"x", 1'000}).error();
+  EXPECT_EQ(refusal.code, ErrorCode::kThrottled);
+  EXPECT_NE(refusal.message.find("jangada topic trash"), std::string::npos);
+  const TransactionDescription described = Describe(cluster, "x").value();
+  EXPECT_EQ(described.producer, producer.identity) << "the refusal has spent no epoch";
+  EXPECT_EQ(described.participant_count, 1U);
+  EXPECT_TRUE(described.participants.empty());
+}
+
 TEST(Transactions, NeitherAnElectionNorAWrongDateMovesATimeOut) {
   Cluster cluster;
   Producer producer = cluster.Init("x", true, 10'000);
@@ -188,12 +308,7 @@ TEST(Transactions, AnAbortInOnePartitionEndsTheTransactionInAll) {
 
 TEST(Transactions, AProducerGoesOnUnderANewIdWhenItsEpochsRunOut) {
   Cluster cluster;
-  Producer producer = cluster.Init("x");
-  for (int epoch = 0; epoch < kLastEpoch - 1; ++epoch) {
-    cluster.coordinator().Init({"x", 60'000}, [](const auto&) {});
-    if (epoch % 1000 == 0) cluster.RunFor(10'000);
-  }
-  producer = cluster.Init("x");
+  Producer producer = WithLastEpoch(cluster, /*v2=*/true);
   ASSERT_EQ(producer.identity.epoch, kLastEpoch);
   for (const char* value : {"a", "b"}) {
     ASSERT_TRUE(cluster.Produce(producer, kFirst, {value}).ok());
@@ -223,6 +338,22 @@ TEST(Transactions, IdsThatAreUsedOnceTakeBoundedRoom) {
     ASSERT_TRUE(cluster.TryInit({"flink-" + std::to_string(checkpoint), 1'000}).ok()) << checkpoint;
     ASSERT_LT(cluster.coordinator().table().bytes(), kMaxBytes + 1'000);
   }
+}
+
+TEST(Transactions, ACoordinatorThatIsFullOfOpenTransactionsAsksToTryAgain) {
+  Cluster cluster({.max_bytes = 2'000});
+  const Producer large = cluster.Init("large");
+  Producer small = cluster.Init("small");
+  ASSERT_TRUE(cluster
+                  .Await(Cluster::Begin<Result<Admission>>([&](auto done) {
+                    std::vector<GroupId> many;
+                    for (uint64_t group = 100; group < 600; ++group) many.emplace_back(group);
+                    cluster.coordinator().Answer(
+                        {.transactional_id = large.id, .producer = large.identity}, std::move(many),
+                        std::move(done));
+                  }))
+                  .ok());
+  EXPECT_EQ(CodeOf(cluster.Produce(small, kFirst, {"a"})), ErrorCode::kThrottled);
 }
 
 TEST(Transactions, AnIdleIdIsForgottenAndAnOpenOneIsNot) {

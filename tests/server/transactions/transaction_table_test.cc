@@ -171,6 +171,28 @@ TEST_F(TableTest, WhatAnIdKeepsIsBounded) {
   EXPECT_EQ(Add(kept().producer), ErrorCode::kFailedPrecondition);
 }
 
+TEST_F(TableTest, ADeferredDecisionOutlivesItsIdAndGoesWithItsLastParticipant) {
+  constexpr GroupId kOther{6};
+  const ProducerIdentity producer = Open();
+  ASSERT_EQ(Apply(AddCommand{About(), producer, {kOther, GroupId(7)}}), kOk);
+  const TransactionNumber number = kept().ongoing.value_or(Transaction()).number;
+  const DeferCommand defer{{{"x", number, {kPartition, kOther}}}};
+  Apply(defer);
+  EXPECT_TRUE(table_.deferred().empty()) << "it is not decided";
+  ASSERT_EQ(End(producer, true), kOk);
+  Apply(defer);
+  Apply(ExpireCommand{{{"x", 0}}});
+  ASSERT_TRUE(table_.ids().empty());
+  EXPECT_TRUE(table_.FindDecided("x", number)->commit);
+
+  Apply(DeferCommand{{{"x", number, {kOther}}}});
+  EXPECT_FALSE(table_.IsDeferredIn("x", {kPartition}));
+  EXPECT_TRUE(table_.IsDeferredIn("x", {kPartition, kOther}));
+  Apply(DeferCommand{{{"x", number, {}}}});
+  Apply(defer);
+  EXPECT_EQ(table_, TransactionTable()) << "a late command brings nothing back";
+}
+
 TEST_F(TableTest, OnlyAnIdThatIsStillIdleExpires) {
   const ProducerIdentity producer = Open();
   Apply(ExpireCommand{{{"x", 0}}});
@@ -224,7 +246,7 @@ TEST_F(TableTest, BytesThatNoVersionWroteAreRefused) {
   for (size_t size = 0; size < command.size(); ++size) {
     EXPECT_EQ(CodeOf(DecodeCommand(command.substr(0, size))), ErrorCode::kDataCorrupt);
   }
-  EXPECT_EQ(CodeOf(table_.Restore("\x06" + state.substr(1))), ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(CodeOf(table_.Restore("\x7e" + state.substr(1))), ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(CodeOf(DecodeCommand("\x02\x7e")), ErrorCode::kUnsupportedVersion);
 }
 

@@ -27,9 +27,11 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
 
   ClusterMetadataPtr metadata() const override { return cluster.metadata_; }
   void AllotProducerId(GroupId, Callback<Result<int64_t>> done) override {
-    cluster.Carry(*this, [next = cluster.next_producer_id_++, done = std::move(done)]() mutable {
+    Callback<> arrive = [next = cluster.next_producer_id_++, done = std::move(done)]() mutable {
       done(next);
-    });
+    };
+    if (cluster.holds_producer_ids_) return cluster.held_producer_ids_.push_back(std::move(arrive));
+    cluster.Carry(*this, std::move(arrive));
   }
 
   /// `done` once, here: with the first answer, or with `silence` when none has come in time.
@@ -62,7 +64,7 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
     const auto reply = Reply<bool>(std::move(done), false, 2 * kSecondUs);
     cluster.CarryOrHold(cluster.holds_markers_, [this, participant, end, reply] {
       Node* leader = cluster.FindLeader(participant);
-      if (leader == nullptr) return reply(false);
+      if (leader == nullptr || cluster.cut_off_ == participant) return reply(false);
       cluster.Carry(*leader, [leader, participant, end, reply] {
         Participant& there = participant == kGroups
                                  ? leader->Get<groups::Coordinator>(participant).participant()
@@ -126,7 +128,7 @@ struct TransactionsCluster::Node final : Transport, ReplicaObserver, Coordinator
 TransactionsCluster::TransactionsCluster(const Options& options) : options_(options) {
   ClusterMetadata metadata;
   metadata.version = 1;
-  metadata.feature_level = kConsumerProtocolFeatureLevel;
+  metadata.feature_level = options.feature_level;
   TopicInfo topic;
   topic.name = "t";
   for (const GroupId group : {kFirst, kSecond}) {
@@ -194,6 +196,28 @@ void TransactionsCluster::CarryOrHold(bool holds, Callback<> go) {
 void TransactionsCluster::Release() {
   holds_markers_ = holds_answers_ = false;
   for (Callback<>& go : std::exchange(held_, {})) go();
+}
+
+void TransactionsCluster::HoldProducerIds(bool hold) {
+  holds_producer_ids_ = hold;
+  if (hold) return;
+  for (Callback<>& arrive : std::exchange(held_producer_ids_, {})) {
+    Carry(node(LeaderOf(kCoordinator)), std::move(arrive));
+  }
+}
+
+void TransactionsCluster::SetSecondDeleted(bool deleted) {
+  ClusterMetadata metadata;
+  metadata.version = metadata_->version + 1;
+  metadata.feature_level = metadata_->feature_level;
+  for (const GroupId group : {kFirst, kSecond}) {
+    TopicInfo topic;
+    topic.name = group == kFirst ? "t" : "scratch";
+    topic.partitions.emplace_back().group = group;
+    if (group == kSecond && deleted) topic.deleted_at_ms = 1;
+    metadata.PutTopic(std::make_shared<const TopicInfo>(std::move(topic)));
+  }
+  metadata_ = std::make_shared<const ClusterMetadata>(std::move(metadata));
 }
 
 // ---- leaders ----

@@ -53,6 +53,7 @@ class TransactionsCluster {
     size_t max_bytes = 16 << 20;
     int64_t id_retention_ms = 86'400'000;
     size_t checkpoint_every_bytes = 1 << 20;
+    uint32_t feature_level = kNewestFeatureLevel;
   };
 
   explicit TransactionsCluster(const Options& options);
@@ -71,6 +72,12 @@ class TransactionsCluster {
   void HoldMarkers(bool hold) { holds_markers_ = hold; }
   void HoldAnswers(bool hold) { holds_answers_ = hold; }
   void Release();
+  /// While it is set, new producer ids stay on their way.
+  void HoldProducerIds(bool hold);
+  /// No marker reaches the participant; nullopt: all are reached.
+  void CutOff(std::optional<GroupId> participant) { cut_off_ = participant; }
+  /// From now on kSecond is a topic of its own, in the trash or not.
+  void SetSecondDeleted(bool deleted);
   /// The coordinator answers every inquiry as one that has lost its log.
   void ForgetTransactions() { forgets_ = true; }
 
@@ -132,7 +139,10 @@ class TransactionsCluster {
   int64_t next_producer_id_ = 1;
   bool holds_markers_ = false;
   bool holds_answers_ = false;
+  bool holds_producer_ids_ = false;
   bool forgets_ = false;
+  std::optional<GroupId> cut_off_;
+  std::vector<Callback<>> held_producer_ids_;
   std::vector<Callback<>> held_;
   std::vector<std::unique_ptr<Node>> nodes_;
 };

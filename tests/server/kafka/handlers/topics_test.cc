@@ -343,7 +343,9 @@ TEST_F(KafkaTopics, EveryIdempotentProducerGetsAnIdOfItsOwn) {
 }
 
 TEST_F(KafkaTopics, AnIdempotentProducerAsksAgainWhileNoControllerAnswers) {
-  for (const ErrorCode passes : {ErrorCode::kUnavailable, ErrorCode::kTimeout}) {
+  for (const ErrorCode passes :
+       {ErrorCode::kUnavailable, ErrorCode::kTimeout, ErrorCode::kNotLeader,
+        ErrorCode::kShuttingDown, ErrorCode::kDiskFull}) {
     broker_.FailAdmin(Error{passes, "no controller"});
     EXPECT_EQ(Ask(InitProducerIdRequest{}, 4).error_code, Code::kCoordinatorLoadInProgress);
   }

@@ -191,6 +191,18 @@ TEST_F(KafkaTransactions, ANewClientSendsOnWhileItsFirstBatchWaitsAndGetsANewEpo
   }
 }
 
+TEST_F(KafkaTransactions, ANewClientMayAbortButNotCommitWhatHasNotBegun) {
+  const ProducerIdentity a = Init("a");
+  EXPECT_EQ(End("a", a, true).error_code, Code::kInvalidTxnState);
+  ASSERT_EQ(Write("a", a), Code::kNone);
+  ASSERT_EQ(End("a", a, true).error_code, Code::kNone);
+  const EndTxnResponse repeated = End("a", a, true);
+  ASSERT_EQ(repeated.error_code, Code::kNone);
+  const ProducerIdentity next{repeated.producer_id, repeated.producer_epoch};
+  EXPECT_EQ(End("a", next, true).error_code, Code::kInvalidTxnState);
+  EXPECT_EQ(End("a", next, false).error_code, Code::kNone);
+}
+
 TEST_F(KafkaTransactions, ABatchOfATransactionNeedsItsId) {
   ProduceRequest request = WriteOf("a", Init("a"));
   for (const auto& id : std::vector<std::optional<std::string>>{std::nullopt, ""}) {
@@ -339,6 +351,18 @@ TEST_F(KafkaTransactions, AnOperatorFindsAnOpenOneAndMayAbortButNotCommitIt) {
   EXPECT_EQ(Write("a", a, 12, 1), Code::kInvalidProducerEpoch);
   EXPECT_EQ(End("a", a, true).error_code, Code::kProducerFenced);
   EXPECT_EQ(End("a", a, false).error_code, Code::kNone);
+}
+
+using KafkaTransactionsOfThreeNodes = DispatchFixture;
+
+TEST_F(KafkaTransactionsOfThreeNodes, TheFirstProducerOutlastsANodeThatIsDown) {
+  cluster_.CreateTopic("t", 1, NodeId(1));
+  cluster_.Stop(NodeId(3));
+  ASSERT_TRUE(Eventually([&] { return broker_.LiveNodes().size() == 2; }));
+  const auto find = [&] { return Ask(FindCoordinatorRequest{"a", 1}, 2).error_code; };
+  EXPECT_THAT(find(), ::testing::AnyOf(Code::kNone, Code::kCoordinatorNotAvailable));
+  cluster_.Start(NodeId(3));
+  EXPECT_TRUE(Eventually([&] { return find() == Code::kNone; }));
 }
 
 }  // namespace

@@ -66,6 +66,57 @@ TEST_F(KafkaListener, RepliesLeaveInTheOrderOfTheirRequests) {
   }
 }
 
+TEST_F(KafkaListener, AnAbortDoesNotOvertakeWhatBeginsItsTransaction) {
+  Start();
+  InitProducerIdResponse made;
+  std::string id;
+  ASSERT_TRUE(testing::Eventually([&] {
+    id += "x";  // until this node coordinates it
+    if (Ask(FindCoordinatorRequest{id, 1}, 2).node_id != 1) return false;
+    made = Ask(InitProducerIdRequest{id, 60'000}, 4);
+    return made.error_code == Code::kNone;
+  }));
+  Client client(port());
+  // The first request is slow: it has to create the topic of the groups.
+  ASSERT_TRUE(client.Send(
+      EncodeRequest(AddOffsetsToTxnRequest{id, made.producer_id, made.producer_epoch, "g"}, 2) +
+      EncodeRequest(EndTxnRequest{id, made.producer_id, made.producer_epoch, false}, 2)));
+  EXPECT_EQ(testing::DecodeResponse<AddOffsetsToTxnRequest>(client.Receive(), 2).error_code,
+            Code::kNone);
+  EXPECT_EQ(testing::DecodeResponse<EndTxnRequest>(client.Receive(), 2).error_code, Code::kNone);
+}
+
+TEST_F(KafkaListener, ProducesRunTogetherPastALookupAndAReadWaitsForThem) {
+  Start();
+  Client client(port());
+  broker_.HoldAnswers(true);
+  const std::string produce = EncodeRequest(ProduceOf("t", BatchOf({"a"})), 9);
+  const ListOffsetsRequest end{-1, 0, {{"t", {{.timestamp = kLatestOffset}}}}};
+  ASSERT_TRUE(client.Send(produce + EncodeRequest(MetadataRequest{}, 9) + produce +
+                          EncodeRequest(end, 7) + produce));
+  client.EndSending();
+  ASSERT_TRUE(testing::Eventually([&] { return broker_.held() >= 2; }));
+  EXPECT_TRUE(client.IsQuiet(milliseconds(50)));
+  EXPECT_EQ(broker_.produces, 2);
+  broker_.HoldAnswers(false);
+  broker_.ReleaseAnswers();
+  for (int reply = 0; reply < 3; ++reply) ASSERT_FALSE(client.Receive().empty());
+  const auto listed = testing::DecodeResponse<ListOffsetsRequest>(client.Receive(), 7);
+  EXPECT_EQ(listed.topics.at(0).partitions.at(0).offset, 2);
+  EXPECT_TRUE(testing::Eventually([&] { return broker_.produces == 3; }));
+}
+
+TEST_F(KafkaListener, ALongPollHoldsBackNoProduce) {
+  Start();
+  Client client(port());
+  FetchRequest poll{.max_wait_ms = 60'000, .min_bytes = 1};
+  poll.topics = {{.name = "t", .partitions = {{.index = 0, .max_bytes = 1000}}}};
+  ASSERT_TRUE(client.Send(EncodeRequest(poll, 11, 1) +
+                          EncodeRequest(ProduceOf("t", BatchOf({"a"})), 9, 2)));
+  EXPECT_EQ(testing::CorrelationIdOf(client.Receive()), 1);
+  EXPECT_EQ(testing::CorrelationIdOf(client.Receive()), 2);
+}
+
 TEST_F(KafkaListener, AReplyThatIsReadyLeavesThoughTheClientSendsNoMore) {
   Start();
   for (int32_t id = 1; id <= 50; ++id) {
