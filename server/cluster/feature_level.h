@@ -67,6 +67,8 @@ inline constexpr uint32_t kKafka4SettingsFeatureLevel = 10;
 /// The controller records a restore, and a coordinator of transactions fences its producers after a
 /// restore or a recovery. Older programs refuse a restored folder, so its cluster rises at once.
 inline constexpr uint32_t kRestoreFeatureLevel = 11;
+/// The coordinator of transactions sets aside the markers that wait for deleted topics.
+inline constexpr uint32_t kDeferredMarkersFeatureLevel = 11;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

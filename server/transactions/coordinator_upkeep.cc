@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "server/cluster/feature_level.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
 
 namespace jangada::server::transactions {
 namespace {
 
-constexpr uint32_t kDeferredMarkersFeatureLevel = 11;
 constexpr int64_t kTickUs = 200'000;
 constexpr size_t kIdsInCommand = 1'000;
 /// A shard that is nearly full forgets ids that are idle for so long: Flink uses each id once.
