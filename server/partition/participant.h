@@ -58,6 +58,8 @@ class Participant {
   /// Whether what is proposed now is known to belong to the claimed transaction.
   bool IsOpen(const TransactionClaim& claim) const;
   bool HasOpen(int64_t producer_id) const { return proposed_.Find(producer_id) != nullptr; }
+  /// nullptr: the producer has no open transaction.
+  const OpenTransaction* FindOpen(int64_t producer_id) const { return proposed_.Find(producer_id); }
   /// Asks the coordinator, and proposes the beginning. After an OK the caller looks at IsOpen
   /// again. The coordinator's refusals, kNotLeader, and kThrottled for whatever may pass.
   void Join(const TransactionClaim& claim, Callback<Status> done);
