@@ -146,6 +146,7 @@ struct Node::Impl {
   std::unique_ptr<SavedIdentity> identity;
   std::unique_ptr<RollbackGuard> rollback_guard;
   ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
+  ThreadExecutor duplicates_thread{"duplicates"};    // stops before the shards go
   std::unique_ptr<NodeCleaner> cleaner;              // stops before the store goes
   std::unique_ptr<ThreadExecutor> writer;            // likewise
   std::unique_ptr<storage::RocksLogStore> store;     // stops before the shards go
@@ -186,6 +187,7 @@ Node::Impl::~Impl() {
 
 void Node::Impl::StopShards() {
   for (const auto& shard : shards) shard->Stop();
+  duplicates_thread.Stop();
   if (cleaner) cleaner->Stop();
 }
 
@@ -261,6 +263,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .upkeep_memory = {.scrub = NoteIn(storage::DataFolder::kScrubFile),
                         .erased = NoteIn(storage::DataFolder::kErasedFile)},
       .cleaner = &cleaner->cleaner()};
+  surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
   for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
     shards.push_back(std::make_unique<Shard>("shard-" + std::to_string(i)));
     transport->FlushAfterTurnsOf(*shards.back());

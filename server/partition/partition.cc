@@ -61,6 +61,12 @@ Partition::Partition(const PartitionOptions& options, const ReplicaContext& cont
       context_(context),
       config_(options.config),
       state_(options.max_producers),
+      repeated_({.shard = context_.executor,
+                 .where = where_,
+                 .state = state_,
+                 .replica = &replica_,
+                 .checker = options.duplicate_checker,
+                 .max_bytes = options.max_waiting_bytes}),
       participant_(ParticipantOptionsOf(options), context_, &replica_),
       recent_aborts_(options.max_recent_aborts),
       waiters_{.fetches = {context.executor, options.max_fetch_waiters}},
@@ -123,6 +129,7 @@ void Partition::OnLeadershipLost() {
   idle_producers_.Clear();
   compactor_.reset();
   ForgetFlights();
+  repeated_.OnLeadershipLost();
   participant_.OnLeadershipLost();
   recent_aborts_.BeginAt(0);
   RefuseWaiting();

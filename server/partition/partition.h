@@ -19,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +35,7 @@
 #include "server/partition/produce_call.h"
 #include "server/partition/producers.h"
 #include "server/partition/recent_aborts.h"
+#include "server/partition/repeated_batches.h"
 #include "server/partition/requests.h"
 #include "server/partition/unknown_producers.h"
 #include "server/replication/replica.h"
@@ -55,9 +57,10 @@ struct PartitionOptions {
   size_t max_fetch_waiters = 10'000;    // long polls; beyond it a fetch answers at once
   size_t max_waiting_bytes = 64 << 20;  // of batches that wait for others to be committed
   size_t max_recent_aborts = 64;  // in a leader's memory; earlier ones are read from the store
-  TransactionCalls* transaction_calls = nullptr;  // see Participant
-  int64_t compaction_check_us = 5'000'000;        // how often a leader looks what is dirty
-  int64_t min_dirty_bytes = 1 << 20;              // less is compacted only when it is old
+  TransactionCalls* transaction_calls = nullptr;             // see Participant
+  std::shared_ptr<DuplicateChecker> duplicate_checker = {};  // the node's; see RepeatedBatches
+  int64_t compaction_check_us = 5'000'000;  // how often a leader looks what is dirty
+  int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
 };
 
 using ProduceDone = ProduceCall::Done;
@@ -99,8 +102,8 @@ class Partition final : public ReplicatedLog {
   /// lead, or to hand over, or too much waits for commitment, batches wait in the order in which
   /// they came. Also kCorruptRecord, kRecordTooLarge, kInvalidArgument, kUnsupportedVersion (the
   /// batch), kOutOfOrderSequence, kDuplicateSequence, kProducerFenced, kUnknownProducer (its
-  /// producer), kThrottled, kDiskFull (surely not done), kTimeout (fate unknown). `request.where`
-  /// is not looked at.
+  /// producer), those of sequence_errors.h, kThrottled, kDiskFull (surely not done), kTimeout (fate
+  /// unknown). `request.where` is not looked at.
   void Append(ProduceRequest request, Callback<Result<ProduceResult>> done);
 
   /// Batches from the one that holds `request.offset` on, below the high watermark or the last
@@ -170,11 +173,6 @@ class Partition final : public ReplicatedLog {
     FetchWaiters fetches;
     size_t untold_bytes = 0;  // that they may read since they were last told
   };
-  /// Repetitions of a batch that is under way.
-  struct Duplicates {
-    std::vector<std::shared_ptr<ProduceCall>> waiting;
-    bool orphaned = false;  // the batch's own call was answered (kTimeout); its fate is still open
-  };
 
   /// Where retention looks at the records themselves, from `next` to `end`.
   struct AgeScan {
@@ -194,6 +192,7 @@ class Partition final : public ReplicatedLog {
 
   // ---- partition_append.cc ----
   bool AnswerKnown(const ValidBatch& batch, const BatchVerdict& verdict);
+  bool CompareWithLog(const ValidBatch& batch, Result<ProduceResult> answer_if_equal);
   // False: the batch must wait. True: it is answered, or will be.
   bool AppendValid(const ValidBatch& batch, bool confirmed);
   bool ProposeBatch(const ValidBatch& batch);
@@ -204,7 +203,6 @@ class Partition final : public ReplicatedLog {
   // ---- partition_acknowledge.cc ----
   void Acknowledge(uint64_t flight, bool repeatable, const Result<ProduceResult>& result,
                    ProduceCall& call);
-  void AnswerDuplicates(uint64_t flight, const Result<ProduceResult>& result);
   void OnBatchApplied(const raft::Entry& entry);
   void ForgetFlights();
 
@@ -295,7 +293,8 @@ class Partition final : public ReplicatedLog {
 
   // Produce.
   ProducersInFlight in_flight_;
-  std::map<uint64_t, Duplicates> duplicates_;  // by flight
+  RepeatedBatches repeated_;
+  std::set<uint64_t> orphaned_flights_;  // their calls got kTimeout; their fate is still open
   uint64_t last_flight_ = 0;
   uint64_t proposing_ = 0;        // the flight whose proposal is being made right now; 0: none
   std::optional<Error> refusal_;  // of that one, at once

@@ -1,5 +1,5 @@
 // Producers are acknowledged: once a batch is committed and applied, or its proposal has failed,
-// its call is answered, and so is every call that repeated the batch meanwhile.
+// its call is answered, and the batches that repeated its sequence numbers meanwhile go on.
 #include <utility>
 
 #include "server/partition/partition.h"
@@ -12,19 +12,11 @@ void Partition::Acknowledge(uint64_t flight, bool repeatable, const Result<Produ
   // that.
   const bool may_come = !result.ok() && result.error().code == ErrorCode::kTimeout;
   if (repeatable && may_come && replica_.IsReadyLeader()) {
-    duplicates_[flight].orphaned = true;
+    orphaned_flights_.insert(flight);
   } else {
-    AnswerDuplicates(flight, result);
+    repeated_.OnFlightEnded(flight, result);
   }
   call.Answer(result);
-}
-
-void Partition::AnswerDuplicates(uint64_t flight, const Result<ProduceResult>& result) {
-  auto node = duplicates_.extract(flight);
-  if (node.empty()) return;
-  Result<ProduceResult> answer = result;
-  if (answer.ok()) answer->duplicate = true;
-  for (const auto& call : node.mapped().waiting) call->Answer(answer);
 }
 
 /// The calls of batches that are still waited for are answered by Replica once this entry is noted
@@ -33,30 +25,25 @@ void Partition::OnBatchApplied(const raft::Entry& entry) {
   const std::optional<ProducerBatch> batch = PartitionState::ProducerOf(entry);
   if (!batch) return;
   const std::optional<uint64_t> flight = in_flight_.OnApplied(*batch);
-  if (!flight) return;
-  const auto it = duplicates_.find(*flight);
-  if (it == duplicates_.end() || !it->second.orphaned) return;
+  if (!flight || orphaned_flights_.erase(*flight) == 0) return;
   const Producers::Appended& there = state_.producers().Find(batch->producer_id)->window.back();
   const bool stamped = config_.timestamp_type == TimestampType::kLogAppendTime;
-  AnswerDuplicates(*flight, ProduceResult{.base_offset = entry.base_offset,
-                                          .log_append_time_ms = stamped ? there.timestamp_ms : -1,
-                                          .log_start_offset = state_.log_start_offset(),
-                                          .duplicate = true});
+  repeated_.OnFlightEnded(*flight,
+                          ProduceResult{.base_offset = entry.base_offset,
+                                        .log_append_time_ms = stamped ? there.timestamp_ms : -1,
+                                        .log_start_offset = state_.log_start_offset(),
+                                        .duplicate = true});
 }
 
 /// Leadership was lost: the applied state will say what became of the batches under way. Calls that
 /// still wait learn it through their proposals.
 void Partition::ForgetFlights() {
   in_flight_.Clear();
-  std::vector<uint64_t> orphaned;
-  for (const auto& [flight, waiting_] : duplicates_) {
-    if (waiting_.orphaned) orphaned.push_back(flight);
-  }
-  for (const uint64_t flight : orphaned) {
-    AnswerDuplicates(flight,
-                     Error{ErrorCode::kTimeout,
-                           "the leadership changed before the outcome was known; the records may "
-                           "or may not have been appended"});
+  for (const uint64_t flight : std::exchange(orphaned_flights_, {})) {
+    repeated_.OnFlightEnded(
+        flight, Error{ErrorCode::kTimeout,
+                      "the leadership changed before the outcome was known; the records may "
+                      "or may not have been appended"});
   }
 }
 

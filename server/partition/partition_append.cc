@@ -1,4 +1,5 @@
 // Records are appended: a batch is validated, recognised if it is a duplicate, and proposed.
+#include <limits>
 #include <utility>
 
 #include "server/partition/partition.h"
@@ -98,7 +99,13 @@ bool Partition::AppendValid(const ValidBatch& batch, bool confirmed) {
   if (verdict.ok()) verdict = CheckInTransactions(batch, *verdict);
   const bool strange = verdict.ok() && std::holds_alternative<BatchOfUnknownProducer>(*verdict);
   if ((strange || !verdict.ok()) && !confirmed) return Confirm(batch);
-  if (!verdict.ok()) return Refuse(batch, verdict.error());
+  if (!verdict.ok()) {
+    const ErrorCode code = verdict.error().code;
+    const bool repeats =
+        (code == ErrorCode::kDuplicateSequence || code == ErrorCode::kOutOfOrderSequence) &&
+        in_flight_.RepeatsSequence(state_.producers(), *batch.producer);
+    return repeats ? CompareWithLog(batch, verdict.error()) : Refuse(batch, verdict.error());
+  }
   if (strange) {
     const bool explained = options_.recreated || state_.producers().MayHaveForgotten();
     const Status first =
@@ -108,23 +115,35 @@ bool Partition::AppendValid(const ValidBatch& batch, bool confirmed) {
   return ProposeBatch(batch);
 }
 
-/// False: the log does not have it, nor will it have it soon.
+/// False: no batch in the log or in flight has its sequence numbers, or its coordinator must first
+/// say whether its transaction is ongoing.
 bool Partition::AnswerKnown(const ValidBatch& batch, const BatchVerdict& verdict) {
+  if (std::holds_alternative<BatchIsNew>(verdict)) return false;
+  if (batch.transaction != nullptr && !participant_.IsOpen(*batch.transaction)) return false;
   if (const auto* in_log = std::get_if<BatchIsInLog>(&verdict)) {
     const bool stamped = config_.timestamp_type == TimestampType::kLogAppendTime;
-    batch.call->Answer(
-        ProduceResult{.base_offset = in_log->where.base_offset,
-                      .log_append_time_ms = stamped ? in_log->where.timestamp_ms : -1,
-                      .log_start_offset = state_.log_start_offset(),
-                      .duplicate = true});
-    return true;
+    return CompareWithLog(
+        batch, ProduceResult{.base_offset = in_log->where.base_offset,
+                             .log_append_time_ms = stamped ? in_log->where.timestamp_ms : -1,
+                             .log_start_offset = state_.log_start_offset(),
+                             .duplicate = true});
   }
   const auto* under_way = std::get_if<BatchIsInFlight>(&verdict);
-  if (under_way != nullptr) {
-    batch.call->ArmTimer();
-    duplicates_[under_way->flight].waiting.push_back(batch.call);
+  return under_way != nullptr && CompareWithLog(batch, ProduceResult());  // the flight fills it in
+}
+
+/// REQUIRES: the batch repeats a sequence number, and its transaction, if it has one, is open.
+bool Partition::CompareWithLog(const ValidBatch& batch, Result<ProduceResult> answer_if_equal) {
+  RepeatedBatch repeated{.bytes = batch.bytes,
+                         .producer = *batch.producer,
+                         .call = batch.call,
+                         .answer_if_equal = std::move(answer_if_equal)};
+  if (batch.transaction != nullptr) {
+    const int64_t first = participant_.FindOpen(batch.producer->producer_id)->first_offset;
+    repeated.transaction_first_offset = first >= 0 ? first : std::numeric_limits<int64_t>::max();
   }
-  return under_way != nullptr;
+  repeated_.Add(std::move(repeated), in_flight_.LastFlightOf(*batch.producer));
+  return true;
 }
 
 bool Partition::Refuse(const ValidBatch& batch, const Error& error) {

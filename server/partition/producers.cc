@@ -61,6 +61,11 @@ bool IsBefore(int32_t sequence, int32_t other) {
   return sequence != other && Behind(sequence, other) < kSequences / 2;
 }
 
+int64_t SequenceDistance(int32_t from, int32_t to) {
+  const int64_t ahead = Behind(from, to);
+  return ahead < kSequences / 2 ? ahead : ahead - kSequences;
+}
+
 int32_t ProducerBatch::last_sequence() const { return NextSequence(sequence, count - 1); }
 
 // ---- Producers ----
@@ -198,6 +203,31 @@ Result<BatchVerdict> ProducersInFlight::Check(const Producers& applied,
   return CheckPast(
       batch, next,
       window.size() < Producers::kWindow ? std::optional(window.front().sequence) : std::nullopt);
+}
+
+bool ProducersInFlight::RepeatsSequence(const Producers& applied,
+                                        const ProducerBatch& batch) const {
+  const auto begins_by = [&batch](int16_t epoch, int32_t last_sequence) {
+    return epoch == batch.epoch && SequenceDistance(batch.sequence, last_sequence) >= 0;
+  };
+  if (const auto under_way = flights_.find(batch.producer_id); under_way != flights_.end()) {
+    const ProducerBatch& newest = under_way->second.back().batch;
+    return begins_by(newest.epoch, newest.last_sequence());
+  }
+  const Producers::Producer* producer = applied.Find(batch.producer_id);
+  return producer != nullptr && begins_by(producer->epoch, producer->window.back().last_sequence);
+}
+
+uint64_t ProducersInFlight::LastFlightOf(const ProducerBatch& batch) const {
+  const auto under_way = flights_.find(batch.producer_id);
+  if (under_way == flights_.end()) return 0;
+  uint64_t last = 0;
+  for (const Flight& flight : under_way->second) {
+    const int64_t begin = SequenceDistance(batch.sequence, flight.batch.sequence);
+    const bool overlaps = begin < batch.count && begin + flight.batch.count > 0;
+    if (overlaps && flight.batch.epoch == batch.epoch) last = flight.flight;
+  }
+  return last;
 }
 
 void ProducersInFlight::OnProposed(const ProducerBatch& batch, uint64_t flight) {

@@ -5,7 +5,8 @@
 // checkpoint.
 //
 // A leader looks through ProducersInFlight, which adds what it has proposed and not yet applied, so
-// that a duplicate of a batch under way is found too. Owned by a shard.
+// that a duplicate of a batch under way is found too. Both judge by numbers alone; RepeatedBatches
+// then compares the records. Owned by a shard.
 #pragma once
 
 #include <array>
@@ -40,6 +41,8 @@ struct ProducerBatch {
 int32_t NextSequence(int32_t sequence, int32_t count);
 /// Whether `sequence` comes before `other`, around the circle.
 bool IsBefore(int32_t sequence, int32_t other);
+/// How many steps lead from `from` to `to`, the shorter way around the circle; negative: back.
+int64_t SequenceDistance(int32_t from, int32_t to);
 
 class Producers {
  public:
@@ -122,6 +125,10 @@ class ProducersInFlight {
   /// kProducerFenced, kUnknownProducer (it is older than all that the log knows of its producer),
   /// kInvalidArgument.
   Result<BatchVerdict> Check(const Producers& applied, const ProducerBatch& batch) const;
+  /// Whether the batch begins with a sequence number that its producer has passed in this epoch.
+  bool RepeatsSequence(const Producers& applied, const ProducerBatch& batch) const;
+  /// The last flight that shares a sequence number with the batch; 0: there is none.
+  uint64_t LastFlightOf(const ProducerBatch& batch) const;
 
   void OnProposed(const ProducerBatch& batch, uint64_t flight);
   /// The proposal just made was refused: it is not under way after all.

@@ -351,6 +351,16 @@ TEST_F(PartitionQueueTest, AForgottenProducerFailsWhatMayBeWritten) {
   EXPECT_EQ(results_.at(0).error().code, ErrorCode::kTimeout);
 }
 
+TEST_F(PartitionQueueTest, ABatchThatTheNodeCannotVerifyFailsAndTheNextTakesANewIdentity) {
+  Start(OneRecordPerBatch());
+  Add(1);
+  Fail(Tries().at(0).number, ErrorCode::kInternal, /*fate_unknown=*/true, false);
+  Deliver();
+  EXPECT_EQ(results_.at(0).error().code, ErrorCode::kTimeout);
+  Add(1);
+  EXPECT_TRUE(queue_->needs_identity());
+}
+
 TEST_F(PartitionQueueTest, ADuplicateTooOldToBeRememberedIsWritten) {
   Start(OneRecordPerBatch());
   Add(1);

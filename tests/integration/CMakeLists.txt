@@ -85,6 +85,10 @@ foreach(test closing_test renewal_test strangers_test)
     ENVIRONMENT "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
 endforeach()
 
+# Producers that reuse sequence numbers, with our Python package and librdkafka.
+jangada_python_test(reused_sequences_test FILE ../fixture/python_clients.py
+  ARGS ${CMAKE_CURRENT_SOURCE_DIR}/reused_sequences_test.py TIMEOUT 400 LABELS integration)
+
 # What status sees of a client's troubles, and floods at all ports (Debian's own Python, which sees Debian's gRPC).
 jangada_python_test(client_side_status_test TIMEOUT 300 LABELS integration)
 if(NOT JANGADA_ASAN)  # whose shadow memory counts in the limit

@@ -171,6 +171,7 @@ bool SimNode::Start() {
   process.cleaner = std::make_unique<storage::Cleaner>(options_.cleaner, *cleaner_, *process.store,
                                                        process.scratch);
   surroundings.cleaner = process.cleaner.get();
+  surroundings.base.duplicate_checker = std::make_shared<server::DuplicateChecker>(*cleaner_);
   for (const auto& shard : shards_) {
     shard->SetEndOfTurn([network = process.network.get()] { network->Flush(); });
     shard->SetAfterTurn([this] {

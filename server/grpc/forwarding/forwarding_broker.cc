@@ -8,6 +8,7 @@
 #include "server/grpc/forwarding/forwarded_member.h"
 #include "server/grpc/forwarding/remote_leader.h"
 #include "server/grpc/groups/group_errors.h"
+#include "server/partition/sequence_errors.h"
 #include "server/partition/visible_batches.h"
 
 namespace jangada::server::grpc_api {
@@ -46,6 +47,14 @@ void RetryRead(const CallScope& scope, Attempt attempt, Callback<Result<T>> done
           result = status.error();
         done(std::move(result));
       });
+}
+
+/// The leader translates, so that a forwarding node of any release passes the fate on unchanged.
+Error ProduceErrorForClient(Error error) {
+  if (error.code == kSequenceReused) error.code = ErrorCode::kUnknownProducer;
+  // Its fate is unknown, as after kTimeout, but neither nodes nor clients retry it in vain.
+  if (error.code == kSequenceUnverifiable) error.code = ErrorCode::kInternal;
+  return error;
 }
 
 Result<FetchResult> Visible(FetchResult&& fetched, int64_t offset, v1::Isolation isolation) {
@@ -102,7 +111,11 @@ void ForwardingBroker::ProduceAt(std::optional<NodeId> node, ProduceRequest requ
                            std::move(done));
   }
   request.timeout_us = std::max<int64_t>(scope.MicrosLeft(), 1);
-  broker_.Produce(std::move(request), std::move(done));
+  broker_.Produce(std::move(request),
+                  [done = std::move(done)](Result<ProduceResult> result) mutable {
+                    if (!result.ok()) return done(ProduceErrorForClient(result.error()));
+                    done(std::move(result));
+                  });
 }
 
 void ForwardingBroker::Fetch(FetchRequest request, v1::Isolation isolation, const CallScope& scope,

@@ -16,6 +16,7 @@
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/throttling.h"
 #include "server/kafka/handlers/transaction_codes.h"
+#include "server/partition/sequence_errors.h"
 #include "server/transactions/requests.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -169,6 +170,15 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
 
   void OnProduced(Part& part, const Result<ProduceResult>& result) {
     HandlerContext& shared = call_.shared();
+    // After UNKNOWN_PRODUCER_ID clients take a new epoch, in a transaction after its abort.
+    // librdkafka takes OUT_OF_ORDER_SEQUENCE_NUMBER for fatal.
+    if (!result.ok() && result.error().code == kSequenceReused) {
+      return RefuseUnknownProducer(part, result.error().message);
+    }
+    // Kafka's answer. It is no gap, so it must not be hidden behind a "not written".
+    if (!result.ok() && result.error().code == kSequenceUnverifiable) {
+      return RefuseWithLogStart(part, {Code::kOutOfOrderSequence, result.error().message});
+    }
     if (!result.ok() && ComesAgain(result.error().code)) part.place.Refuse();
     const Code code = shared.sequence_gaps.CodeFor(
         part.where.topic, part.where.partition, part.batch, CodeFor(part, result), shared.NowUs());

@@ -3,9 +3,10 @@ jangada_library(jangada_test_cluster
   SOURCES test_cluster.cc virtual_world.cc
   PUBLIC jangada_cleaner jangada_partition jangada_mem_log_store jangada_record_batch)
 
-foreach(name idempotence partition partition_state partition_waiting producers retention timestamp_limits unknown_producers)
+foreach(name partition partition_state partition_waiting producers retention timestamp_limits unknown_producers)
   jangada_test(${name}_test SOURCES ${name}_test.cc LIBS jangada_test_cluster)
 endforeach()
+jangada_test(idempotence_test SOURCES idempotence_test.cc repeated_batches_test.cc LIBS jangada_test_cluster)
 jangada_test(partition_compaction_test SOURCES compaction_replicas_test.cc compaction_test.cc LIBS jangada_test_cluster jangada_visible_batches)
 jangada_test(partition_read_test SOURCES partition_read_test.cc follower_read_test.cc LIBS jangada_test_cluster)
 jangada_test(partition_retention_test SOURCES partition_retention_test.cc retention_stamps_test.cc LIBS jangada_test_cluster)

@@ -116,6 +116,7 @@ TEST(PartitionWaitingTest, DuplicateOfWhatIsInTheLogWaitsForNobody) {
   const auto proposed = cluster.Append(leader, Nth(1));
   const auto waits = cluster.Append(leader, Nth(2));
   const auto again = cluster.Append(leader, BatchFrom(5, 0, 0, {"0"}));
+  cluster.RunFor(1'000);  // for the comparison
   ASSERT_TRUE(again->has_value());
   EXPECT_TRUE((**again)->duplicate);
   EXPECT_FALSE(waits->has_value());

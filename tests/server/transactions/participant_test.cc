@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/partition/sequence_errors.h"
 #include "server/partition/visible_batches.h"
 #include "tests/server/partition/test_cluster.h"
 #include "tests/server/transactions/transactions_cluster.h"
@@ -128,6 +129,33 @@ TEST(Participant, AProducerWithAnOpenTransactionIsNeverEvicted) {
   EXPECT_TRUE(cluster.Await(cluster.BeginProduce(repeating, kFirstGroup, {"a"}))->duplicate);
   EXPECT_TRUE(cluster.Produce(producer, kFirstGroup, {"b"}).ok());
   EXPECT_EQ(cluster.partition(kFirstGroup).DescribeProducers()->size(), 4U);
+}
+
+// As librdkafka does when it aborts after a lost answer.
+TEST(Participant, TheSequencesOfAnEndedTransactionAreRefusedAlsoWithEqualRecords) {
+  Cluster cluster;
+  Producer producer = cluster.Init("x", /*v2=*/false);
+  const auto repeat = [&](int32_t sequence, const Values& values) {
+    Producer copy = producer;
+    copy.sequences[kFirst] = sequence;
+    return CodeOf(cluster.Produce(copy, kFirst, values));
+  };
+  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a", "b"}).ok());
+  EXPECT_EQ(repeat(0, {"a", "b"}), std::nullopt) << "a retry within its transaction";
+  ASSERT_TRUE(cluster.End(producer, /*commit=*/false).ok());
+  cluster.RunFor(kSettleUs);
+  const Bytes plain = BatchFrom(producer.identity.producer_id, 0, 0, {"a", "b"});
+  EXPECT_EQ(CodeOf(Append(cluster, plain)), kSequenceReused);
+  EXPECT_EQ(repeat(0, {"a", "b"}), kSequenceReused);
+  EXPECT_EQ(repeat(0, {"a"}), kSequenceReused);
+  EXPECT_EQ(repeat(0, {"a", "b", "c"}), kSequenceReused);
+
+  for (int i = 0; i < 6; ++i) ASSERT_TRUE(cluster.Produce(producer, kFirst, {"c"}).ok());
+  cluster.MoveLeader(kFirst, 2);
+  EXPECT_EQ(repeat(0, {"a", "b"}), kSequenceReused);
+  EXPECT_EQ(repeat(1, {"b", "c"}), kSequenceReused);
+  EXPECT_EQ(repeat(2, {"c"}), ErrorCode::kDuplicateSequence);
+  EXPECT_EQ(repeat(7, {"c"}), std::nullopt);
 }
 
 TEST(Participant, AFollowerDescribesItsProducers) {

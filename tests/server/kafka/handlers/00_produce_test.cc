@@ -4,6 +4,7 @@
 #include <atomic>
 #include <thread>
 
+#include "server/partition/sequence_errors.h"
 #include "tests/server/kafka/dispatch_fixture.h"
 
 namespace jangada::server::kafka {
@@ -232,6 +233,13 @@ TEST_F(KafkaProduce, AsLongAsTheFirstIsRefusedThoseBehindItAreNotToldOfTheGap) {
 TEST_F(KafkaProduce, AForgottenProducerIsToldSoAtOnce) {
   FailWith(ErrorCode::kUnknownProducer);
   EXPECT_EQ(Produce(ProduceOf("t", NthBatch(7))).error_code, Code::kUnknownProducerId);
+}
+
+TEST_F(KafkaProduce, ARepeatedSequenceThatIsNoDuplicateIsReportedAtOnce) {
+  FailWith(kSequenceReused);
+  EXPECT_EQ(Produce(ProduceOf("t", NthBatch(7))).error_code, Code::kUnknownProducerId);
+  FailWith(kSequenceUnverifiable);
+  EXPECT_EQ(Produce(ProduceOf("t", NthBatch(7))).error_code, Code::kOutOfOrderSequence);
 }
 
 TEST_F(KafkaProduce, WhoLostABatchIsToldOfTheGapInTheEnd) {
