@@ -103,7 +103,8 @@ Result<ConsumedRecords> Consumer::Impl::Poll(int64_t timeout_ms) {
                            .records = std::move(records).value(),
                            .high_watermark = piece->high_watermark,
                            .log_start_offset = piece->log_start_offset,
-                           .next_offset = piece->end};
+                           .next_offset = piece->end,
+                           .topic_id = std::move(piece->topic_id)};
   }
 }
 
@@ -126,7 +127,7 @@ void Consumer::Impl::Assign(const TopicPartition& where, const Start& start) {
   partition.start = start.offset().has_value() ? std::nullopt : std::optional(start);
   partition.next_offset = start.offset().value_or(0);
   partition.paused = false;
-  partition.topic_id.clear();
+  partition.topic_id = start.topic_id();
   Renew(where, &partition);
   Continue(where, &partition);
 }
@@ -160,7 +161,8 @@ Status Consumer::Impl::Seek(const TopicPartition& where, const Start& start) {
   if (!ahead_.assigned(where)) return NotAssigned(where);
   const auto it = partitions_.find(where);
   const bool paused = it != partitions_.end() && it->second.paused;
-  Assign(where, start);
+  const bool keeps_topic = it != partitions_.end() && start.offset() && start.topic_id().empty();
+  Assign(where, keeps_topic ? Start::Offset(*start.offset(), it->second.topic_id) : start);
   return paused ? Pause(where, true) : Status();
 }
 
@@ -309,7 +311,8 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
                          .offset = partition->next_offset,
                          .max_bytes = FetchBytes(),
                          .max_wait_ms = options_.max_wait_ms,
-                         .isolation = options_.isolation};
+                         .isolation = options_.isolation,
+                         .topic_id = partition->topic_id};
   core_.wire->Fetch(leader, query, options_.max_wait_ms + options_.try_timeout_ms,
                     [self = weak_from_this(), where, generation = partition->generation,
                      leader](Reply<Fetched> reply) {
@@ -328,6 +331,7 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
   partition->backoff_us = 0;
   ahead_.set_trouble(where, {});
   Fetched& fetched = reply.value();
+  if (partition->topic_id.empty()) partition->topic_id = fetched.topic_id;
   const auto end = EndOf(where, fetched, partition->next_offset);
   if (!end.ok()) return Fail(where, end.error());
   if (*end > partition->next_offset) {
@@ -342,7 +346,8 @@ void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition
                  .high_watermark = fetched.high_watermark,
                  .log_start_offset = fetched.log_start_offset,
                  .bytes = bytes,
-                 .may_have_holes = fetched.may_have_holes});
+                 .may_have_holes = fetched.may_have_holes,
+                 .topic_id = partition->topic_id});
   } else {
     // Who is told at once that there is nothing must not ask at once again.
     const int64_t next_us = partition->asked_us + options_.retry_backoff_ms * 1000;

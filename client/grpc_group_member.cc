@@ -37,6 +37,7 @@ v1::GroupMemberRequest CommitRequest(const std::vector<GroupOffset>& offsets) {
     entry.set_topic(offset.where.topic);
     entry.set_partition(offset.where.partition);
     entry.set_offset(offset.offset);
+    entry.set_topic_id(offset.topic_id);
   }
   return request;
 }

@@ -108,6 +108,7 @@ class GrpcTransactionWire final : public TransactionWire, private UnaryCalls {
       out->set_partition(offset.where.partition);
       out->set_offset(offset.offset);
       out->set_metadata(offset.metadata);
+      out->set_topic_id(offset.topic_id);
     }
     Start<v1::Transactions>(call, &TransactionStub::CommitOffsets, FirstFailure);
   }

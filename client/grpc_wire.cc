@@ -43,7 +43,10 @@ std::vector<Reply<OffsetAnswer>> ToOffsets(const v1::ListOffsetsResponse& respon
           .last_stable_offset =
               answer.has_last_stable_offset() ? answer.last_stable_offset() : answer.offset(),
           .records_end_offset =
-              answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset()});
+              answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset(),
+          .deleted_records_end_offset = answer.has_deleted_records_end_offset()
+                                            ? answer.deleted_records_end_offset()
+                                            : answer.offset()});
     }
   }
   return offsets;
@@ -77,6 +80,7 @@ class GrpcWire final : public Wire, private UnaryCalls {
     if (!channels_.IsGateway(node)) ForbidForwarding(&call->context);
     call->request.set_topic(query.where.topic);
     call->request.set_partition(query.where.partition);
+    call->request.set_topic_id(query.topic_id);
     call->request.set_offset(query.offset);
     call->request.set_max_bytes(query.max_bytes);
     call->request.set_min_bytes(query.max_wait_ms > 0 ? 1 : 0);
@@ -352,6 +356,7 @@ class GrpcWire final : public Wire, private UnaryCalls {
       out->set_partition(offset.where.partition);
       out->set_offset(offset.offset);
       out->set_metadata(offset.metadata);
+      out->set_topic_id(offset.topic_id);
     }
     Start<v1::ConsumerGroup>(call, &v1::ConsumerGroup::Stub::async_interface::CommitOffsets,
                              [](const v1::CommitOffsetsResponse& response) {

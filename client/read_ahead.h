@@ -31,6 +31,7 @@ class ReadAhead {
     int64_t log_start_offset = 0;
     size_t bytes = 0;
     bool may_have_holes = false;  // inside batches, between and around them
+    std::string topic_id = {};
     std::optional<Error> error = {};
   };
 

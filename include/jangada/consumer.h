@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "jangada/cluster.h"
@@ -39,11 +40,19 @@ class Start {
     return Start(OffsetQuery::At::kTimestamp, timestamp_ms);
   }
   static Start Offset(int64_t offset) { return Start(offset); }
+  /// An offset of the topic with this id. Reading fails with kUnknownTopic if another topic has its
+  /// name.
+  static Start Offset(int64_t offset, std::string topic_id) {
+    Start start(offset);
+    start.topic_id_ = std::move(topic_id);
+    return start;
+  }
 
   /// nullopt: a node must be asked.
   std::optional<int64_t> offset() const { return offset_; }
   OffsetQuery::At at() const { return at_; }
   int64_t timestamp_ms() const { return timestamp_ms_; }
+  const std::string& topic_id() const { return topic_id_; }
 
  private:
   explicit Start(int64_t offset) : offset_(offset) {}
@@ -52,6 +61,7 @@ class Start {
   std::optional<int64_t> offset_;
   OffsetQuery::At at_ = OffsetQuery::At::kEarliest;
   int64_t timestamp_ms_ = 0;
+  std::string topic_id_;
 };
 
 /// Consecutive records of one partition.
@@ -60,7 +70,8 @@ struct ConsumedRecords {
   std::vector<Record> records;
   int64_t high_watermark = 0;  // as the leader reported with these records
   int64_t log_start_offset = 0;
-  int64_t next_offset = 0;  // where reading goes on after these records: the offset to commit
+  int64_t next_offset = 0;    // where reading goes on after these records: the offset to commit
+  std::string topic_id = {};  // to commit with it; empty: the node did not name it
 };
 
 class Consumer {

@@ -86,6 +86,9 @@ struct GroupOffset {
   TopicPartition where;
   int64_t offset = 0;
   std::string metadata = {};
+  /// ConsumedRecords::topic_id. With it a commit fails with kUnknownTopic if the topic was deleted
+  /// and recreated meanwhile. Empty: the offset is for whichever topic has the name.
+  std::string topic_id = {};
 };
 
 }  // namespace jangada::client

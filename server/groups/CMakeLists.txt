@@ -7,7 +7,7 @@ jangada_library(jangada_consumer_protocol
 
 jangada_library(jangada_groups
   SOURCES coordinator.cc coordinator_offsets.cc group.cc group_join.cc records.cc coordinator_state.cc
-          coordinator_transactions.cc staged_offsets.cc
+          assigned_topics.cc coordinator_transactions.cc staged_offsets.cc
           change_journal.cc consumer_group.cc consumer_group_assignment.cc consumer_group_classic.cc
           consumer_group_views.cc coordinator_consumers.cc topic_catalog.cc topic_pattern.cc
   PUBLIC jangada_partition jangada_replication jangada_cluster jangada_base jangada_consumer_protocol

@@ -346,6 +346,12 @@ GroupError ConsumerGroup::CheckCommit(const CommitOffsets& request, const Moment
   if (classic) KeepAlive(&member, now.us);
   const GroupError stale = classic ? GroupError::kIllegalGeneration : GroupError::kStaleEpoch;
   if (record.away || caller.generation > record.epoch) return stale;
+  // Classic clients would repeat a commit for ever that is refused for its topic.
+  const auto is_replaced = [&](const OffsetToCommit& offset) {
+    return HoldsReplacedTopic(caller.member_id, offset.where, *now.metadata) &&
+           now.metadata->FindTopic(offset.where.topic) != nullptr;
+  };
+  if (classic && std::ranges::any_of(request.offsets, is_replaced)) return stale;
   if (caller.generation == record.epoch) return GroupError::kNone;
   const auto owned_then = [&](const OffsetToCommit& offset) {
     const PartitionKey key{TopicCatalog::Find(*now.metadata, offset.where.topic).id,

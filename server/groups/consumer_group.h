@@ -87,6 +87,12 @@ class ConsumerGroup {
   RebalanceNotes& notes() { return notes_; }
   GroupDescription Describe(const ClusterMetadata& metadata);
   std::set<std::string> SubscribedTopics(const ClusterMetadata& metadata);
+  /// Whether the member has yet to give up another topic of that name, so that its offset for
+  /// `where` comes from that one.
+  bool HoldsReplacedTopic(const std::string& member_id, const TopicPartition& where,
+                          const ClusterMetadata& metadata);
+  /// The topics of which members hold partitions.
+  TopicIdsByName HeldTopicIds() const;
   /// The numbered rules below, over all partitions. CHECKs.
   void CheckInvariants() const;
 

@@ -1,5 +1,6 @@
 // What can be seen of a ConsumerGroup.
 #include <algorithm>
+#include <limits>
 #include <ranges>
 
 #include "base/check.h"
@@ -91,6 +92,35 @@ std::set<std::string> ConsumerGroup::SubscribedTopics(const ClusterMetadata& met
     for (std::string& name : TopicsOf(member)) topics.insert(std::move(name));
   }
   return topics;
+}
+
+bool ConsumerGroup::HoldsReplacedTopic(const std::string& member_id, const TopicPartition& where,
+                                       const ClusterMetadata& metadata) {
+  const auto member = members_.find(member_id);
+  if (member == members_.end()) return false;
+  const ConsumerRecord& record = member->second.record;
+  const PartitionKey key{TopicCatalog::Find(metadata, where.topic).id, where.partition};
+  if (record.assigned.contains(key) || record.revoking.contains(key)) return false;
+  LearnNames(metadata);
+  for (const HeldPartitions* held : {&record.assigned, &record.revoking}) {
+    for (auto next = held->begin(); next != held->end();) {
+      const Uuid id = next->first.topic_id;
+      // A new coordinator does not know the name of a purged topic: it may be this one.
+      const std::string name = catalog_.NameOf(id);
+      if (id != key.topic_id && (name.empty() || name == where.topic)) return true;
+      next = held->upper_bound({id, std::numeric_limits<int32_t>::max()});
+    }
+  }
+  return false;
+}
+
+TopicIdsByName ConsumerGroup::HeldTopicIds() const {
+  TopicIdsByName ids;
+  for (const PartitionsOfTopic& topic :
+       ByTopic(std::vector<PartitionKey>(held_.begin(), held_.end()))) {
+    if (!topic.name.empty()) ids[topic.name] = topic.id;
+  }
+  return ids;
 }
 
 void ConsumerGroup::CheckInvariants() const {

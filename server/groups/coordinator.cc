@@ -91,6 +91,8 @@ void Coordinator::Apply(const raft::Entry& entry) {
 void Coordinator::NoteUse(const Command& command) {
   if (const auto* set = std::get_if<SetGroup>(&command)) {
     used_us_[set->group] = context_.executor.NowUs();
+  } else if (const auto* assigned = std::get_if<SetGroupAndTopics>(&command)) {
+    used_us_[assigned->set.group] = context_.executor.NowUs();
   } else if (const auto* change = std::get_if<ChangeConsumerGroup>(&command)) {
     used_us_[change->group] = context_.executor.NowUs();
   } else if (const auto* commit = std::get_if<CommitCommand>(&command)) {
@@ -184,7 +186,29 @@ Group& Coordinator::Bring(const std::string& id) {
   live.group = kept == nullptr ? std::make_unique<Group>(id, options_.group, random_)
                                : std::make_unique<Group>(id, options_.group, random_, kept->record,
                                                          context_.executor.NowUs());
+  if (kept != nullptr) {
+    live.topics = AssignedTopics(kept->assigned_topics);
+    live.topics.Follow(kept->record, *options_.metadata());
+  }
   return *live.group;
+}
+
+/// Runs before each call of a classic group's member. A rebalance would not do: members commit
+/// before they rejoin, and cooperative ones keep their positions through it.
+void Coordinator::FenceReadersOfReplacedTopics(const std::string& id) {
+  const auto found = live_.find(id);
+  if (found == live_.end() || !found->second.group) return;
+  const ClusterMetadataPtr metadata = options_.metadata();
+  if (metadata->version < state_.metadata_version()) return;  // its topics may be the former ones
+  const std::set<std::string> replaced = found->second.topics.TakeReplaced(*metadata);
+  if (replaced.empty()) return;
+  Group& group = *found->second.group;
+  for (const std::string& member_id : MembersHolding(group.Record(), replaced)) {
+    log::Info("fenced a member whose topic was deleted and created again id=\"{}\" member=\"{}\"",
+              ForLog(id), ForLog(member_id));
+    group.Fence(member_id, RebalanceCause::kTopicsChanged, context_.executor.NowUs());
+  }
+  SettleMembers(id);
 }
 
 /// Where the shard is full no group begins. One that is there goes on: its members come and go.
@@ -228,7 +252,14 @@ void Coordinator::WriteRecords(const std::string& id, Live* live) {
     const GroupRecord& record = pending->record;
     log::Info("consumer group changed id=\"{}\" generation={} members={} protocol={}", ForLog(id),
               record.generation, record.members.size(), ForLog(record.protocol));
-    Propose(SetGroup{id, context_.DateMs(), record},
+    const ClusterMetadataPtr metadata = options_.metadata();
+    live->topics.Follow(record, *metadata);
+    SetGroup set{id, context_.DateMs(), record};
+    const bool names_topics =
+        metadata->feature_level >= kAssignedTopicsFeatureLevel && !live->topics.ids().empty();
+    Propose(names_topics
+                ? Command(SetGroupAndTopics{std::move(set), metadata->version, live->topics.ids()})
+                : Command(std::move(set)),
             [this, id, incarnation = live->incarnation, number = pending->number](GroupError fate) {
               OnRecorded(id, incarnation, number, fate);
             });
@@ -329,6 +360,7 @@ void Coordinator::OnTimer() {
 // ---- members ----
 
 void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
+  FenceReadersOfReplacedTopics(request.group);
   GroupError error = CheckAssigning(request.group);
   if (error == GroupError::kNone && request.group.empty()) error = GroupError::kInvalidGroupId;
   const bool known = live_.contains(request.group) || state_.Find(request.group) != nullptr;
@@ -354,6 +386,7 @@ void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
 }
 
 void Coordinator::Sync(SyncGroup request, Callback<SyncedGroup> done) {
+  FenceReadersOfReplacedTopics(request.group);
   GroupError error = CheckAssigning(request.group);
   ConsumerGroup* consumers = FindConsumers(request.group);
   if (error == GroupError::kNone && consumers != nullptr) {
@@ -379,6 +412,7 @@ void Coordinator::Heartbeat(const GroupMembership& member, Callback<GroupError> 
     done(consumers->Heartbeat(member, Now()));
     return SettleMembers(member.group);
   }
+  FenceReadersOfReplacedTopics(member.group);
   Group* group = FindLive(member.group);
   if (group == nullptr) return done(GroupError::kUnknownMember);
   done(group->Heartbeat(member, context_.executor.NowUs()));

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/groups/assigned_topics.h"
 #include "server/groups/consumer_group.h"
 #include "server/groups/coordinator_state.h"
 #include "server/groups/group.h"
@@ -115,6 +116,7 @@ class Coordinator final : public ReplicatedLog {
     // One of the two.
     std::unique_ptr<Group> group;
     std::unique_ptr<ConsumerGroup> consumers;
+    AssignedTopics topics;     // of a classic group
     uint64_t incarnation = 0;  // tells it from a group of the same id that was here before
     int64_t due_us = kNever;
     Totals counted;
@@ -143,6 +145,7 @@ class Coordinator final : public ReplicatedLog {
   /// nullptr: no such classic group has members here.
   Group* FindLive(const std::string& group);
   Group& Bring(const std::string& id);
+  void FenceReadersOfReplacedTopics(const std::string& id);
   bool HasRoomFor(const std::string& group) const;
   bool IsFull() const { return state_.bytes() >= kMaxShardBytes; }
   void NoteFull() const;
@@ -166,6 +169,9 @@ class Coordinator final : public ReplicatedLog {
   void MaybeBecomeClassic(const std::string& id, Live* live);
 
   GroupError CheckCommitter(const CommitOffsets& request);
+  /// Whether the committer is a member that has yet to give up another topic of that name.
+  bool HoldsReplacedTopic(const GroupMembership& member, const TopicPartition& where,
+                          const ClusterMetadata& metadata);
   /// nullptr: the commit is no member's, or has no connection of its own.
   CommitOrder* CommitOrderOf(const CommitOffsets& request);
   bool Rewinds(const CommitOffsets& request) const;

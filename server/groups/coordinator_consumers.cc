@@ -59,6 +59,7 @@ void Coordinator::StartConsumers(ConsumerHeartbeat request, const Moment& now,
   if (!HasRoomFor(id)) {
     return done({GroupError::kGroupFull, "The coordinator is full: `jangada status` says more."});
   }
+  FenceReadersOfReplacedTopics(id);
   Group* classic = FindLive(id);
   GroupRecord before;
   if (classic != nullptr) {
@@ -107,6 +108,7 @@ void Coordinator::MaybeBecomeClassic(const std::string& id, Live* live) {
             record->members.size());
   const int64_t now_us = context_.executor.NowUs();
   live->incarnation = ++last_incarnation_;
+  live->topics = AssignedTopics(live->consumers->HeldTopicIds());
   live->consumers.reset();
   live->group = std::make_unique<Group>(id, options_.group, random_, *record, now_us);
   live->group->StartRebalance(RebalanceCause::kBecameClassic, now_us);

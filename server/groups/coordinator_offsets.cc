@@ -43,6 +43,7 @@ GroupError Coordinator::CheckCommitter(const CommitOffsets& request) {
   if (ConsumerGroup* consumers = FindConsumers(member.group)) {
     return consumers->CheckCommit(request, Now());
   }
+  FenceReadersOfReplacedTopics(member.group);
   if (Group* group = FindLive(member.group)) {
     const GroupError error = group->CheckCommit(member, context_.executor.NowUs());
     Settle(member.group);
@@ -51,6 +52,20 @@ GroupError Coordinator::CheckCommitter(const CommitOffsets& request) {
   if (member.generation < 0) return GroupError::kNone;
   return state_.Find(member.group) == nullptr ? GroupError::kIllegalGeneration
                                               : GroupError::kUnknownMember;
+}
+
+bool Coordinator::HoldsReplacedTopic(const GroupMembership& member, const TopicPartition& where,
+                                     const ClusterMetadata& metadata) {
+  const auto live = live_.find(member.group);
+  const TopicInfo* const topic = TopicOf(metadata, where);
+  if (live == live_.end() || member.member_id.empty() || topic == nullptr) return false;
+  if (live->second.consumers) {
+    return live->second.consumers->HoldsReplacedTopic(member.member_id, where, metadata);
+  }
+  // The metadata may have changed since the classic group's members were checked.
+  const TopicIdsByName& assigned = live->second.topics.ids();
+  const auto found = assigned.find(where.topic);
+  return found != assigned.end() && !found->second.IsZero() && found->second != topic->id;
 }
 
 CommitOrder* Coordinator::CommitOrderOf(const CommitOffsets& request) {
@@ -75,6 +90,7 @@ GroupError Coordinator::CheckOffset(const ClusterMetadata& metadata, const std::
                                     const OffsetToCommit& offset) const {
   const TopicInfo* const topic = TopicOf(metadata, offset.where);
   if (topic == nullptr) return GroupError::kUnknownTopic;
+  if (!offset.topic_id.IsZero() && offset.topic_id != topic->id) return GroupError::kTopicReplaced;
   if (offset.metadata.size() > kMaxOffsetMetadataBytes) return GroupError::kMetadataTooLarge;
   if (!IsFull()) return GroupError::kNone;
   const OffsetRecord* const kept = state_.FindOffset(group, offset.where, topic->id);
@@ -115,7 +131,9 @@ void Coordinator::WriteOffsets(CommitOffsets request, std::optional<int64_t> pro
                         .topics = {}};
   size_t bytes = 0;
   for (OffsetToCommit& offset : request.offsets) {
-    answer.each.push_back(CheckOffset(*metadata, command.group, offset));
+    answer.each.push_back(HoldsReplacedTopic(request.member, offset.where, *metadata)
+                              ? GroupError::kTopicReplaced
+                              : CheckOffset(*metadata, command.group, offset));
     if (answer.each.back() != GroupError::kNone) continue;
     bytes += offset.metadata.size() + sizeof(OffsetRecord);
     TopicOffsets& topic = command.topics[offset.where.topic];
@@ -183,7 +201,7 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
     const TopicInfo* topic = TopicOf(*metadata, where);
     const OffsetRecord* kept =
         topic == nullptr ? nullptr : state_.FindOffset(request.group, where, topic->id);
-    const bool unstable = topic != nullptr && state_.staged().Has(request.group, where);
+    const bool unstable = topic != nullptr && state_.staged().Has(request.group, where, topic->id);
     if (kept == nullptr && !unstable && !request.where) continue;
     if (kept == nullptr && HasOffsetsInTrash(*metadata, state_.Find(request.group), where.topic)) {
       answer.error = GroupError::kUnknownTopic;
@@ -191,6 +209,7 @@ FetchedOffsets Coordinator::Read(const FetchOffsets& request) const {
     CommittedOffset& line = answer.offsets.emplace_back();
     line.where = std::move(where);
     line.unstable = unstable;
+    if (topic != nullptr) line.topic_id = topic->id;
     if (kept == nullptr) continue;
     line.offset = kept->offset;
     line.leader_epoch = kept->leader_epoch;

@@ -14,6 +14,8 @@ constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateWithTransactionsVersion = 2;
 /// Only while a group is assigned by the server.
 constexpr uint8_t kStateWithConsumersVersion = 3;
+/// Only while a classic group has assigned topics.
+constexpr uint8_t kStateWithAssignedTopicsVersion = 4;
 constexpr size_t kOverhead = 64;  // of a node of a map, about
 
 size_t SizeOf(const GroupRecord& record) {
@@ -33,6 +35,12 @@ size_t SizeOf(const std::string& id, const ConsumerRecord& member) {
 size_t SizeOf(const ConsumerGroupRecord& record) {
   size_t bytes = SizeOf(record.head);
   for (const auto& [id, member] : record.members) bytes += SizeOf(id, member);
+  return bytes;
+}
+
+size_t SizeOf(const TopicIdsByName& topics) {
+  size_t bytes = 0;
+  for (const auto& [name, id] : topics) bytes += kOverhead + name.size();
   return bytes;
 }
 
@@ -79,6 +87,12 @@ void CoordinatorState::Do(const SetGroup& command) {
   group.idle_since_ms = command.at_ms;
 }
 
+void CoordinatorState::Do(const SetGroupAndTopics& command) {
+  Do(command.set);
+  metadata_version_ = std::max(metadata_version_, command.metadata_version);
+  SetAssignedTopics(&groups_.at(command.set.group), command.assigned_topics);
+}
+
 void CoordinatorState::Do(const ChangeConsumerGroup& command) {
   KeptGroup& group = Touch(command.group);
   metadata_version_ = std::max(metadata_version_, command.metadata_version);
@@ -102,6 +116,13 @@ void CoordinatorState::SetRecord(KeptGroup* group, GroupRecord record) {
   bytes_ += SizeOf(record);
   bytes_ -= SizeOf(group->record);
   group->record = std::move(record);
+  SetAssignedTopics(group, {});
+}
+
+void CoordinatorState::SetAssignedTopics(KeptGroup* group, TopicIdsByName topics) {
+  bytes_ += SizeOf(topics);
+  bytes_ -= SizeOf(group->assigned_topics);
+  group->assigned_topics = std::move(topics);
 }
 
 void CoordinatorState::DropConsumers(KeptGroup* group) {
@@ -112,6 +133,7 @@ void CoordinatorState::DropConsumers(KeptGroup* group) {
 void CoordinatorState::Do(const CommitCommand& command) {
   Commit(command);
   if (!staged_.Has(command.group)) return;
+  staged_.EraseReplaced(command);
   for (const auto& [name, topic] : command.topics) {
     for (const auto& [partition, offset] : topic.partitions) {
       staged_.Supersede(command.group, {name, partition});
@@ -207,6 +229,7 @@ void CoordinatorState::Do(const EndTransactionCommand& command) {
 void CoordinatorState::Erase(std::map<std::string, KeptGroup>::iterator group) {
   while (!group->second.topics.empty()) EraseTopic(&group->second, group->second.topics.begin());
   DropConsumers(&group->second);
+  SetAssignedTopics(&group->second, {});
   bytes_ -= kOverhead + group->first.size() + SizeOf(group->second.record);
   groups_.erase(group);
 }
@@ -218,29 +241,47 @@ void CoordinatorState::EraseTopic(KeptGroup* group,
 }
 
 Bytes CoordinatorState::Encode() const {
-  fields::Writer writer;
-  const bool has_transactions = !transactions_.all().empty();
   const auto with_consumers = std::ranges::count_if(
       groups_, [](const auto& entry) { return entry.second.consumers.has_value(); });
-  writer(with_consumers > 0 ? kStateWithConsumersVersion
-         : has_transactions ? kStateWithTransactionsVersion
-                            : kStateVersion);
-  writer(metadata_version_), writer(groups_);
-  if (has_transactions || with_consumers > 0) {
+  const auto with_topics = std::ranges::count_if(
+      groups_, [](const auto& entry) { return !entry.second.assigned_topics.empty(); });
+  uint8_t version = kStateVersion;
+  if (!transactions_.all().empty()) version = kStateWithTransactionsVersion;
+  if (with_consumers > 0) version = kStateWithConsumersVersion;
+  if (with_topics > 0) version = kStateWithAssignedTopicsVersion;
+
+  fields::Writer writer;
+  writer(version), writer(metadata_version_), writer(groups_);
+  if (version >= kStateWithTransactionsVersion) {
     transactions_.EncodeTo(&writer);
     staged_.EncodeTo(&writer);
   }
-  if (with_consumers > 0) writer(with_consumers);
+  if (version >= kStateWithConsumersVersion) writer(with_consumers);
   for (const auto& [id, group] : groups_) {
     if (group.consumers) writer(id), writer(*group.consumers);
+  }
+  if (version >= kStateWithAssignedTopicsVersion) writer(with_topics);
+  for (const auto& [id, group] : groups_) {
+    if (!group.assigned_topics.empty()) writer(id), writer(group.assigned_topics);
   }
   return Bytes(std::move(writer.out));
 }
 
-void CoordinatorState::RestoreConsumers(fields::Reader* in) {
+void CoordinatorState::RestoreAssignedTopics(fields::Reader* in) {
+  std::map<std::string, TopicIdsByName> by_group;
+  (*in)(by_group);
+  if (by_group.empty()) in->Fail();
+  for (auto& [id, topics] : by_group) {
+    const auto group = groups_.find(id);
+    if (group == groups_.end() || topics.empty()) return in->Fail();
+    SetAssignedTopics(&group->second, std::move(topics));
+  }
+}
+
+void CoordinatorState::RestoreConsumers(fields::Reader* in, bool may_be_none) {
   std::map<std::string, ConsumerGroupRecord> records;
   (*in)(records);
-  if (records.empty()) in->Fail();
+  if (records.empty() && !may_be_none) in->Fail();
   for (auto& [id, record] : records) {
     const auto group = groups_.find(id);
     if (group == groups_.end()) return in->Fail();
@@ -258,7 +299,7 @@ Status CoordinatorState::Restore(std::string_view state) {
   fields::Reader reader(state);
   int64_t version = 0;
   reader(version);
-  if (version < kStateVersion || version > kStateWithConsumersVersion) {
+  if (version < kStateVersion || version > kStateWithAssignedTopicsVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a checkpoint of consumer groups has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
@@ -271,7 +312,9 @@ Status CoordinatorState::Restore(std::string_view state) {
   if (version == kStateWithTransactionsVersion && restored.transactions_.all().empty()) {
     reader.Fail();
   }
-  if (version == kStateWithConsumersVersion) restored.RestoreConsumers(&reader);
+  const bool has_topics = version == kStateWithAssignedTopicsVersion;
+  if (version >= kStateWithConsumersVersion) restored.RestoreConsumers(&reader, has_topics);
+  if (has_topics) restored.RestoreAssignedTopics(&reader);
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,

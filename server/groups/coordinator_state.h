@@ -27,6 +27,8 @@ struct KeptGroup {
   /// Where the server assigns. Then `record` has the epoch and the protocol type, and no members.
   /// A checkpoint holds it apart from the other fields.
   std::optional<ConsumerGroupRecord> consumers = {};
+  /// See SetGroupAndTopics. A checkpoint holds them apart too.
+  TopicIdsByName assigned_topics = {};
 
   size_t size() const { return consumers ? consumers->members.size() : record.members.size(); }
   GroupType type() const { return consumers ? GroupType::kConsumer : GroupType::kClassic; }
@@ -59,6 +61,7 @@ class CoordinatorState {
 
  private:
   void Do(const SetGroup& command);
+  void Do(const SetGroupAndTopics& command);
   void Do(const CommitCommand& command);
   void Do(const DeleteOffsetsCommand& command);
   void Do(const DeleteGroupCommand& command);
@@ -70,8 +73,10 @@ class CoordinatorState {
   void Do(const ChangeConsumerGroup& command);
   void Commit(const CommitCommand& command);
   void SetRecord(KeptGroup* group, GroupRecord record);
+  void SetAssignedTopics(KeptGroup* group, TopicIdsByName topics);
   void DropConsumers(KeptGroup* group);
-  void RestoreConsumers(fields::Reader* in);
+  void RestoreConsumers(fields::Reader* in, bool may_be_none);
+  void RestoreAssignedTopics(fields::Reader* in);
   KeptGroup& Touch(const std::string& group);
   void Erase(std::map<std::string, KeptGroup>::iterator group);
   void EraseTopic(KeptGroup* group, std::map<std::string, TopicOffsets>::iterator topic);

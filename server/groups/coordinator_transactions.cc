@@ -37,7 +37,13 @@ GroupError Coordinator::CheckStager(const CommitOffsets& request) {
   if (member.generation < 0 && member.member_id.empty()) return GroupError::kNone;
   const GroupError error = CheckCommitter(request);
   if (error == GroupError::kStaleEpoch) return GroupError::kIllegalGeneration;  // producers know it
-  return error == GroupError::kRebalanceInProgress ? GroupError::kNone : error;
+  if (error != GroupError::kNone && error != GroupError::kRebalanceInProgress) return error;
+  // A producer aborts after this error. It would repeat an offset that is refused for its topic.
+  const ClusterMetadataPtr metadata = options_.metadata();
+  const bool is_replaced = std::ranges::any_of(request.offsets, [&](const OffsetToCommit& offset) {
+    return HoldsReplacedTopic(member, offset.where, *metadata);
+  });
+  return is_replaced ? GroupError::kIllegalGeneration : GroupError::kNone;
 }
 
 void Coordinator::Stage(StageOffsets request, Callback<Result<OffsetErrors>> done) {

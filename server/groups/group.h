@@ -77,6 +77,8 @@ class Group {
   /// nullptr: there is no such member.
   CommitOrder* CommitOrderOf(const std::string& member_id);
 
+  /// Removes the member, if it is one. Its client drops its positions and joins again.
+  void Fence(const std::string& member_id, RebalanceCause cause, int64_t now_us);
   /// Unless one is under way.
   void StartRebalance(RebalanceCause cause, int64_t now_us, const std::string& member_id = {});
 

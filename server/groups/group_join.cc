@@ -236,4 +236,10 @@ std::string MakeMemberId(const JoinGroup& request, Random& random) {
   return ToUtf8(name.substr(0, kMaxNameInMemberId)) + "-" + Uuid::Make(random).ToString();
 }
 
+void Group::Fence(const std::string& member_id, RebalanceCause cause, int64_t now_us) {
+  const auto member = members_.find(member_id);
+  if (member != members_.end()) RemoveMember(member, cause, now_us);
+  CheckInvariants();
+}
+
 }  // namespace jangada::server::groups

@@ -24,7 +24,8 @@ class RebalanceNotes {
     ++uncounted_.rebalances;
   }
   void NoteRemoval(RebalanceCause cause) {
-    if (cause != RebalanceCause::kMemberLeft) ++uncounted_.members_expired;
+    if (cause == RebalanceCause::kMemberLeft || cause == RebalanceCause::kTopicsChanged) return;
+    ++uncounted_.members_expired;
   }
   void NoteExpired(uint64_t members) { uncounted_.members_expired += members; }
   /// What was noted since the last call; it gets the date, which groups do not know.

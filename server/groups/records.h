@@ -83,6 +83,18 @@ struct SetGroup {
   friend bool operator==(const SetGroup&, const SetGroup&) = default;
 };
 
+/// Topics' ids by their names.
+using TopicIdsByName = std::map<std::string, Uuid>;
+
+/// A SetGroup that also says which topics the names in the members' assignments stand for.
+struct SetGroupAndTopics {
+  SetGroup set;
+  uint64_t metadata_version = 0;  // of the cluster metadata that named the topics' ids
+  TopicIdsByName assigned_topics;
+  static void Fields(auto& m, auto& v) { v(m.set), v(m.metadata_version), v(m.assigned_topics); }
+  friend bool operator==(const SetGroupAndTopics&, const SetGroupAndTopics&) = default;
+};
+
 struct CommitCommand {
   std::string group;
   int64_t at_ms = 0;
@@ -148,7 +160,7 @@ struct EndTransactionCommand {
 /// Never reorder: the place is the kind on disk.
 using Command = std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand,
                              ExpireGroups, DropTopics, BeginTransaction, StageCommand,
-                             EndTransactionCommand, ChangeConsumerGroup>;
+                             EndTransactionCommand, ChangeConsumerGroup, SetGroupAndTopics>;
 
 /// A group's id as a line of the log may show it: clients choose it, of any bytes and length.
 std::string ForLog(const std::string& group);

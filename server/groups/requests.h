@@ -39,6 +39,7 @@ enum class GroupError : uint8_t {
   kMetadataTooLarge,  // of a committed offset
   kTooLarge,          // what is to be written down goes beyond a bound
   kUnknownTopic,
+  kTopicReplaced,  // the offset was read in another topic of that name
   kGroupNotFound,
   kNonEmptyGroup,
   kSubscribed,  // its members read the topic whose offsets are to go
@@ -147,6 +148,7 @@ struct OffsetToCommit {
   int64_t offset = 0;
   int32_t leader_epoch = -1;
   std::string metadata;
+  Uuid topic_id = {};  // of the topic that was read; zero: the caller gave only its name
 };
 
 struct CommitOffsets {
@@ -171,6 +173,7 @@ struct CommittedOffset {
   int32_t leader_epoch = -1;
   std::string metadata;
   bool unstable = false;  // an open transaction may yet replace it
+  Uuid topic_id = {};     // zero: there is no such partition
 };
 
 struct FetchOffsets {

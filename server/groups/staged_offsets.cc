@@ -1,6 +1,7 @@
 #include "server/groups/staged_offsets.h"
 
 #include <algorithm>
+#include <limits>
 
 namespace jangada::server::groups {
 namespace {
@@ -48,7 +49,23 @@ void StagedOffsets::Erase(const Where& where, size_t first, size_t last) {
   if (group->second.empty()) groups_.erase(group);
 }
 
+void StagedOffsets::EraseReplaced(const CommitCommand& commit) {
+  const auto group = groups_.find(commit.group);
+  if (group == groups_.end()) return;
+  std::vector<Where> replaced;
+  for (const auto& [name, topic] : commit.topics) {
+    // All offsets that are staged under one name are of one topic, so the first tells.
+    auto line = group->second.lower_bound({name, std::numeric_limits<int32_t>::min()});
+    for (; line != group->second.end() && line->first.topic == name; ++line) {
+      if (line->second.back().topic_id == topic.topic_id) break;
+      replaced.emplace_back(commit.group, line->first);
+    }
+  }
+  for (const Where& where : replaced) Erase(where, 0, Find(where)->size());
+}
+
 void StagedOffsets::Stage(const StageCommand& command) {
+  EraseReplaced(command.commit);
   for (const auto& [name, topic] : command.commit.topics) {
     for (const auto& [partition, offset] : topic.partitions) {
       const Where where(command.commit.group, Place{name, partition});
@@ -94,8 +111,11 @@ void StagedOffsets::EraseGroup(const std::string& group) {
   for (const TopicPartition& where : PartitionsOf(group)) Supersede(group, where);
 }
 
-bool StagedOffsets::Has(const std::string& group, const TopicPartition& where) const {
-  return Has(group) && Find({group, Place{where.topic, where.partition}}) != nullptr;
+bool StagedOffsets::Has(const std::string& group, const TopicPartition& where,
+                        const Uuid& topic_id) const {
+  if (!Has(group)) return false;
+  const Line* line = Find({group, Place{where.topic, where.partition}});
+  return line != nullptr && line->back().topic_id == topic_id;
 }
 
 std::vector<TopicPartition> StagedOffsets::PartitionsOf(const std::string& group) const {

@@ -23,10 +23,13 @@ class StagedOffsets {
   std::vector<CommitCommand> End(int64_t producer_id, bool commit);
   /// The offset was committed or deleted outside a transaction.
   void Supersede(const std::string& group, const TopicPartition& where);
+  /// Removes what is staged for other topics under the names that `commit` has offsets for. A group
+  /// keeps the offsets of one topic a name, and the later commit says of which.
+  void EraseReplaced(const CommitCommand& commit);
   void EraseGroup(const std::string& group);
 
   bool Has(const std::string& group) const { return groups_.contains(group); }
-  bool Has(const std::string& group, const TopicPartition& where) const;
+  bool Has(const std::string& group, const TopicPartition& where, const Uuid& topic_id) const;
   std::vector<TopicPartition> PartitionsOf(const std::string& group) const;
   /// What they take in memory and in a checkpoint, about.
   size_t bytes() const { return bytes_; }

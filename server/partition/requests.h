@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/cancellation_token.h"
+#include "base/uuid.h"
 #include "server/cluster/partition_view.h"
 #include "server/cluster/producer_identity.h"
 
@@ -66,6 +67,8 @@ struct FetchRequest {
   std::vector<NodeId> nearer = {};
   /// An internal topic is read as an empty one, of which no answer waits longer than a second.
   bool internal_is_empty = false;
+  /// The topic that `offset` belongs to; zero: whichever has the name. The gRPC API checks it.
+  Uuid topic_id = {};
 };
 
 struct FetchedBatch {
@@ -93,6 +96,7 @@ struct FetchResult {
   /// Where reading goes on, once batches were taken out (visible_batches.h); -1: behind the last.
   int64_t next_offset = -1;
   std::optional<NodeId> read_from = {};  // see FetchRequest::nearer
+  Uuid topic_id = {};                    // of the topic that was read; the gRPC API sets it
 };
 
 struct ListedOffset {
@@ -102,6 +106,7 @@ struct ListedOffset {
   // Of the partition, whatever was asked.
   int64_t last_stable_offset = 0;
   int64_t records_end_offset = 0;  // after the last record that is committed, or in no transaction
+  int64_t deleted_records_end_offset = -1;  // see PartitionState; -1: not known
 };
 
 /// For ListOffsets in place of a timestamp.

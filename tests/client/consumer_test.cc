@@ -105,6 +105,31 @@ TEST_F(ClientTest, ATopicThatIsMadeAnewEndsTheReadingOfTheOldOne) {
   EXPECT_NE(polled.error().message.find("recreated"), std::string::npos) << polled.error();
 }
 
+TEST_F(ClientTest, APausedConsumerDoesNotGoOnInANewTopicOfTheSameName) {
+  const auto fill = [this](int count) {
+    CreateTopic("t", 1, NodeId(1));
+    const auto writer = *Client::Make(options_);  // the consumer's client hears of no change
+    Deliveries deliveries;
+    Producer producer(*writer, kQuick);
+    for (int i = 0; i < count; ++i) producer.Send("t", Numbered(i), deliveries.For(i));
+    ASSERT_TRUE(producer.Flush(kCallTimeoutMs));
+  };
+  fill(1);
+  Consumer consumer(*client_, {});
+  consumer.Assign({"t", 0}, 0);
+  const ConsumedRecords former = consumer.Poll(kCallTimeoutMs).value();
+  ASSERT_TRUE(consumer.Pause({"t", 0}).ok());
+  cluster_.DeleteTopic("t");
+  fill(3);
+  (void)consumer.Resume({"t", 0});  // kNotFound if the reading has ended already
+  EXPECT_EQ(consumer.Poll(kCallTimeoutMs).error().code, ErrorCode::kUnknownTopic);
+
+  const GroupOffset offset{
+      .where = former.where, .offset = former.next_offset, .topic_id = former.topic_id};
+  EXPECT_EQ(client_->CommitOffsets("g", {offset}, kCallTimeoutMs).error().code,
+            ErrorCode::kUnknownTopic);
+}
+
 TEST_F(ClientTest, ADamagedBatchEndsItsPartitionAndNoOther) {
   CreateTopic("t", 2, NodeId(1));
   Deliveries deliveries;

@@ -78,6 +78,27 @@ class ConsumeInGroupTest(ClusterCase):
         self.assertEqual(self.group("holes")["partitions"][0]["committed"], 5)
         self.assertEqual(self.do(*everything, "--group", "all").split(), ["1", "2", "3"])
 
+        self.do("group", "reset-offsets", "holes", "holes", "--to", "2")
+        self.do("produce", "holes", data=b"4\n")
+        self.do("topic", "trim", "holes", "--before", "5")
+        self.assertEqual((self.group("holes")["missed_records"], self.group("holes")["lag_records"]), (0, 1))
+        ran = self.jangada("consume", "holes", "--group", "holes")
+        self.assertEqual((ran.stdout, ran.stderr), (b"4\n", b""))
+
+    def test_a_member_does_not_go_on_in_a_new_topic_of_the_same_name(self) -> None:
+        self.do("topic", "create", "twice")
+        self.produce("twice", range(3))
+        member, output = self.follow("twice")
+        self.eventually(lambda: len(output.read_text().split()) == 3, "the first topic's records")
+        member.send_signal(signal.SIGSTOP)
+        self.do("topic", "delete", "twice")
+        self.do("topic", "create", "twice")
+        self.produce("twice", range(10, 15))
+        member.send_signal(signal.SIGCONT)
+        self.assertEqual(member.wait(PATIENCE), 3)
+        self.assertEqual(output.read_text().split(), ["0", "1", "2"])
+        self.assertEqual(self.consume("twice"), list(range(10, 15)))
+
     def test_mistakes_get_one_sentence_and_what_was_not_printed_is_not_committed(self) -> None:
         self.do("topic", "create", "kept")
         self.produce("kept", range(3))

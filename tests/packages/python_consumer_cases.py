@@ -1,7 +1,9 @@
 """The installed Python consumer against three nodes. python_package_test.py runs this file."""
 
 import asyncio
+import contextlib
 import itertools
+import time
 import unittest
 from typing import Any
 
@@ -116,6 +118,52 @@ class ConsumerTest(ClusterCase):
             self.assertEqual(self.values(start={0: 2}, out_of_range="end"), [])
             self.assertEqual(self.read(self.consumer(out_of_range="beginning"), 1)[0].offset, 7)
         self.assertIn("has no offset 2; reading goes on at 7", logged.output[0])
+
+    def test_deleted_markers_and_aborted_records_are_not_out_of_range(self) -> None:
+        with jangada.Producer(self.client, transactional_id=self.topic) as producer:
+            for end in (producer.commit_transaction, producer.abort_transaction, producer.commit_transaction):
+                producer.begin_transaction()
+                producer.send(self.topic, "", partition=0).result(WAIT)
+                end()
+        wait_until(lambda: len(self.values()) == 2, WAIT, "the markers")
+        self.cluster.run("topic", "trim", self.topic, "--partition", "0", "--before", "4", "--yes")
+        self.assertRaisesRegex(JangadaError, "out_of_range=", self.values, start={0: 0})
+        self.client.commit(self.topic, self.topic, {0: 1})
+        with self.consumer() as consumer:
+            self.assertEqual(self.read(consumer, 1)[0].offset, 4)
+
+    def test_a_new_topic_of_the_same_name_is_read_from_its_start(self) -> None:
+        self.write(5)
+        consumers = [self.enterContext(Consumer(self.client, f"{self.topic}-{kind}", self.topic, auto_commit=False,
+                                                incremental=kind == "incremental"))
+                     for kind in ("classic", "incremental")]
+        for consumer in consumers:
+            self.read(consumer, 5)
+        self.client.delete_topic(self.topic)
+        self.client.create_topic(self.topic, partitions=3)
+        self.write(8)
+        for consumer in consumers:
+            with contextlib.suppress(JangadaError):
+                consumer.commit()
+            offsets: list[int] = []
+            deadline = time.monotonic() + WAIT
+            while 7 not in offsets and time.monotonic() < deadline:
+                try:
+                    offsets += [record.offset for record in consumer.poll(1)]
+                except JangadaError as error:
+                    self.assertEqual(error.code, "UNKNOWN_TOPIC")
+            self.assertEqual(offsets[:8], list(range(8)))
+
+    def test_a_transaction_commits_no_offset_of_a_former_topic(self) -> None:
+        self.write(5)
+        with (jangada.Producer(self.client, transactional_id=self.topic) as producer,
+              self.consumer(auto_commit=False) as consumer):
+            self.read(consumer, 5)
+            with contextlib.suppress(JangadaError), producer.transaction(consumer):
+                self.client.delete_topic(self.topic)
+                self.client.create_topic(self.topic, partitions=3)
+                self.write(1)
+        wait_until(lambda: not self.committed(), WAIT, "a group without offsets")
 
     def test_the_death_of_each_node_moves_no_partitions(self) -> None:
         events = []

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/cli/output/json.h"
+#include "client/cli/output/partition_table.h"
 #include "client/cli/output/record_format.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/values.h"
@@ -32,10 +33,11 @@ void Tell(const std::string& text) { std::cerr << "jangada: " << Sentence(text) 
 class Share {
  public:
   Share(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
-        int32_t generation)
+        std::string topic_id, int32_t generation)
       : context_(context),
         options_(options),
         ranges_(ranges),
+        topic_id_(std::move(topic_id)),
         generation_(generation),
         consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest,
                                    .isolation = IsolationOf(options)}) {}
@@ -46,7 +48,7 @@ class Share {
     offsets_[committed.where] = {.committed = committed.offset, .printed = start};
     if (StopsAtEnd() && start >= range.end) return;
     unfinished_.insert(committed.where);
-    consumer_.Assign(committed.where, start);
+    consumer_.Assign(committed.where, Start::Offset(start, topic_id_));
   }
 
   bool Has(const TopicPartition& where) const { return offsets_.contains(where); }
@@ -91,7 +93,8 @@ class Share {
   Status Commit(GroupMember& member) {
     std::vector<GroupOffset> due;
     for (const auto& [where, offsets] : offsets_) {
-      if (offsets.printed != offsets.committed) due.push_back({where, offsets.printed});
+      if (offsets.printed == offsets.committed) continue;
+      due.push_back({.where = where, .offset = offsets.printed, .topic_id = topic_id_});
     }
     if (due.empty()) return {};
     TRY(member.Commit(generation_, due, context_.timeout_ms));
@@ -132,15 +135,20 @@ class Share {
   void TellOfDeleted(const ConsumedRecords& polled) {
     const int64_t printed = offsets_[polled.where].printed;
     if (polled.records.empty()) return;
-    const int64_t missed = std::min(polled.log_start_offset, polled.records[0].offset) - printed;
-    if (missed <= 0) return;
-    Tell("skipped " + Counted(missed, "record") + " of " + Shown(polled.where) +
+    int64_t deleted_end = std::min(polled.log_start_offset, polled.records[0].offset);
+    if (deleted_end <= printed) return;
+    // Markers and aborted records are not missed.
+    const auto start = context_.client.ListOffsets({{.where = polled.where}}, context_.timeout_ms);
+    if (start.ok()) deleted_end = std::min(deleted_end, start->front().deleted_records_end_offset);
+    if (deleted_end <= printed) return;
+    Tell("skipped " + Counted(deleted_end - printed, "record") + " of " + Shown(polled.where) +
          ", deleted before the group read so far");
   }
 
   const Context& context_;
   const ConsumeOptions& options_;
   const ReadRanges& ranges_;
+  const std::string topic_id_;
   const int32_t generation_;
   Consumer consumer_;
   std::map<TopicPartition, Offsets> offsets_;
@@ -152,10 +160,11 @@ class Share {
 class GroupPrinter {
  public:
   GroupPrinter(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
-               RecordFormat format)
+               std::string topic_id, RecordFormat format)
       : context_(context),
         options_(options),
         ranges_(ranges),
+        topic_id_(std::move(topic_id)),
         format_(std::move(format)),
         member_(context.client, options.group, options.topic, options.incremental) {}
 
@@ -205,7 +214,7 @@ class GroupPrinter {
     share_.reset();
     waits_since_us_ = NowUs();
     if (membership.phase == Phase::kReading) {
-      Share& share = share_.emplace(context_, options_, ranges_, membership.generation);
+      Share& share = share_.emplace(context_, options_, ranges_, topic_id_, membership.generation);
       for (const GroupOffset& committed : membership.partitions) share.Assign(committed);
     } else if (membership.phase != Phase::kJoining) {
       member_.Release(version_);
@@ -216,7 +225,7 @@ class GroupPrinter {
   Status FollowIncrementally(const Membership& membership) {
     if (std::exchange(losses_, membership.losses) != membership.losses) share_.reset();
     if (membership.phase == Phase::kRevoking) TRY(CommitMeanwhile());
-    Share& share = share_ ? *share_ : share_.emplace(context_, options_, ranges_, 0);
+    Share& share = share_ ? *share_ : share_.emplace(context_, options_, ranges_, topic_id_, 0);
     std::set<TopicPartition> kept;
     for (const GroupOffset& held : membership.partitions) {
       if (membership.revoked.contains(held.where)) continue;
@@ -268,6 +277,7 @@ class GroupPrinter {
   const Context& context_;
   const ConsumeOptions& options_;
   const ReadRanges& ranges_;
+  const std::string topic_id_;  // of the topic that `ranges_` were found in
   const RecordFormat format_;
   const StopSignal stop_;
   GroupMember member_;
@@ -291,7 +301,8 @@ Status PrintInGroup(const Context& context, const ConsumeOptions& options,
   }
   TRY_ASSIGN(RecordFormat format,
              RecordFormat::Parse(options.format.empty() ? "%v\\n" : options.format));
-  return GroupPrinter(context, options, ranges, std::move(format)).Run();
+  TRY_ASSIGN(std::string topic_id, TopicIdOf(context, options.topic));
+  return GroupPrinter(context, options, ranges, std::move(topic_id), std::move(format)).Run();
 }
 
 }  // namespace jangada::client

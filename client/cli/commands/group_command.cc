@@ -299,12 +299,14 @@ Status ResetOffsets(const Context& context, const ResetOptions& options) {
   TRY_ASSIGN(const StartPosition to, ParseStartPosition(options.to));
   TRY_ASSIGN(const std::vector<int32_t> partitions,
              PartitionsOf(context, options.topic, options.partitions));
+  // The topic may be replaced while the command waits for its confirmation.
+  TRY_ASSIGN(const std::string topic_id, TopicIdOf(context, options.topic));
   TRY_ASSIGN(const std::vector<OffsetPlace> places, FindPlaces(context, options, to, partitions));
   std::vector<GroupOffset> offsets;
   for (size_t i = 0; i < partitions.size(); ++i) {
     const TopicPartition where{options.topic, partitions[i]};
     TRY_ASSIGN(const int64_t offset, OffsetAt(to, places[i], where));
-    offsets.push_back({.where = where, .offset = offset});
+    offsets.push_back({.where = where, .offset = offset, .topic_id = topic_id});
   }
   if (!options.dry_run) {
     TRY(Confirm(context, "let " + options.group + " go on at " + options.to + " in " +

@@ -68,6 +68,11 @@ Result<std::vector<int32_t>> PartitionsOf(const Context& context, const std::str
   return partitions;
 }
 
+Result<std::string> TopicIdOf(const Context& context, const std::string& topic) {
+  TRY_ASSIGN(const TopicsView view, context.client.DescribeTopics({topic}, context.timeout_ms));
+  return view.topics.empty() ? std::string() : view.topics.front().id;
+}
+
 std::string PartitionTable(const std::vector<PartitionReport>& reports, bool with_topic,
                            bool color) {
   std::vector<std::string> header{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "VOTERS",

@@ -18,6 +18,8 @@ Option PartitionOption(std::vector<int32_t>* partitions);
 /// The partitions `asked` for, or all of the topic's. kUnknownTopic, kNotFound.
 Result<std::vector<int32_t>> PartitionsOf(const Context& context, const std::string& topic,
                                           const std::vector<int32_t>& asked);
+/// The id of the topic that has this name now.
+Result<std::string> TopicIdOf(const Context& context, const std::string& topic);
 
 /// In which colour it is shown.
 Tone ToneOf(Standing standing);

@@ -15,7 +15,7 @@ from ._errors import LOG, JangadaError, closed
 from ._member import Commit, Lease, Member, Request
 from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
 from ._read_ahead import ReadAhead
-from ._reading import MAX_PARTITIONS, Piece, Place, Reading, ReadOptions, list_offsets
+from ._reading import MAX_PARTITIONS, Piece, Place, Reading, ReadOptions, TopicReplaced, describe_same, list_offsets
 from ._records import Record, TopicPartition
 from ._waiting import Deadline, Signal, Waiter
 from .v1 import common_pb2, group_pb2
@@ -43,9 +43,11 @@ class Progress(NamedTuple):
     lease: Lease
     generation: int  # in which the consumer held these partitions
     offsets: dict[TopicPartition, int]
+    topic_ids: dict[str, str]  # of the topics in which they were read
 
     def messages(self) -> list[group_pb2.GroupOffset]:
-        return [group_pb2.GroupOffset(topic=topic, partition=partition, offset=offset)
+        return [group_pb2.GroupOffset(topic=topic, partition=partition, offset=offset,
+                                      topic_id=self.topic_ids.get(topic, ""))
                 for (topic, partition), offset in self.offsets.items()]
 
 
@@ -61,13 +63,32 @@ class _Holding:
         self.returned: dict[TopicPartition, int] = {}  # the last record that a poll returned
         self.in_hand: dict[TopicPartition, int] = {}  # the first record that the last poll returned
         self.paused: set[TopicPartition] = set()
+        self.topic_ids: dict[str, str] = {}  # of the topics that all these offsets belong to
+        self.replaced: set[str] = set()  # they keep their ids until the next poll, so that late commits are refused
 
-    def forget(self, partitions: list[TopicPartition]) -> None:
+    def progress(self, group: str, offsets: dict[TopicPartition, int]) -> Progress:
+        return Progress(group, self.lease, self.lease.generation, offsets, dict(self.topic_ids))
+
+    def has_uncommitted(self, partitions: list[TopicPartition]) -> bool:
+        return any(self.returned.get(where, -1) >= self.committed.get(where, 0) for where in partitions)
+
+    def forget_offsets(self, partitions: list[TopicPartition]) -> None:
         for where in partitions:
             for offsets in (self.positions, self.starts, self.committed, self.returned, self.in_hand):
                 offsets.pop(where, None)
+
+    def forget_former_topics(self) -> None:
+        """Those that were replaced, and those of which it holds no partition."""
+        current = {where.topic for where in self.lease.partitions} - self.replaced
+        for topic in set(self.topic_ids) - current:
+            del self.topic_ids[topic]
+        self.replaced.clear()
+
+    def forget(self, partitions: list[TopicPartition]) -> None:
+        self.forget_offsets(partitions)
         self.paused.difference_update(partitions)
         self.lease.partitions = sorted(set(self.lease.partitions).difference(partitions))
+        self.forget_former_topics()
 
     def check(self, partitions: Iterable[tuple[str, int]]) -> list[TopicPartition]:
         named = [TopicPartition(*one) for one in partitions]
@@ -80,23 +101,38 @@ def _not_assigned(where: tuple[str, int]) -> JangadaError:
     return JangadaError(f"partition {where[1]} of {where[0]} is not assigned to this consumer", "FAILED_PRECONDITION")
 
 
-def _read(nodes: Nodes, options: GroupOptions, positions: dict[TopicPartition, int | None],
-          starts: dict[TopicPartition, int], handle: StreamHandle) -> Generator[Piece, None, None]:
-    """Asks the group for the positions that are None. The answer waits for transactions that hold offsets."""
+def _committed(nodes: Nodes, group: str, partitions: list[TopicPartition],
+               topic_ids: dict[str, str]) -> dict[TopicPartition, int]:
+    """The group's offsets in the topics of these ids. The answer waits for transactions that hold offsets."""
+    request = group_pb2.FetchOffsetsRequest(group=group, partitions=[
+        common_pb2.PartitionId(topic=topic, partition=partition) for topic, partition in partitions])
+    describe_same(nodes, {where.topic for where in partitions}, topic_ids)
+    offsets = nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds)).offsets
+    for one in offsets:
+        if one.topic_id not in ("", topic_ids.get(one.topic)):
+            raise JangadaError(f"not all nodes know yet which topic has the name {one.topic}", "UNAVAILABLE", True)
+    return {TopicPartition(one.topic, one.partition): one.offset for one in offsets if one.offset >= 0}
+
+
+def _read(nodes: Nodes, options: GroupOptions, positions: dict[TopicPartition, int | None], holding: _Holding,
+          handle: StreamHandle) -> Generator[Piece, None, None]:
+    """Asks the group for the positions that are None."""
     if unknown := [where for where, offset in positions.items() if offset is None]:
-        request = group_pb2.FetchOffsetsRequest(group=options.subscribe.group, partitions=[
-            common_pb2.PartitionId(topic=topic, partition=partition) for topic, partition in unknown])
-        answer = nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds))
-        found = {TopicPartition(one.topic, one.partition): one.offset for one in answer.offsets if one.offset >= 0}
+        found = _committed(nodes, options.subscribe.group, unknown, holding.topic_ids)
         if options.start != "beginning":
-            new = [where for where in unknown if where not in found and where not in starts]
-            for where, offset in list_offsets(nodes, new, options.start, options.reading.isolation).items():
-                starts.setdefault(where, offset)
+            new = [where for where in unknown if where not in found and where not in holding.starts]
+            starts = list_offsets(nodes, new, options.start, options.reading.isolation)
+            if handle.is_cancelled:
+                return
+            for where, offset in starts.items():
+                holding.starts.setdefault(where, offset)
         for where in unknown:
-            positions[where] = position = found.get(where, starts.get(where))
+            positions[where] = position = found.get(where, holding.starts.get(where))
             if position is not None:
                 yield Piece(where, [], position)
-    yield from Reading(nodes, positions, options.reading).pieces(handle)
+    reading = Reading(nodes, positions, options.reading)
+    reading.topic_ids = holding.topic_ids
+    yield from reading.pieces(handle)
 
 
 class Subscription:
@@ -234,8 +270,7 @@ class Subscription:
                     LOG.warning("group %s will read some records again: %s", progress.group, error)
         finally:
             with self._lock:
-                self.has_lost_records |= any(holding.returned.get(where, -1) >= holding.committed.get(where, 0)
-                                             for where in partitions)
+                self.has_lost_records |= holding.has_uncommitted(partitions)
                 holding.forget(partitions)
                 self._stop_reading(keep=holding.lease.partitions)
 
@@ -247,6 +282,8 @@ class Subscription:
             pieces = self._ahead.take(max_records)
         except JangadaError as error:
             self._stop_reading()
+            if isinstance(error, TopicReplaced):
+                self._forget_replaced(holding, error.topic or "")
             if not error.retriable:
                 raise
             LOG.warning("the consumer of group %s goes on trying: %s", self.options.subscribe.group, error)
@@ -262,7 +299,15 @@ class Subscription:
             self._tell()  # an error may be next
         return records
 
+    def _forget_replaced(self, holding: _Holding, topic: str) -> None:
+        """The next poll reads the new topic of that name as if it had just been assigned."""
+        partitions = [where for where in holding.lease.partitions if where.topic == topic]
+        self.has_lost_records |= holding.has_uncommitted(partitions)
+        holding.forget_offsets(partitions)
+        holding.replaced.add(topic)
+
     def _start_reading(self, holding: _Holding) -> ReadAhead:
+        holding.forget_former_topics()
         carried, self._carried = self._carried, []
         positions = holding.positions | {piece.where: piece.next_offset for piece in carried}
         wanted = [(where, positions.get(where)) for where in holding.lease.partitions
@@ -271,7 +316,7 @@ class Subscription:
         kinds = [one for one in wanted if one[1] is not None], [one for one in wanted if one[1] is None]
         shares = [dict(some[first:first + MAX_PARTITIONS]) for some in kinds
                   for first in range(0, len(some), MAX_PARTITIONS)]
-        sources = [functools.partial(_read, self._nodes, self.options, share, holding.starts) for share in shares]
+        sources = [functools.partial(_read, self._nodes, self.options, share, holding) for share in shares]
         return ReadAhead(self._nodes, sources, self._tell, carried)
 
     def _stop_reading(self, keep: Iterable[TopicPartition] = ()) -> None:
@@ -336,22 +381,23 @@ class Subscription:
             if (holding := self._holding) is None:
                 return None
             offsets = {where: at for where, at in holding.positions.items() if holding.committed.get(where) != at}
-            lease = holding.lease
-            return Progress(self.options.subscribe.group, lease, lease.generation, offsets) if offsets else None
+            return holding.progress(self.options.subscribe.group, offsets) if offsets else None
 
     def note_committed(self, progress: Progress) -> None:
         with self._lock:
-            if self._holding and self._holding.lease is progress.lease:
-                self._holding.committed.update(progress.offsets)
+            if (holding := self._holding) and holding.lease is progress.lease:
+                holding.committed.update(
+                    (where, offset) for where, offset in progress.offsets.items()
+                    if where.topic not in holding.replaced
+                    and progress.topic_ids.get(where.topic) in (None, holding.topic_ids.get(where.topic)))
 
     async def commit(self, waiter: Waiter, offsets: Mapping[TopicPartition, int] | None) -> None:
         with self._lock:
             if not offsets and not self._holding and not self.is_closed:
                 return
             holding = self._holder_of(list(offsets or ()))
-            progress = self.progress() if offsets is None else Progress(
-                self.options.subscribe.group, holding.lease, holding.lease.generation,
-                dict(zip(holding.check(offsets), offsets.values(), strict=True)))
+            progress = self.progress() if offsets is None else holding.progress(
+                self.options.subscribe.group, dict(zip(holding.check(offsets), offsets.values(), strict=True)))
         if progress and progress.offsets:
             await self._commit(waiter, holding.member, progress, None)
 

@@ -11,7 +11,7 @@ import grpc
 from ._errors import LOG, JangadaError, from_detail
 from ._nodes import Node, Nodes, StreamHandle
 from ._records import Record, TopicPartition
-from .v1 import common_pb2, log_pb2
+from .v1 import admin_pb2, common_pb2, log_pb2
 
 Place = Literal["beginning", "end"] | datetime
 Start = Place | Mapping[int, int]
@@ -34,6 +34,23 @@ class ReadOptions:
             raise ValueError(f"out_of_range is 'error', 'beginning' or 'end', not {self.out_of_range!r}")
         if self.isolation not in _ISOLATIONS:
             raise ValueError(f"isolation is 'read_committed' or 'read_uncommitted', not {self.isolation!r}")
+
+
+class TopicReplaced(JangadaError):
+    """Another topic has the name of the one that was being read."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(f"the topic {name} was deleted and created again; read it anew", "UNKNOWN_TOPIC")
+        self.topic = name
+
+
+def describe_same(nodes: Nodes, names: Iterable[str], topic_ids: dict[str, str]) -> Sequence[admin_pb2.Topic]:
+    """Adds the ids that `topic_ids` lacks, and raises if one of the others has changed."""
+    topics = nodes.describe_all(names)
+    for topic in topics:
+        if topic_ids.setdefault(topic.name, topic.topic_id) != topic.topic_id:
+            raise TopicReplaced(topic.name)
+    return topics
 
 
 class Piece(NamedTuple):
@@ -110,6 +127,8 @@ class Reading:
                 raise self._nodes.explain(failure) from None
             if handle.is_cancelled or self._nodes.is_closed:
                 continue
+            if error.code in ("UNKNOWN_TOPIC", "OFFSET_OUT_OF_RANGE"):
+                self._refresh_topics()  # raises if the cause is another topic of that name
             if error.code == "OFFSET_OUT_OF_RANGE":
                 yield self._reset(error)
                 continue
@@ -134,10 +153,7 @@ class Reading:
 
     def _refresh_topics(self) -> None:
         """Also leaves a node that hangs, and raises when no node answers."""
-        for topic in self._nodes.describe_all({where.topic for where in self._positions}):
-            if self.topic_ids.setdefault(topic.name, topic.topic_id) != topic.topic_id:
-                raise JangadaError(f"the topic {topic.name} was deleted and created again; read it anew",
-                                   "UNKNOWN_TOPIC")
+        for topic in describe_same(self._nodes, {where.topic for where in self._positions}, self.topic_ids):
             if self._takes_new_partitions:
                 for partition in range(len(topic.partitions)):
                     self._positions.setdefault(TopicPartition(topic.name, partition), None)
@@ -145,7 +161,8 @@ class Reading:
     def _stream(self, node: Node, handle: StreamHandle) -> Generator[Piece, None, None]:
         request = log_pb2.ConsumeRequest(isolation=_ISOLATIONS[self._options.isolation])
         for where, offset in self._positions.items():
-            wanted = request.partitions.add(topic=where.topic, partition=where.partition)
+            wanted = request.partitions.add(topic=where.topic, partition=where.partition,
+                                            topic_id=self.topic_ids.get(where.topic, ""))
             if offset is not None:
                 wanted.offset = offset
             if self._ends is not None:

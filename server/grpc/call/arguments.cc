@@ -164,8 +164,16 @@ Status CheckProduce(const v1::ProduceRequest& request) {
   return {};
 }
 
+Result<Uuid> TopicIdFrom(std::string_view topic_id) {
+  if (topic_id.empty()) return Uuid();
+  if (const std::optional<Uuid> id = Uuid::Parse(topic_id)) return *id;
+  return Invalid("topic_id is " + Quoted(topic_id) +
+                 ": it must be empty, or a topic's id as DescribeTopics answers it.");
+}
+
 Status CheckFetch(const v1::FetchRequest& request) {
   TRY(CheckWhere(request.topic(), request.partition()));
+  TRY(TopicIdFrom(request.topic_id()));
   if (request.offset() < 0) {
     return Invalid(Field("offset", request.offset()) +
                    "it must be 0 or more; ListOffsets finds the ends.");
@@ -182,6 +190,7 @@ Status CheckConsume(const v1::ConsumeRequest& request) {
     return Invalid("partitions is empty: name at least one topic to consume.");
   for (const auto& partition : request.partitions()) {
     TRY(CheckWhere(partition.topic(), partition.has_partition() ? partition.partition() : 0));
+    TRY(TopicIdFrom(partition.topic_id()));
     if (partition.has_offset() && partition.offset() < 0) {
       return Invalid(Field("offset", partition.offset()) +
                      "it must be 0 or more; `at` names the ends.");

@@ -16,7 +16,8 @@ Result<FetchResult> FetchResultFrom(v1::FetchResponse response) {
                      .last_stable_offset = response.has_last_stable_offset()
                                                ? response.last_stable_offset()
                                                : response.high_watermark(),
-                     .next_offset = response.next_offset()};
+                     .next_offset = response.next_offset(),
+                     .topic_id = Uuid::Parse(response.topic_id()).value_or(Uuid())};
   for (auto& bytes : *response.mutable_batches()) {
     TRY_ASSIGN(FetchedBatch batch, FetchedFrom(std::move(bytes)));
     result.batches.push_back(std::move(batch));
@@ -33,12 +34,15 @@ Result<ListedOffset> ListedFrom(const v1::ListOffsetsResponse& response, int64_t
   if (answer.has_error()) return ErrorFromDetail(answer.error());
   // A leader that knows no transactions tells its high watermark only to those who ask for it.
   const int64_t end = timestamp_ms == kLatestOffset ? answer.offset() : -1;
+  const int64_t start = timestamp_ms == kEarliestOffset ? answer.offset() : -1;
   return ListedOffset{
       .offset = answer.offset(),
       .timestamp_ms = answer.timestamp_ms(),
       .leader_epoch = answer.leader_epoch(),
       .last_stable_offset = answer.has_last_stable_offset() ? answer.last_stable_offset() : end,
-      .records_end_offset = answer.has_records_end_offset() ? answer.records_end_offset() : end};
+      .records_end_offset = answer.has_records_end_offset() ? answer.records_end_offset() : end,
+      .deleted_records_end_offset =
+          answer.has_deleted_records_end_offset() ? answer.deleted_records_end_offset() : start};
 }
 
 }  // namespace
@@ -76,6 +80,7 @@ void Fetch(const std::shared_ptr<Peer>& leader, const FetchRequest& request,
   v1::FetchRequest forwarded;
   forwarded.set_topic(request.where.topic);
   forwarded.set_partition(request.where.partition);
+  if (!request.topic_id.IsZero()) forwarded.set_topic_id(request.topic_id.ToString());
   forwarded.set_offset(request.offset);
   forwarded.set_max_bytes(static_cast<int32_t>(request.max_bytes));
   forwarded.set_min_bytes(static_cast<int32_t>(request.min_bytes));

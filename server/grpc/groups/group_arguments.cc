@@ -70,9 +70,11 @@ Result<std::vector<OffsetToCommit>> OffsetsFrom(
     if (offset.offset() < 0) {
       return Invalid("offset is " + std::to_string(offset.offset()) + ": it must be 0 or more.");
     }
+    TRY_ASSIGN(const Uuid topic_id, TopicIdFrom(offset.topic_id()));
     out.push_back({.where = {offset.topic(), offset.partition()},
                    .offset = offset.offset(),
-                   .metadata = offset.metadata()});
+                   .metadata = offset.metadata(),
+                   .topic_id = topic_id});
   }
   return out;
 }

@@ -87,6 +87,9 @@ Error ErrorOf(GroupError error, const std::string& group) {
                   " exceeds the size limit of its coordinator: `jangada status` says more."};
     case GroupError::kUnknownTopic:
       return {ErrorCode::kUnknownTopic, "There is no such partition."};
+    case GroupError::kTopicReplaced:
+      return {ErrorCode::kUnknownTopic,
+              "The offset belongs to a topic that was deleted and recreated: read the new one."};
     case GroupError::kGroupNotFound:
       return {ErrorCode::kNotFound, "There is no consumer group " + Quoted(group) + "."};
     case GroupError::kNonEmptyGroup:

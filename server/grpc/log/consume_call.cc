@@ -190,7 +190,8 @@ void ConsumeCall::Fetch(Cursor* cursor, size_t i) {
                              .offset = cursor->next_offset,
                              .max_bytes = pacer_.LimitFetch(max_bytes),
                              .min_bytes = 1,
-                             .max_wait_us = kConsumePollUs};
+                             .max_wait_us = kConsumePollUs,
+                             .topic_id = cursor->topic_id};
   shared_.forwarding.Fetch(std::move(fetch), request_.isolation(), scope_,
                            [self = shared_from_this(), i](Result<FetchResult> result) {
                              self->OnFetched(i, std::move(result));
@@ -205,6 +206,7 @@ void ConsumeCall::OnFetched(size_t i, Result<FetchResult> result) {
   const Status allowed = admission_.AuthorizeTopic(cursor->where.topic);
   if (!allowed.ok()) return Fail(allowed.error(), &cursor->where);
   if (!result.ok()) return Restart(i, result.error());
+  if (cursor->topic_id.IsZero()) cursor->topic_id = result->topic_id;
   cursor->high_watermark = result->high_watermark;
   cursor->log_start_offset = result->log_start_offset;
   cursor->last_stable_offset = result->last_stable_offset;

@@ -14,6 +14,7 @@ namespace {
 Cursor CursorFor(const v1::ConsumePartition& asked, int32_t partition, bool stop_at_current_end) {
   Cursor cursor;
   cursor.where = {asked.topic(), partition};
+  cursor.topic_id = Uuid::Parse(asked.topic_id()).value_or(Uuid());
   if (asked.has_offset()) {
     cursor.next_offset = asked.offset();
   } else if (asked.has_timestamp_ms()) {
@@ -32,6 +33,7 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
   v1::ConsumeResponse response;
   response.set_topic(cursor->where.topic);
   response.set_partition(cursor->where.partition);
+  if (!cursor->topic_id.IsZero()) response.set_topic_id(cursor->topic_id.ToString());
   const int64_t limit = cursor->end_offset.value_or(std::numeric_limits<int64_t>::max());
   size_t plain_bytes = 0;
   while (!cursor->fetched.empty() && plain_bytes < kPlainResponseBytes) {

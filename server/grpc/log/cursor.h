@@ -14,6 +14,7 @@ namespace jangada::server::grpc_api {
 
 struct Cursor {
   TopicPartition where;
+  Uuid topic_id;  // zero until the request or the first fetch has named it
   // Until resolved: start_at is the timestamp or name to look up; nullopt: next_offset is known.
   std::optional<int64_t> start_at;
   std::optional<int64_t>

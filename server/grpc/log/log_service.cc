@@ -42,6 +42,7 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
   response->set_last_stable_offset(result.last_stable_offset);
   response->set_high_watermark(result.high_watermark);
   response->set_log_start_offset(result.log_start_offset);
+  if (!result.topic_id.IsZero()) response->set_topic_id(result.topic_id.ToString());
   return {};
 }
 
@@ -90,7 +91,8 @@ struct FetchCall {
                                .offset = request->offset(),
                                .max_bytes = *FetchBytesOf("max_bytes", request->max_bytes()),
                                .min_bytes = static_cast<size_t>(request->min_bytes()),
-                               .max_wait_us = wait_us};
+                               .max_wait_us = wait_us,
+                               .topic_id = *TopicIdFrom(request->topic_id())};
     fetch.max_bytes = Pacer().LimitFetch(fetch.max_bytes);
     fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
     call->shared().forwarding.Fetch(std::move(fetch), request->isolation(), call->scope(),
@@ -177,6 +179,8 @@ void FillAnswer(const ServiceContext& shared, const TopicPartition& where,
   if (listed->last_stable_offset < 0) return;
   answer->set_last_stable_offset(listed->last_stable_offset);
   answer->set_records_end_offset(listed->records_end_offset);
+  if (listed->deleted_records_end_offset < 0) return;
+  answer->set_deleted_records_end_offset(listed->deleted_records_end_offset);
 }
 
 void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& request,

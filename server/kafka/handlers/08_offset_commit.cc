@@ -26,7 +26,8 @@ void HandleOffsetCommit(Call<OffsetCommitRequest> call) {
       commit.offsets.push_back({.where = {topic.name, partition.index},
                                 .offset = partition.committed_offset,
                                 .leader_epoch = partition.committed_leader_epoch,
-                                .metadata = std::move(partition.committed_metadata).value_or("")});
+                                .metadata = std::move(partition.committed_metadata).value_or(""),
+                                .topic_id = topic.id});
     }
   }
   GroupBroker& groups = call.broker().groups();

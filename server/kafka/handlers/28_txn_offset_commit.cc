@@ -28,7 +28,8 @@ StageOffsets QuestionOf(TxnOffsetCommitRequest& asked, int16_t version) {
           {.where = {topic.name, partition.index},
            .offset = partition.committed_offset,
            .leader_epoch = partition.committed_leader_epoch,
-           .metadata = std::move(partition.committed_metadata).value_or("")});
+           .metadata = std::move(partition.committed_metadata).value_or(""),
+           .topic_id = topic.id});
     }
   }
   return stage;

@@ -23,6 +23,7 @@ Code CodeOf(GroupError error) {
     case GroupError::kGroupFull: return Code::kGroupMaxSizeReached;
     case GroupError::kMetadataTooLarge: return Code::kOffsetMetadataTooLarge;
     case GroupError::kTooLarge: return Code::kInvalidCommitOffsetSize;
+    case GroupError::kTopicReplaced:
     case GroupError::kUnknownTopic: return Code::kUnknownTopicOrPartition;
     case GroupError::kGroupNotFound: return Code::kGroupIdNotFound;
     case GroupError::kNonEmptyGroup: return Code::kNonEmptyGroup;

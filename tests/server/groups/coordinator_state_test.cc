@@ -124,6 +124,7 @@ TEST(CoordinatorState, ExpiresOnlyGroupsThatWereNotUsedSince) {
 
 std::vector<Command> OneOfEach() {
   return {SetGroup{"g", 12, RecordOf(3, {"a", "bb"})},
+          SetGroupAndTopics{{"g", 12, RecordOf(3, {"a"})}, 5, {{"t", IdOf(1)}}},
           Commits("g", "t", 7, 1234567890123),
           DeleteOffsetsCommand{.group = "g", .topics = {{"t", {1, 2}}}},
           DeleteGroupCommand{"g"},
@@ -181,7 +182,7 @@ TEST(CoordinatorState, ACheckpointThatIsDamagedOrFromTheFutureIsRefused) {
     EXPECT_EQ(other, CoordinatorState());
   }
   std::string future = bytes;
-  future[0] = 8;  // version 4
+  future[0] = 10;  // version 5
   EXPECT_EQ(CoordinatorState().Restore(future).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_TRUE(state.Restore({}).ok());
   EXPECT_EQ(state, CoordinatorState());
@@ -200,7 +201,9 @@ Command AnyCommand(Random& random) {
       std::vector<std::string> members;
       for (uint64_t left = random.Below(4); left > 0; --left)
         members.push_back(name("member-", 9) + std::string(left, 'x'));
-      return SetGroup{group, at_ms, RecordOf(static_cast<int32_t>(random.Below(100)), members)};
+      const SetGroup set{group, at_ms, RecordOf(static_cast<int32_t>(random.Below(100)), members)};
+      if (random.Below(2) == 0) return set;
+      return SetGroupAndTopics{set, random.Below(50), {{name("topic-", 3), IdOf(random.Below(4))}}};
     }
     case 1: return DeleteGroupCommand{group};
     case 2: return DropTopics{{IdOf(random.Below(4))}};

@@ -171,6 +171,21 @@ void GroupsCluster::RemoveTopic(const std::string& name) {
   ChangeMetadata([&](ClusterMetadata* metadata) { metadata->topics.erase(name); });
 }
 
+void GroupsCluster::TrashTopic(const std::string& name) {
+  ChangeMetadata([&](ClusterMetadata* metadata) {
+    const auto topic = metadata->FindTopic(name);
+    metadata->trash[topic->id] = topic;
+    metadata->topics.erase(name);
+  });
+}
+
+void GroupsCluster::UndeleteTopic(const std::shared_ptr<const TopicInfo>& topic) {
+  ChangeMetadata([&](ClusterMetadata* metadata) {
+    metadata->trash.erase(topic->id);
+    metadata->topics[topic->name] = topic;
+  });
+}
+
 void GroupsCluster::SetFeatureLevel(uint32_t level) {
   ChangeMetadata([level](ClusterMetadata* metadata) { metadata->feature_level = level; });
 }

@@ -67,6 +67,9 @@ class GroupsCluster {
   // ---- the topics that the nodes know of ----
   void AddTopic(const std::string& name, int32_t partitions);
   void RemoveTopic(const std::string& name);
+  void TrashTopic(const std::string& name);
+  void UndeleteTopic(const std::shared_ptr<const TopicInfo>& topic);
+  const ClusterMetadata& metadata() const { return *metadata_; }
   void SetFeatureLevel(uint32_t level);
   /// The metadata says that they are others now.
   void ChangeAcls();
