@@ -305,6 +305,7 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   options.transaction_calls = transaction_host_;
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);
+  options.feature_level = [&metadata = context_.metadata] { return metadata.Get()->feature_level; };
   options.in_trash = topic->deleted_at_ms.has_value();
   options.recreated = HasNamesakeInTrash(*context_.metadata.Get(), *topic);
   host.shard().Post([&host, options = std::move(options), state = std::move(state),

@@ -198,10 +198,12 @@ ListedOffset Partition::Listed(int64_t offset, int64_t timestamp_ms) const {
 /// `done`, with what is told of the partition whatever was asked.
 ListDone Partition::WithEnds(ListDone done) const {
   return [stable = state_.last_stable_offset(), records_end = state_.records_end_offset(),
+          deleted_end = state_.deleted_records_end_offset(),
           done = std::move(done)](Result<ListedOffset> listed) mutable {
     if (listed.ok()) {
       listed->last_stable_offset = stable;
       listed->records_end_offset = records_end;
+      listed->deleted_records_end_offset = deleted_end;
     }
     done(std::move(listed));
   };

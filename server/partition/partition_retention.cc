@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "server/partition/partition.h"
+#include "server/partition/records_end.h"
 #include "server/partition/retention.h"
 #include "storage/timestamps.h"
 
@@ -35,12 +36,28 @@ void Partition::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
   ProposeTrim(offset, std::move(done));
 }
 
+/// Where transactions wrote, the trim says where the last committed record ends that it deletes:
+/// once they are gone, markers and aborted records cannot be told from records that were missed.
 void Partition::ProposeTrim(int64_t offset, Callback<Result<int64_t>> done) {
-  replica_.Append(raft::EntryType::kCommand, EncodeCommand(TrimCommand{offset}), 0,
-                  IfAlive([this, done = std::move(done)](const Result<Proposed>& proposed) mutable {
-                    if (!proposed.ok()) return done(proposed.error());
-                    done(state_.log_start_offset());
-                  }));
+  auto propose = [this, offset, done = std::move(done)](int64_t records_end) mutable {
+    TrimCommand trim{offset};
+    if (records_end < offset) trim.records_end = records_end;
+    replica_.Append(
+        raft::EntryType::kCommand, EncodeCommand(trim), 0,
+        IfAlive([this, done = std::move(done)](const Result<Proposed>& proposed) mutable {
+          if (!proposed.ok()) return done(proposed.error());
+          done(state_.log_start_offset());
+        }));
+  };
+  // The records of an open transaction may yet be committed.
+  if (!state_.has_transactions() || state_.last_stable_offset() < offset ||
+      options_.feature_level() < kDeletedRecordsEndFeatureLevel) {
+    return propose(offset);
+  }
+  if (state_.records_end_offset() <= offset) return propose(state_.records_end_offset());
+  FindRecordsEnd(
+      [this](FetchRequest request, FetchDone read) { Read(std::move(request), std::move(read)); },
+      state_.log_start_offset(), offset, IfAlive(std::move(propose)));
 }
 
 void Partition::ArmRetention() {

@@ -14,6 +14,7 @@ namespace {
 constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateWithTransactionsVersion = 2;
 constexpr uint8_t kCompactedStateVersion = 3;
+constexpr uint8_t kStateWithDeletedRecordsEndVersion = 4;
 constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
@@ -21,6 +22,7 @@ constexpr uint8_t kExpireProducers = 2;
 constexpr uint8_t kGiveUp = 3;
 constexpr uint8_t kBeginTransaction = 4;
 constexpr uint8_t kCompact = 5;
+constexpr uint8_t kTrimBehindRecords = 6;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -64,8 +66,9 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   std::string out;
   AppendBig<uint8_t>(&out, kCommandVersion);
   if (const auto* trim = std::get_if<TrimCommand>(&command)) {
-    AppendBig<uint8_t>(&out, kTrim);
+    AppendBig<uint8_t>(&out, trim->records_end ? kTrimBehindRecords : kTrim);
     AppendVarint(&out, trim->offset);
+    if (trim->records_end) AppendVarint(&out, *trim->records_end);
   } else if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) {
     AppendBig<uint8_t>(&out, kGiveUp);
     AppendUnsignedVarint(&out, give_up->batches.size());
@@ -97,9 +100,10 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
   ByteReader in(payload);
   if (in.Big<uint8_t>() != kCommandVersion) return std::nullopt;
   const auto kind = in.Big<uint8_t>();
-  if (kind == kTrim) {
-    const TrimCommand trim{in.Varint()};
-    if (!in.AtEnd()) return std::nullopt;
+  if (kind == kTrim || kind == kTrimBehindRecords) {
+    TrimCommand trim{in.Varint()};
+    if (kind == kTrimBehindRecords) trim.records_end = in.Varint();
+    if (!in.AtEnd() || trim.records_end.value_or(0) < 0) return std::nullopt;
     return trim;
   }
   if (kind == kGiveUp) return DecodeGiveUp(in);
@@ -170,7 +174,7 @@ void PartitionState::ApplyMarker(const raft::Entry& entry) {
 
 void PartitionState::ApplyCommand(const PartitionCommand& command) {
   if (const auto* trim = std::get_if<TrimCommand>(&command)) {
-    Trim(trim->offset);
+    Trim(*trim);
   } else if (const auto* expire = std::get_if<ExpireProducersCommand>(&command)) {
     for (const auto& idle : expire->idle) {
       if (transactions_.Find(idle.producer_id) == nullptr) producers_.Expire(idle);
@@ -183,8 +187,12 @@ void PartitionState::ApplyCommand(const PartitionCommand& command) {
   }
 }
 
-void PartitionState::Trim(int64_t offset) {
-  log_start_offset_ = std::max(log_start_offset_, std::min(offset, high_watermark_));
+void PartitionState::Trim(const TrimCommand& trim) {
+  if (const int64_t offset = std::min(trim.offset, high_watermark_); offset > log_start_offset_) {
+    const int64_t records_end = std::min(trim.records_end.value_or(offset), offset);
+    if (records_end > log_start_offset_) deleted_records_end_offset_ = records_end;
+    log_start_offset_ = offset;
+  }
   // The run of offsets (or batch) that log_start_offset_ may lie inside of stays.
   while (epochs_.size() > 1 && epochs_[1].first_offset <= log_start_offset_) {
     epochs_.erase(epochs_.begin());
@@ -229,6 +237,10 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (deleted_records_end_offset_ < log_start_offset_) {
+    AppendBig<uint8_t>(&out, kStateWithDeletedRecordsEndVersion);
+    AppendVarint(&out, deleted_records_end_offset_);
+  }
   // A compacted partition's state goes before one of the older forms.
   if (compaction_.points().clean_point > 0) {
     AppendBig<uint8_t>(&out, kCompactedStateVersion);
@@ -259,7 +271,7 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
                                int64_t log_start_offset) {
   if (log_start_offset < 0 || next_offset < log_start_offset) return Damaged();
   high_watermark_ = next_offset;
-  log_start_offset_ = log_start_offset;
+  deleted_records_end_offset_ = log_start_offset_ = log_start_offset;
   epochs_.clear();
   peaks_.clear();
   producers_.Clear();
@@ -272,6 +284,11 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
 
   ByteReader in(state);
   auto version = in.Big<uint8_t>();
+  if (version == kStateWithDeletedRecordsEndVersion) {
+    deleted_records_end_offset_ = std::min(in.Varint(), log_start_offset);
+    version = in.Big<uint8_t>();
+    if (!in.ok() || deleted_records_end_offset_ < 0) return Damaged();
+  }
   if (version == kCompactedStateVersion) {
     fields::Reader compacted(in.Sized());
     compacted(compaction_);

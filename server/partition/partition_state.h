@@ -26,6 +26,9 @@ namespace jangada::server {
 /// Records below `offset` are no longer part of the log.
 struct TrimCommand {
   int64_t offset = 0;
+  /// From here to `offset` the log has only markers and aborted records. From
+  /// kDeletedRecordsEndFeatureLevel on.
+  std::optional<int64_t> records_end = {};
   friend bool operator==(const TrimCommand&, const TrimCommand&) = default;
 };
 struct ExpireProducersCommand {
@@ -98,6 +101,10 @@ class PartitionState {
   }
   /// After the last record that is committed, or in no transaction.
   int64_t records_end_offset() const { return records_end_offset_; }
+  /// From here to the log start offset only markers and aborted records were deleted, so a reader
+  /// of committed records that has come so far has missed nothing.
+  int64_t deleted_records_end_offset() const { return deleted_records_end_offset_; }
+  bool has_transactions() const { return has_transactions_; }
   /// Of the last marker that aborted records; -1: there was none.
   int64_t last_abort_offset() const { return last_abort_offset_; }
   const Producers& producers() const { return producers_; }
@@ -132,7 +139,7 @@ class PartitionState {
   void ApplyRecords(const raft::Entry& entry);
   void ApplyMarker(const raft::Entry& entry);
   void ApplyCommand(const PartitionCommand& command);
-  void Trim(int64_t offset);
+  void Trim(const TrimCommand& trim);
 
   // 1. 0 <= log_start_offset_ <= high_watermark_; neither goes back.
   int64_t high_watermark_ = 0;
@@ -150,6 +157,8 @@ class PartitionState {
   int64_t last_abort_offset_ = -1;
   // 5. The same until there is a clean point.
   CompactionState compaction_;
+  // 6. At most log_start_offset_. While they are equal, checkpoints leave it out.
+  int64_t deleted_records_end_offset_ = 0;
 };
 
 }  // namespace jangada::server

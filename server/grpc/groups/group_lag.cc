@@ -28,12 +28,14 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   void AskStart() {
     partition_->set_lag_records(-1);
     partition_->set_lag_ms(-1);
-    shared_.forwarding.ListOffset(where_, kEarliestOffset, v1::ISOLATION_READ_UNCOMMITTED, scope_,
-                                  [self = shared_from_this()](const Result<ListedOffset>& start) {
-                                    if (!start.ok()) return self->Fail(start.error());
-                                    self->partition_->set_log_start_offset(start->offset);
-                                    self->AskEnd();
-                                  });
+    shared_.forwarding.ListOffset(
+        where_, kEarliestOffset, v1::ISOLATION_READ_UNCOMMITTED, scope_,
+        [self = shared_from_this()](const Result<ListedOffset>& start) {
+          if (!start.ok()) return self->Fail(start.error());
+          self->partition_->set_log_start_offset(start->deleted_records_end_offset);
+          self->log_start_offset_ = start->offset;
+          self->AskEnd();
+        });
   }
 
  private:
@@ -48,10 +50,11 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   }
 
   void Count(int64_t records_end_offset) {
-    // Markers and aborted records that were deleted behind the last record are missed by nobody.
+    // Markers and aborted records that were deleted behind the last record are not missed, also
+    // where the trim did not say so.
     partition_->set_log_start_offset(std::min(partition_->log_start_offset(), records_end_offset));
     if (partition_->committed_offset() < 0) return done_();
-    const int64_t next = std::max(partition_->committed_offset(), partition_->log_start_offset());
+    const int64_t next = std::max(partition_->committed_offset(), log_start_offset_);
     partition_->set_lag_records(std::max<int64_t>(records_end_offset - next, 0));
     if (partition_->lag_records() > 0) return AskFirstUnread(next, 0);
     partition_->set_lag_ms(0);
@@ -96,6 +99,7 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   v1::DescribeGroupResponse::Partition* const partition_;
   const TopicPartition where_;
   Callback<> done_;
+  int64_t log_start_offset_ = 0;
   int64_t last_stable_offset_ = 0;
 };
 
