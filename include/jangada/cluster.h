@@ -214,6 +214,8 @@ struct OffsetAnswer {
   int64_t last_stable_offset = -1;
   /// For kLatest: the offset after the last record that is committed or outside transactions.
   int64_t records_end_offset = -1;
+  /// For kEarliest: from here to `offset` only markers and aborted records were deleted.
+  int64_t deleted_records_end_offset = -1;
 };
 
 }  // namespace jangada::client

@@ -69,6 +69,10 @@ inline constexpr uint32_t kKafka4SettingsFeatureLevel = 10;
 inline constexpr uint32_t kRestoreFeatureLevel = 11;
 /// The coordinator of transactions sets aside the markers that wait for deleted topics.
 inline constexpr uint32_t kDeferredMarkersFeatureLevel = 11;
+/// The record of a classic group names the ids of the topics that it was assigned.
+inline constexpr uint32_t kAssignedTopicsFeatureLevel = 11;
+/// A trim says where the committed records end that it deletes.
+inline constexpr uint32_t kDeletedRecordsEndFeatureLevel = 11;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

@@ -16,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,6 +29,7 @@
 #include "base/callback.h"
 #include "base/compact_queue.h"
 #include "base/result.h"
+#include "server/cluster/feature_level.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/fetch_waiters.h"
 #include "server/partition/participant.h"
@@ -61,6 +63,8 @@ struct PartitionOptions {
   std::shared_ptr<DuplicateChecker> duplicate_checker = {};  // the node's; see RepeatedBatches
   int64_t compaction_check_us = 5'000'000;  // how often a leader looks what is dirty
   int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
+  /// The cluster's.
+  std::function<uint32_t()> feature_level = [] { return kNewestFeatureLevel; };
 };
 
 using ProduceDone = ProduceCall::Done;

@@ -62,6 +62,58 @@ Result<FetchResult> Visible(FetchResult&& fetched, int64_t offset, v1::Isolation
   return WithoutHiddenBatches(std::move(fetched), offset);
 }
 
+/// Zero: there is no such topic.
+Uuid IdOfTopic(const Broker& broker, const std::string& name) {
+  const auto topic = broker.metadata()->FindTopic(name);
+  return topic == nullptr ? Uuid() : topic->id;
+}
+
+Error TopicReplaced(const std::string& name) {
+  return {
+      ErrorCode::kUnknownTopic,
+      "Topic \"" + name + "\" was deleted and recreated: the offsets of the new one begin at 0."};
+}
+
+/// Broker::Fetch, of the topic that the request identifies, or else of the one that has the name
+/// now. The broker goes by the name, so the id is compared before and after.
+void FetchOfTopic(Broker& broker, FetchRequest request, Callback<Result<FetchResult>> done) {
+  const std::string name = request.where.topic;
+  const Uuid id = IdOfTopic(broker, name);
+  const Uuid wanted = request.topic_id.IsZero() ? id : request.topic_id;
+  if (!id.IsZero() && id != wanted) return done(TopicReplaced(name));
+  broker.Fetch(std::move(request),
+               [&broker, name, wanted, done = std::move(done)](Result<FetchResult> result) mutable {
+                 const Uuid now = IdOfTopic(broker, name);
+                 if (!now.IsZero() && !wanted.IsZero() && now != wanted)
+                   return done(TopicReplaced(name));
+                 if (result.ok()) result->topic_id = wanted;
+                 done(std::move(result));
+               });
+}
+
+/// For a reader of committed records that was told `out_of_range`. If only markers and aborted
+/// records were deleted ahead of it, it has missed nothing, and goes on at the log start offset.
+void FetchBehindDeletedHole(Broker& broker, FetchRequest request, Error out_of_range,
+                            Callback<Result<FetchResult>> done) {
+  const TopicPartition where = request.where;
+  auto listed = [&broker, request = std::move(request), out_of_range = std::move(out_of_range),
+                 done = std::move(done)](const Result<ListedOffset>& start) mutable {
+    if (!start.ok()) return done(start.error());
+    if (request.offset < start->deleted_records_end_offset || request.offset >= start->offset) {
+      return done(out_of_range);
+    }
+    request.offset = start->offset;
+    request.max_wait_us = 0;
+    FetchOfTopic(
+        broker, std::move(request),
+        [offset = start->offset, done = std::move(done)](Result<FetchResult> result) mutable {
+          if (!result.ok()) return done(result.error());
+          done(WithoutHiddenBatches(std::move(*result), offset));
+        });
+  };
+  broker.ListOffset(where, kEarliestOffset, std::move(listed));
+}
+
 }  // namespace
 
 std::shared_ptr<Peer> ForwardingBroker::Remote(std::optional<NodeId> node, const CallScope& scope) {
@@ -147,13 +199,18 @@ void ForwardingBroker::FetchLocally(FetchRequest request, v1::Isolation isolatio
   if (cancel_id == 0) return;
   request.abandoned = cancellation;
   request.read_committed = isolation == v1::ISOLATION_READ_COMMITTED;
-  auto fetched = [poll, cancellation, cancel_id, isolation,
-                  offset = request.offset](Result<FetchResult> result) {
+  auto answer = [poll, cancellation, cancel_id](Result<FetchResult> result) {
     cancellation->Forget(cancel_id);
-    if (!result.ok()) return poll->Answer(result.error());
-    poll->Answer(Visible(std::move(*result), offset, isolation));
+    poll->Answer(std::move(result));
   };
-  broker_.Fetch(std::move(request), std::move(fetched));
+  auto fetched = [&broker = broker_, answer, isolation, request](Result<FetchResult> result) {
+    if (result.ok()) return answer(Visible(std::move(*result), request.offset, isolation));
+    if (!request.read_committed || result.error().code != ErrorCode::kOffsetOutOfRange) {
+      return answer(result.error());
+    }
+    FetchBehindDeletedHole(broker, request, result.error(), answer);
+  };
+  FetchOfTopic(broker_, std::move(request), std::move(fetched));
 }
 
 void ForwardingBroker::ListOffset(const TopicPartition& where, int64_t timestamp_ms,
