@@ -5,13 +5,19 @@
 
 namespace jangada::client {
 
-Result<TrashView> TrashCalls::List() const {
+Result<TrashView> TrashCalls::List(bool check_replicas) const {
+  v1::ListTrashRequest request;
+  request.set_check_replicas(check_replicas);
   TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead,
-                                              &v1::Trash::Stub::ListTrash, v1::ListTrashRequest()));
+                                              &v1::Trash::Stub::ListTrash, request));
   TrashView view{.topics = {}, .retention_ms = response.retention_ms()};
   for (const auto& topic : response.topics()) {
-    view.topics.push_back({topic.name(), topic.topic_id(), topic.partitions(),
-                           topic.replication_factor(), topic.deleted_at_ms()});
+    view.topics.push_back({topic.name(),
+                           topic.topic_id(),
+                           topic.partitions(),
+                           topic.replication_factor(),
+                           topic.deleted_at_ms(),
+                           {topic.lagging_partitions().begin(), topic.lagging_partitions().end()}});
   }
   return view;
 }

@@ -17,6 +17,7 @@ struct TrashView {
     int32_t partitions = 0;
     int32_t replicas = 0;
     int64_t deleted_at_ms = 0;
+    std::vector<int32_t> lagging_partitions = {};  // only where replicas were checked
   };
   std::vector<Topic> topics;  // oldest first
   int64_t retention_ms = 0;   // 0: deleted topics are erased at once
@@ -24,7 +25,7 @@ struct TrashView {
 
 /// Errors: the service's, and kUnsupportedVersion from a node that runs an older program.
 struct TrashCalls {
-  Result<TrashView> List() const;
+  Result<TrashView> List(bool check_replicas = false) const;
   /// `id` and `new_name` may be empty.
   Status Undelete(const std::string& name, const std::string& id,
                   const std::string& new_name) const;

@@ -90,7 +90,7 @@ struct ReplicaStateView {
   int32_t node = 0;
   bool voter = false;
   bool live = false;
-  bool caught_up = false;    // live, and close to the leader's end
+  bool caught_up = false;    // live, and holds what was committed at the time of the call
   uint64_t match_index = 0;  // last Raft index known to be on its disk
   uint64_t lag_entries = 0;  // behind the best replica, in Raft entries
 };

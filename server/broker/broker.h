@@ -85,6 +85,7 @@ class Broker {
 
   // ---- partitions, asked of any node: one hop to the leader where that is another. Also
   // kUnavailable: nobody leads it, or its leader cannot be reached ----
+  /// `where` is an InspectedName. The view may lack `holding` and `compaction`.
   virtual void InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) = 0;
   /// The same of the controller's log, with indexes in the place of offsets.
   virtual void InspectController(Callback<Result<PartitionView>> done) = 0;

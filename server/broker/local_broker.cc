@@ -7,6 +7,7 @@
 #include "server/broker/limits.h"
 #include "server/broker/partition_access.h"
 #include "server/broker/partition_calls.h"
+#include "server/cluster/inspection.h"
 #include "server/controller/upgrade.h"
 
 namespace jangada::server {
@@ -187,19 +188,22 @@ void LocalBroker::Compact(TopicPartition where, Callback<Result<int64_t>> done) 
 }
 
 void LocalBroker::DescribePartition(TopicPartition where, Callback<Result<PartitionView>> done) {
-  const Result<GroupId> group = GroupOf(where);
-  if (!group.ok()) {
-    done(group.error());
-    return;
-  }
-  PartitionView outside{.where = where, .group = *group};
-  outside.desired_replicas = metadata_.Get()->FindGroup(*group)->replicas;
-  if (const auto hint = leaders_.Find(*group)) {
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  const Result<GroupId> group = server::GroupOf(*metadata, where);
+  if (!group.ok()) return done(group.error());
+  DescribeReplica(std::move(where), *metadata->FindGroup(*group), std::move(done));
+}
+
+void LocalBroker::DescribeReplica(TopicPartition where, const PartitionInfo& info,
+                                  Callback<Result<PartitionView>> done) {
+  PartitionView outside{.where = std::move(where), .group = info.group};
+  outside.desired_replicas = info.replicas;
+  if (const auto hint = leaders_.Find(info.group)) {
     outside.leader = hint->leader;
     outside.leader_epoch = hint->term;
   }
-  replicas_.With(*group, [outside = std::move(outside),
-                          done = std::move(done)](ReplicatedLog* partition) mutable {
+  replicas_.With(info.group, [outside = std::move(outside),
+                              done = std::move(done)](ReplicatedLog* partition) mutable {
     if (partition == nullptr) {
       done(std::move(outside));
       return;
@@ -241,17 +245,21 @@ std::optional<NodeId> LocalBroker::LeaderElsewhere(const TopicPartition& where) 
 }
 
 void LocalBroker::InspectPartition(TopicPartition where, Callback<Result<PartitionView>> done) {
-  if (const auto leader = LeaderElsewhere(where)) {
-    transport_.Call(*leader, peer_calls::Inspect(where), kForwardTryUs,
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  const PartitionInfo* info = FindInspected(*metadata, where);
+  if (info == nullptr) return done(server::GroupOf(*metadata, where).error());
+  if (const auto hint = leaders_.Find(info->group); hint && hint->leader != self_) {
+    transport_.Call(hint->leader, peer_calls::Inspect(where), kForwardTryUs,
                     [done = std::move(done)](Result<Bytes> answer) mutable {
                       done(peer_calls::InspectAnswer(answer));
                     });
     return;
   }
-  DescribePartition(where, [where, done = std::move(done)](Result<PartitionView> view) mutable {
-    if (view.ok() && !view->from_leader) return done(NoLeader(where));
-    done(std::move(view));
-  });
+  DescribeReplica(where, *info,
+                  [where, done = std::move(done)](Result<PartitionView> view) mutable {
+                    if (view.ok() && !view->from_leader) return done(NoLeader(where));
+                    done(std::move(view));
+                  });
 }
 
 void LocalBroker::InspectController(Callback<Result<PartitionView>> done) {
@@ -295,7 +303,10 @@ void LocalBroker::AnswerPeer(const PeerCall& call, Callback<Result<Bytes>> reply
   if (question->where == peer_calls::ControllerLog()) {
     return DescribeController(controller_, self_, std::move(answer));
   }
-  DescribePartition(question->where, std::move(answer));
+  const ClusterMetadataPtr metadata = metadata_.Get();
+  const PartitionInfo* info = FindInspected(*metadata, question->where);
+  if (info == nullptr) return answer(server::GroupOf(*metadata, question->where).error());
+  DescribeReplica(question->where, *info, std::move(answer));
 }
 
 std::optional<KnownLeader> LocalBroker::KnownLeaderOf(const TopicPartition& where) const {

@@ -95,6 +95,9 @@ class LocalBroker final : public Broker {
   /// Runs `call(partition, done)` on the partition's shard, or answers why it cannot.
   template <class T, class Call>
   void OnPartition(const TopicPartition& where, Callback<Result<T>> done, Call call);
+  /// What this node knows of a partition, also of one in the trash.
+  void DescribeReplica(TopicPartition where, const PartitionInfo& info,
+                       Callback<Result<PartitionView>> done);
   /// What another node must be asked about, or nullopt: this one answers, if anybody does.
   std::optional<NodeId> LeaderElsewhere(const TopicPartition& where) const;
   /// The front, or nullptr after having answered `done`.

@@ -9,13 +9,6 @@ namespace {
 
 constexpr const char* kMethod = "partition.ask";
 
-struct Answer {
-  std::optional<ErrorCode> error;
-  std::string message;
-  PartitionView view;  // from_leader false: nobody asked for it, or nobody here can tell
-  static void Fields(auto& m, auto& v) { v(m.error), v(m.message), v(m.view); }
-};
-
 Answer Refusal(const Error& error) { return {.error = error.code, .message = error.message}; }
 
 Result<Answer> Decode(const Result<Bytes>& bytes) {

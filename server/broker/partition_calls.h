@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -29,6 +30,12 @@ struct Question {
 };
 Result<Question> DecodeQuestion(const PeerCall& call);
 
+struct Answer {
+  std::optional<ErrorCode> error;
+  std::string message;
+  PartitionView view;  // from_leader false: nobody asked for it, or nobody here can tell
+  static void Fields(auto& m, auto& v) { v(m.error), v(m.message), v(m.view); }
+};
 Bytes EncodeAnswer(const Status& status);
 Bytes EncodeAnswer(const Result<PartitionView>& view);
 

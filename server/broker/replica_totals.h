@@ -19,7 +19,7 @@ struct ReplicaTotals {
   size_t leaderless = 0;  // know no leader
   size_t repairing = 0;
   size_t behind =
-      0;  // more than kCaughtUpEntries of what they know to be committed are not applied
+      0;  // more than kSmallLagEntries of what they know to be committed are not applied
   size_t replay_bytes = 0;
   size_t waiting_fetches = 0;
   size_t transactional_ids = 0;
@@ -43,7 +43,7 @@ struct ReplicaTotals {
     if (vitals.leads) ++leaders;
     if (!vitals.has_leader) ++leaderless;
     if (vitals.repairing) ++repairing;
-    if (vitals.lag_entries > kCaughtUpEntries) ++behind;
+    if (vitals.lag_entries > kSmallLagEntries) ++behind;
     replay_bytes += vitals.replay_bytes;
     waiting_fetches += vitals.waiting_fetches;
     transactional_ids += vitals.transactional_ids;
@@ -66,7 +66,7 @@ struct ReplicaTally {
   size_t missing = 0;     // not started
   size_t repairing = 0;   // damaged
   size_t leaderless = 0;  // know no leader
-  size_t behind = 0;      // have not caught up
+  size_t behind = 0;      // have many committed entries left to apply
 
   bool in_sync() const { return missing + repairing + leaderless + behind == 0; }
   void Add(const ReplicaTally& other) {

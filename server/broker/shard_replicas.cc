@@ -18,12 +18,14 @@ constexpr int64_t kQuickIntervals = 2;
 constexpr int64_t kStalledHandoversUs = 1'000'000;
 
 /// `replica` is null if it does not run.
-ReplicaTally TallyOf(const ReplicatedLog* replica) {
+ReplicaTally TallyOf(const ReplicatedLog* replica, bool in_trash) {
   if (replica == nullptr) return {.expected = 1, .missing = 1};
   const ReplicaVitals vitals = replica->vitals();
+  // A deleted topic that has lost its majority keeps no node from being ready.
+  if (in_trash && !vitals.has_leader) return {.expected = 1};
   if (vitals.repairing) return {.expected = 1, .repairing = 1};
   if (!vitals.has_leader) return {.expected = 1, .leaderless = 1};
-  return {.expected = 1, .behind = vitals.lag_entries > kCaughtUpEntries ? 1U : 0U};
+  return {.expected = 1, .behind = vitals.lag_entries > kSmallLagEntries ? 1U : 0U};
 }
 
 }  // namespace
@@ -35,7 +37,7 @@ std::optional<NodeId> Successor(const raft::RaftStatus& status, const std::vecto
     const raft::PeerStatus& peer = status.peers[(turn + i) % status.peers.size()];
     if (!peer.voter || !peer.recently_active || !peer.intact) continue;
     // Producers wait until the successor has everything.
-    if (peer.match + kCaughtUpEntries < status.commit) continue;
+    if (peer.match + kSmallLagEntries < status.commit) continue;
     if (std::ranges::count(unfit, peer.node) > 0) continue;
     if (best == nullptr || peer.match > best->match) best = &peer;
   }
@@ -248,14 +250,17 @@ ReplicaTotals ShardReplicas::stats(bool per_partition) const {
 
 ReplicaTally ShardReplicas::Tally(const ClusterMetadataPtr& metadata) {
   CheckActive();
-  if (in_sync_with_ && in_sync_with_->topics.IsSameVersion(metadata->topics)) return tally_;
+  if (in_sync_with_ && in_sync_with_->topics.IsSameVersion(metadata->topics) &&
+      in_sync_with_->trash.IsSameVersion(metadata->trash)) {
+    return tally_;
+  }
   const BatchedHeartbeats::Options& here = options_.batched_heartbeats;
   tally_ = {};
-  for (const auto& [name, topic] : metadata->topics) {
+  for (const auto& topic : metadata->StoredTopics()) {
     for (const PartitionInfo& partition : topic->partitions) {
       if (partition.group.value() % here.shards != here.shard) continue;
       if (std::ranges::count(partition.replicas, here.self) == 0) continue;
-      tally_.Add(TallyOf(Find(partition.group)));
+      tally_.Add(TallyOf(Find(partition.group), topic->deleted_at_ms.has_value()));
     }
   }
   replicas_checked_ += tally_.expected;
@@ -359,7 +364,8 @@ void ShardReplicas::CheckActive() {
     replay_bytes_ -= slot.replay_bytes;
     slot.replay_bytes = slot.replicated->replica().replay_bytes();
     replay_bytes_ += slot.replay_bytes;
-    if (in_sync_with_ && !TallyOf(slot.replicated.get()).in_sync()) in_sync_with_.reset();
+    const bool in_trash = slot.partition != nullptr && slot.partition->in_trash();
+    if (in_sync_with_ && !TallyOf(slot.replicated.get(), in_trash).in_sync()) in_sync_with_.reset();
   }
 }
 

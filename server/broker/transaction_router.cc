@@ -5,6 +5,7 @@
 #include <string>
 
 #include "server/broker/limits.h"
+#include "server/broker/transaction_messages.h"
 #include "server/cluster/fields.h"
 #include "server/groups/partition_of_group.h"
 
@@ -16,31 +17,6 @@ constexpr const char* kEndMethod = "transaction.end";
 
 /// The coordinator may hold a question until earlier markers are committed.
 constexpr int64_t kAskUs = transactions::MarkerSender::kHoldUs + 1'000'000;
-
-struct AskCall {
-  TransactionQuestion question;
-  std::vector<GroupId> participants;
-  static void Fields(auto& m, auto& v) { v(m.question), v(m.participants); }
-};
-
-struct EndCall {
-  TransactionEnd end;
-  std::vector<GroupId> participants;
-  static void Fields(auto& m, auto& v) { v(m.end), v(m.participants); }
-};
-
-/// An Error of a PeerCall may be the transport's own, so the coordinator's travels in the answer.
-struct AskAnswer {
-  std::optional<ErrorCode> error;
-  std::string message;
-  Admission admission;
-  static void Fields(auto& m, auto& v) { v(m.error), v(m.message), v(m.admission); }
-};
-
-struct EndAnswer {
-  std::vector<size_t> ended;
-  static void Fields(auto& m, auto& v) { v(m.ended); }
-};
 
 Bytes EncodeAnswer(const Result<Admission>& answer) {
   if (answer.ok()) return fields::Encode(AskAnswer{std::nullopt, "", *answer});

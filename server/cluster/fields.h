@@ -1,6 +1,7 @@
-// Fields: bytes of the small messages that controllers of different nodes exchange. Each message
-// lists its fields once, in a static Fields(message, visitor), and both directions walk the list. A
-// message begins with a version byte; an unknown version, or bytes left over, are refused. Pure;
+// Fields: the positional encoding of the older messages between nodes, and of commands and
+// checkpoints. Each message lists its fields once, in a static Fields(message, visitor), and both
+// directions walk the list. A message begins with a version byte; an unknown version, or bytes left
+// over, are refused. So no message can gain a field: new messages between nodes are Protobuf. Pure;
 // any thread.
 #pragma once
 
@@ -65,10 +66,12 @@ class Writer {
     T::Fields(message, *this);
   }
   /// A container at the very end of a message, left out when empty: older programs can read the
-  /// message as long as it is.
+  /// message as long as it is. Nothing may follow it, or a reader could not tell which is missing.
   void Trailing(const auto& values) {
     if (!values.empty()) (*this)(values);
   }
+  /// The end of a message to which an older program appends fields that no receiver needs.
+  void IgnoreRest() {}
 };
 
 class Reader {
@@ -128,6 +131,7 @@ class Reader {
     (*this)(values);
     if (values.empty()) Fail();
   }
+  void IgnoreRest() { (void)in_.Take(in_.remaining()); }
 
  private:
   /// A count of elements: never more than there are bytes left, since each takes one at least.

@@ -20,7 +20,7 @@ void PartitionLeaders::Learn(const NodeStatus& status) {
     std::ranges::sort(led);
     for (auto& [group, line] : lines_) {
       if (line.leader == status.from && !std::ranges::binary_search(led, group)) {
-        SetLocked(&line, {std::nullopt, line.term});
+        SetLocked(group, &line, {std::nullopt, line.term});
       }
     }
   }
@@ -32,13 +32,13 @@ void PartitionLeaders::Forget(GroupId group, raft::Term term, NodeId node) {
   Line& line = lines_[group];
   if (term < line.term) return;
   if (term == line.term && line.leader != node) return;
-  SetLocked(&line, {.leader = std::nullopt, .term = term});
+  SetLocked(group, &line, {.leader = std::nullopt, .term = term});
 }
 
 void PartitionLeaders::ForgetNode(NodeId node) {
   const std::lock_guard lock(mutex_);
   for (auto& [group, line] : lines_) {
-    if (line.leader == node) SetLocked(&line, {std::nullopt, line.term});
+    if (line.leader == node) SetLocked(group, &line, {std::nullopt, line.term});
   }
 }
 
@@ -50,6 +50,7 @@ void PartitionLeaders::EraseDeleted(const ClusterMetadata& metadata) {
     return group != kControllerGroup && group.value() < metadata.next_group &&
            metadata.FindGroup(group) == nullptr;
   });
+  std::erase_if(with_lag_, [this](GroupId group) { return !lines_.contains(group); });
   swept_version_ = metadata.version;
   swept_lines_ = lines_.size();
 }
@@ -70,6 +71,15 @@ std::vector<LeaderHint> PartitionLeaders::LedBy(NodeId node) const {
   return hints;
 }
 
+std::vector<GroupId> PartitionLeaders::WhereLagging(NodeId node) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<GroupId> groups;
+  for (const GroupId group : with_lag_) {
+    if (std::ranges::count(lines_.at(group).lagging, node) > 0) groups.push_back(group);
+  }
+  return groups;
+}
+
 uint64_t PartitionLeaders::changes() const {
   const std::lock_guard lock(mutex_);
   return changes_;
@@ -78,10 +88,12 @@ uint64_t PartitionLeaders::changes() const {
 void PartitionLeaders::LearnLocked(const LeaderHint& hint) {
   Line& line = lines_[hint.group];
   if (hint.term < line.term) return;
-  SetLocked(&line, {.leader = hint.leader, .term = hint.term, .lagging = hint.lagging});
+  SetLocked(hint.group, &line, {.leader = hint.leader, .term = hint.term, .lagging = hint.lagging});
 }
 
-void PartitionLeaders::SetLocked(Line* line, Line next) {
+void PartitionLeaders::SetLocked(GroupId group, Line* line, Line next) {
+  if (!line->lagging.empty()) with_lag_.erase(group);
+  if (!next.lagging.empty()) with_lag_.insert(group);
   if (line->leader != next.leader || line->term != next.term) ++changes_;
   *line = std::move(next);
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -35,6 +36,8 @@ class PartitionLeaders {
   std::optional<LeaderHint> Find(GroupId group) const;
   /// Every known leadership of `node`.
   std::vector<LeaderHint> LedBy(NodeId node) const;
+  /// The groups whose leaders report `node` as lagging.
+  std::vector<GroupId> WhereLagging(NodeId node) const;
   /// Grows whenever a group's leader or term becomes another one.
   uint64_t changes() const;
 
@@ -46,11 +49,12 @@ class PartitionLeaders {
   };
 
   void LearnLocked(const LeaderHint& hint);
-  void SetLocked(Line* line, Line next);
+  void SetLocked(GroupId group, Line* line, Line next);
   static LeaderHint HintOf(GroupId group, const Line& line);
 
   mutable std::mutex mutex_;
   std::unordered_map<GroupId, Line> lines_;
+  std::set<GroupId> with_lag_;  // the lines that name a lagging follower
   uint64_t changes_ = 0;
   uint64_t swept_version_ = 0;  // of the metadata, at the last EraseDeleted
   size_t swept_lines_ = 0;      // that it left

@@ -28,7 +28,7 @@ struct ReplicaView {
   NodeId node;
   bool voter = false;
   bool live = false;         // heard from recently
-  bool caught_up = false;    // live, and close to the leader's end
+  bool caught_up = false;    // live, and holds every committed entry
   uint64_t match_index = 0;  // known at the leader
   static void Fields(auto& m, auto& v) {
     v(m.node), v(m.voter), v(m.live), v(m.caught_up), v(m.match_index);
@@ -40,9 +40,6 @@ struct HoldingTransaction {
   std::string transactional_id;
   int64_t last_stable_offset = 0;
   int64_t start_ms = 0;  // when it first wrote to the partition
-  static void Fields(auto& m, auto& v) {
-    v(m.transactional_id), v(m.last_stable_offset), v(m.start_ms);
-  }
 };
 
 /// How far a compacted partition is cleaned.
@@ -68,12 +65,6 @@ struct CompactionView {
   /// Why a member's last pass failed, which is tried again; empty: none did.
   std::string failure = {};
   NodeId failed_node = {};
-  static void Fields(auto& m, auto& v) {
-    v(m.clean_point), v(m.cleaned_here), v(m.cleaned_everywhere), v(m.delete_horizon);
-    v(m.dirty_bytes), v(m.log_bytes), v(m.progress_permille), v(m.pending_ms), v(m.last_pass_ms);
-    v(m.last_pass_duration_ms), v(m.last_pass_removed_records), v(m.waiting_for), v(m.absent);
-    v(m.failure), v(m.failed_node);
-  }
 };
 
 /// One partition as its leader sees it, or, where nobody leads, what this node knows of it.
@@ -88,12 +79,14 @@ struct PartitionView {
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;
   bool reassigning = false;
+  // These two are not sent to other nodes. Programs of feature level 10 send each unless it is
+  // empty, so a receiver cannot tell which of them it got.
   std::vector<HoldingTransaction> holding = {};  // the oldest, or none
   std::vector<CompactionView> compaction = {};   // one where the topic is compacted
   static void Fields(auto& m, auto& v) {
     v(m.where.topic), v(m.where.partition), v(m.group), v(m.desired_replicas), v(m.leader);
     v(m.leader_epoch), v(m.from_leader), v(m.replicas), v(m.log_start_offset);
-    v(m.high_watermark), v(m.reassigning), v.Trailing(m.holding), v.Trailing(m.compaction);
+    v(m.high_watermark), v(m.reassigning), v.IgnoreRest();
   }
 };
 

@@ -15,12 +15,26 @@ namespace jangada::server {
 
 /// As a replication factor: DefaultReplicasOf the cluster, once the node that is asked knows it.
 inline constexpr int32_t kDefaultReplicas = 0;
+inline constexpr int32_t kUsualReplicas = 3;
 
-/// Three, or as many as there are nodes. Seed nodes count from the beginning: a topic that is asked
-/// for while they start waits for them.
+/// How many replicas a topic gets at once by default: three, or as many as there are nodes. Seed
+/// nodes count from the beginning: a topic that is asked for while they start waits for them.
 inline int32_t DefaultReplicasOf(const ClusterMetadata& metadata) {
-  constexpr int32_t kUsualReplicas = 3;
   return std::clamp(CountStayingNodes(metadata), 1, kUsualReplicas);
+}
+
+/// How many it is to have in the end. That is more while a node is out to get a new disk, which
+/// shows in the node itself or in topics that ask for more replicas than there are nodes.
+/// PlanFillUp adds the missing replicas when the node is back.
+inline int32_t WantedReplicasOf(const ClusterMetadata& metadata) {
+  auto wanted = static_cast<int32_t>(std::ranges::count_if(metadata.nodes, [&](const auto& node) {
+    return !node.second.removing || metadata.IsLost(node.second.disk_id);
+  }));
+  for (const auto& [name, topic] : metadata.topics) {
+    if (wanted >= kUsualReplicas) break;
+    wanted = std::max(wanted, topic->replication_factor);
+  }
+  return std::clamp(wanted, 1, kUsualReplicas);
 }
 
 struct CreateTopic {

@@ -96,7 +96,9 @@ void Controller::Impl::CreateWithDefaultReplicas(server::CreateTopic create,
                         "this node is starting and does not know yet how many nodes the cluster "
                         "has: nothing was changed, try again"});
     }
-    create.replication_factor = DefaultReplicasOf(*metadata);
+    if (metadata->feature_level < kDefaultReplicasFeatureLevel) {
+      create.replication_factor = DefaultReplicasOf(*metadata);
+    }
     create.timeout_us = std::max<int64_t>(1, deadline_us - Now());
     Create(std::move(create), std::move(done));
   };

@@ -34,18 +34,6 @@ constexpr size_t kReplicasPerTransfer = 64;
 constexpr size_t kMostTransfersPerRound = 256;
 constexpr size_t kReplicasPerStep = 16;
 
-/// "Does the committed membership of this group exclude me?"
-struct ExcludedQuestion {
-  GroupId group;
-  static void Fields(auto& m, auto& v) { v(m.group); }
-};
-struct ExcludedAnswer {
-  bool excluded = false;
-  raft::Term term = 0;               // of the leader that says so
-  raft::Index membership_index = 0;  // of the committed membership
-  static void Fields(auto& m, auto& v) { v(m.excluded), v(m.term), v(m.membership_index); }
-};
-
 bool HasMember(const raft::Membership& membership, NodeId node) {
   return Contains(membership.voters, node) || Contains(membership.outgoing, node) ||
          Contains(membership.learners, node);

@@ -23,6 +23,18 @@
 
 namespace jangada::server {
 
+/// "Does the committed membership of this group exclude me?"
+struct ExcludedQuestion {
+  GroupId group;
+  static void Fields(auto& m, auto& v) { v(m.group); }
+};
+struct ExcludedAnswer {
+  bool excluded = false;
+  raft::Term term = 0;               // of the leader that says so
+  raft::Index membership_index = 0;  // of the committed membership
+  static void Fields(auto& m, auto& v) { v(m.excluded), v(m.term), v(m.membership_index); }
+};
+
 /// The replicas of a node, as the reconciler commands them; implemented by the node. Calls return
 /// at once; callbacks come back on the reconciler's executor. Calls for one group take effect in
 /// their order.

@@ -32,7 +32,7 @@ struct CreateTopic : Repeatable<true> {  // by its id
   std::string name;
   Uuid id;
   int32_t partitions = 0;
-  int32_t replication_factor = 0;
+  int32_t replication_factor = 0;  // kDefaultReplicas: from kDefaultReplicasFeatureLevel on
   std::vector<std::vector<NodeId>> assignment;  // not empty: in place of the two numbers
   std::map<std::string, std::string> configs;
   bool validate_only = false;

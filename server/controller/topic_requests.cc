@@ -83,17 +83,6 @@ Status CheckNotInternal(const std::string& name) {
                   WhatIsKeptIn(name));
 }
 
-/// Offsets and transactions are to be as safe as the records that they refer to, also if they are
-/// first used while a node is out to get a new disk: PlanFillUp adds the replica when it is back.
-int32_t ReplicasOfInternalTopic(const ClusterMetadata& metadata) {
-  constexpr int32_t kAtMost = 3;
-  int32_t wanted = DefaultReplicasOf(metadata);
-  for (const auto& [name, topic] : metadata.topics) {
-    wanted = std::max(wanted, std::min(topic->replication_factor, kAtMost));
-  }
-  return wanted;
-}
-
 /// At least one.
 Result<std::vector<Uuid>> FindInTrash(const ClusterMetadata& metadata, const std::string& name,
                                       const std::optional<Uuid>& wanted) {
@@ -136,9 +125,14 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
                      "' already exists; choose another name, or use the one that is there"};
   }
   TRY(CheckNotInternal(request.name));
-  const int32_t replication_factor = request.assignment.empty()
-                                         ? request.replication_factor
-                                         : static_cast<int32_t>(request.assignment.front().size());
+  int32_t replication_factor = request.replication_factor;
+  int32_t placed_replicas = replication_factor;
+  if (!request.assignment.empty()) {
+    replication_factor = static_cast<int32_t>(request.assignment.front().size());
+  } else if (replication_factor == kDefaultReplicas) {
+    replication_factor = WantedReplicasOf(metadata());
+    placed_replicas = DefaultReplicasOf(metadata());
+  }
   TRY(context_.host.ValidateTopicConfigs(request.configs, replication_factor));
   TRY(CheckSettingsAgree({}, {request.configs.begin(), request.configs.end()}));
   record::CreateTopic body;
@@ -152,9 +146,8 @@ Result<record::Body> ControllerLeader::Plan(const request::CreateTopic& request)
                      " partitions");
     }
     TRY(CheckRoomFor(static_cast<size_t>(std::max(request.partitions, 0))));
-    TRY_ASSIGN(body.assignment,
-               PlacePartitions(metadata(), FitCandidates(), request.partitions,
-                               request.replication_factor, state_->assignments_under_way));
+    TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), request.partitions,
+                                                placed_replicas, state_->assignments_under_way));
     return record::Body(std::move(body));
   }
   TRY(CheckRoomFor(request.assignment.size()));
@@ -187,7 +180,7 @@ Result<record::Body> ControllerLeader::PlanInternalTopic(const char* name, Topic
   body.name = name;
   body.id = id;
   body.kind = kind;
-  body.replication_factor = ReplicasOfInternalTopic(metadata());
+  body.replication_factor = WantedReplicasOf(metadata());
   TRY_ASSIGN(body.assignment, PlacePartitions(metadata(), FitCandidates(), partitions,
                                               DefaultReplicasOf(metadata())));
   return record::Body(std::move(body));

@@ -138,7 +138,8 @@ struct GrpcServer::Impl {
       security_service = grpc_api::MakeSecurityService(shared.gate);
     }
     if (options.config_admin != nullptr) config_service.emplace(shared.gate, *options.config_admin);
-    if (options.trash_admin != nullptr) trash_service.emplace(shared.gate, *options.trash_admin);
+    if (options.trash_admin != nullptr)
+      trash_service.emplace(shared.gate, *options.trash_admin, shared.broker);
     if (options.maintenance != nullptr) {
       maintenance_service =
           grpc_api::MakeMaintenanceService(shared.gate, broker, *options.maintenance);

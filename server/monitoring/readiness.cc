@@ -34,7 +34,9 @@ std::vector<std::string> ReasonsNotReady(const NodeLook& look) {
   AddReplicas(reasons, tally, tally.missing, "have not started.");
   AddReplicas(reasons, tally, tally.repairing, "were damaged and are being repaired.");
   AddReplicas(reasons, tally, tally.leaderless, "know no leader.");
-  AddReplicas(reasons, tally, tally.behind, "have not caught up with their leaders.");
+  // The leaders' answers would count the replicas above a second time.
+  AddReplicas(reasons, tally, tally.in_sync() ? look.not_caught_up : tally.behind,
+              "have not caught up with their leaders.");
   return reasons;
 }
 

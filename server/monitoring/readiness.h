@@ -23,6 +23,7 @@ struct NodeLook {
   bool controller_behind = false;
   ReplicaTally replicas;
   bool awaits_replicas = false;  // the controller is about to give it some that partitions lack
+  size_t not_caught_up = 0;      // replicas, by their leaders' answers
 };
 
 /// One sentence each; empty: nothing is wrong.

@@ -5,6 +5,7 @@
 
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "server/broker/partition_calls.h"
 #include "server/config/security_config.h"
 #include "server/monitoring/exposition.h"
 #include "server/monitoring/families.h"
@@ -115,6 +116,7 @@ void NodeMonitor::Stop() {
 
 void NodeMonitor::Drain() {
   draining_ = true;
+  if (catch_up_) catch_up_->Stop();
   thread_.Post([this] { context_.grpc.SetServing(false); });
 }
 
@@ -132,16 +134,38 @@ void NodeMonitor::Look() {
   if (controller_services == nullptr || look.disk_stalled_ms > 0) return Observe(look);
   const ReplicaVitals vitals = controller_services->replica().vitals();
   look.controller_known = vitals.has_leader;
-  look.controller_behind = vitals.repairing || vitals.lag_entries > kCaughtUpEntries;
+  look.controller_behind = vitals.repairing || vitals.lag_entries > kSmallLagEntries;
   look.registered = controller_services->controller().registered();
   look.awaits_replicas =
       !own_readiness_.has_caught_up() &&
       (!controller_services->controller().is_current() ||
        WillGetReplicas(*context_.services.broker().metadata(), context_.config.self()));
-  context_.services.replicas().Tally([this, look](const ReplicaTally& tally) mutable {
+  if (look.registered && !look.draining) AddCatchUp(look);
+  // Once the node is ready, the entries that load keeps under way say nothing against it.
+  const bool is_ready = readiness_.ready();
+  context_.services.replicas().Tally([this, look, is_ready](const ReplicaTally& tally) mutable {
     look.replicas = tally;
+    if (is_ready) look.replicas.behind = 0;
     context_.services.replicas().controller_host().shard().Post([this, look] { Observe(look); });
   });
+}
+
+void NodeMonitor::AddCatchUp(NodeLook& look) {
+  NodeServices& services = context_.services;
+  Broker& broker = services.broker();
+  if (catch_up_ == nullptr) {
+    catch_up_ = std::make_shared<CatchUpCheck>(
+        services.controller_shard(), broker.self(),
+        [&broker](TopicPartition name, Callback<Result<PartitionView>> done) {
+          if (name == peer_calls::ControllerLog()) return broker.InspectController(std::move(done));
+          broker.InspectPartition(std::move(name), std::move(done));
+        });
+  }
+  const CatchUpCheck::Behind behind =
+      catch_up_->Look(*broker.metadata(), services.leaders().WhereLagging(broker.self()),
+                      readiness_.ready() && own_readiness_.has_caught_up());
+  look.not_caught_up = behind.replicas;
+  look.controller_behind |= behind.controller;
 }
 
 void NodeMonitor::Observe(const NodeLook& look) {

@@ -21,6 +21,7 @@
 #include "server/monitoring/http_server.h"
 #include "server/monitoring/node_stats.h"
 #include "server/monitoring/readiness.h"
+#include "server/node/checks/catch_up_check.h"
 #include "server/node/node_services.h"
 #include "server/node/process/memory_trimmer.h"
 #include "server/peer/peer_transport.h"
@@ -71,6 +72,7 @@ class NodeMonitor {
   struct Gathering;
   struct Probe;
 
+  void AddCatchUp(NodeLook& look);
   void Observe(const NodeLook& look);
   /// From now on /readyz, the metrics and grpc.health.v1 say so. On the watch's thread, which goes
   /// on where a shard hangs.
@@ -92,6 +94,7 @@ class NodeMonitor {
   // Group 0's shard.
   Readiness readiness_;
   OwnReadiness own_readiness_;
+  std::shared_ptr<CatchUpCheck> catch_up_;  // null before the node has registered
 
   std::atomic<bool> draining_ = false;
   /// What was told last, for all threads.

@@ -78,6 +78,7 @@ class NodeServices final : public ReplicasObserver,
   std::shared_ptr<const RunningConfig> running_config() const { return running_config_.load(); }
   LocalBroker& broker() { return *broker_; }
   ReplicaManager& replicas() { return *replicas_; }
+  const PartitionLeaders& leaders() const { return leaders_; }
   Upkeep& upkeep() { return *upkeep_; }
   const StatusPublisher& publisher() const { return *publisher_; }
   /// nullptr: this node has not found its cluster yet, or is closed. On the controller's executor.

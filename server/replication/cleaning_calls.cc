@@ -7,21 +7,17 @@ namespace {
 
 constexpr const char* kCleanedMethod = "replica.cleaned";
 
-struct Question {
-  GroupId group;
-  static void Fields(auto& m, auto& v) { v(m.group); }
-};
-
 }  // namespace
 
 bool IsCleaningCall(const PeerCall& call) { return call.method == kCleanedMethod; }
 
 PeerCall EncodeCleaningQuestion(GroupId group) {
-  return {kCleanedMethod, fields::Encode(Question{group})};
+  return {kCleanedMethod, fields::Encode(CleaningQuestion{group})};
 }
 
 Result<GroupId> DecodeCleaningQuestion(const PeerCall& call) {
-  TRY_ASSIGN(const Question question, fields::Decode<Question>(call.payload.view()));
+  TRY_ASSIGN(const CleaningQuestion question,
+             fields::Decode<CleaningQuestion>(call.payload.view()));
   return question.group;
 }
 

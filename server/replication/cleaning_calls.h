@@ -11,6 +11,11 @@
 
 namespace jangada::server {
 
+struct CleaningQuestion {
+  GroupId group;
+  static void Fields(auto& m, auto& v) { v(m.group); }
+};
+
 struct CleaningReport {
   int64_t cleaned = 0;       // durably, below this offset
   int32_t permille = 0;      // of the pass under way

@@ -344,7 +344,7 @@ void Replica::AddLagOfPeers(std::map<NodeId, PeerLag>& peers) const {
   heartbeats_.HearHeartbeats();  // of an idle group nothing else says who lives
   core_->VisitPeers([&peers, commit = core_->commit()](const raft::PeerStatus& peer) {
     const uint64_t lag = commit - std::min(peer.match, commit);
-    const bool behind = peer.recently_active && lag > kCaughtUpEntries;
+    const bool behind = peer.recently_active && lag > kSmallLagEntries;
     peers[peer.node].Add({.replicas = 1,
                           .behind = behind ? 1U : 0U,
                           .unheard = peer.recently_active ? 0U : 1U,

@@ -79,7 +79,7 @@ struct ReplicaVitals {
 /// What leaders on this node know of the replicas on one other node.
 struct PeerLag {
   size_t replicas = 0;
-  size_t behind = 0;         // live, and more than kCaughtUpEntries behind
+  size_t behind = 0;         // live, and more than kSmallLagEntries behind
   size_t unheard = 0;        // not heard from for an election timeout
   uint64_t lag_entries = 0;  // sum over the replicas: committed, and not known to be on its disk
   uint64_t max_lag_entries = 0;
@@ -87,8 +87,9 @@ struct PeerLag {
   void Add(const PeerLag& other);
 };
 
-/// A replica this far behind still counts as caught up.
-inline constexpr raft::Index kCaughtUpEntries = 100;
+/// A lag that metrics and the choice of a successor tolerate. It does not mean caught up: for that
+/// see server/cluster/inspection.h.
+inline constexpr raft::Index kSmallLagEntries = 100;
 
 /// One partition, for the series that exist only where metrics.per_partition asks for them.
 struct PartitionGauges {

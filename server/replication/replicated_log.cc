@@ -39,7 +39,7 @@ PartitionView ReplicatedLog::ViewOf(const TopicPartition& where,
     for (const raft::PeerStatus& peer : status.peers) {
       if (peer.node != node || node == self) continue;
       line.live = peer.recently_active;
-      line.caught_up = peer.recently_active && peer.match + kCaughtUpEntries >= status.last.index;
+      line.caught_up = peer.recently_active && peer.match >= status.commit;
       line.match_index = peer.match;
     }
     view.replicas.push_back(line);

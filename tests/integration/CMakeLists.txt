@@ -44,6 +44,10 @@ foreach(test slow_line_test stopped_nodes_test handshake_storm_test)
   set_tests_properties(${test} PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
 endforeach()
 
+# A node that gets heartbeats but no records.
+jangada_python_test(caught_up_test TIMEOUT 300 LABELS integration)
+set_tests_properties(caught_up_test PROPERTIES SKIP_RETURN_CODE 77)
+
 # A node stops while its store is at work.
 jangada_python_test(busy_stop_test TIMEOUT 300 LABELS integration)
 

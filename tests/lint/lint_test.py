@@ -76,6 +76,8 @@ class RuleTest(unittest.TestCase):
                 ("storage/a.h", "std::cerr << 1;", "base/log.h"),
                 ("tests/a.h", "using namespace std;", "using declarations"),
                 ("raft/a.h", "assert(x);", "CHECK"),
+                ("server/peer/a.h", "fields::Encode(question);", "Protobuf"),
+                ("server/peer/a.h", "v.Trailing(m.more);", "Protobuf"),
                 ("server/peer/a.h", "grpc::CreateChannel(address, credentials);", "OpenChannel"),
                 ("storage/rocks/a.h", "store.db->Get({}, family, key, &value);", "deferred rows"),
                 ("client/a.h", "throw Oops();", "Result"),

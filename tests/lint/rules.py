@@ -88,8 +88,17 @@ CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
                 "storage/segments/direct_read_buffer"]
 OURS = ["include/", "base/", "raft/", "storage/", "server/", "client/"]
 EVERYWHERE = OURS + ["tests/"]
+# The files with positional messages, between nodes or in small files; tests/server/node/positional_messages_test.cc has the former.
+POSITIONAL = ["server/broker/partition_calls.cc", "server/broker/transaction_router.cc", "server/controller/admission.cc",
+              "server/controller/bootstrap.cc", "server/controller/bootstrap_driver.cc", "server/controller/reconciler.cc",
+              "server/controller/requests.cc", "server/node/identity/rollback_guard.cc", "server/node/upkeep/copy_checker.cc",
+              "server/node/upkeep/eraser.cc", "server/node/upkeep/scrubber.cc", "server/replication/cleaning_calls.cc",
+              "server/replication/repair_calls.cc"]
 
 BANS = [
+    (r"\bfields::(Encode|Decode)\b", "a Protobuf message, which can gain fields", OURS, POSITIONAL),
+    (r"\.Trailing\(", "a Protobuf message, which can gain fields", OURS,
+     ["server/controller/requests.h", "server/replication/repair_messages.h"]),
     (r"\bstd::(recursive_|shared_|timed_)?mutex\b", "a post to the shard that owns the state",
      BELOW_LISTENERS, CROSS_THREAD),
     (r"\bnew\s+[A-Za-z_:<]", "std::make_unique", OURS, ["include/jangada/callback.h", "server/grpc/", "server/peer/", "client/"]),

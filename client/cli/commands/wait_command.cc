@@ -1,5 +1,6 @@
 // jangada wait: blocks until a cluster, or some topics of it, are as a script needs them.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "client/cli/parser/values.h"
 #include "client/cli/status/catch_up_watch.h"
 #include "client/cli/stop_signal.h"
+#include "client/grpc_trash.h"
 
 namespace jangada::client {
 namespace {
@@ -21,7 +23,6 @@ constexpr int64_t kLookEveryUs = 100'000;
 constexpr int64_t kLookTimeoutMs = 5'000;
 /// A cluster counts a node as live for up to 3 s after its last sign of life.
 constexpr int64_t kLivenessUs = 4'000'000;
-constexpr int64_t kPaceUs = 5'000'000;
 constexpr int64_t kProbeTimeoutMs = 1'000;
 /// What is missing is told up to so many things; the rest is counted.
 constexpr size_t kToldAtMost = 5;
@@ -32,10 +33,26 @@ struct WaitOptions {
   std::vector<std::string> topics;
 };
 
+/// A deleted topic comes back with every record only if its replicas keep them, too.
+Result<std::vector<std::string>> WhatIsMissingInTrash(const Context& context, int64_t timeout_ms) {
+  const auto trash = TrashCalls{context.client, timeout_ms}.List(/*check_replicas=*/true);
+  std::vector<std::string> missing;
+  if (!trash.ok() && trash.error().code == ErrorCode::kUnsupportedVersion) return missing;
+  if (!trash.ok()) return trash.error();
+  for (const TrashView::Topic& topic : trash->topics) {
+    if (topic.lagging_partitions.empty()) continue;
+    missing.push_back("the deleted topic " + topic.name + " has not caught up in " +
+                      Counted(std::ssize(topic.lagging_partitions), "partition") +
+                      " (`jangada topic purge` erases it)");
+  }
+  return missing;
+}
+
 /// One look. An error that may pass is something that is missing, too; `before` is what was missing
 /// at the last look, which counts on where this one had no time to look.
 Result<std::vector<std::string>> Look(const Context& context, const WaitOptions& options,
-                                      int64_t timeout_ms, const std::vector<std::string>& before) {
+                                      int64_t timeout_ms, const std::vector<std::string>& before,
+                                      CatchUpWatch& watch) {
   const auto judge = [&](const Error& error) -> Result<std::vector<std::string>> {
     const bool stays = error.code == ErrorCode::kInvalidArgument ||
                        error.code == ErrorCode::kUnsupportedVersion ||
@@ -46,22 +63,20 @@ Result<std::vector<std::string>> Look(const Context& context, const WaitOptions&
   };
   const auto cluster = context.client.DescribeCluster(timeout_ms);
   if (!cluster.ok()) return judge(cluster.error());
-  const auto states = context.client.DescribePartitions(options.topics, timeout_ms);
+  auto states = context.client.DescribePartitions(options.topics, timeout_ms);
   if (!states.ok()) return judge(states.error());
-  return WhatIsMissing(*cluster, *states, options.caught_up);
-}
+  if (!options.caught_up) return WhatIsMissing(*cluster, *states, /*all_caught_up=*/false);
 
-/// Gives replicas that count as caught up a little longer to keep pace. That only shortens the
-/// pause at the next stop, so a busy cluster where they never do is ready all the same.
-void AwaitPace(const Context& context, const WaitOptions& options, int64_t give_up_us,
-               const StopSignal& stop) {
-  const int64_t until_us = std::min(give_up_us, NowUs() + kPaceUs);
-  CatchUpWatch watch;
-  while (NowUs() + kLookEveryUs < until_us) {
-    const auto states = context.client.DescribePartitions(
-        options.topics, std::max<int64_t>(1, (until_us - NowUs()) / 1000));
-    if (!states.ok() || watch.Look(*states) || !stop.WaitFor(kLookEveryUs)) return;
-  }
+  const auto topics = context.client.ListTopics(timeout_ms);
+  if (!topics.ok()) return judge(topics.error());
+  std::map<std::string, int32_t> factors;
+  for (const TopicEntry& topic : *topics) factors[topic.name] = topic.replication_factor;
+  watch.Look(*states);
+  for (PartitionStateView& state : *states) watch.Correct(state, factors[state.where.topic]);
+  std::vector<std::string> missing = WhatIsMissing(*cluster, *states, /*all_caught_up=*/true);
+  if (!missing.empty() || !options.topics.empty()) return missing;
+  auto in_trash = WhatIsMissingInTrash(context, timeout_ms);
+  return in_trash.ok() ? std::move(in_trash) : judge(in_trash.error());
 }
 
 /// The first node that does not answer when it is asked directly, as something that is missing.
@@ -113,11 +128,12 @@ Status Wait(const Context& context, const WaitOptions& options) {
   const int64_t give_up_us = started_us + PatienceMs(context) * 1000;
   const StopSignal stop;
   Progress progress(context.output);
+  CatchUpWatch watch;
   std::vector<std::string> missing;
   int64_t ready_since_us = started_us;  // as the cluster reports it
   for (;;) {
     const int64_t left_ms = std::clamp<int64_t>((give_up_us - NowUs()) / 1000, 1, kLookTimeoutMs);
-    TRY_ASSIGN(missing, Look(context, options, left_ms, missing));
+    TRY_ASSIGN(missing, Look(context, options, left_ms, missing, watch));
     if (!missing.empty()) {
       ready_since_us = NowUs();
     } else if (options.caught_up && NowUs() - ready_since_us < kLivenessUs) {
@@ -131,7 +147,6 @@ Status Wait(const Context& context, const WaitOptions& options) {
       return Error{ErrorCode::kInternal, "stopped waiting: " + Told(missing)};
     }
   }
-  if (missing.empty() && options.caught_up) AwaitPace(context, options, give_up_us, stop);
   progress.Wipe();
   return Conclude(context, options, missing, NowUs() - started_us);
 }
@@ -155,7 +170,8 @@ Command WaitRow() {
       .options = {{.names = "--ready", .target = &options->ready, .help = "Wait until it is ready"},
                   {.names = "--caught-up",
                    .target = &options->caught_up,
-                   .help = "Wait until, beyond that, every replica holds all of its partition: "
+                   .help = "Wait until, beyond that, every replica holds what was committed when "
+                           "the wait began, in the trash too: "
                            "before the next node is restarted"}},
       .examples = {{"After a start", "jangada wait --ready --timeout 2m"},
                    {"Between the restarts of two nodes", "jangada wait --caught-up"}},

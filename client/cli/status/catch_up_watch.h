@@ -1,7 +1,7 @@
-// CatchUpWatch: tells from successive looks at partitions whether their replicas keep pace. A
-// leader calls a replica caught up within 100 entries, which can be 100 MB; if the next node
-// stopped then, producers would wait until that is copied. A replica keeps pace once it holds what
-// the best one held at the look before. Pure.
+// CatchUpWatch: tells from successive looks at partitions which replicas have caught up: those that
+// hold what the best replica held at the first look or a later one. A replica that is far behind
+// gets later goals, so that it is near the end when it passes. A leader's own verdict will not do:
+// it gives a replica only a moment, and older programs tolerate a lag of 100 entries. Pure.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,11 @@ namespace jangada::client {
 
 class CatchUpWatch {
  public:
-  /// Whether every replica has kept pace by now.
+  /// Whether every replica has caught up by now.
   bool Look(const std::vector<PartitionStateView>& partitions);
+  /// Puts the verdict of the looks so far in the place of the leader's. `replication_factor`: of
+  /// the partition's topic. REQUIRES: `partition` was part of the last look.
+  void Correct(PartitionStateView& partition, int32_t replication_factor) const;
 
  private:
   struct Progress {

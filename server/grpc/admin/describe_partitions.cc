@@ -1,5 +1,6 @@
 // Admin.DescribePartitions: asks each partition's leader, all at once, and tells what this node
 // knows of those that have none.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "base/latch.h"
 #include "server/grpc/admin/admin_service.h"
+#include "server/grpc/admin/await_followers.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/unary_call.h"
@@ -80,9 +82,17 @@ void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_
   for (size_t i = 0; i < wanted.size(); ++i) {
     shared.forwarding.DescribePartition(
         wanted[i], scope,
-        [&shared, where = wanted[i], latch, view = &(*views)[i]](Result<PartitionView> answer) {
-          *view = answer.ok() ? *std::move(answer) : ViewFromMetadata(where, shared.broker);
-          latch->Done();
+        [&shared, scope, where = wanted[i], latch,
+         view = &(*views)[i]](Result<PartitionView> answer) {
+          auto finish = [latch, view](PartitionView last) {
+            *view = std::move(last);
+            latch->Done();
+          };
+          if (!answer.ok()) return finish(ViewFromMetadata(where, shared.broker));
+          // The node of another leader has waited for the followers itself.
+          if (answer->leader != shared.broker.self()) return finish(*std::move(answer));
+          AwaitFollowers(shared.broker, *std::move(answer),
+                         std::min(kAwaitFollowersUs, scope.MicrosLeft() / 2), std::move(finish));
         });
   }
 }

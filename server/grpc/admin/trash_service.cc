@@ -1,7 +1,10 @@
 #include "server/grpc/admin/trash_service.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "server/cluster/inspection.h"
 #include "server/cluster/topic_config.h"
 #include "server/grpc/call/plain_call.h"
 
@@ -15,6 +18,38 @@ Result<std::optional<Uuid>> CheckedId(const std::string& name, const std::string
   if (id || text.empty()) return id;
   return Error{ErrorCode::kInvalidArgument,
                "'" + text + "' is not the id of a topic; copy one from `jangada topic trash`"};
+}
+
+/// Nothing is written to a deleted topic, so one answer of its leader decides.
+bool IsLaggingInTrash(const TopicPartition& name, const Result<PartitionView>& view) {
+  if (!view.ok()) return !IsUnknownToLeader(name, view.error());
+  return view->reassigning || !std::ranges::all_of(view->replicas, &ReplicaView::caught_up);
+}
+
+/// `response` lists the topics of `trash`, and outlives `answer`.
+void AddLaggingPartitions(Broker& broker, const TrashContents& trash,
+                          v1::ListTrashResponse* response, Callback<Status> answer) {
+  std::vector<TopicPartition> names;
+  for (const auto& topic : trash.topics) {
+    for (const PartitionInfo& partition : topic->partitions) {
+      names.push_back(InspectedName(*topic, partition.partition));
+    }
+  }
+  InspectAll(
+      [&broker](TopicPartition name, Callback<Result<PartitionView>> done) {
+        broker.InspectPartition(std::move(name), std::move(done));
+      },
+      names,
+      [names, response,
+       answer = std::move(answer)](const std::vector<Result<PartitionView>>& views) mutable {
+        size_t next = 0;
+        for (v1::ListTrashResponse::Topic& topic : *response->mutable_topics()) {
+          for (int32_t partition = 0; partition < topic.partitions(); ++partition, ++next) {
+            if (IsLaggingInTrash(names[next], views[next])) topic.add_lagging_partitions(partition);
+          }
+        }
+        answer(Status());
+      });
 }
 
 }  // namespace
@@ -34,7 +69,8 @@ grpc::ServerUnaryReactor* TrashService::ListTrash(grpc::CallbackServerContext* c
       to->set_replication_factor(topic->replication_factor);
       to->set_deleted_at_ms(*topic->deleted_at_ms);
     }
-    answer(Status());
+    if (!request->check_replicas()) return answer(Status());
+    AddLaggingPartitions(broker_, *trash, response, std::move(answer));
   });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "jangada/v1/trash.grpc.pb.h"
+#include "server/broker/broker.h"
 #include "server/broker/trash_admin.h"
 #include "server/grpc/access/gate.h"
 
@@ -9,8 +10,9 @@ namespace jangada::server::grpc_api {
 
 class TrashService final : public v1::Trash::CallbackService {
  public:
-  /// Both outlive the service.
-  TrashService(Gate& gate, TrashAdmin& admin) : gate_(gate), admin_(admin) {}
+  /// All outlive the service.
+  TrashService(Gate& gate, TrashAdmin& admin, Broker& broker)
+      : gate_(gate), admin_(admin), broker_(broker) {}
 
   grpc::ServerUnaryReactor* ListTrash(grpc::CallbackServerContext* context,
                                       const v1::ListTrashRequest* request,
@@ -28,6 +30,7 @@ class TrashService final : public v1::Trash::CallbackService {
  private:
   Gate& gate_;
   TrashAdmin& admin_;
+  Broker& broker_;
 };
 
 }  // namespace jangada::server::grpc_api

@@ -144,6 +144,7 @@ void HandleMetadata(Call<MetadataRequest> call) {
   if (work->created.empty() || static_cast<int32_t>(shared.broker.LiveNodes().size()) < replicas) {
     return shared.broker.AwaitHandovers([work] { AnswerMetadata(*work); });
   }
+  const bool is_default = shared.default_replicas <= 0;
   auto left = std::make_shared<Latch>(static_cast<int>(work->created.size()),
                                       [work] { AnswerMetadata(*work); });
   for (const auto& [name, code] : work->created) {
@@ -158,7 +159,7 @@ void HandleMetadata(Call<MetadataRequest> call) {
     };
     shared.broker.CreateTopic({.name = name,
                                .partitions = shared.default_partitions.load(),
-                               .replication_factor = replicas,
+                               .replication_factor = is_default ? kDefaultReplicas : replicas,
                                .timeout_us = kCreateUs},
                               std::move(on_created));
   }

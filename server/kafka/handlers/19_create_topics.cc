@@ -156,6 +156,9 @@ void HandleCreateTopics(Call<CreateTopicsRequest> call) {
     auto& create = std::get<server::CreateTopic>(plan);
     answer->num_partitions = create.partitions;
     answer->replication_factor = static_cast<int16_t>(create.replication_factor);
+    const bool is_default = topics[i].assignments.empty() && topics[i].replication_factor == -1 &&
+                            work->call.shared().default_replicas <= 0;
+    if (is_default) create.replication_factor = kDefaultReplicas;
     TakeConfigs(create.configs, answer);
     work->call.broker().CreateTopic(
         std::move(create), [work, left, answer, i](const Result<Uuid>& id) {

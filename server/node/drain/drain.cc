@@ -12,8 +12,9 @@ namespace {
 constexpr int64_t kLookEveryUs = 50'000;
 /// Longer than a transfer may take, so that a group serves between two that fail.
 constexpr int64_t kTryEveryUs = 750'000;
-/// An operator's check says after so long what it waits for.
-constexpr int64_t kCheckPatienceUs = 1'000'000;
+/// An operator's check says after so long what it waits for. Under load a replica passes only if it
+/// is less far behind than this.
+constexpr int64_t kCheckPatienceUs = 3'000'000;
 
 }  // namespace
 

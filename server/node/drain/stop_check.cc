@@ -2,16 +2,19 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
+
+#include "server/broker/partition_calls.h"
+#include "server/cluster/inspection.h"
 
 namespace jangada::server {
 namespace {
 
 using Kind = StopObstacle::Kind;
 
-/// Also how far, in time, a replica may be behind the majority.
+/// Also how far, in time, a replica may be behind without being waited for.
 constexpr int64_t kRoundUs = 50'000;
-constexpr size_t kQuestionsAtOnce = 64;
 
 class Rounds : public std::enable_shared_from_this<Rounds> {
  public:
@@ -21,13 +24,16 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
   void Start() {
     view_.self = check_.broker.self();
     const ClusterMetadataPtr metadata = check_.broker.metadata();
-    for (const auto& [name, topic] : metadata->topics) {
-      for (const PartitionInfo& partition : topic->partitions) {
-        std::vector<NodeId> members = partition.replicas;
-        members.insert(members.end(), partition.leaving.begin(), partition.leaving.end());
-        if (std::ranges::count(members, view_.self) == 0) continue;
-        open_.push_back({{name, partition.partition}, partition.group, std::move(members)});
-      }
+    // JudgeController looks at the voters of the controller; this entry is for their lag.
+    const raft::Membership controller = check_.controller.status().membership.membership;
+    if (controller.IsVoter(view_.self)) {
+      open_.push_back({.where = peer_calls::ControllerLog(),
+                       .name = kControllerName,
+                       .group = kControllerGroup,
+                       .members = controller.voters});
+    }
+    for (const auto& topic : metadata->StoredTopics()) {
+      for (const PartitionInfo& partition : topic->partitions) AddEntry(*topic, partition);
     }
     limit_ =
         check_.executor.After(check_.limit_us, [self = shared_from_this()] { self->Finish(); });
@@ -36,12 +42,33 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
 
  private:
   struct Entry {
-    TopicPartition where;
+    TopicPartition where;  // an InspectedName
+    std::string name;      // for people
     GroupId group;
     std::vector<NodeId> members;
-    std::optional<uint64_t> goal = {};  // what the majority held a round ago
+    bool in_trash = false;
+    std::optional<StopGoals> goals = {};
     std::optional<StopObstacle> obstacle = StopObstacle{Kind::kNoLeader, {}};
+
+    /// A deleted topic is waited for, but never needs an operator before a stop.
+    void Set(const std::optional<StopObstacle>& found) {
+      obstacle = found;
+      if (in_trash && found && !found->Passes()) obstacle.reset();
+    }
   };
+
+  void AddEntry(const TopicInfo& topic, const PartitionInfo& partition) {
+    std::vector<NodeId> members = partition.replicas;
+    members.insert(members.end(), partition.leaving.begin(), partition.leaving.end());
+    if (std::ranges::count(members, view_.self) == 0) return;
+    const bool in_trash = topic.deleted_at_ms.has_value();
+    open_.push_back({.where = InspectedName(topic, partition.partition),
+                     .name = topic.name + "/" + std::to_string(partition.partition) +
+                             (in_trash ? " (in the trash)" : ""),
+                     .group = partition.group,
+                     .members = std::move(members),
+                     .in_trash = in_trash});
+  }
 
   void BeginRound() {
     if (finished_) return;
@@ -51,18 +78,22 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
   }
 
   void AskMore() {
-    for (; next_ < open_.size() && unanswered_ < kQuestionsAtOnce; ++next_) {
+    for (; next_ < open_.size() && unanswered_ < kInspectionsAtOnce; ++next_) {
       Entry& entry = open_[next_];
       if (const auto obstacle = JudgeVoters(view_, entry.group, entry.members)) {
-        entry.obstacle = obstacle;
+        entry.Set(obstacle);
         continue;
       }
       ++unanswered_;
-      check_.broker.InspectPartition(
-          entry.where, [self = shared_from_this(), &entry](Result<PartitionView> answer) {
-            self->check_.executor.Post(
-                [self, &entry, answer = std::move(answer)] { self->OnAnswer(entry, answer); });
-          });
+      auto on_answer = [self = shared_from_this(), &entry](Result<PartitionView> answer) {
+        self->check_.executor.Post(
+            [self, &entry, answer = std::move(answer)] { self->OnAnswer(entry, answer); });
+      };
+      if (entry.group == kControllerGroup) {
+        check_.broker.InspectController(std::move(on_answer));
+      } else {
+        check_.broker.InspectPartition(entry.where, std::move(on_answer));
+      }
     }
     if (unanswered_ == 0) EndRound();
   }
@@ -70,17 +101,24 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
   void OnAnswer(Entry& entry, const Result<PartitionView>& answer) {
     if (finished_) return;
     if (answer.ok()) {
-      const uint64_t reached = MajorityIndex(*answer);
-      entry.obstacle =
-          OrLedHere(JudgeReplicas(view_, *answer, entry.goal.value_or(reached)), answer->leader);
-      entry.goal = reached;
-    } else if (check_.broker.metadata()->FindTopic(entry.where.topic) == nullptr) {
-      entry.obstacle.reset();  // deleted meanwhile
+      const uint64_t furthest = FurthestIndex(*answer);
+      StopGoals goals = entry.goals.value_or(StopGoals{.first = furthest, .recent = furthest});
+      entry.Set(OrLedHere(JudgeReplicas(view_, *answer, goals), answer->leader));
+      goals.recent = furthest;
+      entry.goals = goals;
+    } else if (IsGone(entry) || IsUnknownToLeader(entry.where, answer.error())) {
+      entry.obstacle.reset();
     } else {
       entry.obstacle = {Kind::kNoLeader, {}};
     }
     --unanswered_;
     AskMore();
+  }
+
+  /// Whether the partition was deleted since the check began.
+  bool IsGone(const Entry& entry) const {
+    return entry.group != kControllerGroup &&
+           FindInspected(*check_.broker.metadata(), entry.where) == nullptr;
   }
 
   std::optional<StopObstacle> OrLedHere(std::optional<StopObstacle> found,
@@ -116,11 +154,11 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
   void Finish() {
     if (std::exchange(finished_, true)) return;
     StopObstacles obstacles;
-    if (const auto obstacle = JudgeController()) obstacles[*obstacle].push_back(kControllerName);
+    const std::optional<StopObstacle> of_controller = JudgeController();
+    if (of_controller) obstacles[*of_controller].push_back(kControllerName);
     for (const Entry& entry : open_) {
-      if (!entry.obstacle) continue;
-      obstacles[*entry.obstacle].push_back(entry.where.topic + "/" +
-                                           std::to_string(entry.where.partition));
+      if (!entry.obstacle || (entry.group == kControllerGroup && of_controller)) continue;
+      obstacles[*entry.obstacle].push_back(entry.name);
     }
     done_(VerdictOn(obstacles));
   }

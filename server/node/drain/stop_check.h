@@ -1,7 +1,7 @@
-// The check before a stop: asks the leader of each partition that has a replica here whether the
-// other replicas could go on alone, and asks again about those that soon may. A majority that
-// includes this node can run far ahead of the rest, and producers would wait for the rest to catch
-// up. Runs on group 0's shard.
+// The check before a stop: asks the leader of each group that has a replica here, in the trash too,
+// whether the other replicas could go on alone, and asks again about those that soon may. They must
+// hold what was committed when the check began. A majority that includes this node can run far
+// ahead of the rest, and producers would wait for the rest to catch up. Runs on group 0's shard.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "server/cluster/inspection.h"
+
 namespace jangada::server {
 namespace {
 
@@ -66,17 +68,8 @@ std::optional<StopObstacle> JudgeVoters(const StopView& view, GroupId group,
   return std::ranges::min(troubles);
 }
 
-uint64_t MajorityIndex(const PartitionView& partition) {
-  std::vector<uint64_t> matches;
-  for (const ReplicaView& replica : partition.replicas) {
-    if (replica.voter) matches.push_back(replica.match_index);
-  }
-  std::ranges::sort(matches, std::greater());
-  return matches.empty() ? 0 : matches[matches.size() / 2];
-}
-
 std::optional<StopObstacle> JudgeReplicas(const StopView& view, const PartitionView& partition,
-                                          uint64_t goal) {
+                                          const StopGoals& goals) {
   std::vector<NodeId> voters;
   std::vector<StopObstacle> behind;
   size_t holders = 0;
@@ -84,10 +77,11 @@ std::optional<StopObstacle> JudgeReplicas(const StopView& view, const PartitionV
     if (!replica.voter) continue;
     voters.push_back(replica.node);
     if (replica.node == view.self || TroubleOf(view, partition.group, replica.node)) continue;
-    if (replica.live && replica.match_index >= goal) {
+    if (HasReached(partition, replica, goals.recent)) {
       ++holders;
     } else {
-      behind.push_back({replica.caught_up ? Kind::kSlightlyBehind : Kind::kBehind, replica.node});
+      const bool has_caught_up = HasReached(partition, replica, goals.first);
+      behind.push_back({has_caught_up ? Kind::kSlightlyBehind : Kind::kBehind, replica.node});
     }
   }
   if (const auto obstacle = JudgeVoters(view, partition.group, voters)) return obstacle;

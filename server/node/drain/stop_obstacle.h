@@ -43,12 +43,15 @@ struct StopView {
 std::optional<StopObstacle> JudgeVoters(const StopView& view, GroupId group,
                                         const std::vector<NodeId>& voters);
 
-/// The last index that a majority holds, by the leader's answer.
-uint64_t MajorityIndex(const PartitionView& partition);
+/// How far the replicas that are left should be: each a FurthestIndex.
+struct StopGoals {
+  uint64_t first = 0;   // when the check began: a replica below it has not caught up
+  uint64_t recent = 0;  // a moment ago: a replica below it would make producers pause
+};
 
-/// By the leader's answer: whether the majority that is left holds the log up to `goal`.
+/// By the leader's answer: whether the majority that is left holds the log up to the goals.
 std::optional<StopObstacle> JudgeReplicas(const StopView& view, const PartitionView& partition,
-                                          uint64_t goal);
+                                          const StopGoals& goals);
 
 /// The names of the groups that each obstacle concerns.
 using StopObstacles = std::map<StopObstacle, std::vector<std::string>>;

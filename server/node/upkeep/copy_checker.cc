@@ -56,7 +56,7 @@ void CopyChecker::CheckHere(const CopyQuestion& question, Callback<Result<CopyAn
       const ReplicaVitals vitals = replica->vitals();
       answer.last = status.last.index;
       answer.is_whole = is_sound && !vitals.repairing && vitals.has_leader &&
-                        vitals.lag_entries <= kCaughtUpEntries;
+                        vitals.lag_entries <= kSmallLagEntries;
       done(answer);
     });
   };

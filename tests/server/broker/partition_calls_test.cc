@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "server/cluster/fields.h"
+
 namespace jangada::server::peer_calls {
 namespace {
 
@@ -28,6 +30,21 @@ TEST(PartitionCalls, AnswersTravel) {
   EXPECT_EQ(back->high_watermark, 12);
   EXPECT_EQ(back->replicas.at(0).match_index, 5u);
   EXPECT_TRUE(HandOverAnswer(EncodeAnswer(Status())).ok());
+}
+
+TEST(PartitionCalls, AnswersAboutCompactedPartitionsTravelToAndFromFeatureLevel10) {
+  PartitionView view{.where = kWhere, .from_leader = true, .high_watermark = 12};
+  const Bytes plain = EncodeAnswer(Result<PartitionView>(view));
+  view.compaction.emplace_back();
+  EXPECT_EQ(EncodeAnswer(Result<PartitionView>(view)).view(), plain.view())
+      << "it could not read more";
+
+  fields::Writer older{.out = plain.ToString()};
+  older(1);  // one CompactionView, whose 15 fields are zero or empty
+  older.out.append(15, '\0');
+  const auto back = InspectAnswer(Bytes(std::move(older.out)));
+  ASSERT_TRUE(back.ok());
+  EXPECT_EQ(back->high_watermark, 12);
 }
 
 TEST(PartitionCalls, RefusalsTravelAndSilenceIsUnavailable) {

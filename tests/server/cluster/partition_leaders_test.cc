@@ -31,6 +31,15 @@ TEST(PartitionLeaders, ALeaderOfTheSameTermIsForgottenOnlyUnderItsOwnName) {
   EXPECT_FALSE(table.Find(kGroup));
 }
 
+TEST(PartitionLeaders, ALagIsKnownAsLongAsItsLeaderReportsIt) {
+  PartitionLeaders table;
+  table.Learn(LeaderHint{.group = kGroup, .leader = kOne, .term = 5, .lagging = {kTwo}});
+  EXPECT_EQ(table.WhereLagging(kTwo), std::vector{kGroup});
+  EXPECT_TRUE(table.WhereLagging(kOne).empty());
+  table.ForgetNode(kOne);
+  EXPECT_TRUE(table.WhereLagging(kTwo).empty());
+}
+
 TEST(PartitionLeaders, AFullStatusTakesBackWhatItDoesNotList) {
   PartitionLeaders table;
   table.Learn(LeaderHint{.group = kGroup, .leader = kOne, .term = 5});

@@ -77,6 +77,32 @@ TEST_F(ControllerStartTest, ATopicThatIsAskedForBeforeTheClusterExistsGetsThreeR
   EXPECT_EQ(node(1).metadata->feature_level, kNewestFeatureLevel);
 }
 
+TEST_F(ControllerStartTest, ATopicCreatedWhileANodeIsOutGetsItsThirdReplicaLater) {
+  for (const int id : {1, 2, 3, 4}) levels_[NodeId(id)] = kNewestFeatureLevel;
+  BootThree();
+  ASSERT_TRUE(CreateTopic(1, Topic("older", 1, 3)).ok());
+  node(3).TakeDown();
+  RunForSeconds(5);
+  BeginRemoval(3);
+  ASSERT_TRUE(CreateTopic(2, Topic("t", 1, kDefaultReplicas)).ok());
+  ASSERT_TRUE(CreateTopic(2, Topic("pair", 1, 2)).ok());
+  EXPECT_EQ(CodeOfCreation(2, Topic("explicit", 1, 3)), ErrorCode::kInvalidArgument);
+  EXPECT_EQ(topic().partitions[0].replicas.size(), 2u);
+  Join(4);
+  RunForSeconds(3);
+  EXPECT_EQ(topic().partitions[0].replicas.size(), 3u);
+  EXPECT_EQ(node(1).metadata->FindTopic("pair")->partitions[0].replicas.size(), 2u);
+}
+
+TEST(WantedReplicas, ANodeWhoseDiskIsBeingReplacedCountsAndOneThatLeavesDoesNot) {
+  ClusterMetadata metadata;
+  for (const int id : {1, 2, 3}) metadata.nodes[NodeId(id)] = MakeNode(id);
+  metadata.nodes[NodeId(3)].removing = true;
+  EXPECT_EQ(WantedReplicasOf(metadata), 2);
+  metadata.lost_disks.push_back(metadata.nodes[NodeId(3)].disk_id);
+  EXPECT_EQ(WantedReplicasOf(metadata), 3);
+}
+
 TEST_F(ControllerStartTest, ANodeThatDoesNotKnowItsClusterGuessesNoNumberOfReplicas) {
   Boot(1);
   EXPECT_EQ(CodeOfCreation(1, Topic("t", 1, kDefaultReplicas)), ErrorCode::kUnavailable);

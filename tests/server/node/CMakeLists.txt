@@ -10,6 +10,8 @@ jangada_test(clock_watch_test SOURCES peers/clock_watch_test.cc LIBS jangada_nod
 jangada_test(eraser_test SOURCES upkeep/eraser_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(rollback_guard_test SOURCES identity/rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(stop_obstacle_test SOURCES drain/stop_obstacle_test.cc LIBS jangada_node_services)
+jangada_test(catch_up_check_test SOURCES checks/catch_up_check_test.cc LIBS jangada_node_services jangada_test_cluster)
+jangada_test(positional_messages_test SOURCES positional_messages_test.cc LIBS jangada_node_services)
 jangada_test(async_logger_test SOURCES process/async_logger_test.cc LIBS jangada_async_logger)
 jangada_test(peer_dispatcher_test SOURCES peers/peer_directory_test.cc peers/peer_dispatcher_test.cc LIBS jangada_node_services)
 jangada_test(fresh_node_test

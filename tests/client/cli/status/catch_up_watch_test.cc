@@ -35,5 +35,29 @@ TEST(CatchUpWatch, ADistantReplicaPassesInTheEndAndAStalledOneNever) {
   EXPECT_TRUE(distant.Look(Holding(500, 470)));
 }
 
+TEST(CatchUpWatch, OverrulesALeaderThatToleratesASmallLag) {
+  std::vector<PartitionStateView> look = Holding(100, 99);
+  look[0].health = PartitionHealth::kHealthy;
+  CatchUpWatch watch;
+  watch.Look(look);
+  watch.Correct(look[0], 2);
+  EXPECT_EQ(look[0].health, PartitionHealth::kShortOfReplicas);
+  EXPECT_EQ(look[0].why, "node 2 is catching up, 1 entries behind");
+}
+
+TEST(CatchUpWatch, OverrulesALeaderThatWantsLaterEntriesButNotALackOfNodes) {
+  CatchUpWatch watch;
+  watch.Look(Holding(100, 50));
+  std::vector<PartitionStateView> look = Holding(200, 100);
+  look[0].desired_replicas = {1, 2};
+  look[0].health = PartitionHealth::kShortOfReplicas;
+  look[0].problems = {{.node = 2, .condition = ReplicaCondition::kCatchingUp}};
+  watch.Look(look);
+  watch.Correct(look[0], 3);
+  EXPECT_EQ(look[0].health, PartitionHealth::kShortOfReplicas);
+  watch.Correct(look[0], 2);
+  EXPECT_EQ(look[0].health, PartitionHealth::kHealthy);
+}
+
 }  // namespace
 }  // namespace jangada::client

@@ -14,36 +14,40 @@ class StopObstacleTest : public testing::Test {
     partition_.replicas.clear();
     for (const uint64_t match : matches) {
       const NodeId node(static_cast<int32_t>(partition_.replicas.size()) + 1);
-      partition_.replicas.push_back({.node = node,
-                                     .voter = true,
-                                     .live = true,
-                                     .caught_up = match >= 900,
-                                     .match_index = match});
+      partition_.replicas.push_back(
+          {.node = node, .voter = true, .live = true, .match_index = match});
       view_.nodes[node].live = true;
     }
   }
-  std::optional<StopObstacle> Judge() const {
-    return JudgeReplicas(view_, partition_, MajorityIndex(partition_));
-  }
+  std::optional<StopObstacle> Judge() const { return JudgeReplicas(view_, partition_, goals_); }
 
   StopView view_{NodeId(1), {}};
   PartitionView partition_;
+  StopGoals goals_{.first = 1000, .recent = 1000};
 };
 
 TEST_F(StopObstacleTest, TheMajorityThatIsLeftMustHoldWhatIsCommitted) {
   Hold({1000, 1000, 5});
   EXPECT_EQ(Judge(), (StopObstacle{Kind::kBehind, NodeId(3)}));
-  Hold({5, 1000, 990});
+  Hold({1000, 1000, 999});
+  EXPECT_EQ(Judge(), (StopObstacle{Kind::kBehind, NodeId(3)}));
+  Hold({5, 1000, 1000});
   EXPECT_EQ(Judge(), std::nullopt);
   Hold({1000, 1000, 1000, 1000, 5});
   EXPECT_EQ(Judge(), std::nullopt);
 }
 
-TEST_F(StopObstacleTest, ASmallLagIsWaitedForButRefusesNoStop) {
+TEST_F(StopObstacleTest, ALagThatAroseDuringTheCheckIsWaitedForButRefusesNoStop) {
+  goals_.first = 990;
   Hold({1000, 1000, 1000, 5, 990});
   ASSERT_EQ(Judge(), (StopObstacle{Kind::kSlightlyBehind, NodeId(5)}));
   EXPECT_TRUE(Judge()->Passes());
   EXPECT_TRUE(VerdictOn({{*Judge(), {"t/0"}}}).obstacles.empty());
+}
+
+TEST_F(StopObstacleTest, EntriesThatANewLeaderDroppedAreNotWaitedFor) {
+  Hold({998, 998, 998});
+  EXPECT_EQ(Judge(), std::nullopt);
 }
 
 TEST_F(StopObstacleTest, ANodeWhoseDiskIsFullDoesNotCount) {
