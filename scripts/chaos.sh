@@ -2,10 +2,11 @@
 # Fault injection on real processes: starts a cluster in network namespaces, injects faults, and checks what its
 # clients saw, over gRPC and over Kafka's protocol.
 #
-#   scripts/chaos.sh [--faults WORD[,WORD...]] [--minutes M] [--nodes 3|5] [--seed N] [--workload WORD | --bank | --compact] ...
+#   scripts/chaos.sh [--faults WORD[,WORD...]] [--minutes M] [--nodes 3|5] [--seed N] [--workload WORD | --bank | --compact | --everything] ...
 #
 # All options: scripts/chaos.sh --help. Needs root on one Linux machine; touches nothing but what it creates itself:
 # namespaces, loop devices and files below build/chaos. docs/contributing.md says how to read the verdict.
+# The workloads in Python install their libraries into build/release/tools at their first run.
 # JANGADA_BIN names another folder of programs than build/release/bin.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"

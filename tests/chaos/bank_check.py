@@ -1,11 +1,12 @@
-"""Judges the history of the bank workload (bank_client.cc). A history has one event a line:
+"""Judges the history of a bank (bank_client.cc, python_bank_client.py). A history has one event a line:
 
-    begin TRANSACTION API                       its number, and grpc or kafka
+    begin TRANSACTION API                       its number, and one of the bank's two APIs
     write TOPIC PARTITION VALUE
     end TRANSACTION committed|aborted|unknown   as its producer was told
-    seen READER TOPIC PARTITION OFFSET VALUE    as a committed record; last-grpc and last-kafka read everything
+    seen READER TOPIC PARTITION OFFSET VALUE    as a committed record; last-API reads everything
     ends TOPIC PARTITION STABLE_END HIGH_WATERMARK
     offset PARTITION OFFSET                     what the clerks' groups have committed in the ledger at the end
+    killed PRODUCER WHY                         a fatal error, without a time-out or a successor to explain it
     finished                                    the last readers have come to the end
 
 An entry of the ledger is TRANSACTION.INDEX,ACCOUNT,CENTS. A statement is TRANSACTION.INDEX and a copy of an entry.
@@ -24,6 +25,21 @@ OPENING_CENTS = 1_000_000  # of each account
 MOST_SHOWN = 3  # findings of one kind
 
 Finding = tuple[str, str]  # its kind, and a sentence
+
+
+@dataclasses.dataclass(frozen=True)
+class Bank:
+    ledger: str
+    statements: str
+    apis: tuple[str, str]  # ours first
+
+    @property
+    def topics(self) -> tuple[str, str]:
+        return self.ledger, self.statements
+
+
+CPP_BANK = Bank(LEDGER, STATEMENTS, APIS)
+PYTHON_BANK = Bank("chaos-python-ledger", "chaos-python-statements", ("package", "librdkafka"))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,12 +62,14 @@ def transaction_of(value: str) -> str:
 
 
 class History:
-    def __init__(self, lines: Iterable[str]) -> None:
+    def __init__(self, lines: Iterable[str], bank: Bank = CPP_BANK) -> None:
+        self.bank = bank
         self.transactions: dict[str, Transaction] = {}
         self.written: dict[str, tuple[str, int]] = {}  # the topic and partition of each value
         self.seen: dict[str, list[Seen]] = collections.defaultdict(list)
         self.ends: dict[tuple[str, int], tuple[int, int]] = {}
         self.offsets: dict[int, int] = {}
+        self.killed: list[str] = []
         self.finished = False
         for line in lines:
             self._add(line.split())
@@ -71,6 +89,8 @@ class History:
                 self.ends[topic, int(partition)] = (int(stable), int(high))
             case ["offset", partition, offset]:
                 self.offsets[int(partition)] = int(offset)
+            case ["killed", producer, *why]:
+                self.killed.append(f"{producer} got {' '.join(why)}")
             case ["finished"]:
                 self.finished = True
             case _:
@@ -78,7 +98,8 @@ class History:
 
     def final(self, topic: str | None = None) -> list[Seen]:
         """What our own library read at the end, without what nobody wrote."""
-        return [one for one in self.seen["last-grpc"] if topic in (None, one.topic) and one.value in self.written]
+        return [one for one in self.seen[f"last-{self.bank.apis[0]}"]
+                if topic in (None, one.topic) and one.value in self.written]
 
     def total_cents(self, topic: str) -> int:
         return ACCOUNTS * OPENING_CENTS + sum(int(one.value.rpartition(",")[2]) for one in self.final(topic))
@@ -101,7 +122,7 @@ def check_stable_ends(history: History) -> Iterator[Finding]:
 
 def check_readers_agree(history: History) -> Iterator[Finding]:
     """What any reader saw at any time is there at the end, at the same offset, through both APIs."""
-    for api in APIS:
+    for api in history.bank.apis:
         last = set(history.seen[f"last-{api}"])
         for reader, records in list(history.seen.items()):
             for one in records:
@@ -129,9 +150,9 @@ def check_all_or_nothing(history: History) -> Iterator[Finding]:
 
 def check_offsets(history: History) -> Iterator[Finding]:
     """Offsets without their statements leave entries out, and statements without their offsets copy them again."""
-    copies = collections.Counter(one.value.partition(",")[2] for one in history.final(STATEMENTS))
+    copies = collections.Counter(one.value.partition(",")[2] for one in history.final(history.bank.statements))
     last: dict[int, int] = {}
-    for one in history.final(LEDGER):
+    for one in history.final(history.bank.ledger):
         last[one.partition] = one.offset
         if (count := copies.pop(one.value, 0)) != 1:
             yield "offsets apart from records", f"{one} has {count} statements"
@@ -139,12 +160,12 @@ def check_offsets(history: History) -> Iterator[Finding]:
         yield "statement without entry", f"{value} is not in the ledger"
     for partition, offset in last.items():
         committed = history.offsets.get(partition, -1)
-        if not offset < committed <= history.ends[LEDGER, partition][1]:
+        if not offset < committed <= history.ends[history.bank.ledger, partition][1]:
             yield "wrong offset", f"the group is at {committed} in {partition}, whose last entry is at {offset}"
 
 
 def check_sum(history: History) -> Iterator[Finding]:
-    for topic in TOPICS:
+    for topic in history.bank.topics:
         if (total := history.total_cents(topic)) != ACCOUNTS * OPENING_CENTS:
             yield "wrong sum", f"by {topic} the accounts hold {total} cents, not {ACCOUNTS * OPENING_CENTS}"
 
@@ -152,15 +173,15 @@ def check_sum(history: History) -> Iterator[Finding]:
 def check_it_proves_something(history: History) -> Iterator[Finding]:
     done = {(one.api, history.written[one.values[0]][0], one.fate)
             for one in history.transactions.values() if one.values}
-    for api in APIS:
-        for topic in TOPICS:
+    for api in history.bank.apis:
+        for topic in history.bank.topics:
             for fate in ("committed", "aborted"):
                 if (api, topic, fate) not in done:
                     yield "nothing proved", f"no transaction in {topic} was {fate} through {api}"
 
 
 def findings(history: History) -> list[Finding]:
-    found = [*check_reads(history), *check_stable_ends(history)]
+    found = [*check_reads(history), *check_stable_ends(history), *(("killed producer", why) for why in history.killed)]
     if not history.finished:
         return [*found, ("unfinished", "the workload did not read everything back")]
     checks = (check_readers_agree, check_all_or_nothing, check_offsets, check_sum, check_it_proves_something)
@@ -169,15 +190,17 @@ def findings(history: History) -> list[Finding]:
 
 def summary(history: History) -> str:
     fates = collections.Counter((one.api, one.fate) for one in history.transactions.values())
-    shares = "; ".join(f"{api} " + ", ".join(f"{fates[api, fate]} {fate}" for fate in FATES) for api in APIS)
-    return (f"{len(history.final(LEDGER)) // 2} transfers among {ACCOUNTS} accounts, which hold "
-            f"{history.total_cents(LEDGER)} cents; transactions: {shares}")
+    shares = "; ".join(f"{api} " + ", ".join(f"{fates[api, fate]} {fate}" for fate in FATES)
+                       for api in history.bank.apis)
+    ledger = history.bank.ledger
+    return (f"{len(history.final(ledger)) // 2} transfers among {ACCOUNTS} accounts, which hold "
+            f"{history.total_cents(ledger)} cents; transactions: {shares}")
 
 
-def judge(path: pathlib.Path) -> tuple[bool, str]:
+def judge(path: pathlib.Path, bank: Bank = CPP_BANK) -> tuple[bool, str]:
     """Whether the history is good, and what there is to say of it."""
     with open(path, errors="replace") as lines:
-        history = History(line for line in lines if line.endswith("\n"))  # a killed workload leaves half a line
+        history = History((line for line in lines if line.endswith("\n")), bank)  # a killed workload leaves half a line
     by_kind = collections.defaultdict(list)
     for kind, sentence in findings(history):
         by_kind[kind].append(sentence)

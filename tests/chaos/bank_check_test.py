@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from tests.chaos import bank_check
-from tests.chaos.bank_check import APIS, LEDGER, STATEMENTS, TOPICS
+from tests.chaos.bank_check import APIS, LEDGER, PYTHON_BANK, STATEMENTS, TOPICS
 
 PARTITIONS = 3
 SEEDS = range(10)
@@ -126,6 +126,24 @@ class BankCheckTest(unittest.TestCase):
             line = model.chance.choice([line for line in lines if line.startswith("seen last-kafka")])
             self.assertEqual(kinds([other for other in lines if other != line]), {"readers differ"})
             self.assertEqual(kinds([*lines, line]), {"out of order"})
+
+    def test_a_producer_that_a_fatal_error_killed_is_found(self) -> None:
+        self.assertEqual(kinds([*self.models[0].lines(), "killed teller OUT_OF_ORDER_SEQUENCE_NUMBER: why"]),
+                         {"killed producer"})
+
+    def test_the_python_bank_is_judged_by_its_own_topics_and_libraries(self) -> None:
+        def python_kinds(model: Model) -> set[str]:
+            text = "\n".join(model.lines())
+            for old, new in zip((*TOPICS, *APIS), (*PYTHON_BANK.topics, *PYTHON_BANK.apis), strict=True):
+                text = text.replace(old, new)
+            return {kind for kind, _ in bank_check.findings(bank_check.History(text.splitlines(), PYTHON_BANK))}
+
+        for model in self.models:
+            self.assertEqual(python_kinds(model), set())
+            model.add(STATEMENTS, "committed", model.one(LEDGER, "committed").records)
+            self.assertEqual(python_kinds(model), {"offsets apart from records"})
+            model.one(LEDGER, "committed").shown.pop()
+            self.assertLessEqual({"torn transaction", "wrong sum"}, python_kinds(model))
 
     def test_a_history_that_proves_nothing_does_not_pass(self) -> None:
         lines = self.models[0].lines()

@@ -1,7 +1,7 @@
 // busy_client: the load of the chaos lab. One producer of librdkafka, without idempotence as it
-// comes, writes as fast as it is answered to a topic of its own; a consumer beside it reads every
-// record, judges its place (first_order.h), and has deleted what it has judged, for the lab's disks
-// are small.
+// comes, writes to a topic of its own, at --rate or as fast as it is answered; a consumer beside it
+// reads every record, judges its place (first_order.h), and has deleted what it has judged, for the
+// lab's disks are small.
 //
 // It is steered as chaos_client is: `finish` on stdin ends the sending; then everything that was
 // acknowledged must be read. `strike` says that leaders may change from now on: such a client goes
@@ -31,6 +31,7 @@ constexpr int kFlushMs = 120'000;
 constexpr int64_t kFinishMs = 120'000;
 constexpr int64_t kDeleteEveryMs = 1'000;
 constexpr int kAskMs = 5'000;
+constexpr int kBurstMs = 50;  // with a rate, the records of this time are sent together
 
 class BusyWorkload final : RdKafka::DeliveryReportCb {
  public:
@@ -77,7 +78,9 @@ class BusyWorkload final : RdKafka::DeliveryReportCb {
  private:
   void Send() {
     std::vector<int64_t> sent(orders_.size());
+    const int64_t began_ms = MonotonicMs();
     for (size_t turn = 0; !stop_; ++turn) {
+      while (!stop_ && IsAheadOfRate(began_ms)) producer_->poll(kBurstMs);
       const size_t partition = turn % sent.size();
       const std::string value = ValueText(++sent[partition], options_.value_bytes);
       while (!stop_ &&
@@ -87,6 +90,12 @@ class BusyWorkload final : RdKafka::DeliveryReportCb {
       ++counts_.sent;
       producer_->poll(0);
     }
+  }
+
+  bool IsAheadOfRate(int64_t began_ms) const {
+    const int64_t bursts = (MonotonicMs() - began_ms) / kBurstMs;
+    const double due = options_.rate * static_cast<double>(bursts * kBurstMs) / 1000;
+    return options_.rate > 0 && static_cast<double>(counts_.sent) >= due;
   }
 
   bool Produce(size_t partition, const std::string& value) {
@@ -208,11 +217,14 @@ int main(int argc, char** argv) {
   jangada::chaos::KafkaOptions options;
   options.topic = "chaos-busy";
   options.value_bytes = 1'000;
+  options.rate = 0;
   CLI::App app("The load of the chaos lab; steered through stdin", "busy_client");
   app.add_option("-b,--bootstrap", options.bootstrap, "Nodes: HOST:PORT[,HOST:PORT...]")
       ->required();
   app.add_option("--topic", options.topic)->capture_default_str();
   app.add_option("--partitions", options.partitions)->capture_default_str();
+  app.add_option("--rate", options.rate, "Records a second (default: no limit)")
+      ->check(CLI::PositiveNumber);
   app.add_option("--value-bytes", options.value_bytes)->capture_default_str();
   try {
     app.parse(argc, argv);

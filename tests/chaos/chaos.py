@@ -11,6 +11,9 @@ With --bank there are transactions in their place: money moves among 10,000 acco
 transactions is aborted, and every committed transfer must be there once.
 With --compact, transactions set and delete the keys of a compacted topic. Every reading and every copy is judged against a
 model, and there is one more class of faults: away, a node that is gone for longer than delete.retention.ms.
+With --everything all of these share one cluster with two more: python, plain records and a group through our Python package;
+and python-bank, a second bank through that package and stock librdkafka, which abort without a flush. Busy is paced, at ten
+times --rate. Slow links, lost answers and the procedures of the manual join the faults.
 """
 
 import argparse
@@ -25,21 +28,20 @@ import sys
 import threading
 import time
 
-from tests.chaos import bank_check
-from tests.chaos import compact_check
 from tests.chaos import compact_copies
 from tests.chaos import copies
 from tests.chaos import faults
-from tests.chaos.faults import ALONE, COMPACTION_FAULTS, FAULTS, OVERLAPPING, stands_alone
-from tests.chaos.lab import BIN, ROOT, TRANSACTIONAL, WORKLOADS, Lab, LabError
+from tests.chaos.faults import ALONE, COMPACTION_FAULTS, FAULTS, FURTHER_FAULTS, OVERLAPPING, stands_alone
+from tests.chaos.lab import ROOT, Lab, LabError
 from tests.chaos.timeline import picture
+from tests.chaos.workloads import DEFAULT_WORKLOADS, KINDS
 
 LEAST_ACKED = 1000
 FINISH_SECONDS = 300
 PEACE_SECONDS = 10  # of full load before the first fault
 AFTERMATH = 5.0  # seconds after a fault's end that still count as its own
 OVERLAP = 0.35   # how often a second fault strikes while the first one lasts
-JUDGES = {"bank": bank_check.judge, "compact": compact_check.judge}
+MODES = ("bank", "compact", "everything")  # each has an option of its own
 
 
 def say(text):
@@ -52,7 +54,8 @@ def parse_arguments(arguments):
         epilog="Exit: 0 no anomaly, 1 an anomaly, a class of faults that was never injected, too few acknowledgements, "
                "or a cluster that did not come back, 2 wrong arguments.")
     parser.add_argument("--faults", metavar="WORD[,WORD...]",
-                        help="classes of faults, of: " + ", ".join(FAULTS) + " (default: all)")
+                        help="classes of faults, of: " + ", ".join(FAULTS) + " (default: all); and of these, "
+                             "by default only with --everything: " + ", ".join(FURTHER_FAULTS))
     parser.add_argument("--minutes", type=float, default=5, help="how long faults strike, but each class once at least (default: 5)")
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
     parser.add_argument("--grown", action="store_true",
@@ -63,20 +66,28 @@ def parse_arguments(arguments):
                      help="the workload of transactions, in place of the others")
     who.add_argument("--compact", action="store_const", dest="workload", const="compact",
                      help="the workload of a compacted topic, in place of the others")
-    who.add_argument("--workload", choices=(*WORKLOADS, "both", "all"), default="all",
-                     help="who writes and reads meanwhile; both: grpc and kafka (default: all, each on a topic of its own)")
-    parser.add_argument("--rate", type=float, default=300, help="records a second of grpc and of kafka (default: 300)")
-    parser.add_argument("--partitions", type=int, help="of each topic (default: 6; with --bank 12)")
+    who.add_argument("--everything", action="store_const", dest="workload", const="everything",
+                     help="all workloads in one cluster, with slow links and procedures among the faults")
+    who.add_argument("--workload", choices=(*DEFAULT_WORKLOADS, "python", "python-bank", "both", "all"), default="all",
+                     help="who writes and reads meanwhile; both: grpc and kafka; all: those and busy (default: all)")
+    parser.add_argument("--rate", type=float,
+                        help="records a second of each workload but busy (default: 300; with --everything 60)")
+    parser.add_argument("--partitions", type=int, help="of each topic (default: 6; with --bank 12, with --everything 3)")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build" / "chaos",
                         help="where logs, history and picture go (default: build/chaos); emptied first")
     options = parser.parse_args(arguments)
-    known = [*FAULTS, *(COMPACTION_FAULTS if options.workload == "compact" else ())]
-    options.faults = known if options.faults is None else options.faults.split(",")
-    options.workloads = {"all": tuple(WORKLOADS), "both": ("grpc", "kafka")}.get(options.workload, (options.workload,))
+    is_everything = options.workload == "everything"
+    options.workloads = {"all": DEFAULT_WORKLOADS, "both": ("grpc", "kafka"),
+                         "everything": tuple(KINDS)}.get(options.workload, (options.workload,))
+    usual = [*FAULTS, *(COMPACTION_FAULTS if "compact" in options.workloads else ())]
+    known = [*usual, *FURTHER_FAULTS]
+    options.faults = (known if is_everything else usual) if options.faults is None else options.faults.split(",")
+    if options.rate is None:
+        options.rate = 60 if is_everything else 300
     if options.partitions is None:
-        options.partitions = 12 if options.workload == "bank" else 6
-    if options.workload == "bank" and options.partitions < 2:
-        parser.error("--bank needs --partitions 2 or more")
+        options.partitions = {"bank": 12, "everything": 3}.get(options.workload, 6)
+    if {"bank", "python-bank"} & set(options.workloads) and options.partitions < 2:
+        parser.error("a bank needs --partitions 2 or more")
     for word in options.faults:
         if word not in known:
             parser.error(f"{word!r} is not a class of faults; there are: {', '.join(known)}")
@@ -111,9 +122,10 @@ class Schedule:
         chance = faults.seeded(self.lab.seed, self.number)
         start = time.monotonic()
         try:
-            what = (FAULTS | COMPACTION_FAULTS)[word](self.lab, chance)
+            what = (FAULTS | COMPACTION_FAULTS | FURTHER_FAULTS)[word](self.lab, chance)
         except (LabError, RuntimeError, OSError, subprocess.TimeoutExpired) as error:
             self.trouble.append(f"during {word}: {error}")
+            say(f"{start - self.began:7.1f} s  {word} failed: {error}")
             return
         if what is None:
             return
@@ -204,12 +216,6 @@ def too_few(workloads):
             for workload in workloads if workload.acked() < LEAST_ACKED]
 
 
-def judge(history):
-    """The checker's findings: (good, what it said)."""
-    result = subprocess.run([BIN / "check_history", history], capture_output=True, text=True)
-    return result.returncode == 0, (result.stdout + result.stderr).strip()
-
-
 def keep(options):
     """Moves the logs, the disks and the history out of the way of the next run; returns where they are."""
     kept = options.dir.with_name(f"{options.dir.name}-failed-{options.seed}")
@@ -232,15 +238,17 @@ def load_in_peace(workload):
 
 def compare_copies(lab):
     """What went wrong. The copies of a compacted topic may differ, so they are judged with its history."""
-    if "compact" in lab.names:
-        return compact_copies.add_to_history(lab, lab.workloads[0].history)
-    return copies.differences(lab)
+    problems = copies.differences(lab)
+    for workload in lab.workloads:
+        if workload.name == "compact":
+            problems += compact_copies.add_to_history(lab, workload.history)
+    return problems
 
 
 def run(options):
     seconds = options.minutes * 60
     say(f"chaos: {options.nodes} nodes{' grown from one' if options.grown else ''}, {options.minutes:g} minutes of {','.join(options.faults)}, "
-        f"--{'' if options.workload in TRANSACTIONAL else 'workload '}{options.workload}, --seed {options.seed}")
+        f"--{'' if options.workload in MODES else 'workload '}{options.workload}, --seed {options.seed}")
     try:
         lab = Lab(options.dir, options.nodes, options.seed, options.faults, options.partitions, options.rate,
                   options.workloads, options.grown)
@@ -283,7 +291,7 @@ def run(options):
     good = True
     told = [workload for workload in lab.workloads if workload.history]  # busy judges itself
     for workload in told:
-        well, findings = JUDGES.get(workload.name, judge)(workload.history)
+        well, findings = KINDS[workload.name].judge(workload.history)
         say(f"{workload.name}: {findings}")
         good = good and well
     folder = keep(options) if problems or not good else options.dir  # until this seed fails again

@@ -23,6 +23,7 @@ from tests.chaos import chaos  # noqa: E402
 from tests.chaos import timeline  # noqa: E402
 from tests.chaos.lab import FAKETIME, STEADY_TIMERS  # noqa: E402
 from tests.chaos.network import CLIENTS, Network, can_make_namespaces  # noqa: E402
+from tests.chaos.procedures import PROCEDURES  # noqa: E402
 
 SKIPPED = 77
 
@@ -40,7 +41,7 @@ class PartsTest(unittest.TestCase):
     def test_every_word_of_the_help_is_a_fault(self):
         self.assertEqual(chaos.parse_arguments([]).faults, list(chaos.FAULTS))
         for word in (*chaos.OVERLAPPING, *chaos.ALONE):
-            self.assertIn(word, chaos.FAULTS)
+            self.assertIn(word, chaos.FAULTS | chaos.FURTHER_FAULTS)
         self.assertFalse(chaos.stands_alone("membership", 5))
         self.assertTrue(chaos.stands_alone("membership", 3), "it takes a node away")
         self.assertTrue(chaos.stands_alone("corrupt", 5))
@@ -59,6 +60,22 @@ class PartsTest(unittest.TestCase):
         options = chaos.parse_arguments(["--compact"])
         self.assertEqual((options.workloads, options.faults), (("compact",), [*chaos.FAULTS, "away"]))
         self.assertTrue(chaos.stands_alone("away", 5))
+
+    def test_everything_has_every_workload_and_every_class_of_faults(self):
+        options = chaos.parse_arguments(["--everything"])
+        self.assertEqual(options.workloads, ("grpc", "kafka", "busy", "bank", "compact", "python", "python-bank"))
+        self.assertLessEqual({*chaos.FAULTS, "away", "slow-link", "lost-answers", *PROCEDURES}, set(options.faults))
+        self.assertTrue(all(chaos.stands_alone(word, 5) for word in PROCEDURES))
+        topics = [topic for kind in chaos.KINDS.values() for topic in kind.topics]
+        self.assertEqual(len(topics), len(set(topics)))
+
+    def test_a_procedure_that_fails_is_a_problem_of_the_run(self):
+        lab = mock.Mock(seed=1, nodes=[1, 2, 3])
+        lab.run_command.side_effect = chaos.LabError("jangada node drain 1: no")
+        schedule = chaos.Schedule(lab, ["drain"])
+        with contextlib.redirect_stdout(io.StringIO()):
+            schedule.strike("drain")
+        self.assertEqual((schedule.trouble, schedule.counts["drain"]), (["during drain: jangada node drain 1: no"], 0))
 
     def test_a_cluster_grows_only_where_that_is_asked_for(self):
         self.assertFalse(chaos.parse_arguments([]).grown)

@@ -8,6 +8,7 @@ import subprocess
 import time
 
 from tests.chaos import bank_check
+from tests.chaos import compact_check
 from tests.chaos.lab import LabError
 
 LEAD_SECONDS = 60
@@ -47,7 +48,7 @@ def differences_of(lab, topic, partition):
                 copies[node] = copy
     told = describe(lab, topic, partition)
     start, end = told["start"], told["end"]
-    has_holes = topic in bank_check.TOPICS  # markers and aborted records are not read
+    has_holes = topic in (*bank_check.TOPICS, *bank_check.PYTHON_BANK.topics)  # markers and aborted records are not read
     if len(set(copies.values())) == 1 and (has_holes or copies[replicas[0]][0] == end - start):
         return []
     counts = ", ".join(f"node {node} has {count} records" for node, (count, _) in copies.items())
@@ -55,11 +56,12 @@ def differences_of(lab, topic, partition):
 
 
 def differences(lab):
-    """One sentence for each partition whose copies are not alike. Nobody may write meanwhile."""
+    """One sentence for each partition whose copies are not alike. Nobody may write meanwhile.
+    The copies of a compacted topic may differ, so compact_copies.py judges those."""
     found = []
     with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:
         work = [pool.submit(differences_of, lab, topic, partition)
-                for topic in lab.topics for partition in range(lab.partitions)]
+                for topic in lab.topics if topic != compact_check.TOPIC for partition in range(lab.partitions)]
         for one in work:
             try:
                 found += one.result()

@@ -14,6 +14,7 @@ from tests.chaos import compact_check
 from tests.chaos import copies
 from tests.chaos.lab import REPLICAS, LabError, retry
 from tests.chaos.network import CLIENTS, Network
+from tests.chaos.procedures import PROCEDURES
 
 
 @contextlib.contextmanager
@@ -141,6 +142,34 @@ def tcp(lab, chance):
         for number in numbers:
             lab.tell_proxy(number, "clear")
     return f"tcp: {modes[name]} at {numbers}"
+
+
+def slow_link(lab, chance):
+    """Mostly the links of a majority carry less than the load needs, so that commits take seconds."""
+    nodes = sorted(lab.nodes)
+    members = sorted(chance.choice([[CLIENTS], *(chance.sample(nodes, count)
+                                                 for count in (1, len(nodes) // 2 + 1, len(nodes)))]))
+    kilobits, queue_ms = chance.choice([1000, 3000, 8000]), chance.choice([100, 500, 1500])
+    for member in members:
+        lab.network.throttle(member, kilobits, queue_ms)
+    hold(chance, 4, 10)
+    for member in members:
+        lab.network.unthrottle(member)
+    where = "the clients" if members == [CLIENTS] else members
+    return f"slow link: {kilobits} kbit/s, with queues of {queue_ms} ms, at {where}"
+
+
+def lost_answers(lab, chance):
+    """A node carries requests out, its answers are dropped, and then the clients' connections to it break."""
+    broken = 0
+    for _ in range(chance.randint(3, 6)):
+        number = chance.choice(sorted(lab.nodes))
+        lab.network.block({(number, CLIENTS)})
+        hold(chance, 0.1, 0.8)
+        broken += lab.network.reset_clients(number)
+        lab.network.unblock({(number, CLIENTS)})
+        hold(chance, 0.5, 2)
+    return f"answers lost on {broken} connections" if broken else None
 
 
 # ---- disks ----
@@ -410,16 +439,18 @@ FAULTS = {
 }
 
 COMPACTION_FAULTS = {"away": away}  # only with a compacted topic
+# These strike with --everything, and where they are named.
+FURTHER_FAULTS = {"slow-link": slow_link, "lost-answers": lost_answers, **PROCEDURES}
 
 # These may strike while another fault is under way.
-OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership")
+OVERLAPPING = ("kill", "pause", "partition", "tcp", "slow-fsync", "clock", "membership", "slow-link")
 # ... but beside these nothing else, for then the cluster must be able to become whole.
 ALONE = ("corrupt", "rot", "empty-disk", "rolling")
 
 
 def stands_alone(word, nodes):
     """Where every node has every replica a change of members takes a node away."""
-    return word in ALONE or word in COMPACTION_FAULTS or (word == "membership" and nodes == REPLICAS)
+    return word in (*ALONE, *COMPACTION_FAULTS, *PROCEDURES) or (word == "membership" and nodes == REPLICAS)
 
 
 def seeded(seed, number):

@@ -14,15 +14,13 @@ import time
 
 from tests.fixture import local_cluster
 from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
-from tests.chaos import bank_check
 from tests.chaos import compact_check
 from tests.chaos.disk import Disk
 from tests.chaos.network import CLIENTS, PROXY_BASE, PROXY_MARK, PEER_PORT, Network
+from tests.chaos.workloads import DEFAULT_WORKLOADS, KINDS, Target
 
 NAMESPACES = "jangada-lab"  # then the lab's process id
 REPLICAS = 3
-WORKLOADS = {"grpc": "chaos", "kafka": "chaos-kafka", "busy": "chaos-busy"}  # each with a topic of its own
-TRANSACTIONAL = {"bank": bank_check.TOPICS, "compact": (compact_check.TOPIC,)}  # each of these runs alone
 BUSY_DISK_BYTES = 8 << 30  # what is deleted gives its room back late
 GROUPS_TOPIC = "__consumer_offsets"
 FAKETIME = pathlib.Path("/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1")
@@ -135,7 +133,7 @@ class Workload:
 
 
 class Lab:
-    def __init__(self, folder, nodes, seed, faults, partitions=6, rate=500, workloads=tuple(WORKLOADS), grown=False,
+    def __init__(self, folder, nodes, seed, faults, partitions=6, rate=500, workloads=DEFAULT_WORKLOADS, grown=False,
                  say=print, settings=()):
         self.folder = pathlib.Path(folder)
         self.seed = seed
@@ -219,23 +217,13 @@ class Lab:
         return {topic["topic"]: topic["partitions"] for topic in listed["topics"]}
 
     def _start_workload(self, name):
-        if name in TRANSACTIONAL:
-            history = self.folder / f"history-{name}.txt"
-            return Workload(name, [*self.network.inside(CLIENTS), BIN / f"{name}_client", "--grpc", self.addresses(),
-                                   "--kafka", self.addresses(9092), "--partitions", str(self.partitions),
-                                   "--history", history, "--rate", str(self.rate), "--seed", str(self.seed)],
-                            history, self.folder / f"workload-{name}.errors")
-        if name == "busy":
-            return Workload(name, [*self.network.inside(CLIENTS), BIN / "busy_client", "-b", self.addresses(9092),
-                                   "--topic", WORKLOADS[name], "--partitions", str(self.partitions)],
-                            None, self.folder / "workload-busy.errors")
-        program, port, suffix = {"grpc": ("chaos_client", 7092, ""), "kafka": ("kafka_client", 9092, "-kafka")}[name]
-        history = self.folder / f"history{suffix}.edn"
-        more = [] if name == "grpc" else ["--grpc", self.addresses(), *["--cooperative"] * (self.seed % 2 == 0)]
-        return Workload(name, [*self.network.inside(CLIENTS), BIN / program, "-b", self.addresses(port),
-                               "--topic", WORKLOADS[name], "--partitions", str(self.partitions), "--history", history,
-                               "--rate", str(self.rate), "--seed", str(self.seed), *more],
-                        history, self.folder / f"workload{suffix}.errors")
+        kind = KINDS[name]
+        command = kind.command(Target(self.addresses(), self.addresses(9092), self.partitions, self.rate, self.seed,
+                                      is_paced=set(self.names) == set(KINDS)))
+        history = kind.history and self.folder / kind.history
+        errors = "workload.errors" if name == "grpc" else f"workload-{name}.errors"
+        return Workload(name, [*self.network.inside(CLIENTS), *command, *(["--history", history] if history else [])],
+                        history, self.folder / errors)
 
     def _start_proxies(self):
         for number in self.nodes:
@@ -253,7 +241,7 @@ class Lab:
 
     @property
     def topics(self):
-        return [topic for name in self.names for topic in TRANSACTIONAL.get(name) or [WORKLOADS[name]]]
+        return [topic for name in self.names for topic in KINDS[name].topics]
 
     def acked(self):
         return sum(workload.acked() for workload in self.workloads)

@@ -6,6 +6,7 @@ Needs root and nftables; everything is gone with `close`.
 import itertools
 import os
 import subprocess
+import threading
 
 PREFIX = "10.77.0."
 CLIENTS = 0  # the clients' member number; nodes count from 1
@@ -47,6 +48,8 @@ class Network:
         self.nodes = nodes
         self.members = [CLIENTS, *range(1, nodes + 1)]
         self.blocked = set()  # (from, to)
+        self.blocking = threading.Lock()  # two faults may cut links at once
+        self.throttled = set()
         self.made = []
         try:
             self._make()
@@ -92,13 +95,17 @@ class Network:
 
     def block(self, pairs):
         """Packets of each (from, to) are dropped from now on, beside what is blocked already."""
-        self._set_blocked(self.blocked | set(pairs))
+        with self.blocking:
+            self._set_blocked(self.blocked | set(pairs))
 
     def unblock(self, pairs):
-        self._set_blocked(self.blocked - set(pairs))
+        with self.blocking:
+            self._set_blocked(self.blocked - set(pairs))
 
     def heal(self):
         self._set_blocked(set())
+        for member in list(self.throttled):
+            self.unthrottle(member)
 
     def _set_blocked(self, wanted):
         for member in self.members:
@@ -117,6 +124,30 @@ class Network:
     def between(some, others):
         """Both directions of every link between two sets of members."""
         return {pair for a, b in itertools.product(some, others) if a != b for pair in ((a, b), (b, a))}
+
+    # ---- slow links and broken connections ----
+
+    def _queues(self, member):
+        """The words that begin a command of tc, and the device, for both directions of a member's link."""
+        return [([*enter(f"{self.name}-hub"), "tc", "qdisc"], f"port{member}"),
+                ([*self.inside(member), "tc", "qdisc"], "eth0")]
+
+    def throttle(self, member, kilobits, queue_ms):
+        """The member's link carries so much a second each way. Packets wait up to `queue_ms`; the rest are dropped."""
+        for tc, device in self._queues(member):
+            run(*tc, "replace", "dev", device, "root", "tbf", "rate", f"{kilobits}kbit", "burst", "16kb",
+                "latency", f"{queue_ms}ms")
+        self.throttled.add(member)
+
+    def unthrottle(self, member):
+        self.throttled.remove(member)
+        for tc, device in self._queues(member):
+            run(*tc, "del", "dev", device, "root")
+
+    def reset_clients(self, node):
+        """Resets the clients' connections to a node; answers how many there were."""
+        return len(run(*self.inside(CLIENTS), "ss", "--kill", "--tcp", "--numeric", "--no-header",
+                       "dst", self.address(node)).splitlines())
 
     # ---- the proxies ----
 

@@ -3,7 +3,7 @@
 from xml.sax.saxutils import escape
 
 WIDTH, CHART, LEFT, TOP, ROW = 1400, 260, 120, 40, 16
-LINES = ["#222", "#c71585"]  # of the workloads
+LINES = ["#222", "#c71585", "#999", "#1f77b4", "#2ca02c", "#ff7f0e", "#9467bd"]  # of the workloads
 COLOURS = ["#c0392b", "#2980b9", "#27ae60", "#8e44ad", "#d35400", "#16a085", "#7f8c8d", "#f39c12", "#2c3e50",
            "#e84393", "#00a8ff", "#6c5ce7", "#b71540"]
 
@@ -62,5 +62,5 @@ def picture(progresses, events, began, seconds, title):
         colour = LINES[index % len(LINES)]
         points = " ".join(f"{x(at + 0.5):.1f},{y(count):.1f}" for at, count in enumerate(ones))
         out.append(f'<polyline points="{points}" fill="none" stroke="{colour}" stroke-width="1.2"/>'
-                   f'<text x="{WIDTH - 20}" y="{TOP - 6 - 14 * index}" text-anchor="end" fill="{colour}">{name}</text>')
+                   f'<text x="{WIDTH - 20 - 80 * index}" y="{TOP - 6}" text-anchor="end" fill="{colour}">{name}</text>')
     return "\n".join([*out, "</svg>"]) + "\n"
