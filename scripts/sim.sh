@@ -31,7 +31,8 @@ case "$mode" in
     copy="$ROOT/build/mutants/tree"
     python3 "$ROOT/scripts/lib/mutants.py" tree "$copy" ||
       die "a seeded bug of tests/sim/mutants no longer applies, see above; quote the code as it is now."
-    "$copy/scripts/build.sh" release sim >&2
+    mapfile -t unit_tests < <(python3 "$ROOT/scripts/lib/mutants.py" programs)
+    "$copy/scripts/build.sh" release sim ${unit_tests[@]+"${unit_tests[@]}"} >&2
     exec python3 "$ROOT/scripts/lib/mutants.py" run --sim "$copy/build/release/bin/sim" ${arguments[@]+"${arguments[@]}"}
     ;;
   coverage)

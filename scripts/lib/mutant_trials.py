@@ -1,12 +1,14 @@
 """The trials of seeded bugs: which seed kills which mutant, and what the table says. Used by mutants.py.
 
 Seeds are tried in turns, one of each mutant that still lives, until all are dead or the time is up: the hard ones get
-what the easy ones leave. Time is counted in seconds of the processor, so that a busy machine judges no worse.
+what the easy ones leave. Mutants begin at different seeds, so that no share depends on what one world is like.
+Time is counted in seconds of the processor, so that a busy machine judges no worse.
 """
 
 import concurrent.futures
 import functools
 import os
+import pathlib
 import re
 import resource
 import signal
@@ -14,12 +16,16 @@ import subprocess
 import sys
 import tempfile
 import time
+import zlib
 
 HANG_CPU_SECONDS = 40  # a world takes about one
+UNIT_TEST_SECONDS = 300
 MAY_SURVIVE = 1 / 20
+MAY_NEED_A_UNIT_TEST = 1 / 5
 MAY_DIE_AT_ONCE = 1 / 3
 SEEDS_OF_A_THEME = 2_000  # more than there is time for
-SEEDS_OF_SURVIVORS = 25  # of those whose file says why they may live: time is better spent on the others
+SEEDS_OF_SURVIVORS = 25  # of those whose file says why they may live, or names a unit test: the others need the time
+TURNS_OF_THE_OTHERS = 4  # for the same reason, the others get so many seeds for each seed of theirs
 
 
 class Outcome:
@@ -68,6 +74,27 @@ def run_seed(program, seed, mutant=None, faults=True):
         return judge(seed, status, stdout.read(), stderr.read(), usage.ru_utime + usage.ru_stime)
 
 
+def unit_test_fault(folder: pathlib.Path, program: str, test: str, mutant: str) -> str:
+    """Why this test of a program below the folder does not show the bug; empty if it does."""
+    paths = [path for path in sorted(folder.rglob(program)) if path.is_file()]
+    if not paths:
+        return "is not built"
+
+    def run_test(chosen: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([paths[0], f"--gtest_filter={test}"], env={**os.environ, "JANGADA_MUTANT": chosen},
+                              capture_output=True, text=True, errors="replace", timeout=UNIT_TEST_SECONDS)
+
+    try:
+        unmutated = run_test("")
+        if unmutated.returncode != 0:
+            return "fails without the bug"
+        if "[ RUN      ]" not in unmutated.stdout:  # a filter that matches nothing passes
+            return "does not exist"
+        return "passes with the bug" if run_test(mutant).returncode == 0 else ""
+    except subprocess.TimeoutExpired:
+        return "does not end"
+
+
 @functools.cache
 def seeds_of_theme(program, first_seed, count, theme):
     listed = subprocess.run([program, "--seeds", str(count), "--first-seed", str(first_seed), "--list-theme", theme],
@@ -77,11 +104,12 @@ def seeds_of_theme(program, first_seed, count, theme):
     return [int(line) for line in listed.stdout.split()]
 
 
-def seeds_of(theme, arguments):
-    """The seeds on which a mutant is tried, one after the other."""
-    if not theme:
-        return range(arguments.first_seed, arguments.first_seed + arguments.max_seeds)
-    return seeds_of_theme(arguments.sim, arguments.first_seed, min(arguments.max_seeds, SEEDS_OF_A_THEME), theme)
+def seeds_of(mutant, arguments):
+    """The seeds on which a mutant is tried, one after the other. They are the same with --only."""
+    skipped = zlib.crc32(mutant.name.encode()) % arguments.starts
+    if not mutant.theme:
+        return range(arguments.first_seed + skipped, arguments.first_seed + skipped + arguments.max_seeds)
+    return seeds_of_theme(arguments.sim, arguments.first_seed, SEEDS_OF_A_THEME, mutant.theme)[skipped:]
 
 
 class Trial:
@@ -97,6 +125,10 @@ class Trial:
         self.killer = None      # the first seed's outcome that failed
         self.calm = []          # outcomes without faults
         self.innocent = None    # what the unmutated code does with the killer's seed
+        self.unit_test_fault = None  # None: no unit test was run; empty: it found the bug
+
+    def is_killed(self) -> bool:
+        return self.killer is not None or self.unit_test_fault == ""
 
     def seeds_tried(self):
         return self.seeds.index(self.killer.seed) + 1 if self.killer else self.given
@@ -112,8 +144,14 @@ class Trial:
         if outcome.checker and (self.killer is None or outcome.seed < self.killer.seed):
             self.killer = outcome
 
+    def needs_a_seed(self) -> bool:
+        return not self.mutant.survives and not self.mutant.unit_test
+
+    def turns_taken(self) -> int:
+        return self.given if self.needs_a_seed() else self.given * TURNS_OF_THE_OTHERS
+
     def may_go_on(self, max_seeds):
-        most = min(max_seeds, SEEDS_OF_SURVIVORS) if self.mutant.survives else max_seeds
+        most = max_seeds if self.needs_a_seed() else min(max_seeds, SEEDS_OF_SURVIVORS)
         return self.killer is None and self.given < min(most, len(self.seeds))
 
     def passes_calm(self):
@@ -125,7 +163,7 @@ class Trial:
     def verdict(self):
         if self.killer:
             return f"killed after {self.seeds_tried()} seeds"
-        return "SURVIVED"
+        return "killed by its unit test" if self.is_killed() else "SURVIVED"
 
     def line(self):
         calm = "calm ok" if self.passes_calm() else "calm FAILED"
@@ -148,7 +186,7 @@ def hunt(trials, arguments, say):
                 alive = [trial for trial in trials if trial.may_go_on(arguments.max_seeds)]
                 if not alive:
                     break
-                trial = min(alive, key=lambda each: (each.under_way, each.given))
+                trial = min(alive, key=lambda each: (each.turns_taken(), each.under_way))
                 future = pool.submit(run_seed, arguments.sim, trial.take_seed(), trial.mutant.name)
                 running[future] = trial
             if not running:
@@ -176,6 +214,14 @@ def check_innocence(trials, arguments, say):
             say(f"seeds without faults, and killers without the mutant: {trial.mutant.name}")
 
 
+def run_unit_tests(trials: list[Trial], sim: str) -> None:
+    """Each named test runs, also if a seed has found its bug: the next run's seeds may not."""
+    for trial in trials:
+        if trial.mutant.unit_test:
+            program, test = trial.mutant.unit_test
+            trial.unit_test_fault = unit_test_fault(pathlib.Path(sim).parent, program, test, trial.mutant.name)
+
+
 def progress(text):
     """On a terminal in place; elsewhere now and then."""
     terminal = sys.stderr.isatty()
@@ -190,13 +236,16 @@ progress.shown = 0.0
 
 
 def summarize(trials, spent, wall, arguments):
-    killed = [trial for trial in trials if trial.killer]
-    at_once = [trial for trial in killed if trial.seeds_tried() == 1]
-    lines = [f"{len(killed)} of {len(trials)} killed, {len(at_once)} of them on their first seed; {spent:.0f} s of the processor, "
-             f"{wall:.0f} s with {arguments.jobs} jobs"]
+    killed = [trial for trial in trials if trial.is_killed()]
+    at_once = [trial for trial in killed if trial.killer and trial.seeds_tried() == 1]
+    by_tests = [trial for trial in killed if not trial.killer]
+    lines = [f"{len(killed)} of {len(trials)} killed, {len(at_once)} of them on their first seed and {len(by_tests)} by a unit "
+             f"test alone; {spent:.0f} s of the processor, {wall:.0f} s with {arguments.jobs} jobs"]
     faults = []
     if len(trials) - len(killed) > len(trials) * MAY_SURVIVE:
         faults.append("more than one in twenty survived")
+    if len(trials) > 2 and len(by_tests) > len(trials) * MAY_NEED_A_UNIT_TEST:
+        faults.append("more than a fifth were killed by unit tests alone: the simulator sees too little")
     if len(trials) > 2 and len(at_once) > len(trials) * MAY_DIE_AT_ONCE:
         faults.append("more than a third died on their first seed: they are too easy")
     for trial in trials:
@@ -204,7 +253,9 @@ def summarize(trials, spent, wall, arguments):
             faults.append(f"{trial.mutant.name} fails seed {outcome.seed} without any fault: {outcome.checker}: {outcome.what}")
         if trial.killer and trial.innocent.checker:
             faults.append(f"the unmutated code fails seed {trial.killer.seed}: {trial.innocent.checker}: {trial.innocent.what}")
-        if trial.killer is None:
+        if trial.unit_test_fault:
+            faults.append(f"{trial.mutant.name}: {' '.join(trial.mutant.unit_test)} {trial.unit_test_fault}")
+        if not trial.is_killed():
             reason = trial.mutant.survives
             lines.append(f"survivor {trial.mutant.name}: {reason or 'nobody knows why'}")
             if not reason:
@@ -214,10 +265,11 @@ def summarize(trials, spent, wall, arguments):
 
 def run(mutants, arguments):
     begun = time.monotonic()
-    trials = [Trial(mutant, seeds_of(mutant.theme, arguments)) for mutant in mutants]
+    trials = [Trial(mutant, seeds_of(mutant, arguments)) for mutant in mutants]
     spent = hunt(trials, arguments, progress)
     wall = time.monotonic() - begun
     check_innocence(trials, arguments, progress)
+    run_unit_tests(trials, arguments.sim)
     if sys.stderr.isatty():
         print(file=sys.stderr)
     for trial in trials:

@@ -1,14 +1,16 @@
 """Seeded bugs for the simulator: tests/sim/mutants/*.txt in a copy of the tree, and how many seeds each survives.
 
-    mutants.py check                    # does each find its place, with a switch of its own name?
+    mutants.py check                    # does each find its place, with a switch of its own name, and its unit test?
     mutants.py tree FOLDER              # bring the mutated copy of the tree to FOLDER
     mutants.py patch NAME INTO FILE     # FILE (as the checkout names it), with this bug alone, below INTO
+    mutants.py programs                 # the test programs that seeded bugs name
     mutants.py run --sim PROGRAM ...    # strike each until the simulator fails, and print the table
 
 A seeded bug is a text file. First come sentences: what is wrong, and after "rule:" which rule that breaks. "survives:"
 tells why the simulator cannot see it; without that a survivor is a failure. "worlds:" names the theme of the worlds in
 which its place is often come to: it is tried on seeds of these alone. "needs no fault:" tells why it may fail a
-world without faults. Then the code as it is, and as the bug has it:
+world without faults. "unit test: PROGRAM Suite.Test" names the test that finds a bug which worlds seldom or never show:
+it must pass without the bug and fail with it. Then the code as it is, and as the bug has it:
 
     replace:
       return votes > voters / 2;
@@ -22,7 +24,8 @@ own "replace:" and "with:". scripts/sim.sh --mutants does all of this.
 A line of the table says whether the bug passes seeds without faults ("calm ok"; one that fails them is too blunt to prove
 anything), the processor time, the checker that found the bug, and after how many seeds. Of a survivor it says in how many
 seeds its place was reached: in none means that a fault is missing, in many that a checker is. Each seed that found a bug
-must pass without it. Exit 0: 95 of 100 are found, at most a third on the first seed, and each survivor says why.
+must pass without it. Exit 0: 95 of 100 are found, at most a third on the first seed, at most a fifth by a unit test
+alone, and each survivor says why.
 """
 
 import argparse
@@ -58,6 +61,7 @@ class Mutant:
         self.survives = self.said(head, "survives:")
         self.needs_no_fault = self.said(head, "needs no fault:")
         self.theme = self.said(head, "worlds:")
+        self.unit_test = self.said(head, "unit test:").split()
         self.changes = [re.split(r"^with:\n", change, flags=re.M) for change in changes]
         self.switches = set(re.findall(r'Mutant\("([^"]+)"\)', text))
 
@@ -73,6 +77,8 @@ class Mutant:
             return "it must begin with a sentence and a line `rule:`, and replace something"
         if not all(len(change) == 2 and all(code.strip() for code in change) for change in self.changes):
             return "after each `replace:` comes code, then `with:` and other code"
+        if len(self.unit_test) not in (0, 2):
+            return "a unit test is named as `unit test: PROGRAM Suite.Test`"
         if self.switches != {self.name}:
             return f'what it changes must be behind Mutant("{self.name}") and nothing else'
         return None
@@ -125,9 +131,18 @@ class Product:
         return SWITCH + self.texts[file]
 
 
+def missing_unit_tests(mutants: list[Mutant], root: pathlib.Path = ROOT) -> list[str]:
+    """One sentence for each bug that names a test which no source defines."""
+    defined = {f"{suite}.{name}" for path in (root / "tests").rglob("*.cc")
+               for suite, name in re.findall(r"^TEST(?:_F)?\(\s*(\w+),\s*(\w+)\)", path.read_text(), re.M)}
+    return [f"{mutant.name}: there is no test {mutant.unit_test[-1]}; name the one that has taken its place"
+            for mutant in mutants if mutant.unit_test and mutant.unit_test[-1] not in defined]
+
+
 def check() -> int:
     mutants = all_mutants()
     mistakes = Product().apply(mutants) if mutants else [f"there is no seeded bug in {MUTANTS}"]
+    mistakes += missing_unit_tests(mutants)
     for mistake in mistakes:
         print(mistake, file=sys.stderr)
     if not mistakes:
@@ -197,6 +212,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("check")
+    commands.add_parser("programs")
     commands.add_parser("tree").add_argument("folder", type=pathlib.Path)
     alone = commands.add_parser("patch")
     alone.add_argument("name")
@@ -207,12 +223,17 @@ def main():
     trials.add_argument("--only", help="these mutants, with commas between them")
     trials.add_argument("--jobs", type=int, default=os.cpu_count())
     trials.add_argument("--first-seed", type=int, default=1)
+    trials.add_argument("--starts", type=int, default=32, help="a mutant begins at one of so many first seeds, by its name")
     trials.add_argument("--cpu-seconds", type=float, default=1200, help="for the whole list; ten minutes on two cores")
     trials.add_argument("--max-seeds", type=int, default=1_000_000, help="a mutant that lives so long survives")
     trials.add_argument("--calm-seeds", type=int, default=2, help="seeds without faults that each must pass")
     arguments = parser.parse_args()
     if arguments.command == "check":
         return check()
+    if arguments.command == "programs":
+        for program in sorted({mutant.unit_test[0] for mutant in all_mutants() if mutant.unit_test}):
+            print(program)
+        return 0
     if arguments.command == "tree":
         return make_tree(arguments.folder)
     if arguments.command == "patch":

@@ -6,6 +6,7 @@ import contextlib
 import io
 import os
 import pathlib
+import re
 import stat
 import tempfile
 import unittest
@@ -47,6 +48,13 @@ echo "seed $seed: good; 9 events"
 [ -z "$mutant" ] || echo "  mutant $mutant: its place was come to $((seed % 2)) times"
 """
 
+# Its test Suite.Sees fails under the bug "lives", Suite.Broken always, Suite.Blind never; it has no others.
+UNIT_TEST = """#!/bin/sh
+name=${1#--gtest_filter=}
+case "$name" in Suite.Sees | Suite.Broken | Suite.Blind) echo "[ RUN      ] $name" ;; *) exit 0 ;; esac
+[ "$name" != Suite.Broken ] && [ "$name $JANGADA_MUTANT" != "Suite.Sees lives" ]
+"""
+
 
 class SeededBugTest(unittest.TestCase):
     def setUp(self):
@@ -78,6 +86,23 @@ class SeededBugTest(unittest.TestCase):
     def test_one_without_the_code_as_the_bug_has_it_is_refused(self):
         self.assertIn("`with:`", self.mutant(GOOD.replace("with:", "by:")).mistake())
 
+    def test_a_unit_test_is_named_with_its_program(self):
+        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: quorum_test Quorum.HalfIsTooFew"))
+        self.assertIsNone(mutant.mistake())
+        self.assertEqual(mutant.unit_test, ["quorum_test", "Quorum.HalfIsTooFew"])
+
+    def test_a_unit_test_without_its_program_is_refused(self):
+        self.assertIn("PROGRAM", self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: Quorum.HalfIsTooFew")).mistake())
+
+    def test_a_unit_test_that_no_source_defines_is_named(self):
+        mutant = self.mutant(GOOD.replace("survives: nobody\n  looks", "unit test: quorum_test Quorum.HalfIsTooFew"))
+        source = self.root / "tests/quorum_test.cc"
+        source.parent.mkdir()
+        source.write_text("TEST(Quorum, HalfIsTooFew) {}\n")
+        self.assertEqual(mutants.missing_unit_tests([mutant], self.root), [])
+        source.write_text("TEST(Quorum, Renamed) {}\n")
+        self.assertIn("there is no test Quorum.HalfIsTooFew", mutants.missing_unit_tests([mutant], self.root)[0])
+
     def test_a_switch_of_another_name_is_refused(self):
         self.assertIn('Mutant("other")', self.mutant(GOOD, "other").mistake())
 
@@ -99,11 +124,12 @@ class SeededBugTest(unittest.TestCase):
 
 
 class FakeMutant:
-    def __init__(self, name, survives="", theme=""):
+    def __init__(self, name, survives="", theme="", test=""):
         self.name = name
         self.survives = survives
         self.theme = theme
         self.needs_no_fault = ""
+        self.unit_test = ["unit_test", test] if test else []
 
 
 class TrialsTest(unittest.TestCase):
@@ -111,13 +137,15 @@ class TrialsTest(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.sim = pathlib.Path(folder.name) / "sim"
-        self.sim.write_text(SIM)
-        self.sim.chmod(self.sim.stat().st_mode | stat.S_IXUSR)
+        for program, text in [(self.sim, SIM), (self.sim.with_name("unit_test"), UNIT_TEST)]:
+            program.write_text(text)
+            program.chmod(program.stat().st_mode | stat.S_IXUSR)
         os.environ["GUILTY_SEED"] = "none"
         self.addCleanup(os.environ.pop, "GUILTY_SEED")
 
-    def table(self, *listed):
-        arguments = argparse.Namespace(sim=str(self.sim), jobs=2, first_seed=1, cpu_seconds=1000, max_seeds=6, calm_seeds=2)
+    def table(self, *listed, starts=1):
+        arguments = argparse.Namespace(sim=str(self.sim), jobs=2, first_seed=1, starts=starts, cpu_seconds=1000, max_seeds=6,
+                                       calm_seeds=2)
         out = io.StringIO()
         with contextlib.redirect_stdout(out):
             status = mutant_trials.run(list(listed), arguments)
@@ -143,6 +171,27 @@ class TrialsTest(unittest.TestCase):
         status, text = self.table(*listed)
         self.assertEqual(status, 0, text)
         self.assertIn("survivor lives: nothing shows it", text)
+
+    def test_a_unit_test_kills_what_the_simulator_misses(self):
+        status, text = self.table(FakeMutant("lives", test="Suite.Sees"))
+        self.assertEqual(status, 0, text)
+        self.assertTrue(self.line(text, "lives").endswith("killed by its unit test"), text)
+
+    def test_too_many_that_only_unit_tests_kill_are_a_fault(self):
+        status, text = self.table(FakeMutant("lives", test="Suite.Sees"), FakeMutant("late"), FakeMutant("late"))
+        self.assertEqual(status, 1, text)
+        self.assertIn("more than a fifth were killed by unit tests alone", text)
+
+    def test_mutants_begin_at_seeds_of_their_own(self):
+        _, text = self.table(FakeMutant("crashes"), FakeMutant("blunt"), starts=32)
+        self.assertEqual(len(set(re.findall(r"^  \w+: seed (\d+),", text, re.M))), 2, text)
+
+    def test_a_unit_test_that_proves_nothing_is_a_fault(self):
+        for test, fault in [("Suite.Blind", "passes with the bug"), ("Suite.Broken", "fails without the bug"),
+                            ("Suite.Renamed", "does not exist")]:
+            status, text = self.table(FakeMutant("lives", test=test))
+            self.assertEqual(status, 1, text)
+            self.assertIn(f"FAULT: lives: unit_test {test} {fault}", text)
 
     def test_one_that_fails_without_faults_is_no_good_mutant(self):
         status, text = self.table(FakeMutant("blunt"))
