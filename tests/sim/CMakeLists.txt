@@ -10,7 +10,8 @@ jangada_library(jangada_sim
     keyed_reader.cc keyed_writer.cc leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc network.cc
     node.cc node_dialing.cc node_network.cc operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc
     pipeline_member.cc raft_checker.cc raft_cleaning.cc raft_observer.cc raft_promises.cc raft_queries.cc rot.cc routes.cc
-    rule_checker.cc run.cc swarm.cc transaction_bystanders.cc transaction_calls.cc transaction_calls_kafka.cc transaction_watch.cc
+    rule_checker.cc run.cc scenes.cc swarm.cc swarm_queries.cc
+    transaction_bystanders.cc transaction_calls.cc transaction_calls_kafka.cc transaction_watch.cc
     transaction_workload.cc transactional_producer.cc transactional_producer_end.cc transactional_program.cc world.cc
   PUBLIC jangada_cleaner jangada_node_services jangada_wire jangada_record_batch jangada_history jangada_kafka_protocol
   PRIVATE jangada_proto jangada_visible_batches RocksDB::rocksdb-shared jangada_log)

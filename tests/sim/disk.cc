@@ -71,7 +71,7 @@ class SimRows final : public rocksdb::Iterator {
         unreadable_(family == Family::kMeta && disk.store_.meta_rotten),
         upper_(upper == nullptr ? std::nullopt : std::optional<std::string>(View(*upper))),
         at_(table_.end()) {
-    if (disk.TakeReadError()) status_ = rocksdb::Status::IOError("injected");
+    if (disk.TakeReadError(family)) status_ = rocksdb::Status::IOError("injected");
   }
 
   bool Valid() const override { return status_.ok() && at_ != table_.end() && !IsBeyond(); }
@@ -146,8 +146,8 @@ class SimDb final : public rocksdb::StackableDB {
   rocksdb::Status Get(const rocksdb::ReadOptions& options, rocksdb::ColumnFamilyHandle* handle,
                       const Slice& key, rocksdb::PinnableSlice* value) override {
 #endif
-    if (disk_.TakeReadError()) return rocksdb::Status::IOError("injected");
     const Family family = FamilyOf(handle);
+    if (disk_.TakeReadError(family)) return rocksdb::Status::IOError("injected");
     if (family == Family::kMeta && disk_.store_.meta_rotten)
       return rocksdb::Status::Corruption("injected");
     const SimDisk::Table& table = disk_.shown(family, options.read_tier == rocksdb::kPersistedTier);
@@ -289,11 +289,12 @@ void SimDisk::Mend() {
   free_bytes_ = kRoomy;
   next_failure_.reset();
   failing_reads_ = 0;
+  entries_unreadable_ = false;
 }
 
-bool SimDisk::TakeReadError() {
-  if (failing_reads_ == 0) return false;
-  --failing_reads_;
+bool SimDisk::TakeReadError(Family family) {
+  if (failing_reads_ == 0 && !(entries_unreadable_ && family == Family::kEntries)) return false;
+  if (failing_reads_ > 0) --failing_reads_;
   reached_.Count(Rare::kReadError);
   return true;
 }
@@ -393,6 +394,7 @@ bool SimDisk::Rot(GroupId group, uint64_t index, bool torn) {
   if (row == table(Family::kEntries).end() || storage::GroupOfKey(row->first) != group)
     return false;
   store_.rotten[row->first] = torn;
+  store_.ever_rotten = true;
   return true;
 }
 

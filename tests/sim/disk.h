@@ -84,6 +84,8 @@ class SimDisk {
   void FailNextSync(bool no_space);
   /// The next so many walks over rows meet an error that is gone when one looks again.
   void FailReads(int count) { failing_reads_ = count; }
+  /// Every read of an entry's row meets such an error.
+  void SetEntriesUnreadable(bool unreadable) { entries_unreadable_ = unreadable; }
   /// A bit of an entry's row flips, or (`torn`) its table block cannot be read at all. False: there
   /// is no such row.
   bool Rot(GroupId group, uint64_t index, bool torn);
@@ -92,6 +94,8 @@ class SimDisk {
   size_t rotten() const { return store_.rotten.size(); }
   /// A table block of the rows by which all others are understood cannot be read any more.
   void RotMeta() { store_.meta_rotten = true; }
+  /// No fault has changed or taken an entry that this store had synced.
+  bool has_only_sound_entries() const { return !store_.ever_rotten && !store_.ever_lost_writes; }
   bool is_meta_rotten() const { return store_.meta_rotten; }
 
   // ---- crashes; between two processes, but for BeginDying ----
@@ -138,7 +142,7 @@ class SimDisk {
   void Delete(Family family, std::string_view key);
   void DeleteRange(Family family, std::string_view begin, std::string_view end);
   /// True: this read fails.
-  bool TakeReadError();
+  bool TakeReadError(Family family = Family::kDefault);
 
   // ---- format 2 ----
   struct Database {
@@ -188,6 +192,7 @@ class SimDisk {
     bool meta_rotten = false;
     bool unnoticed_loss = false;
     bool ever_lost_writes = false;
+    bool ever_rotten = false;
   };
 
   storage::DataFolderMeta identity_;
@@ -198,6 +203,7 @@ class SimDisk {
   int64_t free_bytes_ = kRoomy;
   std::optional<rocksdb::Status> next_failure_;
   int failing_reads_ = 0;
+  bool entries_unreadable_ = false;
   int writes_before_death_ = -1;  // -1: it lives
 };
 

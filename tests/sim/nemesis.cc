@@ -19,7 +19,11 @@ constexpr int64_t kFlapUs = 300 * kMs;
 }  // namespace
 
 Nemesis::Nemesis(Cluster& cluster, const Swarm& swarm)
-    : cluster_(cluster), swarm_(swarm), replacement_(cluster), growth_(cluster, swarm) {
+    : cluster_(cluster),
+      swarm_(swarm),
+      replacement_(cluster),
+      growth_(cluster, swarm),
+      scenes_(cluster, swarm, std::bind_front(&Nemesis::Isolate, this)) {
   cluster_.checker().SetMembershipHook(
       [this](NodeId leader, const raft::Membership& to) { OnMembership(leader, to); });
   cluster_.checker().SetInstallHook([this](GroupId group) { OnInstalled(group); });
@@ -43,6 +47,10 @@ void Nemesis::Start(const std::set<int>& without) {
 void Nemesis::Strike(const Fault& fault) {
   const Random random(fault.random);
   if (fault.kind == FaultKind::kAmbush) return Lurk(fault);
+  if (fault.kind >= FaultKind::kLateReplies) {
+    if (scenes_.Play(fault.kind, random)) Note(fault);
+    return;
+  }
   const bool struck = StrikeProcess(fault, random) || StrikeNetwork(fault, random) ||
                       StrikeDisk(fault, random) || StrikeMachines(fault, random) ||
                       StrikeCluster(fault, random);
@@ -91,6 +99,7 @@ void Nemesis::HealAllBut(const std::set<NodeId>& dead) {
   dead_ = dead;
   down_.clear();
   cuts_.clear();
+  scenes_.End();
   cluster_.network().HealAll();
   cluster_.network().SetWeather(LinkWeather());
   cluster_.network().ClearOwnWeather();
@@ -158,12 +167,7 @@ void Nemesis::OnInstalled(GroupId group) {
     std::vector<NodeId> others = cluster_.ids();
     std::erase(others, leader);
     HealBetween(others);
-    std::vector<std::pair<NodeId, NodeId>> links;
-    for (const NodeId other : others) {
-      links.emplace_back(leader, other);
-      links.emplace_back(other, leader);
-    }
-    CutFor(links, *fault);
+    Isolate(leader, fault->for_us);
   });
 }
 
@@ -268,6 +272,14 @@ void Nemesis::CutFor(const std::vector<std::pair<NodeId, NodeId>>& links, const 
       if (--cuts_[link] == 0) cluster_.network().Heal(link.first, link.second);
     }
   });
+}
+
+void Nemesis::Isolate(NodeId node, int64_t for_us) {
+  std::vector<std::pair<NodeId, NodeId>> links;
+  for (const NodeId other : cluster_.ids()) {
+    if (other != node) links.insert(links.end(), {{node, other}, {other, node}});
+  }
+  CutFor(links, {.for_us = for_us});
 }
 
 /// Whatever still cuts them, and ends later.
@@ -427,7 +439,7 @@ bool Nemesis::StrikeDisk(const Fault& fault, Random random) {
       disk.SetFree(static_cast<int64_t>(random.Below(1'000'000)));
       Later(fault, [this, victim] { cluster_.node(victim).disk().SetFree(SimDisk::kRoomy); });
       return true;
-    case FaultKind::kReadErrors: disk.FailReads(static_cast<int>(1 + random.Below(3))); return true;
+    case FaultKind::kReadErrors: FailReads(cluster_, victim, random); return true;
     case FaultKind::kWallJump: {
       if (swarm_.compaction.IsOn()) return SetWrongClock(random);
       const auto by_ms = static_cast<int64_t>(random.Below(7'200'000)) - 3'600'000;

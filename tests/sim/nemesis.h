@@ -21,6 +21,7 @@
 #include "tests/sim/node.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/reached.h"
+#include "tests/sim/scenes.h"
 #include "tests/sim/swarm.h"
 #include "tests/sim/world.h"
 
@@ -92,12 +93,14 @@ class Nemesis {
   void StartLater(const Fault& fault, NodeId node);
   void StartNode(NodeId node);
   void CutFor(const std::vector<std::pair<NodeId, NodeId>>& links, const Fault& fault);
+  void Isolate(NodeId node, int64_t for_us);
   std::vector<std::pair<NodeId, NodeId>> LinksToCut(FaultKind kind, Random random) const;
 
   Cluster& cluster_;
   const Swarm& swarm_;
   DiskReplacement replacement_;
   Growth growth_;
+  Scenes scenes_;
   bool over_ = false;
   /// Lie in wait for a leader that begins to change its group's membership.
   std::vector<const Fault*> ambushes_;

@@ -65,6 +65,9 @@ class SimNetwork {
   bool IsCut(NodeId from, NodeId to) const { return cut_.contains({from, to}); }
   /// Every stream between the two breaks now.
   void Reset(NodeId a, NodeId b);
+  /// Sees each Raft message before it is sent; true takes it off the wire. nullptr: there is none.
+  using Interceptor = std::function<bool(GroupId, const raft::Message&)>;
+  void SetInterceptor(Interceptor interceptor) { interceptor_ = std::move(interceptor); }
 
   // ---- for the ends ----
   World& world() { return world_; }
@@ -75,6 +78,9 @@ class SimNetwork {
   std::optional<NodeId> HostOf(const server::Endpoint& address) const;
   bool IsSilent(NodeId node) const { return silent_.contains(node); }
   bool IsPaused(NodeId node) const { return paused_.contains(node); }
+  bool Intercepts(GroupId group, const raft::Message& message) const {
+    return interceptor_ && interceptor_(group, message);
+  }
   int64_t DelayOf(NodeId from, NodeId to);
   bool Chance(uint32_t of_ten_thousand) {
     return of_ten_thousand > 0 && random_.Below(10'000) < of_ten_thousand;
@@ -99,6 +105,7 @@ class SimNetwork {
   uint64_t frames_ = 0;
   uint64_t last_instance_ = 0;
   uint64_t last_change_ = 0;
+  Interceptor interceptor_;
   LinkWeather weather_;
   std::map<std::pair<NodeId, NodeId>, LinkWeather> own_weather_;
   std::map<NodeId, NodeNetwork*> ends_;

@@ -86,6 +86,11 @@ server::kafka::Dispatcher& SimNode::kafka() {
   return *process_->kafka;
 }
 
+const storage::DamageTable& SimNode::damage() {
+  CHECK(IsUp());
+  return process_->store->damage();
+}
+
 server::Partition* SimNode::FindPartition(GroupId group) {
   return services().replicas().HostOf(group).FindPartition(group);
 }

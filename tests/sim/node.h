@@ -87,6 +87,8 @@ class SimNode {
   server::Broker& broker() { return services().broker(); }
   /// The Kafka client network, without its sockets. REQUIRES: IsUp().
   server::kafka::Dispatcher& kafka();
+  /// The entries that the store takes for damaged. REQUIRES: IsUp().
+  const storage::DamageTable& damage();
   /// The partition's replica here; nullptr: none. REQUIRES: IsUp().
   server::Partition* FindPartition(GroupId group);
   server::Replica* FindReplica(GroupId group);

@@ -81,6 +81,7 @@ void NodeNetwork::Send(GroupId group, raft::Message message) {
   observer_.OnSend(identity_.node, group, message);
   const NodeId to = message.to;
   if (to == identity_.node) return sink_.OnPeerMessage(group, std::move(message));
+  if (network_.Intercepts(group, message)) return;
   const ConnectionClass kind = server::ConnectionClassOf(message);
   Queue(to, kind, Outgoing{group, std::move(message)});
 }

@@ -322,6 +322,7 @@ void RaftChecker::OnTruncated(Watched& watched, GroupId group, raft::Index first
     }
   }
   replica.entries.resize(kept);
+  replica.truncated = true;
   replica.last_cleaned = std::min(replica.last_cleaned, first - 1);
 }
 

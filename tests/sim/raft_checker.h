@@ -6,7 +6,8 @@
 // an index equals a replay of the ghost's entries up to there), that nothing which promises
 // durability leaves before the disk has it, that votes go to logs which are no older, that a
 // membership is in force only while its entry is there, and that a leader counts nothing as held by
-// a follower which that does not hold.
+// a follower which that does not hold. Of the store: it calls no sound entry damaged, and a
+// truncation leaves no row of a removed term.
 #pragma once
 
 #include <algorithm>
@@ -176,6 +177,7 @@ class RaftChecker final : public SimNode::Observer {
     bool lost_again = false;         // the last time while it was being repaired
     bool lost_votes = false;         // with rows, and the store has not said so yet
     bool erased = false;             // the group was, at some time
+    bool truncated = false;          // since its term rows were last checked
     // In the process.
     raft::RoleChange role;
     raft::Index commit = 0;
@@ -243,6 +245,8 @@ class RaftChecker final : public SimNode::Observer {
 
   // ---- processes ----
   void Observe(Watched& watched, GroupId group);
+  void CheckDamageIsReal(const Watched& watched);
+  void CheckTermRows(const Watched& watched, GroupId group, const Replica& replica);
   void CheckMembershipInForce(const Watched& watched, GroupId group, const Replica& replica,
                               const raft::RaftStatus& status);
   void CheckEndOffset(const Watched& watched, GroupId group, const raft::RaftStatus& status,

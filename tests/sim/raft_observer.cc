@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "storage/rocks/db/rows.h"
 #include "tests/sim/raft_checker.h"
 
 namespace jangada::sim {
@@ -38,12 +39,43 @@ std::string_view RaftChecker::Unblanked(GroupId group, raft::Index index, std::s
 void RaftChecker::AfterTurn(SimNode& node) {
   Watched& watched = nodes_.at(node.id());
   for (const auto& [group, ghost] : ghosts_) Observe(watched, group);
+  CheckDamageIsReal(watched);
+}
+
+/// A read that fails says nothing about the entry.
+void RaftChecker::CheckDamageIsReal(const Watched& watched) {
+  SimNode& node = *watched.node;
+  if (!node.IsUp() || node.damage().empty() || !node.disk().has_only_sound_entries()) return;
+  for (const auto& [group, replica] : watched.replicas) {
+    const std::optional<storage::DamagedEntry> entry = node.damage().FindFrom(group, 0);
+    if (!entry) continue;
+    Fail("false-damage", node.id(), group,
+         "takes entry " + std::to_string(entry->position.index) +
+             " for damaged, and no fault has touched an entry on its disk");
+  }
+}
+
+/// The next start takes the terms of the log from these rows, not from its entries.
+void RaftChecker::CheckTermRows(const Watched& watched, GroupId group, const Replica& replica) {
+  const SimDisk::Table& meta = watched.node->disk().table(Family::kMeta);
+  const std::string prefix = storage::MetaKey(group, storage::MetaTag::kTermRun);
+  for (auto row = meta.lower_bound(prefix); row != meta.end() && row->first.starts_with(prefix);
+       ++row) {
+    const raft::Index index = storage::IndexOfKey(row->first);
+    const raft::Term term = storage::DecodeTerm(row->second).value();
+    const EntryId* const entry = replica.At(index);
+    if (index <= replica.base || (entry != nullptr && entry->term == term)) continue;
+    Fail("stale-term-row", watched.node->id(), group,
+         "a row says that a term begins with entry " + Place(index, term) +
+             ", which its log does not hold");
+  }
 }
 
 void RaftChecker::Observe(Watched& watched, GroupId group) {
   if (!watched.node->IsUp()) return;
   server::Replica* const real = watched.node->FindReplica(group);
   Replica& replica = watched.replicas[group];
+  if (std::exchange(replica.truncated, false)) CheckTermRows(watched, group, replica);
   if (real == nullptr) return replica.ForgetProcess();
   const server::ReplicaCounters counters = real->counters();
   if (counters.starts != replica.starts) {

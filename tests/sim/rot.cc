@@ -58,6 +58,15 @@ void ScrubAll(Cluster& cluster) {
   }
 }
 
+void FailReads(Cluster& cluster, NodeId victim, Random random) {
+  SimDisk& disk = cluster.node(victim).disk();
+  if (random.Chance(2, 3)) return disk.FailReads(static_cast<int>(1 + random.Below(3)));
+  disk.SetEntriesUnreadable(true);
+  ScrubAll(cluster);
+  cluster.world().After(static_cast<int64_t>(random.Between(50'000, 500'000)),
+                        [&disk] { disk.SetEntriesUnreadable(false); });
+}
+
 void EraseAll(Cluster& cluster) {
   for (const NodeId id : cluster.ids()) {
     SimNode& node = cluster.node(id);

@@ -19,6 +19,10 @@ GroupId GroupToStrike(Cluster& cluster, const std::vector<GroupId>& groups, Rand
 /// sound copy, and no log loses its end. False: no group can bear that now.
 bool ScatterRot(Cluster& cluster, Random random);
 
+/// Errors that look like rot and are none. The node's next few reads fail. Or all its reads of
+/// entries fail during a scrub, also those with which the store confirms a suspicion.
+void FailReads(Cluster& cluster, NodeId victim, Random random);
+
 /// As `jangada node scrub` on every node that runs.
 void ScrubAll(Cluster& cluster);
 /// As `jangada node erase`, which destroys bytes beside those that a repair may need.

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "tests/sim/choice.h"
 #include "tests/sim/durations.h"
 
 namespace jangada::sim {
@@ -19,11 +20,43 @@ int64_t LogUniform(Random& random, int64_t low, int64_t high) {
                            from + static_cast<int64_t>(random.Below(static_cast<uint64_t>(from))));
 }
 
+struct RaftTiming {
+  int64_t heartbeat_ms;
+  int64_t election_timeout_ms;
+};
+constexpr RaftTiming kDefaultTiming{server::Config::Raft().heartbeat_ms,
+                                    server::Config::Raft().election_timeout_ms};
+/// A replica behaves differently by the number of heartbeats in an election timeout. Three are the
+/// least that a node accepts, a new group's quiet start grows up to five, and from five on commit
+/// notices go unanswered.
+constexpr std::array<RaftTiming, 8> kTimings = {{kDefaultTiming,
+                                                 kDefaultTiming,
+                                                 {100, 300},
+                                                 {50, 200},
+                                                 {50, 200},
+                                                 {250, 1000},
+                                                 {50, 250},
+                                                 {50, 500}}};
+
+/// From a stream of its own, once the pace of the disks is known.
+void ChooseTiming(Random random, Swarm* swarm) {
+  server::Config::Raft& raft = swarm->config.raft;
+  const RaftTiming& timing = kTimings[random.Below(kTimings.size())];
+  raft.heartbeat_ms = timing.heartbeat_ms;
+  raft.election_timeout_ms = timing.election_timeout_ms;
+  // A leader gives a hung disk up before an election timeout has passed, or after three, or as by
+  // default. A disk that is slow from the start must not count as hung: no cluster would form.
+  const uint64_t stall = random.Below(4);
+  if (stall < 2) raft.disk_stall_ms = 3 * raft.election_timeout_ms;
+  if (stall == 2 && swarm->disk.max_sync_us < raft.heartbeat_ms * kMs) {
+    raft.disk_stall_ms = 2 * raft.heartbeat_ms;
+  }
+}
+
 void ChooseWindows(Random& random, Swarm* swarm) {
   server::Config& config = swarm->config;
-  config.raft.heartbeat_ms = random.Chance(1, 2) ? 250 : 50;
-  config.raft.election_timeout_ms = config.raft.heartbeat_ms * 4;
-  config.raft.disk_stall_ms = config.raft.election_timeout_ms * 3;
+  // The default sizes, which no world fills: all is cached, and only a trim or a stop checkpoints.
+  if (random.Chance(1, 10)) return;
   config.storage.checkpoint_bytes = LogUniform(random, 500, 64 << 10);
   config.storage.cache_bytes = LogUniform(random, 512, 1 << 20);
   config.raft.max_inflight_bytes = LogUniform(random, 1 << 10, 1 << 20);
@@ -148,6 +181,11 @@ void ChooseTheme(Random random, Swarm* swarm) {
   }
   if (swarm->theme == Theme::kForgetting && random.Chance(1, 2)) {  // what is read comes from disks
     swarm->config.storage.cache_bytes = LogUniform(random, 256, 2'000);
+  }
+  if (swarm->theme == Theme::kScenes) {
+    swarm->nodes = 5;
+    swarm->base.replica.trim_interval_us = 50 * kMs;
+    swarm->think_us = std::max(swarm->think_us, 100 * kMs);  // a run has only so many events
   }
   if (swarm->theme != Theme::kFallingBehind) return;
   swarm->config.storage.checkpoint_bytes = LogUniform(random, 300, 3'000);
@@ -347,6 +385,19 @@ void ChooseCompaction(Random random, bool faults, Swarm* swarm) {
   if (faults) AddCompactionFaults(random, swarm);
 }
 
+/// Scenes take the place of most other faults, which would break them off.
+void AddScenes(Random random, Swarm* swarm) {
+  std::vector<Fault>& faults = swarm->faults;
+  std::erase_if(faults, [&](const Fault&) { return random.Chance(9, 10); });
+  const std::vector kinds = {FaultKind::kLateReplies, FaultKind::kFullTrim,
+                             FaultKind::kStalledMove};
+  for (int64_t at_us = kSecond; at_us < swarm->safety_us; at_us += kSecond) {
+    faults.push_back({.at_us = at_us, .kind = OneOf(kinds, random), .random = random.Next()});
+  }
+  for (size_t i = 0; i < faults.size(); ++i) faults[i].id = static_cast<int>(i) + 1;
+  swarm->grows_in_peace = true;
+}
+
 /// Most clusters are bootstrapped by all their nodes; others grow, or lose the nodes that
 /// bootstrapped them. From a stream of its own.
 void ChooseOrigin(Random random, Swarm* swarm) {
@@ -388,6 +439,7 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
                               most);
   }
   if (faults) ChooseTheme(Random(seed * 0x9e3779b97f4a7c15 + 0x7468656d65), &swarm);
+  ChooseTiming(Random(seed * 0x9e3779b97f4a7c15 + 0x74696d696e67), &swarm);
   ChooseOrigin(Random(seed * 0x9e3779b97f4a7c15 + 0x6f726967696e), &swarm);
   if (faults) ChooseFaults(random, &swarm);
   // Of a stream of its own: what is drawn above stays as it was before there were such clients.
@@ -401,77 +453,8 @@ Swarm MakeSwarm(uint64_t seed, bool faults) {
   ChooseGroups(Random(seed * 0x9e3779b97f4a7c15 + 0x67726f757073), faults, &swarm);
   ChooseTransactions(Random(seed * 0x9e3779b97f4a7c15 + 0x74786e34), faults, &swarm);
   ChooseCompaction(Random(seed * 0x9e3779b97f4a7c15 + 0x636f6d70616374), faults, &swarm);
+  if (swarm.theme == Theme::kScenes) AddScenes(Random(later.Next()), &swarm);
   return swarm;
-}
-
-std::vector<server::TopicPartition> PartitionsOf(const std::vector<TopicPlan>& topics) {
-  std::vector<server::TopicPartition> partitions;
-  for (const TopicPlan& topic : topics) {
-    for (int32_t i = 0; i < topic.partitions; ++i) partitions.push_back({topic.name, i});
-  }
-  return partitions;
-}
-
-bool TransactionPlan::Has(const std::string& topic) const {
-  return std::ranges::find(topics, topic, &TopicPlan::name) != topics.end();
-}
-
-std::vector<TopicPlan> Swarm::AllTopics() const {
-  std::vector<TopicPlan> all = topics;
-  all.insert(all.end(), transactions.topics.begin(), transactions.topics.end());
-  all.insert(all.end(), compaction.topics.begin(), compaction.topics.end());
-  return all;
-}
-
-bool Swarm::HasTheme(const std::string& name) const {
-  if (name == kTransactionWorlds) return transactions.IsOn();
-  if (name == kCompactionWorlds) return compaction.IsOn();
-  if (name == kConsumerProtocolWorlds) return group_protocols != GroupProtocols::kClassic;
-  return name == kThemeNames[static_cast<size_t>(theme)];
-}
-
-std::string Swarm::Describe() const {
-  std::string out = "seed " + std::to_string(seed) + ": " + std::to_string(nodes) + " nodes, " +
-                    std::to_string(shards) + " shards, heartbeat " +
-                    std::to_string(config.raft.heartbeat_ms) + " ms, checkpoint every " +
-                    std::to_string(config.storage.checkpoint_bytes) + " B, cache " +
-                    std::to_string(config.storage.cache_bytes) +
-                    " B, theme: " + kThemeNames[static_cast<size_t>(theme)] + "\n";
-  if (seed_nodes < nodes || replaced > 0) {
-    out += "  founded by " + std::to_string(seed_nodes) + ", of whom " + std::to_string(replaced) +
-           " are replaced " + (grows_in_peace ? "before" : "during") + " the faults\n";
-  }
-  for (const TopicPlan& topic : AllTopics()) {
-    out += "  " + topic.name + ": " + std::to_string(topic.partitions) + " partitions, " +
-           std::to_string(topic.replicas) + " replicas";
-    for (const auto& [key, value] : topic.configs) out += ", " + key + "=" + value;
-    out += "\n";
-  }
-  out += "  network: up to " + std::to_string(weather.max_delay_us) + " us, lost " +
-         std::to_string(weather.lost) + ", doubled " + std::to_string(weather.doubled) + ", late " +
-         std::to_string(weather.late) + ", broken " + std::to_string(weather.broken) +
-         " of 10,000; sync up to " + std::to_string(disk.max_sync_us) + " us\n";
-  out += "  clients: " + std::to_string(producers) + " idempotent, " +
-         std::to_string(plain_producers) + " plain, " + std::to_string(consumers) + " consumers, " +
-         std::to_string(metadata_clients) + " of metadata; window " + std::to_string(window) + "\n";
-  if (groups > 0) {
-    out += "  " + std::to_string(groups) + " consumer groups of " + std::to_string(group_members) +
-           ", session " + std::to_string(session_us / kMs) + " ms, rebalance " +
-           std::to_string(rebalance_us / kMs) + " ms, commits every " +
-           std::to_string(commit_every_us / kMs) + " ms, mishaps every " +
-           std::to_string(mishap_every_us / kMs) + " ms, protocols " +
-           std::array{"classic", "consumer", "mixed"}[static_cast<size_t>(group_protocols)] +
-           (kafka_producers ? "; half of the producers by Kafka's door" : "") + "\n";
-  }
-  if (transactions.IsOn()) {
-    out += "  transactions: " + std::to_string(transactions.writers) + " writers, " +
-           std::to_string(transactions.processors) + " processors, time-out " +
-           std::to_string(transactions.timeout_ms) + " ms, mishaps every " +
-           std::to_string(transactions.mishap_every_us / kMs) + " ms; a partition remembers " +
-           std::to_string(base.max_producers) + " producers and " +
-           std::to_string(base.max_recent_aborts) + " aborts\n";
-  }
-  return out;
 }
 
 }  // namespace jangada::sim

@@ -54,6 +54,10 @@ enum class FaultKind : uint8_t {
   kNewAddress,
   kLostLog,
   kAbsence,  // only where a topic is compacted
+  // Scenes (scenes.h), only in worlds of their theme.
+  kLateReplies,
+  kFullTrim,
+  kStalledMove,
   kCount,
 };
 /// What a world is made to meet often: rare events need two or three others close together.
@@ -63,10 +67,11 @@ enum class Theme : uint8_t {
   kElections,      // leaders that are replaced and do not know it, and old messages
   kChanges,        // of who votes, while leaders are struck
   kForgetting,     // disks that lose votes and entries
+  kScenes,         // few random faults, so that the scenes of scenes.h can play to their ends
   kCount,
 };
 inline constexpr std::array<const char*, static_cast<size_t>(Theme::kCount)> kThemeNames = {
-    "none", "falling-behind", "elections", "changes", "forgetting"};
+    "none", "falling-behind", "elections", "changes", "forgetting", "scenes"};
 /// Where a theme is asked for, these stand for the worlds with such clients, of whatever theme.
 inline constexpr const char* kTransactionWorlds = "transactions";
 inline constexpr const char* kCompactionWorlds = "compaction";
@@ -79,7 +84,8 @@ inline constexpr std::array<const char*, kFaultKinds> kFaultNames = {
     "break-streams", "cut-clients", "slow-disk", "hung-disk",    "failed-sync",   "full-disk",
     "read-errors",   "rot",         "lose-tail", "empty-disk",   "wall-jump",     "lag",
     "transfer",      "move",        "trim",      "churn-topics", "alter-configs", "rot-meta",
-    "ambush",        "new-address", "lost-log",  "absence",
+    "ambush",        "new-address", "lost-log",  "absence",      "late-replies",  "full-trim",
+    "stalled-move",
 };
 
 /// One thing that will go wrong. `random` chooses where, when it happens.
@@ -101,6 +107,8 @@ std::vector<server::TopicPartition> PartitionsOf(const std::vector<TopicPlan>& t
 
 /// The topics that the nemesis makes and deletes have names that begin so.
 inline constexpr const char* kChurnPrefix = "churn-";
+/// No client uses this topic; only scenes do.
+inline constexpr const char* kIdleTopic = "idle";
 /// Of the programs that commit its offsets in their transactions.
 inline constexpr const char* kPipelineGroup = "pipeline";
 
@@ -194,7 +202,7 @@ struct Swarm {
   bool HasTheme(const std::string& name) const;
   /// Whether partitions remember so few producers that they may forget any idle one.
   bool IsCrowded() const { return base.max_producers < 1'000; }
-  /// Those of `transactions` and `compaction` too.
+  /// Those of `transactions` and `compaction` too, and kIdleTopic where scenes play.
   std::vector<TopicPlan> AllTopics() const;
   /// All that ever belong to the cluster: their ids are 1 to this.
   int machines() const { return nodes + replaced; }
