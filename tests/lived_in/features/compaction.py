@@ -1,0 +1,38 @@
+"""Producers of both APIs keep setting and deleting the keys of a topic that is compacted every few seconds."""
+
+import contextlib
+import functools
+import random
+
+from tests.lived_in.feature import Feature, expect_equal
+from tests.lived_in.history import Record
+from tests.lived_in.producers import PRODUCERS, Producer
+
+PRICES = "shop.prices"
+PARTITIONS = 3
+KEYS = 10  # of each producer in each partition
+
+
+class Compaction(Feature):
+    def build(self) -> None:
+        self.cluster.create_topic(PRICES, PARTITIONS, "cleanup.policy=compact", "segment.ms=1000",
+                                  "max.compaction.lag.ms=3000", "delete.retention.ms=10000")
+        self.cluster.fill(PRICES, KEYS)  # these keys are never written again
+        with contextlib.closing(self.cluster.producer("kafka", "shop.first-prices")) as producer:
+            for _ in range(10 * KEYS):
+                self._change("kafka", producer)
+            producer.flush()
+        self._written_before_first_pass = set(self.cluster.history.writes)
+        self.cluster.do("topic", "compact", PRICES, "--wait")
+        for api in PRODUCERS:
+            self.cluster.keep_producing(api, f"shop.prices-{api}", functools.partial(self._change, api))
+
+    @staticmethod
+    def _change(api: str, producer: Producer) -> None:
+        value = None if random.random() < 0.25 else b"%d cents" % random.randrange(10_000)
+        producer.send(PRICES, random.randrange(PARTITIONS), f"{api}-{random.randrange(KEYS)}".encode(), value)
+
+    def check(self, stored: list[Record]) -> None:
+        old = [(record.partition, record.key) for record in stored
+               if record.topic == PRICES and record.id in self._written_before_first_pass]
+        expect_equal(len(old), len(set(old)), "records that the first pass of compaction left")

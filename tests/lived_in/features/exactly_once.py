@@ -1,0 +1,83 @@
+"""librdkafka turns each order into one invoice, and commits its group's offsets in the same transaction."""
+
+import collections
+import contextlib
+
+import confluent_kafka
+
+from tests.fixture.local_cluster import wait_until
+from tests.lived_in.client_thread import PATIENCE, ClientThread
+from tests.lived_in.connection import Connection
+from tests.lived_in.feature import Feature, expect_no_findings
+from tests.lived_in.features.orders import ORDERS
+from tests.lived_in.history import Record
+from tests.lived_in.members import kafka_consumer, poll_kafka
+from tests.lived_in.producers import retry
+from tests.lived_in.readers import read_with_python
+
+INVOICES = "shop.invoices"
+NAME = "shop.invoicing"  # of the group and the transactional id
+
+
+class Invoicer:
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._producer = confluent_kafka.Producer({**connection.librdkafka(), "transactional.id": NAME})
+        retry(self._producer.init_transactions)
+        self._orders: list[confluent_kafka.Message] = []
+        self._join()
+
+    def _join(self) -> None:
+        """A new member starts at the committed offsets."""
+        self._consumer = kafka_consumer(self._connection, NAME, {})
+        self._consumer.subscribe([ORDERS], on_revoke=lambda *_: self._orders.clear())
+
+    def step(self) -> None:
+        self._orders.clear()
+        while (message := poll_kafka(self._consumer)) is not None:
+            self._orders.append(message)
+        if not self._orders:
+            return
+        try:
+            self._invoice()
+        except confluent_kafka.KafkaException as error:
+            if not error.args[0].txn_requires_abort():
+                raise
+            retry(self._producer.abort_transaction)
+            self._consumer.close()
+            self._join()
+
+    def _invoice(self) -> None:
+        self._producer.begin_transaction()
+        for order in self._orders:
+            self._producer.produce(INVOICES, order.value(), order.key(), headers=order.headers())
+        ends = {order.partition(): order.offset() + 1 for order in self._orders}
+        offsets = [confluent_kafka.TopicPartition(ORDERS, partition, end) for partition, end in ends.items()]
+        member = self._consumer.consumer_group_metadata()
+        retry(lambda seconds: self._producer.send_offsets_to_transaction(offsets, member, seconds))
+        retry(self._producer.commit_transaction)
+
+    def flush(self) -> None:
+        """Each step ends its transaction."""
+
+    def close(self) -> None:
+        self._consumer.close()
+
+
+class ExactlyOnce(Feature):
+    def build(self) -> None:
+        self.cluster.do("topic", "create", INVOICES, "--partitions", "1")
+        self.cluster.consumers.append(ClientThread(NAME, lambda: Invoicer(self.cluster.connection()), Invoicer.step))
+
+    def check(self, stored: list[Record]) -> None:
+        orders = collections.Counter(record.id for record in stored if record.topic == ORDERS)
+        invoices: collections.Counter[int | None] = collections.Counter()
+
+        def has_invoiced_all() -> bool:
+            invoices.clear()
+            invoices.update(record.id for record in read_with_python(self.cluster.connection(), [INVOICES]))
+            return invoices >= orders
+        with contextlib.suppress(TimeoutError):
+            wait_until(has_invoiced_all, PATIENCE, "an invoice for each order")
+        expect_no_findings([f"record {one} is stored {orders[one]} times and has {invoices[one]} invoices"
+                            for one in orders | invoices if orders[one] != invoices[one]], NAME)

@@ -1,0 +1,99 @@
+"""Members of consumer groups, of both APIs. They note what they receive and commit in the group's receipts.
+
+A commit may fail while the group rebalances or its coordinator is away; the next one makes up for it.
+"""
+
+import contextlib
+from typing import Any
+
+import confluent_kafka
+import jangada
+
+from tests.lived_in.comparison import Receipts
+from tests.lived_in.connection import Connection
+from tests.lived_in.history import Record
+from tests.lived_in.readers import from_kafka, from_python
+
+SESSION_SECONDS = 10  # a group waits so long for a member whose leaving was lost
+
+
+def kafka_consumer(connection: Connection, group: str, settings: dict[str, Any]) -> confluent_kafka.Consumer:
+    is_classic = settings.get("group.protocol") != "consumer"
+    session = {"session.timeout.ms": 1000 * SESSION_SECONDS, "heartbeat.interval.ms": 500} if is_classic else {}
+    return confluent_kafka.Consumer({**connection.librdkafka(), "group.id": group, "enable.auto.commit": False,
+                                     "auto.offset.reset": "earliest", **session, **settings})
+
+
+def poll_kafka(consumer: confluent_kafka.Consumer) -> confluent_kafka.Message | None:
+    """The next record that has arrived. librdkafka recovers by itself from each error that is not fatal."""
+    while (message := consumer.poll(0)) is not None and message.error():
+        if message.error().fatal():
+            raise confluent_kafka.KafkaException(message.error())
+    return message
+
+
+class KafkaMember:
+    def __init__(self, receipts: Receipts, connection: Connection, name: str, group: str, topics: list[str],
+                 settings: dict[str, Any]) -> None:
+        self._receipts = receipts
+        self._name = name
+        self._uncommitted: dict[tuple[str, int], Record] = {}
+        self._consumer = kafka_consumer(connection, group, {"client.id": name, **settings})
+        self._consumer.subscribe(topics, on_assign=self._on_assign, on_revoke=self._on_revoke)
+
+    def _on_assign(self, _: object, partitions: list[confluent_kafka.TopicPartition]) -> None:
+        for one in partitions:
+            self._receipts.assign(self._name, one.topic, one.partition)
+
+    def _on_revoke(self, _: object, partitions: list[confluent_kafka.TopicPartition]) -> None:
+        for one in partitions:
+            self._uncommitted.pop((one.topic, one.partition), None)
+
+    def read(self) -> None:
+        while (message := poll_kafka(self._consumer)) is not None:
+            record = from_kafka(message)
+            self._receipts.receive(self._name, record)
+            self._uncommitted[record.topic, record.partition] = record
+        self.flush()
+
+    def flush(self) -> None:
+        if not (records := list(self._uncommitted.values())):
+            return
+        offsets = [confluent_kafka.TopicPartition(one.topic, one.partition, one.offset + 1) for one in records]
+        with contextlib.suppress(confluent_kafka.KafkaException):
+            if not any(one.error for one in self._consumer.commit(offsets=offsets, asynchronous=False)):
+                self._receipts.commit(records)
+                self._uncommitted.clear()
+
+    def close(self) -> None:
+        self._consumer.close()
+
+
+class PythonMember:
+    def __init__(self, receipts: Receipts, connection: Connection, name: str, group: str, topics: list[str],
+                 settings: dict[str, Any]) -> None:
+        self._receipts = receipts
+        self._name = name
+        self._client = connection.python()
+        self._consumer = jangada.Consumer(self._client, group, topics, auto_commit=False, on_assign=self._on_assign,
+                                          session_timeout=SESSION_SECONDS, client_id=name, **settings)
+
+    def _on_assign(self, partitions: list[jangada.TopicPartition]) -> None:
+        for one in partitions:
+            self._receipts.assign(self._name, one.topic, one.partition)
+
+    def read(self) -> None:
+        records = [from_python(record) for record in self._consumer.poll(timeout=0.1)]
+        for record in records:
+            self._receipts.receive(self._name, record)
+        if records:
+            with contextlib.suppress(jangada.JangadaError):
+                self._consumer.commit()
+                self._receipts.commit(records)
+
+    def flush(self) -> None:
+        """`read` has committed."""
+
+    def close(self) -> None:
+        with contextlib.suppress(jangada.JangadaError):  # its node may be down
+            self._client.close(timeout=SESSION_SECONDS)

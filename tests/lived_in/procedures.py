@@ -1,0 +1,103 @@
+"""Steps of the manual that several tests take, and the test case that lends them one lived-in cluster."""
+
+import pathlib
+import shutil
+import subprocess
+import unittest
+from typing import ClassVar
+
+from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, wait_until
+from tests.lived_in.client_thread import PATIENCE
+from tests.lived_in.cluster import LivedInCluster
+
+
+class ProcedureCase(unittest.TestCase):
+    """The tests of a class share one cluster, which is checked after each. A test leaves it with nodes 1 to 3 and
+    three replicas of everything. After a failure the next test gets a new one."""
+
+    _shared: ClassVar[LivedInCluster | None] = None
+    cluster: LivedInCluster
+
+    @classmethod
+    def new_cluster(cls) -> LivedInCluster:
+        return LivedInCluster()
+
+    @classmethod
+    def tearDownClass(cls) -> None:
+        cluster, cls._shared = cls._shared, None
+        if cluster:
+            cluster.__exit__()
+
+    def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult | None:
+        procedure = getattr(self, self._testMethodName)
+
+        def checked() -> None:
+            self.cluster = type(self)._shared = self._shared or self.new_cluster().__enter__()
+            try:
+                procedure()
+                self.cluster.check()
+            except BaseException as error:
+                for node in self.cluster.members.values():
+                    error.add_note(f"\nthe log of node {node.number} ends:\n{node.last_lines(15)}")
+                self.tearDownClass()
+                raise
+        setattr(self, self._testMethodName, checked)
+        return super().run(result)
+
+
+def restart(cluster: LivedInCluster, node: int, programs: pathlib.Path | None = None, drain: bool = True) -> None:
+    """One turn of a rolling restart. The producers must get on while the node is down."""
+    if drain:
+        cluster.do("node", "drain", str(node))
+    cluster.stop(node)
+    cluster.await_progress()
+    cluster.start(node, programs=programs)
+    cluster.await_caught_up()
+
+
+def add_node(cluster: LivedInCluster, number: int) -> None:
+    """A new machine, or one with a new disk."""
+    cluster.do("node", "add", str(number))
+    seeds = [node for node in cluster.members.values() if node.runs()]
+    if number not in cluster.members:
+        cluster.members[number] = Node(number, cluster.folder / f"node-{number}", shift=number + cluster.offset)
+    if not cluster.tls_dir(number).exists():
+        cluster.cert("create", "--node", f"{number}=127.0.0.1")
+    cluster.members[number].start(seeds, [*cluster.settings_of(number), "cluster.join=true"], within=ENDS_WITH_US)
+
+
+def remove_node(cluster: LivedInCluster, number: int) -> None:
+    """A node that runs. It exits by itself once it holds nothing."""
+    cluster.do("node", "remove", str(number))
+    wait_until(lambda: not cluster.members[number].runs(), PATIENCE, f"node {number} to exit")
+    cluster.wipe(number)
+    del cluster.members[number]
+
+
+def copy_folder(source: pathlib.Path, target: pathlib.Path) -> None:
+    shutil.rmtree(target, ignore_errors=True)
+    target.parent.mkdir(exist_ok=True)
+    subprocess.run(["cp", "-a", source, target], timeout=PATIENCE, check=True)
+
+
+def back_up(cluster: LivedInCluster) -> None:
+    """Stops all nodes, copies their folders, and starts them."""
+    cluster.stop()
+    for node in cluster.members.values():
+        copy_folder(node.data, node.folder / "backup")
+    cluster.start()
+
+
+def restore(source: Cluster, target: Cluster, name: str) -> None:
+    """Puts the backup of `source` into the folders of `target`, whose nodes do not run."""
+    for number, node in target.members.items():
+        copy_folder(source.members[number].folder / "backup", node.data)
+        node.start(target.members.values(), target.settings_of(number), BIN, arguments=["--restore", name])
+        if node.wait(PATIENCE) != 0:
+            raise RuntimeError(f"node {number} refused the restore: {node.last_lines(3)}")
+
+
+def replica_counts(cluster: LivedInCluster) -> set[int]:
+    """Of all partitions, the internal ones too."""
+    return {len(partition["voters"]) for topic in cluster.json("topic", "list")["topics"]
+            for partition in cluster.json("partition", "list", topic["topic"])["partitions"]}

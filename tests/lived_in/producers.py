@@ -1,0 +1,190 @@
+"""Producers of both APIs behind one interface. They note in the history all that they send and all that they are told.
+
+An error that the client library does not handle itself is raised. One thread uses a producer.
+"""
+
+import abc
+import functools
+import itertools
+import time
+from collections.abc import Callable
+from typing import Any
+
+import confluent_kafka
+import jangada
+
+from tests.lived_in.client_thread import PATIENCE
+from tests.lived_in.connection import Connection
+from tests.lived_in.history import Fate, History, Outcome, Write, new_transaction
+
+TRANSACTION_SECONDS = 900  # the longest that a node allows: a transaction stays open through a whole procedure
+_instances = itertools.count()
+
+
+class Producer(abc.ABC):
+    def __init__(self, history: History, name: str) -> None:
+        self._history = history
+        self._name = f"{name}#{next(_instances)}"
+        self._transaction: Outcome | None = None
+        self._errors: list[object] = []  # of records outside transactions
+
+    def send(self, topic: str, partition: int, key: bytes | None, value: bytes | None) -> None:
+        self._raise_errors()
+        self._send(self._history.add(self._name, topic, partition, key, value, self._transaction))
+
+    def flush(self) -> None:
+        """Waits until each record is acknowledged or has failed."""
+        self._flush()
+        self._raise_errors()
+
+    def begin(self) -> None:
+        self._transaction = new_transaction()
+        self._begin()
+
+    def commit(self) -> bool:
+        """False: the transaction is aborted, and the producer can go on."""
+        assert self._transaction
+        self._transaction.fate = Fate.UNKNOWN
+        if not self._commit():
+            self._transaction.fate = Fate.ABORTED
+            return False
+        self._transaction.acknowledge()
+        return True
+
+    def _on_answer(self, write: Write, is_transactional: bool, offset: int | None, error: object) -> None:
+        write.offset = offset
+        if is_transactional:
+            return  # the commit reports an error
+        if error:
+            self._errors.append(error)
+        else:
+            write.outcome.acknowledge()
+
+    def _raise_errors(self) -> None:
+        if self._errors:
+            raise RuntimeError(f"{len(self._errors)} records of {self._name} failed: {self._errors[0]}")
+
+    @abc.abstractmethod
+    def abort(self) -> None: ...
+
+    @abc.abstractmethod
+    def close(self) -> None:
+        """Does not wait for answers."""
+
+    @abc.abstractmethod
+    def _send(self, write: Write) -> None: ...
+
+    @abc.abstractmethod
+    def _flush(self) -> None: ...
+
+    @abc.abstractmethod
+    def _begin(self) -> None: ...
+
+    @abc.abstractmethod
+    def _commit(self) -> bool: ...
+
+
+def retry(call: Callable[[float], None]) -> None:
+    """Repeats a transactional call of librdkafka while its error says so."""
+    deadline = time.monotonic() + PATIENCE
+    while True:
+        try:
+            return call(PATIENCE)
+        except confluent_kafka.KafkaException as error:
+            if not error.args[0].retriable() or time.monotonic() > deadline:
+                raise
+
+
+class KafkaProducer(Producer):
+    """Stock librdkafka, idempotent."""
+
+    def __init__(self, history: History, connection: Connection, name: str, transactional: bool = False,
+                 settings: dict[str, Any] | None = None) -> None:
+        super().__init__(history, name)
+        kind = ({"transactional.id": name, "transaction.timeout.ms": 1000 * TRANSACTION_SECONDS} if transactional
+                else {"enable.idempotence": True})
+        self._producer = confluent_kafka.Producer(
+            {**connection.librdkafka(), "client.id": name, **kind, **(settings or {})})
+        self._producer.list_topics(timeout=PATIENCE)  # or the first record waits a second for the metadata
+        if transactional:
+            retry(self._producer.init_transactions)
+
+    def _send(self, write: Write) -> None:
+        is_transactional = self._transaction is not None
+
+        def on_delivery(error: object, message: confluent_kafka.Message) -> None:
+            self._on_answer(write, is_transactional, None if error else message.offset(), error)
+        self._producer.produce(write.topic, write.value, write.key, write.partition, on_delivery=on_delivery,
+                               headers=write.headers)
+        self._producer.poll(0)
+
+    def _flush(self) -> None:
+        if left := self._producer.flush(PATIENCE):
+            raise TimeoutError(f"{left} records of {self._name} got no answer")
+
+    def _begin(self) -> None:
+        self._producer.begin_transaction()
+
+    def _commit(self) -> bool:
+        try:
+            retry(self._producer.commit_transaction)
+        except confluent_kafka.KafkaException as error:
+            if not error.args[0].txn_requires_abort():
+                raise
+            self.abort()
+            return False
+        return True
+
+    def abort(self) -> None:
+        retry(self._producer.abort_transaction)
+
+    def close(self) -> None:
+        self._producer.purge()
+        del self._producer
+
+
+class PythonProducer(Producer):
+    """Our Python package."""
+
+    def __init__(self, history: History, connection: Connection, name: str, transactional: bool = False) -> None:
+        super().__init__(history, name)
+        self._client = connection.python()
+        try:
+            self._producer = jangada.Producer(self._client, transactional_id=name if transactional else None,
+                                              transaction_timeout=TRANSACTION_SECONDS)
+        except BaseException:
+            self._client.close()
+            raise
+
+    def _send(self, write: Write) -> None:
+        delivery = self._producer.send(write.topic, write.value, key=write.key, headers=write.headers,
+                                       partition=write.partition)
+        delivery.add_done_callback(functools.partial(self._on_delivery, write, self._transaction is not None))
+
+    def _on_delivery(self, write: Write, is_transactional: bool, delivery: jangada.Delivery) -> None:
+        error = delivery.exception()
+        self._on_answer(write, is_transactional, None if error else delivery.result().offset, error)
+
+    def _flush(self) -> None:
+        self._producer.flush(PATIENCE)
+
+    def _begin(self) -> None:
+        self._producer.begin_transaction()
+
+    def _commit(self) -> bool:
+        try:
+            self._producer.commit_transaction()
+        except jangada.JangadaError as error:
+            if error.maybe_done or not error.retriable:
+                raise
+            return False
+        return True
+
+    def abort(self) -> None:
+        self._producer.abort_transaction()
+
+    def close(self) -> None:
+        self._client.close(timeout=1)
+
+
+PRODUCERS = {"kafka": KafkaProducer, "python": PythonProducer}
