@@ -8,9 +8,11 @@ released node and a new one replicate over TLS. Transactions are refused until a
          of each topic `jangada consume TOPIC --format '%p %o %t %k %h %v\\n' | LC_ALL=C sort | sha256sum`.
 97071b0  Store format 2, feature level 6, a user, ACLs, a cluster option, and a `compact` topic with records without keys.
          `fingerprint.txt` has the lines that `fingerprint` computes.
+756f17e  Store format 5, feature level 10, committed, aborted and open transactions, a compacted topic with tombstones,
+         groups of both protocols, and a quota. `fingerprint.txt` as above.
 
 These tests do not depend on the date. No topic of the folders has a retention by age, and the nodes run with AGELESS. The
-topic in the trash of 97071b0 expires whatever the settings, so no test looks at it.
+topics in the trash expire whatever the settings, so no test looks at them.
 """
 
 import hashlib
@@ -110,6 +112,16 @@ class ReleasedDataTest(UpgradeTest):
         self.cluster.start()
         self.do("wait", "--caught-up", "--timeout", PATIENCE)
 
+    def read_with_kcat(self, topic: str, partition: int, *options: str) -> bytes:
+        return subprocess.run(["kcat", "-b", self.cluster.addresses("kafka"), "-C", "-t", topic, "-p", str(partition),
+                               "-o", "beginning", "-e", "-q", "-Z", "-f", r"%o %T %k %h %S %s\n",
+                               "-Xfetch.wait.max.ms=10", *options], stdout=subprocess.PIPE, timeout=60, check=True).stdout
+
+
+def digest(printed: bytes) -> str:
+    count = printed.count(b"\n")
+    return f"{hashlib.sha256(printed).hexdigest()[:32]} {count} records"
+
 
 class Format1DataTest(ReleasedDataTest):
     data = DATA / "65dc037"
@@ -174,11 +186,7 @@ class Format2DataTest(ReleasedDataTest):
     data = DATA / "97071b0"
 
     def records_line(self, topic: str, partition: int) -> str:
-        printed = subprocess.run(["kcat", "-b", self.cluster.addresses("kafka"), "-C", "-t", topic, "-p", str(partition),
-                                  "-o", "beginning", "-e", "-q", "-Z", "-f", r"%o %T %k %h %S %s\n",
-                                  "-Xfetch.wait.max.ms=10"], stdout=subprocess.PIPE, timeout=60, check=True).stdout
-        count = printed.count(b"\n")
-        return f"{topic}/{partition} {hashlib.sha256(printed).hexdigest()[:32]} {count} records"
+        return f"{topic}/{partition} {digest(self.read_with_kcat(topic, partition))}"
 
     def fingerprint(self) -> list[str]:
         offsets = sorted((one["topic"], one["partition"], one["committed"], one["end"])
@@ -238,6 +246,57 @@ class Format2DataTest(ReleasedDataTest):
         harness.wait_until(lambda: records() == left, 60, "the last of each key, and the records without one")
         harness.wait_until(lambda: not is_mentioned(), 30, "the notice to go")
         self.assertEqual(self.cli.run("produce", "state", "--value", "without a key").code, 2)
+
+
+class Format5DataTest(ReleasedDataTest):
+    data = DATA / "756f17e"
+
+    def last_values(self, partition: int) -> bytes:
+        """The same before and after a pass of compaction."""
+        lines = self.read_with_kcat("state", partition).splitlines(keepends=True)
+        last = {line.split()[2]: line for line in lines}
+        return b"".join(line for line in lines if last[line.split()[2]] == line and not line.endswith(b" -1 NULL\n"))
+
+    def offsets(self, group: str) -> list[tuple[str, int, int]]:
+        return sorted((one["topic"], one["partition"], one["committed"])
+                      for one in self.json("group", "describe", group)["partitions"])
+
+    def fingerprint(self) -> list[str]:
+        options = {words[0]: words[1] for words in map(str.split, self.do("config", "list").splitlines())}
+        quotas = [(one["client_id"], one["produce_bytes_per_second"]) for one in self.json("quota", "list")["quotas"]]
+        with_aborted = self.read_with_kcat("transfers", 0, "-Xisolation.level=read_uncommitted")
+        return [*(f"{topic}/{partition} {digest(self.read_with_kcat(topic, partition))}"
+                  for topic in ("payments", "bulk", "transfers") for partition in range(3)),
+                *(f"state/{partition} last values {digest(self.last_values(partition))}" for partition in range(3)),
+                f"solo/0 {digest(self.read_with_kcat('solo', 0))}",
+                f"transfers/0 with aborted {digest(with_aborted)}",
+                f"open/0 {digest(self.read_with_kcat('open', 0))}",
+                *(f"{group} {self.offsets(group)}" for group in ("readers", "workers", "movers")),
+                f"user {sum(user['name'] == 'alice' for user in self.json('user', 'list')['users'])}",
+                f"acl {sum(acl['principal'] == 'User:alice' for acl in self.json('acl', 'list')['acls'])}",
+                f"quota {quotas}",
+                f"config {options['kafka.default_partitions']}",
+                f"policy {json.dumps(self.json('topic', 'describe', 'state')['configs']['cleanup.policy'])}"]
+
+    def test_everything_is_there_before_and_after_it_is_finalized_compacted_and_crashed(self) -> None:
+        expected = (self.data / "fingerprint.txt").read_text().splitlines()
+        self.assertEqual(self.fingerprint(), expected)
+        self.wait_for_upgrade(from_level=10)
+        self.do("cluster", "finalize-upgrade")
+        self.do("topic", "compact", "state", "--wait", "--timeout", PATIENCE)
+        self.cluster.kill(1, 2, 3)
+        self.start()
+        self.assertEqual(feature_level(self.cluster), NEWEST_LEVEL)
+        self.assertEqual(self.fingerprint(), expected)
+
+    def test_its_open_transaction_holds_readers_back_until_it_is_aborted(self) -> None:
+        """A transaction's timeout begins anew with each coordinator, so this one is open on any date."""
+        before = self.do("consume", "open")
+        self.do("produce", "open", "--value", "behind it")
+        self.assertEqual(self.do("consume", "open"), before)
+        self.do("transaction", "abort", "left-open", "--yes")
+        harness.wait_until(lambda: self.do("consume", "open") == before + "behind it\n", 30, "readers to go on")
+        self.check_transactions_run("transfers")
 
 
 class NewClusterTest(UpgradeTest):

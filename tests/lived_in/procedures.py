@@ -92,9 +92,8 @@ def restore(source: Cluster, target: Cluster, name: str) -> None:
     """Puts the backup of `source` into the folders of `target`, whose nodes do not run."""
     for number, node in target.members.items():
         copy_folder(source.members[number].folder / "backup", node.data)
-        node.start(target.members.values(), target.settings_of(number), BIN, arguments=["--restore", name])
-        if node.wait(PATIENCE) != 0:
-            raise RuntimeError(f"node {number} refused the restore: {node.last_lines(3)}")
+        subprocess.run([BIN / "jangada-server", f"--set=data_dir={node.data}", f"--set=node.id={number}", "--restore",
+                        name], stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
 
 
 def replica_counts(cluster: LivedInCluster) -> set[int]:
