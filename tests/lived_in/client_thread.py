@@ -1,6 +1,7 @@
 """ClientThread: an application that keeps using one client while a test changes the cluster."""
 
 import contextlib
+import sys
 import threading
 import traceback
 from collections.abc import Callable
@@ -48,7 +49,7 @@ class ClientThread(Generic[C]):
         if self._thread:
             self._thread.join(PATIENCE)
             if self._thread.is_alive():
-                raise TimeoutError(f"{self.name} did not stop")
+                raise TimeoutError(f"{self.name} did not stop; {self._whereabouts()}")
 
     def request_reconnect(self) -> None:
         self._reconnecting.set()
@@ -59,11 +60,16 @@ class ClientThread(Generic[C]):
 
     def await_rest(self) -> None:
         if not self._resting.wait(PATIENCE):
-            raise TimeoutError(f"{self.name} makes no progress; its last failures: {self.failures[-3:]}")
+            raise TimeoutError(f"{self.name} makes no progress; {self._whereabouts()}")
 
     def resume(self) -> None:
         self._resting.clear()
         self._may_work.set()
+
+    def _whereabouts(self) -> str:
+        frame = sys._current_frames().get(self._thread and self._thread.ident or 0)
+        stack = traceback.format_stack(frame, limit=4) if frame else []
+        return "".join(["it is at\n", *stack, "its last failures:\n", *self.failures[-3:]])
 
     def _run(self) -> None:
         while not self._stopping.wait(PAUSE_SECONDS):

@@ -1,4 +1,4 @@
-"""A group of every kind keeps reading plain and transactional records. One member of each restarts with each procedure."""
+"""Groups of every kind keep reading plain and transactional records. Each procedure meets a member that restarts."""
 
 import functools
 

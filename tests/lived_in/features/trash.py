@@ -1,4 +1,4 @@
-"""A topic lies in the trash during each procedure. It is undeleted for the comparison, with the offsets of its group."""
+"""A topic lies in the trash during each procedure. It is undeleted for the comparison, with its group's offsets."""
 
 from tests.lived_in.feature import Feature, expect_equal
 from tests.lived_in.history import Record
