@@ -40,7 +40,6 @@ class LivedInCluster(ClosedCluster):
         self.producers: list[ClientThread[Any]] = []
         self.consumers: list[ClientThread[Any]] = []
         self.features = [feature(self) for feature in all_features()]
-        self.has_lost_records = False  # since the last check; only then may a client fail
 
     def __enter__(self) -> Self:
         super().__enter__()
@@ -71,6 +70,11 @@ class LivedInCluster(ClosedCluster):
         return [*super().settings_of(number), f"node.rack=rack-{number}"]
 
     # ---- for features ----
+
+    @property
+    def has_lost_records(self) -> bool:
+        """Since the last check. Only then may a client fail."""
+        return self.history.lost_at is not None
 
     def do(self, *words: str, node: int | None = None) -> str:
         """A command of the administrator that must succeed; its output."""
@@ -164,7 +168,6 @@ class LivedInCluster(ClosedCluster):
     def accept_loss(self, since: float, tears_transactions: bool = False) -> None:
         """What was acknowledged from `since` (time.monotonic) until now may be gone. The cluster must be down."""
         self.history.accept_loss(since, tears_transactions)
-        self.has_lost_records = True
         for feature in self.features:
             feature.on_records_lost()
 
@@ -186,7 +189,10 @@ class LivedInCluster(ClosedCluster):
                 feature.check(stored)
             self._check_clients()
             self._check_health()
-            self.has_lost_records = False
+            if self.has_lost_records:  # the manual's last step: restart the applications
+                for thread in self.producers:
+                    thread.request_reconnect()
+                self.history.lost_at = None
             self._begin_next_procedure()
 
     def _begin_next_procedure(self) -> None:

@@ -20,8 +20,11 @@ class Connection:
     who: Identity
 
     def librdkafka(self) -> dict[str, Any]:
-        return {"bootstrap.servers": self.kafka, **self.who.librdkafka(), "log_level": 0,
-                "reconnect.backoff.max.ms": 500, "retry.backoff.max.ms": 300, "allow.auto.create.topics": False}
+        # When all nodes are down, librdkafka 2.16 by default drops its brokers and bootstraps again. It keeps a dropped
+        # one as a group's coordinator, and `send_offsets_to_transaction` then sends nothing and times out for ever.
+        return {"bootstrap.servers": self.kafka, "metadata.recovery.strategy": "none", **self.who.librdkafka(),
+                "log_level": 0, "reconnect.backoff.max.ms": 500, "retry.backoff.max.ms": 300,
+                "allow.auto.create.topics": False}
 
     def python(self) -> jangada.Client:
         who = self.who

@@ -77,6 +77,7 @@ class History:
     def __init__(self) -> None:
         self.topics: dict[str, Topic] = {}
         self.writes: dict[int, Write] = {}
+        self.lost_at: float | None = None  # by time.monotonic: when a loss was accepted, until the next comparison
 
     def add(self, producer: str, topic: str, partition: int, key: bytes | None, value: bytes | None,
             transaction: Outcome | None = None) -> Write:
@@ -94,6 +95,7 @@ class History:
 
     def accept_loss(self, since: float, tears_transactions: bool) -> None:
         """The cluster may have lost what it acknowledged from `since` until now. Later answers bind it again."""
+        self.lost_at = time.monotonic()
         for write in list(self.writes.values()):
             outcome = write.outcome
             if outcome.acknowledged_at is None or outcome.acknowledged_at >= since:

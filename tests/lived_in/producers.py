@@ -4,6 +4,7 @@ An error that the client library does not handle itself is raised. One thread us
 """
 
 import abc
+import contextlib
 import functools
 import itertools
 import time
@@ -18,12 +19,16 @@ from tests.lived_in.connection import Connection
 from tests.lived_in.history import Fate, History, Outcome, Write, new_transaction
 
 TRANSACTION_SECONDS = 900  # the longest that a node allows: a transaction stays open through a whole procedure
+# A producer that outlives a restore may get no answer at all: librdkafka ignores a leader whose epoch is lower than one
+# that it has seen. Its application gives up after so many seconds.
+SURVIVOR_PATIENCE = 5
 _instances = itertools.count()
 
 
 class Producer(abc.ABC):
     def __init__(self, history: History, name: str) -> None:
         self._history = history
+        self._created_at = time.monotonic()
         self._name = f"{name}#{next(_instances)}"
         self._transaction: Outcome | None = None
         self._errors: list[object] = []  # of records outside transactions
@@ -60,6 +65,10 @@ class Producer(abc.ABC):
         else:
             write.outcome.acknowledge()
 
+    def _patience(self) -> float:
+        lost_at = self._history.lost_at
+        return SURVIVOR_PATIENCE if lost_at is not None and self._created_at < lost_at else PATIENCE
+
     def _raise_errors(self) -> None:
         if self._errors:
             raise RuntimeError(f"{len(self._errors)} records of {self._name} failed: {self._errors[0]}")
@@ -84,14 +93,14 @@ class Producer(abc.ABC):
     def _commit(self) -> bool: ...
 
 
-def retry(call: Callable[[float], None]) -> None:
+def retry(call: Callable[[float], None], patience: Callable[[], float] = lambda: PATIENCE) -> None:
     """Repeats a transactional call of librdkafka while its error says so."""
-    deadline = time.monotonic() + PATIENCE
+    start = time.monotonic()
     while True:
         try:
-            return call(PATIENCE)
+            return call(SURVIVOR_PATIENCE)
         except confluent_kafka.KafkaException as error:
-            if not error.args[0].retriable() or time.monotonic() > deadline:
+            if not error.args[0].retriable() or time.monotonic() > start + patience():
                 raise
 
 
@@ -119,15 +128,17 @@ class KafkaProducer(Producer):
         self._producer.poll(0)
 
     def _flush(self) -> None:
-        if left := self._producer.flush(PATIENCE):
-            raise TimeoutError(f"{left} records of {self._name} got no answer")
+        start = time.monotonic()
+        while left := self._producer.flush(1):
+            if time.monotonic() > start + self._patience():
+                raise TimeoutError(f"{left} records of {self._name} got no answer")
 
     def _begin(self) -> None:
         self._producer.begin_transaction()
 
     def _commit(self) -> bool:
         try:
-            retry(self._producer.commit_transaction)
+            retry(self._producer.commit_transaction, self._patience)
         except confluent_kafka.KafkaException as error:
             if not error.args[0].txn_requires_abort():
                 raise
@@ -136,7 +147,7 @@ class KafkaProducer(Producer):
         return True
 
     def abort(self) -> None:
-        retry(self._producer.abort_transaction)
+        retry(self._producer.abort_transaction, self._patience)
 
     def close(self) -> None:
         self._producer.purge()
@@ -184,7 +195,8 @@ class PythonProducer(Producer):
         self._producer.abort_transaction()
 
     def close(self) -> None:
-        self._client.close(timeout=1)
+        with contextlib.suppress(jangada.JangadaError):  # it may be fenced, or its node down
+            self._client.close(timeout=1)
 
 
 PRODUCERS = {"kafka": KafkaProducer, "python": PythonProducer}

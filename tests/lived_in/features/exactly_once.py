@@ -22,10 +22,7 @@ NAME = "shop.invoicing"  # of the group and the transactional id
 class Invoicer:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        # When all nodes were down, librdkafka 2.16 drops its brokers and bootstraps again, but keeps the dropped one as
-        # the group's coordinator: `send_offsets_to_transaction` then sends nothing and times out for ever.
-        self._producer = confluent_kafka.Producer(
-            {**connection.librdkafka(), "transactional.id": NAME, "metadata.recovery.strategy": "none"})
+        self._producer = confluent_kafka.Producer({**connection.librdkafka(), "transactional.id": NAME})
         retry(self._producer.init_transactions)
         self._orders: list[confluent_kafka.Message] = []
         self._join()

@@ -82,10 +82,10 @@ class OpenTransactions(Feature):
         """The producer may be fenced. If its commit is acknowledged, the comparison holds the cluster to that."""
         try:
             is_committed = self._finish(holder)
-        except (confluent_kafka.KafkaException, jangada.JangadaError):
+        except (confluent_kafka.KafkaException, jangada.JangadaError, TimeoutError):
             is_committed = False
-            self._close(holder)
-            self._connect(holder)
+        self._close(holder)
+        self._connect(holder)
         if is_committed and holder.was_aborted:
             raise AssertionError(f"{holder.transactional_id} committed a transaction that an operator had aborted")
         holder.was_aborted = False
