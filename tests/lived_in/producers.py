@@ -199,4 +199,4 @@ class PythonProducer(Producer):
             self._client.close(timeout=1)
 
 
-PRODUCERS = {"kafka": KafkaProducer, "python": PythonProducer}
+PRODUCERS: dict[str, Callable[..., Producer]] = {"kafka": KafkaProducer, "python": PythonProducer}
