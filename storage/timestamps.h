@@ -10,8 +10,13 @@
 
 namespace jangada::storage {
 
-/// The newest record's time; -1 for markers, entries without records, and bytes that are no batch.
+/// The newest record's time, as the batch's header has it; -1 for markers, entries without records,
+/// and bytes that are no batch.
 int64_t MaxTimestampMs(const raft::Entry& entry);
+
+/// The same, from the records themselves: a batch that was stored below feature level 11 has the
+/// header that its client wrote. Decompresses the batch.
+int64_t NewestRecordMs(const raft::Entry& entry);
 
 /// The first record in `entry` at or after `timestamp_ms`; offset -1 if there is none.
 /// kCorruptRecord if the batch cannot be read.

@@ -306,6 +306,10 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);
   options.feature_level = [&metadata = context_.metadata] { return metadata.Get()->feature_level; };
+  options.headers_true_from_ms = [&metadata = context_.metadata] {
+    const int64_t date_ms = metadata.Get()->headers_true_from_ms;
+    return date_ms == 0 ? INT64_MAX : date_ms;
+  };
   options.in_trash = topic->deleted_at_ms.has_value();
   options.recreated = HasNamesakeInTrash(*context_.metadata.Get(), *topic);
   host.shard().Post([&host, options = std::move(options), state = std::move(state),

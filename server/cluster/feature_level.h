@@ -75,6 +75,8 @@ inline constexpr uint32_t kAssignedTopicsFeatureLevel = 11;
 inline constexpr uint32_t kDeletedRecordsEndFeatureLevel = 11;
 /// A request for a topic may leave the number of replicas to the controller's leader.
 inline constexpr uint32_t kDefaultReplicasFeatureLevel = 11;
+/// Every leader corrects the max timestamp in the header of a batch.
+inline constexpr uint32_t kTrueHeadersFeatureLevel = 11;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -116,6 +118,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Image.lost_disks", .level = 10},
     {.field = "jangada.v1.controller.Command.restore_cluster", .level = 11},
     {.field = "jangada.v1.controller.Image.restored", .level = 11},
+    {.field = "jangada.v1.controller.SetFeatureLevel.date_ms", .level = 11},
+    {.field = "jangada.v1.controller.Image.headers_true_from_ms", .level = 11},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

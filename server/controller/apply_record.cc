@@ -445,6 +445,9 @@ Result<int64_t> Apply(const record::AlterQuotas& command, ClusterMetadata* metad
 }
 
 Result<int64_t> Apply(const record::SetFeatureLevel& command, ClusterMetadata* metadata) {
+  if (metadata->headers_true_from_ms == 0 && command.date_ms > 0) {
+    metadata->headers_true_from_ms = NeverHeldATopic(*metadata) ? 1 : command.date_ms;
+  }
   metadata->feature_level = std::max(metadata->feature_level, command.level);
   return metadata->feature_level;
 }

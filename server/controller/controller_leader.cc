@@ -243,6 +243,10 @@ Result<record::Body> ControllerLeader::Plan(const request::FinalizeUpgrade&) con
 /// the controller is destroyed.
 void ControllerLeader::Propose(record::Body body, Callback<Result<int64_t>> done) {
   const uint64_t id = random_.Next();
+  auto* raise = std::get_if<record::SetFeatureLevel>(&body);
+  if (raise != nullptr && raise->level >= kTrueHeadersFeatureLevel) {
+    raise->date_ms = context_.executor.WallNowMs();
+  }
   Result<Bytes> command = record::EncodeFor(metadata().feature_level, {id, std::move(body)});
   if (!command.ok()) return done(command.error());
   machine_.Expect(id);

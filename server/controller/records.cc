@@ -274,6 +274,7 @@ void Write(const RestoreCluster& body, pb::Command* out) {
 
 void Write(const SetFeatureLevel& body, pb::Command* out) {
   out->mutable_set_feature_level()->set_level(body.level);
+  out->mutable_set_feature_level()->set_date_ms(body.date_ms);
 }
 
 void Write(const TrashTopic& body, pb::Command* out) {
@@ -319,7 +320,8 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kSettleReplicas:
       return SettleReplicas{GroupId(in.settle_replicas().group()), in.settle_replicas().revision()};
     case pb::Command::kAllotProducerIds: return AllotProducerIds{in.allot_producer_ids().count()};
-    case pb::Command::kSetFeatureLevel: return SetFeatureLevel{in.set_feature_level().level()};
+    case pb::Command::kSetFeatureLevel:
+      return SetFeatureLevel{in.set_feature_level().level(), in.set_feature_level().date_ms()};
     case pb::Command::kTrashTopic: return Read(in.trash_topic(), good);
     case pb::Command::kUndeleteTopic:
       return UndeleteTopic{ReadUuid(in.undelete_topic().id(), good), in.undelete_topic().name()};
@@ -435,6 +437,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   out.set_next_group(metadata.next_group);
   out.set_next_producer_id(metadata.next_producer_id);
   out.set_restored(metadata.restored);
+  out.set_headers_true_from_ms(metadata.headers_true_from_ms);
   ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
   if (metadata.security) WriteSecurity(*metadata.security, out.mutable_security());
   if (metadata.quotas) WriteQuotas(*metadata.quotas, &out);
@@ -475,6 +478,7 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
   metadata.next_group = in.next_group();
   metadata.next_producer_id = in.next_producer_id();
   metadata.restored = in.restored();
+  metadata.headers_true_from_ms = in.headers_true_from_ms();
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());
   if (in.has_security()) metadata.security = ReadSecurity(in.security(), &good);
   metadata.quotas = ReadQuotas(in, &good);

@@ -141,6 +141,7 @@ struct AllotProducerIds {
 /// the cluster's level, which never falls.
 struct SetFeatureLevel {
   uint32_t level = kFirstFeatureLevel;
+  int64_t date_ms = 0;  // from kTrueHeadersFeatureLevel on
   friend bool operator==(const SetFeatureLevel&, const SetFeatureLevel&) = default;
 };
 

@@ -15,7 +15,8 @@ constexpr uint64_t kPhases = 64;  // the partitions of a node check at different
 
 Compactor::Compactor(const Context& context)
     : context_(context),
-      gauge_(context.shard, context.options.group, context.replica, context.config, times_),
+      gauge_(context.shard, context.options.group, context.replica, context.config, times_,
+             context.headers_true_from_ms),
       survey_(context.shard, context.options, context.replica) {
   times_.Note(NowUs(), context_.state.high_watermark());
   const auto phase = static_cast<int64_t>(context_.options.group.value() % kPhases) + 1;

@@ -29,6 +29,7 @@ class Compactor {
     const TopicConfig& config;
     int64_t check_us;
     int64_t min_dirty_bytes;
+    const std::function<int64_t()>& headers_true_from_ms;  // see PartitionOptions
   };
 
   /// It exists while its replica is the ready leader of a compacted topic.

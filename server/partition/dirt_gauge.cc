@@ -68,7 +68,7 @@ void DirtGauge::OnFirstEntries(const Result<std::vector<raft::Entry>>& read) {
       std::max<int64_t>(0, context_.store.LogBytes(group_).value_or(0) - dirt.dirty_bytes);
   if (config_.min_compaction_lag_ms == 0) return Finish(now_->limit);
   aged_to_ = std::max(aged_to_, now_->from);
-  if (context_.MayDeleteByAge() && !rows.empty()) {
+  if (context_.MayDeleteByAge() && !rows.empty() && TrustsHeaders()) {
     // The last row may lack entries that are committed and not yet synced here.
     aged_to_ = RetentionOffset(rows, {.retention_ms = config_.min_compaction_lag_ms},
                                {aged_to_, std::min(now_->limit, rows.back().base_offset)},
@@ -93,12 +93,18 @@ void DirtGauge::JudgeAges() {
                        }));
 }
 
+bool DirtGauge::TrustsHeaders() const {
+  return !HeadersMayUnderstate(config_.min_compaction_lag_ms, context_.executor.WallNowMs(),
+                               headers_true_from_ms_());
+}
+
 /// A batch whose timestamp says nothing is as old as this leader has known it.
 bool DirtGauge::IsOldEnough(const raft::Entry& entry) {
   if (!storage::HoldsProducedRecords(entry)) return true;
   const int64_t lag_ms = config_.min_compaction_lag_ms;
   const int64_t now_ms = context_.executor.WallNowMs();
-  int64_t time_ms = storage::MaxTimestampMs(entry);
+  int64_t time_ms =
+      TrustsHeaders() ? storage::MaxTimestampMs(entry) : storage::NewestRecordMs(entry);
   if (time_ms < 0 || !IsBelieved(time_ms, now_ms, config_.timestamp_after_max_ms)) {
     time_ms = now_ms - times_.AgeMsOf(entry.base_offset, context_.executor.NowUs());
   }

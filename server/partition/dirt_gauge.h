@@ -27,8 +27,14 @@ class DirtGauge {
  public:
   /// All outlive the gauge.
   DirtGauge(const ReplicaContext& context, GroupId group, Replica* replica,
-            const TopicConfig& config, const AppendTimes& times)
-      : context_(context), group_(group), replica_(replica), config_(config), times_(times) {}
+            const TopicConfig& config, const AppendTimes& times,
+            const std::function<int64_t()>& headers_true_from_ms)
+      : context_(context),
+        group_(group),
+        replica_(replica),
+        config_(config),
+        times_(times),
+        headers_true_from_ms_(headers_true_from_ms) {}
 
   /// Of the records from `from` on, of which those below `limit` may be cleaned if they are old
   /// enough. Damage counts as young. `done` is dropped if the gauge goes, or Forget is called.
@@ -51,6 +57,7 @@ class DirtGauge {
   void OnRows(const Result<std::vector<storage::SparseRow>>& rows);
   void OnFirstEntries(const Result<std::vector<raft::Entry>>& read);
   void JudgeAges();
+  bool TrustsHeaders() const;
   bool IsOldEnough(const raft::Entry& entry);
   void Finish(int64_t cleanable_to);
   /// Of the rows that begin at or after `offset`.
@@ -68,6 +75,7 @@ class DirtGauge {
   Replica* const replica_;
   const TopicConfig& config_;
   const AppendTimes& times_;
+  const std::function<int64_t()>& headers_true_from_ms_;
 
   std::shared_ptr<Measurement> now_;  // null: none is under way
   int64_t aged_to_ = 0;               // all below it is old enough

@@ -65,6 +65,8 @@ struct PartitionOptions {
   int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
   /// The cluster's.
   std::function<uint32_t()> feature_level = [] { return kNewestFeatureLevel; };
+  /// A batch that was appended before this date may have a wrong max timestamp in its header.
+  std::function<int64_t()> headers_true_from_ms = [] { return INT64_MIN; };
 };
 
 using ProduceDone = ProduceCall::Done;
@@ -260,6 +262,8 @@ class Partition final : public ReplicatedLog {
   void ReadRetentionRows(int64_t high_watermark);
   void OnRetentionRows(const std::vector<storage::SparseRow>& rows, int64_t high_watermark);
   void JudgeRecords(AgeScan scan);
+  void EndJudgement(int64_t offset, int64_t due_ms);
+  void VerifyAges(AgeScan scan, int64_t due_ms);
   void EndRetention(int64_t offset, int64_t due_ms);
   void ArmExpiry();
   void CheckProducers();
@@ -328,6 +332,7 @@ class Partition final : public ReplicatedLog {
   bool retention_under_way_ = false;
   int64_t retention_looked_ms_ = 0;  // by the wall clock, last
   int64_t retention_due_ms_ = 0;     // by the wall clock; before it nothing is old enough
+  int64_t oversized_to_ = 0;         // what lies below it goes whatever its age
   int64_t undated_to_ = 0;           // no record that is left below it says how old it is
   bool appended_since_check_ = true;
   std::unique_ptr<Compactor> compactor_;  // while it leads a compacted topic

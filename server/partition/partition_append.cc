@@ -37,6 +37,11 @@ void Partition::Append(ProduceRequest request, ProduceDone done) {
     refusing_topics::OnRefused(where_.topic, header.error().code, context_.DateMs());
     return done(header.error());
   }
+  // Retention and searches by time go by the header, and some clients leave this field at -1.
+  if (header->max_timestamp_ms != stamps.greatest_ms) {
+    request.batch =
+        Bytes(storage::WithMaxTimestamp(std::string(request.batch.view()), stamps.greatest_ms));
+  }
   ValidBatch valid{.bytes = std::move(request.batch),
                    .record_count = header->record_count,
                    .abandoned = std::move(request.abandoned)};

@@ -17,14 +17,15 @@ constexpr size_t kCompactionScanBytes = 1 << 20;
 void Partition::UpdateCompactor() {
   if (!config_.compacts || !replica_.IsReadyLeader()) return compactor_.reset();
   if (compactor_ != nullptr) return compactor_->OnConfigChanged();
-  compactor_ =
-      std::make_unique<Compactor>(Compactor::Context{.shard = context_,
-                                                     .options = options_.replica,
-                                                     .replica = &replica_,
-                                                     .state = state_,
-                                                     .config = config_,
-                                                     .check_us = options_.compaction_check_us,
-                                                     .min_dirty_bytes = options_.min_dirty_bytes});
+  compactor_ = std::make_unique<Compactor>(
+      Compactor::Context{.shard = context_,
+                         .options = options_.replica,
+                         .replica = &replica_,
+                         .state = state_,
+                         .config = config_,
+                         .check_us = options_.compaction_check_us,
+                         .min_dirty_bytes = options_.min_dirty_bytes,
+                         .headers_true_from_ms = options_.headers_true_from_ms});
 }
 
 void Partition::Compact(Callback<Result<int64_t>> done) {

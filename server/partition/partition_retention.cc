@@ -112,11 +112,13 @@ void Partition::OnRetentionRows(const std::vector<storage::SparseRow>& rows,
                                 int64_t high_watermark) {
   const int64_t now_ms = context_.executor.WallNowMs();
   const bool by_time = config_.retention_ms >= 0 && context_.MayDeleteByAge();
-  const int64_t offset = RetentionOffset(
-      rows,
-      {.retention_ms = by_time ? config_.retention_ms : -1,
-       .retention_bytes = config_.retention_bytes},
-      {.log_start_offset = state_.log_start_offset(), .high_watermark = high_watermark}, now_ms);
+  const RetentionRange range{.log_start_offset = state_.log_start_offset(),
+                             .high_watermark = high_watermark};
+  oversized_to_ =
+      RetentionOffset(rows, {.retention_bytes = config_.retention_bytes}, range, now_ms);
+  const int64_t offset = std::max(
+      oversized_to_,
+      RetentionOffset(rows, {.retention_ms = by_time ? config_.retention_ms : -1}, range, now_ms));
   // The row that the log starts in is the next to go, when the newest record up to its end is old
   // enough.
   int64_t due_ms = by_time ? now_ms : retention_due_ms_;  // a wrong clock knows nothing of that
@@ -133,14 +135,14 @@ void Partition::OnRetentionRows(const std::vector<storage::SparseRow>& rows,
       due_ms = std::max(now_ms, RetentionDueMs(row.max_timestamp_ms, config_.retention_ms));
     }
   }
-  EndRetention(offset, due_ms);
+  EndJudgement(offset, due_ms);
 }
 
 /// A record stamped far ahead makes all rows behind it look as young as itself: there the records
 /// tell. Those that say nothing of their age go with the next one that does.
 void Partition::JudgeRecords(AgeScan scan) {
   if (scan.next >= scan.end || scan.bytes_left <= 0) {
-    return EndRetention(scan.keep_from, context_.executor.WallNowMs());
+    return EndJudgement(scan.keep_from, context_.executor.WallNowMs());
   }
   retention_under_way_ = true;
   replica_.ReadOffset(
@@ -151,7 +153,7 @@ void Partition::JudgeRecords(AgeScan scan) {
         if (scan.retention_ms != config_.retention_ms)
           return;  // set anew: the next look judges anew
         if (!read.ok() || read->empty() || !context_.MayDeleteByAge()) {
-          return EndRetention(scan.keep_from, retention_due_ms_);
+          return EndJudgement(scan.keep_from, retention_due_ms_);
         }
         const int64_t now_ms = context_.executor.WallNowMs();
         for (const raft::Entry& entry : *read) {
@@ -159,12 +161,57 @@ void Partition::JudgeRecords(AgeScan scan) {
           const bool dated =
               time_ms >= 0 && IsBelieved(time_ms, now_ms, config_.timestamp_after_max_ms);
           const int64_t due_ms = RetentionDueMs(time_ms, config_.retention_ms);
-          if (dated && due_ms >= now_ms) return EndRetention(scan.keep_from, due_ms);
+          if (dated && due_ms >= now_ms) return EndJudgement(scan.keep_from, due_ms);
           undated_to_ = scan.next = std::min(entry.base_offset + entry.record_count, scan.end);
           if (dated) scan.keep_from = scan.next;
           scan.bytes_left -= static_cast<int64_t>(entry.size());
         }
         JudgeRecords(scan);
+      }));
+}
+
+/// The headers say that what lies below `offset` may go. For one retention period after the upgrade
+/// to level 11 the records must confirm that.
+void Partition::EndJudgement(int64_t offset, int64_t due_ms) {
+  const int64_t from = std::max(state_.log_start_offset(), oversized_to_);
+  if (from >= offset || config_.retention_ms < 0 ||
+      !HeadersMayUnderstate(config_.retention_ms, context_.executor.WallNowMs(),
+                            options_.headers_true_from_ms())) {
+    return EndRetention(offset, due_ms);
+  }
+  VerifyAges({.next = from,
+              .keep_from = from,
+              .end = offset,
+              .bytes_left = kMostJudgedBytes,
+              .retention_ms = config_.retention_ms},
+             due_ms);
+}
+
+void Partition::VerifyAges(AgeScan scan, int64_t due_ms) {
+  if (scan.next >= scan.end) return EndRetention(scan.end, due_ms);
+  if (scan.bytes_left <= 0) return EndRetention(scan.next, context_.executor.WallNowMs());
+  retention_under_way_ = true;
+  replica_.ReadOffset(
+      scan.next, kJudgedAtOnce,
+      IfAlive([this, scan, due_ms](const Result<std::vector<raft::Entry>>& read) mutable {
+        retention_under_way_ = false;
+        if (!replica_.IsReadyLeader() || scan.retention_ms != config_.retention_ms) return;
+        const int64_t now_ms = context_.executor.WallNowMs();
+        if (!read.ok() || read->empty() || !context_.MayDeleteByAge()) {
+          return EndRetention(scan.next, now_ms);
+        }
+        for (const raft::Entry& entry : *read) {
+          if (entry.base_offset >= scan.end) return EndRetention(scan.end, due_ms);
+          const int64_t time_ms = storage::NewestRecordMs(entry);
+          const int64_t ages_at_ms = RetentionDueMs(time_ms, config_.retention_ms);
+          if (time_ms >= 0 && ages_at_ms >= now_ms &&
+              IsBelieved(time_ms, now_ms, config_.timestamp_after_max_ms)) {
+            return EndRetention(scan.next, ages_at_ms);
+          }
+          scan.next = entry.base_offset + entry.record_count;
+          scan.bytes_left -= static_cast<int64_t>(entry.size());
+        }
+        VerifyAges(scan, due_ms);
       }));
 }
 

@@ -47,4 +47,10 @@ inline bool IsBelieved(int64_t timestamp_ms, int64_t now_ms, int64_t allowed_ahe
 /// there is. REQUIRES: retention_ms >= 0.
 int64_t RetentionDueMs(int64_t max_timestamp_ms, int64_t retention_ms);
 
+/// Whether a record that is younger than `age_ms` may lie in a batch whose header calls it older.
+/// Leaders have corrected the headers of all batches that came after `headers_true_from_ms`.
+inline bool HeadersMayUnderstate(int64_t age_ms, int64_t now_ms, int64_t headers_true_from_ms) {
+  return RetentionDueMs(RetentionDueMs(headers_true_from_ms, kBelievedAheadMs), age_ms) > now_ms;
+}
+
 }  // namespace jangada::server

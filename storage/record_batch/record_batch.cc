@@ -74,6 +74,7 @@ Status CheckRecords(std::string_view records, const BatchHeader& header, StampCh
       stamps->keyless.push_back(record->offset_delta);
     }
     const int64_t stamp = StampOf(header, *record);
+    stamps->greatest_ms = std::max(stamps->greatest_ms, stamp);
     const bool fits = stamp >= stamps->earliest_ms && stamp <= stamps->latest_ms;
     if (fits || stamp == kNoTimestamp || stamps->found.size() >= StampCheck::kMostFound) continue;
     stamps->found.push_back({record->offset_delta, stamp});
@@ -137,10 +138,6 @@ Result<BatchHeader> ValidateBatch(std::string_view batch, const BatchLimits& lim
   } else if (static_cast<size_t>(header.record_count) > max_decompressed / kSmallestRecord) {
     return Corrupt("it declares more records than its bytes can hold");
   }
-  // The log is searched by what the header says, so that it must not promise such a record either.
-  if (stamps != nullptr && stamps->found.empty() && header.max_timestamp_ms > stamps->latest_ms) {
-    stamps->found.push_back({0, header.max_timestamp_ms});
-  }
   return header;
 }
 
@@ -185,6 +182,13 @@ Result<std::string> WithAppendTime(std::string_view batch, int64_t now_ms) {
   StoreBig(copy.data() + kMaxTimestampAt, now_ms);
   Seal(&copy);
   return copy;
+}
+
+std::string WithMaxTimestamp(std::string batch, int64_t max_timestamp_ms) {
+  CHECK_GE(batch.size(), kBatchHeaderSize);
+  StoreBig(batch.data() + kMaxTimestampAt, max_timestamp_ms);
+  Seal(&batch);
+  return batch;
 }
 
 std::string WithProducer(std::string batch, int64_t producer_id, int16_t epoch,

@@ -58,7 +58,8 @@ struct BatchLimits {
   size_t max_expanded_bytes = 64 << 20;
 };
 
-/// Looks for records whose timestamps lie too far from the present, and for those without a key.
+/// Looks for records whose timestamps lie too far from the present, for those without a key, and
+/// for the greatest timestamp.
 struct StampCheck {
   int64_t earliest_ms = 0;
   int64_t latest_ms = 0;
@@ -72,6 +73,8 @@ struct StampCheck {
 
   bool needs_keys = false;
   std::vector<int32_t> keyless = {};  // the places of the first of them
+
+  int64_t greatest_ms = -1;  // what the header's max_timestamp_ms should be
 };
 
 /// Everything a batch from outside must satisfy: exactly one batch in `batch`, magic 2, a length
@@ -101,6 +104,9 @@ uint32_t CrcOfValidBatch(std::string_view batch);
 
 /// The batch with log-append time: attribute bit set, max timestamp = now, CRC made anew. Copies.
 Result<std::string> WithAppendTime(std::string_view batch, int64_t now_ms);
+
+/// The batch with another max timestamp in its header, CRC made anew. REQUIRES: a whole batch.
+std::string WithMaxTimestamp(std::string batch, int64_t max_timestamp_ms);
 
 /// The batch under another producer id and sequence, CRC made anew.
 /// REQUIRES: a whole batch.

@@ -81,6 +81,7 @@ server::PartitionOptions TestCluster::OptionsOf(int node) const {
   options.config = options_.config;
   options.max_producers = options_.max_producers;
   options.recreated = options_.recreated;
+  options.headers_true_from_ms = [date_ms = options_.headers_true_from_ms] { return date_ms; };
   options.producer_expiry_check_us = options_.producer_expiry_check_us;
   options.replica.group = kGroup;
   options.replica.raft.self = NodeId(node);

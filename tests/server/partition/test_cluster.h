@@ -45,6 +45,7 @@ struct ClusterOptions {
   bool batched_heartbeats = true;
   bool cluster_clock = false;  // nodes believe date(node) more than their clocks
   bool recreated = false;
+  int64_t headers_true_from_ms = INT64_MIN;
   storage::CleanerOptions cleaner = {};
 };
 

@@ -74,14 +74,13 @@ TEST_F(StampLimitsTest, ARecordWithoutATimestampHasNoneToBeWrong) {
   EXPECT_EQ(RefusedOf(BatchOf({"v"}, -1)), Places());
 }
 
-TEST_F(StampLimitsTest, TheHeaderMustNotPromiseWhatNoRecordHas) {
+TEST_F(StampLimitsTest, TheRecordsAreJudgedNotTheHeader) {
   const int64_t now_ms = cluster_.executor(1).WallNowMs();
-  // The same batch with another greatest timestamp in its header, and a right checksum.
-  std::string lie = storage::WithAppendTime(BatchOf({"v"}, now_ms).view(), 1000 * now_ms).value();
-  constexpr size_t kLowAttributes = 22;
-  lie[kLowAttributes] = 0;                                           // not stamped by the log
-  lie = storage::WithProducer(lie, storage::kNoProducerId, -1, -1);  // seals it
-  EXPECT_EQ(RefusedOf(Bytes(std::move(lie))), Places{0});
+  const auto claiming = [](int64_t claim_ms, int64_t stamp_ms) {
+    return Bytes(storage::WithMaxTimestamp(std::string(BatchOf({"v"}, stamp_ms).view()), claim_ms));
+  };
+  EXPECT_EQ(RefusedOf(claiming(1000 * now_ms, now_ms)), Places());
+  EXPECT_EQ(RefusedOf(claiming(now_ms, 1000 * now_ms)), Places{0});
 }
 
 }  // namespace
