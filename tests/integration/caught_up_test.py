@@ -38,7 +38,8 @@ class CaughtUpTest(unittest.TestCase):
         self.nodes = {node: Node(node, folder / str(node), self.network.address(node)) for node in NODES}
         for number, node in self.nodes.items():
             self.addCleanup(node.kill)
-            node.start(self.nodes.values(), ["allow_anonymous=true", "trash.min_free_bytes=0"], within=self.network.inside(number))
+            node.start(self.nodes.values(), ["allow_anonymous=true", "trash.min_free_bytes=0"],
+                       within=self.network.inside(number))
         self.do("wait", "--ready")
 
     def jangada(self, *words: str, seconds: int = PATIENCE) -> subprocess.CompletedProcess[str]:

@@ -1,6 +1,6 @@
 """Data folders are put back from copies: all nodes go back together, and one alone is refused, because it has forgotten
-records that it acknowledged. With `jangada-server --restore` they become a cluster of their own, and fence the producers
-of the original.
+records that it acknowledged. With `jangada-server --restore` they become a cluster of their own, and fence the
+producers of the original.
 """
 
 import json
