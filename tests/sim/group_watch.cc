@@ -75,6 +75,9 @@ void GroupWatch::OnCommand(const groups::Command& command) {
   if (const auto* change = std::get_if<groups::ChangeConsumerGroup>(&command)) {
     return OnChange(*change);
   }
+  if (const auto* both = std::get_if<groups::SetGroupAndTopics>(&command)) {
+    return OnCommand(both->set);
+  }
   if (const auto* set = std::get_if<groups::SetGroup>(&command)) {
     if (set->group == kPipelineGroup) return;  // TransactionWatch judges its offsets
     if (!set->record.members.empty()) reached_.Count(Rare::kGroupRebalanced);
