@@ -40,10 +40,11 @@ class RecordsEndSearch : public std::enable_shared_from_this<RecordsEndSearch> {
     request.offset = offset;
     request.max_bytes = kReadBytes;
     request.read_committed = true;
-    read_(std::move(request), [self = shared_from_this(), offset](Result<FetchResult> fetched) {
-      if (!fetched.ok()) return self->done_(self->window_end_);
-      self->OnRead(offset, WithoutHiddenBatches(std::move(*fetched), offset));
-    });
+    read_(std::move(request),
+          [self = shared_from_this(), offset](const Result<FetchResult>& fetched) {
+            if (!fetched.ok()) return self->done_(self->window_end_);
+            self->OnRead(offset, WithoutHiddenBatches(*fetched, offset));
+          });
   }
 
   void OnRead(int64_t offset, const FetchResult& visible) {
