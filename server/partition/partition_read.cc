@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/partition/partition.h"
+#include "server/partition/retention.h"
 #include "storage/cleaner/cleaned_entries.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -271,18 +272,31 @@ void Partition::FindGreatest(int64_t offset, ListDone done) {
 }
 
 void Partition::ListByTime(int64_t timestamp_ms, ListDone done) {
-  replica_.FindTimestamp(
-      timestamp_ms, [this, alive = std::weak_ptr<bool>(life_), timestamp_ms,
-                     done = std::move(done)](const Result<storage::OffsetAndTime>& found) mutable {
-        if (alive.expired()) return done(Gone());
-        if (!found.ok()) return done(found.error());
-        if (found->offset < 0) return done(ListedOffset{});
-        if (found->offset >= state_.log_start_offset()) {
-          return done(Listed(found->offset, found->timestamp_ms));
-        }
-        // It was removed, yet lies on the disk still.
-        ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
-      });
+  replica_.FindTimestamp(timestamp_ms, [this, alive = std::weak_ptr<bool>(life_), timestamp_ms,
+                                        done = std::move(done)](
+                                           const Result<storage::OffsetAndTime>& found) mutable {
+    if (alive.expired()) return done(Gone());
+    if (!found.ok()) return done(found.error());
+    if (found->offset >= 0 && found->offset < state_.log_start_offset()) {
+      // It was removed, yet lies on the disk still.
+      return ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
+    }
+    if (!HeadersMayUnderstate(0, timestamp_ms, options_.headers_true_from_ms())) {
+      return done(found->offset < 0 ? ListedOffset{} : Listed(found->offset, found->timestamp_ms));
+    }
+    // The index was made from the headers. If the last records before its answer contradict
+    // it, only the records can tell.
+    constexpr int64_t kProbedOffsets = 8;  // some may be markers
+    const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
+    ScanForTime(std::max(state_.log_start_offset(), end - kProbedOffsets), timestamp_ms,
+                [this, alive, timestamp_ms, end,
+                 done = std::move(done)](const Result<ListedOffset>& probed) mutable {
+                  if (alive.expired()) return done(Gone());
+                  if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
+                    return done(probed);
+                  ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
+                });
+  });
 }
 
 void Partition::ScanForTime(int64_t from_offset, int64_t timestamp_ms, ListDone done) {
@@ -293,9 +307,12 @@ void Partition::ScanForTime(int64_t from_offset, int64_t timestamp_ms, ListDone 
         if (alive.expired()) return done(Gone());
         if (!read.ok()) return done(read.error());
         if (read->empty()) return done(ListedOffset{});
+        const bool trusted =
+            !HeadersMayUnderstate(0, timestamp_ms, options_.headers_true_from_ms());
         for (const raft::Entry& entry : *read) {
           const auto header = storage::ReadBatchHeader(entry.payload.view());
-          if (header.ok() && (header->control() || header->max_timestamp_ms < timestamp_ms)) {
+          if (header.ok() &&
+              (header->control() || (trusted && header->max_timestamp_ms < timestamp_ms))) {
             continue;
           }
           const auto records = storage::DecodeRecords(entry.payload.view(), entry.base_offset);

@@ -72,6 +72,16 @@ TEST_F(BatchHeaderTest, AStoredBatchWithAWrongHeaderStaysForItsRetention) {
   EXPECT_EQ(Leader().log_start_offset(), 3);
 }
 
+TEST_F(BatchHeaderTest, StoredBatchesWithWrongHeadersAreFoundByTime) {
+  StoreUncorrected(Claiming(-1, NowMs()));
+  const int64_t since_ms = NowMs();
+  for (int i = 0; i < 10; ++i) StoreUncorrected(Claiming(-1, NowMs()));
+  EXPECT_EQ(cluster_.ListOffset(cluster_.Leader(), since_ms).value().offset, 2);
+  ASSERT_TRUE(cluster_.Produce(Claiming(-1, NowMs())).ok());
+  EXPECT_EQ(cluster_.ListOffset(cluster_.Leader(), since_ms).value().offset, 2);
+  EXPECT_EQ(cluster_.ListOffset(cluster_.Leader(), NowMs() + 1).value().offset, -1);
+}
+
 TEST_F(BatchHeaderTest, AStoredBatchWithAWrongHeaderIsSparedForTheMinimumLag) {
   ASSERT_TRUE(cluster_.Produce(Claiming(-1, NowMs() - 2 * kRetentionMs)).ok());
   for (int i = 0; i < 2; ++i) StoreUncorrected(Claiming(NowMs() - 2 * kRetentionMs, NowMs()));
