@@ -10,6 +10,9 @@ import subprocess
 
 CLIENTS_FOLDER = pathlib.Path(__file__).resolve().parent / "clients"
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "docs" / "examples"
+# What the programs of current releases can play with old ones.
+OLD_RELEASE_FEATURES = ("produce-none", "produce-gzip", "produce-snappy", "produce-lz4", "produce-zstd", "idempotent",
+                        "lost-answers", "assignment", "timestamps", "headers", "nulls", "large", "group")
 
 
 class Impossible(Exception):
@@ -25,8 +28,13 @@ class Client:
         self.words = []
         self.version = ""
 
-    def source(self):
+    def pins(self):
+        """The folder that names its version."""
         return CLIENTS_FOLDER / self.name
+
+    def source(self):
+        """The folder of its program. NAME-old, an old release, has the program of NAME."""
+        return CLIENTS_FOLDER / self.name.removesuffix("-old")
 
     def features(self, features):
         """Those that the client has."""
@@ -67,12 +75,39 @@ class Kcat(Client):
         self.words = [self.source() / "client.sh"]
 
 
+class OldLibrdkafka(Kcat):
+    """kcat with the librdkafka from a wheel of confluent-kafka. Nothing else of the wheel is used, so it need not fit
+    this machine's Python."""
+
+    def source(self):
+        return CLIENTS_FOLDER / "kcat"
+
+    def is_written_for(self, feature):
+        return feature in OLD_RELEASE_FEATURES
+
+    def install(self):
+        super().install()
+        requirements, wheel = self.pins() / "requirements.txt", self.folder / "wheel"
+        self.version = requirements.read_text().strip().partition("==")[2]
+        libraries = wheel / "confluent_kafka.libs"
+        if not (wheel / f"confluent_kafka-{self.version}.dist-info").exists():
+            shutil.rmtree(wheel, ignore_errors=True)
+            self.run("python3", "-m", "venv", "--clear", self.folder / "venv")
+            self.run(self.folder / "venv" / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
+                     "--python-version", "3.8", "--only-binary", ":all:", "--target", wheel, "-r", requirements)
+            (libraries / "librdkafka.so.1").symlink_to(next(libraries.glob("librdkafka-*")).name)
+        with_library = ["env", f"LD_LIBRARY_PATH={libraries}"]
+        if f"librdkafka {self.version}" not in self.run(*with_library, "kcat", "-V"):
+            raise Impossible(f"kcat does not load librdkafka {self.version}")
+        self.words = [*with_library, *self.words]
+
+
 class PythonClient(Client):
     """A venv with the packages of requirements.txt; the first line pins the client."""
 
     def install(self):
         super().install()
-        requirements = self.source() / "requirements.txt"
+        requirements = self.pins() / "requirements.txt"
         self.version = requirements.read_text().split("\n")[0].partition("==")[2]
         python = self.folder / "venv" / "bin" / "python"
         mark = self.folder / "installed.txt"
@@ -95,9 +130,19 @@ class KafkaPython(PythonClient):
                 "consumer": [python, str(folder / "payments_consumer.py")]}
 
 
+class OldKafkaPython(PythonClient):
+    """It has no idempotent producer."""
+
+    def features(self, features):
+        return [name for name in super().features(features) if name not in ("idempotent", "lost-answers")]
+
+    def is_written_for(self, feature):
+        return feature in OLD_RELEASE_FEATURES
+
+
 class Aiokafka(PythonClient):
     def is_written_for(self, feature):
-        return feature in ("group", "read-committed", "exactly-once", "compacted")
+        return feature in ("idempotent", "lost-answers", "group", "read-committed", "exactly-once", "compacted")
 
 
 class NodeClient(Client):
@@ -118,14 +163,28 @@ class NodeClient(Client):
 class GoClient(Client):
     """A Go module; the first requirement of go.mod is the client."""
 
+    def files(self):
+        return list(self.source().glob("*.go"))
+
     def install(self):
         super().install()
-        for path in self.source().iterdir():
+        for path in (self.pins() / "go.mod", *self.files()):
             shutil.copy(path, self.folder)
         self.run("go", "build", "-mod=mod", "-o", "client", ".")
-        required = (self.source() / "go.mod").read_text().partition("require")[2].split()
+        required = (self.pins() / "go.mod").read_text().partition("require")[2].split()
         self.version = next(word for word in required if word.startswith("v")).lstrip("v")
         self.words = [self.folder / "client"]
+
+
+class OldSarama(GoClient):
+    """Before 1.45.1, sarama leaves the greatest timestamp of a batch at -1."""
+
+    def files(self):
+        return [path for path in super().files() if path.name != "transform.go"]  # which needs a later release
+
+    def is_written_for(self, feature):
+        # After a broken connection it makes new batches of its records, and in some runs leaves gaps in their sequence.
+        return feature in OLD_RELEASE_FEATURES and feature != "lost-answers"
 
 
 class RustClient(Client):
@@ -236,12 +295,15 @@ class KafkaConnect(Framework):
 
 CLIENTS = {
     "kcat": Kcat,
+    "librdkafka-old": OldLibrdkafka,
     "kafka-python": KafkaPython,
+    "kafka-python-old": OldKafkaPython,
     "confluent-kafka": PythonClient,
     "aiokafka": Aiokafka,
     "kafkajs": NodeClient,
     "franz-go": GoClient,
     "sarama": GoClient,
+    "sarama-old": OldSarama,
     "rust-rdkafka": RustClient,
     "java-3.9": JavaClient,
     "java-4": JavaClient,

@@ -6,8 +6,8 @@ and TOPIC in its environment, TOPIC naming a topic of its own that does not exis
 works and with one sentence on stderr if not. On stdout it may ask for help, a word a line, and waits for "done" on
 stdin: `@kill-leader` kills the node that leads partition 0 of TOPIC (it is started again after the program).
 The feature `group` is played by several processes (see play_group), `example` is a pair of docs/examples (see
-examples.py), exactly_once.py and read_committed.py play those of transactions, and secured.py those of a closed
-cluster. Python 3, standard library only.
+examples.py), exactly_once.py and read_committed.py play those of transactions, lost_answers.py that of retries,
+and secured.py those of a closed cluster. Python 3, standard library only.
 """
 
 import argparse
@@ -26,6 +26,7 @@ from tests.interop import exactly_once
 from tests.interop import examples
 from tests.fixture import harness
 from tests.interop import installers
+from tests.interop import lost_answers
 from tests.interop import matrix
 from tests.interop import nearest_replica
 from tests.interop import read_committed
@@ -44,6 +45,7 @@ FEATURES = {
     "produce-lz4": "produce with lz4",
     "produce-zstd": "produce with zstd",
     "idempotent": "idempotent produce",
+    **lost_answers.FEATURES,
     "assignment": "consume by assignment, seek to both ends",
     "timestamps": "seek by timestamp",
     "headers": "headers",
@@ -193,6 +195,8 @@ def play_client(stage, client, features, closed_stage=None):
                 examples.play(client.example())
             elif feature == "exactly-once":
                 exactly_once.play(stage, client.name, client.words, topic)
+            elif feature in lost_answers.FEATURES:
+                lost_answers.play(client.words, topic)
             elif feature in nearest_replica.FEATURES:
                 nearest_replica.play(client.words, topic)
             elif feature in compacted.FEATURES:

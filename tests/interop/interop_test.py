@@ -13,6 +13,7 @@ from tests.interop import exactly_once
 from tests.interop import examples
 from tests.interop import installers
 from tests.interop import interop
+from tests.interop import lost_answers
 from tests.interop import matrix
 from tests.interop import transcripts
 
@@ -94,6 +95,29 @@ class ClientsTest(unittest.TestCase):
         with self.assertRaises(SystemExit) as refused:
             interop.parse(["kafka-pyhton"])
         self.assertEqual(refused.exception.code, 2)
+
+
+class LostAnswersTest(unittest.TestCase):
+    def setUp(self):
+        self.values = [f"value-{i}" for i in range(lost_answers.RECORDS)]
+        self.losses = lost_answers.Losses()
+
+    def refused(self, sentence, values, complaint=None):
+        with self.assertRaisesRegex(interop.Failed, sentence):
+            lost_answers.judge(values, self.losses, complaint)
+
+    def test_a_run_counts_only_if_an_acknowledgement_was_lost(self):
+        self.assertFalse(self.losses.loses(6))
+        self.refused("no answer was lost", self.values)
+        self.assertTrue(self.losses.loses(0))
+        lost_answers.judge(self.values, self.losses, None)
+
+    def test_a_record_that_is_missing_there_twice_or_reported_as_failed_is_seen(self):
+        self.losses.loses(0)
+        self.refused("1999 of 2000 records, and 0 repetitions", self.values[1:])
+        self.refused("2000 of 2000 records, and 1 repetitions", self.values + self.values[:1])
+        self.refused("1999 of 2000 records, and 1 repetitions", self.values[1:] + self.values[-1:])
+        self.refused("the program said: not taken", self.values, "not taken")
 
 
 class ExactlyOnceTest(unittest.TestCase):

@@ -37,6 +37,18 @@ def consumer(listener: ConsumerRebalanceListener, auto_commit: bool) -> AIOKafka
     return reader
 
 
+async def idempotent() -> None:
+    """The first record makes the topic."""
+    async with AIOKafkaProducer(bootstrap_servers=BOOTSTRAP, enable_idempotence=True) as producer:
+        values = [f"value-{i} {'abc' * 30}".encode() for i in range(2000)]
+        sent = [await producer.send(TOPIC, value, partition=0) for value in values]
+        if [one.offset for one in await asyncio.gather(*sent)] != list(range(2000)):
+            sys.exit("offsets are not those from 0 to 1999")
+    async with AIOKafkaConsumer(TOPIC, bootstrap_servers=BOOTSTRAP, auto_offset_reset="earliest") as reader:
+        if [(await reader.getone()).value for _ in values] != values:
+            sys.exit("not in order, or twice")
+
+
 async def member() -> None:
     async with consumer(Tell(), auto_commit=True) as reader:
         async for record in reader:
@@ -74,5 +86,7 @@ async def transform() -> None:
                 await producer.send_offsets_to_transaction(offsets, GROUP)
 
 
+FEATURES = {"idempotent": idempotent, "member": member, "offsets": offsets, "transform": transform}
+
 if __name__ == "__main__":
-    asyncio.run({"member": member, "offsets": offsets, "transform": transform}[sys.argv[1]]())
+    asyncio.run(FEATURES[sys.argv[1]]())

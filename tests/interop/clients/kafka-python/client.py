@@ -1,12 +1,13 @@
 """kafka-python against a broker: see tests/interop/interop.py for how this is run."""
 
+import contextlib
 import logging
 import os
 import sys
 import time
 
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
-from kafka.admin import ConfigResource, ConfigResourceType
+from kafka.admin import ConfigResource, ConfigResourceType, NewTopic
 from kafka.consumer.subscription_state import ConsumerRebalanceListener
 from kafka.errors import TopicAlreadyExistsError
 from kafka.structs import OffsetAndMetadata
@@ -19,6 +20,8 @@ CONNECTION = {"bootstrap_servers": os.environ["BOOTSTRAP"].split(","),
               **{setting: os.environ[name] for setting, name in SECURITY.items() if name in os.environ}}
 TOPIC = os.environ["TOPIC"]
 SECONDS = 60
+# An old release knows no transactions.
+READ_COMMITTED = {"isolation_level": "read_committed"} if "isolation_level" in KafkaConsumer.DEFAULT_CONFIG else {}
 
 
 def check(condition, sentence):
@@ -35,17 +38,17 @@ def eventually(condition, sentence):
 
 
 def admin():
-    return KafkaAdminClient(**CONNECTION)
+    return contextlib.closing(KafkaAdminClient(**CONNECTION))  # an old release has no context managers
 
 
 def make_topic(partitions=1):
     with admin() as client:
-        client.create_topics({TOPIC: {"num_partitions": partitions, "replication_factor": 3}})
+        client.create_topics([NewTopic(TOPIC, partitions, 3)])
 
 
 def produce(messages, **settings):
     """(key, value, headers, timestamp) each; the offsets."""
-    with KafkaProducer(**CONNECTION, acks="all", linger_ms=5, **settings) as producer:
+    with contextlib.closing(KafkaProducer(**CONNECTION, acks="all", linger_ms=5, **settings)) as producer:
         sent = [producer.send(TOPIC, key=key.encode() if key is not None else None,
                               value=value.encode() if value is not None else None,
                               headers=headers or [], timestamp_ms=timestamp)
@@ -231,8 +234,7 @@ class Tell(ConsumerRebalanceListener):
 
 
 def member():
-    reader = consumer(TOPIC + "-group", session_timeout_ms=6000, heartbeat_interval_ms=500,
-                      isolation_level="read_committed")
+    reader = consumer(TOPIC + "-group", session_timeout_ms=6000, heartbeat_interval_ms=500, **READ_COMMITTED)
     reader.subscribe([TOPIC], listener=Tell())
     while True:
         for batch in reader.poll(500).values():

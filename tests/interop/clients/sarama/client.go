@@ -353,17 +353,16 @@ func orNull(value []byte) string {
 	return string(value)
 }
 
-func main() {
-	features := map[string]func(){
-		"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
-		"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
-		"commit": commit, "member": member, "send": send, "receive": receive, "transform": transform,
-		"offsets":        offsets,
-		"produce-none":   produceWith(sarama.CompressionNone),
-		"produce-gzip":   produceWith(sarama.CompressionGZIP),
-		"produce-snappy": produceWith(sarama.CompressionSnappy),
-		"produce-lz4":    produceWith(sarama.CompressionLZ4),
-		"produce-zstd":   produceWith(sarama.CompressionZSTD),
-	}
-	features[os.Args[1]]()
+func main() { features[os.Args[1]]() }
+
+// transform.go adds itself, because old releases of sarama are built without it.
+var features = map[string]func(){
+	"create": create, "idempotent": idempotent, "assignment": assignment, "timestamps": timestamps,
+	"headers": headers, "nulls": nulls, "large": large, "admin": administer, "failover": failover,
+	"commit": commit, "member": member, "send": send, "receive": receive, "offsets": offsets,
+	"produce-none":   produceWith(sarama.CompressionNone),
+	"produce-gzip":   produceWith(sarama.CompressionGZIP),
+	"produce-snappy": produceWith(sarama.CompressionSnappy),
+	"produce-lz4":    produceWith(sarama.CompressionLZ4),
+	"produce-zstd":   produceWith(sarama.CompressionZSTD),
 }

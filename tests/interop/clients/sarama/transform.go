@@ -12,6 +12,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
+func init() { features["transform"] = transform }
+
 // transformer serves all partitions of a session with one producer, a transaction at a time.
 type transformer struct {
 	producer sarama.SyncProducer
