@@ -91,7 +91,7 @@ TEST_F(BatchHeaderTest, AStoredBatchWithAWrongHeaderIsSparedForTheMinimumLag) {
   config.min_compaction_lag_ms = kRetentionMs;
   for (const int node : {1, 2, 3}) cluster_.partition(node).UpdateConfig(config);
   int64_t clean_point = -1;
-  Leader().Compact([&](const Result<int64_t>& done) { clean_point = done.value_or(-2); });
+  Leader().Compact([&](const Result<int64_t>& done) { clean_point = done.ok() ? *done : -2; });
   ASSERT_TRUE(cluster_.RunUntil([&] { return clean_point != -1; }));
   EXPECT_EQ(clean_point, 2);
 }
