@@ -8,7 +8,7 @@ namespace jangada::server::grpc_api {
 namespace {
 
 /// A partition of three replicas, on nodes 1 (its leader), 2 and 3, all whole.
-class PartitionHealthTest : public testing::Test {
+class PartitionHealthTest : public ::testing::Test {
  protected:
   PartitionHealthTest() {
     view_.where = {"t", 0};
