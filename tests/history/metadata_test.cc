@@ -8,15 +8,15 @@
 namespace jangada::history {
 namespace {
 
-using Operation = MetadataOperation;
-using Answer = Operation::Answer;
-using Function = Operation::Function;
+using Answer = MetadataOperation::Answer;
+using Function = MetadataOperation::Function;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-Operation Op(Function function, int64_t began, int64_t ended, Answer answer = Answer::kDone) {
-  Operation operation;
+MetadataOperation Op(Function function, int64_t began, int64_t ended,
+                     Answer answer = Answer::kDone) {
+  MetadataOperation operation;
   operation.topic = "t";
   operation.function = function;
   operation.answer = answer;
@@ -24,35 +24,38 @@ Operation Op(Function function, int64_t began, int64_t ended, Answer answer = An
   operation.ended = ended;
   return operation;
 }
-Operation Create(int32_t partitions, int64_t began, int64_t ended, Answer answer = Answer::kDone) {
-  Operation operation = Op(Function::kCreate, began, ended, answer);
+MetadataOperation Create(int32_t partitions, int64_t began, int64_t ended,
+                         Answer answer = Answer::kDone) {
+  MetadataOperation operation = Op(Function::kCreate, began, ended, answer);
   operation.partitions = partitions;
   return operation;
 }
-Operation Delete(int64_t began, int64_t ended, Answer answer = Answer::kDone) {
+MetadataOperation Delete(int64_t began, int64_t ended, Answer answer = Answer::kDone) {
   return Op(Function::kDelete, began, ended, answer);
 }
-Operation Grow(int32_t partitions, int64_t began, int64_t ended, Answer answer = Answer::kDone) {
-  Operation operation = Op(Function::kGrow, began, ended, answer);
+MetadataOperation Grow(int32_t partitions, int64_t began, int64_t ended,
+                       Answer answer = Answer::kDone) {
+  MetadataOperation operation = Op(Function::kGrow, began, ended, answer);
   operation.partitions = partitions;
   return operation;
 }
-Operation Alter(std::optional<std::string> value, int64_t began, int64_t ended,
-                Answer answer = Answer::kDone) {
-  Operation operation = Op(Function::kAlter, began, ended, answer);
+MetadataOperation Alter(std::optional<std::string> value, int64_t began, int64_t ended,
+                        Answer answer = Answer::kDone) {
+  MetadataOperation operation = Op(Function::kAlter, began, ended, answer);
   operation.changes = {{"retention.ms", std::move(value)}};
   return operation;
 }
 /// partitions 0: there is no such topic.
-Operation Read(int32_t partitions, int64_t began, int64_t ended, const std::string& value = "") {
-  Operation operation = Op(Function::kRead, began, ended);
+MetadataOperation Read(int32_t partitions, int64_t began, int64_t ended,
+                       const std::string& value = "") {
+  MetadataOperation operation = Op(Function::kRead, began, ended);
   if (partitions == 0) return operation;
   operation.seen = TopicSeen{partitions, {}};
   if (!value.empty()) operation.seen->configs["retention.ms"] = value;
   return operation;
 }
 
-constexpr int64_t kNever = Operation::kNever;
+constexpr int64_t kNever = MetadataOperation::kNever;
 
 // ---- good ----
 
@@ -71,7 +74,7 @@ TEST(MetadataTest, OfTwoThatCreateAtOnceEitherMayWin) {
 }
 
 TEST(MetadataTest, OfUnknownFateMayHaveBeenDoneOrNotOrMuchLater) {
-  const Operation unknown = Create(1, 1, kNever, Answer::kUnknown);
+  const MetadataOperation unknown = Create(1, 1, kNever, Answer::kUnknown);
   EXPECT_THAT(CheckMetadata({unknown, Read(0, 2, 3)}), IsEmpty());
   EXPECT_THAT(CheckMetadata({unknown, Read(1, 2, 3)}), IsEmpty());
   EXPECT_THAT(CheckMetadata({unknown, Read(0, 2, 3), Read(1, 4, 5)}), IsEmpty());
@@ -91,7 +94,7 @@ TEST(MetadataTest, AlterationsThatOverlapMayBeInEitherOrder) {
 }
 
 TEST(MetadataTest, ManyOfUnknownFateAreJudgedInTime) {
-  std::vector<Operation> history{Create(1, 1, 2)};
+  std::vector<MetadataOperation> history{Create(1, 1, 2)};
   for (int64_t i = 0; i < 12; ++i) {
     history.push_back(Alter(std::to_string(i), 10 + i, kNever, Answer::kUnknown));
   }
@@ -102,7 +105,7 @@ TEST(MetadataTest, ManyOfUnknownFateAreJudgedInTime) {
 
 // ---- bad ----
 
-void ExpectBad(const std::vector<Operation>& history, const std::string& what) {
+void ExpectBad(const std::vector<MetadataOperation>& history, const std::string& what) {
   const std::vector<Anomaly> anomalies = CheckMetadata(history);
   ASSERT_THAT(anomalies, SizeIs(1));
   EXPECT_EQ(anomalies[0].name, "nonlinearizable");
@@ -158,7 +161,8 @@ TEST(MetadataTest, OfUnknownFateCannotBeDoneBeforeItWasAskedFor) {
 
 TEST(MetadataTest, ACopyThatGoesBackIsBad) {
   // Both reads are of one copy, the second after the first, and may be old.
-  std::vector<Operation> history{Create(1, 1, 2), Grow(2, 3, 4), Read(2, 2, 9), Read(1, 2, 11)};
+  std::vector<MetadataOperation> history{Create(1, 1, 2), Grow(2, 3, 4), Read(2, 2, 9),
+                                         Read(1, 2, 11)};
   EXPECT_THAT(CheckMetadata(history), IsEmpty()) << "of two copies this may be";
   history[3].after = {2};
   ExpectBad(history, "of 2 to 11");
@@ -166,8 +170,8 @@ TEST(MetadataTest, ACopyThatGoesBackIsBad) {
 
 TEST(MetadataTest, ACopyShowsWhatItWasAnsweredForAndPerhapsNothingLater) {
   // The first alter was answered last, by a node that was cut off then and had not seen the second.
-  std::vector<Operation> history{Create(1, 1, 2), Alter("5", 3, 8), Alter("6", 4, 5),
-                                 Read(1, 3, 10, "5"), Read(1, 11, 12, "6")};
+  std::vector<MetadataOperation> history{Create(1, 1, 2), Alter("5", 3, 8), Alter("6", 4, 5),
+                                         Read(1, 3, 10, "5"), Read(1, 11, 12, "6")};
   history[3].after = {1};
   EXPECT_THAT(CheckMetadata(history), IsEmpty());
   history[3] = Read(1, 3, 10);
@@ -176,7 +180,7 @@ TEST(MetadataTest, ACopyShowsWhatItWasAnsweredForAndPerhapsNothingLater) {
 }
 
 TEST(MetadataTest, ATopicIsJudgedByItself) {
-  Operation other = Read(1, 3, 4);
+  MetadataOperation other = Read(1, 3, 4);
   other.topic = "other";
   ExpectBad({Create(1, 1, 2), other}, "topic other");
 }

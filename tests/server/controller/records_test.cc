@@ -159,7 +159,7 @@ TEST(Records, AVersionAboveOursIsRefusedWithASentence) {
 
 TEST(Records, AKindThatWeDoNotKnowIsRefused) {
   std::string unknown_kind = VarintField(1, 1);
-  unknown_kind += "\xfa\x01";  // field 31, length-delimited
+  unknown_kind += "\xfa\x07";  // field 127, length-delimited
   unknown_kind.push_back('\0');
   const Result<record::Command> command = record::DecodeCommand(unknown_kind);
   ASSERT_FALSE(command.ok());

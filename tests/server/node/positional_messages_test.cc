@@ -155,15 +155,15 @@ constexpr const char* kFrozen =
     "released programs could not read this layout; add a Protobuf message instead";
 
 TEST(PositionalMessages, RequestsToTheControllerRoundTrip) {
-  EXPECT_EQ(ExpectRoundTripsOfKinds(request::Request()), 0x1U) << kFrozen;
-  EXPECT_EQ(ExpectRoundTrips<request::Answer>(), 0x2U) << kFrozen;
+  EXPECT_EQ(ExpectRoundTripsOfKinds(request::Request()), 0xbc7c7d25U) << kFrozen;
+  EXPECT_EQ(ExpectRoundTrips<request::Answer>(), 0x7eadb692U) << kFrozen;
 }
 
 TEST(PositionalMessages, CallsAboutMembershipRoundTrip) {
   const uint32_t checksum =
       ExpectRoundTrips<ProbeQuestion, ProbeAnswer, std::vector<SeedDisk>, Uuid, NodeId,
                        std::vector<GroupId>, ExcludedQuestion, ExcludedAnswer>();
-  EXPECT_EQ(checksum, 0x3U) << kFrozen;
+  EXPECT_EQ(checksum, 0xff6ae0e5U) << kFrozen;
 }
 
 TEST(PositionalMessages, CallsAboutReplicasRoundTrip) {
@@ -171,12 +171,12 @@ TEST(PositionalMessages, CallsAboutReplicasRoundTrip) {
       ExpectRoundTrips<peer_calls::Question, peer_calls::Answer, repair_wire::Request,
                        repair_wire::Answer, CleaningQuestion, CleaningReport, CopyQuestion,
                        CopyAnswer>();
-  EXPECT_EQ(checksum, 0x4U) << kFrozen;
+  EXPECT_EQ(checksum, 0x176c55a6U) << kFrozen;
 }
 
 TEST(PositionalMessages, CallsAboutTransactionsRoundTrip) {
   const uint32_t checksum = ExpectRoundTrips<AskCall, AskAnswer, EndCall, EndAnswer>();
-  EXPECT_EQ(checksum, 0x5U) << kFrozen;
+  EXPECT_EQ(checksum, 0x931a851bU) << kFrozen;
 }
 
 struct TwoTrailingFields {
