@@ -1,5 +1,7 @@
 #include "client/grpc_maintenance.h"
 
+#include <algorithm>
+
 #include "client/core.h"
 #include "client/grpc_channels.h"
 #include "jangada/v1/maintenance.grpc.pb.h"
@@ -9,12 +11,29 @@ namespace {
 
 using MaintenanceStub = v1::Maintenance::Stub;
 
+/// One attempt to connect may take a second, which a handshake with a busy node can exceed.
+constexpr int64_t kConnectPatienceMs = 5'000;
+
+/// Whether the call was not sent, and a node may run at the address all the same.
+bool MayConnectLater(const Failure& failure) {
+  return failure.disconnected && !failure.fate_unknown &&
+         failure.error.code == ErrorCode::kUnavailable &&
+         failure.error.message.find("refused") == std::string::npos;
+}
+
 template <class Request, class Response>
 Result<Response> CallNode(Channels& channels, const NodeView& node,
                           grpc::Status (MaintenanceStub::*method)(grpc::ClientContext*,
                                                                   const Request&, Response*),
                           const Request& request, int64_t timeout_ms) {
+  const gpr_timespec deadline =
+      gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                   gpr_time_from_millis(std::min(timeout_ms, kConnectPatienceMs), GPR_TIMESPAN));
   Reply<Response> reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+  if (!reply.ok() && MayConnectLater(reply.failure()) &&
+      channels.To(node.grpc_address)->WaitForConnected(deadline)) {
+    reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+  }
   if (reply.ok()) return std::move(reply.value());
   const Failure& failure = reply.failure();
   const std::string name = "node " + std::to_string(node.id);

@@ -1,6 +1,7 @@
 """The command line against three nodes: what moves, who leads, who is down. Part of cli_test.py."""
 
 import signal
+import threading
 
 from tests.integration.cli_harness import NUMBERS, Cli, CliTest
 from tests.fixture.harness import Cluster, wait_until
@@ -43,6 +44,16 @@ class ThreeNodesTest(CliTest):
         self.assertEqual([node["erased"] for node in self.both("node erase")[1]["nodes"]], [True] * 3)
         self.table("topic delete", "skewed")
         self.table("wait", "--ready")
+
+    def test_a_node_that_is_slow_to_accept_a_connection_is_waited_for(self):
+        self.cluster.pause(2)
+        resumption = threading.Timer(2.5, self.cluster.resume, [2])  # longer than one attempt to connect
+        resumption.start()
+        try:
+            self.table("node undrain", "2")
+        finally:
+            resumption.join()
+        self.table("wait", "--caught-up")
 
     def test_all_topics_or_several_get_other_replicas_and_settings_take_one_option(self):
         self.table("topic create", "one", "--replicas", "1", "--set", "retention.ms=1d")
