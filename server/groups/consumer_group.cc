@@ -338,6 +338,7 @@ void ConsumerGroup::Remove(Members::iterator member, RebalanceCause cause) {
 GroupError ConsumerGroup::CheckCommit(const CommitOffsets& request, const Moment& now) {
   const GroupMembership& caller = request.member;
   if (caller.generation < 0 && members_.empty()) return GroupError::kNone;
+  if (caller.member_id.empty()) return GroupError::kUnknownMember;  // see Group::CheckMember
   const GroupError error = Identify(caller.member_id, caller.instance_id);
   if (error != GroupError::kNone) return error;
   Member& member = members_.at(caller.member_id);

@@ -206,6 +206,7 @@ void ConsumerGroup::Join(JoinGroup request, const Moment& now, Callback<JoinedGr
 }
 
 GroupError ConsumerGroup::CheckClassic(const GroupMembership& caller) const {
+  if (caller.member_id.empty()) return GroupError::kUnknownMember;  // see Group::CheckMember
   const GroupError error = Identify(caller.member_id, caller.instance_id);
   if (error != GroupError::kNone) return error;
   const ConsumerRecord& record = members_.at(caller.member_id).record;

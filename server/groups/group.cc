@@ -43,6 +43,9 @@ Group::Group(std::string id, const GroupOptions& options, Random& random, const 
 
 GroupError Group::CheckMember(const std::string& member_id,
                               const std::optional<std::string>& instance_id) const {
+  // librdkafka forgets its id when its session times out, and sends heartbeats until the
+  // application has polled. Nobody has replaced that member, and fencing would end it for good.
+  if (member_id.empty()) return GroupError::kUnknownMember;
   if (instance_id) {
     const auto known = statics_.find(*instance_id);
     if (known == statics_.end()) return GroupError::kUnknownMember;

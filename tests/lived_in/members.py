@@ -27,7 +27,7 @@ def kafka_consumer(connection: Connection, group: str, settings: dict[str, Any])
 def poll_kafka(consumer: confluent_kafka.Consumer) -> confluent_kafka.Message | None:
     """The next record that has arrived. librdkafka recovers by itself from each error that is not fatal."""
     while (message := consumer.poll(0)) is not None and message.error():
-        if message.error().fatal():
+        if message.error().code() == confluent_kafka.KafkaError._FATAL:
             raise confluent_kafka.KafkaException(message.error())
     return message
 

@@ -45,6 +45,14 @@ TEST(StaticMember, ReturnsUnderANewIdWithoutARebalanceAndKeepsItsPart) {
   }
 }
 
+TEST(StaticMember, ThatHasForgottenItsIdIsToldToJoinAgain) {
+  GroupBench bench;
+  StableStatics(bench, {"one"});
+  const GroupMembership forgetful{.group = "g", .generation = 1, .instance_id = "one"};
+  EXPECT_EQ(bench.Heartbeat(forgetful), GroupError::kUnknownMember);
+  EXPECT_EQ(bench.Commit(forgetful), GroupError::kUnknownMember);
+}
+
 TEST(StaticMember, ItsFormerSelfIsFenced) {
   GroupBench bench;
   const auto joined = StableStatics(bench, {"one"});
