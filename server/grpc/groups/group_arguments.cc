@@ -45,9 +45,8 @@ Status CheckSubscribe(const v1::GroupMemberRequest::Subscribe& subscribe) {
   if (subscribe.incremental() && subscribe.generation() < 0) {
     return Invalid("generation is negative: it must be that of the last assignment, or 0.");
   }
-  // An incremental member may have been told its id, and no assignment yet.
-  if (subscribe.incremental() && subscribe.generation() == 0) return {};
-  if (subscribe.member_id().empty() != (subscribe.generation() == 0)) {
+  // The reverse is no fault: a member may have been told its id, and no assignment yet.
+  if (subscribe.member_id().empty() && subscribe.generation() != 0) {
     return Invalid("member_id and generation belong together: set both, or none.");
   }
   return {};

@@ -97,7 +97,7 @@ void GroupMember::OnSubscribe(const v1::GroupMemberRequest::Subscribe& subscribe
                                                         : subscribe.rebalance_timeout_ms();
   tries_left_ = kMaxTries;
   member_id_ = told_id_ = subscribe.member_id();
-  if (member_id_.empty()) return Join();
+  if (subscribe.generation() == 0) return Join();
   resuming_ = true;
   generation_ = subscribe.generation();
   phase_ = Phase::kJoining;

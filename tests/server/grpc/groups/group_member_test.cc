@@ -297,6 +297,16 @@ TEST_F(GroupMemberTest, FormerMemberThatIsKnownNoMoreJoinsAnew) {
   EXPECT_EQ(said_[1].assignment().generation(), 8);
 }
 
+TEST_F(GroupMemberTest, FormerMemberThatHadNoAssignmentYetJoinsUnderItsId) {
+  groups().join.answers = {Joined(1, "other")};
+  TakeBack(0);
+  EXPECT_FALSE(ended_.has_value());
+  ASSERT_THAT(groups().join.asked, SizeIs(1));
+  EXPECT_EQ(groups().join.asked[0].member_id, "m1");
+  ASSERT_THAT(said_, SizeIs(1));
+  EXPECT_EQ(said_[0].assignment().generation(), 1);
+}
+
 TEST_F(GroupMemberTest, FormerMemberThatComesBackInARebalanceIsAskedForItsPartitions) {
   groups().sync.answers = {{.error = GroupError::kRebalanceInProgress}};
   TakeBack(3);
