@@ -6,6 +6,7 @@ Each node has a namespace of its own. That takes root; without it this ends with
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -57,7 +58,7 @@ class CaughtUpTest(unittest.TestCase):
         def names_it() -> bool:
             ran = self.jangada(*words, seconds=seconds)
             self.assertNotEqual(ran.returncode, 0, ran)
-            return sentence in ran.stderr
+            return re.search(sentence, ran.stderr) is not None
         with self.subTest(sentence):
             wait_until(names_it, PATIENCE, sentence)
 
@@ -88,8 +89,9 @@ class CaughtUpTest(unittest.TestCase):
 
         self.do("topic", "delete", "events", "--yes")
         self.refused("the deleted topic events has not caught up", "wait", "--caught-up")
-        self.refused("events/0 (in the trash)", "node", "drain", "2", "--dry-run")
-        self.await_readiness("1 of its 1 replicas have not caught up")
+        # If node 1 leads the controller too, that log is stuck behind the large packet as well.
+        self.refused(r"events/0 \(in the trash\)|the controller and 1 partition", "node", "drain", "2", "--dry-run")
+        self.await_readiness("not caught up")
 
         run(*self.network.inside(3), "nft", "delete", "table", "inet", "mtu")
         self.do("wait", "--caught-up")
