@@ -152,7 +152,9 @@ TEST_F(KafkaTopics, ATopicThatIsNotThereIsMadeIfTheClientAllowsIt) {
   const auto response = Ask(request, 4);
   EXPECT_EQ(response.topics[0].error_code, Code::kNone);
   EXPECT_EQ(response.topics[0].partitions.size(), 1u);
-  EXPECT_THAT(broker_.admin_calls(), ElementsAre("CreateTopic new 1x3"));
+  EXPECT_THAT(broker_.admin_calls(), ElementsAre("CreateTopic new 1x0"))
+      << "the controller chooses";
+  EXPECT_EQ(response.topics[0].partitions.at(0).replica_nodes.size(), 3u);
 }
 
 TEST_F(KafkaTopics, ATopicIsMadeOnlyOnceEnoughNodesLive) {

@@ -70,8 +70,9 @@ TEST_F(KafkaListener, AnAbortDoesNotOvertakeWhatBeginsItsTransaction) {
   Start();
   InitProducerIdResponse made;
   std::string id;
+  int tries = 0;
   ASSERT_TRUE(testing::Eventually([&] {
-    id += "x";  // until this node coordinates it
+    id = std::to_string(++tries);  // until this node coordinates it
     if (Ask(FindCoordinatorRequest{id, 1}, 2).node_id != 1) return false;
     made = Ask(InitProducerIdRequest{id, 60'000}, 4);
     return made.error_code == Code::kNone;
