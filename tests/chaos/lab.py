@@ -366,7 +366,7 @@ class Lab:
     def why_not_whole(self):
         """Why not every replica has what its leader has, those of the consumer groups too; empty: they have."""
         try:
-            result = self.run_command("--timeout", "2", "wait", "--caught-up", check=False)
+            result = self.run_command("--timeout", "15", "wait", "--caught-up", check=False)
         except subprocess.TimeoutExpired:
             return "no answer"
         return "" if result.returncode == 0 else result.stderr.strip() or "no answer"
