@@ -174,7 +174,7 @@ Scenes::Step Scenes::Do(std::function<void()> action) {
 
 Scenes::Step Scenes::Wait(int64_t us) {
   CHECK_LT(us, kStepPatienceUs);
-  return [this, left_us = us]() mutable { return (left_us -= kSceneTickUs) < 0; };
+  return [left_us = us]() mutable { return (left_us -= kSceneTickUs) < 0; };
 }
 
 Scenes::Step Scenes::Count(Rare rare) {
