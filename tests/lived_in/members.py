@@ -4,6 +4,8 @@ A commit may fail while the group rebalances or its coordinator is away; the nex
 """
 
 import contextlib
+import functools
+from collections.abc import Callable
 from typing import Any
 
 import confluent_kafka
@@ -24,11 +26,15 @@ def kafka_consumer(connection: Connection, group: str, settings: dict[str, Any])
                                      "auto.offset.reset": "earliest", **session, **settings})
 
 
-def poll_kafka(consumer: confluent_kafka.Consumer) -> confluent_kafka.Message | None:
-    """The next record that has arrived. librdkafka recovers by itself from each error that is not fatal."""
+def poll_kafka(consumer: confluent_kafka.Consumer, replace: Callable[[], None]) -> confluent_kafka.Message | None:
+    """The next record that has arrived. librdkafka recovers by itself from each error that is not fatal, but one: if
+    its coordinator moves while it asks for the committed offsets, it stays idle, and `replace` must make a new one."""
     while (message := consumer.poll(0)) is not None and message.error():
         if message.error().code() == confluent_kafka.KafkaError._FATAL:
             raise confluent_kafka.KafkaException(message.error())
+        if "Failed to fetch committed offset" in message.error().str():
+            replace()
+            return None
     return message
 
 
@@ -38,8 +44,18 @@ class KafkaMember:
         self._receipts = receipts
         self._name = name
         self._uncommitted: dict[tuple[str, int], Record] = {}
-        self._consumer = kafka_consumer(connection, group, {"client.id": name, **settings})
-        self._consumer.subscribe(topics, on_assign=self._on_assign, on_revoke=self._on_revoke)
+        self._topics = topics
+        self._new_consumer = functools.partial(kafka_consumer, connection, group, {"client.id": name, **settings})
+        self._join()
+
+    def _join(self) -> None:
+        self._consumer = self._new_consumer()
+        self._consumer.subscribe(self._topics, on_assign=self._on_assign, on_revoke=self._on_revoke)
+
+    def _replace(self) -> None:
+        self._consumer.close()
+        self._uncommitted.clear()
+        self._join()
 
     def _on_assign(self, _: object, partitions: list[confluent_kafka.TopicPartition]) -> None:
         for one in partitions:
@@ -50,7 +66,7 @@ class KafkaMember:
             self._uncommitted.pop((one.topic, one.partition), None)
 
     def read(self) -> None:
-        while (message := poll_kafka(self._consumer)) is not None:
+        while (message := poll_kafka(self._consumer, self._replace)) is not None:
             record = from_kafka(message)
             self._receipts.receive(self._name, record)
             self._uncommitted[record.topic, record.partition] = record

@@ -32,9 +32,14 @@ class Invoicer:
         self._consumer = kafka_consumer(self._connection, NAME, {})
         self._consumer.subscribe([ORDERS], on_revoke=lambda *_: self._orders.clear())
 
+    def _replace(self) -> None:
+        self._consumer.close()
+        self._orders.clear()
+        self._join()
+
     def step(self) -> None:
         self._orders.clear()
-        while (message := poll_kafka(self._consumer)) is not None:
+        while (message := poll_kafka(self._consumer, self._replace)) is not None:
             self._orders.append(message)
         if not self._orders:
             return
@@ -44,8 +49,7 @@ class Invoicer:
             if not error.args[0].txn_requires_abort():
                 raise
             retry(self._producer.abort_transaction)
-            self._consumer.close()
-            self._join()
+            self._replace()
 
     def _invoice(self) -> None:
         self._producer.begin_transaction()
