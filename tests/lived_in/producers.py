@@ -112,8 +112,8 @@ class KafkaProducer(Producer):
         super().__init__(history, name)
         kind = ({"transactional.id": name, "transaction.timeout.ms": 1000 * TRANSACTION_SECONDS} if transactional
                 else {"enable.idempotence": True})
-        self._producer = confluent_kafka.Producer(
-            {**connection.librdkafka(), "client.id": name, **kind, **(settings or {})})
+        self._settings = {**connection.librdkafka(), "client.id": name, **kind, **(settings or {})}
+        self._producer = confluent_kafka.Producer(self._settings)
         self._producer.list_topics(timeout=PATIENCE)  # or the first record waits a second for the metadata
         if transactional:
             retry(self._producer.init_transactions)
@@ -147,7 +147,15 @@ class KafkaProducer(Producer):
         return True
 
     def abort(self) -> None:
-        retry(self._producer.abort_transaction, self._patience)
+        try:
+            retry(self._producer.abort_transaction, self._patience)
+        except confluent_kafka.KafkaException as error:
+            if error.args[0].code() != confluent_kafka.KafkaError.INVALID_TXN_STATE:
+                raise
+            # The coordinator never heard of the transaction, and takes this for an abort of the last commit
+            # (docs/kafka.md). The comparison still demands that none of its records is committed.
+            self._producer = confluent_kafka.Producer(self._settings)
+            retry(self._producer.init_transactions, self._patience)
 
     def close(self) -> None:
         self._producer.purge()
