@@ -137,10 +137,10 @@ TEST(Participant, TheSequencesOfAnEndedTransactionAreRefusedAlsoWithEqualRecords
   Producer producer = cluster.Init("x", /*v2=*/false);
   const auto repeat = [&](int32_t sequence, const Values& values) {
     Producer copy = producer;
-    copy.sequences[kFirst] = sequence;
-    return CodeOf(cluster.Produce(copy, kFirst, values));
+    copy.sequences[TransactionsCluster::kFirst] = sequence;
+    return CodeOf(cluster.Produce(copy, TransactionsCluster::kFirst, values));
   };
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"a", "b"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, TransactionsCluster::kFirst, {"a", "b"}).ok());
   EXPECT_EQ(repeat(0, {"a", "b"}), std::nullopt) << "a retry within its transaction";
   ASSERT_TRUE(cluster.End(producer, /*commit=*/false).ok());
   cluster.RunFor(kSettleUs);
@@ -150,8 +150,9 @@ TEST(Participant, TheSequencesOfAnEndedTransactionAreRefusedAlsoWithEqualRecords
   EXPECT_EQ(repeat(0, {"a"}), kSequenceReused);
   EXPECT_EQ(repeat(0, {"a", "b", "c"}), kSequenceReused);
 
-  for (int i = 0; i < 6; ++i) ASSERT_TRUE(cluster.Produce(producer, kFirst, {"c"}).ok());
-  cluster.MoveLeader(kFirst, 2);
+  for (int i = 0; i < 6; ++i)
+    ASSERT_TRUE(cluster.Produce(producer, TransactionsCluster::kFirst, {"c"}).ok());
+  cluster.MoveLeader(TransactionsCluster::kFirst, 2);
   EXPECT_EQ(repeat(0, {"a", "b"}), kSequenceReused);
   EXPECT_EQ(repeat(1, {"b", "c"}), kSequenceReused);
   EXPECT_EQ(repeat(2, {"c"}), ErrorCode::kDuplicateSequence);
@@ -188,20 +189,22 @@ TEST(Participant, AnOldClientsTransactionDoesNotFallIntoOneWhoseMarkerWasLost) {
   Cluster cluster;
   Producer producer = cluster.Init("x", /*v2=*/false);
   const BeginTransaction forgotten{"x", producer.identity, {0, 1}, 60'000};
-  cluster.partition(kFirst).replica().Append(raft::EntryType::kCommand,
-                                             server::EncodeCommand(forgotten), 0,
-                                             [](const Result<Proposed>&) {});
+  cluster.partition(TransactionsCluster::kFirst)
+      .replica()
+      .Append(raft::EntryType::kCommand, server::EncodeCommand(forgotten), 0,
+              [](const Result<Proposed>&) {});
   cluster.RunFor(kSettleUs);
-  cluster.MoveLeader(kFirst, 2);
-  EXPECT_EQ(CodeOf(cluster.Produce(producer, kFirst, {"first"})), ErrorCode::kThrottled);
+  cluster.MoveLeader(TransactionsCluster::kFirst, 2);
+  EXPECT_EQ(CodeOf(cluster.Produce(producer, TransactionsCluster::kFirst, {"first"})),
+            ErrorCode::kThrottled);
   cluster.RunFor(kSettleUs);
   producer.sequences.clear();
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"first"}).ok());
-  cluster.MoveLeader(kFirst, 3);
-  ASSERT_TRUE(cluster.Produce(producer, kFirst, {"second"}).ok());
+  ASSERT_TRUE(cluster.Produce(producer, TransactionsCluster::kFirst, {"first"}).ok());
+  cluster.MoveLeader(TransactionsCluster::kFirst, 3);
+  ASSERT_TRUE(cluster.Produce(producer, TransactionsCluster::kFirst, {"second"}).ok());
   ASSERT_TRUE(cluster.End(producer, true).ok());
-  cluster.RunFor(kSecondUs);
-  EXPECT_EQ(cluster.ReadCommitted(kFirst), (Values{"first", "second"}));
+  cluster.RunFor(TransactionsCluster::kSecondUs);
+  EXPECT_EQ(cluster.ReadCommitted(TransactionsCluster::kFirst), (Values{"first", "second"}));
 }
 
 // ---- what its readers see ----
