@@ -21,7 +21,7 @@ import tempfile
 FINDING = re.compile(r"^\S.*:\d+:\d+: (?:warning|error): ")
 COUNTS = re.compile(r"^\d+ (?:warnings?|errors?)(?: and \d+ errors?)? generated\.$|^Suppressed |^Use -header-filter")
 GCC_ONLY = re.compile(r" -include \S*/cmake_pch\.hxx| -Winvalid-pch| --param=\S+"
-                      r"| -Wno-(?:restrict|stringop-\w+|subobject-linkage|maybe-uninitialized)")
+                      r"| -Wno-(?:restrict|stringop-\w+|subobject-linkage|(?:error=)?maybe-uninitialized)")
 PROGRESS_EVERY = 20  # files
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CONFIG = ROOT / ".clang-tidy"
