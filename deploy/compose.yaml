@@ -1,7 +1,7 @@
 # Three nodes and the console on one machine, open to whoever reaches them. docs/install.md has the details.
 #
-#   export JANGADA_CONSOLE_PASSWORD=...    # 12 characters or more
-#   docker compose -f deploy/compose.yaml up --wait
+#   export JANGADA_CONSOLE_PASSWORD=...    # 12 characters or more; without it there is no console
+#   docker compose up --build --wait       # in the root of the checkout
 #
 #             from the host             from a container in this network
 #   Kafka     127.0.0.1:9092            jangada-1:9092
@@ -12,7 +12,7 @@ name: jangada
 x-options: &options
   JANGADA_SET_ALLOW_ANONYMOUS: "true"
   JANGADA_SET_CLUSTER_SEED_NODES: 1@jangada-1:6092,2@jangada-2:6092,3@jangada-3:6092
-  JANGADA_SET_CONSOLE_PASSWORD_FILE: /run/secrets/console-password
+  JANGADA_SET_CONSOLE_PASSWORD_FILE: ${JANGADA_CONSOLE_PASSWORD:+/run/secrets/console-password}
   JANGADA_SET_STATUS_EXTERNAL_LISTENERS: HOST;http  # the nodes do not reach the host's loopback
 
 x-node: &node
@@ -20,7 +20,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 60s
   cap_drop: [ALL]
-  secrets: [console-password]
+  configs: [{source: console-password, target: /run/secrets/console-password}]
   healthcheck:
     test: [CMD, /usr/bin/jangada-server, --config, /etc/jangada/jangada.yaml, --check-ready]
     interval: 5s
@@ -30,6 +30,7 @@ x-node: &node
 services:
   jangada-1:
     <<: *node
+    build: ..  # the image of all three
     environment:
       <<: *options
       JANGADA_SET_NODE_ID: "1"
@@ -69,6 +70,7 @@ volumes:
   data-2:
   data-3:
 
-secrets:
+# A secret would keep the cluster from starting where the variable is not set.
+configs:
   console-password:
-    environment: JANGADA_CONSOLE_PASSWORD
+    content: ${JANGADA_CONSOLE_PASSWORD:-unused}

@@ -57,8 +57,8 @@ for argument in "$@"; do
     --format) packages+=("${formatter[@]}") ;;
     --lint) packages+=("${formatter[@]}" 'clang-tidy-22|clang-tidy') ;;
     --fuzz) packages+=(clang libclang-rt-dev) ;;
-    --package) packages+=(ca-certificates file) ;;
-    --package-test) packages+=(debootstrap git skopeo systemd-container umoci) ;;
+    --package) packages+=(ca-certificates file git) ;;
+    --package-test) packages+=(debootstrap skopeo systemd-container umoci) ;;
     --arm64) packages+=(g++-aarch64-linux-gnu qemu-user) ;;
     --check) check_only=true ;;
     --list) list_only=true ;;

@@ -32,13 +32,14 @@ class ComposeTest(unittest.TestCase):
         self.assertEqual(check[0], "CMD", "there is no shell")
         wait_for(lambda: self.running[name].succeeds(*check[1:]), f"{name} is healthy")
 
-    def up(self, name: str, service: support.Manifest) -> None:
+    def up(self, name: str, project: support.Manifest) -> None:
+        service = project["services"][name]
         self.assertEqual(service["image"], image().name)
-        secret = self.folder / "secret"
-        secret.write_text(PASSWORD)
+        for source, config in project["configs"].items():
+            (self.folder / source).write_text(config["content"])
         spec = Spec(image().config["Entrypoint"], service["environment"], image().config["User"],
                     writable={one["target"]: self.volume(one["source"]) for one in service["volumes"]},
-                    read_only={f"/run/secrets/{one['source']}": secret for one in service["secrets"]})
+                    read_only={one["target"]: self.folder / one["source"] for one in service["configs"]})
         container = self.running[name] = Container(spec, self.folder / f"{name}.log")
         network().names.set(name, [container.address])
         for port in service["ports"]:
@@ -64,10 +65,19 @@ class ComposeTest(unittest.TestCase):
         self.await_healthy("waiting", [*check[:-1], "--check-alive"])
         self.assertFalse(waiting.succeeds(*check[1:]))
 
+    def test_without_a_password_a_node_starts_and_serves_no_console(self) -> None:
+        project = support.render_compose()
+        project["services"]["jangada-1"]["ports"] = []
+        self.up("jangada-1", project)
+        self.await_healthy("jangada-1", [*image().config["Healthcheck"]["Test"][:-1], "--check-alive"])
+        with self.assertRaisesRegex(urllib.error.HTTPError, "404"):
+            urllib.request.urlopen(f"http://{self.running['jangada-1'].address}:8092/", timeout=60)
+
     def test_three_nodes_serve_their_network_and_the_host_and_restart_with_new_addresses(self) -> None:
-        services = support.render_compose()["services"]
-        for name, service in services.items():
-            self.up(name, service)
+        project = support.render_compose(PASSWORD)
+        services = project["services"]
+        for name in services:
+            self.up(name, project)
         for name, service in services.items():
             self.await_healthy(name, service["healthcheck"]["test"])
         inside = Clients(["-b", "jangada-1:7092,jangada-2:7092"], ["-b", "jangada-1:9092"])
@@ -87,7 +97,7 @@ class ComposeTest(unittest.TestCase):
             for name, service in services.items():
                 self.assertEqual(self.running[name].stop(60), 0)
                 self.running.pop(name).remove()
-                self.up(name, service)
+                self.up(name, project)
                 self.await_healthy(name, service["healthcheck"]["test"])
         wait_for(lambda: self.running["jangada-1"].succeeds("jangada", "status"), "the cluster is healthy")
 

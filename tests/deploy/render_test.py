@@ -70,6 +70,12 @@ class RenderTest(unittest.TestCase):
         self.assertEqual([name for (kind, name), one in objects.items()
                           if kind == "Service" and wanted <= one["metadata"]["labels"].items()], ["jangada-nodes"])
 
+    def test_both_compose_files_build_the_image_once_from_the_root_of_the_checkout(self) -> None:
+        for file in ("compose.yaml", "deploy/compose.yaml"):
+            services = support.render_compose(file=file)["services"].values()
+            self.assertEqual([service["build"] for service in services if "build" in service],
+                             [{"context": str(ROOT), "dockerfile": "Dockerfile"}])
+
     def test_chart_and_compose_file_name_this_version(self) -> None:
         version = re.search(r"project\(jangada VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text())[1]
         images = {service["image"] for service in support.render_compose()["services"].values()}

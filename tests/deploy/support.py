@@ -72,5 +72,7 @@ def render(values: dict[str, Any], release: str = RELEASE) -> dict[tuple[str, st
     return {(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(text) if one}
 
 
-def render_compose() -> Manifest:
-    return dict(json.loads(run("docker-compose", "--file", ROOT / "deploy/compose.yaml", "config", "--format=json")))
+def render_compose(password: str | None = None, file: str = "compose.yaml") -> Manifest:
+    variables = {} if password is None else {"JANGADA_CONSOLE_PASSWORD": password}
+    text = run("docker-compose", "--file", ROOT / file, "config", "--format=json", env={**os.environ, **variables})
+    return dict(json.loads(text))

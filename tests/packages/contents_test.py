@@ -11,7 +11,15 @@ import tarfile
 import tempfile
 import unittest
 
+from tests.packages import dockerfile
 from tests.packages.support import BIN, ROOT, Cluster, run, write_fetching_project
+
+
+def files_of(folder: pathlib.Path) -> dict[pathlib.Path, tuple[int, int, bytes]]:
+    """The mode, the owner and the content of all below a folder."""
+    return {path.relative_to(folder): (path.stat().st_mode, path.stat().st_uid,
+                                       hashlib.sha256(path.read_bytes()).digest() if path.is_file() else b"")
+            for path in folder.rglob("*")}
 
 
 class ContentsTest(unittest.TestCase):
@@ -62,7 +70,7 @@ class ContentsTest(unittest.TestCase):
                          "/usr/lib/cmake/jangada/jangada-config.cmake"}, library)
         self.assertEqual(server & library, set())
 
-    def test_the_image_has_all_that_its_server_loads_and_no_root(self) -> None:
+    def test_the_image_has_all_that_its_server_loads_and_no_root_and_the_dockerfile_repeats_it(self) -> None:
         run(sys.executable, ROOT / "scripts" / "lib" / "oci_image.py", BIN, self.folder)
         run("tar", "-xf", *self.folder.glob("*.oci.tar"), "-C", self.folder)
 
@@ -85,6 +93,20 @@ class ContentsTest(unittest.TestCase):
             self.assertTrue(pathlib.Path(f"{root}{library}").is_file(), library)
         self.assertRaisesRegex(AssertionError, "open to other machines", run, *command, "--print-config")
         self.assertIn("data_dir: /var/lib/jangada\n", run(*command, "--set=allow_anonymous=true", "--print-config"))
+
+        # The Dockerfile gives the same image.
+        layers = self.folder / "layers"
+        run(sys.executable, ROOT / "scripts" / "lib" / "unpack_image.py", *self.folder.glob("*.oci.tar"), layers)
+        stage = dockerfile.last_stage((ROOT / "Dockerfile").read_text())
+        self.assertEqual(stage.settings, config)
+        self.assertEqual(stage.copied, [f"/layers/{layer.name}/" for layer in sorted(layers.iterdir())])
+        self.assertEqual({file: kept for layer in sorted(layers.iterdir()) for file, kept in files_of(layer).items()},
+                         files_of(root))
+
+    def test_the_dockerfile_is_sent_what_git_tracks_and_nothing_that_git_ignores(self) -> None:
+        ignored = [line.strip("/") if line.startswith("/") else f"**/{line.rstrip('/')}"
+                   for line in (ROOT / ".gitignore").read_text().splitlines()]
+        self.assertEqual(re.findall(r"(?m)^[^#\n].*", (ROOT / ".dockerignore").read_text()), ignored)
 
     def test_fetch_content_takes_the_client_library_only(self) -> None:
         project, build = self.folder / "project", self.folder / "build"
