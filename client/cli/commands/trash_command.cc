@@ -112,7 +112,7 @@ Command DeleteTopicRow() {
       .more =
           "The topic is gone for clients at once, and its name is free. Its records stay in the "
           "trash for a day (trash.retention_ms) while the disks have space; until then `jangada "
-          "topic undelete` brings it back. A cluster below feature level 3 has "
+          "topic undelete` brings it back. A cluster that is upgraded from the first release has "
           "no trash until its upgrade is finalized. Asks first on a terminal; --yes answers "
           "beforehand.",
       .arguments = {TopicArgument(&options->name)},

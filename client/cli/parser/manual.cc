@@ -1,6 +1,6 @@
 #include "client/cli/parser/manual.h"
 
-#include <algorithm>
+#include <set>
 
 #include "client/cli/output/exit_code.h"
 #include "client/cli/parser/help.h"
@@ -17,42 +17,55 @@ std::string Cell(std::string text) {
   return text;
 }
 
-std::string OptionTable(const std::string& title, const std::vector<Option>& options) {
-  if (options.empty()) return "";
-  std::string out = "\n| " + title + " | |\n| --- | --- |\n";
+std::string Row(const Option& option) {
+  std::string text = option.help;
+  if (!option.one_of.empty()) text += ": " + Joined(option.one_of, ", ");
+  const std::string otherwise = DefaultOf(option);
+  if (!otherwise.empty()) text += " (default: " + otherwise + ")";
+  if (option.required && !IsArgument(option)) text += "; required";
+  return "| `" + Cell(Shown(option)) + "` | " + Cell(text) + " |\n";
+}
+
+/// The rows that the commands of one group have shown so far.
+using ShownRows = std::set<std::string>;
+
+/// An option whose row was shown is only named. Such an argument is named by the usage.
+std::string OptionTable(const std::vector<Option>& options, ShownRows& shown) {
+  std::string rows;
+  std::vector<std::string> repeated;
   for (const Option& option : options) {
-    std::string text = option.help;
-    if (!option.one_of.empty()) text += ": " + Joined(option.one_of, ", ");
-    const std::string otherwise = DefaultOf(option);
-    if (!otherwise.empty()) text += " (default: " + otherwise + ")";
-    if (option.required && !IsArgument(option)) text += "; required";
-    out += "| `" + Cell(Shown(option)) + "` | " + Cell(text) + " |\n";
+    const std::string row = Row(option);
+    if (shown.insert(row).second) {
+      rows += row;
+    } else if (!IsArgument(option)) {
+      repeated.push_back("`" + Shown(option) + "`");
+    }
   }
+  std::string out = rows.empty() ? "" : "\n| word | meaning |\n| --- | --- |\n" + rows;
+  if (!repeated.empty()) out += "\nAs above: " + Joined(repeated, ", ") + ".\n";
   return out;
 }
 
-std::string Section(const Command& command, const std::string& path) {
-  std::string out = "\n### jangada " + path + "\n\n" + command.about + ".\n";
-  if (!command.more.empty()) out += "\n" + Wrapped(command.more, 0, 120) + "\n";
-  out += "\n```sh\n" + UsageOf(command, path) + "\n\n";
-  for (const Example& example : command.examples) {
-    out += "# " + example.what + "\n" + example.line + "\n";
-  }
-  out += "```\n";
-  out += OptionTable("argument", command.arguments) + OptionTable("option", command.options);
+std::string Section(const Command& command, const std::string& path, ShownRows& shown) {
+  std::string out = "jangada " + path + "\n\n`" + UsageOf(command, path) + "`\n\n";
+  out += Wrapped(command.about + (command.more.empty() ? "." : ". " + command.more), 0, 120) + "\n";
+  std::vector<Option> words = command.arguments;
+  words.insert(words.end(), command.options.begin(), command.options.end());
+  out += OptionTable(words, shown);
   if (!command.json.empty()) out += "\nWith `-o json`:\n\n```\n" + command.json + "\n```\n";
   return out;
 }
 
-std::string Sections(const Command& group, const std::string& path) {
+std::string Sections(const Command& root) {
   std::string out;
-  for (const Command& command : group.commands) {
-    if (command.is_hidden()) continue;
-    const std::string own = path.empty() ? command.name : path + " " + command.name;
-    if (command.is_group()) {
-      out += "\n## jangada " + own + "\n\n" + command.about + ".\n" + Sections(command, own);
-    } else {
-      out += path.empty() ? Section(command, own).replace(1, 3, "##") : Section(command, own);
+  for (const Command& first : root.commands) {
+    if (first.is_hidden()) continue;
+    ShownRows shown;
+    out += "\n## ";
+    out += first.is_group() ? "jangada " + first.name + "\n" : Section(first, first.name, shown);
+    for (const Command& second : first.commands) {
+      if (second.is_hidden()) continue;
+      out += "\n### " + Section(second, first.name + " " + second.name, shown);
     }
   }
   return out;
@@ -60,11 +73,8 @@ std::string Sections(const Command& group, const std::string& path) {
 
 constexpr const char* kOpening = R"(# The command line
 
-Generated from the program itself (`jangada __manual`) and checked by a test: change the table of commands in `client/cli/`, not this
-page. `jangada COMMAND --help` says the same.
-
-Options may stand before or after the command. A wrong word gets one sentence that says what is wrong and, where something comes
-close, what was probably meant; nothing is done then.
+This page is generated from the program (`jangada __manual`); `jangada COMMAND --help` says the same, and adds examples. Options may stand before or
+after the command.
 )";
 
 constexpr const char* kConnection = R"(
@@ -142,18 +152,18 @@ std::string ExitCodeTable() {
   return out;
 }
 
-std::string Contents(const Command& group, const std::string& path) {
-  std::string out;
-  for (const Command& command : group.commands) {
-    if (command.is_hidden()) continue;
-    const std::string own = path.empty() ? command.name : path + " " + command.name;
-    if (command.is_group()) {
-      out += Contents(command, own);
-    } else {
-      std::string anchor = "jangada-" + own;
-      std::replace(anchor.begin(), anchor.end(), ' ', '-');
-      out += "| [`" + own + "`](#" + anchor + ") | " + Cell(command.about) + " |\n";
+/// A line for each first word, with links to its commands.
+std::string Contents(const Command& root) {
+  std::string out = "\n";
+  for (const Command& first : root.commands) {
+    if (first.is_hidden()) continue;
+    const std::string anchor = "#jangada-" + first.name;
+    out += "- [**" + first.name + "**](" + anchor + ")";
+    for (const Command& second : first.commands) {
+      if (!second.is_hidden())
+        out += " · [" + second.name + "](" + anchor + "-" + second.name + ")";
     }
+    out += "\n";
   }
   return out;
 }
@@ -161,9 +171,10 @@ std::string Contents(const Command& group, const std::string& path) {
 }  // namespace
 
 std::string Manual(const Command& root, const std::vector<Option>& global_options) {
-  return kOpening + ("\n| command | |\n| --- | --- |\n" + Contents(root, "")) + kConnection +
-         "\n## Options of every command\n" + OptionTable("option", global_options) + kOutput +
-         ExitCodeTable() + kCompletion + Sections(root, "");
+  ShownRows shown;
+  return kOpening + Contents(root) + kConnection + "\n## Options of every command\n" +
+         OptionTable(global_options, shown) + kOutput + ExitCodeTable() + kCompletion +
+         Sections(root);
 }
 
 }  // namespace jangada::client
