@@ -25,7 +25,7 @@ void LogPositions::Truncate(Index index) {
   CHECK_MSG(commit_ <= index,
             "a committed entry is never removed (State Machine Safety): a node that voted has lost "
             "what it had synced. If a data folder was restored from an older copy, stop all nodes "
-            "and see \"Backup\" in docs/operating.md");
+            "and see \"Only some nodes\" in docs/backup.md");
   terms_.KeepUpTo(index);
   ForgetSyncedBeyond(index);
 }

@@ -10,7 +10,7 @@
 #   --allow-skip     a skip does not fail the run; it is printed as a skip all the same
 #   --feature NAME   only this feature (may be given several times)
 #   --security       only the features of a closed cluster: TLS, SASL, client certificates, ACLs
-#   --no-matrix      leave the matrix in docs/kafka.md as it is
+#   --no-matrix      leave the matrix in docs/kafka-clients.md as it is
 #
 # The matrix is written when whole clients ran: a run of one client replaces that client's column only, and a skip
 # leaves it blank. kafka-tools also writes build/interop/kafka-tools.md: what Kafka's own tools were asked, and what they

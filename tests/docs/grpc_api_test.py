@@ -1,8 +1,7 @@
-"""docs/grpc.md tells the truth: it has an example of every call in C++, Python and grpcurl, and each example runs.
+"""docs/grpc.md tells the truth: it names every call, shows the main ones in C++, Python and grpcurl, and each example runs.
 
 The examples of one language share three nodes and run from the top of the page to its bottom. A `json` block is
-what the `sh` block before it answers, field by field; "..." stands for any value, and fields may be left out. A `text`
-block is what it prints.
+what the `sh` block before it answers, field by field; "..." stands for any value, and fields may be left out.
 """
 
 import json
@@ -42,13 +41,9 @@ def blocks():
     return [(heading, language, code, after[1:]) for (heading, language, code), after in zip(found, following)]
 
 
-def calls():
-    """Every call of the API, as the .proto files define them."""
-    found = []
-    for name in ("log", "admin", "group"):
-        found += re.findall(r"^  rpc (\w+)", (workshop.ROOT / "proto/jangada/v1" / f"{name}.proto").read_text(),
-                            re.MULTILINE)
-    return found
+def calls(name):
+    """The calls that one .proto file defines."""
+    return set(re.findall(r"(?m)^  rpc (\w+)", (workshop.ROOT / "proto/jangada/v1" / f"{name}.proto").read_text()))
 
 
 def agrees(shown, real):
@@ -74,21 +69,26 @@ class ServiceTest(unittest.TestCase):
     def of(self, language):
         return [block for block in blocks() if block[1] == language]
 
-    def test_every_call_has_an_example_in_every_language(self):
+    def test_every_call_of_the_log_has_an_example_in_every_language(self):
         for language in ("cpp", "python", "sh"):
-            headings = {call for heading, _, _, _ in self.of(language) for call in heading.split(", ")}
-            self.assertEqual(set(calls()) - headings, NOT_IN_THE_LIBRARY if language == "cpp" else set(), language)
+            self.assertEqual(calls("log") - {heading for heading, _, _, _ in self.of(language)}, set(), language)
 
-    def test_every_service_and_call_is_named_where_it_is_shown(self):
-        page = PAGE.read_text()
-        sections = dict(part.split("\n", 1) for part in page.split("\n## "))
+    def test_the_calls_of_groups_and_of_admin_have_an_example(self):
+        def called(language):
+            return set(re.findall(r"(\w+)\(", "".join(code for _, _, code, _ in self.of(language))))
+
+        self.assertEqual((calls("admin") | calls("group")) - called("cpp"), NOT_IN_THE_LIBRARY)
+        self.assertEqual(calls("group") - called("python"), set())
+
+    def test_every_service_and_every_other_call_is_named(self):
+        sections = dict(part.split("\n", 1) for part in PAGE.read_text().split("\n## "))
         for file in (workshop.ROOT / "proto/jangada/v1").glob("*.proto"):
-            for service, body in re.findall(r"(?ms)^service (\w+) {(.*?)^}", file.read_text()):
-                self.assertIn(f"[`{service}`](../proto/jangada/v1/{file.name})", sections["# The gRPC API"])
-                if file.stem not in ("log", "admin", "group", "peer"):
-                    rows = "".join(re.findall(rf"(?m)^\| `{service}` \|.*", sections["The other calls"]))
-                    for call in re.findall(r"(?m)^  rpc (\w+)", body):
-                        self.assertIn(f"`{call}`", sections.get(service, rows), service)
+            for service in re.findall(r"(?m)^service (\w+) {", file.read_text()):
+                link = f"[`{service}`](../proto/jangada/v1/{file.name})"
+                (row,) = (line for line in sections["# The gRPC API"].splitlines() if link in line)
+                if file.stem not in ("log", "group", "peer"):
+                    for call in calls(file.stem):
+                        self.assertIn(f"`{call}`", sections.get(service, row), service)
 
     def test_expectations_can_fail(self):
         self.assertTrue(agrees({"a": "...", "b": [1]}, {"a": 7, "b": [1], "c": 0}))
@@ -126,8 +126,6 @@ class ServiceTest(unittest.TestCase):
                 answer = workshop.run("bash", "-euc", command, env=environment, timeout=60)
                 if kind == "json":
                     self.assertTrue(agrees(json.loads(shown), json.loads(answer)), f"{heading}: {answer}")
-                elif kind == "text":
-                    self.assertEqual(answer, shown, heading)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """What the pages show exists: commands with their options, other pages with their headings, files of the checkout.
 
-README.md and docs/examples are run by tests of their own; here only their links are followed.
+README.md and docs/examples are also run, by tests of their own.
 """
 
 import functools
@@ -11,7 +11,6 @@ import unittest
 from tests.docs import shown_commands
 from tests.docs.shown_commands import ROOT
 
-EXAMPLES = ROOT / "docs" / "examples"
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
 FOLDERS = {path.name for path in ROOT.iterdir() if path.is_dir() and path.name[0] != "."} - {"build"}
 SOURCES = {".h", ".cc", ".py", ".sh", ".proto", ".txt", ".cmake", ".yaml", ".service"}
@@ -71,8 +70,6 @@ class PagesTest(unittest.TestCase):
     def test_commands_and_their_options_exist(self) -> None:
         found, seen = [], 0
         for page in PAGES:
-            if page == ROOT / "README.md" or page.is_relative_to(EXAMPLES):
-                continue
             for shown in shown_commands.commands_of(page.read_text()):
                 found.append((page, shown.line, shown_commands.judge(shown.words)))
                 seen += 1
@@ -95,6 +92,19 @@ class PagesTest(unittest.TestCase):
         table = (ROOT / "README.md").read_text().partition("\n## Pages\n")[2]
         listed = {ROOT / link for link in LINK.findall(table)}
         self.assertEqual(set(PAGES) - listed, {ROOT / "README.md"})
+
+    def test_only_two_pages_name_feature_levels_and_releases(self) -> None:
+        releases = re.findall(r"(?m)^\| ([0-9a-f]{7}) \|", (ROOT / "docs" / "upgrading.md").read_text())
+        self.assertGreater(len(releases), 2)
+        named = re.compile(rf"\blevel(?:\]\(\S+\))?\s+\d|{'|'.join(releases)}", re.IGNORECASE)
+        pages = {page.name for page in PAGES if named.search(re.sub(r"\]\(\S*#from-\w+\)", "", page.read_text()))}
+        self.assertEqual(pages, {"upgrading.md", "storage-format.md"})
+
+    def test_the_image_is_named_by_this_version(self) -> None:
+        version = re.findall(r"project\(jangada VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text())
+        files = [*PAGES, ROOT / "Dockerfile", ROOT / "deploy" / "compose.yaml"]
+        tags = {tag for file in files for tag in re.findall(r"localhost/jangada:([\d.]+)", file.read_text())}
+        self.assertEqual(tags, set(version))
 
     def test_every_topic_setting_is_listed_with_its_default(self) -> None:
         page = (ROOT / "docs" / "topic-settings.md").read_text()

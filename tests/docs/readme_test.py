@@ -1,4 +1,7 @@
-"""Every command of README.md runs, in its order, as a new user types it.
+"""Every command and program of README.md runs, in its order, as a new user types it.
+
+So do the commands that install the package (docs/install.md), and those that build and run the gRPC examples
+(docs/examples/README.md).
 
 The commands run in a folder that looks like a fresh checkout after its build: the programs are there, and building is
 left out. Only the ports differ, so that a cluster of the user's own does not matter. apt and systemctl have stand-ins
@@ -15,13 +18,14 @@ import unittest
 from tests.docs import workshop
 from tests.docs.workshop import harness
 
-# What ctest has done already, or other tests do: nothing happens, but the script must exist.
-LEFT_OUT = ("build.sh", "setup.sh", "test.sh", "demo.sh", "package.sh")
+# What ctest has done already, or other tests do: nothing happens, but the script must exist. pages_test
+# checks their options.
+LEFT_OUT = ("build.sh", "setup.sh", "test.sh", "demo.sh", "package.sh", "chaos.sh", "sim.sh")
 PORTS = re.compile(r"127\.0\.0\.1:([6789]09[2-4])")
 
 
-def shell_blocks(page: str) -> list[str]:
-    return re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+def blocks_of(page: str, language: str) -> list[str]:
+    return re.findall(rf"(?ms)^```{language}\n(.*?)^```$", (workshop.ROOT / page).read_text())
 
 
 def make_checkout(folder: pathlib.Path) -> None:
@@ -57,7 +61,6 @@ def as_installed(block: str, folder: pathlib.Path, offset: int) -> str:
     return f"""(
         export PATH="{workshop.ROOT}/tests/packages/stand_ins:$PWD/build/release/bin:$PATH"
         export NODE_FOLDER="$PWD" JANGADA_BOOTSTRAP=127.0.0.1:{ports["grpc"] + offset}
-        sudo() {{ "$@"; }}
         apt() {{ cp packaged.yaml jangada.yaml; }}
         trap 'systemctl stop jangada' EXIT
         {block})
@@ -66,14 +69,18 @@ def as_installed(block: str, folder: pathlib.Path, offset: int) -> str:
 
 class ReadmeTest(unittest.TestCase):
     def test_every_command_runs(self) -> None:
-        blocks = shell_blocks((workshop.ROOT / "README.md").read_text())
-        self.assertGreater(len(blocks), 6)
+        blocks = blocks_of("README.md", "sh")
+        self.assertGreater(len(blocks), 4)
+        (program,) = blocks_of("README.md", "python")
+        blocks.insert(0, blocks_of("docs/install.md", "sh")[0])
+        blocks.insert(-2, blocks_of("docs/examples/README.md", "bash")[0])  # before the cluster is stopped
         offset = harness.free_offset(3)
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             make_checkout(folder)
+            (folder / "orders.py").write_text(in_test(program, offset))
             environment = {key: value for key, value in os.environ.items() if not key.startswith("JANGADA_")}
-            script = "set -eo pipefail\nset -x\n" + "\n".join(
+            script = 'set -eo pipefail\nsudo() { "$@"; }\nset -x\n' + "\n".join(
                 as_installed(block, folder, offset) if "apt install" in block else in_test(block, offset)
                 for block in blocks)
             try:
@@ -83,7 +90,8 @@ class ReadmeTest(unittest.TestCase):
                 subprocess.run(["scripts/cluster.sh", "stop"], cwd=folder, env=environment, capture_output=True,
                                timeout=60)
         self.assertEqual(result.returncode, 0, result.stdout[-3000:] + result.stderr[-3000:])
-        for expected in ("hello, jangada", "hello, raft", "hello, Kafka", "10000 payments acknowledged"):
+        for expected in ("hello, jangada", "hello, raft", "hello, Kafka", "0 alice 2 apples",
+                         "10000 payments acknowledged"):
             self.assertIn(expected, result.stdout)
 
 

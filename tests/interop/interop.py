@@ -1,5 +1,5 @@
 """Stock Kafka clients against three nodes: installs each client, runs its program once for each feature, kills
-leaders and members when the program asks for it, and writes the matrix of docs/kafka.md.
+leaders and members when the program asks for it, and writes the matrix of docs/kafka-clients.md.
 
 A client is a folder of clients/ and a class of installers.py. Its program is run as `PROGRAM FEATURE` with BOOTSTRAP
 and TOPIC in its environment, TOPIC naming a topic of its own that does not exist yet. It exits with 0 if the feature
@@ -267,7 +267,7 @@ def main(words):
             columns[name] = {"version": client.version, "results": play_client(stage, client, features, closed_stage)}
         written = transcript.read_text() if transcript.exists() else ""
     if not arguments.no_matrix and not arguments.feature:
-        matrix.write(ROOT / "docs" / "kafka.md", columns, FEATURES)
+        matrix.write(ROOT / "docs" / "kafka-clients.md", columns, FEATURES)
         if written:
             transcripts.write(folder / "kafka-tools.md", written)
     (folder / "results.json").write_text(json.dumps({"columns": columns, "skipped": skipped}, indent=1))

@@ -70,8 +70,14 @@ class MatrixTest(unittest.TestCase):
         self.assertIn("| | a skipped | b 2 |\n", text)
         self.assertIn("| the first |  | yes |\n", text)
 
+    def test_the_tools_have_a_table_of_their_own_and_lose_no_cell(self):
+        columns = {"a": column("1.0", "yes", "n/a"), "kafka-tools": column("4", "n/a", "yes")}
+        text = self.written(columns, {})
+        self.assertIn("| the first | yes |\n\n| | kafka-tools 4 |\n| --- | --- |\n| the second | yes |\n<!--", text)
+        self.assertEqual(matrix.read(text, FEATURES), columns)
+
     def test_the_page_of_the_project_has_a_place_for_it(self):
-        matrix.read((ROOT / "docs" / "kafka.md").read_text(), interop.FEATURES)
+        matrix.read((ROOT / "docs" / "kafka-clients.md").read_text(), interop.FEATURES)
 
     def test_a_page_without_that_place_is_refused(self):
         with self.assertRaises(ValueError):

@@ -34,9 +34,9 @@ def installed(test: unittest.TestCase) -> Machine:
 
 
 class DebianTest(unittest.TestCase):
-    def test_the_readme_reads_a_record_back_in_a_minute_and_no_removal_deletes_it(self) -> None:
+    def test_the_first_commands_read_a_record_back_in_a_minute_and_no_removal_deletes_it(self) -> None:
         machine = self.enterContext(debian_machine.booted())
-        commands = [line for line in shown("README.md", INSTALL).splitlines() if not line.startswith("scripts/")]
+        commands = [line for line in shown("docs/install.md", INSTALL).splitlines() if not line.startswith("scripts/")]
         began = time.monotonic()
         printed = [machine.sh(command, online=INSTALL in command) for command in commands]
         seconds = time.monotonic() - began
@@ -99,9 +99,10 @@ class SecurityTest(unittest.TestCase):
         printed = first.sh(self.block("user create") + self.block("kcat") + self.block("--client reports"))
         self.assertEqual(printed.splitlines().count("first payment"), 2, printed)
         self.assertRaisesRegex(AssertionError, "exit 5", first.sh, "sudo -u nobody jangada consume payments")
-        wait_until(lambda: '"outcome":"denied"' in first.sh(self.block("audit.refused.log")), 60, "the audit log")
+        refusals = shown("docs/access-control.md", "audit.refused.log")
+        wait_until(lambda: '"outcome":"denied"' in first.sh(refusals), 60, "the audit log")
 
-        renew, install = self.block("cert renew").splitlines()
+        renew, install = shown("docs/tls.md", "cert renew").splitlines()
         first.sh(renew)
         for number, machine in enumerate(machines, 1):
             shutil.copy(first.path(f"/srv/certs/node-10.0.0.{number}/tls.crt"), machine.path("/srv"))

@@ -221,8 +221,8 @@ Words ShellLinesOf(const std::string& page) {
 }
 
 TEST(Pages, EveryCommandThatTheyShowCanBeRead) {
-  for (const auto& [page, at_least] :
-       std::map<std::string, int>{{"README.md", 15}, {"docs/operating.md", 15}}) {
+  for (const auto& [page, at_least] : std::map<std::string, int>{
+           {"README.md", 8}, {"docs/operating.md", 10}, {"docs/incidents.md", 15}}) {
     int seen = 0;
     for (const std::string& line : ShellLinesOf(page)) {
       for (const Words& words : CommandsOf(line)) {
