@@ -194,7 +194,7 @@ class Lab:
             self._grow()
 
     def _grow(self):
-        """As docs/operating.md says, while the workloads write: the other nodes are admitted, and every partition gets more
+        """As docs/scaling.md says, while the workloads write: the other nodes are admitted, and every partition gets more
         replicas, those of the consumer groups too."""
         for number in list(self.nodes)[1:]:
             retry(lambda number=number: self.run_command("node", "add", str(number), node=1))
