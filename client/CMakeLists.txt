@@ -1,15 +1,15 @@
 # What speaks gRPC is compiled by itself, with its heavy headers ready.
-add_library(jangada_client_grpc OBJECT grpc_cluster_config.cc grpc_maintenance.cc grpc_quotas.cc grpc_security.cc grpc_trash.cc
-  grpc_auth.cc grpc_calls.cc grpc_channels.cc grpc_compaction.cc grpc_produce_request.cc grpc_produce_stream.cc grpc_recovery.cc
-  grpc_group_member.cc grpc_join_stream.cc grpc_transaction_wire.cc grpc_views.cc grpc_wire.cc)
+add_library(jangada_client_grpc OBJECT admin/cluster_config.cc admin/maintenance.cc admin/quotas.cc admin/security.cc admin/trash.cc
+  admin/auth.cc rpc/calls.cc rpc/channels.cc admin/compaction.cc wire/produce_request.cc wire/produce_stream.cc admin/recovery.cc
+  consumer/group_member.cc consumer/join_stream.cc transactions/transaction_wire.cc wire/conversions.cc wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
-  SOURCES batch_fit.cc client.cc consumer.cc consumer_impl.cc
-    identity_source.cc intake.cc metadata.cc node_ring.cc options.cc partition_queue.cc node_streams.cc producer.cc producer_impl.cc read_ahead.cc
-    client_transactions.cc open_transaction.cc transactional_producer.cc
-    port_probe.cc tls_settings.cc token_cache.cc
+  SOURCES producer/batch_fit.cc client.cc consumer/consumer.cc consumer/consumer_impl.cc
+    producer/identity_source.cc producer/intake.cc routing/metadata.cc routing/node_ring.cc options.cc producer/partition_queue.cc producer/node_streams.cc producer/producer.cc producer/producer_impl.cc consumer/read_ahead.cc
+    admin/transactions.cc transactions/open_transaction.cc transactions/transactional_producer.cc
+    rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
   PRIVATE jangada_proto jangada_thread_executor jangada_x509 OpenSSL::SSL)

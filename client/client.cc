@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/host_port.h"
-#include "client/blocking_call.h"
 #include "client/core.h"
+#include "client/routing/ask.h"
 #include "client/waits.h"
 
 namespace jangada::client {

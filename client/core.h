@@ -6,11 +6,11 @@
 #include <memory>
 
 #include "base/thread_executor.h"
-#include "client/metadata.h"
-#include "client/node_ring.h"
-#include "client/tls_settings.h"
-#include "client/transaction_wire.h"
-#include "client/wire.h"
+#include "client/routing/metadata.h"
+#include "client/routing/node_ring.h"
+#include "client/rpc/tls_settings.h"
+#include "client/transactions/transaction_wire.h"
+#include "client/wire/wire.h"
 #include "jangada/options.h"
 
 namespace jangada::client {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/utf8.h"
-#include "client/partition_queue.h"
+#include "client/producer/partition_queue.h"
 #include "client/waits.h"
 
 namespace jangada::client {

@@ -1,9 +1,9 @@
 # tests of client
-jangada_test(metadata_backoff_test SOURCES metadata_backoff_test.cc LIBS jangada_client)
-jangada_test(partition_queue_test SOURCES partition_queue_test.cc LIBS jangada_client)
-jangada_test(grpc_produce_request_test SOURCES grpc_produce_request_test.cc LIBS jangada_client jangada_proto
+jangada_test(metadata_backoff_test SOURCES routing/metadata_backoff_test.cc LIBS jangada_client)
+jangada_test(partition_queue_test SOURCES producer/partition_queue_test.cc LIBS jangada_client)
+jangada_test(grpc_produce_request_test SOURCES wire/produce_request_test.cc LIBS jangada_client jangada_proto
   PRECOMPILED jangada_grpc_test_headers)
-jangada_test(token_cache_test SOURCES token_cache_test.cc LIBS jangada_client)
+jangada_test(token_cache_test SOURCES rpc/token_cache_test.cc LIBS jangada_client)
 
 # Against real gRPC services at the nodes of a cluster in memory.
 jangada_test(client_test

@@ -2,7 +2,7 @@
 // how far they read ahead.
 #include <set>
 
-#include "client/read_ahead.h"
+#include "client/consumer/read_ahead.h"
 #include "tests/client/client_fixture.h"
 
 namespace jangada::client {

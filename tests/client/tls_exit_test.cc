@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "client/tls_settings.h"
+#include "client/rpc/tls_settings.h"
 
 namespace jangada::client {
 namespace {

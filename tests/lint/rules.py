@@ -57,7 +57,7 @@ WALLS = {
     "re2/": ["server/groups/topic_pattern.cc", "server/kafka/handlers/66_list_transactions.cc",
              "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
-                 "server/security/crypto.cc", "server/console/access.cc", "client/port_probe.cc", "client/cli/settings/password.cc"],
+                 "server/security/crypto.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc"],
     "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
     "yaml-cpp/": ["server/config", "client/cli/settings/profile", "client/cli/machine/config_file.cc"],
     "systemd/": ["server/node/process/service_manager.cc"],
@@ -129,7 +129,7 @@ BANS = [
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
                                                       "storage/disk/write_behind.cc", "server/peer/frame_buffer.cc",
-                                                      "server/grpc/intake/intake.cc", "client/grpc_produce_request.cc"]),
+                                                      "server/grpc/intake/intake.cc", "client/wire/produce_request.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

@@ -5,11 +5,11 @@
 #include <set>
 #include <utility>
 
+#include "client/admin/maintenance.h"
 #include "client/cli/output/partition_report.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_maintenance.h"
 
 namespace jangada::client {
 namespace {

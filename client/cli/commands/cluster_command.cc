@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/admin/cluster_config.h"
 #include "client/cli/commands/balance_command.h"
 #include "client/cli/commands/cluster_rows.h"
 #include "client/cli/commands/commands.h"
@@ -11,7 +12,6 @@
 #include "client/cli/output/partition_report.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
-#include "client/grpc_cluster_config.h"
 
 namespace jangada::client {
 namespace {

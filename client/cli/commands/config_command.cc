@@ -1,6 +1,7 @@
 // jangada config list | set | unset
 #include <memory>
 
+#include "client/admin/cluster_config.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/erasing_changes.h"
 #include "client/cli/context.h"
@@ -8,7 +9,6 @@
 #include "client/cli/output/json.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
-#include "client/grpc_cluster_config.h"
 
 namespace jangada::client {
 namespace {

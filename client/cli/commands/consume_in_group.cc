@@ -12,7 +12,7 @@
 #include "client/cli/output/sentences.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_group_member.h"
+#include "client/consumer/group_member.h"
 #include "jangada/consumer.h"
 
 namespace jangada::client {

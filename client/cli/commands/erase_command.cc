@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/maintenance.h"
 #include "client/cli/commands/choose_nodes.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/sentences.h"
 #include "client/cli/output/table.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_maintenance.h"
 
 namespace jangada::client {
 namespace {

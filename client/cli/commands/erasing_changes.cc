@@ -5,11 +5,11 @@
 #include <optional>
 #include <vector>
 
+#include "client/admin/cluster_config.h"
+#include "client/admin/maintenance.h"
+#include "client/admin/trash.h"
 #include "client/cli/input/retention.h"
 #include "client/cli/parser/values.h"
-#include "client/grpc_cluster_config.h"
-#include "client/grpc_maintenance.h"
-#include "client/grpc_trash.h"
 
 namespace jangada::client {
 namespace {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/trash.h"
 #include "client/cli/commands/machine_command.h"
 #include "client/cli/machine/local_node.h"
 #include "client/cli/machine/system.h"
@@ -15,8 +16,7 @@
 #include "client/cli/output/node_name.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_trash.h"
-#include "client/port_probe.h"
+#include "client/rpc/port_probe.h"
 
 namespace jangada::client {
 namespace {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/admin/maintenance.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/machine_command.h"
 #include "client/cli/context.h"
@@ -13,7 +14,6 @@
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_maintenance.h"
 
 namespace jangada::client {
 namespace {

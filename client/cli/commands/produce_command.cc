@@ -17,7 +17,6 @@
 #include <thread>
 #include <utility>
 
-#include "client/batch_fit.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/produce_transaction.h"
 #include "client/cli/commands/producing.h"
@@ -26,6 +25,7 @@
 #include "client/cli/output/partition_table.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
+#include "client/producer/batch_fit.h"
 #include "jangada/producer.h"
 
 namespace jangada::client {

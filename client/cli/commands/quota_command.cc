@@ -5,11 +5,11 @@
 
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "client/admin/quotas.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
-#include "client/grpc_quotas.h"
 
 namespace jangada::client {
 namespace {

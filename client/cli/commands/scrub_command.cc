@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/maintenance.h"
 #include "client/cli/commands/choose_nodes.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
@@ -13,7 +14,6 @@
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_maintenance.h"
 
 namespace jangada::client {
 namespace {

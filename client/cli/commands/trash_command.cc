@@ -2,13 +2,13 @@
 
 #include <memory>
 
+#include "client/admin/trash.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/commands/erasing_changes.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/maintenance_json.h"
 #include "client/cli/output/table.h"
 #include "client/cli/parser/values.h"
-#include "client/grpc_trash.h"
 
 namespace jangada::client {
 namespace {

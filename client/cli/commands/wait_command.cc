@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/admin/trash.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/json.h"
@@ -12,7 +13,6 @@
 #include "client/cli/parser/values.h"
 #include "client/cli/status/catch_up_watch.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_trash.h"
 
 namespace jangada::client {
 namespace {

@@ -1,8 +1,8 @@
 // jangada whoami
+#include "client/admin/auth.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/json.h"
-#include "client/grpc_auth.h"
 
 namespace jangada::client {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/grpc_security.h"
+#include "client/admin/security.h"
 
 namespace jangada::client {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/batch_fit.h"
 #include "client/cli/input/retention.h"
 #include "client/cli/parser/values.h"
-#include "client/intake.h"
+#include "client/producer/batch_fit.h"
+#include "client/producer/intake.h"
 #include "storage/record_batch/record_batch.h"
 
 namespace jangada::client {

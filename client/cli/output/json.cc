@@ -6,9 +6,9 @@
 
 #include "base/base64.h"
 #include "base/utf8.h"
+#include "client/admin/cluster_config.h"
 #include "client/cli/output/json_values.h"
 #include "client/cli/parser/values.h"
-#include "client/grpc_cluster_config.h"
 
 namespace jangada::client::json {
 namespace {

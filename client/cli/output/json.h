@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/auth.h"
 #include "client/cli/bench/bench.h"
 #include "client/cli/output/group_lag.h"
 #include "client/cli/output/partition_report.h"
 #include "client/cli/settings/profile.h"
-#include "client/grpc_auth.h"
 #include "jangada/client.h"
 #include "jangada/record.h"
 

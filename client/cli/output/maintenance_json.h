@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/trash.h"
 #include "client/cli/balance/balance_plan.h"
-#include "client/grpc_trash.h"
 
 namespace jangada::client::json {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/grpc_security.h"
+#include "client/admin/security.h"
 
 namespace jangada::client::json {
 

@@ -11,7 +11,7 @@
 #include "client/cli/parser/values.h"
 #include "client/cli/recover/recover_plan.h"
 #include "client/cli/stop_signal.h"
-#include "client/port_probe.h"
+#include "client/rpc/port_probe.h"
 
 namespace jangada::client {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/grpc_recovery.h"
+#include "client/admin/recovery.h"
 #include "jangada/client.h"
 
 namespace jangada::client {

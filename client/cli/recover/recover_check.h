@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "client/admin/recovery.h"
 #include "client/cli/stop_signal.h"
-#include "client/grpc_recovery.h"
 
 namespace jangada::client {
 

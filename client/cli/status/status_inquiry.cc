@@ -11,7 +11,7 @@
 #include "client/cli/output/output.h"
 #include "client/cli/output/partition_report.h"
 #include "client/core.h"
-#include "client/grpc_channels.h"
+#include "client/rpc/channels.h"
 #include "client/waits.h"
 #include "jangada/v1/admin.grpc.pb.h"
 #include "jangada/v1/status.grpc.pb.h"

@@ -1,0 +1,118 @@
+#include "client/admin/maintenance.h"
+
+#include <algorithm>
+
+#include "client/core.h"
+#include "client/rpc/channels.h"
+#include "jangada/v1/maintenance.grpc.pb.h"
+
+namespace jangada::client {
+namespace {
+
+using MaintenanceStub = v1::Maintenance::Stub;
+
+/// One attempt to connect may take a second, which a handshake with a busy node can exceed.
+constexpr int64_t kConnectPatienceMs = 5'000;
+
+/// Whether the call was not sent, and a node may run at the address all the same.
+bool MayConnectLater(const Failure& failure) {
+  return failure.disconnected && !failure.fate_unknown &&
+         failure.error.code == ErrorCode::kUnavailable &&
+         failure.error.message.find("refused") == std::string::npos;
+}
+
+template <class Request, class Response>
+Result<Response> CallNode(Channels& channels, const NodeView& node,
+                          grpc::Status (MaintenanceStub::*method)(grpc::ClientContext*,
+                                                                  const Request&, Response*),
+                          const Request& request, int64_t timeout_ms) {
+  const gpr_timespec deadline =
+      gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                   gpr_time_from_millis(std::min(timeout_ms, kConnectPatienceMs), GPR_TIMESPAN));
+  Reply<Response> reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+  if (!reply.ok() && MayConnectLater(reply.failure()) &&
+      channels.To(node.grpc_address)->WaitForConnected(deadline)) {
+    reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+  }
+  if (reply.ok()) return std::move(reply.value());
+  const Failure& failure = reply.failure();
+  const std::string name = "node " + std::to_string(node.id);
+  if (failure.error.code == ErrorCode::kUnsupportedVersion) {
+    return Error{ErrorCode::kUnsupportedVersion,
+                 name +
+                     " runs a release that lacks this command: run `jangada wait --caught-up`, "
+                     "then upgrade and restart the node"};
+  }
+  if (!failure.disconnected || failure.error.code == ErrorCode::kPermissionDenied) {
+    return failure.error;
+  }
+  return Error{ErrorCode::kUnavailable, name + " does not answer at " + node.grpc_address +
+                                            ": see `jangada cluster status`"};
+}
+
+}  // namespace
+
+MaintenanceCalls::MaintenanceCalls(Client& client, int64_t timeout_ms)
+    : timeout_ms_(timeout_ms), channels_(*client.core().channels) {}
+
+Status MaintenanceCalls::SetDrained(const NodeView& node, bool drained) {
+  v1::SetDrainedRequest request;
+  request.set_drained(drained);
+  TRY(CallNode(channels_, node, &MaintenanceStub::SetDrained, request, timeout_ms_));
+  return {};
+}
+
+Result<MaintenanceCalls::StopVerdict> MaintenanceCalls::CheckStop(const NodeView& node) {
+  TRY_ASSIGN(const auto answer, CallNode(channels_, node, &MaintenanceStub::CheckStop,
+                                         v1::CheckStopRequest(), timeout_ms_));
+  return StopVerdict{{answer.obstacles().begin(), answer.obstacles().end()}, answer.permanent()};
+}
+
+Result<MaintenanceCalls::Replicas> MaintenanceCalls::DescribeReplicas(const NodeView& node) {
+  TRY_ASSIGN(const auto answer, CallNode(channels_, node, &MaintenanceStub::DescribeReplicas,
+                                         v1::DescribeReplicasRequest(), timeout_ms_));
+  Replicas replicas{.bytes = {}, .removing = answer.removing()};
+  for (const auto& replica : answer.replicas()) {
+    replicas.bytes[{replica.topic(), replica.partition()}] = replica.log_bytes();
+  }
+  return replicas;
+}
+
+Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartition& where,
+                                       int64_t bytes_per_second) {
+  v1::LimitCopyRateRequest request;
+  request.set_topic(where.topic);
+  request.set_partition(where.partition);
+  request.set_bytes_per_second(bytes_per_second);
+  TRY(CallNode(channels_, node, &MaintenanceStub::LimitCopyRate, request, timeout_ms_));
+  return {};
+}
+
+Result<MaintenanceCalls::Erased> MaintenanceCalls::Erase(const NodeView& node, bool start) {
+  v1::EraseRequest request;
+  request.set_start(start);
+  TRY_ASSIGN(const auto answer,
+             CallNode(channels_, node, &MaintenanceStub::Erase, request, timeout_ms_));
+  return Erased{.running = answer.running(),
+                .erased_before_ms = answer.erased_before_ms(),
+                .error = answer.error(),
+                .damaged_stores = {answer.damaged_stores().begin(), answer.damaged_stores().end()}};
+}
+
+Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node, bool start) {
+  v1::ScrubRequest request;
+  request.set_start(start);
+  TRY_ASSIGN(const auto answer,
+             CallNode(channels_, node, &MaintenanceStub::Scrub, request, timeout_ms_));
+  return Scrubbed{.running = answer.running(),
+                  .checked_bytes = answer.checked_bytes(),
+                  .total_bytes = answer.total_bytes(),
+                  .damaged_entries = answer.damaged_entries(),
+                  .unchecked_replicas = answer.unchecked_replicas(),
+                  .completed_at_ms = answer.completed_at_ms(),
+                  .waiting_entries = answer.waiting_entries(),
+                  .lost_entries = answer.lost_entries(),
+                  .repaired_entries = answer.repaired_entries()};
+}
+
+}  // namespace jangada::client

@@ -1,0 +1,34 @@
+#include "client/admin/quotas.h"
+
+#include "client/routing/grpc_any_node.h"
+#include "jangada/v1/quota.grpc.pb.h"
+
+namespace jangada::client {
+
+Result<std::vector<QuotaView>> QuotaCalls::List() const {
+  TRY_ASSIGN(const auto response,
+             CallAnyNode(client, timeout_ms, CallKind::kRead, &v1::Quotas::Stub::ListQuotas,
+                         v1::ListQuotasRequest()));
+  std::vector<QuotaView> quotas;
+  for (const v1::Quota& from : response.quotas()) {
+    QuotaView& quota = quotas.emplace_back();
+    if (from.has_user()) quota.user = from.user();
+    if (from.has_client_id()) quota.client_id = from.client_id();
+    if (from.has_produce_bytes_per_second()) quota.produce = from.produce_bytes_per_second();
+    if (from.has_fetch_bytes_per_second()) quota.fetch = from.fetch_bytes_per_second();
+  }
+  return quotas;
+}
+
+Status QuotaCalls::Alter(const QuotaView& change) const {
+  v1::AlterQuotasRequest request;
+  v1::Quota& to = *request.add_changes();
+  if (change.user) to.set_user(*change.user);
+  if (change.client_id) to.set_client_id(*change.client_id);
+  if (change.produce) to.set_produce_bytes_per_second(*change.produce);
+  if (change.fetch) to.set_fetch_bytes_per_second(*change.fetch);
+  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Quotas::Stub::AlterQuotas, request));
+  return {};
+}
+
+}  // namespace jangada::client
