@@ -1,15 +1,19 @@
-# What speaks gRPC is compiled by itself, with its heavy headers ready.
-add_library(jangada_client_grpc OBJECT admin/cluster_config.cc admin/maintenance.cc admin/quotas.cc admin/security.cc admin/trash.cc
-  admin/auth.cc rpc/calls.cc rpc/channels.cc admin/compaction.cc wire/produce_request.cc wire/produce_stream.cc admin/recovery.cc
-  consumer/group_member.cc consumer/join_stream.cc transactions/transaction_wire.cc wire/conversions.cc wire/wire.cc)
+# What speaks gRPC or Protobuf is compiled by itself, with its heavy headers ready.
+add_library(jangada_client_grpc OBJECT
+  admin/auth.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/quotas.cc admin/recovery.cc
+  admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
+  consumer/group_member.cc consumer/join_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc transactions/transaction_wire.cc
+  wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
-  SOURCES producer/batch_fit.cc client.cc consumer/consumer.cc consumer/consumer_impl.cc
-    producer/identity_source.cc producer/intake.cc routing/metadata.cc routing/node_ring.cc options.cc producer/partition_queue.cc producer/node_streams.cc producer/producer.cc producer/producer_impl.cc consumer/read_ahead.cc
-    admin/transactions.cc transactions/open_transaction.cc transactions/transactional_producer.cc
-    rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
+  SOURCES client.cc options.cc
+    consumer/consumer.cc consumer/consumer_impl.cc consumer/read_ahead.cc
+    producer/batch_fit.cc producer/identity_source.cc producer/intake.cc producer/node_streams.cc producer/partition_queue.cc
+    producer/producer.cc producer/producer_impl.cc
+    routing/metadata.cc routing/node_ring.cc rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
+    transactions/open_transaction.cc transactions/transactional_producer.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
   PRIVATE jangada_proto jangada_thread_executor jangada_x509 OpenSSL::SSL)

@@ -1,15 +1,14 @@
 #include "client/admin/maintenance.h"
 
+#include <grpcpp/grpcpp.h>
+
 #include <algorithm>
 
 #include "client/core.h"
-#include "client/rpc/channels.h"
-#include "jangada/v1/maintenance.grpc.pb.h"
+#include "jangada/v1/maintenance.pb.h"
 
 namespace jangada::client {
 namespace {
-
-using MaintenanceStub = v1::Maintenance::Stub;
 
 /// One attempt to connect may take a second, which a handshake with a busy node can exceed.
 constexpr int64_t kConnectPatienceMs = 5'000;
@@ -21,18 +20,16 @@ bool MayConnectLater(const Failure& failure) {
          failure.error.message.find("refused") == std::string::npos;
 }
 
-template <class Request, class Response>
-Result<Response> CallNode(Channels& channels, const NodeView& node,
-                          grpc::Status (MaintenanceStub::*method)(grpc::ClientContext*,
-                                                                  const Request&, Response*),
-                          const Request& request, int64_t timeout_ms) {
+template <class Response>
+Result<Response> CallNode(Channels& channels, const NodeView& node, const Message& request,
+                          int64_t timeout_ms) {
   const gpr_timespec deadline =
       gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                    gpr_time_from_millis(std::min(timeout_ms, kConnectPatienceMs), GPR_TIMESPAN));
-  Reply<Response> reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+  Reply<Response> reply = channels.Call<Response>({node.grpc_address, timeout_ms}, request);
   if (!reply.ok() && MayConnectLater(reply.failure()) &&
       channels.To(node.grpc_address)->WaitForConnected(deadline)) {
-    reply = channels.Call(node.grpc_address, method, request, timeout_ms);
+    reply = channels.Call<Response>({node.grpc_address, timeout_ms}, request);
   }
   if (reply.ok()) return std::move(reply.value());
   const Failure& failure = reply.failure();
@@ -53,24 +50,24 @@ Result<Response> CallNode(Channels& channels, const NodeView& node,
 }  // namespace
 
 MaintenanceCalls::MaintenanceCalls(Client& client, int64_t timeout_ms)
-    : timeout_ms_(timeout_ms), channels_(*client.core().channels) {}
+    : timeout_ms_(timeout_ms), channels_(client.core().channels) {}
 
 Status MaintenanceCalls::SetDrained(const NodeView& node, bool drained) {
   v1::SetDrainedRequest request;
   request.set_drained(drained);
-  TRY(CallNode(channels_, node, &MaintenanceStub::SetDrained, request, timeout_ms_));
+  TRY(CallNode<v1::SetDrainedResponse>(channels_, node, request, timeout_ms_));
   return {};
 }
 
 Result<MaintenanceCalls::StopVerdict> MaintenanceCalls::CheckStop(const NodeView& node) {
-  TRY_ASSIGN(const auto answer, CallNode(channels_, node, &MaintenanceStub::CheckStop,
-                                         v1::CheckStopRequest(), timeout_ms_));
+  TRY_ASSIGN(const auto answer,
+             CallNode<v1::CheckStopResponse>(channels_, node, v1::CheckStopRequest(), timeout_ms_));
   return StopVerdict{{answer.obstacles().begin(), answer.obstacles().end()}, answer.permanent()};
 }
 
 Result<MaintenanceCalls::Replicas> MaintenanceCalls::DescribeReplicas(const NodeView& node) {
-  TRY_ASSIGN(const auto answer, CallNode(channels_, node, &MaintenanceStub::DescribeReplicas,
-                                         v1::DescribeReplicasRequest(), timeout_ms_));
+  TRY_ASSIGN(const auto answer, CallNode<v1::DescribeReplicasResponse>(
+                                    channels_, node, v1::DescribeReplicasRequest(), timeout_ms_));
   Replicas replicas{.bytes = {}, .removing = answer.removing()};
   for (const auto& replica : answer.replicas()) {
     replicas.bytes[{replica.topic(), replica.partition()}] = replica.log_bytes();
@@ -84,15 +81,14 @@ Status MaintenanceCalls::LimitCopyRate(const NodeView& node, const TopicPartitio
   request.set_topic(where.topic);
   request.set_partition(where.partition);
   request.set_bytes_per_second(bytes_per_second);
-  TRY(CallNode(channels_, node, &MaintenanceStub::LimitCopyRate, request, timeout_ms_));
+  TRY(CallNode<v1::LimitCopyRateResponse>(channels_, node, request, timeout_ms_));
   return {};
 }
 
 Result<MaintenanceCalls::Erased> MaintenanceCalls::Erase(const NodeView& node, bool start) {
   v1::EraseRequest request;
   request.set_start(start);
-  TRY_ASSIGN(const auto answer,
-             CallNode(channels_, node, &MaintenanceStub::Erase, request, timeout_ms_));
+  TRY_ASSIGN(const auto answer, CallNode<v1::EraseResponse>(channels_, node, request, timeout_ms_));
   return Erased{.running = answer.running(),
                 .erased_before_ms = answer.erased_before_ms(),
                 .error = answer.error(),
@@ -102,8 +98,7 @@ Result<MaintenanceCalls::Erased> MaintenanceCalls::Erase(const NodeView& node, b
 Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node, bool start) {
   v1::ScrubRequest request;
   request.set_start(start);
-  TRY_ASSIGN(const auto answer,
-             CallNode(channels_, node, &MaintenanceStub::Scrub, request, timeout_ms_));
+  TRY_ASSIGN(const auto answer, CallNode<v1::ScrubResponse>(channels_, node, request, timeout_ms_));
   return Scrubbed{.running = answer.running(),
                   .checked_bytes = answer.checked_bytes(),
                   .total_bytes = answer.total_bytes(),

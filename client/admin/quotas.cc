@@ -1,14 +1,13 @@
 #include "client/admin/quotas.h"
 
-#include "client/routing/grpc_any_node.h"
-#include "jangada/v1/quota.grpc.pb.h"
+#include "client/routing/ask.h"
+#include "jangada/v1/quota.pb.h"
 
 namespace jangada::client {
 
 Result<std::vector<QuotaView>> QuotaCalls::List() const {
-  TRY_ASSIGN(const auto response,
-             CallAnyNode(client, timeout_ms, CallKind::kRead, &v1::Quotas::Stub::ListQuotas,
-                         v1::ListQuotasRequest()));
+  TRY_ASSIGN(const auto response, Ask<v1::ListQuotasResponse>(client.core(), CallKind::kQuick,
+                                                              timeout_ms, v1::ListQuotasRequest()));
   std::vector<QuotaView> quotas;
   for (const v1::Quota& from : response.quotas()) {
     QuotaView& quota = quotas.emplace_back();
@@ -27,8 +26,8 @@ Status QuotaCalls::Alter(const QuotaView& change) const {
   if (change.client_id) to.set_client_id(*change.client_id);
   if (change.produce) to.set_produce_bytes_per_second(*change.produce);
   if (change.fetch) to.set_fetch_bytes_per_second(*change.fetch);
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Quotas::Stub::AlterQuotas, request));
-  return {};
+  return Ask<v1::AlterQuotasResponse>(client.core(), CallKind::kChangeOnce, timeout_ms, request)
+      .status();
 }
 
 }  // namespace jangada::client

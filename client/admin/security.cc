@@ -2,13 +2,13 @@
 
 #include <cctype>
 
-#include "client/routing/grpc_any_node.h"
-#include "jangada/v1/security.grpc.pb.h"
+#include "client/routing/ask.h"
+#include "jangada/client.h"
+#include "jangada/v1/security.pb.h"
 
 namespace jangada::client {
 namespace {
 
-using SecurityStub = v1::Security::Stub;
 using AclMessages = google::protobuf::RepeatedPtrField<v1::Acl>;
 
 template <class Enum>
@@ -68,8 +68,8 @@ Request PasswordRequest(const std::string& name, const NewPassword& password) {
 }  // namespace
 
 Result<std::vector<UserView>> SecurityCalls::ListUsers() const {
-  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead,
-                                              &SecurityStub::ListUsers, v1::ListUsersRequest()));
+  TRY_ASSIGN(const auto response, Ask<v1::ListUsersResponse>(client.core(), CallKind::kQuick,
+                                                             timeout_ms, v1::ListUsersRequest()));
   std::vector<UserView> users;
   for (const auto& user : response.users()) {
     users.push_back({user.name(), {}});
@@ -81,29 +81,29 @@ Result<std::vector<UserView>> SecurityCalls::ListUsers() const {
 }
 
 Status SecurityCalls::CreateUser(const std::string& name, const NewPassword& password) const {
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &SecurityStub::CreateUser,
-                  PasswordRequest<v1::CreateUserRequest>(name, password)));
-  return {};
+  return Ask<v1::CreateUserResponse>(client.core(), CallKind::kChangeOnce, timeout_ms,
+                                     PasswordRequest<v1::CreateUserRequest>(name, password))
+      .status();
 }
 
 Status SecurityCalls::SetPassword(const std::string& name, const NewPassword& password) const {
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &SecurityStub::SetPassword,
-                  PasswordRequest<v1::SetPasswordRequest>(name, password)));
-  return {};
+  return Ask<v1::SetPasswordResponse>(client.core(), CallKind::kChangeOnce, timeout_ms,
+                                      PasswordRequest<v1::SetPasswordRequest>(name, password))
+      .status();
 }
 
 Status SecurityCalls::DeleteUser(const std::string& name) const {
   v1::DeleteUserRequest request;
   request.set_name(name);
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &SecurityStub::DeleteUser, request));
-  return {};
+  return Ask<v1::DeleteUserResponse>(client.core(), CallKind::kChangeOnce, timeout_ms, request)
+      .status();
 }
 
 Result<AclListView> SecurityCalls::ListAcls(const std::vector<AclView>& filters) const {
   v1::ListAclsRequest request;
   WriteAcls(filters, request.mutable_filters());
   TRY_ASSIGN(const auto response,
-             CallAnyNode(client, timeout_ms, CallKind::kRead, &SecurityStub::ListAcls, request));
+             Ask<v1::ListAclsResponse>(client.core(), CallKind::kQuick, timeout_ms, request));
   return AclListView{ReadAcls(response.acls()),
                      response.enforced(),
                      {response.warnings().begin(), response.warnings().end()}};
@@ -112,16 +112,16 @@ Result<AclListView> SecurityCalls::ListAcls(const std::vector<AclView>& filters)
 Result<AclListView> SecurityCalls::CreateAcls(const std::vector<AclView>& acls) const {
   v1::CreateAclsRequest request;
   WriteAcls(acls, request.mutable_acls());
-  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kChange,
-                                              &SecurityStub::CreateAcls, request));
+  TRY_ASSIGN(const auto response, Ask<v1::CreateAclsResponse>(client.core(), CallKind::kChangeOnce,
+                                                              timeout_ms, request));
   return AclListView{acls, response.enforced()};
 }
 
 Result<std::vector<AclView>> SecurityCalls::DeleteAcls(const std::vector<AclView>& filters) const {
   v1::DeleteAclsRequest request;
   WriteAcls(filters, request.mutable_filters());
-  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kChange,
-                                              &SecurityStub::DeleteAcls, request));
+  TRY_ASSIGN(const auto response, Ask<v1::DeleteAclsResponse>(client.core(), CallKind::kChangeOnce,
+                                                              timeout_ms, request));
   return ReadAcls(response.acls());
 }
 

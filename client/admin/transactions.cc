@@ -1,48 +1,67 @@
-// The calls of Client that look at transactions, or wait for them.
-#include <utility>
-
+// The calls of Client about transactions (transaction.proto).
 #include "client/routing/ask.h"
 #include "client/transactions/transaction_checks.h"
 #include "jangada/client.h"
-#include "jangada/transaction.h"
+#include "jangada/v1/transaction.pb.h"
 
 namespace jangada::client {
+namespace {
 
-Result<std::map<TopicPartition, int64_t>> Client::CommittedOffsets(const std::string& group,
-                                                                   int64_t timeout_ms) {
-  using Offsets = std::vector<GroupOffset>;
-  const auto attempt = [this, group](const std::string& node, int64_t try_ms, Done<Offsets> done) {
-    core_->transactions->FetchStableOffsets(node, group, try_ms, std::move(done));
-  };
-  TRY_ASSIGN(const Offsets offsets, Ask<Offsets>(*core_, LongTries(timeout_ms), attempt));
-  std::map<TopicPartition, int64_t> committed;
-  for (const GroupOffset& offset : offsets) {
-    if (offset.offset >= 0) committed[offset.where] = offset.offset;
-  }
-  return committed;
+TransactionState ToTransactionState(v1::TransactionState state) {
+  static_assert(static_cast<int>(TransactionState::kCompleteAbort) ==
+                v1::TRANSACTION_STATE_COMPLETE_ABORT);
+  return v1::TransactionState_IsValid(state) ? static_cast<TransactionState>(state)
+                                             : TransactionState::kUnspecified;
 }
 
+TransactionView ToTransaction(const v1::TransactionInfo& info) {
+  TransactionView view{.transactional_id = info.transactional_id(),
+                       .state = ToTransactionState(info.state()),
+                       .producer_id = info.producer().producer_id(),
+                       .producer_epoch = info.producer().producer_epoch(),
+                       .timeout_ms = info.transaction_timeout_ms(),
+                       .start_ms = info.start_ms(),
+                       .open_ms = info.open_ms(),
+                       .partitions = {},
+                       .partition_count = info.partition_count(),
+                       .coordinator = info.coordinator_node_id()};
+  for (const v1::PartitionId& where : info.partitions()) {
+    view.partitions.push_back({where.topic(), where.partition()});
+  }
+  return view;
+}
+
+TransactionListView ToList(const v1::ListTransactionsResponse& response) {
+  TransactionListView view{
+      .transactions = {},
+      .truncated = response.truncated(),
+      .unanswered = {response.silent_node_ids().begin(), response.silent_node_ids().end()}};
+  for (const v1::TransactionInfo& info : response.transactions()) {
+    view.transactions.push_back(ToTransaction(info));
+  }
+  return view;
+}
+
+}  // namespace
+
 Result<TransactionListView> Client::ListTransactions(TransactionFilter filter, int64_t timeout_ms) {
-  Result<TransactionListView> listed = Ask<TransactionListView>(
-      *core_, LongTries(timeout_ms),
-      [this, filter](const std::string& node, int64_t try_ms, Done<TransactionListView> done) {
-        core_->transactions->List(node, filter, try_ms, std::move(done));
-      });
-  if (!listed.ok()) return WithUpgradeAdvice(listed.error());
-  return listed;
+  v1::ListTransactionsRequest request;
+  request.set_include_ended(filter.include_ended);
+  request.set_limit(filter.limit);
+  const auto reply =
+      Ask<v1::ListTransactionsResponse>(*core_, CallKind::kSlow, timeout_ms, request);
+  if (!reply.ok()) return WithUpgradeAdvice(reply.error());
+  return ToList(reply.value());
 }
 
 Result<TransactionView> Client::DescribeTransaction(const std::string& transactional_id,
                                                     int64_t timeout_ms) {
   TRY(CheckTransactionalId(transactional_id));
-  Result<TransactionView> described = Ask<TransactionView>(
-      *core_, {timeout_ms, core_->options.try_timeout_ms},
-      [this, transactional_id](const std::string& node, int64_t try_ms,
-                               Done<TransactionView> done) {
-        core_->transactions->Describe(node, transactional_id, try_ms, std::move(done));
-      });
-  if (!described.ok()) return WithUpgradeAdvice(described.error());
-  return described;
+  v1::DescribeTransactionRequest request;
+  request.set_transactional_id(transactional_id);
+  const auto reply = Ask<v1::TransactionInfo>(*core_, CallKind::kQuick, timeout_ms, request);
+  if (!reply.ok()) return WithUpgradeAdvice(reply.error());
+  return ToTransaction(reply.value());
 }
 
 Status Client::AbortTransaction(const std::string& transactional_id,
@@ -54,18 +73,14 @@ Status Client::AbortTransaction(const std::string& transactional_id,
     TRY_ASSIGN(const TransactionView now, DescribeTransaction(transactional_id, timeout_ms));
     start_ms = now.start_ms;
   }
-  const auto outcome = AskAndWait<Nothing>(
-      *core_, LongTries(left.ms()),
-      [this, transactional_id, start_ms](const std::string& node, int64_t try_ms,
-                                         Done<Nothing> done) {
-        core_->transactions->Abort(node, transactional_id, start_ms, try_ms, std::move(done));
-      });
-  if (!outcome.reply.has_value()) return Closed();
-  if (outcome.reply->ok()) return {};
-  const Error error = ErrorOf(outcome);
-  if (!outcome.maybe_done || error.code != ErrorCode::kFailedPrecondition) {
-    return WithUpgradeAdvice(error);
-  }
+  v1::AbortTransactionRequest request;
+  request.set_transactional_id(transactional_id);
+  request.set_start_ms(*start_ms);
+  const auto reply =
+      Ask<v1::AbortTransactionResponse>(*core_, CallKind::kChange, left.ms(), request);
+  if (reply.ok()) return {};
+  if (!FollowsLostAnswer(reply, ErrorCode::kFailedPrecondition))
+    return WithUpgradeAdvice(reply.error());
   return Error{ErrorCode::kFailedPrecondition,
                "the transaction has ended, but an answer was lost, so it is not known whether by "
                "this abort; describe the transactional id to see how"};

@@ -1,15 +1,15 @@
 #include "client/admin/trash.h"
 
-#include "client/routing/grpc_any_node.h"
-#include "jangada/v1/trash.grpc.pb.h"
+#include "client/routing/ask.h"
+#include "jangada/v1/trash.pb.h"
 
 namespace jangada::client {
 
 Result<TrashView> TrashCalls::List(bool check_replicas) const {
   v1::ListTrashRequest request;
   request.set_check_replicas(check_replicas);
-  TRY_ASSIGN(const auto response, CallAnyNode(client, timeout_ms, CallKind::kRead,
-                                              &v1::Trash::Stub::ListTrash, request));
+  TRY_ASSIGN(const auto response,
+             Ask<v1::ListTrashResponse>(client.core(), CallKind::kQuick, timeout_ms, request));
   TrashView view{.topics = {}, .retention_ms = response.retention_ms()};
   for (const auto& topic : response.topics()) {
     view.topics.push_back({topic.name(),
@@ -28,23 +28,23 @@ Status TrashCalls::Undelete(const std::string& name, const std::string& id,
   request.set_name(name);
   request.set_topic_id(id);
   request.set_new_name(new_name);
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Trash::Stub::UndeleteTopic, request));
-  return {};
+  return Ask<v1::UndeleteTopicResponse>(client.core(), CallKind::kChangeOnce, timeout_ms, request)
+      .status();
 }
 
 Status TrashCalls::Purge(const std::string& name, const std::string& id) const {
   v1::PurgeTopicRequest request;
   request.set_name(name);
   request.set_topic_id(id);
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Trash::Stub::PurgeTopic, request));
-  return {};
+  return Ask<v1::PurgeTopicResponse>(client.core(), CallKind::kChangeOnce, timeout_ms, request)
+      .status();
 }
 
 Status TrashCalls::Erase(const std::string& name) const {
   v1::EraseTopicRequest request;
   request.set_name(name);
-  TRY(CallAnyNode(client, timeout_ms, CallKind::kChange, &v1::Trash::Stub::EraseTopic, request));
-  return {};
+  return Ask<v1::EraseTopicResponse>(client.core(), CallKind::kChangeOnce, timeout_ms, request)
+      .status();
 }
 
 }  // namespace jangada::client

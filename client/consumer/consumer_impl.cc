@@ -241,35 +241,26 @@ void Consumer::Impl::AskStart(const TopicPartition& where, Partition* partition)
                     .at = partition->start->at(),
                     .timestamp_ms = partition->start->timestamp_ms()};
   if (MustAskEnd(*partition)) query = {.where = where, .at = OffsetQuery::At::kLatest};
-  core_.wire->ListOffsets(node, {query}, options_.isolation, core_.options.try_timeout_ms,
-                          [self = weak_from_this(), where, generation = partition->generation,
-                           node](const Reply<std::vector<Reply<OffsetAnswer>>>& reply) {
-                            const auto impl = self.lock();
-                            Partition* asked =
-                                impl == nullptr ? nullptr : impl->Find(where, generation);
-                            if (asked != nullptr) impl->OnStart(where, asked, node, reply);
-                          });
+  core_.wire.ListOffset(node, query, options_.isolation, core_.options.try_timeout_ms,
+                        [self = weak_from_this(), where, generation = partition->generation,
+                         node](const Reply<OffsetAnswer>& reply) {
+                          const auto impl = self.lock();
+                          Partition* asked =
+                              impl == nullptr ? nullptr : impl->Find(where, generation);
+                          if (asked != nullptr) impl->OnStart(where, asked, node, reply);
+                        });
 }
 
 void Consumer::Impl::OnStart(const TopicPartition& where, Partition* partition,
-                             const std::string& node,
-                             const Reply<std::vector<Reply<OffsetAnswer>>>& reply) {
+                             const std::string& node, const Reply<OffsetAnswer>& reply) {
   partition->asking = false;
-  const Failure* failure = reply.ok() ? nullptr : &reply.failure();
-  if (reply.ok()) {
-    for (const Reply<OffsetAnswer>& answer : reply.value()) {
-      if (!answer.ok()) failure = &answer.failure();
-    }
-  }
-  if (failure != nullptr) {
-    if (failure->retriable || failure->disconnected) core_.nodes.Failed(node);  // ask another
-    return OnFailure(where, partition, node, *failure);
-  }
-  if (reply.value().size() != 1) {
-    return Fail(where, {ErrorCode::kInternal, node + " answered the wrong number of offsets"});
+  if (!reply.ok()) {
+    const Failure& failure = reply.failure();
+    if (failure.retriable || failure.disconnected) core_.nodes.Failed(node);  // ask another
+    return OnFailure(where, partition, node, failure);
   }
   core_.nodes.Answered(node);
-  const int64_t found = reply.value()[0].value().offset;
+  const int64_t found = reply.value().offset;
   if (MustAskEnd(*partition)) {
     partition->end = found;
     return AskStart(where, partition);
@@ -313,15 +304,15 @@ void Consumer::Impl::Fetch(const TopicPartition& where, Partition* partition) {
                          .max_wait_ms = options_.max_wait_ms,
                          .isolation = options_.isolation,
                          .topic_id = partition->topic_id};
-  core_.wire->Fetch(leader, query, options_.max_wait_ms + options_.try_timeout_ms,
-                    [self = weak_from_this(), where, generation = partition->generation,
-                     leader](Reply<Fetched> reply) {
-                      const auto impl = self.lock();
-                      Partition* asked = impl == nullptr ? nullptr : impl->Find(where, generation);
-                      if (asked != nullptr) {
-                        impl->OnFetched(where, asked, leader, std::move(reply));
-                      }
-                    });
+  core_.wire.Fetch(leader, query, options_.max_wait_ms + options_.try_timeout_ms,
+                   [self = weak_from_this(), where, generation = partition->generation,
+                    leader](Reply<Fetched> reply) {
+                     const auto impl = self.lock();
+                     Partition* asked = impl == nullptr ? nullptr : impl->Find(where, generation);
+                     if (asked != nullptr) {
+                       impl->OnFetched(where, asked, leader, std::move(reply));
+                     }
+                   });
 }
 
 void Consumer::Impl::OnFetched(const TopicPartition& where, Partition* partition,

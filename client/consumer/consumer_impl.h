@@ -67,7 +67,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
   static bool MustAskEnd(const Partition& partition);
   void AskStart(const TopicPartition& where, Partition* partition);
   void OnStart(const TopicPartition& where, Partition* partition, const std::string& node,
-               const Reply<std::vector<Reply<OffsetAnswer>>>& reply);
+               const Reply<OffsetAnswer>& reply);
   void Fetch(const TopicPartition& where, Partition* partition);
   void OnFetched(const TopicPartition& where, Partition* partition, const std::string& node,
                  Reply<Fetched> reply);

@@ -3,15 +3,14 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
-#include <future>
 #include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
 
 #include "client/consumer/join_stream.h"
-#include "client/core.h"
-#include "client/rpc/channels.h"
+#include "client/routing/ask.h"
+#include "client/wire/conversions.h"
 
 namespace jangada::client {
 namespace {
@@ -32,13 +31,8 @@ Clock::time_point After(int64_t ms) { return Clock::now() + milliseconds(ms); }
 
 v1::GroupMemberRequest CommitRequest(const std::vector<GroupOffset>& offsets) {
   v1::GroupMemberRequest request;
-  for (const GroupOffset& offset : offsets) {
-    v1::GroupOffset& entry = *request.mutable_commit()->add_offsets();
-    entry.set_topic(offset.where.topic);
-    entry.set_partition(offset.where.partition);
-    entry.set_offset(offset.offset);
-    entry.set_topic_id(offset.topic_id);
-  }
+  for (const GroupOffset& offset : offsets)
+    *request.mutable_commit()->add_offsets() = ToProto(offset);
   return request;
 }
 
@@ -46,19 +40,6 @@ std::optional<Failure> FailureIn(const v1::GroupMemberResponse::CommitAck& ack) 
   if (ack.has_error()) return FailureOf(ack.error());
   if (ack.failed_size() > 0) return FailureOf(ack.failed(0).error());
   return std::nullopt;
-}
-
-/// A call's context with the user's token.
-Reply<std::unique_ptr<grpc::ClientContext>> NewContext(Core& core, const std::string& node) {
-  auto context = std::make_unique<grpc::ClientContext>();
-  const auto ready = std::make_shared<std::promise<Reply<Nothing>>>();
-  auto future = ready->get_future();
-  core.loop.Post([&core, node, context = context.get(), ready] {
-    core.channels->Authenticate(node, context, kSilenceMs,
-                                [ready](const Reply<Nothing>& reply) { ready->set_value(reply); });
-  });
-  if (const Reply<Nothing> reply = future.get(); !reply.ok()) return reply.failure();
-  return context;
 }
 
 }  // namespace
@@ -152,9 +133,9 @@ class GroupMember::Impl {
   // ---- on `thread_` ----
 
   void Run() {
-    const std::vector<std::string>& nodes = core_.options.bootstrap;
-    for (size_t turn = 0;; ++turn) {
-      const std::optional<Failure> failure = TakePartAt(nodes[turn % nodes.size()]);
+    for (;;) {
+      const std::string node = core_.nodes.Next();
+      const std::optional<Failure> failure = TakePartAt(node);
       std::unique_lock lock(mutex_);
       if (!failure) return;
       trouble_ = failure->error.message;
@@ -162,6 +143,7 @@ class GroupMember::Impl {
         ended_ = failure->error;
         return changed_.notify_all();
       }
+      core_.nodes.Failed(node);
       const Clock::time_point again = After(core_.options.max_retry_backoff_ms);
       if (changed_.wait_until(lock, again, [this] { return leaving_; })) return;
     }
@@ -169,9 +151,15 @@ class GroupMember::Impl {
 
   /// Until the stream ends. nullopt: the member has left.
   std::optional<Failure> TakePartAt(const std::string& node) {
-    auto context = NewContext(core_, node);
-    if (!context.ok()) return context.failure();
-    JoinStream stream(core_.channels->To(node), std::move(context.value()));
+    auto context = std::make_unique<grpc::ClientContext>();
+    Reply<Nothing> ready = ConfirmNode(core_, {node, kSilenceMs});
+    if (ready.ok()) {
+      ready = AwaitOnLoop(core_.loop, [&](Done<Nothing> done) {
+        core_.channels.Authenticate(node, context.get(), kSilenceMs, std::move(done));
+      });
+    }
+    if (!ready.ok()) return ready.failure();
+    JoinStream stream(core_.channels.To(node), std::move(context));
     if (!Subscribe(&stream)) return std::nullopt;
     Clock::time_point silent_at = After(kSilenceMs);
     Clock::time_point heartbeat_at = After(kHeartbeatMs);
@@ -188,7 +176,7 @@ class GroupMember::Impl {
     }
     Disconnect();
     const grpc::Status silence(grpc::StatusCode::DEADLINE_EXCEEDED, "");
-    return core_.channels->Outcome(node, stream.ended() ? stream.status() : silence);
+    return core_.channels.Outcome(node, stream.ended() ? stream.status() : silence);
   }
 
   /// False: the member is leaving.

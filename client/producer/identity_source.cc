@@ -6,10 +6,10 @@ void IdentitySource::Ask() {
   if (asking_) return;
   asking_ = true;
   const std::string node = core_.nodes.Next();
-  core_.wire->InitProducer(node, core_.options.try_timeout_ms,
-                           [weak = weak_from_this(), node](const Reply<ProducerIdentity>& reply) {
-                             if (const auto self = weak.lock()) self->OnAnswer(node, reply);
-                           });
+  core_.wire.InitProducer(node, core_.options.try_timeout_ms,
+                          [weak = weak_from_this(), node](const Reply<ProducerIdentity>& reply) {
+                            if (const auto self = weak.lock()) self->OnAnswer(node, reply);
+                          });
 }
 
 void IdentitySource::OnAnswer(const std::string& node, const Reply<ProducerIdentity>& reply) {

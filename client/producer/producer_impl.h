@@ -32,7 +32,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
         identities_(std::make_shared<IdentitySource>(core, options.max_retry_backoff_ms,
                                                      [this] { OnIdentity(); })),
         streams_(
-            core.loop, *core.wire, transactional_id,
+            core.loop, core.wire, transactional_id,
             {.on_answer = [this](
                               const TopicPartition& where, int64_t number,
                               const Reply<ProduceAck>& reply) { OnAnswer(where, number, reply); },

@@ -1,27 +1,41 @@
-// Blocking calls: a question that the client's loop puts to one node after the other, while the
-// caller's thread waits. Any thread but the loop.
+// Ask: the one way in which the client makes a call that every node can answer. It tries one node
+// after the other until the call is answered, refused permanently, or out of time, and learns the
+// cluster's nodes on the way. Blocks; any thread but the loop.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <future>
-#include <memory>
+#include <functional>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "client/core.h"
-#include "client/routing/any_node.h"
 #include "client/waits.h"
 
 namespace jangada::client {
 
-/// What is left of the time of a call that asks several questions.
+/// Says how long one try may take, and whether a try of unknown fate may be repeated.
+enum class CallKind : uint8_t {
+  /// May be repeated, and a node answers promptly. A try takes at most `try_timeout_ms`.
+  kQuick,
+  /// May be repeated, and a node may wait for a leader. A try takes at most half of the time, so
+  /// that a second node gets its turn when the first one hangs.
+  kSlow,
+  /// As kSlow. If time runs out after a try that may have been carried out, the error is kTimeout.
+  kChange,
+  /// A change that is not safe to repeat. It goes to a node that has just answered, and to another
+  /// one only if it was certainly not made.
+  kChangeOnce,
+};
+
+/// The time that is left of a call that has several steps.
 class TimeLeft {
  public:
   TimeLeft(const Core& core, int64_t timeout_ms)
       : loop_(core.loop), until_us_(loop_.NowUs() + BoundedMs(timeout_ms) * 1000) {}
   bool over() const { return loop_.NowUs() >= until_us_; }
-  /// For the next question: at least 1, so that it is asked.
+  /// For the next step: at least 1, so that it is tried.
   int64_t ms() const { return std::max<int64_t>(1, (until_us_ - loop_.NowUs()) / 1000); }
 
  private:
@@ -29,65 +43,47 @@ class TimeLeft {
   const int64_t until_us_;
 };
 
-struct CallLimits {
-  int64_t timeout_ms = 0;
-  int64_t try_timeout_ms = 0;  // at most
-};
+/// Checks that the node answers and belongs to the client's cluster, and learns the other nodes
+/// from it. One try.
+Reply<Nothing> ConfirmNode(Core& core, const CallTarget& target);
 
-/// What came of a call: nothing when the client closed meanwhile.
-template <class T>
-struct Outcome {
-  std::optional<Reply<T>> reply;
-  bool maybe_done = false;
-};
+/// A node that is cut off from the controller answers too, but another node's answer is preferred.
+enum class Freshness : uint8_t { kCurrent, kMaybeStale };
 
-/// Asks, and blocks until the answer.
-template <class T>
-Outcome<T> AskAndWait(Core& core, CallLimits limits, typename AnyNodeCall<T>::Try attempt) {
-  const auto answer = std::make_shared<std::promise<Outcome<T>>>();
-  std::future<Outcome<T>> future = answer->get_future();
-  const bool started = core.loop.RunAndWait([&core, limits, &attempt, answer] {
-    auto finish = [answer](Reply<T> reply, bool maybe_done) {
-      answer->set_value({std::move(reply), maybe_done});
-    };
-    std::make_shared<AnyNodeCall<T>>(
-        core,
-        typename AnyNodeCall<T>::Limits{core.loop.NowUs() + BoundedMs(limits.timeout_ms) * 1000,
-                                        std::max<int64_t>(1, BoundedMs(limits.try_timeout_ms))},
-        std::move(attempt), std::move(finish))
-        ->Start();
+/// The loop behind AskWith. The failure's `fate_unknown` covers all tries.
+Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
+                        const std::function<Reply<Freshness>(const CallTarget&)>& try_at);
+
+/// `try_at(target)` makes one try and returns a Reply<T>.
+template <class T, class Try>
+Reply<T> AskWith(Core& core, CallKind kind, int64_t timeout_ms, const Try& try_at) {
+  std::optional<Reply<T>> answer;
+  const Reply<Nothing> outcome =
+      TryNodes(core, kind, timeout_ms, [&](const CallTarget& target) -> Reply<Freshness> {
+        Reply<T> reply = try_at(target);
+        if (!reply.ok()) return reply.failure();
+        const T& value = answer.emplace(std::move(reply)).value();
+        if constexpr (requires { value.controller_node_id(); }) {
+          if (value.controller_node_id() == 0) return Freshness::kMaybeStale;
+        }
+        return Freshness::kCurrent;
+      });
+  if (outcome.ok() && answer.has_value()) return *std::move(answer);
+  return outcome.failure();
+}
+
+/// Calls the RPC that takes `request`.
+template <class Response>
+Reply<Response> Ask(Core& core, CallKind kind, int64_t timeout_ms, const Message& request) {
+  return AskWith<Response>(core, kind, timeout_ms, [&](const CallTarget& target) {
+    return core.channels.Call<Response>(target, request);
   });
-  if (!started) return {};
-  return future.get();  // every try has a deadline, so an answer comes
 }
 
-inline Error Closed() { return {ErrorCode::kShuttingDown, "the client is closed"}; }
-
-/// Why a change failed. That the last try was surely not carried out says nothing of those before.
+/// Whether a repeated change failed with `code`, which an earlier try of it may have caused.
 template <class T>
-Error ErrorOf(const Outcome<T>& outcome) {
-  if (!outcome.reply.has_value()) return Closed();
-  const Failure& last = outcome.reply->failure();
-  const bool not_done =
-      last.error.code == ErrorCode::kUnavailable || last.error.code == ErrorCode::kNotLeader;
-  if (!not_done || !(outcome.maybe_done || last.fate_unknown)) return last.error;
-  return {ErrorCode::kTimeout, last.error.message +
-                                   "; an earlier try may have been carried out, so look before "
-                                   "you repeat it"};
-}
-
-template <class T>
-Result<T> Ask(Core& core, CallLimits limits, typename AnyNodeCall<T>::Try attempt) {
-  Outcome<T> outcome = AskAndWait<T>(core, limits, std::move(attempt));
-  if (!outcome.reply.has_value()) return Closed();
-  if (!outcome.reply->ok()) return outcome.reply->failure().error;
-  return std::move(outcome.reply->value());
-}
-
-/// For what a node may take long over, such as a change that waits for a leader: half of the time,
-/// so that another node gets its turn when the first one hangs.
-inline CallLimits LongTries(int64_t timeout_ms) {
-  return {timeout_ms, std::max<int64_t>(1, timeout_ms / 2)};
+bool FollowsLostAnswer(const Reply<T>& reply, ErrorCode code) {
+  return !reply.ok() && reply.failure().fate_unknown && reply.error().code == code;
 }
 
 }  // namespace jangada::client

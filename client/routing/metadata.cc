@@ -111,7 +111,7 @@ void Metadata::Ask(const std::string& name) {
   topic.asking = true;
   topic.asked_at_us = loop_.NowUs();
   const std::string node = nodes_.Next();
-  wire_.DescribeTopics(node, {name}, kAskTimeoutMs, [this, name, node](Reply<TopicsView> reply) {
+  wire_.DescribeTopic(node, name, kAskTimeoutMs, [this, name, node](Reply<TopicsView> reply) {
     OnAnswer(name, node, std::move(reply));
   });
 }

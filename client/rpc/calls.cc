@@ -1,6 +1,7 @@
 #include "client/rpc/calls.h"
 
-#include <chrono>
+#include <grpcpp/grpcpp.h>
+
 #include <utility>
 
 #include "jangada/v1/common.pb.h"

@@ -1,8 +1,6 @@
 // What every gRPC call of the client shares: the set of calls under way, and
-// the one map grpc::Status -> Failure. Included only by the .cc files behind Wire. Any thread.
+// the one map grpc::Status -> Failure. Any thread.
 #pragma once
-
-#include <grpcpp/grpcpp.h>
 
 #include <condition_variable>
 #include <cstdint>
@@ -12,8 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "client/wire/wire.h"
+#include "client/rpc/reply.h"
 
+namespace grpc {
+class Channel;
+class ClientContext;
+class Status;
+}  // namespace grpc
 namespace jangada::v1 {
 class ErrorDetail;
 }
@@ -47,9 +50,5 @@ Failure FailureOf(const v1::ErrorDetail& detail);
 void SetDeadline(grpc::ClientContext* context, int64_t timeout_ms);
 /// The node answers kNotLeader instead of forwarding: the client routes by itself.
 void ForbidForwarding(grpc::ClientContext* context);
-
-std::unique_ptr<ProduceStream> OpenGrpcProduceStream(Channels& channels, const std::string& node,
-                                                     CallsUnderWay& calls, Executor& events,
-                                                     ProduceStreamEvents callbacks);
 
 }  // namespace jangada::client

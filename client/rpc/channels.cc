@@ -1,14 +1,21 @@
 #include "client/rpc/channels.h"
 
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/empty.pb.h>
+#include <google/protobuf/wrappers.pb.h>
+#include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/grpcpp.h>
+
 #include <algorithm>
+#include <chrono>
 #include <csignal>
+#include <functional>
 #include <future>
 #include <utility>
 
 #include "base/hosts_file.h"
-#include "client/core.h"
 #include "client/rpc/port_probe.h"
-#include "jangada/v1/auth.grpc.pb.h"
+#include "jangada/v1/auth.pb.h"
 
 namespace jangada::client {
 namespace {
@@ -48,6 +55,22 @@ std::shared_ptr<grpc::Channel> Dial(const std::string& address, const TlsSetting
   return grpc::CreateCustomChannel(address, grpc::SslCredentials(credentials), arguments);
 }
 
+/// "/jangada.v1.Admin/ListTopics". Each RPC has a request of its own, in the file of its service.
+std::string MethodTaking(const Message& request, const Message& response) {
+  const google::protobuf::FileDescriptor& file = *request.GetDescriptor()->file();
+  for (int s = 0; s < file.service_count(); ++s) {
+    const google::protobuf::ServiceDescriptor& service = *file.service(s);
+    for (int m = 0; m < service.method_count(); ++m) {
+      const google::protobuf::MethodDescriptor& method = *service.method(m);
+      if (method.input_type() != request.GetDescriptor()) continue;
+      CHECK_MSG(method.output_type() == response.GetDescriptor(), method.full_name());
+      return "/" + service.full_name() + "/" + method.name();
+    }
+  }
+  CHECK_MSG(false, "no RPC takes " + request.GetTypeName());
+  return {};
+}
+
 /// Whether gRPC's words say that nothing answered, so that a probe would learn nothing.
 bool NothingAnswered(const std::string& why) {
   for (const char* words : {"refused", "timed out", "imeout", "No route", "unreachable", "DNS"}) {
@@ -60,6 +83,11 @@ bool FailedToConnect(const Failure& failure) {
   return failure.disconnected && !failure.fate_unknown;
 }
 
+bool HasStaleToken(const Failure& failure) {
+  return failure.error.code == ErrorCode::kPermissionDenied && failure.retriable &&
+         !failure.disconnected;
+}
+
 void BlockSigpipe() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -69,11 +97,6 @@ void BlockSigpipe() {
 
 }  // namespace
 
-std::shared_ptr<Channels> MakeChannels(Executor& loop, const ClientOptions& options,
-                                       TlsSettings tls) {
-  return std::make_shared<Channels>(loop, options, std::move(tls));
-}
-
 Channels::Channels(Executor& loop, const ClientOptions& options, TlsSettings tls)
     : loop_(loop),
       options_(options),
@@ -81,7 +104,7 @@ Channels::Channels(Executor& loop, const ClientOptions& options, TlsSettings tls
       tls_(std::move(tls)) {}
 
 Channels::~Channels() {
-  logins_.CancelAndWait();
+  calls_.CancelAndWait();
   if (prober_ != nullptr) prober_->Stop();
 }
 
@@ -117,28 +140,27 @@ void Channels::Authenticate(const std::string& node, grpc::ClientContext* contex
 }
 
 void Channels::LogIn(const std::string& node, Done<TokenCache::Token> done) {
-  struct Login {
-    grpc::ClientContext context;
-    v1::LoginRequest request;
-    v1::LoginResponse response;
-    Done<TokenCache::Token> done;
+  v1::LoginRequest request;
+  request.set_user(options_.security.user);
+  request.set_password(options_.security.password);
+  const auto convert = [](const v1::LoginResponse& response) {
+    return TokenCache::Token{response.token(), response.lifetime_ms()};
   };
-  const auto owner = std::make_shared<Login>();
-  Login* const login = owner.get();
-  login->request.set_user(options_.security.user);
-  login->request.set_password(options_.security.password);
-  login->done = std::move(done);
-  SetDeadline(&login->context, kLoginTimeoutMs);
-  logins_.Add(&login->context, owner);
-  const auto finish = [this, node, login](const grpc::Status& status) {
-    Reply<TokenCache::Token> reply =
-        TokenCache::Token{login->response.token(), login->response.lifetime_ms()};
-    if (const auto failure = Outcome(node, status)) reply = *failure;
-    loop_.Post([done = std::move(login->done), reply]() mutable { done(std::move(reply)); });
-    logins_.Remove(&login->context);  // after this the client may go
-  };
-  v1::Auth::Stub(To(node)).async()->Login(&login->context, &login->request, &login->response,
-                                          finish);
+  Start<v1::LoginResponse>({.node = node, .timeout_ms = kLoginTimeoutMs, .anonymous = true},
+                           std::move(request), convert, std::move(done));
+}
+
+/// Without code generated from health.proto: the request is empty for the whole server, and the
+/// answer has a number in field 1.
+Result<bool> Channels::CheckHealth(const std::string& node, int64_t timeout_ms) {
+  constexpr int32_t kServing = 1;
+  const CallTarget target{.node = node,
+                          .timeout_ms = timeout_ms,
+                          .anonymous = true,
+                          .method = "/grpc.health.v1.Health/Check"};
+  TRY_ASSIGN(const auto status,
+             Call<google::protobuf::Int32Value>(target, google::protobuf::Empty()));
+  return status.value() == kServing;
 }
 
 std::optional<Failure> Channels::Outcome(const std::string& node, const grpc::Status& status) {
@@ -156,29 +178,50 @@ std::optional<Failure> Channels::Outcome(const std::string& node, const grpc::St
   return WithDiagnosis(node, std::move(failure));
 }
 
-std::optional<Failure> Channels::Invoke(
-    const std::string& node, int64_t timeout_ms,
-    const std::function<grpc::Status(grpc::ClientContext*)>& send) {
-  CHECK(!loop_.IsCurrent());
-  const auto attempt = [&]() -> std::optional<Failure> {
+// Blocking calls use gRPC's callback API too. Its threads keep polling between calls, so a closed
+// connection is noticed before the next request is written to it.
+void Channels::Send(const CallTarget& target, const Message& request, Message* response,
+                    Done<Nothing> done) {
+  struct UnaryCall {
+    CallTarget target;
+    Done<Nothing> done;
     grpc::ClientContext context;
-    SetDeadline(&context, timeout_ms);
-    const auto ready = std::make_shared<std::promise<Reply<Nothing>>>();
-    auto future = ready->get_future();
-    loop_.Post([this, node, &context, timeout_ms, ready] {
-      Authenticate(node, &context, timeout_ms,
-                   [ready](const Reply<Nothing>& reply) { ready->set_value(reply); });
-    });
-    if (const Reply<Nothing> reply = future.get(); !reply.ok()) return reply.failure();
-    return Outcome(node, send(&context));
   };
-  std::optional<Failure> failure = attempt();
-  const bool stale_token = failure && failure->error.code == ErrorCode::kPermissionDenied &&
-                           failure->retriable && !failure->disconnected;
-  if (stale_token) failure = attempt();
-  if (!failure || !FailedToConnect(*failure)) return failure;
-  AwaitProbes();
-  return WithDiagnosis(node, *failure);
+  const auto owner = std::make_shared<UnaryCall>();
+  UnaryCall* const call = owner.get();
+  call->target = target;
+  call->done = std::move(done);
+  if (target.method.empty()) call->target.method = MethodTaking(request, *response);
+  if (!target.may_forward) ForbidForwarding(&call->context);
+  SetDeadline(&call->context, target.timeout_ms);
+
+  const auto finish = [this, call](const std::optional<Failure>& failure) {
+    loop_.Post([done = std::move(call->done), failure]() mutable {
+      failure ? done(*failure) : done(Nothing());
+    });
+  };
+  const auto send = [this, owner, call, &request, response, finish](const Reply<Nothing>& ready) {
+    if (!ready.ok()) return finish(ready.failure());
+    calls_.Add(&call->context, owner);
+    grpc::TemplatedGenericStub<Message, Message>(To(call->target.node))
+        .UnaryCall(&call->context, call->target.method, {}, &request, response,
+                   [this, call, finish](const grpc::Status& status) {
+                     finish(Outcome(call->target.node, status));
+                     calls_.Remove(&call->context);  // after this the client may go
+                   });
+  };
+  if (target.anonymous) return send(Nothing());
+  Authenticate(call->target.node, &call->context, target.timeout_ms, send);
+}
+
+Reply<Nothing> Channels::SendAndWait(const CallTarget& target, const Message& request,
+                                     Message* response) {
+  const auto send = [&](Done<Nothing> done) { Send(target, request, response, std::move(done)); };
+  Reply<Nothing> reply = AwaitOnLoop(loop_, send);
+  if (!reply.ok() && HasStaleToken(reply.failure())) reply = AwaitOnLoop(loop_, send);
+  if (reply.ok() || !FailedToConnect(reply.failure())) return reply;
+  AwaitProbes(target.timeout_ms);
+  return WithDiagnosis(target.node, reply.failure());
 }
 
 // ---- connections that fail ----
@@ -211,11 +254,14 @@ void Channels::Probe(const std::string& node) {
   diagnoses_[node] = {std::move(sentence), now_us + kProbeEveryUs, now_us + 2 * kProbeEveryUs};
 }
 
-void Channels::AwaitProbes() {
+void Channels::AwaitProbes(int64_t timeout_ms) {
+  std::promise<void> promise;
+  const std::future<void> finished = promise.get_future();
   std::unique_lock lock(mutex_);
-  ThreadExecutor* const prober = prober_.get();
+  if (prober_ == nullptr) return;
+  prober_->Post([promise = std::move(promise)]() mutable { promise.set_value(); });
   lock.unlock();
-  if (prober != nullptr) prober->RunAndWait([] {});
+  finished.wait_for(std::chrono::milliseconds(timeout_ms));
 }
 
 Failure Channels::WithDiagnosis(const std::string& node, Failure failure) {

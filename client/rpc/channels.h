@@ -1,31 +1,73 @@
-// Channels: a client's connections to the nodes, with TLS and the user's tokens. There is one
-// channel per address, made when first asked for and kept: gRPC reconnects it by itself. Included
-// only by the .cc files that speak gRPC. Any thread, unless a method says otherwise.
+// Channels: a client's connections to the nodes, with TLS and the user's tokens, and the one place
+// where a unary call is sent. There is one channel per address, made when first asked for and kept:
+// gRPC reconnects it by itself. Any thread, unless a method says otherwise.
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/thread_executor.h"
 #include "client/rpc/calls.h"
 #include "client/rpc/tls_settings.h"
 #include "client/rpc/token_cache.h"
 
+namespace google::protobuf {
+class Message;
+}
+
 namespace jangada::client {
+
+using google::protobuf::Message;
+
+/// Where one try of a unary call goes, and how long it may take.
+struct CallTarget {
+  std::string node;
+  int64_t timeout_ms = 0;
+  bool may_forward = true;  // false: a node that does not lead answers kNotLeader
+  bool anonymous = false;   // true: without the client id and the user's token
+  std::string method = {};  // empty: the RPC that takes the request, by Protobuf's descriptors
+};
 
 class Channels {
  public:
   /// `options` outlive this; `loop` does too, and stops first.
   Channels(Executor& loop, const ClientOptions& options, TlsSettings tls);
+  /// Cancels the calls under way, and waits for gRPC to let go.
   ~Channels();
 
+  /// One try that blocks. Not on the loop.
+  template <class Response>
+  Reply<Response> Call(const CallTarget& target, const Message& request) {
+    Response response;
+    const Reply<Nothing> reply = SendAndWait(target, request, &response);
+    if (!reply.ok()) return reply.failure();
+    return response;
+  }
+
+  /// One try, on the loop. `done` runs there later, with `convert(response)`.
+  template <class Response, class Request, class Convert, class T>
+  void Start(const CallTarget& target, Request request, Convert convert, Done<T> done) {
+    const auto messages =
+        std::make_shared<std::pair<Request, Response>>(std::move(request), Response());
+    Send(target, messages->first, &messages->second,
+         [messages, convert, done = std::move(done)](const Reply<Nothing>& reply) mutable {
+           reply.ok() ? done(convert(messages->second)) : done(reply.failure());
+         });
+  }
+
+  /// Whether the node says that it serves (grpc.health.v1). Blocks; not on the loop.
+  Result<bool> CheckHealth(const std::string& node, int64_t timeout_ms);
+
+  // ---- for streams ----
+
   std::shared_ptr<grpc::Channel> To(const std::string& address);
+  CallsUnderWay& calls() { return calls_; }
 
   /// A gateway forwards to the leaders that this client does not reach.
   void AddGateway(const std::string& address);
@@ -41,20 +83,6 @@ class Channels {
   /// tried all that it was given: one node's bad certificate must not stop a client.
   std::optional<Failure> Outcome(const std::string& node, const grpc::Status& status);
 
-  /// One blocking call at one node. Not on the loop.
-  template <class Stub, class Request, class Response>
-  Reply<Response> Call(const std::string& node,
-                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
-                                                    Response*),
-                       const Request& request, int64_t timeout_ms) {
-    Response response;
-    const auto failure = Invoke(node, timeout_ms, [&](grpc::ClientContext* context) {
-      return (Stub(To(node)).*method)(context, request, &response);
-    });
-    if (failure) return *failure;
-    return response;
-  }
-
  private:
   /// Of a node to which a connection has failed.
   struct Diagnosis {
@@ -63,18 +91,20 @@ class Channels {
     int64_t valid_until_us = 0;
   };
 
-  std::optional<Failure> Invoke(const std::string& node, int64_t timeout_ms,
-                                const std::function<grpc::Status(grpc::ClientContext*)>& send);
+  /// On the loop. Both messages live until `done` runs.
+  void Send(const CallTarget& target, const Message& request, Message* response,
+            Done<Nothing> done);
+  Reply<Nothing> SendAndWait(const CallTarget& target, const Message& request, Message* response);
   void LogIn(const std::string& node, Done<TokenCache::Token> done);
   void StartProbe(const std::string& node, const std::string& why);
   void Probe(const std::string& node);
-  void AwaitProbes();
+  void AwaitProbes(int64_t timeout_ms);
   Failure WithDiagnosis(const std::string& node, Failure failure);
 
   Executor& loop_;
   const ClientOptions& options_;
   TokenCache tokens_;  // the loop's
-  CallsUnderWay logins_;
+  CallsUnderWay calls_;
   std::atomic<bool> reached_a_node_ = false;
 
   // Under mutex_.

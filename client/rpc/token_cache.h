@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "client/wire/wire.h"
+#include "client/rpc/reply.h"
 
 namespace jangada::client {
 

@@ -29,33 +29,11 @@ Status CheckOptions(const TransactionOptions& options) {
 }
 
 Result<ProducerIdentity> Init(Core& core, const TransactionOptions& options, int64_t timeout_ms) {
-  Result<ProducerIdentity> identity = Ask<ProducerIdentity>(
-      core, LongTries(timeout_ms),
-      [&core, options](const std::string& node, int64_t try_ms, Done<ProducerIdentity> done) {
-        core.transactions->Init(node, options, try_ms, std::move(done));
-      });
+  const auto identity = AskWith<ProducerIdentity>(
+      core, CallKind::kSlow, timeout_ms,
+      [&](const CallTarget& target) { return core.transactions->Init(target, options); });
   if (!identity.ok()) return WithUpgradeAdvice(identity.error());
-  return identity;
-}
-
-/// What came of a call that may be repeated.
-template <class T>
-struct Attempt {
-  Result<T> result;
-  bool may_pass = false;    // the same call may succeed later
-  bool maybe_done = false;  // some try's fate is unknown
-};
-
-template <class T>
-Attempt<T> Repeatedly(Core& core, const TimeLeft& left, typename AnyNodeCall<T>::Try attempt) {
-  const Outcome<T> outcome =
-      AskAndWait<T>(core, {left.ms(), core.options.try_timeout_ms}, std::move(attempt));
-  if (!outcome.reply.has_value()) return {.result = Closed(), .maybe_done = true};
-  const Reply<T>& reply = *outcome.reply;
-  if (reply.ok()) return {.result = reply.value(), .maybe_done = outcome.maybe_done};
-  return {.result = reply.failure().error,
-          .may_pass = reply.failure().retriable,
-          .maybe_done = outcome.maybe_done || reply.failure().fate_unknown};
+  return identity.value();
 }
 
 Error Undecided(const std::string& why) {
@@ -127,17 +105,17 @@ class TransactionalProducer::Impl {
     // Batches on their way need not be awaited: their epoch ends with the transaction.
     records_.GiveUpTransaction({ErrorCode::kTransactionAborted, "the transaction was aborted"});
     TRY(AwaitRecords(left));
-    const Attempt<ProducerIdentity> ended = End(/*commit=*/false, left);
-    const bool forgotten =
-        !ended.result.ok() && ended.result.error().code == ErrorCode::kUnknownProducer;
-    const Result<ProducerIdentity> next =
-        forgotten ? Init(core_, options_, left.ms()) : ended.result;
+    const Reply<ProducerIdentity> ended = End(/*commit=*/false, left);
+    Result<ProducerIdentity> next = ended.ok() ? Result(ended.value()) : ended.error();
+    if (!next.ok() && next.error().code == ErrorCode::kUnknownProducer) {
+      next = Init(core_, options_, left.ms());
+    }
     if (next.ok()) {
       BeginNext(*next);
       return {};
     }
     if (next.error().code == ErrorCode::kProducerFenced) transaction_.Close(next.error());
-    if (!ended.may_pass) return next.error();
+    if (!ended.failure().retriable) return next.error();
     return Error{ErrorCode::kTimeout,
                  "the transaction will not be committed, but its abort is not acknowledged yet: " +
                      next.error().message};
@@ -175,44 +153,43 @@ class TransactionalProducer::Impl {
     producer_.Flush(0);  // the records travel meanwhile
     const TransactionIdentity transaction{options_.transactional_id, identity_};
     for (const OffsetsOfGroup& offsets : step.offsets) {
-      const Attempt<Nothing> sent = Repeatedly<Nothing>(
-          core_, left,
-          [this, transaction, offsets](const std::string& node, int64_t try_ms,
-                                       Done<Nothing> done) {
-            core_.transactions->CommitOffsets(node, transaction, offsets, try_ms, std::move(done));
+      bool stray = false;  // a try may yet arrive, even if a later one succeeds
+      const auto sent =
+          AskWith<Nothing>(core_, CallKind::kQuick, left.ms(), [&](const CallTarget& target) {
+            Reply<Nothing> reply = core_.transactions->CommitOffsets(target, transaction, offsets);
+            stray = stray || (!reply.ok() && reply.failure().fate_unknown);
+            return reply;
           });
-      const bool all = sent.result.ok() && &offsets == &step.offsets.back();
-      transaction_.OffsetsWereSent(step.offsets_version, all, sent.maybe_done);
-      if (sent.result.ok()) continue;
-      if (sent.may_pass) return Undecided(sent.result.error().message);
-      Fail(sent.result.error());
+      const bool all = sent.ok() && &offsets == &step.offsets.back();
+      transaction_.OffsetsWereSent(step.offsets_version, all, stray);
+      if (sent.ok()) continue;
+      if (sent.failure().retriable) return Undecided(sent.error().message);
+      Fail(sent.error());
       break;
     }
     return {};
   }
 
-  Attempt<ProducerIdentity> End(bool commit, const TimeLeft& left) {
+  Reply<ProducerIdentity> End(bool commit, const TimeLeft& left) {
     const TransactionIdentity transaction{options_.transactional_id, identity_};
-    return Repeatedly<ProducerIdentity>(
-        core_, left,
-        [this, transaction, commit](const std::string& node, int64_t try_ms,
-                                    Done<ProducerIdentity> done) {
-          core_.transactions->End(node, transaction, commit, try_ms, std::move(done));
-        });
+    return AskWith<ProducerIdentity>(core_, CallKind::kQuick, left.ms(),
+                                     [&](const CallTarget& target) {
+                                       return core_.transactions->End(target, transaction, commit);
+                                     });
   }
 
   Status SendCommit(const TimeLeft& left) {
-    const Attempt<ProducerIdentity> ended = End(/*commit=*/true, left);
-    if (ended.result.ok()) {
-      BeginNext(*ended.result);
+    const Reply<ProducerIdentity> ended = End(/*commit=*/true, left);
+    if (ended.ok()) {
+      BeginNext(ended.value());
       return {};
     }
-    const Error& error = ended.result.error();
-    commit_in_doubt_ = commit_in_doubt_ || ended.maybe_done;
+    const Error& error = ended.error();
+    commit_in_doubt_ = commit_in_doubt_ || ended.failure().fate_unknown;
     // A repeated End gets the first answer again, so these two hold for every try.
     const bool aborted = error.code == ErrorCode::kTransactionAborted ||
                          error.code == ErrorCode::kInvalidTransactionState;
-    if (aborted || (!commit_in_doubt_ && !ended.may_pass)) {
+    if (aborted || (!commit_in_doubt_ && !ended.failure().retriable)) {
       const bool fenced = error.code == ErrorCode::kProducerFenced;
       const Error refusal{error.code, (fenced ? "nothing was committed: " : "") + error.message};
       Fail(refusal);
@@ -227,7 +204,7 @@ class TransactionalProducer::Impl {
       transaction_.Close(unknowable);
       return unknowable;
     }
-    return MayBeCommitted(ended.may_pass ? ErrorCode::kTimeout : error.code, error);
+    return MayBeCommitted(ended.failure().retriable ? ErrorCode::kTimeout : error.code, error);
   }
 
   Core& core_;

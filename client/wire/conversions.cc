@@ -1,6 +1,9 @@
 #include "client/wire/conversions.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "client/rpc/calls.h"
 
 namespace jangada::client {
 namespace {
@@ -58,9 +61,7 @@ CompactionState CompactionOf(const v1::CompactionState& state) {
           .failed_node = state.failed_node_id()};
 }
 
-}  // namespace
-
-NodeView ToView(const v1::Node& node) {
+NodeView ToNode(const v1::Node& node) {
   return {.id = node.node_id(),
           .rack = node.rack(),
           .grpc_address = node.grpc_address(),
@@ -84,11 +85,11 @@ NodeView ToView(const v1::Node& node) {
 
 std::vector<NodeView> ToNodes(const google::protobuf::RepeatedPtrField<v1::Node>& from) {
   std::vector<NodeView> nodes;
-  for (const v1::Node& node : from) nodes.push_back(ToView(node));
+  for (const v1::Node& node : from) nodes.push_back(ToNode(node));
   return nodes;
 }
 
-TopicView ToView(const v1::Topic& topic) {
+TopicView ToTopic(const v1::Topic& topic) {
   TopicView view{.name = topic.name(),
                  .id = topic.topic_id(),
                  .replication_factor = topic.replication_factor(),
@@ -103,6 +104,85 @@ TopicView ToView(const v1::Topic& topic) {
          .leader = partition.leader_node_id(),
          .group = partition.group_id()});
   }
+  return view;
+}
+
+}  // namespace
+
+v1::Isolation ToProto(Isolation isolation) {
+  return isolation == Isolation::kReadCommitted ? v1::ISOLATION_READ_COMMITTED
+                                                : v1::ISOLATION_READ_UNCOMMITTED;
+}
+
+v1::GroupOffset ToProto(const GroupOffset& offset) {
+  v1::GroupOffset out;
+  out.set_topic(offset.where.topic);
+  out.set_partition(offset.where.partition);
+  out.set_offset(offset.offset);
+  out.set_metadata(offset.metadata);
+  out.set_topic_id(offset.topic_id);
+  return out;
+}
+
+v1::ListOffsetsRequest ToRequest(const std::vector<OffsetQuery>& queries, Isolation isolation) {
+  v1::ListOffsetsRequest request;
+  request.set_isolation(ToProto(isolation));
+  for (const OffsetQuery& query : queries) {
+    v1::ListOffsetsRequest::Query* out = request.add_queries();
+    out->set_topic(query.where.topic);
+    out->set_partition(query.where.partition);
+    switch (query.at) {
+      case OffsetQuery::At::kEarliest: out->set_at(v1::OFFSET_AT_EARLIEST); break;
+      case OffsetQuery::At::kLatest: out->set_at(v1::OFFSET_AT_LATEST); break;
+      case OffsetQuery::At::kTimestamp: out->set_timestamp_ms(query.timestamp_ms); break;
+      case OffsetQuery::At::kMaxTimestamp: out->set_at(v1::OFFSET_AT_MAX_TIMESTAMP); break;
+    }
+  }
+  return request;
+}
+
+Reply<std::vector<OffsetAnswer>> ToOffsets(const v1::ListOffsetsResponse& response,
+                                           size_t queries) {
+  std::vector<OffsetAnswer> offsets;
+  for (const v1::ListOffsetsResponse::Answer& answer : response.answers()) {
+    if (answer.has_error()) return FailureOf(answer.error());
+    offsets.push_back(
+        {.offset = answer.offset(),
+         .timestamp_ms = answer.timestamp_ms(),
+         .leader_epoch = answer.leader_epoch(),
+         .last_stable_offset =
+             answer.has_last_stable_offset() ? answer.last_stable_offset() : answer.offset(),
+         .records_end_offset =
+             answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset(),
+         .deleted_records_end_offset = answer.has_deleted_records_end_offset()
+                                           ? answer.deleted_records_end_offset()
+                                           : answer.offset()});
+  }
+  if (offsets.size() == queries) return offsets;
+  return Failure{.error = {ErrorCode::kInternal, "a node answered the wrong number of offsets"}};
+}
+
+Reply<Nothing> FirstFailure(const Reply<v1::CommitOffsetsResponse>& reply) {
+  if (!reply.ok()) return reply.failure();
+  if (reply.value().failed().empty()) return Nothing();
+  return FailureOf(reply.value().failed(0).error());
+}
+
+ClusterView ToView(const v1::DescribeClusterResponse& response) {
+  return {.cluster_id = response.cluster_id(),
+          .answered_by = response.node_id(),
+          .controller = response.controller_node_id(),
+          .nodes = ToNodes(response.nodes()),
+          .feature_level = std::max(1U, response.feature_level()),
+          .next_feature_level = response.next_feature_level(),
+          .upgrade_hindrance = response.upgrade_hindrance()};
+}
+
+TopicsView ToView(const v1::DescribeTopicsResponse& response) {
+  TopicsView view{.topics = {},
+                  .nodes = ToNodes(response.nodes()),
+                  .controller = response.controller_node_id()};
+  for (const v1::Topic& topic : response.topics()) view.topics.push_back(ToTopic(topic));
   return view;
 }
 

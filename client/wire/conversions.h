@@ -1,20 +1,27 @@
-// What nodes answer, as the public values of the library. Included only by the .cc files behind
-// Wire. Pure.
+// Conversions between the messages of the gRPC API and the public values of the library. Pure.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "client/wire/wire.h"
+#include "jangada/group.h"
 #include "jangada/v1/admin.pb.h"
 #include "jangada/v1/group.pb.h"
 #include "jangada/v1/log.pb.h"
 
 namespace jangada::client {
 
-NodeView ToView(const v1::Node& node);
-std::vector<NodeView> ToNodes(const google::protobuf::RepeatedPtrField<v1::Node>& from);
-TopicView ToView(const v1::Topic& topic);
+v1::Isolation ToProto(Isolation isolation);
+v1::GroupOffset ToProto(const GroupOffset& offset);
+v1::ListOffsetsRequest ToRequest(const std::vector<OffsetQuery>& queries, Isolation isolation);
+
+// In these two, the failure of one partition counts as that of the whole.
+Reply<std::vector<OffsetAnswer>> ToOffsets(const v1::ListOffsetsResponse& response, size_t queries);
+Reply<Nothing> FirstFailure(const Reply<v1::CommitOffsetsResponse>& reply);
+
+ClusterView ToView(const v1::DescribeClusterResponse& response);
+TopicsView ToView(const v1::DescribeTopicsResponse& response);
 PartitionStateView ToView(const v1::PartitionState& state);
 ConfigView ToView(const v1::DescribeConfigResponse& response);
 /// Takes the batches out of the response.

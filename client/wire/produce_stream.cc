@@ -9,6 +9,7 @@
 
 #include "client/rpc/channels.h"
 #include "client/wire/produce_request.h"
+#include "client/wire/wire.h"
 #include "jangada/v1/log.grpc.pb.h"
 
 namespace jangada::client {
@@ -28,11 +29,10 @@ class StreamReactor final
     : public std::enable_shared_from_this<StreamReactor>,
       public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::ProduceStreamResponse> {
  public:
-  StreamReactor(Channels& channels, std::string node, CallsUnderWay& calls, Executor& events,
+  StreamReactor(Channels& channels, std::string node, Executor& events,
                 ProduceStreamEvents callbacks)
       : channels_(channels),
         node_(std::move(node)),
-        calls_(calls),
         events_(events),
         callbacks_(std::move(callbacks)) {}
 
@@ -100,14 +100,14 @@ class StreamReactor final
       failure = *channels_.Outcome(node_, status);
     }
     PostBroken(std::move(failure));
-    calls_.Remove(&context_);  // after this the Wire may go, and this with it
+    channels_.calls().Remove(&context_);  // after this the client may go, and this with it
   }
 
  private:
   void Open() {
     channel_ = channels_.To(node_);
     if (!channels_.IsGateway(node_)) ForbidForwarding(&context_);
-    calls_.Add(&context_, shared_from_this());
+    channels_.calls().Add(&context_, shared_from_this());
     grpc::TemplatedGenericStub<grpc::ByteBuffer, v1::ProduceStreamResponse>(channel_)
         .PrepareBidiStreamingCall(&context_, StreamMethod(), {}, this);
     AddHold();  // writes start outside of reactions; released when the stream ends
@@ -158,7 +158,6 @@ class StreamReactor final
   // Constant after Open.
   Channels& channels_;
   const std::string node_;
-  CallsUnderWay& calls_;
   Executor& events_;
   std::shared_ptr<grpc::Channel> channel_;
 
@@ -200,11 +199,9 @@ class GrpcProduceStream final : public ProduceStream {
 
 }  // namespace
 
-std::unique_ptr<ProduceStream> OpenGrpcProduceStream(Channels& channels, const std::string& node,
-                                                     CallsUnderWay& calls, Executor& events,
-                                                     ProduceStreamEvents callbacks) {
-  auto reactor =
-      std::make_shared<StreamReactor>(channels, node, calls, events, std::move(callbacks));
+std::unique_ptr<ProduceStream> Wire::OpenProduceStream(const std::string& node,
+                                                       ProduceStreamEvents events) {
+  auto reactor = std::make_shared<StreamReactor>(channels_, node, loop_, std::move(events));
   reactor->Start();
   return std::make_unique<GrpcProduceStream>(std::move(reactor));
 }

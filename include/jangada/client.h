@@ -1,5 +1,6 @@
-// Client: a connection to a cluster. Give it some nodes; it learns the others, finds the leaders
-// and follows them. Producers and consumers are created from it and must end before it.
+// Client: a connection to a cluster. Give it some nodes; with its first call it learns the others.
+// It finds the leaders and follows them. Producers and consumers are created from it and must end
+// before it.
 //
 // Threads: safe to share. A client has one thread of its own, on which the callbacks of its
 // producers run; no call of this header may be made from there (it would wait for itself, and ends
@@ -56,7 +57,8 @@ class Client {
   /// The new topic's id, once its partitions have leaders. kAlreadyExists; kInvalidArgument:
   /// too few nodes; kFailedPrecondition: too few of them live; kTimeout: it may exist all the same.
   Result<std::string> CreateTopic(NewTopic topic, int64_t timeout_ms);
-  /// Its records are gone permanently. kUnknownTopic.
+  /// Moves it to the trash, from which `jangada topic undelete` brings it back until it is purged.
+  /// A cluster that keeps no trash erases it at once. kUnknownTopic.
   Status DeleteTopic(std::string name, int64_t timeout_ms);
   /// As the node that answers knows them.
   Result<std::vector<TopicEntry>> ListTopics(int64_t timeout_ms);
@@ -145,9 +147,6 @@ class Client {
 
  private:
   explicit Client(std::unique_ptr<Core> core);
-  Result<std::string> AwaitTopic(const std::string& name, int64_t timeout_ms);
-  template <class T, class Call>
-  Result<T> AskNode(int32_t node, int64_t timeout_ms, Call call);
 
   std::unique_ptr<Core> core_;
 };

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/murmur2.h"
+#include "client/routing/ask.h"
 #include "client/waits.h"
 #include "tests/client/client_fixture.h"
 #include "tests/server/node/memory_network.h"
@@ -182,6 +183,25 @@ TEST_F(ClientTest, OfAChangeThatMayHaveBeenMadeNobodySaysThatItWasNot) {
   cut.join();
   ASSERT_FALSE(deleted.ok());
   EXPECT_EQ(deleted.error().code, ErrorCode::kTimeout) << deleted.error();
+}
+
+TEST_F(ClientTest, AChangeThatIsNotSafeToRepeatGoesOnOnlyWhileItWasSurelyNotMade) {
+  const auto ask = [this](CallKind kind, bool fate_unknown) {
+    int tries = 0;
+    const auto fails_once = [&](const CallTarget&) -> Reply<int> {
+      if (++tries > 1) return tries;
+      return Failure{.error = {ErrorCode::kUnavailable, "the connection broke"},
+                     .fate_unknown = fate_unknown,
+                     .retriable = true,
+                     .disconnected = true};
+    };
+    return AskWith<int>(client_->core(), kind, kCallTimeoutMs, fails_once);
+  };
+  EXPECT_EQ(ask(CallKind::kChange, /*fate_unknown=*/true).value(), 2);
+  EXPECT_EQ(ask(CallKind::kChangeOnce, /*fate_unknown=*/false).value(), 2);
+  const Reply<int> lost = ask(CallKind::kChangeOnce, /*fate_unknown=*/true);
+  ASSERT_FALSE(lost.ok()) << "it was repeated";
+  EXPECT_EQ(lost.error().code, ErrorCode::kTimeout);
 }
 
 TEST_F(ClientTest, WithNobodyThereACallEndsWithItsTimeout) {

@@ -20,43 +20,24 @@ class LossyWire final : public TransactionWire {
  public:
   explicit LossyWire(std::unique_ptr<TransactionWire> real) : real_(std::move(real)) {}
 
-  void End(const std::string& node, const TransactionIdentity& transaction, bool commit,
-           int64_t timeout_ms, Done<ProducerIdentity> done) override {
-    if (forgets_id) return done(Failure{.error = {ErrorCode::kUnknownProducer, "forgotten"}});
-    if (!loses_answers) return real_->End(node, transaction, commit, timeout_ms, std::move(done));
-    real_->End(node, transaction, commit, kCallTimeoutMs,
-               [done = std::move(done)](const Reply<ProducerIdentity>&) mutable {
-                 done(Failure{.error = {ErrorCode::kUnavailable, "the connection broke"},
-                              .fate_unknown = true,
-                              .retriable = true,
-                              .disconnected = true});
-               });
+  Reply<ProducerIdentity> End(const CallTarget& target, const TransactionIdentity& transaction,
+                              bool commit) override {
+    if (forgets_id) return Failure{.error = {ErrorCode::kUnknownProducer, "forgotten"}};
+    if (!loses_answers) return real_->End(target, transaction, commit);
+    real_->End({target.node, kCallTimeoutMs}, transaction, commit);
+    return Failure{.error = {ErrorCode::kUnavailable, "the connection broke"},
+                   .fate_unknown = true,
+                   .retriable = true,
+                   .disconnected = true};
   }
-  void Init(const std::string& node, const TransactionOptions& options, int64_t timeout_ms,
-            Done<ProducerIdentity> done) override {
+  Reply<ProducerIdentity> Init(const CallTarget& target,
+                               const TransactionOptions& options) override {
     forgets_id = false;
-    real_->Init(node, options, timeout_ms, std::move(done));
+    return real_->Init(target, options);
   }
-  void CommitOffsets(const std::string& node, const TransactionIdentity& transaction,
-                     const OffsetsOfGroup& offsets, int64_t timeout_ms,
-                     Done<Nothing> done) override {
-    real_->CommitOffsets(node, transaction, offsets, timeout_ms, std::move(done));
-  }
-  void FetchStableOffsets(const std::string& node, const std::string& group, int64_t timeout_ms,
-                          Done<std::vector<GroupOffset>> done) override {
-    real_->FetchStableOffsets(node, group, timeout_ms, std::move(done));
-  }
-  void List(const std::string& node, const TransactionFilter& filter, int64_t timeout_ms,
-            Done<TransactionListView> done) override {
-    real_->List(node, filter, timeout_ms, std::move(done));
-  }
-  void Describe(const std::string& node, const std::string& id, int64_t timeout_ms,
-                Done<TransactionView> done) override {
-    real_->Describe(node, id, timeout_ms, std::move(done));
-  }
-  void Abort(const std::string& node, const std::string& id, std::optional<int64_t> start_ms,
-             int64_t timeout_ms, Done<Nothing> done) override {
-    real_->Abort(node, id, start_ms, timeout_ms, std::move(done));
+  Reply<Nothing> CommitOffsets(const CallTarget& target, const TransactionIdentity& transaction,
+                               const OffsetsOfGroup& offsets) override {
+    return real_->CommitOffsets(target, transaction, offsets);
   }
 
   std::atomic<bool> loses_answers = false;

@@ -11,6 +11,8 @@ endif()
 foreach(test cluster_test disk_test membership_test refusal_test watch_test)
   jangada_test(${test} SOURCES ${test}.cc LIBS jangada_integration metrics_judges raw_http_client TIMEOUT 180 LABELS integration)
 endforeach()
+jangada_test(bootstrap_node_test SOURCES bootstrap_node_test.cc LIBS jangada_integration TIMEOUT 240 LABELS integration)
+target_compile_definitions(bootstrap_node_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto
   PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration)
 target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -11,10 +11,9 @@
 #include "client/cli/output/output.h"
 #include "client/cli/output/partition_report.h"
 #include "client/core.h"
-#include "client/rpc/channels.h"
 #include "client/waits.h"
-#include "jangada/v1/admin.grpc.pb.h"
-#include "jangada/v1/status.grpc.pb.h"
+#include "jangada/v1/admin.pb.h"
+#include "jangada/v1/status.pb.h"
 #include "server/diagnosis/cause_list.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/diagnosis/partition_classes.h"
@@ -131,10 +130,10 @@ class Inquiry {
 
   Probe Ask(const std::string& address, Status* refusal) {
     Reply<v1::NodeReport> report =
-        channels_.Call(address, &v1::ClusterStatus::Stub::GetNodeReport, {}, probe_ms_);
+        channels_.Call<v1::NodeReport>({address, probe_ms_}, v1::GetNodeReportRequest());
     if (!report.ok() && report.failure().error.code == ErrorCode::kUnsupportedVersion) {
-      const auto cluster =
-          channels_.Call(address, &v1::Admin::Stub::DescribeCluster, {}, probe_ms_);
+      const auto cluster = channels_.Call<v1::DescribeClusterResponse>(
+          {address, probe_ms_}, v1::DescribeClusterRequest());
       report = cluster.ok() ? Reply(ReportOf(cluster.value())) : cluster.failure();
     }
     if (report.ok()) return {.caller_reach = v1::REACH_ANSWERED, .report = report.value()};
@@ -175,8 +174,7 @@ class Inquiry {
     if (view().uptime_ms() == kUnknownAge) {
       AddPartitions(evidence.view);
     } else if (!view().cluster_id().empty()) {  // else it knows no address to ask at
-      const auto answer =
-          channels_.Call(best_, &v1::ClusterStatus::Stub::GetStatus, request, MsLeft());
+      const auto answer = channels_.Call<v1::GetStatusResponse>({best_, MsLeft()}, request);
       if (answer.ok()) return answer.value();
     }
     return diagnosis::Diagnose(evidence);
@@ -210,7 +208,8 @@ class Inquiry {
 
   /// A node of the first release asks each partition's leader.
   void AddPartitions(v1::NodeReport& report) {
-    const auto answer = channels_.Call(best_, &v1::Admin::Stub::DescribePartitions, {}, MsLeft());
+    const auto answer = channels_.Call<v1::DescribePartitionsResponse>(
+        {best_, MsLeft()}, v1::DescribePartitionsRequest());
     if (!answer.ok()) return;
     diagnosis::PartitionClasses classes(report);
     for (const v1::PartitionState& partition : answer.value().partitions()) {
@@ -230,8 +229,8 @@ class Inquiry {
 }  // namespace
 
 Result<v1::GetStatusResponse> InquireStatus(Client& client, int64_t timeout_ms) {
-  const Core& core = client.core();
-  return Inquiry(*core.channels, BoundedMs(timeout_ms)).Run(core.options.bootstrap);
+  Core& core = client.core();
+  return Inquiry(core.channels, BoundedMs(timeout_ms)).Run(core.options.bootstrap);
 }
 
 }  // namespace jangada::client
