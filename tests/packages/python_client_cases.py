@@ -6,12 +6,13 @@ import io
 import itertools
 import re
 import unittest
+from collections.abc import Callable
 
 import jangada
 from jangada import JangadaError, Message, Record
 
 from tests.fixture import silent_dns
-from tests.packages.python_support import ClusterCase
+from tests.packages.python_support import WAIT, ClusterCase
 from tests.packages.support import ROOT, Cluster
 
 
@@ -63,6 +64,35 @@ class ClientTest(ClusterCase):
                          {position: message.value for position, message in zip(written, messages, strict=True)})
         with jangada.Client(self.cluster.address(1), timeout=0.3) as alone:
             self.assertRaisesRegex(JangadaError, "does not answer", alone.topics)
+
+    def test_every_call_succeeds_after_the_only_named_node_has_died(self) -> None:
+        self.client.commit("survivors", self.topic, {0: 0})
+        calls: list[Callable[[jangada.Client], object]] = [
+            lambda client: client.whoami(),
+            lambda client: client.topics(),
+            lambda client: client.create_topic("short-lived", replicas=1),
+            lambda client: client.delete_topic("short-lived"),
+            lambda client: client.produce(self.topic, "value"),
+            lambda client: list(client.consume(self.topic)),
+            lambda client: client.end_offsets(self.topic),
+            lambda client: client.commit("survivors", self.topic, {0: 0}),
+            lambda client: client.committed("survivors", self.topic)]
+        clients = [self.enterContext(jangada.Client(self.cluster.address(1), timeout=WAIT)) for _ in calls]
+        self.cluster.run("wait", "--ready")
+        for client in clients:
+            client.whoami()
+        self.kill(1)
+        self.client.create_topic("elected", replicas=1, exist_ok=True)
+        for client, call in zip(clients, calls, strict=True):
+            call(client)
+
+    def test_an_advertised_address_of_another_cluster_is_not_used(self) -> None:
+        with (Cluster(nodes=1, settings=[f"grpc.advertised={self.cluster.address(2)}"]) as tunnelled,
+              jangada.Client(tunnelled.address(1), timeout=3) as client):
+            self.assertEqual(client.topics(), {})
+            tunnelled.kill(1)
+            self.refused("UNAVAILABLE", client.delete_topic, self.topic)
+        self.assertIn(self.topic, self.client.topics())
 
     def test_a_topic_that_is_created_again_takes_records(self) -> None:
         self.client.produce(self.topic, "old", partition=0)

@@ -58,6 +58,9 @@ class _PassesOn(grpc.GenericRpcHandler):
 
     def service(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler:
         def handle(requests: Iterator[bytes], context: grpc.ServicerContext) -> Iterator[bytes]:
+            if details.method.endswith("/DescribeCluster"):
+                yield b""  # names no nodes, so the client finds no way around the proxy
+                return
             call = self.channel.stream_stream(details.method)(requests)
             context.add_callback(call.cancel)
             try:

@@ -38,8 +38,8 @@ class BaseClient:
                  tls_server_name: str | None = None, user: str | None = None, password: str | None = None,
                  password_file: File = None, client_id: str | None = None) -> None:
         """`bootstrap` names the gRPC addresses of nodes, as a list or as "host:port,host:port"; by default those of
-        $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client uses these nodes only, so name several. Calls retry at the
-        next node for `timeout` seconds, then raise JangadaError. Quotas know it by its user and its `client_id`.
+        $JANGADA_BOOTSTRAP, or 127.0.0.1:7092. The client learns the other nodes with its first call. Calls retry at
+        the next node for `timeout` seconds, then raise JangadaError. Quotas know it by its user and its `client_id`.
 
         The other arguments are the command line's options for TLS and the user, and default to the same variables, such
         as $JANGADA_TLS_CA. Any of them turns TLS on, unless `tls` is False. Files are read once, here.

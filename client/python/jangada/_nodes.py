@@ -1,6 +1,13 @@
-"""Connections to some nodes, and retries over them. Any node serves any call, so one that lives is enough."""
+"""Connections to some nodes, and retries over them. Any node serves any call, so one that lives is enough.
+
+Calls go to the nodes that the user named. When a node fails, the cluster's other nodes are probed in the background,
+and those that answer are used too. So advertised addresses that this client cannot reach delay no call.
+"""
 
 import atexit
+import functools
+import math
+import threading
 import time
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -9,14 +16,16 @@ from typing import Any, TypeVar
 import grpc
 
 from ._client_id import ClientId
-from ._errors import JangadaError, closed, from_rpc
+from ._errors import LOG, JangadaError, closed, from_rpc
 from ._login import Login
 from ._security import Security
 from ._tls import diagnose
+from ._waiting import start_thread
 from .v1 import admin_pb2, admin_pb2_grpc, auth_pb2, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc, transaction_pb2_grpc
 
 ATTEMPT_SECONDS = 10.0  # a node that hangs is passed over after this long, or after a third of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
+REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before the next call
 _CHANNEL_OPTIONS = [
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1000),
@@ -42,6 +51,7 @@ def _is_in_hosts_file(address: str) -> bool:
 class Node:
     def __init__(self, address: str, security: Security, client_id: ClientId | None = None) -> None:
         self.address = address
+        self.confirmed_at = -math.inf  # when it last showed that it serves the client's cluster
         options = [*_CHANNEL_OPTIONS, *(_LISTED_HOST_OPTIONS if _is_in_hosts_file(address) else [])]
         if tls := security.tls:
             override = [("grpc.ssl_target_name_override", tls.server_name)] if tls.server_name else []
@@ -93,15 +103,23 @@ class Nodes:
         self._tls = security.tls
         self.reached_a_node = False
         self.is_closed = False
-        self._all = [Node(address, security, client_id) for address in addresses]
+        self._connect = functools.partial(Node, security=security, client_id=client_id)
+        self._named = {address: self._connect(address) for address in addresses}
+        self._cluster_id = ""
+        self._advertised: set[str] = set()
+        self._lock = threading.RLock()  # for changes of the next four
+        self._learnt: dict[str, Node] = {}  # connected at the first failure
+        self._probing: set[Node] = set()
+        self._all = list(self._named.values())  # in turn: the named nodes, and the learnt ones until they fail
         self.current = self._all[0]
         self.timeout = timeout
         self.attempt_seconds = min(ATTEMPT_SECONDS, timeout / 3)
         _ALL.add(self)
 
     def close(self) -> None:
-        self.is_closed = True
-        for node in self._all:
+        with self._lock:
+            self.is_closed = True
+        for node in [*self._named.values(), *self._learnt.values()]:
             node.channel.close()
 
     def explain(self, failure: Exception) -> JangadaError:
@@ -111,8 +129,49 @@ class Nodes:
         return closed("client") if self.is_closed else JangadaError(f"the client failed: {failure!r}", maybe_done=True)
 
     def leave(self, node: Node) -> None:
-        if self.current is node:
+        node.confirmed_at = -math.inf
+        with self._lock:
+            if self.current is not node or self.is_closed:
+                return
             self.current = self._all[(self._all.index(node) + 1) % len(self._all)]
+            if node.address not in self._named:
+                self._all.remove(node)
+            for address in self._advertised - self._named.keys():
+                other = self._learnt[address] = self._learnt.get(address) or self._connect(address)
+                if other not in self._all and other not in self._probing:
+                    self._probing.add(other)
+                    start_thread("probe", functools.partial(self._probe, other, node))
+
+    def _probe(self, node: Node, failed: Node) -> None:
+        """Takes a learnt node into use if it answers."""
+        try:
+            if node.login:
+                node.login.refresh(self.attempt_seconds)
+            self._confirm(node, self.attempt_seconds)
+            with self._lock:
+                self._all.append(node)
+                if self.current is failed:
+                    self.current = node
+        except (JangadaError, ValueError) as error:  # gRPC raises the latter on a closed channel
+            LOG.debug("%s is not used: %s", node.address, error)
+        finally:
+            with self._lock:
+                self._probing.discard(node)
+
+    def _confirm(self, node: Node, seconds: float) -> None:
+        """Checks that the node answers and belongs to the client's cluster, and learns the other nodes from it."""
+        try:
+            cluster = node.admin.DescribeCluster(admin_pb2.DescribeClusterRequest(), timeout=seconds)
+        except grpc.RpcError as failure:
+            raise node.error_of(failure).copy(maybe_done=False) from None  # the caller's own request was not sent
+        # Behind a tunnel or a published port, an advertised address may lead to another cluster.
+        if node.address not in self._named and cluster.cluster_id != self._cluster_id:
+            raise JangadaError(f"the cluster advertises {node.address}, where another cluster answers; name more of "
+                               "its nodes", "UNAVAILABLE", retriable=True)
+        if cluster.controller_node_id:  # else its list may be empty or outdated
+            self._cluster_id = cluster.cluster_id
+            self._advertised = {one.grpc_address for one in cluster.nodes if one.grpc_address}
+            node.confirmed_at = time.monotonic()
 
     def pass_over(self, node: Node) -> None:
         self.leave(node)
@@ -128,6 +187,8 @@ class Nodes:
             try:
                 if node.login:
                     node.login.refresh(min(self.attempt_seconds, deadline - time.monotonic()))
+                if time.monotonic() - node.confirmed_at > REFRESH_SECONDS:
+                    self._confirm(node, min(self.attempt_seconds, deadline - time.monotonic()))
                 answer = attempt(node, min(self.attempt_seconds, deadline - time.monotonic()))
                 self.reached_a_node = True
                 return answer
