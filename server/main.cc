@@ -33,7 +33,6 @@
 #include "server/config/config.h"
 #include "server/config/environment.h"
 #include "server/config/log_level.h"
-#include "server/net/grpc_pollers.h"
 #include "server/node/identity/restore.h"
 #include "server/node/node.h"
 #include "server/node/process/async_logger.h"
@@ -200,7 +199,6 @@ int Run(const Config& config, std::function<LoadedConfig()> load_config) {
   static EndSignal end;
   if (!SetUpLog(config, log)) return 1;
   WatchSignals(end, log);
-  const jangada::server::GrpcPollers pollers;
   Node node(config, [](const Error& error) { end.Raise(error); }, std::move(load_config));
   if (const Status started = node.Start(); !started.ok()) {
     const bool is_misconfigured = started.error().code == jangada::ErrorCode::kInvalidArgument;
