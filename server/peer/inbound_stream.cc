@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/cut_text.h"
-#include "base/lent_thread.h"
 #include "base/log.h"
 
 namespace jangada::server {
@@ -31,8 +30,6 @@ bool InboundStream::AddStripe(size_t number, Call& stripe) {
 
 void InboundStream::OnFrame(const Call& call, grpc::ByteBuffer* frame) {
   const size_t bytes = frame->Length();
-  std::optional<LentThread> lent;
-  if (bytes <= LentThread::kSmallBytes) lent.emplace();
   if (const grpc::Status delivered = Deliver(frame); !delivered.ok()) return End(delivered);
   const std::lock_guard lock(mutex_);
   if (ended_) return;

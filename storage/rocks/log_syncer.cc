@@ -5,7 +5,6 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/lent_thread.h"
 #include "base/log.h"
 #include "storage/disk/crash_points.h"
 #include "storage/markers.h"
@@ -89,8 +88,6 @@ void LogSyncer::Drain() {
   NoteWriting(true);  // to ask how much space there is takes the disk, too
   TakeRound();
   Sync();
-  std::optional<LentThread> lent;
-  if (IsIdle()) lent.emplace();
   Answer();
   SealSegments();
   bool post = false;
@@ -101,11 +98,6 @@ void LogSyncer::Drain() {
     NoteWriting(post);
   }
   if (post) context_.executor.Post([this] { Drain(); });
-}
-
-bool LogSyncer::IsIdle() const {
-  const std::lock_guard lock(mutex_);
-  return pending_.empty() && queue_.empty();
 }
 
 void LogSyncer::RunTasks() {

@@ -116,7 +116,6 @@ class LogSyncer {
   /// One round: the tasks that are next, then one sync. Looks again after each, so that what came
   /// while the disk was busy need not wait for megabytes that came before it.
   void Drain();
-  bool IsIdle() const;
   void RunTasks();
   /// What one sync carries, up to the next task: small writes by themselves, and the next time also
   /// larger ones, as they came. So neither kind waits for more than one sync of the other.

@@ -6,7 +6,6 @@
 #include <mutex>
 #include <optional>
 
-#include "base/lent_thread.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/convert.h"
@@ -132,8 +131,6 @@ void ProduceStreamCall::OnReadDone(bool ok) {
   if (!expanded.ok()) return Refuse(expanded);
   Ticket ticket;
   ticket.bytes = arrived_.Length();
-  std::optional<LentThread> lent;
-  if (ticket.bytes <= LentThread::kSmallBytes) lent.emplace();
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
   if (!weight.ok()) return Refuse(StatusOf(weight.error(), nullptr, shared_.broker));
   read_weight_ = *weight;

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/callback.h"
-#include "base/lent_thread.h"
 #include "base/shard.h"
 
 namespace jangada::server::kafka {
@@ -24,8 +23,6 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
     if (closed_) return;
     tasks_.push_back(std::move(task));
     if (tasks_.size() > 1) return;  // the wake-up is under way
-    Callback<> wake = [self = shared_from_this()] { self->PostToShard(); };
-    if (LentThread::PostAfterTurn(wake)) return;
     boost::asio::post(shard_.io(), [self = shared_from_this()] { self->RunAll(); });
   }
 
@@ -52,11 +49,6 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   }
 
  private:
-  void PostToShard() {
-    const std::lock_guard lock(mutex_);
-    if (!closed_) shard_.Post([self = shared_from_this()] { self->RunAll(); });
-  }
-
   void RunAll() {
     std::vector<Callback<>> tasks;
     {

@@ -14,7 +14,6 @@
 #include <span>
 #include <utility>
 
-#include "base/lent_thread.h"
 #include "base/log.h"
 #include "server/kafka/apis.h"
 #include "server/kafka/net/await.h"
@@ -240,10 +239,6 @@ asio::awaitable<void> Session::ReadLoop() {
     // No memory is held for a connection that says nothing: first it becomes readable.
     const auto [error] = co_await socket_.async_wait(asio::ip::tcp::socket::wait_read, kAwait);
     if (error) Close("the connection failed: " + error.message());
-    if (write_deferred_) {  // the read may meet the connection's end, which drops the replies
-      writer_wake_.cancel();
-      co_await asio::post(socket_.get_executor(), asio::use_awaitable);
-    }
     if (!closed_ && !draining_ && MutedUs() == 0 && !MustPause()) ReadAvailable();
   }
 }
@@ -317,11 +312,7 @@ void Session::HandOn() {
     if (i > 0 && (HasEnough() || MutedUs() > 0 || request_bytes_->full())) return;
     std::optional<Bytes> frame = TakeFrame();
     if (!frame) return;
-    if (frame->size() <= LentThread::kSmallBytes && frame->view().starts_with(kProduceKey)) {
-      group_.shard().DispatchSmall([&] { OnFrame(*std::move(frame)); });
-    } else {
-      OnFrame(*std::move(frame));
-    }
+    OnFrame(*std::move(frame));
   }
 }
 

@@ -107,8 +107,6 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // session_write.cc
   void OnReply(uint64_t slot, Reply reply);
-  /// Writes what the socket takes without waiting, and wakes WriteLoop for the rest.
-  void WriteAtOnce();
   boost::asio::awaitable<void> WriteLoop();
   /// Until all of unwritten_ has left, or the connection is closed.
   boost::asio::awaitable<void> Write();
@@ -161,7 +159,6 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t first_slot_ = 0;
   std::vector<Slot> writing_;                         // they came before slots_
   std::vector<boost::asio::const_buffer> unwritten_;  // of their replies
-  bool write_deferred_ = false;                       // to the end of the turn
   uint64_t arrived_ = 0;                              // bytes that were read
   uint64_t handed_on_ = 0;                            // of those, in whole frames
   RejectedBatches rejected_batches_;

@@ -3,7 +3,7 @@
 // but for the constructor, Post and the accessors of constant things.
 #pragma once
 
-#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <map>
@@ -35,7 +35,7 @@ class SessionGroup {
 
   /// Runs `task` on the shard's thread. Any thread.
   void Post(Callback<> task) { mailbox_->Post(std::move(task)); }
-  boost::asio::any_io_executor io() const { return context_.shard.io(); }
+  boost::asio::io_context& io() const { return context_.shard.io(); }
   /// After it nothing of the group touches the shard. REQUIRES: no connections. Any thread.
   void Close() { mailbox_->Close(); }
 
@@ -48,7 +48,6 @@ class SessionGroup {
   void CloseAll(const std::string& why);
 
   // ---- for its sessions ----
-  Shard& shard() const { return context_.shard; }
   const ListenerOptions& options() const { return context_.options; }
   Dispatcher& dispatcher() const { return context_.dispatcher; }
   const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }

@@ -1,6 +1,4 @@
-// How a Session writes its replies. Small ones leave at the end of the turn that made them, on
-// whichever thread runs it; the writing coroutine, which wakes the shard's own thread, gets what is
-// large, encrypted, or more than the socket takes at once.
+// How a Session writes its replies: in the order of their requests, as many at once as are ready.
 
 #include <algorithm>
 #include <boost/asio/as_tuple.hpp>
@@ -10,7 +8,6 @@
 #include <chrono>
 #include <utility>
 
-#include "base/lent_thread.h"
 #include "server/kafka/net/await.h"
 #include "server/kafka/net/session.h"
 #include "server/kafka/net/session_group.h"
@@ -30,14 +27,6 @@ bool ComesAgain(const Reply& reply) {
   return std::ranges::any_of(reply.places, &ProduceOrder::Place::ComesAgain);
 }
 
-void DropFront(size_t bytes, std::vector<asio::const_buffer>* buffers) {
-  for (asio::const_buffer& buffer : *buffers) {
-    const size_t dropped = std::min(bytes, buffer.size());
-    buffer += dropped;
-    bytes -= dropped;
-  }
-}
-
 }  // namespace
 
 void Session::OnReply(uint64_t slot, Reply reply) {
@@ -48,34 +37,12 @@ void Session::OnReply(uint64_t slot, Reply reply) {
   bytes_ += waiting.bytes();
   request_order_.OnAnswered(waiting.ordering);
   if (QueuedMayStart()) reader_wake_.cancel();
-  if (slot != first_slot_ && hold_for_slot_ == 0) return;
-  if (tls_ != nullptr) {
-    writer_wake_.cancel();
-  } else if (!std::exchange(write_deferred_, true)) {
-    group_.shard().Defer([self = weak_from_this()] {
-      if (const auto session = self.lock()) session->WriteAtOnce();
-    });
-  }
-}
-
-void Session::WriteAtOnce() {
-  write_deferred_ = false;
-  if (closed_ || writing_bytes_ > 0) return;  // the coroutine looks for more after its write
-  BeginWrite();
-  if (writing_bytes_ > 0 && writing_bytes_ <= LentThread::kSmallBytes) {
-    error_code left_to_coroutine;
-    const size_t sent = socket_.write_some(unwritten_, left_to_coroutine);
-    writing_bytes_ -= sent;
-    DropFront(sent, &unwritten_);
-  }
-  if (writing_bytes_ == 0) EndWrite();
-  const bool has_reply = !slots_.empty() && slots_.front().reply;
-  if (writing_bytes_ > 0 || has_reply || draining_) writer_wake_.cancel();
+  if (slot == first_slot_ || hold_for_slot_ != 0) writer_wake_.cancel();
 }
 
 asio::awaitable<void> Session::WriteLoop() {
   while (!closed_) {
-    if (writing_.empty()) BeginWrite();
+    BeginWrite();
     if (writing_.empty()) {
       if (draining_ && IsThrough()) Close("the node stops");
       if (closed_) continue;
@@ -126,7 +93,6 @@ void Session::BeginWrite() {
 }
 
 void Session::EndWrite() {
-  if (writing_.empty()) return;
   unwritten_ = {};
   std::optional<uint64_t> arrived;
   for (Slot& slot : std::exchange(writing_, {})) {

@@ -152,7 +152,6 @@ TEST_F(KafkaListener, LargeRequestsAndRepliesComeWhole) {
   EXPECT_GT(response.topics[0].partitions[0].records->size(), 8 * value.size());
 }
 
-// Each is written at once, until the socket takes only a part of one.
 TEST_F(KafkaListener, SmallRepliesThatFillTheSocketComeWhole) {
   constexpr int32_t kFetches = 400;
   Start();
