@@ -7,7 +7,7 @@ jangada_library(jangada_wire
 
 jangada_library(jangada_peer
   SOURCES peer_calls.cc peer_context.cc peer_link.cc peer_stream.cc peer_transport.cc raft_service.cc
-    frame_buffer.cc inbound_stream.cc stripe_writer.cc unsent_limit.cc
+    frame_buffer.cc unsent_limit.cc
   PUBLIC jangada_net jangada_wire
-  PRIVATE jangada_grpc_tls jangada_proto jangada_thread_executor jangada_threads jangada_log
+  PRIVATE jangada_grpc_tls jangada_proto jangada_threads jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -2,7 +2,6 @@
 
 #include <grpcpp/generic/generic_stub.h>
 
-#include <functional>
 #include <utility>
 #include <vector>
 
@@ -74,7 +73,7 @@ void PeerStream::Kick() {
     writing_ = true;
   }
   Encode(batch);
-  stripes_ ? stripes_->Write(frame_) : StartWrite(&frame_);
+  StartWrite(&frame_);
 }
 
 void PeerStream::Encode(const std::vector<Outgoing>& batch) {
@@ -82,11 +81,6 @@ void PeerStream::Encode(const std::vector<Outgoing>& batch) {
   ++context_.frames_sent;
   context_.messages_sent += batch.size();
   counters_.sent_bytes += frame_.Length();
-}
-
-void PeerStream::OnStripeWritten(bool ok) {
-  if (!ok) Cancel();  // the peer would wait for this frame, and read none behind it
-  OnWriteDone(ok);
 }
 
 void PeerStream::WriteRefusal() {
@@ -100,10 +94,6 @@ void PeerStream::WriteRefusal() {
 void PeerStream::OnReadDone(bool ok) {
   if (ok) {
     if (!std::exchange(replied_, true)) {
-      if (reply_.stream() != 0) {
-        stripes_.emplace(channel_, reply_.stream(),
-                         std::bind_front(&PeerStream::OnStripeWritten, this));
-      }
       context_.executor.Post(
           [self = self_, reply = std::move(reply_)] { self->events_.on_reply(reply); });
       reply_.Clear();
@@ -111,7 +101,6 @@ void PeerStream::OnReadDone(bool ok) {
     StartRead(&reply_);  // nothing more is said on this side; its failure is the stream's end
     return;
   }
-  if (stripes_) stripes_->Cancel();
   bool release = false;
   {
     const std::lock_guard lock(mutex_);
@@ -138,7 +127,7 @@ void PeerStream::OnWriteDone(bool ok) {
   if (refuse) WriteRefusal();
   if (!batch.empty()) {
     Encode(batch);
-    stripes_ ? stripes_->WriteInBackground(frame_) : StartWrite(&frame_);
+    StartWrite(&frame_);
   }
   if (release) RemoveHold();
 }

@@ -1,8 +1,7 @@
 // PeerStream: one stream that we dialed, from the hello to its end. Takes what waits in its
 // connection's outbox and writes it, one frame at a time: what queues while a frame is on its way
 // leaves as the next frame. Whoever kicks writes the frame: it refers to its payloads, and the
-// socket never blocks, so that costs less than waking another thread. Frames travel on stripes
-// (stripes.h); to a peer of a release without them, on the call that carried the hello.
+// socket never blocks, so that costs less than waking another thread.
 //
 // Kick, Admit, Refuse and Cancel may come from any thread; the events come on gRPC's threads,
 // `on_reply` at most once, `on_end` exactly once and last.
@@ -12,7 +11,6 @@
 
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,7 +18,6 @@
 #include "jangada/v1/peer.grpc.pb.h"
 #include "server/peer/outbox.h"
 #include "server/peer/peer_context.h"
-#include "server/peer/stripe_writer.h"
 
 namespace jangada::server {
 
@@ -54,8 +51,6 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   void OnWriteDone(bool ok) override;
   void OnDone(const grpc::Status& status) override;
 
-  void OnStripeWritten(bool ok);
-
   // REQUIRES: writing_ was set by the caller.
   void Encode(const std::vector<Outgoing>& batch);
   void WriteRefusal();
@@ -65,9 +60,6 @@ class PeerStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::Pe
   Outbox& outbox_;
   PeerContext& context_;
   PeerContext::PeerCounters& counters_;
-
-  // Constant once the reply has come. Empty: the peer has no stripes.
-  std::optional<StripeWriter> stripes_;
 
   // gRPC's reactions only.
   grpc::ClientContext client_context_;

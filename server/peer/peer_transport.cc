@@ -25,7 +25,7 @@ namespace {
 
 /// A message that no Flush() took leaves after this, unless a shard has sent it.
 constexpr int64_t kFlushAnywayUs = 25'000;
-/// A connection has one stream with its stripes, and the peer asks a question now and then.
+/// A connection has one stream, and the peer asks a question now and then.
 constexpr int kMaxStreamsOfConnection = 1024;
 /// A dialer that lives pings sooner, so an idle connection carries the pings of one side only.
 constexpr int kListenerKeepaliveTimeMs = kKeepaliveTimeMs * 3 / 2;

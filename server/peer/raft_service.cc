@@ -1,15 +1,12 @@
 #include "server/peer/raft_service.h"
 
-#include <unistd.h>
-
-#include <charconv>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
-#include <system_error>
 #include <utility>
 
-#include "base/check.h"
+#include "base/cut_text.h"
 #include "base/log.h"
 
 namespace jangada::server {
@@ -30,77 +27,55 @@ Result<PeerIdentity> JudgeCaller(PeerContext& context, const v1::PeerIdentity& f
   return *peer;
 }
 
-/// The number in the call's metadata under `key`.
-std::optional<uint64_t> NumberOf(const grpc::CallbackServerContext& call, const char* key) {
-  const auto found = call.client_metadata().find(key);
-  if (found == call.client_metadata().end()) return std::nullopt;
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(found->second.begin(), found->second.end(), number);
-  if (error != std::errc() || end != found->second.end()) return std::nullopt;
-  return number;
-}
-
-/// Never 0. Only whoever was let in knows it, and no stripe of an earlier process has it.
-uint64_t NewStreamNumber() {
-  uint64_t number = 0;
-  CHECK_EQ(::getentropy(&number, sizeof number), 0);
-  return number | 1;
+grpc::Status Refused(const std::string& sentence) {
+  constexpr size_t kMaxBytes = 1'200;  // gRPC drops a status that exceeds its limit for metadata
+  return {grpc::StatusCode::PERMISSION_DENIED, CutText(sentence, kMaxBytes)};
 }
 
 }  // namespace
 
-/// The call with which a peer begins a stream. Once the hello is let in, the stream reads and ends
-/// it.
-class RaftService::HelloCall final
-    : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
-      private InboundStream::Call {
+/// A stream that a peer dialed: a hello, and then frames. It reads one at a time, so it hands them
+/// on in the order in which they were sent.
+class RaftService::Stream final
+    : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
  public:
-  HelloCall(RaftService& service, std::string far_end)
-      : service_(service), context_(service.shared_.context), far_end_(std::move(far_end)) {
+  Stream(RaftService& service, std::string far_end)
+      : service_(service), context_(service.context_), far_end_(std::move(far_end)) {
     StartRead(&received_);
   }
 
  private:
-  void Read() override { StartRead(&received_); }
-  void End(const grpc::Status& status) override { Finish(status); }
-
   void OnReadDone(bool ok) override {
-    // Not ok: the peer left, or the server is stopping.
-    if (stream_ == nullptr) return ok ? OnHello() : Finish(grpc::Status::OK);
-    ok ? stream_->OnFrame(*this, &received_) : stream_->End(grpc::Status::OK);
+    if (!ok) return Finish(grpc::Status::OK);  // the peer left, or the server is stopping
+    if (counters_ == nullptr) return OnHello();
+    const grpc::Status delivered = Deliver();
+    delivered.ok() ? StartRead(&received_) : Finish(delivered);
   }
+
+  void OnDone() override { delete this; }
 
   void OnHello() {
     v1::PeerFrame frame;
-    if (!FromBuffer(&received_, &frame)) {
-      ++context_.messages_malformed;
-      return Finish({grpc::StatusCode::INVALID_ARGUMENT, "the message is not a PeerFrame"});
-    }
+    if (!FromBuffer(&received_, &frame)) return Finish(Malformed());
     received_.Clear();
     const v1::PeerHello& hello = frame.hello();
-    const uint64_t judgement = service_.shared_.judgement;
+    judgement_ = service_.judgement_;
     wire::EncodeIdentity(context_.identity(), reply_.mutable_identity());
     const Result<PeerIdentity> judged = JudgeCaller(context_, hello.from(), hello.to());
-    if (!judged.ok()) return Refuse(hello, judged.error().message);
+    if (!judged.ok()) return RefuseHello(hello, judged.error().message);
     if (!wire::DecodeConnectionClass(hello.lane())) {
-      return Refuse(hello, "the hello names an unknown connection class");
+      return RefuseHello(hello, "the hello names an unknown connection class");
     }
-    reply_.set_stream(NewStreamNumber());
-    InboundStream::Call& call = *this;
-    stream_ = std::make_shared<InboundStream>(service_.shared_, *judged, judgement, call);
-    {
-      // No stripe finds the stream, and ends it, before the reply and the read have begun.
-      const std::lock_guard lock(service_.mutex_);
-      service_.streams_.emplace(reply_.stream(), stream_);
-      StartWrite(EncodedReply());
-      Read();
-    }
+    peer_ = *judged;
+    counters_ = &context_.CountersOf(peer_.node);
+    StartWrite(EncodedReply());
+    StartRead(&received_);
     service_.events_.on_known(far_end_);
-    service_.events_.on_admitted(judged->node);
-    context_.sink.OnPeerAdmitted(*judged);
+    service_.events_.on_admitted(peer_.node);
+    context_.sink.OnPeerAdmitted(peer_);
   }
 
-  void Refuse(const v1::PeerHello& hello, const std::string& reason) {
+  void RefuseHello(const v1::PeerHello& hello, const std::string& reason) {
     const int32_t from = hello.from().node_id();
     if (const uint64_t times = context_.NoteRefusal(from, reason)) {
       log::Warn("peer connection refused peer={} from={} times={} reason=\"{}\"", from, far_end_,
@@ -115,12 +90,41 @@ class RaftService::HelloCall final
     return &encoded_reply_;
   }
 
-  void OnDone() override {
-    {
-      const std::lock_guard lock(service_.mutex_);
-      service_.streams_.erase(reply_.stream());
+  /// Hands on the frame that was received. An error ends the stream.
+  grpc::Status Deliver() {
+    const size_t bytes = received_.Length();
+    std::optional<wire::Incoming> appends =
+        service_.appends_.Decode(peer_.node, context_.self, received_);
+    v1::PeerFrame frame;
+    if (!appends && !FromBuffer(&received_, &frame)) return Malformed();
+    received_.Clear();
+    if (!frame.refusal().empty()) return Refusal("peer refuses this node", frame.refusal());
+    if (const Status judged = JudgeAgain(); !judged.ok()) {
+      return Refusal("peer stream ended", judged.error().message);
     }
-    delete this;
+    counters_->received_bytes += bytes;
+    context_.Deliver(peer_.node, appends ? *std::move(appends)
+                                         : wire::DecodeFrame(peer_.node, context_.self, &frame));
+    return grpc::Status::OK;
+  }
+
+  Status JudgeAgain() {
+    const uint64_t judgement = service_.judgement_;
+    if (std::exchange(judgement_, judgement) == judgement) return {};
+    return context_.Judge(peer_);
+  }
+
+  grpc::Status Malformed() {
+    ++context_.messages_malformed;
+    return {grpc::StatusCode::INVALID_ARGUMENT, "the message is not a PeerFrame"};
+  }
+
+  grpc::Status Refusal(const char* event, const std::string& reason) {
+    // Every connection of the peer comes here once a second.
+    if (const uint64_t times = context_.NoteRefusal(peer_.node.value(), event + reason)) {
+      log::Warn("{} peer={} times={} reason=\"{}\"", event, peer_.node.value(), times, reason);
+    }
+    return Refused(reason);
   }
 
   RaftService& service_;
@@ -129,34 +133,9 @@ class RaftService::HelloCall final
   grpc::ByteBuffer received_;
   v1::PeerHelloReply reply_;
   grpc::ByteBuffer encoded_reply_;
-  std::shared_ptr<InboundStream> stream_;  // null until the hello is let in
-};
-
-class RaftService::StripeCall final : public grpc::ServerReadReactor<grpc::ByteBuffer>,
-                                      private InboundStream::Call {
- public:
-  StripeCall(RaftService& service, const grpc::CallbackServerContext& call)
-      : stream_(service.FindStream(NumberOf(call, kStreamMetadata).value_or(0))) {
-    const size_t number = NumberOf(call, kStripeMetadata).value_or(kStripes);
-    if (stream_ != nullptr && stream_->AddStripe(number, *this)) {
-      service.events_.on_known(call.peer());  // a proxy may have opened a connection for it
-    } else {
-      Finish(Refused("there is no stream with such a free stripe; call Connect first"));
-    }
-  }
-
- private:
-  void Read() override { StartRead(&received_); }
-  void End(const grpc::Status& status) override { Finish(status); }
-
-  void OnReadDone(bool ok) override {
-    if (ok) return stream_->OnFrame(*this, &received_);
-    stream_->End({grpc::StatusCode::UNAVAILABLE, "a stripe of the stream has ended"});
-  }
-  void OnDone() override { delete this; }
-
-  const std::shared_ptr<InboundStream> stream_;
-  grpc::ByteBuffer received_;
+  PeerIdentity peer_;                              // constant once the hello is let in
+  PeerContext::PeerCounters* counters_ = nullptr;  // null until then
+  uint64_t judgement_ = 0;                         // the service's, when the peer was last judged
 };
 
 /// One question. The sink may answer it whenever it likes, from any thread, or never; gRPC may end
@@ -192,7 +171,7 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
   explicit Question(v1::PeerAnswer* answer) : answer_(answer) {}
 
   void Start(RaftService& service, const std::string& far_end, const v1::PeerQuestion& question) {
-    PeerContext& context = service.shared_.context;
+    PeerContext& context = service.context_;
     wire::EncodeIdentity(context.identity(), answer_->mutable_identity());
     const Result<PeerIdentity> judged = JudgeCaller(context, question.from(), question.to());
     if (!judged.ok()) {
@@ -235,18 +214,7 @@ class RaftService::Question final : public grpc::ServerUnaryReactor {
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* RaftService::Connect(
     grpc::CallbackServerContext* context) {
-  return new HelloCall(*this, context->peer());
-}
-
-grpc::ServerReadReactor<grpc::ByteBuffer>* RaftService::Stripe(grpc::CallbackServerContext* context,
-                                                               grpc::ByteBuffer* /*never_sent*/) {
-  return new StripeCall(*this, *context);
-}
-
-std::shared_ptr<InboundStream> RaftService::FindStream(uint64_t number) {
-  const std::lock_guard lock(mutex_);
-  const auto found = streams_.find(number);
-  return found == streams_.end() ? nullptr : found->second;
+  return new Stream(*this, context->peer());
 }
 
 grpc::ServerUnaryReactor* RaftService::Ask(grpc::CallbackServerContext* context,

@@ -166,7 +166,7 @@ class FloodsTest(unittest.TestCase):
                 answers = pool.map(BareCall.finish, calls, [message] * len(calls))
                 self.assert_served()
                 self.assertEqual(set(answers), {b""})
-            for method in ("Connect", "Stripe", "Ask"):
+            for method in ("Connect", "Ask"):
                 call = self.bare_call(f"/jangada.v1.Peer/{method}", FLOODER, peer, encoding, "peer")
                 self.assertEqual(call.finish(message), b"")
         self.assert_within_memory()
