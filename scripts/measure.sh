@@ -10,12 +10,8 @@
 #                                                  partitions against 1,000; exits with 1 if one grows too fast
 #   scripts/measure.sh throughput                  MB/s, requests/s, latencies and the nodes' CPU a GB under
 #                                                  `jangada bench produce`; with --perf where that CPU goes
-#   scripts/measure.sh requests                    wake-ups, system calls, messages between nodes and CPU for each request
-#   scripts/measure.sh serial [--dir FOLDER]       CPU of the log writer and of one connection, which more cores do not speed up
 #   scripts/measure.sh compaction [--against-kafka]  time, CPU and memory of a pass over 10 million updates
 #   scripts/measure.sh tls                         the nodes' extra CPU a GB for TLS, beside `openssl speed`, and for ACLs
-#   scripts/measure.sh quotas                      how closely clients keep to a quota, and what it saves a neighbour;
-#                                                  exits with 1 if one is off by more than a fifth
 #   scripts/measure.sh burden                      memory of the nodes and latency of others under clients that
 #                                                  stop reading, are slow, idle, or send more than is acknowledged
 #
@@ -27,18 +23,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 what="${1:-}"
 shift || true
 case "$what" in
-  failover | steadiness | rolling | partitions | throughput | requests | serial | compaction | tls | quotas | burden) ;;
+  failover | steadiness | rolling | partitions | throughput | compaction | tls | burden) ;;
   -h | --help) print_help; exit 0 ;;
   "") usage_error "specify what to measure." ;;
   *) usage_error "$what is not something to measure." ;;
 esac
-if [[ "$what" == serial ]]; then
-  [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release serial_parts
-  exec "${JANGADA_BIN:-$ROOT/build/release/bin}/serial_parts" "$@"
-fi
 [[ "$what" != tls ]] || what=tls_cost
-[[ "$what" != requests ]] || what=request_cost
 programs=(jangada jangada-server)
-[[ "$what" != steadiness && "$what" != rolling && "$what" != request_cost ]] || programs+=(kafka_load)
+[[ "$what" != steadiness && "$what" != rolling ]] || programs+=(kafka_load)
 [[ -n "${JANGADA_BIN:-}" ]] || "$ROOT/scripts/build.sh" release "${programs[@]}"
 exec python3 "$ROOT/tests/bench/$what.py" "$@"

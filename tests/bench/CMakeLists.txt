@@ -9,8 +9,6 @@ find_package(nlohmann_json REQUIRED)
 pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka++ rdkafka)
 add_executable(kafka_load EXCLUDE_FROM_ALL kafka_load.cc kafka_topic.cc)
 target_link_libraries(kafka_load PRIVATE jangada_options jangada_base PkgConfig::RDKAFKA ${JANGADA_ALLOCATOR} CLI11::CLI11 nlohmann_json::nlohmann_json)
-add_executable(serial_parts serial_parts.cc)
-target_link_libraries(serial_parts PRIVATE jangada_options jangada_storage jangada_peer jangada_monotonic_waits spdlog::spdlog CLI11::CLI11 ${JANGADA_ALLOCATOR})
 
 # The Python benchmarks are run by scripts/measure.sh and scripts/bench.sh; these test their reports.
 jangada_python_test(against_kafka_test)

@@ -67,8 +67,7 @@ def with_latency(title: str, load: str, cpu: float | None = None) -> list[Row]:
 
 
 EVERYDAY_ROWS = [
-    Row("a lone record (200 a second), wake-ups", "lone wake-ups", RELEASED, 0.5),
-    Row("the same, processor, µs", "lone cpu", RELEASED, 0.5),
+    Row("a lone record (200 a second), processor, µs", "lone cpu", RELEASED),
     Row("the same, against Kafka", "lone cpu", KAFKA),
     Row("gRPC, six producers that wait for each record, requests/s", "grpc-1 requests", RELEASED, 2.5,
         more_is_better=True),

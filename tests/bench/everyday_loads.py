@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from tests.bench import request_cost
 from tests.bench.comparison_loads import GIGA, PARTITIONS, RECORD_BYTES, Loads
 from tests.bench.rival_kafka import Jangada, Kafka, run_tool
 
@@ -96,15 +95,12 @@ class EverydayLoads(Loads):
             yield from self.measure(figure, load, writes_much=True)
 
     def lone_records(self) -> Rounds:
-        words = ("--seconds", self.options.seconds, "--rate", 200, "--linger-ms", 0, "--record-bytes", 200)
+        def load() -> dict[str, float]:
+            sent = self.run("produce", topic, "--seconds", self.options.seconds, "--rate", 200, "--linger-ms", 0,
+                            "--record-bytes", 200)
+            return {"units": sent["acknowledged"] / 1e6}
         with self.topic("lone") as topic:
-            for turn in self.rounds():
-                wakeups, micros = request_cost.cost_of(
-                    self.system.pids(), lambda: self.run("produce", topic, *words)["acknowledged"])["all"]
-                if turn >= 0:
-                    self.note("lone wake-ups", wakeups)
-                    self.note("lone cpu", micros)
-                    yield
+            yield from self.measure("lone", load)
 
     def to_a_consumer(self, rate: int) -> Rounds:
         def load() -> dict[str, float]:
