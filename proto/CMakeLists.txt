@@ -87,5 +87,6 @@ foreach(service admin group log peer recovery)
   list(APPEND grpc_headers <jangada/v1/${service}.grpc.pb.h>)
 endforeach()
 jangada_precompiled(jangada_grpc_headers HEADERS ${grpc_headers} LIBS jangada_proto)
+jangada_precompiled(jangada_grpc_headers_cold HEADERS ${grpc_headers} LIBS jangada_cold_options jangada_proto)
 jangada_precompiled(jangada_grpc_test_headers
   HEADERS ${test_headers} ${grpc_headers} LIBS jangada_test_options jangada_proto GTest::gmock)

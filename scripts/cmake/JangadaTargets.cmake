@@ -28,10 +28,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # GCC collects its garbage from 768 MiB on, not 128: a tenth less time, within what scripts/build.sh allows a compiler.
   add_compile_options(--param=ggc-min-heapsize=786432)
 endif()
-# For files whose code seldom runs. From GCC 13 on, a file of another level cannot use the precompiled headers.
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  set(JANGADA_QUICK_TO_COMPILE -Og)
-endif()
 if(NOT JANGADA_FUZZ)  # its compiler warns of other things than the one that we build with
   target_compile_options(jangada_options INTERFACE -Werror)
 endif()
@@ -92,26 +88,44 @@ if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN AND NOT JANGADA_FUZZ)
   target_compile_options(jangada_test_options INTERFACE -O0)
 endif()
 
+# Cold code runs once a command or a question of an operator, never once a record. It is optimised little, which saves time
+# only over headers that were precompiled in the same way.
+add_library(jangada_cold_options INTERFACE)
+if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN AND NOT JANGADA_FUZZ)
+  target_compile_options(jangada_cold_options INTERFACE $<$<NOT:$<CONFIG:Debug>>:-Og -Wno-maybe-uninitialized>)
+endif()
+
 set(std_headers <algorithm> <cstdint> <functional> <map> <memory> <optional> <set> <string> <string_view> <utility> <variant> <vector>)
 jangada_precompiled(jangada_pure_headers HEADERS ${std_headers})  # nothing that raft/ may not include
 list(APPEND std_headers <atomic> <chrono> <condition_variable> <deque> <list> <mutex> <thread>)
 jangada_precompiled(jangada_std_headers HEADERS ${std_headers})
+jangada_precompiled(jangada_std_headers_cold HEADERS ${std_headers} LIBS jangada_cold_options)
 set(test_headers ${std_headers} <filesystem> <fstream> <future> <gmock/gmock.h> <gtest/gtest.h>)
 jangada_precompiled(jangada_test_headers HEADERS ${test_headers} LIBS jangada_test_options GTest::gmock)
 
-# jangada_library(NAME SOURCES... PUBLIC libs... PRIVATE libs...): a static library of ours. Third parties
+# jangada_cold(TARGET HEADERS): compiles TARGET as cold code, over the cold twin of these precompiled headers.
+function(jangada_cold target headers)
+  target_link_libraries(${target} PRIVATE jangada_cold_options)
+  target_precompile_headers(${target} REUSE_FROM ${headers}_cold)
+endfunction()
+
+# jangada_library(NAME [COLD] SOURCES... PUBLIC libs... PRIVATE libs...): a static library of ours. Third parties
 # are linked PRIVATE, so that their headers stay behind the walls that ARCHITECTURE.md names.
 #
 # What most of our files include of the standard library is compiled once; a file names what it uses all the same.
 function(jangada_library name)
-  cmake_parse_arguments(ARG "" "PRECOMPILED" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "PRECOMPILED" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC ${ARG_PUBLIC} PRIVATE jangada_options ${ARG_PRIVATE})
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
   if(NOT ARG_PRECOMPILED)
     set(ARG_PRECOMPILED jangada_std_headers)
   endif()
-  target_precompile_headers(${name} REUSE_FROM ${ARG_PRECOMPILED})
+  if(ARG_COLD)
+    jangada_cold(${name} ${ARG_PRECOMPILED})
+  else()
+    target_precompile_headers(${name} REUSE_FROM ${ARG_PRECOMPILED})
+  endif()
   if(JANGADA_COVERAGE AND name IN_LIST JANGADA_COVERED)
     target_compile_options(${name} PRIVATE --coverage)
   endif()

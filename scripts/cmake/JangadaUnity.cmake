@@ -6,9 +6,9 @@
 option(JANGADA_UNITY "Compile the files of a target together; OFF shows missing includes" ON)
 set(JANGADA_UNITY_FILES 20 CACHE STRING "How many files are compiled together at most")
 
-# jangada_unity_files(TARGET NAME OPTIONS FILES...): gives TARGET unity files of about equal length that include FILES.
+# jangada_unity_files(TARGET FILES...): gives TARGET unity files of about equal length that include FILES.
 # scripts/lib/lint.py knows them by their ending, and reads them to find the command for each single file.
-function(jangada_unity_files target name options)
+function(jangada_unity_files target)
   set(files ${ARGN})
   list(SORT files)
   list(LENGTH files count)
@@ -19,14 +19,13 @@ function(jangada_unity_files target name options)
     list(SUBLIST files ${first} ${length} lines)
     list(TRANSFORM lines REPLACE "^(.+)$" "#include \"\\1\"\n")
     string(JOIN "" text ${lines})
-    set(unity_file ${CMAKE_BINARY_DIR}/unity/${name}.${part}.unity.cc)
+    set(unity_file ${CMAKE_BINARY_DIR}/unity/${target}.${part}.unity.cc)
     file(CONFIGURE OUTPUT ${unity_file} CONTENT "${text}")
     target_sources(${target} PRIVATE ${unity_file})
-    set_source_files_properties(${unity_file} TARGET_DIRECTORY ${target} PROPERTIES COMPILE_OPTIONS "${options}")
   endforeach()
 endfunction()
 
-# jangada_unity_target(TARGET): replaces the sources of TARGET by unity files. Those with JANGADA_QUICK_TO_COMPILE get their own.
+# jangada_unity_target(TARGET): replaces the sources of TARGET by unity files.
 # A file stays alone if it is generated, has other options or definitions, or has the property SKIP_UNITY_BUILD_INCLUSION.
 function(jangada_unity_target target)
   get_target_property(folder ${target} SOURCE_DIR)
@@ -42,15 +41,12 @@ function(jangada_unity_target target)
     get_property(definitions SOURCE ${path} TARGET_DIRECTORY ${target} PROPERTY COMPILE_DEFINITIONS)
     get_property(options SOURCE ${path} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS)
     cmake_path(RELATIVE_PATH path BASE_DIRECTORY ${CMAKE_SOURCE_DIR})
-    if(skip OR definitions OR (options AND NOT options STREQUAL JANGADA_QUICK_TO_COMPILE))
+    if(skip OR definitions OR options)
       list(APPEND alone ${source})
-    elseif(options)
-      list(APPEND quick ${path})
     else()
-      list(APPEND usual ${path})
+      list(APPEND together ${path})
     endif()
   endforeach()
-  set(together ${usual} ${quick})
   list(LENGTH together count)
   if(count LESS 2)
     return()
@@ -60,12 +56,7 @@ function(jangada_unity_target target)
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   # It inlines more in a large file, and then doubts the moves of std::variant. Which of them changes with each new file.
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>)
-  if(usual)
-    jangada_unity_files(${target} ${target} "" ${usual})
-  endif()
-  if(quick)
-    jangada_unity_files(${target} ${target}.quick ${JANGADA_QUICK_TO_COMPILE} ${quick})
-  endif()
+  jangada_unity_files(${target} ${together})
 endfunction()
 
 # jangada_unity_build(FOLDER): called once, after all targets exist. Does so for each target in FOLDER and below.

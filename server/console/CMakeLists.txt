@@ -9,7 +9,7 @@ add_custom_command(
 
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 jangada_library(jangada_console_access SOURCES access.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_log)
-jangada_library(jangada_console
+jangada_library(jangada_console COLD
   SOURCES console.cc json_api.cc ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
   PUBLIC jangada_config
   PRIVATE jangada_console_access jangada_grpc jangada_grpc_tls jangada_proto jangada_thread_executor jangada_log
