@@ -27,6 +27,10 @@ CatchUpCheck::Behind CatchUpCheck::Look(const ClusterMetadata& metadata,
       }
     }
   }
+  if (ready && executor_.NowUs() >= controller_due_us_) {
+    controller_due_us_ = executor_.NowUs() + kPaceUs;
+    Raise(metadata, kControllerGroup, /*is_required=*/false);
+  }
   for (const GroupId group : lagging) {
     if (IsPlacedHere(metadata, group)) Raise(metadata, group, /*is_required=*/false);
   }
@@ -75,20 +79,23 @@ void CatchUpCheck::Ask() {
     groups.push_back(group);
     names.push_back(doubt.name);
   }
-  InspectAll(inspect_, std::move(names),
-             [self = shared_from_this(),
-              groups = std::move(groups)](std::vector<Result<PartitionView>> answers) {
-               self->executor_.Post([self, groups, answers = std::move(answers)] {
-                 self->OnAnswers(groups, answers);
+  InspectAll(inspect_, names,
+             [self = shared_from_this(), groups = std::move(groups),
+              names](std::vector<Result<PartitionView>> answers) {
+               self->executor_.Post([self, groups, names, answers = std::move(answers)] {
+                 self->OnAnswers(groups, names, answers);
                });
              });
 }
 
 void CatchUpCheck::OnAnswers(const std::vector<GroupId>& groups,
+                             const std::vector<TopicPartition>& names,
                              const std::vector<Result<PartitionView>>& answers) {
   for (size_t i = 0; i < groups.size(); ++i) {
     const auto doubt = doubts_.find(groups[i]);
-    if (doubt != doubts_.end() && Resolves(answers[i], doubt->second)) doubts_.erase(doubt);
+    // The answer about a topic that was deleted or undeleted meanwhile may be about another.
+    if (doubt == doubts_.end() || doubt->second.name != names[i]) continue;
+    if (Resolves(answers[i], doubt->second)) doubts_.erase(doubt);
   }
   asking_ = !doubts_.empty();
   if (!asking_) return;

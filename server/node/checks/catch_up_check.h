@@ -1,9 +1,10 @@
 // CatchUpCheck: which of this node's replicas have not caught up, for its readiness. A follower
 // cannot tell by itself, because a heartbeat names no commit index beyond what the follower holds.
 // So the check asks the leaders: about every replica while the node is not ready, those in the
-// trash included, and afterwards only about those that a leader reports as lagging. A replica has
-// caught up once it holds what its leader held when it was asked, so load alone changes nothing.
-// Runs on group 0's shard.
+// trash included, and afterwards only about those that a leader reports as lagging. Nobody reports
+// the lag of the controller's log, so it asks about that every few seconds. A replica has caught up
+// once it holds what its leader held when it was asked, so load alone changes nothing. Runs on
+// group 0's shard.
 #pragma once
 
 #include <cstddef>
@@ -56,7 +57,7 @@ class CatchUpCheck : public std::enable_shared_from_this<CatchUpCheck> {
   void Raise(const ClusterMetadata& metadata, GroupId group, bool is_required);
   bool IsPlacedHere(const ClusterMetadata& metadata, GroupId group) const;
   void Ask();
-  void OnAnswers(const std::vector<GroupId>& groups,
+  void OnAnswers(const std::vector<GroupId>& groups, const std::vector<TopicPartition>& names,
                  const std::vector<Result<PartitionView>>& answers);
   /// Whether the answer ends the doubt.
   bool Resolves(const Result<PartitionView>& answer, Doubt& doubt) const;
@@ -67,8 +68,9 @@ class CatchUpCheck : public std::enable_shared_from_this<CatchUpCheck> {
   const Inspector inspect_;
 
   std::map<GroupId, Doubt> doubts_;
-  std::set<GroupId> required_;  // each was doubted once since the node was last ready
-  bool asking_ = false;         // a round is under way, or its timer is set
+  std::set<GroupId> required_;     // each was doubted once since the node was last ready
+  int64_t controller_due_us_ = 0;  // when a ready node next doubts its copy of the controller's log
+  bool asking_ = false;            // a round is under way, or its timer is set
   bool stopped_ = false;
 };
 

@@ -8,7 +8,7 @@
 namespace jangada::server {
 namespace {
 
-/// Node 2 follows node 1 in one partition, and in the controller, where it holds everything.
+/// Node 2 follows node 1 in one partition, and in the controller.
 class CatchUpCheckTest : public ::testing::Test {
  protected:
   static constexpr GroupId kGroup{1};
@@ -29,9 +29,10 @@ class CatchUpCheckTest : public ::testing::Test {
       EXPECT_NE(FindInspected(metadata_, name), nullptr);
       if (error_) return Error{*error_, "no answer"};
     }
+    const uint64_t own = is_controller ? end_ - controller_lag_ : own_;
     PartitionView view;
     view.replicas = {{.node = NodeId(1), .live = true, .match_index = end_},
-                     {.node = NodeId(2), .live = true, .match_index = is_controller ? end_ : own_}};
+                     {.node = NodeId(2), .live = true, .match_index = own}};
     return view;
   }
 
@@ -50,6 +51,7 @@ class CatchUpCheckTest : public ::testing::Test {
   ClusterMetadata metadata_;
   uint64_t end_ = 10'000;
   uint64_t own_ = 10'000;
+  uint64_t controller_lag_ = 0;
   std::optional<ErrorCode> error_;
   int questions_ = 0;
   std::shared_ptr<CatchUpCheck> check_ = std::make_shared<CatchUpCheck>(
@@ -83,7 +85,30 @@ TEST_F(CatchUpCheckTest, AReplicaThatStallsLaterIsFoundOut) {
   for (int i = 0; i < 60; ++i) ASSERT_EQ(Look(/*ready=*/i < 5, {kGroup}), 1U) << i;
 }
 
-TEST_F(CatchUpCheckTest, AReadyNodeWithoutLagAsksNothing) {
+TEST_F(CatchUpCheckTest, AReadyNodeFindsOutThatItsControllerLogHasStalled) {
+  const auto is_behind = [this] { return check_->Look(metadata_, {}, /*ready=*/true).controller; };
+  for (int i = 0; i < 20; ++i) Look(/*ready=*/true, {}, 1'000);
+  EXPECT_FALSE(is_behind());
+  controller_lag_ = 1;
+  for (int i = 0; i < 12; ++i) Look(/*ready=*/true);
+  EXPECT_TRUE(is_behind());
+  controller_lag_ = 0;
+  Look(/*ready=*/true);
+  EXPECT_FALSE(is_behind());
+}
+
+TEST_F(CatchUpCheckTest, TheDeletionOfATopicDoesNotAnswerAQuestionThatIsUnderWay) {
+  Place(/*in_trash=*/false);
+  error_ = ErrorCode::kUnknownTopic;
+  check_->Look(metadata_, {}, /*ready=*/false);
+  metadata_.EraseTopic(metadata_.FindTopic("t"));
+  Place(/*in_trash=*/true);
+  error_.reset();
+  own_ = end_ - 1;
+  for (int i = 0; i < 5; ++i) ASSERT_EQ(Look(/*ready=*/false), 1U) << i;
+}
+
+TEST_F(CatchUpCheckTest, AReadyNodeWithoutLagAsksAboutNoPartition) {
   Place(/*in_trash=*/false);
   Look(/*ready=*/false);
   for (int i = 0; i < 10; ++i) EXPECT_EQ(Look(/*ready=*/i > 1), 0U);
