@@ -17,15 +17,22 @@ from tests.lived_in.readers import read_with_python
 
 INVOICES = "shop.invoices"
 NAME = "shop.invoicing"  # of the group and the transactional id
+# librdkafka keeps a node that has left the metadata as the group's coordinator, and `send_offsets_to_transaction` then
+# sends nothing and times out for ever (its issue 5511). After so many seconds the application makes a new producer.
+OFFSETS_PATIENCE = 15
 
 
 class Invoicer:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._producer = confluent_kafka.Producer({**connection.librdkafka(), "transactional.id": NAME})
-        retry(self._producer.init_transactions)
         self._orders: list[confluent_kafka.Message] = []
+        self._start_producer()
         self._join()
+
+    def _start_producer(self) -> None:
+        """Aborts what the last one left open."""
+        self._producer = confluent_kafka.Producer({**self._connection.librdkafka(), "transactional.id": NAME})
+        retry(self._producer.init_transactions)
 
     def _join(self) -> None:
         """A new member starts at the committed offsets."""
@@ -46,9 +53,12 @@ class Invoicer:
         try:
             self._invoice()
         except confluent_kafka.KafkaException as error:
-            if not error.args[0].txn_requires_abort():
+            if error.args[0].txn_requires_abort():
+                retry(self._producer.abort_transaction)
+            elif error.args[0].code() == confluent_kafka.KafkaError._TIMED_OUT:
+                self._start_producer()
+            else:
                 raise
-            retry(self._producer.abort_transaction)
             self._replace()
 
     def _invoice(self) -> None:
@@ -58,7 +68,8 @@ class Invoicer:
         ends = {order.partition(): order.offset() + 1 for order in self._orders}
         offsets = [confluent_kafka.TopicPartition(ORDERS, partition, end) for partition, end in ends.items()]
         member = self._consumer.consumer_group_metadata()
-        retry(lambda seconds: self._producer.send_offsets_to_transaction(offsets, member, seconds))
+        retry(lambda seconds: self._producer.send_offsets_to_transaction(offsets, member, seconds),
+              lambda: OFFSETS_PATIENCE)
         retry(self._producer.commit_transaction)
 
     def flush(self) -> None:
