@@ -47,7 +47,8 @@ jangada_library(jangada_cli
     cli/output/sentences.cc cli/output/table.cc
     cli/parser/arguments.cc cli/parser/command.cc cli/parser/completion.cc cli/parser/help.cc cli/parser/manual.cc
     cli/parser/suggest.cc cli/parser/values.cc
-    cli/recover/recover_act.cc cli/recover/recover_check.cc cli/recover/recover_file.cc cli/recover/recover_plan.cc
+    cli/recover/recover_act.cc cli/recover/recover_check.cc cli/recover/recover_file.cc cli/recover/recover_group.cc
+    cli/recover/recover_plan.cc
     cli/settings/password.cc cli/settings/profile.cc cli/settings/security_settings.cc
     cli/status/catch_up_watch.cc
     cli/commands/compact_command.cc cli/commands/consume_latest.cc cli/input/latest_values.cc cli/output/compaction_report.cc

@@ -7,6 +7,7 @@ import pathlib
 import tempfile
 import unittest
 
+from tests.fixture.local_cluster import wait_until
 from tests.integration.cli_harness import Cli, harness
 from tests.integration.open_transaction import OpenTransaction
 
@@ -166,6 +167,38 @@ class RecoverTest(unittest.TestCase):
         self.assertEqual(self.held("three"), numbers(0, 3000))
         self.assertEqual(self.held("one", 0), numbers(0, 1000))
         self.assertEqual(self.held("one", 2), numbers(2000, 3000))
+
+
+class RecoverGroupsTest(unittest.TestCase):
+    def test_a_group_that_has_read_lost_records_misses_no_new_one(self):
+        cluster = self.enterContext(harness.Cluster(nodes=4, settings=["groups.partitions=1"]))
+        plan = str(cluster.folder / "plan.json")
+
+        def do(*words, data=""):
+            ran = Cli(cluster.addresses()).run(*words, "--timeout", PATIENCE, data=data)
+            self.assertEqual(ran.code, 0, f"{words}: {ran}")
+            return ran.out
+
+        do("topic", "create", "events", "--assignment", "3,4,2")
+        do("produce", "events", data="kept\n")
+        do("group", "reset-offsets", "behind", "events", "--to", "0", "--yes")
+        do("partition", "move", "__consumer_offsets", "0", "--replicas", "1", "--wait")
+        do("wait", "--caught-up")
+        cluster.kill(2)
+        do("produce", "events", data="lost\nlost\n")
+        self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["kept", "lost", "lost"])
+        cluster.kill(3, 4)
+        cluster.start(2, wait=False)
+
+        wait_until(lambda: Cli(cluster.address(2)).run("recover").code == 0, 60, "node 2 to answer")
+        do("recover", "--save", plan)
+        self.assertIn("group ahead has read lost records of events/0, and is moved back to offset 1",
+                      do("recover", "--apply", plan, "--yes"))
+        do("produce", "events", data="new\n" * 3)
+        self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["new"] * 3)
+        self.assertEqual(do("consume", "events", "--group", "behind").split(), ["kept"] + ["new"] * 3)
+        do("recover", "--apply", plan, "--yes")  # as after an interruption
+        self.assertEqual(do("consume", "events", "--group", "ahead"), "")
 
 
 if __name__ == "__main__":

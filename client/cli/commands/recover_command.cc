@@ -112,6 +112,12 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
         "start the lost disks again: together they may still form their own majority, and would "
         "serve clients a divergent history.");
   }
+  if (std::ranges::any_of(plan.nodes(), [](const auto& node) { return node.remove(); })) {
+    advice += Paragraph(
+        "Stop the consumers first: a group that has read beyond KEPT is moved back only if it has "
+        "no members. Topics in the trash that have no majority without the removed nodes are "
+        "erased.");
+  }
   if (Has(plan, v1::GROUP_LOST)) {
     advice += Paragraph(
         "What is lost stays as it is, and holds up the removal of its node, until it is given up "

@@ -9,6 +9,7 @@
 #include "client/cli/output/node_name.h"
 #include "client/cli/output/output.h"
 #include "client/cli/parser/values.h"
+#include "client/cli/recover/recover_group.h"
 #include "client/cli/recover/recover_plan.h"
 #include "client/cli/stop_signal.h"
 #include "client/port_probe.h"
@@ -22,6 +23,7 @@ constexpr int64_t kConnectMs = 1'000;
 constexpr int64_t kStepMs = 10'000;
 constexpr int64_t kLookAtStepEveryUs = 100'000;
 constexpr std::string_view kCoordinatorsTopic = "__transaction_state";
+constexpr std::string_view kGroupsTopic = "__consumer_offsets";
 
 Error NotAsPlanned(const std::string& sentence) {
   return {ErrorCode::kFailedPrecondition, sentence + ": make a new plan"};
@@ -49,6 +51,21 @@ const v1::SurveyResponse* LeaderAmong(const std::vector<v1::SurveyResponse>& sur
     if (replica != nullptr && replica->leads()) return &survey;
   }
   return nullptr;
+}
+
+bool MayLoseReadRecords(const v1::PlannedGroup& group) {
+  return group.fate() == v1::GROUP_CONTINUES && group.group_id() != 0 && group.may_lack_records();
+}
+
+bool HasCommittedBeyond(const std::vector<v1::SurveyResponse>& surveys,
+                        const std::map<TopicPartition, int64_t>& ends) {
+  for (const v1::SurveyResponse& survey : surveys) {
+    for (const v1::CommittedOffset& committed : survey.committed()) {
+      const auto end = ends.find({committed.topic(), committed.partition()});
+      if (end != ends.end() && committed.offset() > end->second) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -88,6 +105,12 @@ Result<std::vector<v1::SurveyResponse>> SurveyNodes(RecoveryCalls* calls,
 }
 
 // ---- the plan, step by step ----
+
+Recoverer::Content Recoverer::ContentOf(const v1::PlannedGroup& group) {
+  if (group.group_id() == 0) return Content::kMetadata;
+  if (group.topic() == kCoordinatorsTopic) return Content::kTransactions;
+  return group.topic() == kGroupsTopic ? Content::kGroups : Content::kRecords;
+}
 
 const std::string& Recoverer::AddressOf(int32_t node) const {
   static const std::string kNowhere;
@@ -202,10 +225,9 @@ bool Recoverer::HasNobodyLost(const v1::PlannedGroup& group) {
   return false;
 }
 
-Status Recoverer::ContinuePartitions(bool coordinators) {
+Status Recoverer::ContinuePartitions(Content content) {
   for (const v1::PlannedGroup& group : plan_.groups()) {
-    if (group.fate() != v1::GROUP_CONTINUES || group.group_id() == 0) continue;
-    if ((group.topic() == kCoordinatorsTopic) != coordinators) continue;
+    if (group.fate() != v1::GROUP_CONTINUES || ContentOf(group) != content) continue;
     TRY(Continue(group, 0));
     TRY(Place(group));
   }
@@ -262,8 +284,46 @@ Status Recoverer::AbortAtCoordinators(v1::AbortTransactionsRequest request,
   return outcome;
 }
 
+/// A coordinator that cannot be asked must not keep the partitions down, so that is only reported.
+Status Recoverer::RewindGroupsAtRisk() {
+  if (std::ranges::none_of(plan_.groups(), MayLoseReadRecords)) return {};
+  Status asked;
+  const Status waited = Persist([&] {
+    asked = RewindGroups();
+    return MayPass(asked) ? asked : Status();
+  });
+  if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
+  if (!asked.ok()) {
+    to_.say("groups may have read lost records, and could not be moved back (" +
+            asked.error().message +
+            "): reset each offset that lies beyond KEPT, or they skip new records");
+  }
+  return {};
+}
+
+/// Only in partitions that are still down: where one went on before an interruption, a group may
+/// have read new records since.
+Status Recoverer::RewindGroups() {
+  // A node lists its groups once it has loaded them, so its survey is complete afterwards.
+  TRY_ASSIGN(const GroupListView list, to_.client.ListGroups(kStepMs));
+  for (const int32_t node : list.unanswered) {
+    if (!IsGone(node))
+      return Error{ErrorCode::kUnavailable, Name(node) + " does not list its groups"};
+  }
+  TRY_ASSIGN(const Surveys surveys, Look());
+  std::map<TopicPartition, int64_t> ends;
+  for (const v1::PlannedGroup& group : plan_.groups()) {
+    if (!MayLoseReadRecords(group) || LeaderAmong(surveys, group.group_id()) != nullptr) continue;
+    ends[{group.topic(), group.partition()}] = group.end_offset();
+  }
+  if (!HasCommittedBeyond(surveys, ends)) return {};
+  for (const GroupEntry& entry : list.groups)
+    TRY(RewindGroup(to_.client, entry.group, ends, to_.say));
+  return {};
+}
+
 /// Until everybody who was told to go on does.
-Status Recoverer::AwaitLeaders(v1::GroupFate fate, bool controller) {
+Status Recoverer::AwaitLeaders(v1::GroupFate fate, Content last) {
   return Persist([&]() -> Status {
     TRY_ASSIGN(const Surveys surveys, Look());
     std::set<uint64_t> led;
@@ -273,7 +333,7 @@ Status Recoverer::AwaitLeaders(v1::GroupFate fate, bool controller) {
       }
     }
     for (const v1::PlannedGroup& group : plan_.groups()) {
-      if (group.fate() != fate || (group.group_id() == 0) != controller) continue;
+      if (group.fate() != fate || ContentOf(group) > last) continue;
       if (led.contains(group.group_id())) continue;
       return Error{ErrorCode::kUnavailable,
                    NameOf(group) + " has no leader yet: give the same plan again"};
@@ -359,19 +419,22 @@ Status Recoverer::Run() {
   for (const v1::PlannedGroup& group : plan_.groups()) {
     if (group.group_id() == 0) TRY(Continue(group, 0));
   }
-  TRY(AwaitLeaders(v1::GROUP_CONTINUES, /*controller=*/true));
+  TRY(AwaitLeaders(v1::GROUP_CONTINUES, Content::kMetadata));
   // Transactions are aborted while their partitions are still down, so none commits in between.
-  TRY(ContinuePartitions(/*coordinators=*/true));
+  TRY(ContinuePartitions(Content::kTransactions));
   TRY(AbortTransactionsAtRisk());
-  TRY(ContinuePartitions(/*coordinators=*/false));
-  TRY(AwaitLeaders(v1::GROUP_CONTINUES, /*controller=*/false));
+  TRY(ContinuePartitions(Content::kGroups));
+  TRY(AwaitLeaders(v1::GROUP_CONTINUES, Content::kGroups));
+  TRY(RewindGroupsAtRisk());
+  TRY(ContinuePartitions(Content::kRecords));
+  TRY(AwaitLeaders(v1::GROUP_CONTINUES, Content::kRecords));
   for (const v1::PlannedGroup& group : plan_.groups()) {
     if (group.fate() != v1::GROUP_BEGINS_ANEW) continue;
     TRY(Place(group));
     TRY_ASSIGN(const int64_t begin_at, BeginOf(group));
     TRY(Continue(group, begin_at));
   }
-  TRY(AwaitLeaders(v1::GROUP_BEGINS_ANEW, /*controller=*/false));
+  TRY(AwaitLeaders(v1::GROUP_BEGINS_ANEW, Content::kRecords));
   seen_ = surveys;
   for (const v1::PlannedLoss& loss : plan_.losses()) {
     if (loss.give_up()) TRY(GiveUp(loss));

@@ -36,17 +36,24 @@ class Recoverer {
 
  private:
   using Surveys = std::vector<v1::SurveyResponse>;
+  /// What a group's log holds. They continue in this order.
+  enum class Content : uint8_t { kMetadata, kTransactions, kGroups, kRecords };
 
+  static Content ContentOf(const v1::PlannedGroup& group);
   Result<Surveys> Look();
   Status CheckNodes(const Surveys& surveys) const;
   Status Continue(const v1::PlannedGroup& group, int64_t begin_at);
   Status Place(const v1::PlannedGroup& group);
   bool HasNobodyLost(const v1::PlannedGroup& group);
-  Status ContinuePartitions(bool coordinators);
+  Status ContinuePartitions(Content content);
   Status AbortTransactionsAtRisk();
   /// One attempt at each coordinator of transactions that is not in `done` yet.
   Status AbortAtCoordinators(v1::AbortTransactionsRequest request, std::set<uint64_t>* done);
-  Status AwaitLeaders(v1::GroupFate fate, bool controller);
+  Status RewindGroupsAtRisk();
+  /// One attempt.
+  Status RewindGroups();
+  /// Of the groups with that fate, up to those with the content `last`.
+  Status AwaitLeaders(v1::GroupFate fate, Content last);
   Result<int64_t> BeginOf(const v1::PlannedGroup& group);
   Status GiveUp(const v1::PlannedLoss& loss);
   Status RemoveNodes();

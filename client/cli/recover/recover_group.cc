@@ -1,0 +1,35 @@
+#include "client/cli/recover/recover_group.h"
+
+#include <vector>
+
+namespace jangada::client {
+namespace {
+
+constexpr int64_t kGroupCallMs = 10'000;
+
+}  // namespace
+
+Status RewindGroup(Client& client, const std::string& group,
+                   const std::map<TopicPartition, int64_t>& ends,
+                   const std::function<void(const std::string&)>& say) {
+  TRY_ASSIGN(const auto committed, client.CommittedOffsets(group, kGroupCallMs));
+  std::vector<GroupOffset> offsets;
+  for (const auto& [where, offset] : committed) {
+    const auto end = ends.find(where);
+    if (end != ends.end() && offset > end->second) offsets.push_back({where, end->second});
+  }
+  if (offsets.empty()) return {};
+  const Status moved = client.CommitOffsets(group, offsets, kGroupCallMs);
+  if (!moved.ok() && moved.error().code != ErrorCode::kFailedPrecondition) return moved;
+  for (const GroupOffset& end : offsets) {
+    std::string line = "group " + group + " has read lost records of " + end.where.topic + "/" +
+                       std::to_string(end.where.partition);
+    line += moved.ok() ? ", and is moved back to offset "
+                       : ", and will skip new ones: stop its members, and use `jangada group "
+                         "reset-offsets` to move it back to offset ";
+    say(line + std::to_string(end.offset));
+  }
+  return {};
+}
+
+}  // namespace jangada::client
