@@ -71,6 +71,20 @@ class ClientTest(ClusterCase):
         self.client.produce(self.topic, "new")
         self.assertEqual((self.client.topics()[self.topic], self.values()), (1, [b"new"]))
 
+    def test_offsets_of_a_deleted_topic_are_not_committed_for_its_namesake(self) -> None:
+        self.client.produce(self.topic, "old", partition=0)
+        self.assertEqual(self.values(), [b"old"])
+        with jangada.Client(self.cluster.addresses()) as other:
+            other.delete_topic(self.topic)
+            other.create_topic(self.topic)
+            other.produce(self.topic, "new")
+        with self.assertRaises(JangadaError) as raised:
+            self.client.commit("audit", self.topic, {0: 1})
+        self.assertEqual(raised.exception.code, "UNKNOWN_TOPIC")
+        self.assertEqual(self.values(start=self.client.committed("audit", self.topic)), [b"new"])
+        self.client.commit("audit", self.topic, {0: 1})
+        self.assertEqual(self.client.committed("audit", self.topic), {0: 1})
+
     def test_mistakes_are_named(self) -> None:
         for code, call in {"UNKNOWN_TOPIC": lambda: self.client.produce("nowhere", ""),
                            "ALREADY_EXISTS": lambda: self.client.create_topic(self.topic),

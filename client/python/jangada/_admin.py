@@ -52,12 +52,12 @@ def end_offsets(nodes: Nodes, topic: str, isolation: Isolation) -> dict[int, int
     return {where.partition: offset for where, offset in ends.items()}
 
 
-def commit(nodes: Nodes, group: str, topic: str, offsets: Mapping[int, int]) -> None:
+def commit(nodes: Nodes, group: str, topic: str, topic_id: str, offsets: Mapping[int, int]) -> None:
     if not offsets:
         return
     request = group_pb2.CommitOffsetsRequest(group=group)
     for partition, offset in offsets.items():
-        request.offsets.add(topic=topic, partition=partition, offset=offset)
+        request.offsets.add(topic=topic, topic_id=topic_id, partition=partition, offset=offset)
     answer = nodes.call(lambda node, seconds: node.groups.CommitOffsets(request, timeout=seconds))
     if answer.failed:
         raise from_failures(answer.failed, len(offsets))

@@ -12,6 +12,7 @@ from ._errors import JangadaError, closed
 from ._member import Request
 from ._nodes import Nodes
 from ._producer import Writer
+from ._read_topics import ReadTopics
 from ._reading import Isolation, OutOfRange, Place, ReadOptions
 from ._record_batch import Compression, codec_named
 from ._records import TopicPartition
@@ -55,6 +56,7 @@ class BaseClient:
                           user=user, password=password, password_file=password_file)
         self._nodes = Nodes(addresses, timeout, security, None if client_id is None else ClientId(client_id))
         self._counts = PartitionCounts(self._nodes)
+        self._read = ReadTopics()
         self._writer = Writer(self._nodes, self._counts, SenderOptions())
         self._users: set[BaseProducer | BaseConsumer] = set()  # those that are open
 

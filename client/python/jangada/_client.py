@@ -64,6 +64,7 @@ class Client(BaseClient):
     def delete_topic(self, name: str) -> None:
         """Deletes the topic with its records."""
         _admin.delete_topic(self._nodes, name)
+        self._read.forget(name)
 
     def topics(self) -> dict[str, int]:
         """{name: number of partitions}"""
@@ -87,15 +88,20 @@ class Client(BaseClient):
         `out_of_range` says where to go on if the log does not have an offset.
         """
         options = ReadOptions(out_of_range, isolation)
-        return _records(read_topic(self._nodes, topic, start, partitions, follow, options), follow)
+        reading = read_topic(self._nodes, topic, start, partitions, follow, options)
+        self._read.note(topic, reading.topic_ids[topic])
+        return _records(reading, follow)
 
     def end_offsets(self, topic: str, *, isolation: Isolation = "read_committed") -> dict[int, int]:
         """{partition: the offset that its next record will have, or where its oldest open transaction begins}"""
         return _admin.end_offsets(self._nodes, topic, isolation)
 
     def commit(self, group: str, topic: str, offsets: Mapping[int, int]) -> None:
-        """Stores {partition: the offset to read next} for a consumer group that has no members."""
-        _admin.commit(self._nodes, group, topic, offsets)
+        """Stores {partition: the offset to read next} for a consumer group that has no members.
+
+        UNKNOWN_TOPIC if the topic that this client last read under that name has been replaced.
+        """
+        _admin.commit(self._nodes, group, topic, self._read.id_of(topic), offsets)
 
     def committed(self, group: str, topic: str) -> dict[int, int]:
         """What the group has committed, in the form of `start`."""

@@ -46,6 +46,7 @@ class Client(BaseClient):
 
     async def delete_topic(self, name: str) -> None:
         await asyncio.to_thread(_admin.delete_topic, self._nodes, name)
+        self._read.forget(name)
 
     async def topics(self) -> dict[str, int]:
         return await asyncio.to_thread(_admin.topics, self._nodes)
@@ -63,6 +64,7 @@ class Client(BaseClient):
         """Start and end are fixed when the iteration begins."""
         options = ReadOptions(out_of_range, isolation)
         reading = await asyncio.to_thread(read_topic, self._nodes, topic, start, partitions, follow, options)
+        self._read.note(topic, reading.topic_ids[topic])
         news = Signal()
         ahead = ReadAhead(self._nodes, [reading.pieces], lambda: news.set())
         try:
@@ -85,7 +87,7 @@ class Client(BaseClient):
         return await asyncio.to_thread(_admin.end_offsets, self._nodes, topic, isolation)
 
     async def commit(self, group: str, topic: str, offsets: Mapping[int, int]) -> None:
-        await asyncio.to_thread(_admin.commit, self._nodes, group, topic, offsets)
+        await asyncio.to_thread(_admin.commit, self._nodes, group, topic, self._read.id_of(topic), offsets)
 
     async def committed(self, group: str, topic: str) -> dict[int, int]:
         return await asyncio.to_thread(_admin.committed, self._nodes, group, topic)
