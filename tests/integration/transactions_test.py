@@ -103,6 +103,8 @@ class TransactionsTest(ClusterCase):
         held = self.jangada("consume", self.topic)
         self.assertEqual((held.returncode, held.stdout), (0, b""))
         self.assertIn(b"open transactions hold back the last records of partition 0,1,2", held.stderr)
+        for until in ("end", "2100-01-01T00:00:00Z"):
+            self.assertEqual(self.jangada("consume", self.topic, "--until", until).stderr, held.stderr)
         self.assertEqual([(one["transactional_id"], one["last_stable_offset"]) for one in self.holders()],
                          [(self.topic, 0)] * 3)
         self.assertIn(f"readers wait at offset 0 for the transaction of '{self.topic}'", self.do("partition", "list"))

@@ -82,9 +82,12 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
   std::vector<int32_t> held_back;
   for (size_t i = 0; i < partitions.size(); ++i) {
     const Ends ends = EndsOf(known[2 * i], known[2 * i + 1], IsolationOf(options));
-    if (ends.end < ends.high_watermark) held_back.push_back(partitions[i].partition);
     const ReadRange range{.start = OffsetOf(from, ends, found[2 * i]),
                           .end = OffsetOf(until, ends, found[2 * i + 1])};
+    // An offset behind the transaction is waited for. Every other place is cut short by it.
+    if (ends.end < ends.high_watermark && range.end >= ends.end && until.kind != Kind::kOffset) {
+      held_back.push_back(partitions[i].partition);
+    }
     const bool is_found =
         from.kind == Kind::kTime;  // perhaps behind an end that was asked for before
     if (!is_found && (range.start < ends.first || range.start > ends.high_watermark)) {
@@ -96,7 +99,7 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
     }
     ranges[partitions[i]] = range;
   }
-  if (!held_back.empty() && !options.follow && options.count == 0 && options.until.empty()) {
+  if (!held_back.empty() && !options.follow && options.count == 0) {
     std::cerr << "jangada: warning: open transactions hold back the last records of partition "
               << JoinNumbers(held_back) << "; `jangada transaction list` shows them\n";
   }
@@ -123,6 +126,7 @@ class Printer {
       if (StopsAtEnd() && range.start >= range.end) continue;
       ends_[where] = range.end;
       offsets_left_ += std::max<int64_t>(0, range.end - range.start);
+      unread_[where] = range;
       consumer_.Assign(where, range.start);
     }
     const int64_t patience_us = context_.timeout_ms * 1000;
@@ -150,6 +154,7 @@ class Printer {
       return Error{ErrorCode::kInternal,
                    "stopped after " + Counted(printed_, "record") + ", before the end"};
     }
+    if (StopsAtEnd()) WarnOfDeletedEnds();
     return {};
   }
 
@@ -170,6 +175,10 @@ class Printer {
   Status Print(const ConsumedRecords& polled) {
     const auto end = ends_.find(polled.where);
     if (end == ends_.end()) return {};  // read ahead of an end that is behind us
+    if (const auto unread = unread_.find(polled.where); unread != unread_.end()) {
+      WarnOfDeleted(polled.where, std::min(polled.log_start_offset, polled.records.front().offset));
+      unread->second.start = polled.next_offset;
+    }
     std::string out;
     for (const Record& record : polled.records) {
       if (StopsAtEnd() && record.offset >= end->second) break;
@@ -186,6 +195,29 @@ class Printer {
     quiet_since_us_ = NowUs();
     if (progress_.Due()) progress_.Show(Grouped(printed_) + " records read");
     return context_.output.PrintRaw(out);
+  }
+
+  /// Reading from the beginning goes on behind what retention or a trim takes meanwhile.
+  void WarnOfDeleted(const TopicPartition& where, int64_t log_start) {
+    const ReadRange& unread = unread_.at(where);
+    const int64_t end = StopsAtEnd() ? std::min(log_start, unread.end) : log_start;
+    if (end <= unread.start) return;
+    progress_.Wipe();
+    std::cerr << "jangada: warning: offsets " << unread.start << " to " << end - 1
+              << " of partition " << where.partition << " were deleted before they were read\n";
+  }
+
+  /// The same where no record came after the deleted ones.
+  void WarnOfDeletedEnds() {
+    std::vector<OffsetQuery> queries;
+    for (const auto& [where, unread] : unread_) {
+      if (unread.start < unread.end) queries.push_back({where, OffsetQuery::At::kEarliest});
+    }
+    if (queries.empty()) return;
+    const auto answers = context_.client.ListOffsets(queries, context_.timeout_ms);
+    for (size_t i = 0; answers.ok() && i < queries.size(); ++i) {
+      WarnOfDeleted(queries[i].where, (*answers)[i].offset);
+    }
   }
 
   /// By the position, not by the last record: the last offsets may have been given up.
@@ -279,6 +311,7 @@ class Printer {
   Consumer consumer_;
   Progress progress_;
   std::map<TopicPartition, int64_t> ends_;  // partitions that are still read
+  ReadRanges unread_;                       // what follows the last record that came
   int64_t printed_ = 0;
   int64_t offsets_left_ = 0;          // before those ends, when no record came the last time
   int64_t quiet_since_us_ = NowUs();  // no record since; or when we looked last
