@@ -100,7 +100,7 @@ if(NOT JANGADA_ASAN)  # whose shadow memory counts in the limit
 endif()
 
 # Disks that are damaged or lost for good, and folders that are put back from copies, and records that must be gone.
-foreach(test damage_test erase_test last_copy_test recover_test restore_test)
+foreach(test damage_test erase_test last_copy_test overtaken_export_test recover_test restore_test)
   jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
 

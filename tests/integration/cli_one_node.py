@@ -126,18 +126,6 @@ class OneNodeTest(CliTest):
             self.assertEqual(trim.code, 0, trim)
             self.assertEqual(self.table("consume", name), "late\n")
 
-    def test_consume_warns_of_records_that_a_trim_takes_before_it_has_read_them(self):
-        for before, last in ((2500, 2499), (3000, 2999)):
-            name = self.topic()
-            self.cli.run("produce", name, "--partition", "0", data=("x" * 10_000 + "\n") * 3000)
-            with self.cli.start("consume", name, "--format", "%o %v\\n", bufsize=0) as consume:
-                first = consume.stdout.read(2)  # it has begun, and the full pipe holds it
-                self.table("topic trim", name, "--partition", "0", "--before", str(before), "--yes")
-                out, errors = consume.communicate(timeout=60)
-            missed = sorted(set(range(3000)) - {int(line.split()[0]) for line in (first + out).splitlines()})
-            self.assertEqual((consume.returncode, missed[-1]), (0, last))
-            self.assertIn(f"offsets {missed[0]} to {last} of partition 0 were deleted before", errors.decode())
-
     def test_who_sits_at_a_terminal_is_asked_also_where_errors_go_to_a_file(self):
         name = self.topic()
         with tempfile.TemporaryFile() as errors:
