@@ -85,6 +85,8 @@ TEST_F(KafkaListener, AnAbortDoesNotOvertakeWhatBeginsItsTransaction) {
   EXPECT_EQ(testing::DecodeResponse<AddOffsetsToTxnRequest>(client.Receive(), 2).error_code,
             Code::kNone);
   EXPECT_EQ(testing::DecodeResponse<EndTxnRequest>(client.Receive(), 2).error_code, Code::kNone);
+  EXPECT_THAT(Ask(DescribeTransactionsRequest{{id}}, 0).transactions.at(0).state,
+              ::testing::EndsWith("Abort"));
 }
 
 TEST_F(KafkaListener, ProducesRunTogetherPastALookupAndAReadWaitsForThem) {
