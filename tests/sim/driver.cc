@@ -264,7 +264,8 @@ Tally RunSeeds(const SeedsOptions& options) {
         SeedsBody(options, options.first_seed + static_cast<uint64_t>(i), end)));
   }
   const auto over = [&] {
-    return options.seconds > 0 && SecondsSince(begun) >= static_cast<double>(options.seconds);
+    return options.seconds > 0 && SecondsSince(begun) >= static_cast<double>(options.seconds) &&
+           !(options.goes_on && options.goes_on(tally));
   };
   while (!workers.empty() && !over()) {
     std::vector<pollfd> ready;

@@ -4,12 +4,15 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "tests/sim/run.h"
 #include "tests/sim/swarm.h"
 
 namespace jangada::sim {
+
+struct Tally;
 
 struct SeedsOptions {
   uint64_t first_seed = 1;
@@ -19,6 +22,8 @@ struct SeedsOptions {
   bool faults = true;
   bool progress = true;                  // on stderr
   std::vector<FaultKind> without_kinds;  // faults of these kinds are left out
+  /// If set, the run goes on past its time while this says so.
+  std::function<bool(const Tally&)> goes_on = nullptr;
 };
 
 struct Tally {

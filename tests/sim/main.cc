@@ -12,8 +12,11 @@
 #include <fstream>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <string_view>
 #include <thread>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -28,6 +31,9 @@ namespace {
 
 /// From this length on a run must have come to every rare place.
 constexpr int64_t kLongSeconds = 600;
+/// LeastOf() is for so many seeds, and fewer owe their share of it. A long run that owes something
+/// goes on up to so many, so that a slow or busy machine does not make it fail.
+constexpr uint64_t kLongSeeds = 2'000;
 /// Failures whose faults are shrunk; each takes up to a minute and a half.
 constexpr std::ptrdiff_t kReplaysShown = 3;
 
@@ -146,8 +152,22 @@ void PrintReplay(const Outcome& failed, const Arguments& arguments) {
               failed.seed, ids.c_str());
 }
 
+/// The seeded bugs whose places the run has come to, whether they are in force or not.
+std::unordered_set<std::string_view>& PlacesComeTo() {
+  static std::unordered_set<std::string_view> names;
+  return names;
+}
+
+void PrintPlaces() {
+  std::string line = "  places of seeded bugs:";
+  const std::set sorted(PlacesComeTo().begin(), PlacesComeTo().end());
+  for (const std::string_view name : sorted) line.append(" ").append(name);
+  std::puts(line.c_str());
+}
+
 int RunOne(const Arguments& arguments) {
   if (arguments.verbose) TraceToStdout();
+  mutants::on_place = [](std::string_view name) { PlacesComeTo().insert(name); };
   RunOptions options{.seed = arguments.seed,
                      .faults = !arguments.no_faults,
                      .without = FaultsOf(arguments.seed, arguments.without_kinds)};
@@ -163,6 +183,7 @@ int RunOne(const Arguments& arguments) {
   std::vector<history::Operation> history;
   const Outcome outcome = RunSeed(options, &history);
   Print(outcome);
+  if (mutants::program_has_any) PrintPlaces();
   if (!mutants::chosen.empty()) {
     std::printf("  mutant %s: its place was come to %" PRIu64 " times\n", mutants::chosen.c_str(),
                 mutants::reached);
@@ -182,6 +203,33 @@ int RunOne(const Arguments& arguments) {
   return outcome.ok() ? 0 : 1;
 }
 
+/// One line for each rare place that the seeds came to too seldom.
+std::string Shortfalls(const Tally& tally) {
+  std::string lines;
+  for (size_t i = 0; i < kRareNames.size(); ++i) {
+    const auto rare = static_cast<Rare>(i);
+    const uint64_t share = LeastOf(rare) * std::min(tally.seeds, kLongSeeds) / kLongSeeds;
+    const uint64_t least = std::max<uint64_t>(1, share);
+    if (tally.reached.Of(rare) >= least) continue;
+    lines += "reached " + std::to_string(tally.reached.Of(rare)) + " times, not " +
+             std::to_string(least) + ": " + kRareNames[i] + "\n";
+  }
+  return lines;
+}
+
+/// For SeedsOptions::goes_on. Tells what it waits for whenever that changes.
+auto UntilAllIsReached() {
+  return [told = std::string()](const Tally& tally) mutable {
+    const std::string shortfalls = Shortfalls(tally);
+    if (shortfalls.empty() || !tally.failures.empty() || tally.seeds >= kLongSeeds) return false;
+    if (std::exchange(told, shortfalls) != shortfalls) {
+      std::fprintf(stderr, "going on past the time, after %" PRIu64 " seeds:\n%s", tally.seeds,
+                   shortfalls.c_str());
+    }
+    return true;
+  };
+}
+
 int RunMany(const Arguments& arguments) {
   SeedsOptions options{.first_seed = arguments.first_seed,
                        .count = arguments.seeds,
@@ -189,6 +237,9 @@ int RunMany(const Arguments& arguments) {
                        .jobs = arguments.jobs,
                        .faults = !arguments.no_faults,
                        .without_kinds = arguments.without_kinds};
+  const bool is_long =
+      options.seconds >= kLongSeconds && options.faults && options.without_kinds.empty();
+  if (is_long) options.goes_on = UntilAllIsReached();
   const Tally tally = RunSeeds(options);
   PrintTally(tally);
   for (const Outcome& failed : tally.failures) Print(failed);
@@ -196,16 +247,9 @@ int RunMany(const Arguments& arguments) {
     if (&failed - tally.failures.data() < kReplaysShown) PrintReplay(failed, arguments);
   }
   if (!tally.failures.empty()) return 1;
-  if (options.seconds < kLongSeconds || !options.faults) return 0;
-  int missing = 0;
-  for (size_t i = 0; i < kRareNames.size(); ++i) {
-    const uint64_t least = LeastOf(static_cast<Rare>(i));
-    if (tally.reached.all()[i] >= least) continue;
-    std::printf("reached %" PRIu64 " times, not %" PRIu64 ": %s\n", tally.reached.all()[i], least,
-                kRareNames[i]);
-    ++missing;
-  }
-  return missing == 0 ? 0 : 1;
+  const std::string shortfalls = is_long ? Shortfalls(tally) : "";
+  std::fputs(shortfalls.c_str(), stdout);
+  return shortfalls.empty() ? 0 : 1;
 }
 
 /// So many worlds of the theme, by their seeds.

@@ -18,6 +18,7 @@ inline std::string chosen = [] {
 }();
 inline uint64_t reached = 0;  // how often the place of the chosen one was come to
 inline bool program_has_any = false;
+inline void (*on_place)(std::string_view name) = nullptr;  // hears of every bug's place, if set
 
 #ifdef JANGADA_MUTATED
 namespace {
@@ -29,6 +30,7 @@ namespace {
 
 /// Is this bug in force?
 inline bool Mutant(std::string_view name) {
+  if (mutants::on_place != nullptr) mutants::on_place(name);
   if (mutants::chosen != name) return false;
   ++mutants::reached;
   return true;
