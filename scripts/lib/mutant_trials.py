@@ -2,6 +2,8 @@
 
 Seeds are tried in turns, one of each mutant that still lives, until all are dead or the time is up: the hard ones get
 what the easy ones leave. Mutants begin at different seeds, so that no share depends on what one world is like.
+A world that never comes to a mutant's place is the same with it and without it. So each such run tells which other
+mutants that world cannot kill, and they pass over its seed.
 Time is counted in seconds of the processor, so that a busy machine judges no worse.
 """
 
@@ -18,14 +20,14 @@ import tempfile
 import time
 import zlib
 
-HANG_CPU_SECONDS = 40  # a world takes about one
+HANG_CPU_SECONDS = 40  # a world takes about two
 UNIT_TEST_SECONDS = 300
 MAY_SURVIVE = 1 / 20
 MAY_NEED_A_UNIT_TEST = 1 / 5
 MAY_DIE_AT_ONCE = 1 / 3
 SEEDS_OF_A_THEME = 2_000  # more than there is time for
-SEEDS_OF_SURVIVORS = 25  # of those whose file says why they may live, or names a unit test: the others need the time
-TURNS_OF_THE_OTHERS = 4  # for the same reason, the others get so many seeds for each seed of theirs
+RUNS_OF_SURVIVORS = 15  # of those whose file says why they may live, or names a unit test: the others need the time
+TURNS_OF_THE_OTHERS = 4  # for the same reason, the others get so many runs for each run of theirs
 
 
 class Outcome:
@@ -37,6 +39,11 @@ class Outcome:
         self.what = what
         self.reached = reached
         self.cpu_seconds = cpu_seconds
+        self.places: set[str] | None = None  # the mutants whose places it came to; None: it did not tell
+
+    def misses(self, mutant: str) -> bool:
+        """Whether this world passed without coming to the mutant's place."""
+        return not self.checker and self.places is not None and mutant not in self.places
 
 
 def judge(seed, status, stdout, stderr, cpu_seconds):
@@ -44,7 +51,10 @@ def judge(seed, status, stdout, stderr, cpu_seconds):
     # Who ended before he could count has been where it ended.
     count = int(reached.group(1)) if reached else 1
     if os.WIFEXITED(status) and os.WEXITSTATUS(status) == 0:
-        return Outcome(seed, "", "", count, cpu_seconds)
+        outcome = Outcome(seed, "", "", count, cpu_seconds)
+        if places := re.search(r"^  places of seeded bugs:(.*)", stdout, re.M):
+            outcome.places = set(places.group(1).split())
+        return outcome
     failed = re.search(r"^  (\S+) at [0-9.]+ s: (.*)", stdout, re.M)
     if failed and os.WIFEXITED(status):
         return Outcome(seed, failed.group(1), failed.group(2), count, cpu_seconds)
@@ -118,7 +128,8 @@ class Trial:
     def __init__(self, mutant, seeds):
         self.mutant = mutant
         self.seeds = seeds      # in the order in which they are tried
-        self.given = 0          # so many of them are done or under way
+        self.given = 0          # so many of them are done, under way or passed over
+        self.runs = 0           # so many of those were not passed over
         self.under_way = 0
         self.reached_seeds = 0
         self.cpu_seconds = 0.0
@@ -135,8 +146,17 @@ class Trial:
 
     def take_seed(self):
         self.given += 1
+        self.runs += 1
         self.under_way += 1
         return self.seeds[self.given - 1]
+
+    def pass_over(self, unmutated: dict[int, Outcome], max_seeds: int) -> None:
+        """Leaves out the next seeds whose worlds are known to miss its place."""
+        while self.may_go_on(max_seeds):
+            known = unmutated.get(self.seeds[self.given])
+            if known is None or not known.misses(self.mutant.name):
+                return
+            self.given += 1
 
     def add(self, outcome):
         self.cpu_seconds += outcome.cpu_seconds
@@ -148,11 +168,14 @@ class Trial:
         return not self.mutant.survives and not self.mutant.unit_test
 
     def turns_taken(self) -> int:
-        return self.given if self.needs_a_seed() else self.given * TURNS_OF_THE_OTHERS
+        return self.runs if self.needs_a_seed() else self.runs * TURNS_OF_THE_OTHERS
 
     def may_go_on(self, max_seeds):
-        most = max_seeds if self.needs_a_seed() else min(max_seeds, SEEDS_OF_SURVIVORS)
-        return self.killer is None and self.given < min(most, len(self.seeds))
+        has_runs = self.needs_a_seed() or self.runs < RUNS_OF_SURVIVORS
+        return self.killer is None and has_runs and self.given < min(max_seeds, len(self.seeds))
+
+    def died_at_once(self) -> bool:
+        return self.killer is not None and self.seeds_tried() == 1
 
     def passes_calm(self):
         return all(not outcome.checker for outcome in self.calm)
@@ -176,13 +199,15 @@ class Trial:
         return f"{self.mutant.name:34} {calm:12} {self.cpu_seconds:6.0f} s  {by:28} {self.verdict()}"
 
 
-def hunt(trials, arguments, say):
-    """Tries seeds until every mutant is dead or the time is up."""
+def hunt(trials, unmutated, arguments, say):
+    """Tries seeds until every mutant is dead or the time is up. Notes the runs that missed their mutant in `unmutated`."""
     spent = 0.0
     running = {}
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         while True:
             while len(running) < arguments.jobs and spent < arguments.cpu_seconds:
+                for trial in trials:
+                    trial.pass_over(unmutated, arguments.max_seeds)
                 alive = [trial for trial in trials if trial.may_go_on(arguments.max_seeds)]
                 if not alive:
                     break
@@ -195,23 +220,32 @@ def hunt(trials, arguments, say):
             for future in done:
                 trial = running.pop(future)
                 trial.under_way -= 1
-                trial.add(future.result())
-                spent += future.result().cpu_seconds
+                outcome = future.result()
+                trial.add(outcome)
+                spent += outcome.cpu_seconds
+                if outcome.misses(trial.mutant.name):
+                    unmutated[outcome.seed] = outcome
             say(f"{sum(trial.killer is not None for trial in trials)} of {len(trials)} killed, "
+                f"{sum(trial.died_at_once() for trial in trials)} on their first seed, "
                 f"{spent:.0f} of {arguments.cpu_seconds:.0f} s of the processor")
 
 
-def check_innocence(trials, arguments, say):
+def check_innocence(trials, unmutated, arguments, say):
     """Without faults a mutant passes, and without the mutant its killer does."""
-    seeds = sorted({trial.killer.seed for trial in trials if trial.killer})
+    killers = sorted({trial.killer.seed for trial in trials if trial.killer} - unmutated.keys())
+    calm_seeds = range(arguments.first_seed, arguments.first_seed + arguments.calm_seeds)
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        unmutated = {seed: pool.submit(run_seed, arguments.sim, seed) for seed in seeds}
-        calm = {trial: [pool.submit(run_seed, arguments.sim, arguments.first_seed + i, trial.mutant.name, False)
-                        for i in range(0 if trial.mutant.needs_no_fault else arguments.calm_seeds)] for trial in trials}
+        calm_worlds = list(pool.map(lambda seed: run_seed(arguments.sim, seed, faults=False), calm_seeds))
+        calm = {trial: [pool.submit(run_seed, arguments.sim, world.seed, trial.mutant.name, False) for world in calm_worlds
+                        if not trial.mutant.needs_no_fault and not world.misses(trial.mutant.name)] for trial in trials}
         for trial in trials:
             trial.calm = [future.result() for future in calm[trial]]
-            trial.innocent = unmutated[trial.killer.seed].result() if trial.killer else None
-            say(f"seeds without faults, and killers without the mutant: {trial.mutant.name}")
+            say(f"seeds without faults: {trial.mutant.name}")
+        for outcome in pool.map(functools.partial(run_seed, arguments.sim), killers):
+            unmutated[outcome.seed] = outcome
+            say(f"killers without the mutant: seed {outcome.seed}")
+    for trial in trials:
+        trial.innocent = unmutated[trial.killer.seed] if trial.killer else None
 
 
 def run_unit_tests(trials: list[Trial], sim: str) -> None:
@@ -237,7 +271,7 @@ progress.shown = 0.0
 
 def summarize(trials, spent, wall, arguments):
     killed = [trial for trial in trials if trial.is_killed()]
-    at_once = [trial for trial in killed if trial.killer and trial.seeds_tried() == 1]
+    at_once = [trial for trial in killed if trial.died_at_once()]
     by_tests = [trial for trial in killed if not trial.killer]
     lines = [f"{len(killed)} of {len(trials)} killed, {len(at_once)} of them on their first seed and {len(by_tests)} by a unit "
              f"test alone; {spent:.0f} s of the processor, {wall:.0f} s with {arguments.jobs} jobs"]
@@ -266,9 +300,10 @@ def summarize(trials, spent, wall, arguments):
 def run(mutants, arguments):
     begun = time.monotonic()
     trials = [Trial(mutant, seeds_of(mutant, arguments)) for mutant in mutants]
-    spent = hunt(trials, arguments, progress)
+    unmutated = {}  # outcomes without a mutant, by their seeds
+    spent = hunt(trials, unmutated, arguments, progress)
     wall = time.monotonic() - begun
-    check_innocence(trials, arguments, progress)
+    check_innocence(trials, unmutated, arguments, progress)
     run_unit_tests(trials, arguments.sim)
     if sys.stderr.isatty():
         print(file=sys.stderr)

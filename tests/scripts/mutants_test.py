@@ -27,6 +27,7 @@ with:
 CODE = "bool Won() {\n  return votes >\n         half;\n}\n"
 
 # Fails as its mutants say: "late" with seed 3, "blunt" always, "hangs" and "crashes" as they are called.
+# No world comes to the place of "nowhere", and only that of seed 5 to the place of "rare". Each run is noted beside it.
 SIM = """#!/bin/sh
 while [ $# -gt 0 ]; do
   case "$1" in
@@ -36,15 +37,18 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+echo "$seed $mutant $calm" >> "$0.runs"
 fail() { echo "seed $seed: FAILED; 9 events"; echo "  commit-safety at 1.5 s: it went wrong"; exit 1; }
 case "$mutant" in
   late) [ "$seed" != 3 ] || [ "$calm" ] || fail ;;
+  rare) [ "$seed" != 5 ] || fail ;;
   blunt) fail ;;
   crashes) [ "$calm" ] || { echo "x.cc:1: CHECK failed: a < b" >&2; kill -ABRT $$; } ;;
   unknown) echo "no such option" >&2; exit 2 ;;
 esac
 [ "$seed" != "$GUILTY_SEED" ] || [ "$mutant" ] || fail
 echo "seed $seed: good; 9 events"
+echo "  places of seeded bugs: blunt crashes late lives $([ "$seed" != 5 ] || echo rare)"
 [ -z "$mutant" ] || echo "  mutant $mutant: its place was come to $((seed % 2)) times"
 """
 
@@ -143,8 +147,8 @@ class TrialsTest(unittest.TestCase):
         os.environ["GUILTY_SEED"] = "none"
         self.addCleanup(os.environ.pop, "GUILTY_SEED")
 
-    def table(self, *listed, starts=1):
-        arguments = argparse.Namespace(sim=str(self.sim), jobs=2, first_seed=1, starts=starts, cpu_seconds=1000, max_seeds=6,
+    def table(self, *listed, starts=1, jobs=2):
+        arguments = argparse.Namespace(sim=str(self.sim), jobs=jobs, first_seed=1, starts=starts, cpu_seconds=1000, max_seeds=6,
                                        calm_seeds=2)
         out = io.StringIO()
         with contextlib.redirect_stdout(out):
@@ -159,6 +163,14 @@ class TrialsTest(unittest.TestCase):
         self.assertEqual(status, 0, text)
         self.assertTrue(self.line(text, "late").endswith("killed after 3 seeds"), text)
         self.assertIn("commit-safety", self.line(text, "late"))
+
+    def test_a_world_that_is_known_to_miss_its_place_is_counted_and_not_run(self):
+        _, text = self.table(FakeMutant("nowhere"), FakeMutant("rare"), jobs=1)
+        self.assertTrue(self.line(text, "rare").endswith("killed after 5 seeds"), text)
+        self.assertTrue(self.line(text, "nowhere").endswith("SURVIVED"), text)
+        runs = [line.split() for line in self.sim.with_name("sim.runs").read_text().splitlines()]
+        self.assertEqual(runs, [["1", "nowhere"], ["2", "rare"], ["3", "nowhere"], ["4", "rare"], ["5", "nowhere"],
+                                ["5", "rare"], ["6", "nowhere"], ["1", "yes"], ["2", "yes"]])
 
     def test_a_survivor_needs_a_reason(self):
         status, text = self.table(FakeMutant("lives"))
