@@ -393,6 +393,17 @@ TEST(RaftPaper, LeaderCommitsOnceAMajorityHasSynced) {
   EXPECT_EQ(solo.raft.commit(), 2u);
 }
 
+TEST(RaftPaper, AcknowledgementOfAnEarlierTermCommitsNothing) {
+  Solo solo(SeedNode(3, {1}, {1, {}}));
+  solo.Lead(3);
+  // The follower acknowledged another entry at the index where the no-op is.
+  solo.Step(2, solo.raft.term() - 1, AppendReply{.accepted = true, .match = 2});
+  solo.Settle();
+  EXPECT_EQ(solo.raft.commit(), 0u);
+  solo.Acknowledge(2, 2);
+  EXPECT_EQ(solo.raft.commit(), 2u);
+}
+
 TEST(RaftPaper, EntriesOfEarlierTermsCommitOnlyWithOneOfThisTerm) {
   Solo solo(SeedNode(3, {1, 1, 2}, {2, {}}));
   solo.Lead(3);  // its no-op is 4@3

@@ -225,6 +225,15 @@ TEST_F(WriteQueueTest, NothingIsWrittenBehindRecordsForWhichThereIsNoRoomButAnEr
   EXPECT_EQ(errors_.size(), 1u);
 }
 
+TEST_F(WriteQueueTest, OfMergedHardStatesTheNewestIsWritten) {
+  Push({EntryAt(1, 1)}, 1);  // the next two wait behind it
+  queue_.Push({.hard_state = raft::HardState{2, {}}}, [this] { done_.push_back(2); });
+  queue_.Push({.hard_state = raft::HardState{3, NodeId(2)}}, [this] { done_.push_back(3); });
+  world_.RunFor(10'000);
+  EXPECT_EQ(done_, (std::vector{1, 2, 3}));
+  EXPECT_EQ(store_.Load()->at(0).hard_state, (raft::HardState{3, NodeId(2)}));
+}
+
 TEST_F(WriteQueueTest, AMarkOfDamageSurvivesAMerge) {
   Push({EntryAt(1, 1)}, 1);
   Push({EntryAt(2, 1)}, 2);

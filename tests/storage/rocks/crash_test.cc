@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <cstring>
@@ -62,6 +63,20 @@ constexpr raft::HardState kWhole{9, NodeId(2)};
 constexpr int kFailedForGood = 42;
 /// In place of a latch: the child replaces one entry, and is killed when that reaches the point.
 constexpr int kWhileReplacing = 1'000'000;
+/// Likewise: it writes until each log is trimmed, and is killed while it erases what was trimmed.
+constexpr int kWhileErasing = 1'000'001;
+
+int WriteAndErase(RocksOptions options) {
+  options.format = std::max(options.format, 2U);  // only segments are zeroed
+  RunningStore running(options);
+  for (raft::Index index = 1; index <= kTrimEvery; ++index) {
+    for (uint64_t g = 1; g <= kGroups; ++g) {
+      if (!running.call().Persist(WriteOf(GroupId(g), index)).ok()) return 1;
+    }
+  }
+  crash_countdown = 1;
+  return running.call().EraseDeleted().ok() ? 0 : 1;
+}
 
 /// Writes until it is killed or fails; each acknowledged write is told on stdout as "group
 /// index\n".
@@ -69,6 +84,7 @@ int RunChild(const std::string& folder, std::string_view point, int latch) {
   crash_at = point;
   crash_countdown = latch;
   crash_hook = CrashHere;
+  if (latch == kWhileErasing) return WriteAndErase(SmallOptions(folder));
   RunningStore running(SmallOptions(folder));
   const auto states = running.store().Load().value();
   std::array<raft::Index, kGroups + 1> last{};
@@ -246,6 +262,15 @@ TEST(RocksCrash, AReplacementIsDoneOrNotDone) {
     EXPECT_EQ(running.call().Verify(GroupId(1))->damaged, point == kCrashAfterSync ? 0U : 1U);
     EXPECT_FALSE(running.call().Reload(GroupId(1))->damaged);
   }
+}
+
+TEST(RocksCrash, AKillJustAfterASegmentIsZeroedLosesNothing) {
+  TempFolder folder;
+  Child child(folder.path(), kCrashAfterZero, kWhileErasing);
+  ASSERT_TRUE(child.Wait()) << "it was not killed";
+  Acked acked{};
+  acked.fill(kTrimEvery);
+  ExpectAllAcked(folder.path(), acked);
 }
 
 TEST(RocksCrash, ALossFoundJustBeforeACrashIsFoundAgain) {

@@ -341,6 +341,25 @@ TEST_F(DamagedEntry, NearTheEndIsFoundAtTheStart) {
   EXPECT_TRUE(running.store().damage().Find(kGroup, 4).has_value());
 }
 
+TEST_F(DamagedEntry, ThatHidesTheEndOfItsLogIsCutOffAndMarksTheGroup) {
+  constexpr size_t kValueBytes = 4000;
+  RocksOptions options = SmallOptions(folder_.path());
+  options.format = 1;  // the row is lost with its payload
+  for (int life = 0; life < 2; ++life) {
+    RunningStore running(options);
+    if (life > 0) continue;  // the start writes the log out
+    ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(1, 5, kTerm, 0, 1, kValueBytes)).ok());
+  }
+  for (const fs::path& file : FilesUnder(folder_.path())) {
+    if (file.extension() == ".blob") FlipBit(file, (fs::file_size(file) - kValueBytes / 2) * 8);
+  }
+  RunningStore running(options);
+  const GroupState state = running.store().Load().value().front();
+  EXPECT_EQ(state.last.index, 4U);
+  EXPECT_TRUE(state.damaged);
+  EXPECT_FALSE(state.forgot_votes);
+}
+
 TEST_F(DamagedEntry, DoesNotCondemnAnEmptyGroupBehindIt) {
   {
     RunningStore running(SmallOptions(folder_.path()));
