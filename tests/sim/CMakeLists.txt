@@ -29,18 +29,11 @@ endif()
 add_test(NAME sim_test COMMAND sim --seeds ${sim_test_seeds} --jobs 2)
 set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 1000)  # first: not beside real nodes
 
-# A leader that learns of its election only when a later term has committed: the checker must bear it.
-add_test(NAME sim_late_leader_test COMMAND sim --seed 9072)
-set_tests_properties(sim_late_leader_test PROPERTIES TIMEOUT 120)
-# So it must a repair that ends in the write that begins the next term.
-add_test(NAME sim_repair_and_new_term_test COMMAND sim --seed 2700058)
-set_tests_properties(sim_repair_and_new_term_test PROPERTIES TIMEOUT 120)
-# A candidate loses its disk, is repaired by a leader of an earlier term, and votes again in the term of its campaign.
-add_test(NAME sim_void_vote_test COMMAND sim --seed 81234750)
-set_tests_properties(sim_void_vote_test PROPERTIES TIMEOUT 120)
-# A new producer's later batch reaches the leader three times before its first one does.
-add_test(NAME sim_overtaken_first_batch_test COMMAND sim --seed 2701031)
-set_tests_properties(sim_overtaken_first_batch_test PROPERTIES TIMEOUT 120)
+# Some worlds from far beyond those. Almost any change makes a seed draw another run, so none stands for a certain situation.
+foreach(seed 9072 2700058 2701031 81234750)
+  add_test(NAME sim_seed_${seed}_test COMMAND sim --seed ${seed})
+  set_tests_properties(sim_seed_${seed}_test PROPERTIES TIMEOUT 120)
+endforeach()
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
 add_test(NAME sim_history_test COMMAND bash -c
