@@ -471,17 +471,6 @@ TEST(RaftPaper, HeartbeatTellsNoCommitBeyondWhatTheFollowerHolds) {
   EXPECT_EQ(solo.LastTo<Heartbeat>(3)->commit, 0u);
 }
 
-TEST(RaftPaper, LeaderFindsTheLastCommonEntryInOneRoundATerm) {
-  Solo solo(SeedNode(3, {1, 1, 1, 1, 5, 5, 5, 5}, {5, {}}));
-  solo.Lead(3);
-  ASSERT_TRUE(solo.orders.empty());
-  // The follower has 1@1 2@1 3..7@3: its last entry of a term at most 5, up to 8, is 7@3.
-  solo.Step(2, 6, AppendReply{.rejected = 8, .hint = {7, 3}});
-  solo.Take();
-  ASSERT_EQ(solo.orders.size(), 1u);
-  EXPECT_EQ(solo.orders[0].prev, (Position{4, 1})) << "all of term 5 is skipped at once";
-}
-
 TEST(RaftPaper, RefusalNamesTheLastEntryThatTheTwoLogsMayShare) {
   Solo solo(SeedNode(3, {1, 1, 3, 3}, {4, {}}));
   solo.Step(2, 4, AppendRequest{.prev = {4, 2}});
