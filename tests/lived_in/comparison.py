@@ -46,7 +46,8 @@ def _wrong_order(history: History, stored: list[Record]) -> Iterator[str]:
             yield f"duplicate: {_name(record)} of {write.producer} is also at offset {first[record.id].offset}"
             continue
         first[record.id] = record
-        if write.outcome.fate is Fate.ACKNOWLEDGED and record.offset != write.offset:
+        # The answer to a repeated batch may lack its offset (DUPLICATE_SEQUENCE_NUMBER).
+        if write.outcome.fate is Fate.ACKNOWLEDGED and write.offset not in (None, record.offset):
             yield f"moved: {_name(record)} was acknowledged to {write.producer} with offset {write.offset}"
         stream = (write.producer, write.topic, write.partition)
         if write.id < newest.get(stream, write.id):

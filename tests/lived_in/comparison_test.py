@@ -60,6 +60,12 @@ class RecordsTest(ComparisonCase):
         record = self.write()
         self.expect([record, dataclasses.replace(record, offset=1)], "duplicate")
 
+    def test_a_record_that_is_acknowledged_without_an_offset_must_be_stored_somewhere(self):
+        record = self.write()
+        self.history.writes[record.id].offset = None
+        self.expect([record])
+        self.expect([], "lost")
+
     def test_a_record_keeps_its_place_and_its_bytes(self):
         record = self.write()
         self.expect([dataclasses.replace(record, offset=1)], "moved")
