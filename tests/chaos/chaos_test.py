@@ -21,9 +21,9 @@ os.environ["JANGADA_BIN"] = BIN
 
 from tests.chaos import chaos  # noqa: E402
 from tests.chaos import timeline  # noqa: E402
-from tests.chaos.lab import FAKETIME, STEADY_TIMERS  # noqa: E402
 from tests.chaos.network import CLIENTS, Network, can_make_namespaces  # noqa: E402
 from tests.chaos.procedures import PROCEDURES  # noqa: E402
+from tests.fixture.fake_clock import FAKETIME, STEADY_TIMERS  # noqa: E402
 
 SKIPPED = 77
 

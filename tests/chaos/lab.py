@@ -12,7 +12,7 @@ import subprocess
 import threading
 import time
 
-from tests.fixture import local_cluster
+from tests.fixture import fake_clock, local_cluster
 from tests.fixture.local_cluster import BIN, ROOT  # ROOT for chaos.py
 from tests.chaos import compact_check
 from tests.chaos.disk import Disk
@@ -23,8 +23,6 @@ NAMESPACES = "jangada-lab"  # then the lab's process id
 REPLICAS = 3
 BUSY_DISK_BYTES = 8 << 30  # what is deleted gives its room back late
 GROUPS_TOPIC = "__consumer_offsets"
-FAKETIME = pathlib.Path("/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1")
-STEADY_TIMERS = BIN / "libsteady_timers.so"  # its opening says why
 SERVE_SECONDS = 60
 WHOLE_SECONDS = 120
 
@@ -161,7 +159,7 @@ class Lab:
     # ---- making ----
 
     def _make(self, count):
-        for library in (STEADY_TIMERS, FAKETIME) if "clock" in self.faults else ():
+        for library in (fake_clock.STEADY_TIMERS, fake_clock.FAKETIME) if "clock" in self.faults else ():
             if not library.exists():  # a loader that misses one goes on without it, and the node's timers stand still
                 raise LabError(f"{library} is missing, without which clocks can't be set")
         remove_leftovers(self.folder)
@@ -260,8 +258,7 @@ class Lab:
                     "allow_anonymous=true", *self.settings]
         environment = dict(os.environ)
         if "clock" in self.faults:
-            environment.update(LD_PRELOAD=f"{STEADY_TIMERS}:{FAKETIME}", FAKETIME_TIMESTAMP_FILE=str(node.clock),
-                               FAKETIME_DONT_FAKE_MONOTONIC="1", FAKETIME_CACHE_DURATION="1")
+            environment.update(fake_clock.environment(node.clock))
         node.start([self.nodes[founder] for founder in node.founders], settings, within=self.network.inside(number),
                    environment=environment)
         node.expected_end = False

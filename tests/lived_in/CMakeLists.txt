@@ -2,9 +2,10 @@
 jangada_python_test(lived_in_comparison_test FILE comparison_test.py)
 
 # With JANGADA_RELEASED=FOLDER in its environment, the last one upgrades from that release's programs.
-foreach(test routine scaling repair security upgrade)
+foreach(test routine scaling repair incidents security upgrade)
   jangada_python_test(lived_in_${test}_test FILE ../fixture/python_clients.py
     ARGS ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py TIMEOUT 1500 LABELS integration
-    ENVIRONMENT JANGADA_BUILD=${CMAKE_BINARY_DIR})
+    ENVIRONMENT JANGADA_BUILD=${CMAKE_BINARY_DIR}
+      "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
   set_tests_properties(lived_in_${test}_test PROPERTIES PROCESSORS 2)  # three nodes and twenty clients
 endforeach()
