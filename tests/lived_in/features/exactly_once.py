@@ -1,7 +1,11 @@
 """librdkafka turns each order into one invoice, and commits its group's offsets in the same transaction."""
 
 import collections
+import concurrent.futures
 import contextlib
+import functools
+import threading
+from collections.abc import Callable
 
 import confluent_kafka
 
@@ -18,8 +22,26 @@ from tests.lived_in.readers import read_with_python
 INVOICES = "shop.invoices"
 NAME = "shop.invoicing"  # of the group and the transactional id
 # librdkafka keeps a node that has left the metadata as the group's coordinator, and `send_offsets_to_transaction` then
-# sends nothing and times out for ever (its issue 5511). After so many seconds the application makes a new producer.
+# blocks for ever, whatever its timeout (its issues 5511 and 5456). After so many seconds the application leaves that
+# call to itself, and makes a new producer.
 OFFSETS_PATIENCE = 15
+
+
+def call_or_abandon(call: Callable[[], None], seconds: float) -> bool:
+    """False: it has not returned in time. Its thread does not keep the process from ending."""
+    outcome: concurrent.futures.Future[None] = concurrent.futures.Future()
+
+    def run() -> None:
+        try:
+            call()
+            outcome.set_result(None)
+        except Exception as error:
+            outcome.set_exception(error)
+    threading.Thread(target=run, daemon=True).start()
+    if not concurrent.futures.wait([outcome], seconds).done:
+        return False
+    outcome.result()
+    return True
 
 
 class Invoicer:
@@ -53,12 +75,9 @@ class Invoicer:
         try:
             self._invoice()
         except confluent_kafka.KafkaException as error:
-            if error.args[0].txn_requires_abort():
-                retry(self._producer.abort_transaction)
-            elif error.args[0].code() == confluent_kafka.KafkaError._TIMED_OUT:
-                self._start_producer()
-            else:
+            if not error.args[0].txn_requires_abort():
                 raise
+            retry(self._producer.abort_transaction)
             self._replace()
 
     def _invoice(self) -> None:
@@ -68,9 +87,12 @@ class Invoicer:
         ends = {order.partition(): order.offset() + 1 for order in self._orders}
         offsets = [confluent_kafka.TopicPartition(ORDERS, partition, end) for partition, end in ends.items()]
         member = self._consumer.consumer_group_metadata()
-        retry(lambda seconds: self._producer.send_offsets_to_transaction(offsets, member, seconds),
-              lambda: OFFSETS_PATIENCE)
-        retry(self._producer.commit_transaction)
+        send = functools.partial(self._producer.send_offsets_to_transaction, offsets, member)
+        if call_or_abandon(lambda: retry(send), OFFSETS_PATIENCE):
+            retry(self._producer.commit_transaction)
+        else:
+            self._start_producer()
+            self._replace()
 
     def flush(self) -> None:
         """Each step ends its transaction."""
