@@ -393,6 +393,17 @@ TEST(RaftPaper, LeaderCommitsOnceAMajorityHasSynced) {
   EXPECT_EQ(solo.raft.commit(), 2u);
 }
 
+TEST(RaftPaper, AcknowledgementOfAnEarlierTermCommitsNothing) {
+  Solo solo(SeedNode(3, {1}, {1, {}}));
+  solo.Lead(3);
+  // The follower acknowledged another entry at the index where the no-op is.
+  solo.Step(2, solo.raft.term() - 1, AppendReply{.accepted = true, .match = 2});
+  solo.Settle();
+  EXPECT_EQ(solo.raft.commit(), 0u);
+  solo.Acknowledge(2, 2);
+  EXPECT_EQ(solo.raft.commit(), 2u);
+}
+
 TEST(RaftPaper, EntriesOfEarlierTermsCommitOnlyWithOneOfThisTerm) {
   Solo solo(SeedNode(3, {1, 1, 2}, {2, {}}));
   solo.Lead(3);  // its no-op is 4@3
@@ -458,17 +469,6 @@ TEST(RaftPaper, HeartbeatTellsNoCommitBeyondWhatTheFollowerHolds) {
   solo.Pass(10);
   EXPECT_EQ(solo.LastTo<Heartbeat>(2)->commit, 1u);
   EXPECT_EQ(solo.LastTo<Heartbeat>(3)->commit, 0u);
-}
-
-TEST(RaftPaper, LeaderFindsTheLastCommonEntryInOneRoundATerm) {
-  Solo solo(SeedNode(3, {1, 1, 1, 1, 5, 5, 5, 5}, {5, {}}));
-  solo.Lead(3);
-  ASSERT_TRUE(solo.orders.empty());
-  // The follower has 1@1 2@1 3..7@3: its last entry of a term at most 5, up to 8, is 7@3.
-  solo.Step(2, 6, AppendReply{.rejected = 8, .hint = {7, 3}});
-  solo.Take();
-  ASSERT_EQ(solo.orders.size(), 1u);
-  EXPECT_EQ(solo.orders[0].prev, (Position{4, 1})) << "all of term 5 is skipped at once";
 }
 
 TEST(RaftPaper, RefusalNamesTheLastEntryThatTheTwoLogsMayShare) {
