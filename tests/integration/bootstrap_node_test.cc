@@ -19,8 +19,10 @@ namespace {
 using client::Client;
 
 constexpr int64_t kMs = 30'000;
-const std::vector<std::string> kSmallNodes = {"shards=1", "groups.partitions=1",
-                                              "transactions.partitions=1"};
+
+std::vector<std::string> SmallNodes() {
+  return {"shards=1", "groups.partitions=1", "transactions.partitions=1"};
+}
 
 /// The error; empty: there is none.
 template <class T>
@@ -136,7 +138,7 @@ std::unique_ptr<Client> UsedClient(const TestCluster& cluster) {
 }
 
 TEST(BootstrapNodeTest, EveryCallSucceedsAfterTheOnlyBootstrapNodeHasDied) {
-  TestCluster cluster(3, kSmallNodes);
+  TestCluster cluster(3, SmallNodes());
   ASSERT_TRUE(cluster.StartAndServe());
   const auto survivors = cluster.MakeClient({2, 3});
   const client::NewTopic topic{
@@ -164,7 +166,7 @@ TEST(BootstrapNodeTest, EveryCallSucceedsAfterTheOnlyBootstrapNodeHasDied) {
 }
 
 TEST(BootstrapNodeTest, AChangeThatIsNotSafeToRepeatIsNotSentToANodeThatHangs) {
-  TestCluster cluster(3, kSmallNodes);
+  TestCluster cluster(3, SmallNodes());
   ASSERT_TRUE(cluster.StartAndServe());
   const auto client = UsedClient(cluster);
   cluster.Pause(1);
@@ -174,7 +176,7 @@ TEST(BootstrapNodeTest, AChangeThatIsNotSafeToRepeatIsNotSentToANodeThatHangs) {
 }
 
 TEST(BootstrapNodeTest, AnAdvertisedAddressOfAnotherClusterIsNotUsed) {
-  TestCluster other(1, kSmallNodes);
+  TestCluster other(1, SmallNodes());
   ASSERT_TRUE(other.StartAndServe());
   ASSERT_EQ(ErrorOf(other.MakeClient()->CreateTopic({.name = "t"}, kMs)), "");
   TestCluster tunnelled(1, {"shards=1", "grpc.advertised=" + other.grpc_address(1)});
