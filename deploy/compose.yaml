@@ -16,7 +16,7 @@ x-options: &options
   JANGADA_SET_STATUS_EXTERNAL_LISTENERS: HOST;http  # the nodes do not reach the host's loopback
 
 x-node: &node
-  image: ${JANGADA_IMAGE:-localhost/jangada:0.2.0}
+  image: ${JANGADA_IMAGE:-localhost/jangada:0.3.0}
   restart: unless-stopped
   stop_grace_period: 60s
   cap_drop: [ALL]
