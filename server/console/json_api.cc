@@ -12,10 +12,10 @@
 #include <list>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string_view>
 #include <utility>
 
-#include "base/check.h"
 #include "base/cut_text.h"
 #include "base/log.h"
 #include "base/thread_executor.h"
@@ -24,6 +24,7 @@
 #include "jangada/v1/auth.pb.h"
 #include "server/broker/limits.h"
 #include "server/console/access.h"
+#include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/call/timer.h"
@@ -35,6 +36,8 @@ namespace jangada::server::console {
 namespace {
 
 namespace protobuf = google::protobuf;
+using grpc_api::InConsole;
+using grpc_api::RpcRule;
 
 constexpr size_t kMaxCalls = 32;
 static_assert(kMaxCalls < HttpLimits().max_connections, "health probes need connections too");
@@ -47,71 +50,28 @@ static_assert(kCallUs < HttpLimits().handler_timeout_us, "the call's own error s
 constexpr int64_t kOtherNodeUs = 3'000'000;
 constexpr char kNodeHeader[] = "jangada-node";
 
-struct Method {
-  enum class Kind {
-    kPlain,
-    kOfOneNode,     // it concerns the node that is asked, which the request may choose
-    kChange,        // it changes the cluster, so the log says who asked for what
-    kSecretChange,  // the same, but its request holds a password and stays out of the log
-  };
-  std::string_view name;
-  Kind kind = Kind::kPlain;
-};
-using enum Method::Kind;
+bool IsOffered(const RpcRule& rule) { return rule.console != InConsole::kNotOffered; }
+bool IsOfOneNode(const RpcRule& rule) { return rule.console == InConsole::kOfOneNode; }
 
-/// What the page needs. Changing the set of nodes and recovery stay with the command line.
-constexpr Method kMethods[] = {
-    {"Admin/AlterTopicConfigs", kChange},
-    {"Admin/CompactTopic", kChange},
-    {"Admin/CreatePartitions", kChange},
-    {"Admin/CreateTopic", kChange},
-    {"Admin/DeleteTopic", kChange},
-    {"Admin/DescribeCluster"},
-    {"Admin/DescribeConfig", kOfOneNode},
-    {"Admin/DescribePartitions"},
-    {"Admin/DescribeTopics"},
-    {"Admin/ListTopics"},
-    {"Admin/MovePartition", kChange},
-    {"Auth/WhoAmI"},
-    {"ClusterStatus/GetStatus"},
-    {"ConsumerGroup/CommitOffsets", kChange},
-    {"ConsumerGroup/DeleteGroup", kChange},
-    {"ConsumerGroup/DescribeGroup"},
-    {"ConsumerGroup/FetchOffsets"},
-    {"ConsumerGroup/ListGroups"},
-    {"Log/Fetch"},
-    {"Log/ListOffsets"},
-    {"Log/Produce"},
-    {"Maintenance/DescribeReplicas", kOfOneNode},
-    {"Quotas/AlterQuotas", kChange},
-    {"Quotas/ListQuotas"},
-    {"Security/CreateAcls", kChange},
-    {"Security/CreateUser", kSecretChange},
-    {"Security/DeleteAcls", kChange},
-    {"Security/DeleteUser", kChange},
-    {"Security/ListAcls"},
-    {"Security/ListUsers"},
-    {"Security/SetPassword", kSecretChange},
-    {"Transactions/Abort", kChange},
-    {"Transactions/Describe"},
-    {"Transactions/List"},
-    {"Trash/ListTrash"},
-    {"Trash/UndeleteTopic", kChange},
-};
-
-const Method* MethodAt(std::string_view path) {
+/// Null: the console offers no such RPC.
+const RpcRule* RuleAt(std::string_view path) {
   constexpr std::string_view kPrefix = "/api/v1/";
   if (!path.starts_with(kPrefix)) return nullptr;
-  const Method* found = std::ranges::find(kMethods, path.substr(kPrefix.size()), &Method::name);
-  return found == std::end(kMethods) ? nullptr : found;
+  for (const RpcRule& rule : grpc_api::AllRules()) {
+    if (IsOffered(rule) && rule.rpc == path.substr(kPrefix.size())) return &rule;
+  }
+  return nullptr;
 }
 
-const protobuf::MethodDescriptor& DescriptorOf(const Method& method) {
-  std::string name = "jangada.v1." + std::string(method.name);
-  std::ranges::replace(name, '/', '.');
-  const auto* descriptor = protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
-  CHECK(descriptor != nullptr);
-  return *descriptor;
+/// The names of the chosen RPCs, in alphabetical order.
+std::string NamesOf(bool (*is_chosen)(const RpcRule&), const char* separator) {
+  std::set<std::string_view> names;
+  for (const RpcRule& rule : grpc_api::AllRules()) {
+    if (is_chosen(rule)) names.insert(rule.rpc);
+  }
+  std::string text;
+  for (const std::string_view name : names) text.append(text.empty() ? "" : separator).append(name);
+  return text;
 }
 
 std::unique_ptr<protobuf::Message> NewMessage(const protobuf::Descriptor* type) {
@@ -175,12 +135,8 @@ HttpAnswer ErrorAnswer(const grpc::Status& status) {
 }
 
 HttpAnswer UnknownMethod() {
-  std::string names;
-  for (const Method& method : kMethods) {
-    names += (names.empty() ? "" : ", ") + std::string(method.name);
-  }
-  return ErrorAnswer(ErrorCode::kNotFound,
-                     "There is no such method; below /api/v1/ there are " + names + ".");
+  return ErrorAnswer(ErrorCode::kNotFound, "There is no such method; below /api/v1/ there are " +
+                                               NamesOf(IsOffered, ", ") + ".");
 }
 
 using Stub = grpc::TemplatedGenericStub<protobuf::Message, protobuf::Message>;
@@ -231,7 +187,7 @@ struct Session {
 };
 
 struct PendingCall {
-  const Method* method = nullptr;
+  const RpcRule* rule = nullptr;
   HttpRequest http;
   Callback<HttpAnswer> done;
   struct Rpc {
@@ -251,17 +207,17 @@ struct PendingCall {
 };
 
 /// The node that the request's header chooses; 0: none.
-Result<int32_t> ChosenNode(const Method& method, const HttpRequest& request) {
+Result<int32_t> ChosenNode(const RpcRule& rule, const HttpRequest& request) {
   const std::string_view text = request.header(kNodeHeader);
   int32_t node = 0;
   if (text.empty()) return node;
   const auto [end, error] = std::from_chars(text.begin(), text.end(), node);
-  if (method.kind == kOfOneNode && error == std::errc() && end == text.end() && node > 0) {
+  if (IsOfOneNode(rule) && error == std::errc() && end == text.end() && node > 0) {
     return node;
   }
   return Error{ErrorCode::kInvalidArgument,
-               "The header Jangada-Node takes a node's id, and only with Admin/DescribeConfig and "
-               "Maintenance/DescribeReplicas."};
+               "The header Jangada-Node takes a node's id, and only with " +
+                   NamesOf(IsOfOneNode, " and ") + "."};
 }
 
 /// Another node's refusal must not make the browser ask for a password that this node accepts.
@@ -291,7 +247,7 @@ struct JsonApi::Impl {
   void FindNode(Calls::iterator call, const std::string& token);
   void OnCluster(Calls::iterator call, const std::string& token);
   void Send(Calls::iterator call, const std::string& token);
-  PendingCall::Rpc& NewRpc(Calls::iterator call, std::string_view method);
+  PendingCall::Rpc& NewRpc(Calls::iterator call, const protobuf::Descriptor* request);
   void OnResponse(Calls::iterator call, const grpc::Status& status);
   void Finish(Calls::iterator call, HttpAnswer answer);
 
@@ -316,10 +272,10 @@ void JsonApi::Impl::Start(Calls::iterator call) {
   known ? Invoke(call, session->second.token) : LogIn(call);
 }
 
-PendingCall::Rpc& JsonApi::Impl::NewRpc(Calls::iterator call, std::string_view method) {
+PendingCall::Rpc& JsonApi::Impl::NewRpc(Calls::iterator call, const protobuf::Descriptor* request) {
   const std::lock_guard lock(mutex);
   PendingCall::Rpc& rpc = call->rpcs.emplace_back();
-  rpc.name = "/jangada.v1." + std::string(method);
+  rpc.name = grpc_api::RuleOf(request).Path();
   rpc.context.set_deadline(grpc_api::ToGrpc(call->deadline));
   rpc.context.AddMetadata(grpc_api::kClientKey, call->http.client);
   if (closing) rpc.context.TryCancel();
@@ -331,7 +287,7 @@ void JsonApi::Impl::LogIn(Calls::iterator call) {
   sessions.erase({call->http.client, call->credentials.user});
   call->login.set_user(call->credentials.user);
   call->login.set_password(call->credentials.password);
-  PendingCall::Rpc& rpc = NewRpc(call, "Auth/Login");
+  PendingCall::Rpc& rpc = NewRpc(call, v1::LoginRequest::descriptor());
   own_node->UnaryCall(&rpc.context, rpc.name, {}, &call->login, &call->token.emplace(),
                       [this, call, executor = thread](const grpc::Status& status) {
                         executor->Post([this, call, status] { OnLogin(call, status); });
@@ -348,7 +304,7 @@ void JsonApi::Impl::OnLogin(Calls::iterator call, const grpc::Status& status) {
 }
 
 void JsonApi::Impl::Invoke(Calls::iterator call, const std::string& token) {
-  const protobuf::MethodDescriptor& descriptor = DescriptorOf(*call->method);
+  const protobuf::MethodDescriptor& descriptor = *call->rule->method;
   call->request = NewMessage(descriptor.input_type());
   call->response = NewMessage(descriptor.output_type());
   if (call->http.body.empty()) call->http.body = "{}";
@@ -363,7 +319,7 @@ void JsonApi::Impl::Invoke(Calls::iterator call, const std::string& token) {
 }
 
 void JsonApi::Impl::FindNode(Calls::iterator call, const std::string& token) {
-  PendingCall::Rpc& rpc = NewRpc(call, "Admin/DescribeCluster");
+  PendingCall::Rpc& rpc = NewRpc(call, v1::DescribeClusterRequest::descriptor());
   if (logs_in) rpc.context.AddMetadata(grpc_api::kAuthorizationKey, "Bearer " + token);
   own_node->UnaryCall(&rpc.context, rpc.name, {}, &v1::DescribeClusterRequest::default_instance(),
                       &call->cluster,
@@ -388,7 +344,7 @@ void JsonApi::Impl::OnCluster(Calls::iterator call, const std::string& token) {
 
 void JsonApi::Impl::Send(Calls::iterator call, const std::string& token) {
   Stub& stub = call->other_node ? *call->other_node : *own_node;
-  PendingCall::Rpc& rpc = NewRpc(call, call->method->name);
+  PendingCall::Rpc& rpc = NewRpc(call, call->request->GetDescriptor());
   if (logs_in) rpc.context.AddMetadata(grpc_api::kAuthorizationKey, "Bearer " + token);
   stub.UnaryCall(&rpc.context, rpc.name, {}, call->request.get(), call->response.get(),
                  [this, call, executor = thread](const grpc::Status& status) {
@@ -402,11 +358,12 @@ void JsonApi::Impl::OnResponse(Calls::iterator call, const grpc::Status& status)
   const bool rejected = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
   if (rejected && logs_in && !call->token) return LogIn(call);
   HttpAnswer answer = status.ok() ? JsonAnswer(200, *call->response) : ErrorAnswer(status);
-  const Method::Kind kind = call->method->kind;
-  if (kind == kChange || kind == kSecretChange) {
-    log::Info("console call method={} from={} status={} request={{{}}}", call->method->name,
-              call->http.client, answer.status,
-              kind == kChange ? CutText(call->request->ShortDebugString(), kLoggedBytes) : "");
+  const InConsole kind = call->rule->console;
+  if (kind == InConsole::kChange || kind == InConsole::kSecretChange) {
+    log::Info(
+        "console call method={} from={} status={} request={{{}}}", call->rule->rpc,
+        call->http.client, answer.status,
+        kind == InConsole::kChange ? CutText(call->request->ShortDebugString(), kLoggedBytes) : "");
   }
   Finish(call, std::move(answer));
 }
@@ -437,9 +394,9 @@ JsonApi::~JsonApi() {
 }
 
 void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
-  const Method* const method = MethodAt(request.path);
-  if (method == nullptr) return done(UnknownMethod());
-  const Result<int32_t> node = ChosenNode(*method, request);
+  const RpcRule* const rule = RuleAt(request.path);
+  if (rule == nullptr) return done(UnknownMethod());
+  const Result<int32_t> node = ChosenNode(*rule, request);
   if (!node.ok()) return done(ErrorAnswer(node.error().code, node.error().message));
   std::unique_lock lock(impl_->mutex);
   // An address holds no more calls than are left for the others.
@@ -453,7 +410,7 @@ void JsonApi::Call(HttpRequest request, Callback<HttpAnswer> done) {
                             "The console has too many calls under way; try again shortly."));
   }
   const auto call = impl_->calls.emplace(impl_->calls.end());
-  call->method = method;
+  call->rule = rule;
   call->node = *node;
   call->http = std::move(request);
   call->done = std::move(done);

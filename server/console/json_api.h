@@ -1,6 +1,6 @@
 // JsonApi: POST /api/v1/SERVICE/METHOD is a unary call of the node's own gRPC API, with request and
 // response in protobuf's JSON mapping. So validation, forwarding and errors exist once, in
-// server/grpc. Only the methods that json_api.cc lists are offered. A call has the rights of the
+// server/grpc, whose rpc_rules.cc also says which methods are offered. A call has the rights of the
 // request's user, or else of an anonymous client, and never those of the node. With the header
 // Jangada-Node, a method that concerns only the node that is asked goes to the node of that id.
 //

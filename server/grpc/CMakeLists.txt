@@ -1,11 +1,18 @@
+# Turns clients' bytes into messages. It is a library of its own, so that its fuzz target compiles little.
+jangada_library(jangada_grpc_wire
+  SOURCES intake/expand.cc intake/wire_message.cc
+  PUBLIC jangada_base jangada_messages grpc++ grpc gpr
+  PRIVATE jangada_record_batch)
+
 # The gRPC services: see grpc_server.h.
 jangada_library(jangada_grpc
   SOURCES grpc_server.cc
-    call/arguments.cc call/call_meter.cc call/call_scope.cc call/convert.cc call/status_map.cc call/timer.cc
+    call/arguments.cc call/call_meter.cc call/call_scope.cc call/convert.cc call/router.cc call/status_map.cc call/timer.cc
+    call/unary_call.cc
     access/auth_service.cc access/field_path.cc access/gate.cc access/rpc_rules.cc access/security_service.cc
     forwarding/forwarded_member.cc forwarding/forwarded_produce.cc forwarding/forwarding_broker.cc forwarding/peers.cc forwarding/produce_queue.cc
     forwarding/remote_leader.cc forwarding/retry.cc
-    intake/expand.cc intake/health.cc intake/intake.cc intake/raw_services.cc intake/reflection_proxy.cc intake/wire_message.cc
+    intake/health.cc intake/intake.cc intake/reflection_proxy.cc
     log/consume_call.cc log/cursor.cc log/log_service.cc log/produce_stream.cc log/quota_pacer.cc
     groups/group_arguments.cc groups/group_convert.cc groups/group_errors.cc groups/group_lag.cc
     groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc
@@ -13,8 +20,8 @@ jangada_library(jangada_grpc
     transactions/transaction_convert.cc transactions/transaction_list.cc transactions/transaction_service.cc
     admin/admin_service.cc admin/cluster_config_service.cc admin/describe_partitions.cc admin/maintenance_service.cc
     admin/await_followers.cc admin/compact_topic.cc admin/quota_service.cc
-    admin/listener_checks.cc admin/node_admin.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
+    admin/listener_checks.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
   PUBLIC jangada_base jangada_reports
-  PRIVATE jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
+  PRIVATE jangada_grpc_wire jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
     jangada_diagnosis jangada_quotas jangada_proto jangada_record_batch jangada_visible_batches grpc++_reflection jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -17,25 +17,17 @@
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/log.h"
-#include "server/grpc/access/auth_service.h"
-#include "server/grpc/access/security_service.h"
-#include "server/grpc/admin/admin_service.h"
-#include "server/grpc/admin/cluster_config_service.h"
-#include "server/grpc/admin/maintenance_service.h"
-#include "server/grpc/admin/quota_service.h"
-#include "server/grpc/admin/recovery_service.h"
-#include "server/grpc/admin/status_service.h"
-#include "server/grpc/admin/trash_service.h"
+#include "jangada/v1/admin.grpc.pb.h"
+#include "jangada/v1/group.grpc.pb.h"
+#include "jangada/v1/log.grpc.pb.h"
+#include "jangada/v1/transaction.grpc.pb.h"
+#include "server/grpc/call/router.h"
 #include "server/grpc/call/service_context.h"
 #include "server/grpc/call/timer.h"
 #include "server/grpc/groups/group_lag_watch.h"
-#include "server/grpc/groups/group_service.h"
-#include "server/grpc/intake/call_context.h"
 #include "server/grpc/intake/health.h"
-#include "server/grpc/intake/raw_services.h"
 #include "server/grpc/intake/reflection_proxy.h"
-#include "server/grpc/log/log_service.h"
-#include "server/grpc/transactions/transaction_service.h"
+#include "server/grpc/services.h"
 #include "server/net/grpc_port.h"
 
 namespace jangada::server {
@@ -102,20 +94,23 @@ void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
   builder.SetResourceQuota(grpc::ResourceQuota().Resize(BufferBytes(options)));
 }
 
-/// Gets the calls that no service of ours knows, and answers those of neither with UNIMPLEMENTED.
-class StandardServices final : public grpc::CallbackGenericService {
+/// Gets every call of one server, and answers those of an unknown method with UNIMPLEMENTED.
+class AllServices final : public grpc::CallbackGenericService {
  public:
-  StandardServices(grpc_api::Health& health, grpc_api::ReflectionProxy& reflection)
-      : health_(health), reflection_(reflection) {}
+  AllServices(const grpc_api::Router& router, grpc_api::Health& health,
+              grpc_api::ReflectionProxy& reflection)
+      : router_(router), health_(health), reflection_(reflection) {}
 
   grpc::ServerGenericBidiReactor* CreateReactor(
       grpc::GenericCallbackServerContext* context) override {
+    if (auto* call = router_.Serve(*context)) return call;
     if (auto* call = health_.Serve(context->method())) return call;
     if (auto* call = reflection_.Serve(context->method())) return call;
     return CallbackGenericService::CreateReactor(context);
   }
 
  private:
+  const grpc_api::Router& router_;
   grpc_api::Health& health_;
   grpc_api::ReflectionProxy& reflection_;
 };
@@ -125,53 +120,20 @@ class StandardServices final : public grpc::CallbackGenericService {
 struct GrpcServer::Impl {
   Impl(Broker& broker, const GrpcServerOptions& options)
       : shared(broker, options),
-        log_service(shared),
-        admin_service(shared),
-        group_service(shared),
-        transaction_service(grpc_api::MakeTransactionService(shared)),
         front({.name = "grpc",
                .answer = options.answer_to_others,
                .pending = descriptors::Current().pending_grpc,
-               .table = options.connections}) {
-    if (options.security != nullptr) {
-      auth_service = grpc_api::MakeAuthService(shared.gate);
-      security_service = grpc_api::MakeSecurityService(shared.gate);
-    }
-    if (options.config_admin != nullptr) config_service.emplace(shared.gate, *options.config_admin);
-    if (options.trash_admin != nullptr)
-      trash_service.emplace(shared.gate, *options.trash_admin, shared.broker);
-    if (options.maintenance != nullptr) {
-      maintenance_service =
-          grpc_api::MakeMaintenanceService(shared.gate, broker, *options.maintenance);
-    }
-    if (options.quota_admin != nullptr) {
-      quota_service = grpc_api::MakeQuotaService(shared.gate, *options.quota_admin);
-    }
-    if (options.recovery != nullptr) recovery_service.emplace(shared.gate, *options.recovery);
-  }
+               .table = options.connections}) {}
 
-  void RegisterServices(grpc::ServerBuilder& builder);
   Status AddServer();
 
   grpc_api::ServiceContext shared;
-  grpc_api::LogService log_service;
-  grpc_api::AdminService admin_service;
-  grpc_api::GroupService group_service;
-  std::unique_ptr<grpc::Service> transaction_service;
-  std::unique_ptr<grpc::Service> auth_service;
-  std::unique_ptr<grpc::Service> security_service;
-  std::optional<grpc_api::ClusterConfigService> config_service;
-  std::optional<grpc_api::TrashService> trash_service;
-  std::unique_ptr<grpc::Service> maintenance_service;
-  std::optional<grpc_api::RecoveryService> recovery_service;
-  std::unique_ptr<grpc::Service> status_service;
-  std::unique_ptr<grpc::Service> quota_service;
-  std::vector<std::unique_ptr<grpc::Service>> raw_services;  // in front of those
+  grpc_api::Router router{shared};
   grpc_api::Health health{{"", v1::Log::service_full_name(), v1::Admin::service_full_name(),
                            v1::ConsumerGroup::service_full_name(),
                            v1::Transactions::service_full_name()}};
   std::optional<grpc_api::ReflectionProxy> reflection;
-  std::deque<StandardServices> standard_services;  // in front of these two
+  std::deque<AllServices> services;  // one for each server
   ConnectionAcceptor front;
   GrpcPort port{front};
   /// Whoever watches the node still asks for this while it ends.
@@ -181,31 +143,13 @@ struct GrpcServer::Impl {
   std::thread stopper;  // gRPC's shutdown blocks
 };
 
-void GrpcServer::Impl::RegisterServices(grpc::ServerBuilder& builder) {
-  const auto if_any = [](auto& service) -> grpc::Service* { return service ? &*service : nullptr; };
-  std::vector<std::unique_ptr<grpc::Service>> listed;
-  for (grpc::Service* typed : std::initializer_list<grpc::Service*>{
-           &log_service, &admin_service, &group_service, transaction_service.get(),
-           if_any(auth_service), if_any(security_service), if_any(config_service),
-           if_any(trash_service), if_any(maintenance_service), if_any(recovery_service),
-           if_any(status_service), if_any(quota_service)}) {
-    if (typed == nullptr) continue;
-    grpc_api::RawService raw = grpc_api::MakeRawService(shared, *typed);
-    builder.RegisterService(raw.service.get());
-    raw_services.push_back(std::move(raw.service));
-    listed.push_back(std::move(raw.listed));
-  }
-  if (!reflection) reflection.emplace(std::move(listed));
-  builder.RegisterCallbackGenericService(&standard_services.emplace_back(health, *reflection));
-  builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
-  builder.SetContextAllocator(std::make_unique<grpc_api::CallContextAllocator>());
-}
-
 Status GrpcServer::Impl::AddServer() {
   grpc::ServerBuilder builder;
   SetLimits(shared.options, builder);
   port.AddTo(builder, shared.options.tls, GrpcPortKind::kClient);
-  RegisterServices(builder);
+  if (!reflection) reflection.emplace(router.TakeListed());
+  builder.RegisterCallbackGenericService(&services.emplace_back(router, health, *reflection));
+  builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
   std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
   if (server == nullptr) {
     return Error{ErrorCode::kInternal, "gRPC could not start a server for its clients"};
@@ -216,9 +160,23 @@ Status GrpcServer::Impl::AddServer() {
 
 GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
     : impl_(std::make_unique<Impl>(broker, options)) {
-  if (options.reporter == nullptr) return;
-  impl_->status_service = grpc_api::MakeStatusService(impl_->shared, *options.reporter,
-                                                      [this] { return stats().groups; });
+  grpc_api::Router& router = impl_->router;
+  AddLogService(router);
+  AddAdminService(router);
+  AddGroupService(router);
+  AddTransactionService(router);
+  if (options.security != nullptr) {
+    AddAuthService(router);
+    AddSecurityService(router);
+  }
+  if (options.config_admin != nullptr) AddClusterConfigService(router);
+  if (options.trash_admin != nullptr) AddTrashService(router);
+  if (options.maintenance != nullptr) AddMaintenanceService(router);
+  if (options.recovery != nullptr) AddRecoveryService(router);
+  if (options.reporter != nullptr) {
+    AddStatusService(router, impl_->shared, [this] { return stats().groups; });
+  }
+  if (options.quota_admin != nullptr) AddQuotaService(router);
 }
 
 GrpcServer::~GrpcServer() { Shutdown(0); }

@@ -129,7 +129,7 @@ BANS = [
      ["server/grpc/"], ["server/grpc/forwarding/"]),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
                                                       "storage/disk/write_behind.cc", "server/peer/frame_buffer.cc",
-                                                      "server/grpc/intake/intake.cc", "client/wire/produce_request.cc"]),
+                                                      "client/wire/produce_request.cc"]),
 ]
 
 MACHINE_PATH = re.compile(r"(?<![\w./])/(home|root|Users|work)/")

@@ -1,59 +1,42 @@
-#include "server/grpc/access/auth_service.h"
+// The service Auth: logins and who-am-I. Security hashes passwords on its workers, and delays the
+// answer to a wrong one.
+#include <string>
 
 #include "jangada/v1/auth.grpc.pb.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/services.h"
 #include "server/security/security.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
-class AuthService final : public v1::Auth::CallbackService {
- public:
-  explicit AuthService(Gate& gate) : gate_(gate) {}
+void ServeLogin(UnaryCall* call, const v1::LoginRequest* request, v1::LoginResponse* response) {
+  const auto answer = [call, response](const Result<security::Token>& token) {
+    if (!token.ok()) return call->FailLogin(token.error());
+    response->set_token(token->text);
+    response->set_lifetime_ms(token->lifetime_ms);
+    response->set_principal(token->principal);
+    call->shared().gate.Prove(call->context());
+    call->Answer();
+  };
+  call->options().security->Login(call->admission().caller(), request->user(), request->password(),
+                                  answer);
+}
 
-  grpc::ServerUnaryReactor* Login(grpc::CallbackServerContext* context,
-                                  const v1::LoginRequest* request,
-                                  v1::LoginResponse* response) override {
-    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
-    const auto answer = [this, call, context, response](const Result<security::Token>& token) {
-      if (!token.ok()) {
-        return call->Finish(Unauthenticated(token.error(), /*retriable=*/false, gate_.broker()));
-      }
-      response->set_token(token->text);
-      response->set_lifetime_ms(token->lifetime_ms);
-      response->set_principal(token->principal);
-      gate_.Prove(*context);
-      call->Finish(CallContext::Of(*context).Seal(grpc::Status::OK));
-    };
-    if (const Admission admission = gate_.Admit(*context, *request); admission.ok()) {
-      gate_.security()->Login(admission.caller(), request->user(), request->password(), answer);
-    } else {
-      call->Finish(admission.refusal());
-    }
-    return call;
-  }
-
-  grpc::ServerUnaryReactor* WhoAmI(grpc::CallbackServerContext* context,
-                                   const v1::WhoAmIRequest* request,
-                                   v1::WhoAmIResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      response->set_principal(admission.caller().principal);
-      response->set_authenticated_by(std::string(admission.authenticated_by()));
-      response->set_host(admission.caller().host);
-      response->set_acls_enforced(gate_.enforces_acls());
-      answer(Status());
-    };
-    return ServePlain(context, gate_, *request, response, serve);
-  }
-
- private:
-  Gate& gate_;
-};
+void ServeWhoAmI(UnaryCall* call, const v1::WhoAmIRequest*, v1::WhoAmIResponse* response) {
+  const Admission& admission = call->admission();
+  response->set_principal(admission.caller().principal);
+  response->set_authenticated_by(std::string(admission.authenticated_by()));
+  response->set_host(admission.caller().host);
+  response->set_acls_enforced(call->shared().gate.enforces_acls());
+  call->Answer();
+}
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeAuthService(Gate& gate) {
-  return std::make_unique<AuthService>(gate);
+void AddAuthService(Router& router) {
+  router.AddService<v1::Auth>();
+  router.AddUnary(ServeLogin);
+  router.AddUnary(ServeWhoAmI);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -9,7 +9,6 @@
 #include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
-#include "server/grpc/intake/call_context.h"
 #include "server/net/connection_table.h"
 #include "server/net/grpc_tls.h"
 #include "server/security/security.h"
@@ -67,35 +66,18 @@ std::string AddressOfPeer(std::string_view peer) {
 
 bool Gate::enforces_acls() const { return security() != nullptr && security()->enforces_acls(); }
 
-Admission Gate::AdmitCaller(const grpc::CallbackServerContext& context,
-                            const google::protobuf::Descriptor* request) {
-  Admission admission(*this);
-  admission.rule_ = RuleOf(request);
-  if (admission.rule_ == nullptr) {
-    admission.Refuse({ErrorCode::kPermissionDenied, "This call has no access rule; report that."});
-    return admission;
-  }
+Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule& rule) {
+  Admission admission(*this, rule);
   if (security() != nullptr) admission.refusal_ = Identify(context, &admission);
   admission.client_id_ = Header(context, kClientIdKey).value_or("");
   admission.charged_elsewhere_ = IsChargedElsewhere(context, admission);
-  if (admission.ok() && !admission.is_before_login()) Prove(context);
+  if (admission.ok() && !rule.before_login) Prove(context);
   if (!admission.ok() || !enforces_acls()) return admission;
-  for (const Need& need : admission.rule_->needs) {
+  for (const Need& need : rule.needs) {
     if (need.on != Need::On::kCluster || !need.only_with.empty()) continue;
     const Status allowed = security()->Authorize(admission.caller_, need.operation,
-                                                 Resource::Cluster(), admission.rule_->method());
+                                                 Resource::Cluster(), rule.method->name());
     if (!allowed.ok()) admission.Refuse(allowed.error());
-  }
-  return admission;
-}
-
-Admission Gate::Admit(const grpc::CallbackServerContext& context,
-                      const google::protobuf::Message& request) {
-  const std::optional<Admission>& begun = CallContext::Of(context).admission;
-  Admission admission = begun ? *begun : AdmitCaller(context, request.GetDescriptor());
-  if (!admission.ok()) return admission;
-  if (const Status allowed = admission.Authorize(request); !allowed.ok()) {
-    admission.Refuse(allowed.error());
   }
   return admission;
 }
@@ -117,8 +99,6 @@ void Gate::Prove(const grpc::CallbackServerContext& context) const {
 }
 
 void Admission::Refuse(const Error& error) { refusal_ = StatusOf(error, nullptr, gate_->broker()); }
-
-bool Admission::is_before_login() const { return rule_->before_login; }
 
 grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admission* admission) {
   const std::optional<PeerCertificate> certificate = CertificateOf(options_.tls, context);
@@ -152,7 +132,7 @@ grpc::Status Gate::Identify(const grpc::CallbackServerContext& context, Admissio
     admission->authenticated_by_ = "certificate";
   } else if (options_.authentication && !options_.allow_anonymous) {
     security()->NoteFailedLogin(
-        caller, std::string(admission->rule_->method()) + " without a token or a certificate");
+        caller, admission->rule_->method->name() + " without a token or a certificate");
     const Error error{ErrorCode::kPermissionDenied,
                       "This cluster requires authentication; give a user and a password (--user), "
                       "or a client certificate (--tls-dir or --tls-cert)."};
@@ -190,7 +170,7 @@ Status Admission::Authorize(const Message& request) const {
 Status Admission::Check(const Need& need, const Message& request) const {
   security::Security& security = *gate_->security();
   const auto require = [&](Resource resource) {
-    return security.Authorize(caller_, need.operation, resource, rule_->method());
+    return security.Authorize(caller_, need.operation, resource, rule_->method->name());
   };
   switch (need.on) {
     case Need::On::kCluster: return require(Resource::Cluster());
@@ -198,7 +178,7 @@ Status Admission::Check(const Need& need, const Message& request) const {
     case Need::On::kAnyTopic: {
       if (security.AllowsAny(caller_, need.operation, need.type)) return {};
       const Status allowed = security.Authorize(caller_, Operation::kIdempotentWrite,
-                                                Resource::Cluster(), rule_->method());
+                                                Resource::Cluster(), rule_->method->name());
       if (allowed.ok() || allowed.error().code != ErrorCode::kPermissionDenied) return allowed;
       return Denied(caller_, need.operation, "any topic");
     }
@@ -214,7 +194,7 @@ Status Admission::Check(const Need& need, const Message& request) const {
 Status Admission::CheckEveryTopic(const Need& need) const {
   const auto require = [&](const std::string& name) {
     return gate_->security()
-        ->Authorize(caller_, need.operation, Resource::Topic(name), rule_->method())
+        ->Authorize(caller_, need.operation, Resource::Topic(name), rule_->method->name())
         .ok();
   };
   const ClusterMetadataPtr metadata = gate_->broker().metadata();
@@ -230,7 +210,7 @@ Status Admission::AuthorizeTopic(const std::string& topic) const {
   for (const Need& need : rule_->needs) {
     CHECK(need.on == Need::On::kNamed && need.type == ResourceType::kTopic);
     TRY(gate_->security()->Authorize(caller_, need.operation, Resource::Topic(topic),
-                                     rule_->method()));
+                                     rule_->method->name()));
   }
   return {};
 }
@@ -241,7 +221,7 @@ void Admission::Hide(const google::protobuf::Descriptor* request, Message* respo
   using enum Filter::How;
   if (!gate_->enforces_acls() || caller_.super_user) return;
   const security::Security& security = *gate_->security();
-  for (const Filter& filter : RuleOf(request)->filters) {
+  for (const Filter& filter : RuleOf(request).filters) {
     const Operation operation =
         filter.how == kClearConfigs ? Operation::kDescribeConfigs : Operation::kDescribe;
     if (filter.how == kDropUnlessCluster &&
@@ -278,7 +258,8 @@ void Admission::Conclude(const Message& request, const Status& outcome, Message*
   const RpcRule::Audited& audit = rule_->audit;
   const std::string resource = audit.field.ValueIn(request);
   gate_->security()->Audit(
-      caller_, {rule_->method(), audit.resource_type, resource, detail, audit.routine}, outcome);
+      caller_, {rule_->method->name(), audit.resource_type, resource, detail, audit.routine},
+      outcome);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -31,18 +31,23 @@ class Gate;
 struct Need;
 struct RpcRule;
 
-/// The gate's decision on one call. Immutable. All but the first two methods REQUIRE: ok().
+/// The gate's decision on one call. Constant once the intake has returned it.
 class Admission {
  public:
   using Message = google::protobuf::Message;
 
+  /// Refuses, and has no rule: the state of a call whose request has not arrived.
+  Admission() : refusal_(grpc::Status::CANCELLED) {}
+
   bool ok() const { return refusal_.ok(); }
   const grpc::Status& refusal() const { return refusal_; }
+  const RpcRule& rule() const { return *rule_; }
 
   /// For the intake, which has reasons of its own.
   void Refuse(const Error& error);
   void Refuse(const grpc::Status& status) { refusal_ = status; }
-  bool is_before_login() const;
+
+  // The rest REQUIRES: ok().
 
   const security::Caller& caller() const { return caller_; }
   /// "password", "certificate" or "none".
@@ -53,9 +58,10 @@ class Admission {
   /// Another node has passed the call on, and has applied its client's quota.
   bool charged_elsewhere() const { return charged_elsewhere_; }
 
-  // A stream asks again for each message. It outlives the expiry of its token, but not the
-  // deletion of its user or a new password.
+  /// A stream asks again for each message. It outlives the expiry of its token, but not the
+  /// deletion of its user or a new password.
   grpc::Status Reauthenticate() const;
+  /// Checks all rights of the rule, with the resources that `request` names.
   Status Authorize(const Message& request) const;
   /// As Authorize, for one of the topics that the first request named.
   Status AuthorizeTopic(const std::string& topic) const;
@@ -67,12 +73,12 @@ class Admission {
 
  private:
   friend class Gate;
-  explicit Admission(const Gate& gate) : gate_(&gate) {}
+  Admission(const Gate& gate, const RpcRule& rule) : gate_(&gate), rule_(&rule) {}
 
   Status Check(const Need& need, const Message& request) const;
   Status CheckEveryTopic(const Need& need) const;
 
-  const Gate* gate_;
+  const Gate* gate_ = nullptr;
   const RpcRule* rule_ = nullptr;
   grpc::Status refusal_;
   security::Caller caller_;
@@ -90,12 +96,7 @@ class Gate {
       : broker_(broker), options_(options) {}
 
   /// Before the request is parsed: who calls, and the rights that no field of it decides.
-  Admission AdmitCaller(const grpc::CallbackServerContext& context,
-                        const google::protobuf::Descriptor* request);
-  /// The intake's decision, and then the other rights. For a stream of requests `request` is an
-  /// empty one.
-  Admission Admit(const grpc::CallbackServerContext& context,
-                  const google::protobuf::Message& request);
+  Admission Admit(const grpc::CallbackServerContext& context, const RpcRule& rule);
 
   /// The call's connection belongs to a client that was let in; see connection_table.h.
   void Prove(const grpc::CallbackServerContext& context) const;

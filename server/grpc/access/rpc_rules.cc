@@ -1,5 +1,6 @@
 #include "server/grpc/access/rpc_rules.h"
 
+#include <algorithm>
 #include <string>
 #include <unordered_map>
 
@@ -11,6 +12,7 @@ using security::Operation;
 using security::ResourceType;
 using enum security::Operation;
 using enum Filter::How;
+using enum InConsole;
 
 Need Cluster(Operation operation) { return {Need::On::kCluster, operation}; }
 Need Topic(Operation operation, const char* field, const char* only_with = "") {
@@ -39,141 +41,171 @@ Filter Ids(const char* field, Filter::How how = kDrop) {
 }
 
 // clang-format off
-// {RPC, {what it needs}, {what its answer hides}, {the resource in the audit log}}
+// {RPC, in the console, {what it needs}, {what its answer hides}, {the resource in the audit log}}
 const RpcRule kRules[] = {
-  {.rpc = "Auth.Login", .needs = {}, .before_login = true},
-  {"Auth.WhoAmI", {}},
+  {.rpc = "Auth/Login", .needs = {}, .before_login = true},
+  {"Auth/WhoAmI", kOffered, {}},
 
-  {"Log.InitProducer", {AnyTopic(kWrite)}},
-  {"Log.Produce", {Topic(kWrite, "topic"), Id(kWrite, "transactional_id", "transactional_id")}},
-  {"Log.ProduceStream",
+  {"Log/InitProducer", kNotOffered, {AnyTopic(kWrite)}},
+  {"Log/Produce", kOffered,
+      {Topic(kWrite, "topic"), Id(kWrite, "transactional_id", "transactional_id")}},
+  {"Log/ProduceStream", kNotOffered,
       {Topic(kWrite, "produce.topic"),
        Id(kWrite, "produce.transactional_id", "produce.transactional_id")}},
-  {"Log.Consume", {Topic(kRead, "partitions.topic")}},
-  {"Log.Fetch", {Topic(kRead, "topic")}},
-  {"Log.ListOffsets", {Topic(kDescribe, "queries.topic")}},
+  {"Log/Consume", kNotOffered, {Topic(kRead, "partitions.topic")}},
+  {"Log/Fetch", kOffered, {Topic(kRead, "topic")}},
+  {"Log/ListOffsets", kOffered, {Topic(kDescribe, "queries.topic")}},
 
-  {"Admin.CreateTopic", {NewTopic("name")}, {}, {"topic", "name"}},
-  {"Admin.DeleteTopic", {Topic(kDelete, "name")}, {}, {"topic", "name"}},
-  {"Admin.ListTopics", {}, {Topics("topics.name")}},
-  {"Admin.DescribeTopics", {Topic(kDescribe, "names")},
+  {"Admin/CreateTopic", kChange, {NewTopic("name")}, {}, {"topic", "name"}},
+  {"Admin/DeleteTopic", kChange, {Topic(kDelete, "name")}, {}, {"topic", "name"}},
+  {"Admin/ListTopics", kOffered, {}, {Topics("topics.name")}},
+  {"Admin/DescribeTopics", kOffered, {Topic(kDescribe, "names")},
       {Topics("topics.name"), Topics("topics.name", kClearConfigs)}},
-  {"Admin.AlterTopicConfigs", {Topic(kAlterConfigs, "topic")}, {}, {"topic", "topic"}},
-  {"Admin.CreatePartitions", {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
-  {"Admin.DescribeCluster", {}},
-  {"Admin.DescribePartitions", {Topic(kDescribe, "partitions.topic"), Topic(kDescribe, "topics")},
+  {"Admin/AlterTopicConfigs", kChange, {Topic(kAlterConfigs, "topic")}, {}, {"topic", "topic"}},
+  {"Admin/CreatePartitions", kChange, {Topic(kAlter, "topic")}, {}, {"topic", "topic"}},
+  {"Admin/DescribeCluster", kOffered, {}},
+  {"Admin/DescribePartitions", kOffered,
+      {Topic(kDescribe, "partitions.topic"), Topic(kDescribe, "topics")},
       {Topics("partitions.topic"),
        Ids("partitions.holding_transaction.transactional_id", kClearId)}},
-  {"Admin.TransferLeadership", {Cluster(kAlter), Topic(kDescribe, "topic")}, {},
+  {"Admin/TransferLeadership", kNotOffered, {Cluster(kAlter), Topic(kDescribe, "topic")}, {},
       {"topic", "topic"}},
-  {"Admin.MovePartition", {Cluster(kAlter), Topic(kDescribe, "topic")}, {}, {"topic", "topic"}},
-  {"Admin.DeleteRecords", {Topic(kDelete, "topic")}, {}, {"topic", "topic"}},
+  {"Admin/MovePartition", kChange, {Cluster(kAlter), Topic(kDescribe, "topic")},
+      {}, {"topic", "topic"}},
+  {"Admin/DeleteRecords", kNotOffered, {Topic(kDelete, "topic")}, {}, {"topic", "topic"}},
   // Whoever may change the policy can start a compaction that way too.
-  {"Admin.CompactTopic", {Topic(kAlterConfigs, "topic")}, {}, {"topic", "topic"}},
-  {"Admin.AddNode", {Cluster(kAlter)}, {}, {"node", "node_id"}},
-  {"Admin.RemoveNode", {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node", "node_id"}},
-  {"Admin.FinalizeUpgrade", {Cluster(kAlter)}, {}, {"cluster"}},
-  {"Admin.GetLogLevel", {Cluster(kDescribeConfigs)}},
-  {"Admin.SetLogLevel", {Cluster(kAlterConfigs)}, {}, {"config"}},
-  {"Admin.DescribeConfig", {Cluster(kDescribeConfigs)}},
+  {"Admin/CompactTopic", kChange, {Topic(kAlterConfigs, "topic")}, {}, {"topic", "topic"}},
+  {"Admin/AddNode", kNotOffered, {Cluster(kAlter)}, {}, {"node", "node_id"}},
+  {"Admin/RemoveNode", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)},
+      {}, {"node", "node_id"}},
+  {"Admin/FinalizeUpgrade", kNotOffered, {Cluster(kAlter)}, {}, {"cluster"}},
+  {"Admin/GetLogLevel", kNotOffered, {Cluster(kDescribeConfigs)}},
+  {"Admin/SetLogLevel", kNotOffered, {Cluster(kAlterConfigs)}, {}, {"config"}},
+  {"Admin/DescribeConfig", kOfOneNode, {Cluster(kDescribeConfigs)}},
 
-  {"ConsumerGroup.Join",
+  {"ConsumerGroup/Join", kNotOffered,
       {Group(kRead, "subscribe.group"), Topic(kDescribe, "subscribe.topics"),
        Topic(kRead, "commit.offsets.topic")},
       {Topics("assignment.partitions.topic"), Topics("assignment.kept.topic"),
        Topics("revoke.partitions.topic")}},
-  {"ConsumerGroup.FindCoordinator", {Group(kDescribe)}},
-  {"ConsumerGroup.ListGroups", {}, {Groups("groups.group", kDropUnlessCluster)}},
-  {"ConsumerGroup.DescribeGroup", {Group(kDescribe)},
+  {"ConsumerGroup/FindCoordinator", kNotOffered, {Group(kDescribe)}},
+  {"ConsumerGroup/ListGroups", kOffered, {}, {Groups("groups.group", kDropUnlessCluster)}},
+  {"ConsumerGroup/DescribeGroup", kOffered, {Group(kDescribe)},
       {Topics("partitions.topic"), Topics("members.partitions.topic"),
        Topics("members.target_partitions.topic")}},
-  {"ConsumerGroup.DeleteGroup", {Group(kDelete)}, {}, {"group", "group"}},
-  {"ConsumerGroup.CommitOffsets", {Group(kRead), Topic(kRead, "offsets.topic")}, {},
+  {"ConsumerGroup/DeleteGroup", kChange, {Group(kDelete)}, {}, {"group", "group"}},
+  {"ConsumerGroup/CommitOffsets", kChange, {Group(kRead), Topic(kRead, "offsets.topic")}, {},
       {"group", "group", /*routine=*/true}},
-  {"ConsumerGroup.FetchOffsets", {Group(kDescribe), Topic(kDescribe, "partitions.topic")},
+  {"ConsumerGroup/FetchOffsets", kOffered, {Group(kDescribe), Topic(kDescribe, "partitions.topic")},
       {Topics("offsets.topic")}},
 
-  {"Transactions.Init", {Id(kWrite)}},
-  {"Transactions.CommitOffsets", {Id(kWrite), Group(kRead), Topic(kRead, "offsets.topic")}},
-  {"Transactions.End", {Id(kWrite)}},
-  {"Transactions.List", {},
+  {"Transactions/Init", kNotOffered, {Id(kWrite)}},
+  {"Transactions/CommitOffsets", kNotOffered,
+      {Id(kWrite), Group(kRead), Topic(kRead, "offsets.topic")}},
+  {"Transactions/End", kNotOffered, {Id(kWrite)}},
+  {"Transactions/List", kOffered, {},
       {Ids("transactions.transactional_id"), Topics("transactions.partitions.topic")}},
-  {"Transactions.Describe", {Id(kDescribe)}, {Topics("partitions.topic")}},
-  {"Transactions.Abort", {Cluster(kAlter)}, {}, {"transactional-id", "transactional_id"}},
+  {"Transactions/Describe", kOffered, {Id(kDescribe)}, {Topics("partitions.topic")}},
+  {"Transactions/Abort", kChange, {Cluster(kAlter)}, {}, {"transactional-id", "transactional_id"}},
 
-  {"ClusterConfig.ListClusterConfig", {Cluster(kDescribeConfigs)}},
-  {"ClusterConfig.AlterClusterConfig", {Cluster(kAlterConfigs)}, {}, {"config"}},
+  {"ClusterConfig/ListClusterConfig", kNotOffered, {Cluster(kDescribeConfigs)}},
+  {"ClusterConfig/AlterClusterConfig", kNotOffered, {Cluster(kAlterConfigs)}, {}, {"config"}},
 
   // QuotaAdmin audits the changes itself.
-  {"Quotas.ListQuotas", {Cluster(kDescribeConfigs)}},
-  {"Quotas.AlterQuotas", {Cluster(kAlterConfigs)}},
+  {"Quotas/ListQuotas", kOffered, {Cluster(kDescribeConfigs)}},
+  {"Quotas/AlterQuotas", kChange, {Cluster(kAlterConfigs)}},
 
-  {"Trash.ListTrash", {}, {Topics("topics.name")}},
+  {"Trash/ListTrash", kOffered, {}, {Topics("topics.name")}},
   // Under a new name the records come under other ACLs, so the caller must be able to read them.
-  {"Trash.UndeleteTopic",
+  {"Trash/UndeleteTopic", kChange,
       {Topic(kDelete, "name"), NewTopic("name"), NewTopic("new_name", "new_name"),
        Topic(kRead, "name", "new_name")},
       {}, {"topic", "name"}},
-  {"Trash.PurgeTopic", {Topic(kDelete, "name")}, {}, {"topic", "name"}},
-  {"Trash.EraseTopic", {Topic(kDelete, "name")}, {}, {"topic", "name"}},
+  {"Trash/PurgeTopic", kNotOffered, {Topic(kDelete, "name")}, {}, {"topic", "name"}},
+  {"Trash/EraseTopic", kNotOffered, {Topic(kDelete, "name")}, {}, {"topic", "name"}},
 
   // GetStatus builds its sentences from reports that are filtered as those of GetNodeReport.
-  {"ClusterStatus.GetStatus", {Cluster(kDescribe)}, {Groups("groups.group")}},
-  {"ClusterStatus.GetNodeReport", {Cluster(kDescribe)},
+  {"ClusterStatus/GetStatus", kOffered, {Cluster(kDescribe)}, {Groups("groups.group")}},
+  {"ClusterStatus/GetNodeReport", kNotOffered, {Cluster(kDescribe)},
       {Groups("groups.group"), Topics("partitions.topic", kMaskTopic),
        Topics("losses.topic", kMaskTopic), Ids("transactions.transactional_id", kClearId),
        Topics("transactions.partitions.topic"), Topics("cleanings.topic", kMaskTopic),
        Topics("awaiting_compaction.topic")}},
 
-  {"Maintenance.SetDrained", {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
-  {"Maintenance.CheckStop", {Cluster(kDescribe), EveryTopic(kDescribe)}},
-  {"Maintenance.DescribeReplicas", {Cluster(kDescribe)}, {Topics("replicas.topic")}},
-  {"Maintenance.LimitCopyRate", {Cluster(kAlter), Topic(kDescribe, "topic")}},
-  {"Maintenance.Scrub", {Cluster(kAlter)}},
-  {"Maintenance.Erase", {Cluster(kAlter), EveryTopic(kDescribe)}},
+  {"Maintenance/SetDrained", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
+  {"Maintenance/CheckStop", kNotOffered, {Cluster(kDescribe), EveryTopic(kDescribe)}},
+  {"Maintenance/DescribeReplicas", kOfOneNode, {Cluster(kDescribe)}, {Topics("replicas.topic")}},
+  {"Maintenance/LimitCopyRate", kNotOffered, {Cluster(kAlter), Topic(kDescribe, "topic")}},
+  {"Maintenance/Scrub", kNotOffered, {Cluster(kAlter)}},
+  {"Maintenance/Erase", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}},
 
-  {"Recovery.Survey", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
-  {"Recovery.ContinueAlone", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
-  {"Recovery.AbortTransactions", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
-  {"Recovery.CheckReplica", {Cluster(kClusterAction), EveryTopic(kDescribe)}},
-  {"Recovery.GiveUpLost", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
-  {"Recovery.PlaceReplicas", {Cluster(kClusterAction), EveryTopic(kDescribe)}, {}, {"cluster"}},
+  {"Recovery/Survey", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)}},
+  {"Recovery/ContinueAlone", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
+      {}, {"cluster"}},
+  {"Recovery/AbortTransactions", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
+      {}, {"cluster"}},
+  {"Recovery/CheckReplica", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)}},
+  {"Recovery/GiveUpLost", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
+      {}, {"cluster"}},
+  {"Recovery/PlaceReplicas", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
+      {}, {"cluster"}},
 
   // SecurityAdmin audits these changes itself, and leaves out the passwords.
-  {"Security.ListUsers", {Cluster(kDescribe)}},
-  {"Security.CreateUser", {Cluster(kAlter)}},
-  {"Security.SetPassword", {Cluster(kAlter)}},
-  {"Security.DeleteUser", {Cluster(kAlter)}},
-  {"Security.ListAcls", {Cluster(kDescribe)}},
-  {"Security.CreateAcls", {Cluster(kAlter)}},
-  {"Security.DeleteAcls", {Cluster(kAlter)}},
+  {"Security/ListUsers", kOffered, {Cluster(kDescribe)}},
+  {"Security/CreateUser", kSecretChange, {Cluster(kAlter)}},
+  {"Security/SetPassword", kSecretChange, {Cluster(kAlter)}},
+  {"Security/DeleteUser", kChange, {Cluster(kAlter)}},
+  {"Security/ListAcls", kOffered, {Cluster(kDescribe)}},
+  {"Security/CreateAcls", kChange, {Cluster(kAlter)}},
+  {"Security/DeleteAcls", kChange, {Cluster(kAlter)}},
 };
 // clang-format on
 
-std::unordered_map<const Descriptor*, RpcRule> ResolveRules() {
-  std::unordered_map<const Descriptor*, RpcRule> by_request;
-  for (RpcRule rule : kRules) {
-    const std::string name = "jangada.v1." + std::string(rule.rpc);
-    const auto* method = google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
-    CHECK_MSG(method != nullptr, name);
-    for (Need& need : rule.needs) {
-      need.field.Resolve(method->input_type());
-      need.only_with.Resolve(method->input_type());
-    }
-    for (Filter& filter : rule.filters) filter.field.Resolve(method->output_type());
-    rule.audit.field.Resolve(method->input_type());
-    const bool is_first = by_request.emplace(method->input_type(), std::move(rule)).second;
-    CHECK_MSG(is_first, name);
+/// Looks the names of a row up in Protobuf's descriptors. A wrong one ends the process.
+void ResolveNames(RpcRule& rule) {
+  std::string name = "jangada.v1." + std::string(rule.rpc);
+  std::ranges::replace(name, '/', '.');
+  rule.method = google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
+  CHECK_MSG(rule.method != nullptr, name);
+  for (Need& need : rule.needs) {
+    need.field.Resolve(rule.method->input_type());
+    need.only_with.Resolve(rule.method->input_type());
   }
-  return by_request;
+  for (Filter& filter : rule.filters) filter.field.Resolve(rule.method->output_type());
+  rule.audit.field.Resolve(rule.method->input_type());
+}
+
+struct RuleTable {
+  std::vector<RpcRule> rules;
+  std::unordered_map<const Descriptor*, size_t> index_by_request;
+};
+
+const RuleTable& ResolvedRules() {
+  static const RuleTable resolved = [] {
+    RuleTable table;
+    for (RpcRule rule : kRules) {
+      ResolveNames(rule);
+      rule.index = table.rules.size();
+      const bool is_first =
+          table.index_by_request.emplace(rule.method->input_type(), rule.index).second;
+      CHECK_MSG(is_first, rule.Path() + " needs a request type of its own");
+      table.rules.push_back(std::move(rule));
+    }
+    return table;
+  }();
+  return resolved;
 }
 
 }  // namespace
 
-const RpcRule* RuleOf(const Descriptor* request) {
-  static const auto rules = ResolveRules();
-  const auto found = rules.find(request);
-  return found == rules.end() ? nullptr : &found->second;
+std::span<const RpcRule> AllRules() { return ResolvedRules().rules; }
+
+const RpcRule& RuleOf(const Descriptor* request) {
+  const RuleTable& table = ResolvedRules();
+  const auto found = table.index_by_request.find(request);
+  CHECK_MSG(found != table.index_by_request.end(),
+            "the RPC of " + request->name() + " needs a row in rpc_rules.cc");
+  return table.rules[found->second];
 }
 
 }  // namespace jangada::server::grpc_api

@@ -1,7 +1,14 @@
-// The one table of what each RPC needs, what its answer hides, and whether it is audited. Where
-// Kafka has a like request the rule is Kafka's. An RPC without a rule is refused. Any thread.
+// The one table of the clients' RPCs: whether the console offers each, which rights it needs, what
+// its answer hides, and whether it is audited. Where Kafka has a like request the rule is Kafka's.
+// Routes, metrics and the console's methods follow from it. A node does not start with a handler
+// whose RPC has no row. Any thread.
 #pragma once
 
+#include <google/protobuf/descriptor.h>
+
+#include <cstddef>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -40,6 +47,16 @@ struct Filter {
   FieldPath field = {};
 };
 
+/// Whether the console's JSON API offers an RPC, and how. It offers what its page needs: changing
+/// the set of nodes and recovery stay with the command line.
+enum class InConsole {
+  kNotOffered,
+  kOffered,
+  kOfOneNode,     // it concerns the node that is asked, which the request may choose
+  kChange,        // it changes the cluster, so the log says who asked for what
+  kSecretChange,  // the same, but its request holds a password and stays out of the log
+};
+
 struct RpcRule {
   struct Audited {
     std::string_view resource_type = {};  // empty: only refusals are audited
@@ -47,16 +64,24 @@ struct RpcRule {
     bool routine = false;  // see AuditEvent
   };
 
-  std::string_view rpc;     // "Admin.CreateTopic"
+  std::string_view rpc;  // "Admin/CreateTopic"
+  InConsole console = InConsole::kNotOffered;
   std::vector<Need> needs;  // all of them; none: every client that the node lets in
   std::vector<Filter> filters = {};
   Audited audit = {};
   bool before_login = false;  // the caller needs no name
 
-  std::string_view method() const { return rpc.substr(rpc.find('.') + 1); }
+  // These follow from `rpc` and from the table.
+  const google::protobuf::MethodDescriptor* method = nullptr;
+  size_t index = 0;  // in AllRules()
+
+  /// As gRPC names the method: "/jangada.v1.Admin/CreateTopic".
+  std::string Path() const { return "/" + method->service()->full_name() + "/" + method->name(); }
 };
 
-/// By the type of the request, which no two RPCs share. nullptr: there is no rule.
-const RpcRule* RuleOf(const google::protobuf::Descriptor* request);
+std::span<const RpcRule> AllRules();
+
+/// By the type of the request, which no two RPCs share. REQUIRES: the RPC has a row.
+const RpcRule& RuleOf(const google::protobuf::Descriptor* request);
 
 }  // namespace jangada::server::grpc_api

@@ -1,10 +1,10 @@
-#include "server/grpc/access/security_service.h"
-
+// The service Security: users and ACLs. SecurityAdmin audits the changes, and passwords are hashed
+// on the worker pool.
 #include <set>
 #include <utility>
 
 #include "jangada/v1/security.grpc.pb.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/services.h"
 #include "server/security/credentials.h"
 #include "server/security/security.h"
 #include "server/security/security_admin.h"
@@ -85,136 +85,110 @@ Result<std::vector<security::ScramCredential>> CredentialsOf(const v1::NewPasswo
   return credentials;
 }
 
-class SecurityService final : public v1::Security::CallbackService {
- public:
-  explicit SecurityService(Gate& gate) : gate_(gate), security_(*gate.security()) {}
-
- private:
-  using Call = grpc::CallbackServerContext;
-  using Reactor = grpc::ServerUnaryReactor;
-
-  Reactor* ListUsers(Call* call, const v1::ListUsersRequest* request,
-                     v1::ListUsersResponse* response) override {
-    return ServePlain(call, gate_, *request, response, [&](Callback<Status> answer) {
-      const auto users = security_.admin().ListUsers();
-      if (!users.ok()) return answer(users.error());
-      for (const security::UserDescription& user : *users) {
-        auto* to = response->add_users();
-        to->set_name(user.name);
-        for (const auto& [mechanism, iterations] : user.credentials) {
-          auto* credential = to->add_credentials();
-          credential->set_mechanism(static_cast<v1::ScramMechanism>(mechanism));
-          credential->set_iterations(iterations);
-        }
-      }
-      answer(Status());
-    });
+Status FindAcls(security::Security& security, const std::vector<AclFilter>& filters,
+                v1::ListAclsResponse* out) {
+  TRY(CheckFilters(filters));
+  TRY_ASSIGN(std::vector<Acl> all,
+             security.admin().ListAcls(filters.size() == 1 ? filters[0] : AclFilter()));
+  std::set<Acl> found;
+  for (Acl& acl : all) {
+    const auto matches = [&acl](const AclFilter& filter) { return filter.Matches(acl); };
+    if (filters.empty() || std::ranges::any_of(filters, matches)) found.insert(std::move(acl));
   }
-
-  Reactor* CreateUser(Call* call, const v1::CreateUserRequest* request,
-                      v1::CreateUserResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      HashAndAlter(admission.caller(), {request->name(), UserChange::Mode::kCreate},
-                   request->password(), std::move(answer));
-    };
-    return ServePlain(call, gate_, *request, response, serve);
+  WriteAcls(found, out->mutable_acls());
+  for (const Acl& acl : found) {
+    if (out->warnings_size() == kMaxWarnings) break;
+    const std::string why = security.WhyUnmatched(acl);
+    if (!why.empty()) out->add_warnings("`" + Describe(acl) + "` matches nobody: " + why);
   }
+  return {};
+}
 
-  Reactor* SetPassword(Call* call, const v1::SetPasswordRequest* request,
-                       v1::SetPasswordResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      HashAndAlter(admission.caller(), {request->name(), UserChange::Mode::kReplace},
-                   request->password(), std::move(answer));
-    };
-    return ServePlain(call, gate_, *request, response, serve);
-  }
+security::Security& SecurityOf(UnaryCall* call) { return *call->options().security; }
 
-  Reactor* DeleteUser(Call* call, const v1::DeleteUserRequest* request,
-                      v1::DeleteUserResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      security_.admin().AlterUser(admission.caller(), {request->name(), UserChange::Mode::kReplace},
-                                  std::move(answer));
-    };
-    return ServePlain(call, gate_, *request, response, serve);
-  }
+/// `password` is a part of the call's request.
+void HashAndAlter(UnaryCall* call, UserChange change, const v1::NewPassword& password) {
+  // The task has a copy of the caller, because the call may end before AlterUser returns.
+  auto task = [call, caller = call->admission().caller(), change = std::move(change),
+               &password]() mutable {
+    auto credentials = CredentialsOf(password);
+    if (!credentials.ok()) return call->Fail(credentials.error());
+    change.set = *std::move(credentials);
+    SecurityOf(call).admin().AlterUser(caller, std::move(change), AnswerTo(call));
+  };
+  if (SecurityOf(call).workers().TrySubmit(std::move(task))) return;
+  call->Fail({ErrorCode::kUnavailable, "this node is too busy to hash a password; retry"});
+}
 
-  Reactor* ListAcls(Call* call, const v1::ListAclsRequest* request,
-                    v1::ListAclsResponse* response) override {
-    return ServePlain(call, gate_, *request, response, [&](Callback<Status> answer) {
-      response->set_enforced(security_.enforces_acls());
-      answer(FindAcls(FiltersOf(request->filters()), response));
-    });
-  }
-
-  Reactor* CreateAcls(Call* call, const v1::CreateAclsRequest* request,
-                      v1::CreateAclsResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      std::vector<Acl> acls;
-      for (const v1::Acl& acl : request->acls()) acls.push_back(AclOf(acl));
-      response->set_enforced(security_.enforces_acls());
-      security_.admin().CreateAcls(admission.caller(), std::move(acls), std::move(answer));
-    };
-    return ServePlain(call, gate_, *request, response, serve);
-  }
-
-  Reactor* DeleteAcls(Call* call, const v1::DeleteAclsRequest* request,
-                      v1::DeleteAclsResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      auto done = [response, answer = std::move(answer)](
-                      const Result<security::SecurityAdmin::DeletedAcls>& deleted) mutable {
-        if (!deleted.ok()) return answer(deleted.error());
-        std::set<Acl> all;
-        for (const std::vector<Acl>& acls : *deleted) all.insert(acls.begin(), acls.end());
-        WriteAcls(all, response->mutable_acls());
-        answer(Status());
-      };
-      security_.admin().DeleteAcls(admission.caller(), FiltersOf(request->filters()),
-                                   std::move(done));
-    };
-    return ServePlain(call, gate_, *request, response, serve);
-  }
-
-  Status FindAcls(const std::vector<AclFilter>& filters, v1::ListAclsResponse* out) {
-    TRY(CheckFilters(filters));
-    TRY_ASSIGN(std::vector<Acl> all,
-               security_.admin().ListAcls(filters.size() == 1 ? filters[0] : AclFilter()));
-    std::set<Acl> found;
-    for (Acl& acl : all) {
-      const auto matches = [&acl](const AclFilter& filter) { return filter.Matches(acl); };
-      if (filters.empty() || std::ranges::any_of(filters, matches)) found.insert(std::move(acl));
+void ServeListUsers(UnaryCall* call, const v1::ListUsersRequest*, v1::ListUsersResponse* response) {
+  const auto users = SecurityOf(call).admin().ListUsers();
+  if (!users.ok()) return call->Fail(users.error());
+  for (const security::UserDescription& user : *users) {
+    auto* to = response->add_users();
+    to->set_name(user.name);
+    for (const auto& [mechanism, iterations] : user.credentials) {
+      auto* credential = to->add_credentials();
+      credential->set_mechanism(static_cast<v1::ScramMechanism>(mechanism));
+      credential->set_iterations(iterations);
     }
-    WriteAcls(found, out->mutable_acls());
-    for (const Acl& acl : found) {
-      if (out->warnings_size() == kMaxWarnings) break;
-      const std::string why = security_.WhyUnmatched(acl);
-      if (!why.empty()) out->add_warnings("`" + Describe(acl) + "` matches nobody: " + why);
-    }
-    return {};
   }
+  call->Answer();
+}
 
-  /// `password` lives until `answer` is called.
-  void HashAndAlter(const security::Caller& caller, UserChange change,
-                    const v1::NewPassword& password, Callback<Status> answer) {
-    const auto shared = std::make_shared<Callback<Status>>(std::move(answer));
-    auto task = [&admin = security_.admin(), caller, change = std::move(change), &password,
-                 shared]() mutable {
-      auto credentials = CredentialsOf(password);
-      if (!credentials.ok()) return (*shared)(credentials.error());
-      change.set = *std::move(credentials);
-      admin.AlterUser(caller, std::move(change), std::move(*shared));
-    };
-    if (security_.workers().TrySubmit(std::move(task))) return;
-    (*shared)(Error{ErrorCode::kUnavailable, "this node is too busy to hash a password; retry"});
-  }
+void ServeCreateUser(UnaryCall* call, const v1::CreateUserRequest* request,
+                     v1::CreateUserResponse*) {
+  HashAndAlter(call, {request->name(), UserChange::Mode::kCreate}, request->password());
+}
 
-  Gate& gate_;
-  security::Security& security_;
-};
+void ServeSetPassword(UnaryCall* call, const v1::SetPasswordRequest* request,
+                      v1::SetPasswordResponse*) {
+  HashAndAlter(call, {request->name(), UserChange::Mode::kReplace}, request->password());
+}
+
+void ServeDeleteUser(UnaryCall* call, const v1::DeleteUserRequest* request,
+                     v1::DeleteUserResponse*) {
+  SecurityOf(call).admin().AlterUser(call->admission().caller(),
+                                     {request->name(), UserChange::Mode::kReplace}, AnswerTo(call));
+}
+
+void ServeListAcls(UnaryCall* call, const v1::ListAclsRequest* request,
+                   v1::ListAclsResponse* response) {
+  response->set_enforced(SecurityOf(call).enforces_acls());
+  call->AnswerWith(FindAcls(SecurityOf(call), FiltersOf(request->filters()), response));
+}
+
+void ServeCreateAcls(UnaryCall* call, const v1::CreateAclsRequest* request,
+                     v1::CreateAclsResponse* response) {
+  std::vector<Acl> acls;
+  for (const v1::Acl& acl : request->acls()) acls.push_back(AclOf(acl));
+  response->set_enforced(SecurityOf(call).enforces_acls());
+  SecurityOf(call).admin().CreateAcls(call->admission().caller(), std::move(acls), AnswerTo(call));
+}
+
+void ServeDeleteAcls(UnaryCall* call, const v1::DeleteAclsRequest* request,
+                     v1::DeleteAclsResponse* response) {
+  auto done = [call, response](const Result<security::SecurityAdmin::DeletedAcls>& deleted) {
+    if (!deleted.ok()) return call->Fail(deleted.error());
+    std::set<Acl> all;
+    for (const std::vector<Acl>& acls : *deleted) all.insert(acls.begin(), acls.end());
+    WriteAcls(all, response->mutable_acls());
+    call->Answer();
+  };
+  SecurityOf(call).admin().DeleteAcls(call->admission().caller(), FiltersOf(request->filters()),
+                                      std::move(done));
+}
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeSecurityService(Gate& gate) {
-  return std::make_unique<SecurityService>(gate);
+void AddSecurityService(Router& router) {
+  router.AddService<v1::Security>();
+  router.AddUnary(ServeListUsers);
+  router.AddUnary(ServeCreateUser);
+  router.AddUnary(ServeSetPassword);
+  router.AddUnary(ServeDeleteUser);
+  router.AddUnary(ServeListAcls);
+  router.AddUnary(ServeCreateAcls);
+  router.AddUnary(ServeDeleteAcls);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -2,33 +2,25 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
-#include <vector>
+#include <string>
+#include <utility>
 
-#include "base/latch.h"
+#include "jangada/v1/admin.grpc.pb.h"
+#include "server/broker/config_admin.h"
 #include "server/cluster/topic_config.h"
+#include "server/config/log_level.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
-#include "server/grpc/call/unary_call.h"
+#include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
-/// A change whose answer says nothing but that it was done.
-Callback<Status> AnswerTo(UnaryCall* call) {
-  return [call](Status status) { call->AnswerWith(status); };
-}
-
-Callback<Status> AnswerTo(UnaryCall* call, TopicPartition where) {
+/// As AnswerTo, but an error names the partition and its leader.
+Callback<Status> AnswerAbout(UnaryCall* call, TopicPartition where) {
   return [call, where = std::move(where)](Status status) {
     status.ok() ? call->Answer() : call->Fail(status.error(), where);
   };
-}
-
-/// Fails the call if its arguments are wrong. False: it did.
-bool Checked(UnaryCall* call, const Status& status) {
-  if (!status.ok()) call->Fail(status.error());
-  return status.ok();
 }
 
 void AddNodes(const Broker& broker, const ClusterMetadata& metadata,
@@ -44,44 +36,28 @@ Error NoTopic(const std::string& name) {
   return {ErrorCode::kUnknownTopic, "There is no topic \"" + name + "\"."};
 }
 
-}  // namespace
-
-grpc::ServerUnaryReactor* AdminService::CreateTopic(grpc::CallbackServerContext* context,
-                                                    const v1::CreateTopicRequest* request,
-                                                    v1::CreateTopicResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kCreateTopic, *context, kMaxCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
+void ServeCreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,
+                      v1::CreateTopicResponse* response) {
+  call->SetTimeLimit(kMaxCallUs);
   auto create = CreateTopicFrom(*request);
-  if (!create.ok()) {
-    call->Fail(create.error());
-    return call;
-  }
+  if (!create.ok()) return call->Fail(create.error());
   create->timeout_us = std::clamp<int64_t>(call->scope().MicrosLeft(), 1, create->timeout_us);
-  shared_.broker.CreateTopic(std::move(*create), [call, response](Result<Uuid> id) {
+  call->broker().CreateTopic(std::move(*create), [call, response](Result<Uuid> id) {
     if (!id.ok()) return call->Fail(id.error());
     response->set_topic_id(id->ToString());
     call->Answer();
   });
-  return call;
 }
 
-grpc::ServerUnaryReactor* AdminService::DeleteTopic(grpc::CallbackServerContext* context,
-                                                    const v1::DeleteTopicRequest* request,
-                                                    v1::DeleteTopicResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDeleteTopic, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (Checked(call, CheckTopicName(request->name()))) {
-    shared_.broker.DeleteTopic(request->name(), AnswerTo(call));
-  }
-  return call;
+void ServeDeleteTopic(UnaryCall* call, const v1::DeleteTopicRequest* request,
+                      v1::DeleteTopicResponse*) {
+  if (!call->Passes(CheckTopicName(request->name()))) return;
+  call->broker().DeleteTopic(request->name(), AnswerTo(call));
 }
 
-grpc::ServerUnaryReactor* AdminService::ListTopics(grpc::CallbackServerContext* context,
-                                                   const v1::ListTopicsRequest* request,
-                                                   v1::ListTopicsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kListTopics, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  for (const auto& [name, topic] : shared_.broker.metadata()->topics) {
+void ServeListTopics(UnaryCall* call, const v1::ListTopicsRequest*,
+                     v1::ListTopicsResponse* response) {
+  for (const auto& [name, topic] : call->broker().metadata()->topics) {
     auto* entry = response->add_topics();
     entry->set_name(name);
     entry->set_topic_id(topic->id.ToString());
@@ -89,124 +65,89 @@ grpc::ServerUnaryReactor* AdminService::ListTopics(grpc::CallbackServerContext* 
     entry->set_replication_factor(topic->replication_factor);
   }
   call->Answer();
-  return call;
 }
 
-grpc::ServerUnaryReactor* AdminService::DescribeTopics(grpc::CallbackServerContext* context,
-                                                       const v1::DescribeTopicsRequest* request,
-                                                       v1::DescribeTopicsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDescribeTopics, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
+void ServeDescribeTopics(UnaryCall* call, const v1::DescribeTopicsRequest* request,
+                         v1::DescribeTopicsResponse* response) {
   const auto describe =
-      [this, request](const ClusterMetadata& metadata) -> Result<v1::DescribeTopicsResponse> {
+      [call, request](const ClusterMetadata& metadata) -> Result<v1::DescribeTopicsResponse> {
     v1::DescribeTopicsResponse described;
     for (const std::string& name : request->names()) {
       const auto topic = metadata.FindTopic(name);
       if (topic == nullptr) return NoTopic(name);
-      ToProto(*topic, shared_.broker, described.add_topics());
+      ToProto(*topic, call->broker(), described.add_topics());
     }
     if (request->names().empty()) {
       for (const auto& [name, topic] : metadata.topics)
-        ToProto(*topic, shared_.broker, described.add_topics());
+        ToProto(*topic, call->broker(), described.add_topics());
     }
-    AddNodes(shared_.broker, metadata, described.mutable_nodes());
-    described.set_controller_node_id(ControllerOf(shared_.broker));
+    AddNodes(call->broker(), metadata, described.mutable_nodes());
+    described.set_controller_node_id(ControllerOf(call->broker()));
     return described;
   };
-  shared_.forwarding.Resolve<v1::DescribeTopicsResponse>(
+  call->forwarding().Resolve<v1::DescribeTopicsResponse>(
       call->scope(), describe, [call, response](Result<v1::DescribeTopicsResponse> described) {
         if (!described.ok()) return call->Fail(described.error());
         *response = *std::move(described);
         call->Answer();
       });
-  return call;
 }
 
-grpc::ServerUnaryReactor* AdminService::AlterTopicConfigs(
-    grpc::CallbackServerContext* context, const v1::AlterTopicConfigsRequest* request,
-    v1::AlterTopicConfigsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kAlterTopicConfigs, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
+void ServeAlterTopicConfigs(UnaryCall* call, const v1::AlterTopicConfigsRequest* request,
+                            v1::AlterTopicConfigsResponse*) {
   auto changes = ConfigChangesFrom(*request);
-  if (!changes.ok()) {
-    call->Fail(changes.error());
-    return call;
-  }
-  shared_.broker.AlterTopicConfigs(request->topic(), std::move(*changes), AnswerTo(call));
-  return call;
+  if (!changes.ok()) return call->Fail(changes.error());
+  call->broker().AlterTopicConfigs(request->topic(), std::move(*changes), AnswerTo(call));
 }
 
-grpc::ServerUnaryReactor* AdminService::CreatePartitions(grpc::CallbackServerContext* context,
-                                                         const v1::CreatePartitionsRequest* request,
-                                                         v1::CreatePartitionsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kCreatePartitions, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (!Checked(call, CheckTopicName(request->topic()))) return call;
+void ServeCreatePartitions(UnaryCall* call, const v1::CreatePartitionsRequest* request,
+                           v1::CreatePartitionsResponse*) {
+  if (!call->Passes(CheckTopicName(request->topic()))) return;
   if (request->total() < 1 || request->total() > kMaxPartitionsOfTopic) {
-    call->Fail({ErrorCode::kInvalidArgument,
-                "total is " + std::to_string(request->total()) +
-                    ": it is the number of partitions afterwards, from 1 to " +
-                    std::to_string(kMaxPartitionsOfTopic) + "."});
-    return call;
+    return call->Fail({ErrorCode::kInvalidArgument,
+                       "total is " + std::to_string(request->total()) +
+                           ": it is the number of partitions afterwards, from 1 to " +
+                           std::to_string(kMaxPartitionsOfTopic) + "."});
   }
-  shared_.broker.CreatePartitions(
+  call->broker().CreatePartitions(
       {.topic = request->topic(), .total = request->total(), .assignment = {}}, AnswerTo(call));
-  return call;
 }
 
-grpc::ServerUnaryReactor* AdminService::DescribeCluster(grpc::CallbackServerContext* context,
-                                                        const v1::DescribeClusterRequest* request,
-                                                        v1::DescribeClusterResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDescribeCluster, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  const ClusterMetadataPtr metadata = shared_.broker.metadata();
+void ServeDescribeCluster(UnaryCall* call, const v1::DescribeClusterRequest*,
+                          v1::DescribeClusterResponse* response) {
+  const ClusterMetadataPtr metadata = call->broker().metadata();
   response->set_cluster_id(metadata->cluster_id.ToString());
-  response->set_node_id(shared_.broker.self().value());
-  response->set_controller_node_id(ControllerOf(shared_.broker));
-  AddNodes(shared_.broker, *metadata, response->mutable_nodes());
-  const UpgradeView upgrade = shared_.broker.Upgrade();
+  response->set_node_id(call->broker().self().value());
+  response->set_controller_node_id(ControllerOf(call->broker()));
+  AddNodes(call->broker(), *metadata, response->mutable_nodes());
+  const UpgradeView upgrade = call->broker().Upgrade();
   response->set_feature_level(upgrade.feature_level);
   response->set_next_feature_level(upgrade.next);
   response->set_upgrade_hindrance(upgrade.hindrance);
   call->Answer();
-  return call;
 }
 
-grpc::ServerUnaryReactor* AdminService::TransferLeadership(
-    grpc::CallbackServerContext* context, const v1::TransferLeadershipRequest* request,
-    v1::TransferLeadershipResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kTransferLeadership, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
-  if (!Checked(call, CheckNodeId("to_node_id", request->to_node_id()))) return call;
+void ServeTransferLeadership(UnaryCall* call, const v1::TransferLeadershipRequest* request,
+                             v1::TransferLeadershipResponse*) {
+  if (!call->Passes(CheckWhere(request->topic(), request->partition()))) return;
+  if (!call->Passes(CheckNodeId("to_node_id", request->to_node_id()))) return;
   const TopicPartition where{request->topic(), request->partition()};
-  shared_.forwarding.TransferLeadership(where, NodeId(request->to_node_id()), call->scope(),
-                                        AnswerTo(call, where));
-  return call;
+  call->forwarding().TransferLeadership(where, NodeId(request->to_node_id()), call->scope(),
+                                        AnswerAbout(call, where));
 }
 
-grpc::ServerUnaryReactor* AdminService::MovePartition(grpc::CallbackServerContext* context,
-                                                      const v1::MovePartitionRequest* request,
-                                                      v1::MovePartitionResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kMovePartition, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
+void ServeMovePartition(UnaryCall* call, const v1::MovePartitionRequest* request,
+                        v1::MovePartitionResponse*) {
+  if (!call->Passes(CheckWhere(request->topic(), request->partition()))) return;
   auto replicas = ReplicasFrom("replicas", request->replicas());
-  if (!replicas.ok()) {
-    call->Fail(replicas.error());
-    return call;
-  }
+  if (!replicas.ok()) return call->Fail(replicas.error());
   const TopicPartition where{request->topic(), request->partition()};
-  shared_.broker.MovePartition(where, std::move(*replicas), AnswerTo(call, where));
-  return call;
+  call->broker().MovePartition(where, std::move(*replicas), AnswerAbout(call, where));
 }
 
-grpc::ServerUnaryReactor* AdminService::DeleteRecords(grpc::CallbackServerContext* context,
-                                                      const v1::DeleteRecordsRequest* request,
-                                                      v1::DeleteRecordsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDeleteRecords, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (!Checked(call, CheckWhere(request->topic(), request->partition()))) return call;
+void ServeDeleteRecords(UnaryCall* call, const v1::DeleteRecordsRequest* request,
+                        v1::DeleteRecordsResponse* response) {
+  if (!call->Passes(CheckWhere(request->topic(), request->partition()))) return;
   const TopicPartition where{request->topic(), request->partition()};
   auto deleted = [call, response, where](Result<int64_t> log_start_offset) {
     if (!log_start_offset.ok()) return call->Fail(log_start_offset.error(), where);
@@ -214,55 +155,97 @@ grpc::ServerUnaryReactor* AdminService::DeleteRecords(grpc::CallbackServerContex
     call->Answer();
   };
   if (request->before_offset() >= 0) {
-    shared_.forwarding.DeleteRecords(where, request->before_offset(), call->scope(), deleted);
+    call->forwarding().DeleteRecords(where, request->before_offset(), call->scope(), deleted);
   } else if (request->before_offset() == -1) {
-    shared_.forwarding.ListOffset(
+    call->forwarding().ListOffset(
         where, kLatestOffset, v1::ISOLATION_READ_UNCOMMITTED, call->scope(),
-        [this, call, where, deleted](Result<ListedOffset> latest) {
+        [call, where, deleted](Result<ListedOffset> latest) {
           if (!latest.ok()) return call->Fail(latest.error(), where);
-          shared_.forwarding.DeleteRecords(where, latest->offset, call->scope(), deleted);
+          call->forwarding().DeleteRecords(where, latest->offset, call->scope(), deleted);
         });
   } else {
     call->Fail({ErrorCode::kInvalidArgument, "before_offset is " +
                                                  std::to_string(request->before_offset()) +
                                                  ": it must be 0 or more, or -1 for everything."});
   }
-  return call;
 }
 
-grpc::ServerUnaryReactor* AdminService::AddNode(grpc::CallbackServerContext* context,
-                                                const v1::AddNodeRequest* request,
-                                                v1::AddNodeResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kAddNode, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (Checked(call, CheckNodeId("node_id", request->node_id()))) {
-    shared_.broker.AddNode(NodeId(request->node_id()), AnswerTo(call));
-  }
-  return call;
+void ServeAddNode(UnaryCall* call, const v1::AddNodeRequest* request, v1::AddNodeResponse*) {
+  if (!call->Passes(CheckNodeId("node_id", request->node_id()))) return;
+  call->broker().AddNode(NodeId(request->node_id()), AnswerTo(call));
 }
 
-grpc::ServerUnaryReactor* AdminService::RemoveNode(grpc::CallbackServerContext* context,
-                                                   const v1::RemoveNodeRequest* request,
-                                                   v1::RemoveNodeResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kRemoveNode, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (Checked(call, CheckNodeId("node_id", request->node_id()))) {
-    shared_.broker.RemoveNode(NodeId(request->node_id()), AnswerTo(call));
-  }
-  return call;
+void ServeRemoveNode(UnaryCall* call, const v1::RemoveNodeRequest* request,
+                     v1::RemoveNodeResponse*) {
+  if (!call->Passes(CheckNodeId("node_id", request->node_id()))) return;
+  call->broker().RemoveNode(NodeId(request->node_id()), AnswerTo(call));
 }
 
-grpc::ServerUnaryReactor* AdminService::FinalizeUpgrade(grpc::CallbackServerContext* context,
-                                                        const v1::FinalizeUpgradeRequest* request,
-                                                        v1::FinalizeUpgradeResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kFinalizeUpgrade, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  shared_.broker.FinalizeUpgrade([call, response](Result<uint32_t> level) {
+void ServeFinalizeUpgrade(UnaryCall* call, const v1::FinalizeUpgradeRequest*,
+                          v1::FinalizeUpgradeResponse* response) {
+  call->broker().FinalizeUpgrade([call, response](Result<uint32_t> level) {
     if (!level.ok()) return call->Fail(level.error());
     response->set_feature_level(*level);
     call->Answer();
   });
-  return call;
+}
+
+// The next three concern the node that is asked, and are never forwarded.
+
+void ServeGetLogLevel(UnaryCall* call, const v1::GetLogLevelRequest*,
+                      v1::GetLogLevelResponse* response) {
+  response->set_node_id(call->broker().self().value());
+  response->set_level(LogLevel());
+  call->Answer();
+}
+
+void ServeSetLogLevel(UnaryCall* call, const v1::SetLogLevelRequest* request,
+                      v1::SetLogLevelResponse* response) {
+  response->set_node_id(call->broker().self().value());
+  response->set_previous_level(LogLevel());
+  call->AnswerWith(ChangeLogLevel(request->level()));
+}
+
+void ServeDescribeConfig(UnaryCall* call, const v1::DescribeConfigRequest*,
+                         v1::DescribeConfigResponse* response) {
+  response->set_node_id(call->broker().self().value());
+  OptionValues dynamic;
+  if (const ConfigAdmin* admin = call->options().config_admin) {
+    for (const auto& [option, source] : admin->DynamicOptions()) dynamic[option.key] = option.value;
+  }
+  for (const NodeOption& option : call->options().config) {
+    auto* to = response->add_options();
+    to->set_key(option.key);
+    to->set_value(dynamic.contains(option.key) ? dynamic.at(option.key) : option.value);
+    to->set_default_value(option.default_value);
+    to->set_unit(option.unit);
+    to->set_help(option.help);
+  }
+  call->Answer();
+}
+
+}  // namespace
+
+void AddAdminService(Router& router) {
+  router.AddService<v1::Admin>();
+  router.AddUnary(ServeCreateTopic);
+  router.AddUnary(ServeDeleteTopic);
+  router.AddUnary(ServeListTopics);
+  router.AddUnary(ServeDescribeTopics);
+  router.AddUnary(ServeAlterTopicConfigs);
+  router.AddUnary(ServeCreatePartitions);
+  router.AddUnary(ServeDescribeCluster);
+  router.AddUnary(ServeDescribePartitions);
+  router.AddUnary(ServeTransferLeadership);
+  router.AddUnary(ServeMovePartition);
+  router.AddUnary(ServeDeleteRecords);
+  router.AddUnary(ServeCompactTopic);
+  router.AddUnary(ServeAddNode);
+  router.AddUnary(ServeRemoveNode);
+  router.AddUnary(ServeFinalizeUpgrade);
+  router.AddUnary(ServeGetLogLevel);
+  router.AddUnary(ServeSetLogLevel);
+  router.AddUnary(ServeDescribeConfig);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -55,26 +55,23 @@ void AskLeaders(UnaryCall* call, const std::string& topic, const std::vector<int
   for (size_t i = 0; i < partitions.size(); ++i) {
     v1::CompactTopicResponse::Partition* const answer = response->add_partitions();
     answer->set_partition(partitions[i]);
-    call->shared().forwarding.Compact({topic, partitions[i]}, call->scope(),
-                                      [answer, errors, i, latch](const Result<int64_t>& point) {
-                                        if (point.ok()) {
-                                          answer->set_clean_point(*point);
-                                        } else {
-                                          (*errors)[i] = point.error();
-                                        }
-                                        latch->Done();
-                                      });
+    call->forwarding().Compact({topic, partitions[i]}, call->scope(),
+                               [answer, errors, i, latch](const Result<int64_t>& point) {
+                                 if (point.ok()) {
+                                   answer->set_clean_point(*point);
+                                 } else {
+                                   (*errors)[i] = point.error();
+                                 }
+                                 latch->Done();
+                               });
   }
   latch->Done();
 }
 
 }  // namespace
 
-grpc::ServerUnaryReactor* AdminService::CompactTopic(grpc::CallbackServerContext* context,
-                                                     const v1::CompactTopicRequest* request,
-                                                     v1::CompactTopicResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kCompactTopic, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
+void ServeCompactTopic(UnaryCall* call, const v1::CompactTopicRequest* request,
+                       v1::CompactTopicResponse* response) {
   const auto partitions = std::make_shared<std::vector<int32_t>>();
   const auto look_up = [request, partitions](const ClusterMetadata& metadata) -> Result<size_t> {
     TRY_ASSIGN(*partitions, PartitionsToCompact(*request, metadata));
@@ -83,12 +80,11 @@ grpc::ServerUnaryReactor* AdminService::CompactTopic(grpc::CallbackServerContext
   const auto started = [call, topic = request->topic(), partitions, response](const Status& done) {
     done.ok() ? AskLeaders(call, topic, *partitions, response) : call->Fail(done.error());
   };
-  shared_.forwarding.Resolve<size_t>(
-      call->scope(), look_up, [call, request, started](const Result<size_t>& found) {
-        if (!found.ok()) return call->Fail(found.error());
-        call->shared().broker.StartCompaction(request->topic(), started);
-      });
-  return call;
+  call->forwarding().Resolve<size_t>(call->scope(), look_up,
+                                     [call, request, started](const Result<size_t>& found) {
+                                       if (!found.ok()) return call->Fail(found.error());
+                                       call->broker().StartCompaction(request->topic(), started);
+                                     });
 }
 
 }  // namespace jangada::server::grpc_api

@@ -61,7 +61,7 @@ PartitionView ViewFromMetadata(const TopicPartition& where, const Broker& broker
 
 void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_t wait_us,
               v1::DescribePartitionsResponse* response) {
-  response->set_controller_node_id(ControllerOf(call->shared().broker));
+  response->set_controller_node_id(ControllerOf(call->broker()));
   if (wanted.empty()) return call->Answer();
   ServiceContext& shared = call->shared();
   const CallScope scope = call->scope().WithDeadline(AfterNow(wait_us));
@@ -69,7 +69,7 @@ void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_
   const auto latch =
       std::make_shared<Latch>(static_cast<int>(wanted.size()), [call, response, views] {
         // Only now: while a leader was waited for, it was perhaps noticed that its node is dead.
-        const Broker& broker = call->shared().broker;
+        const Broker& broker = call->broker();
         const std::map<NodeId, NodeView> nodes = broker.Nodes();
         const ClusterMetadataPtr metadata = broker.metadata();
         for (const PartitionView& view : *views) {
@@ -99,20 +99,15 @@ void Describe(UnaryCall* call, const std::vector<TopicPartition>& wanted, int64_
 
 }  // namespace
 
-grpc::ServerUnaryReactor* AdminService::DescribePartitions(
-    grpc::CallbackServerContext* context, const v1::DescribePartitionsRequest* request,
-    v1::DescribePartitionsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDescribePartitions, *context, kMaxCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
+void ServeDescribePartitions(UnaryCall* call, const v1::DescribePartitionsRequest* request,
+                             v1::DescribePartitionsResponse* response) {
+  call->SetTimeLimit(kMaxCallUs);
   const auto wait_us =
       WaitOf("max_wait_ms", request->max_wait_ms(), kDefaultDescribeWaitUs, kMaxFetchWaitUs);
-  if (!wait_us.ok()) {
-    call->Fail(wait_us.error());
-    return call;
-  }
+  if (!wait_us.ok()) return call->Fail(wait_us.error());
   // Not passed through Resolve, where GCC 12 takes the moved vector for uninitialized.
   const auto wanted = std::make_shared<std::vector<TopicPartition>>();
-  shared_.forwarding.Resolve<size_t>(
+  call->forwarding().Resolve<size_t>(
       call->scope(),
       [request, wanted](const ClusterMetadata& metadata) -> Result<size_t> {
         TRY_ASSIGN(*wanted, PartitionsAskedFor(*request, metadata));
@@ -121,7 +116,6 @@ grpc::ServerUnaryReactor* AdminService::DescribePartitions(
       [call, wanted, wait_us = *wait_us, response](const Result<size_t>& found) {
         found.ok() ? Describe(call, *wanted, wait_us, response) : call->Fail(found.error());
       });
-  return call;
 }
 
 }  // namespace jangada::server::grpc_api

@@ -1,11 +1,12 @@
-#include "server/grpc/admin/maintenance_service.h"
-
+// The service Maintenance: drains, scrubs and erases this node, and reports and limits what
+// balancing copies. Its calls are never forwarded.
 #include <algorithm>
 #include <string>
 
 #include "jangada/v1/maintenance.grpc.pb.h"
+#include "server/broker/maintenance.h"
 #include "server/grpc/call/arguments.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -45,99 +46,67 @@ void ToProto(const ScrubView& view, v1::ScrubResponse* out) {
   out->set_repaired_entries(view.repaired_entries);
 }
 
-class MaintenanceService final : public v1::Maintenance::CallbackService {
- public:
-  MaintenanceService(Gate& gate, Broker& broker, Maintenance& maintenance)
-      : gate_(gate), broker_(broker), maintenance_(maintenance) {}
+void ServeSetDrained(UnaryCall* call, const v1::SetDrainedRequest* request,
+                     v1::SetDrainedResponse*) {
+  call->options().maintenance->SetDrained(request->drained(), [call] { call->Answer(); });
+}
 
-  grpc::ServerUnaryReactor* SetDrained(grpc::CallbackServerContext* context,
-                                       const v1::SetDrainedRequest* request,
-                                       v1::SetDrainedResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      maintenance_.SetDrained(request->drained(),
-                              [answer = std::move(answer)]() mutable { answer(Status()); });
-    });
+void ServeCheckStop(UnaryCall* call, const v1::CheckStopRequest*, v1::CheckStopResponse* response) {
+  call->options().maintenance->CheckStop([call, response](const Result<StopVerdict>& verdict) {
+    if (!verdict.ok()) return call->Fail(verdict.error());
+    for (const std::string& obstacle : verdict->obstacles) response->add_obstacles(obstacle);
+    response->set_permanent(verdict->permanent);
+    call->Answer();
+  });
+}
+
+void ServeDescribeReplicas(UnaryCall* call, const v1::DescribeReplicasRequest*,
+                           v1::DescribeReplicasResponse* response) {
+  const LogDirView disk = call->broker().LogDir();
+  for (const LogDirView::Replica& replica : disk.replicas) {
+    auto* to = response->add_replicas();
+    to->set_topic(replica.where.topic);
+    to->set_partition(replica.where.partition);
+    to->set_log_bytes(replica.bytes);
   }
+  const ClusterMetadataPtr metadata = call->broker().metadata();
+  const NodeInfo* self = metadata->FindNode(call->broker().self());
+  response->set_removing(self != nullptr && self->removing);
+  call->Answer();
+}
 
-  grpc::ServerUnaryReactor* CheckStop(grpc::CallbackServerContext* context,
-                                      const v1::CheckStopRequest* request,
-                                      v1::CheckStopResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      maintenance_.CheckStop(
-          [response, answer = std::move(answer)](const Result<StopVerdict>& verdict) mutable {
-            if (!verdict.ok()) return answer(verdict.error());
-            for (const std::string& obstacle : verdict->obstacles)
-              response->add_obstacles(obstacle);
-            response->set_permanent(verdict->permanent);
-            answer(Status());
-          });
-    });
-  }
+void ServeLimitCopyRate(UnaryCall* call, const v1::LimitCopyRateRequest* request,
+                        v1::LimitCopyRateResponse*) {
+  const Result<GroupId> group = GroupToLimit(*request, *call->broker().metadata());
+  if (!group.ok()) return call->Fail(group.error());
+  call->options().maintenance->LimitCopyRate(
+      *group, std::min(request->bytes_per_second(), kMaxCopyRate), [call] { call->Answer(); });
+}
 
-  grpc::ServerUnaryReactor* DescribeReplicas(grpc::CallbackServerContext* context,
-                                             const v1::DescribeReplicasRequest* request,
-                                             v1::DescribeReplicasResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      const LogDirView disk = broker_.LogDir();
-      for (const LogDirView::Replica& replica : disk.replicas) {
-        auto* to = response->add_replicas();
-        to->set_topic(replica.where.topic);
-        to->set_partition(replica.where.partition);
-        to->set_log_bytes(replica.bytes);
-      }
-      const ClusterMetadataPtr metadata = broker_.metadata();
-      const NodeInfo* self = metadata->FindNode(broker_.self());
-      response->set_removing(self != nullptr && self->removing);
-      answer(Status());
-    });
-  }
+void ServeScrub(UnaryCall* call, const v1::ScrubRequest* request, v1::ScrubResponse* response) {
+  call->options().maintenance->Scrub(request->start(), [call, response](const ScrubView& view) {
+    ToProto(view, response);
+    call->Answer();
+  });
+}
 
-  grpc::ServerUnaryReactor* LimitCopyRate(grpc::CallbackServerContext* context,
-                                          const v1::LimitCopyRateRequest* request,
-                                          v1::LimitCopyRateResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      const Result<GroupId> group = GroupToLimit(*request, *broker_.metadata());
-      if (!group.ok()) return answer(group.error());
-      maintenance_.LimitCopyRate(*group, std::min(request->bytes_per_second(), kMaxCopyRate),
-                                 [answer = std::move(answer)]() mutable { answer(Status()); });
-    });
-  }
-
-  grpc::ServerUnaryReactor* Scrub(grpc::CallbackServerContext* context,
-                                  const v1::ScrubRequest* request,
-                                  v1::ScrubResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      maintenance_.Scrub(request->start(),
-                         [response, answer = std::move(answer)](const ScrubView& view) mutable {
-                           ToProto(view, response);
-                           answer(Status());
-                         });
-    });
-  }
-
-  grpc::ServerUnaryReactor* Erase(grpc::CallbackServerContext* context,
-                                  const v1::EraseRequest* request,
-                                  v1::EraseResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      maintenance_.Erase(request->start(),
-                         [response, answer = std::move(answer)](const EraseState& state) mutable {
-                           ToProto(state, response);
-                           answer(Status());
-                         });
-    });
-  }
-
- private:
-  Gate& gate_;
-  Broker& broker_;
-  Maintenance& maintenance_;
-};
+void ServeErase(UnaryCall* call, const v1::EraseRequest* request, v1::EraseResponse* response) {
+  call->options().maintenance->Erase(request->start(), [call, response](const EraseState& state) {
+    ToProto(state, response);
+    call->Answer();
+  });
+}
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeMaintenanceService(Gate& gate, Broker& broker,
-                                                      Maintenance& maintenance) {
-  return std::make_unique<MaintenanceService>(gate, broker, maintenance);
+void AddMaintenanceService(Router& router) {
+  router.AddService<v1::Maintenance>();
+  router.AddUnary(ServeSetDrained);
+  router.AddUnary(ServeCheckStop);
+  router.AddUnary(ServeDescribeReplicas);
+  router.AddUnary(ServeLimitCopyRate);
+  router.AddUnary(ServeScrub);
+  router.AddUnary(ServeErase);
 }
 
 }  // namespace jangada::server::grpc_api

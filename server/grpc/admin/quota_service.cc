@@ -1,10 +1,10 @@
-#include "server/grpc/admin/quota_service.h"
-
+// The service Quotas: lists and changes the cluster's quotas.
 #include <utility>
 #include <vector>
 
 #include "jangada/v1/quota.grpc.pb.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/services.h"
+#include "server/quotas/quota_admin.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -25,43 +25,30 @@ quotas::Change QuotaChangeOf(const v1::Quota& quota) {
   return change;
 }
 
-class QuotaService final : public v1::Quotas::CallbackService {
- public:
-  QuotaService(Gate& gate, quotas::QuotaAdmin& admin) : gate_(gate), admin_(admin) {}
-
-  grpc::ServerUnaryReactor* ListQuotas(grpc::CallbackServerContext* context,
-                                       const v1::ListQuotasRequest* request,
-                                       v1::ListQuotasResponse* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      const auto all = admin_.List();
-      if (!all.ok()) return answer(all.error());
-      for (const auto& [entity, rates] : quotas::OrEmpty(*all).rates) {
-        FillQuota(entity, rates, response->add_quotas());
-      }
-      answer(Status());
-    });
+void ServeListQuotas(UnaryCall* call, const v1::ListQuotasRequest*,
+                     v1::ListQuotasResponse* response) {
+  const auto all = call->options().quota_admin->List();
+  if (!all.ok()) return call->Fail(all.error());
+  for (const auto& [entity, rates] : quotas::OrEmpty(*all).rates) {
+    FillQuota(entity, rates, response->add_quotas());
   }
+  call->Answer();
+}
 
-  grpc::ServerUnaryReactor* AlterQuotas(grpc::CallbackServerContext* context,
-                                        const v1::AlterQuotasRequest* request,
-                                        v1::AlterQuotasResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      std::vector<quotas::Change> changes;
-      for (const v1::Quota& quota : request->changes()) changes.push_back(QuotaChangeOf(quota));
-      admin_.Alter(admission.caller(), std::move(changes), std::move(answer));
-    };
-    return ServePlain(context, gate_, *request, response, serve);
-  }
-
- private:
-  Gate& gate_;
-  quotas::QuotaAdmin& admin_;
-};
+void ServeAlterQuotas(UnaryCall* call, const v1::AlterQuotasRequest* request,
+                      v1::AlterQuotasResponse*) {
+  std::vector<quotas::Change> changes;
+  for (const v1::Quota& quota : request->changes()) changes.push_back(QuotaChangeOf(quota));
+  call->options().quota_admin->Alter(call->admission().caller(), std::move(changes),
+                                     AnswerTo(call));
+}
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeQuotaService(Gate& gate, quotas::QuotaAdmin& admin) {
-  return std::make_unique<QuotaService>(gate, admin);
+void AddQuotaService(Router& router) {
+  router.AddService<v1::Quotas>();
+  router.AddUnary(ServeListQuotas);
+  router.AddUnary(ServeAlterQuotas);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -1,11 +1,13 @@
-#include "server/grpc/admin/recovery_service.h"
-
+// The service Recovery: what `jangada recover` asks of this node when the disks of others are lost
+// for good. Its calls are never forwarded.
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "jangada/v1/recovery.grpc.pb.h"
+#include "server/broker/recovery.h"
 #include "server/grpc/call/arguments.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -72,91 +74,84 @@ void ToProto(const NodeSurvey& survey, v1::SurveyResponse* out) {
   }
 }
 
+void ServeSurvey(UnaryCall* call, const v1::SurveyRequest*, v1::SurveyResponse* response) {
+  call->options().recovery->Survey([call, response](Result<NodeSurvey> survey) {
+    if (!survey.ok()) return call->Fail(survey.error());
+    ToProto(*survey, response);
+    call->Answer();
+  });
+}
+
+void ServeContinueAlone(UnaryCall* call, const v1::ContinueAloneRequest* request,
+                        v1::ContinueAloneResponse*) {
+  server::ContinueAlone order{.group = GroupId(request->group_id()),
+                              .last = {request->last().index(), request->last().term()},
+                              .term = request->term(),
+                              .begin_at = std::nullopt};
+  if (request->has_begin_at()) order.begin_at = request->begin_at();
+  const bool of_controller = order.group == GroupId();
+  if (order.begin_at && (*order.begin_at < 0 || of_controller)) {
+    return call->Fail(
+        {ErrorCode::kInvalidArgument,
+         "begin_at must be an offset of a partition: 0 or more; the controller has none."});
+  }
+  call->options().recovery->ContinueAlone(order, AnswerTo(call));
+}
+
+void ServeAbortTransactions(UnaryCall* call, const v1::AbortTransactionsRequest* request,
+                            v1::AbortTransactionsResponse* response) {
+  std::vector<GroupId> participants;
+  for (const uint64_t group : request->participant_group_ids()) participants.emplace_back(group);
+  call->options().recovery->AbortTransactions(GroupId(request->coordinator_group_id()),
+                                              std::move(participants),
+                                              [call, response](const Result<size_t>& aborted) {
+                                                if (!aborted.ok())
+                                                  return call->Fail(aborted.error());
+                                                response->set_aborted(*aborted);
+                                                call->Answer();
+                                              });
+}
+
+void ServeCheckReplica(UnaryCall* call, const v1::CheckReplicaRequest* request,
+                       v1::CheckReplicaResponse* response) {
+  call->options().recovery->CheckReplica(GroupId(request->group_id()), request->first_index(),
+                                         request->last_index(),
+                                         [call, response](const Result<uint64_t>& next) {
+                                           if (!next.ok()) return call->Fail(next.error());
+                                           response->set_next_index(*next);
+                                           call->Answer();
+                                         });
+}
+
+void ServeGiveUpLost(UnaryCall* call, const v1::GiveUpLostRequest* request,
+                     v1::GiveUpLostResponse*) {
+  if (request->base_offset() < 0 || request->end_offset() <= request->base_offset()) {
+    return call->Fail({ErrorCode::kInvalidArgument,
+                       "base_offset must be 0 or more, and end_offset greater than it."});
+  }
+  call->options().recovery->GiveUpLost(GroupId(request->group_id()),
+                                       {request->base_offset(), request->end_offset()},
+                                       AnswerTo(call));
+}
+
+void ServePlaceReplicas(UnaryCall* call, const v1::PlaceReplicasRequest* request,
+                        v1::PlaceReplicasResponse*) {
+  Result<std::vector<NodeId>> replicas = ReplicasFrom("replicas", request->replicas());
+  if (!replicas.ok()) return call->Fail(replicas.error());
+  call->options().recovery->PlaceReplicas(GroupId(request->group_id()), request->revision(),
+                                          *std::move(replicas), AnswerTo(call));
+}
+
 }  // namespace
 
-grpc::ServerUnaryReactor* RecoveryService::Survey(grpc::CallbackServerContext* context,
-                                                  const v1::SurveyRequest* request,
-                                                  v1::SurveyResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    recovery_.Survey([response, answer = std::move(answer)](Result<NodeSurvey> survey) mutable {
-      if (!survey.ok()) return answer(survey.error());
-      ToProto(*survey, response);
-      answer({});
-    });
-  });
-}
-
-grpc::ServerUnaryReactor* RecoveryService::ContinueAlone(grpc::CallbackServerContext* context,
-                                                         const v1::ContinueAloneRequest* request,
-                                                         v1::ContinueAloneResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    server::ContinueAlone order{.group = GroupId(request->group_id()),
-                                .last = {request->last().index(), request->last().term()},
-                                .term = request->term(),
-                                .begin_at = std::nullopt};
-    if (request->has_begin_at()) order.begin_at = request->begin_at();
-    const bool of_controller = order.group == GroupId();
-    if (order.begin_at && (*order.begin_at < 0 || of_controller)) {
-      return answer(
-          Error{ErrorCode::kInvalidArgument,
-                "begin_at must be an offset of a partition: 0 or more; the controller has none."});
-    }
-    recovery_.ContinueAlone(order, std::move(answer));
-  });
-}
-
-grpc::ServerUnaryReactor* RecoveryService::AbortTransactions(
-    grpc::CallbackServerContext* context, const v1::AbortTransactionsRequest* request,
-    v1::AbortTransactionsResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    std::vector<GroupId> participants;
-    for (const uint64_t group : request->participant_group_ids()) participants.emplace_back(group);
-    recovery_.AbortTransactions(
-        GroupId(request->coordinator_group_id()), std::move(participants),
-        [response, answer = std::move(answer)](const Result<size_t>& aborted) mutable {
-          if (!aborted.ok()) return answer(aborted.error());
-          response->set_aborted(*aborted);
-          answer({});
-        });
-  });
-}
-
-grpc::ServerUnaryReactor* RecoveryService::CheckReplica(grpc::CallbackServerContext* context,
-                                                        const v1::CheckReplicaRequest* request,
-                                                        v1::CheckReplicaResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    recovery_.CheckReplica(
-        GroupId(request->group_id()), request->first_index(), request->last_index(),
-        [response, answer = std::move(answer)](const Result<uint64_t>& next) mutable {
-          if (!next.ok()) return answer(next.error());
-          response->set_next_index(*next);
-          answer({});
-        });
-  });
-}
-
-grpc::ServerUnaryReactor* RecoveryService::GiveUpLost(grpc::CallbackServerContext* context,
-                                                      const v1::GiveUpLostRequest* request,
-                                                      v1::GiveUpLostResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    if (request->base_offset() < 0 || request->end_offset() <= request->base_offset()) {
-      return answer(Error{ErrorCode::kInvalidArgument,
-                          "base_offset must be 0 or more, and end_offset greater than it."});
-    }
-    recovery_.GiveUpLost(GroupId(request->group_id()),
-                         {request->base_offset(), request->end_offset()}, std::move(answer));
-  });
-}
-
-grpc::ServerUnaryReactor* RecoveryService::PlaceReplicas(grpc::CallbackServerContext* context,
-                                                         const v1::PlaceReplicasRequest* request,
-                                                         v1::PlaceReplicasResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    Result<std::vector<NodeId>> replicas = ReplicasFrom("replicas", request->replicas());
-    if (!replicas.ok()) return answer(replicas.error());
-    recovery_.PlaceReplicas(GroupId(request->group_id()), request->revision(), *std::move(replicas),
-                            std::move(answer));
-  });
+void AddRecoveryService(Router& router) {
+  router.AddService<v1::Recovery>();
+  router.AddUnary(ServeSurvey);
+  router.AddUnary(ServeContinueAlone);
+  router.AddUnary(ServeAbortTransactions);
+  router.AddUnary(ServeCheckReplica);
+  router.AddUnary(ServeGiveUpLost);
+  router.AddUnary(ServePlaceReplicas);
 }
 
 }  // namespace jangada::server::grpc_api

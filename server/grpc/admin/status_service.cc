@@ -1,5 +1,6 @@
-#include "server/grpc/admin/status_service.h"
-
+// The service ClusterStatus: gathers the reports of all nodes at their gRPC ports and has them
+// diagnosed. That is another way than the peer port, so it tells a node that is cut off from one
+// that is gone.
 #include <atomic>
 #include <list>
 #include <map>
@@ -15,13 +16,15 @@
 #include "server/diagnosis/diagnose.h"
 #include "server/grpc/admin/listener_checks.h"
 #include "server/grpc/call/call_scope.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/call/status_map.h"
 #include "server/grpc/call/timer.h"
 #include "server/grpc/forwarding/peers.h"
 #include "server/grpc/log/quota_pacer.h"
+#include "server/grpc/services.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 #include "server/reports/compaction_report.h"
+#include "server/reports/node_reporter.h"
 #include "server/reports/quota_report.h"
 #include "server/reports/transaction_report.h"
 
@@ -48,7 +51,6 @@ struct Inquiry {
   v1::GetNodeReportRequest request;
   std::list<Call> calls;
   diagnosis::Evidence evidence;
-  Callback<Status> answer;
 };
 
 /// What takes the shards' answer: `use` gets it unless it takes kShardsUs; `done` runs in either
@@ -96,53 +98,42 @@ void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& p
   }
 }
 
-class StatusService final : public v1::ClusterStatus::CallbackService {
+class StatusService {
  public:
-  StatusService(ServiceContext& shared, NodeReporter& reporter,
-                std::function<std::vector<GroupLagStats>()> group_lags)
+  StatusService(ServiceContext& shared, std::function<std::vector<GroupLagStats>()> group_lags)
       : broker_(shared.broker),
-        gate_(shared.gate),
         tls_(shared.options.tls),
         throttle_(shared.options.throttle),
-        reporter_(reporter),
+        reporter_(*shared.options.reporter),
         group_lags_(std::move(group_lags)),
         listener_checks_(shared.options.certificate, tls_) {}
 
-  grpc::ServerUnaryReactor* GetNodeReport(grpc::CallbackServerContext* context,
-                                          const v1::GetNodeReportRequest* request,
-                                          v1::NodeReport* response) override {
-    return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-      FillReport(*request, response, [answer = std::move(answer)]() mutable { answer(Status()); });
-    });
+  void ServeGetNodeReport(UnaryCall* call, const v1::GetNodeReportRequest* request,
+                          v1::NodeReport* response) {
+    FillReport(*request, response, [call] { call->Answer(); });
   }
 
-  grpc::ServerUnaryReactor* GetStatus(grpc::CallbackServerContext* context,
-                                      const v1::GetStatusRequest* request,
-                                      v1::GetStatusResponse* response) override {
-    const auto serve = [&](const Admission& admission, Callback<Status> answer) {
-      const int32_t offset = request->utc_offset_minutes();
-      if (offset < -kMaxUtcOffsetMinutes || offset > kMaxUtcOffsetMinutes) {
-        return answer(
-            Error{ErrorCode::kInvalidArgument,
-                  "utc_offset_minutes must be between -1440 and 1440; leave it out for UTC."});
-      }
-      const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
-      inquiry->answer = std::move(answer);
-      const auto diagnose = [this, inquiry, admission, response] {
-        HideFrom(admission, inquiry->evidence);
-        *response = diagnosis::Diagnose(inquiry->evidence);
-        if (!inquiry->request.with_groups()) response->clear_groups();
-        inquiry->answer(Status());
-      };
-      // This node's own report comes last: its ages are then those of the answer's time.
-      AskOthers(inquiry, ScopeOf(*context, kProbeUs, nullptr).deadline, [this, inquiry, diagnose] {
-        inquiry->evidence.now_ms = broker_.DateMs();
-        FillReport(inquiry->request, &inquiry->evidence.view, [this, inquiry, diagnose] {
-          listener_checks_.Run(inquiry->evidence, diagnose);
-        });
-      });
+  void ServeGetStatus(UnaryCall* call, const v1::GetStatusRequest* request,
+                      v1::GetStatusResponse* response) {
+    const int32_t offset = request->utc_offset_minutes();
+    if (offset < -kMaxUtcOffsetMinutes || offset > kMaxUtcOffsetMinutes) {
+      return call->Fail(
+          {ErrorCode::kInvalidArgument,
+           "utc_offset_minutes must be between -1440 and 1440; leave it out for UTC."});
+    }
+    const std::shared_ptr<Inquiry> inquiry = Prepare(*request);
+    const auto diagnose = [this, call, inquiry, response] {
+      HideFrom(call->admission(), inquiry->evidence);
+      *response = diagnosis::Diagnose(inquiry->evidence);
+      if (!inquiry->request.with_groups()) response->clear_groups();
+      call->Answer();
     };
-    return ServePlain(context, gate_, *request, response, serve);
+    // This node's own report comes last: its ages are then those of the answer's time.
+    AskOthers(inquiry, DeadlineOf(call->context(), kProbeUs), [this, inquiry, diagnose] {
+      inquiry->evidence.now_ms = broker_.DateMs();
+      FillReport(inquiry->request, &inquiry->evidence.view,
+                 [this, inquiry, diagnose] { listener_checks_.Run(inquiry->evidence, diagnose); });
+    });
   }
 
  private:
@@ -272,7 +263,6 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
   }
 
   Broker& broker_;
-  Gate& gate_;
   const GrpcTls* const tls_;
   const quotas::Throttle* const throttle_;
   NodeReporter& reporter_;
@@ -285,10 +275,12 @@ class StatusService final : public v1::ClusterStatus::CallbackService {
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeStatusService(
-    ServiceContext& shared, NodeReporter& reporter,
-    std::function<std::vector<GroupLagStats>()> group_lags) {
-  return std::make_unique<StatusService>(shared, reporter, std::move(group_lags));
+void AddStatusService(Router& router, ServiceContext& shared,
+                      std::function<std::vector<GroupLagStats>()> group_lags) {
+  const auto service = std::make_shared<StatusService>(shared, std::move(group_lags));
+  router.AddService<v1::ClusterStatus>();
+  router.AddUnary(service, &StatusService::ServeGetStatus);
+  router.AddUnary(service, &StatusService::ServeGetNodeReport);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -1,12 +1,13 @@
-#include "server/grpc/admin/trash_service.h"
-
+// The service Trash: lists, undeletes and purges deleted topics.
 #include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "jangada/v1/trash.grpc.pb.h"
+#include "server/broker/trash_admin.h"
 #include "server/cluster/inspection.h"
 #include "server/cluster/topic_config.h"
-#include "server/grpc/call/plain_call.h"
+#include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -52,58 +53,54 @@ void AddLaggingPartitions(Broker& broker, const TrashContents& trash,
       });
 }
 
+void ServeListTrash(UnaryCall* call, const v1::ListTrashRequest* request,
+                    v1::ListTrashResponse* response) {
+  const Result<TrashContents> trash = call->options().trash_admin->ListTrash();
+  if (!trash.ok()) return call->Fail(trash.error());
+  response->set_retention_ms(trash->retention_ms);
+  for (const auto& topic : trash->topics) {
+    auto* to = response->add_topics();
+    to->set_name(topic->name);
+    to->set_topic_id(topic->id.ToString());
+    to->set_partitions(static_cast<int32_t>(topic->partitions.size()));
+    to->set_replication_factor(topic->replication_factor);
+    to->set_deleted_at_ms(*topic->deleted_at_ms);
+  }
+  if (!request->check_replicas()) return call->Answer();
+  AddLaggingPartitions(call->broker(), *trash, response, AnswerTo(call));
+}
+
+void ServeUndeleteTopic(UnaryCall* call, const v1::UndeleteTopicRequest* request,
+                        v1::UndeleteTopicResponse*) {
+  const auto id = CheckedId(request->name(), request->topic_id());
+  if (!id.ok()) return call->Fail(id.error());
+  const Status named = request->new_name().empty() ? Status() : CheckTopicName(request->new_name());
+  if (!named.ok()) return call->Fail(named.error());
+  call->options().trash_admin->UndeleteTopic(request->name(), *id, request->new_name(),
+                                             AnswerTo(call));
+}
+
+void ServePurgeTopic(UnaryCall* call, const v1::PurgeTopicRequest* request,
+                     v1::PurgeTopicResponse*) {
+  const auto id = CheckedId(request->name(), request->topic_id());
+  if (!id.ok()) return call->Fail(id.error());
+  call->options().trash_admin->PurgeTopic(request->name(), *id, AnswerTo(call));
+}
+
+void ServeEraseTopic(UnaryCall* call, const v1::EraseTopicRequest* request,
+                     v1::EraseTopicResponse*) {
+  if (!call->Passes(CheckTopicName(request->name()))) return;
+  call->options().trash_admin->EraseTopic(request->name(), AnswerTo(call));
+}
+
 }  // namespace
 
-grpc::ServerUnaryReactor* TrashService::ListTrash(grpc::CallbackServerContext* context,
-                                                  const v1::ListTrashRequest* request,
-                                                  v1::ListTrashResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    const Result<TrashContents> trash = admin_.ListTrash();
-    if (!trash.ok()) return answer(trash.error());
-    response->set_retention_ms(trash->retention_ms);
-    for (const auto& topic : trash->topics) {
-      auto* to = response->add_topics();
-      to->set_name(topic->name);
-      to->set_topic_id(topic->id.ToString());
-      to->set_partitions(static_cast<int32_t>(topic->partitions.size()));
-      to->set_replication_factor(topic->replication_factor);
-      to->set_deleted_at_ms(*topic->deleted_at_ms);
-    }
-    if (!request->check_replicas()) return answer(Status());
-    AddLaggingPartitions(broker_, *trash, response, std::move(answer));
-  });
-}
-
-grpc::ServerUnaryReactor* TrashService::UndeleteTopic(grpc::CallbackServerContext* context,
-                                                      const v1::UndeleteTopicRequest* request,
-                                                      v1::UndeleteTopicResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    const auto id = CheckedId(request->name(), request->topic_id());
-    if (!id.ok()) return answer(id.error());
-    const Status named =
-        request->new_name().empty() ? Status() : CheckTopicName(request->new_name());
-    if (!named.ok()) return answer(named);
-    admin_.UndeleteTopic(request->name(), *id, request->new_name(), std::move(answer));
-  });
-}
-
-grpc::ServerUnaryReactor* TrashService::PurgeTopic(grpc::CallbackServerContext* context,
-                                                   const v1::PurgeTopicRequest* request,
-                                                   v1::PurgeTopicResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    const auto id = CheckedId(request->name(), request->topic_id());
-    if (!id.ok()) return answer(id.error());
-    admin_.PurgeTopic(request->name(), *id, std::move(answer));
-  });
-}
-
-grpc::ServerUnaryReactor* TrashService::EraseTopic(grpc::CallbackServerContext* context,
-                                                   const v1::EraseTopicRequest* request,
-                                                   v1::EraseTopicResponse* response) {
-  return ServePlain(context, gate_, *request, response, [&](Callback<Status> answer) {
-    if (const Status named = CheckTopicName(request->name()); !named.ok()) return answer(named);
-    admin_.EraseTopic(request->name(), std::move(answer));
-  });
+void AddTrashService(Router& router) {
+  router.AddService<v1::Trash>();
+  router.AddUnary(ServeListTrash);
+  router.AddUnary(ServeUndeleteTopic);
+  router.AddUnary(ServePurgeTopic);
+  router.AddUnary(ServeEraseTopic);
 }
 
 }  // namespace jangada::server::grpc_api

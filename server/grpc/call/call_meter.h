@@ -5,64 +5,24 @@
 
 #include <array>
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "base/latency_histogram.h"
+#include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/grpc_stats.h"
 
 namespace jangada::server::grpc_api {
 
-/// Every method of the services Log, Admin, ConsumerGroup and Transactions, in the order of the
-/// .proto files.
-enum class Method : uint8_t {
-  kInitProducer,
-  kProduce,
-  kProduceStream,
-  kConsume,
-  kFetch,
-  kListOffsets,
-  kCreateTopic,
-  kDeleteTopic,
-  kListTopics,
-  kDescribeTopics,
-  kAlterTopicConfigs,
-  kCreatePartitions,
-  kDescribeCluster,
-  kDescribePartitions,
-  kTransferLeadership,
-  kMovePartition,
-  kDeleteRecords,
-  kCompactTopic,
-  kAddNode,
-  kRemoveNode,
-  kFinalizeUpgrade,
-  kGetLogLevel,
-  kSetLogLevel,
-  kDescribeConfig,
-  kJoin,
-  kFindCoordinator,
-  kListGroups,
-  kDescribeGroup,
-  kDeleteGroup,
-  kCommitOffsets,
-  kFetchOffsets,
-  kInitTransactions,
-  kCommitTransactionOffsets,
-  kEndTransaction,
-  kListTransactions,
-  kDescribeTransaction,
-  kAbortTransaction,
-};
-inline constexpr size_t kMethods = static_cast<size_t>(Method::kAbortTransaction) + 1;
-
 class CallMeter {
  public:
-  void Began(Method method) { ++counters(method).open; }
+  void Began(const RpcRule& rpc) { ++counters_[rpc.index].open; }
   /// `code`: gRPC's, of the status that the call ended with.
-  void Ended(Method method, int code);
+  void Ended(const RpcRule& rpc, int code);
   /// A request was answered, however.
-  void Answered(Method method, int64_t took_us) { counters(method).latency.Record(took_us); }
+  void Answered(const RpcRule& rpc, int64_t took_us) {
+    counters_[rpc.index].latency.Record(took_us);
+  }
 
   std::vector<MethodStats> Stats() const;
 
@@ -73,9 +33,7 @@ class CallMeter {
     LatencyHistogram latency;
   };
 
-  Counters& counters(Method method) { return counters_[static_cast<size_t>(method)]; }
-
-  std::array<Counters, kMethods> counters_;
+  std::vector<Counters> counters_ = std::vector<Counters>(AllRules().size());
 };
 
 }  // namespace jangada::server::grpc_api

@@ -23,23 +23,23 @@ void CallScope::MarkForwarded(grpc::ClientContext* context) const {
   if (anonymous_client) context->AddMetadata(kClientKey, *anonymous_client);
 }
 
-CallScope ScopeOf(const grpc::CallbackServerContext& context, int64_t limit_us,
-                  std::shared_ptr<CancellationToken> cancellation) {
+TimePoint DeadlineOf(const grpc::CallbackServerContext& context, int64_t limit_us) {
   constexpr int64_t kMaxMarginUs = 200'000;
   // A call without a deadline has one at the end of time, where differences would overflow.
   const TimePoint ours = AfterNow(limit_us);
   const auto left = context.deadline() - std::chrono::system_clock::now();
   const TimePoint theirs = Now() + std::chrono::duration_cast<TimePoint::duration>(left);
-  CallScope scope;
-  scope.forwarded = IsSet(context, kForwardedKey);
-  scope.no_forward = IsSet(context, kNoForwardKey);
-  scope.cancellation = std::move(cancellation);
-  scope.deadline = ours;
-  if (theirs < ours) {
-    const int64_t margin_us = std::clamp<int64_t>(MicrosUntil(theirs) / 10, 0, kMaxMarginUs);
-    scope.deadline = theirs - std::chrono::microseconds(margin_us);
-  }
-  return scope;
+  if (theirs >= ours) return ours;
+  const int64_t margin_us = std::clamp<int64_t>(MicrosUntil(theirs) / 10, 0, kMaxMarginUs);
+  return theirs - std::chrono::microseconds(margin_us);
+}
+
+CallScope ScopeOf(const grpc::CallbackServerContext& context, int64_t limit_us,
+                  std::shared_ptr<CancellationToken> cancellation) {
+  return {.forwarded = IsSet(context, kForwardedKey),
+          .no_forward = IsSet(context, kNoForwardKey),
+          .deadline = DeadlineOf(context, limit_us),
+          .cancellation = std::move(cancellation)};
 }
 
 }  // namespace jangada::server::grpc_api

@@ -45,8 +45,9 @@ struct CallScope {
   }
 };
 
-/// The scope of a call that may take `limit_us`, or until just before the client's own deadline, so
-/// that the client still learns why it failed.
+/// `limit_us` from now, or just before the client's own deadline, so that the client still learns
+/// why its call failed.
+TimePoint DeadlineOf(const grpc::CallbackServerContext& context, int64_t limit_us);
 CallScope ScopeOf(const grpc::CallbackServerContext& context, int64_t limit_us,
                   std::shared_ptr<CancellationToken> cancellation);
 

@@ -1,91 +1,101 @@
-// UnaryCall: the life of one unary call: made by a service's handler, finished exactly once by
-// whoever holds the answer, gone when gRPC is done with it. A client that goes away pulls its
-// cancellation.
+// UnaryCall: the life of every unary call. It reads the request, takes it through the intake, and
+// runs the RPC's handler only if the caller is admitted. The handler ends the call exactly once, on
+// any thread; the answer is then filtered, audited and counted. A client that goes away cancels the
+// call's scope.
 #pragma once
 
-#include <grpcpp/grpcpp.h>
+#include <google/protobuf/message.h>
+#include <grpcpp/generic/async_generic_service.h>
 
+#include <cstdint>
+#include <functional>
 #include <memory>
-#include <optional>
+#include <string>
+#include <utility>
 
 #include "server/broker/answer_budget.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/service_context.h"
-#include "server/grpc/call/status_map.h"
-#include "server/grpc/intake/call_context.h"
+#include "server/grpc/intake/intake.h"
 
 namespace jangada::server::grpc_api {
 
-class UnaryCall final : public grpc::ServerUnaryReactor {
- public:
-  UnaryCall(ServiceContext& shared, Method method, const grpc::CallbackServerContext& context,
-            int64_t limit_us)
-      : shared_(shared),
-        method_(method),
-        context_(CallContext::Of(context)),
-        scope_(ScopeOf(context, limit_us, std::make_shared<CancellationToken>())) {
-    shared_.meter.Began(method_);
-  }
+class UnaryCall;
 
-  /// The first thing that a handler does. False: the gate has refused the call, and it has ended.
-  [[nodiscard]] bool Admit(const grpc::CallbackServerContext& context,
-                           const google::protobuf::Message& request,
-                           google::protobuf::Message* response) {
-    admission_ = shared_.gate.Admit(context, request);
-    if (!admission_->ok()) {
-      End(admission_->refusal());
-      return false;
-    }
-    request_ = &request;
-    response_ = response;
-    scope_.SetCaller(*admission_);
-    return true;
-  }
+struct UnaryHandler {
+  using Message = google::protobuf::Message;
+
+  const Message* request = nullptr;  // prototypes
+  const Message* response = nullptr;
+  /// Request and response live until the call ends.
+  std::function<void(UnaryCall*, const Message*, Message*)> serve;
+};
+
+class UnaryCall final : public grpc::ServerGenericBidiReactor {
+ public:
+  using Message = google::protobuf::Message;
+
+  /// All outlive the call, which deletes itself.
+  UnaryCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
+            const UnaryHandler& handler);
 
   ServiceContext& shared() { return shared_; }
-  const std::string& client() const { return admission_->caller().host; }
-  /// REQUIRES: Admit was called.
-  const Admission& admission() const { return *admission_; }
+  Broker& broker() { return shared_.broker; }
+  ForwardingBroker& forwarding() { return shared_.forwarding; }
+  const GrpcServerOptions& options() const { return shared_.options; }
+  const grpc::CallbackServerContext& context() const { return context_; }
+  const Admission& admission() const { return admission_; }
+  const std::string& client() const { return admission_.caller().host; }
   const CallScope& scope() const { return scope_; }
-  /// Removes from a part of the answer what the caller may not see.
-  void Hide(google::protobuf::Message* part) const {
-    admission_->Hide(request_->GetDescriptor(), part);
-  }
 
-  /// For what the answer holds, until it has left.
+  /// Replaces kDefaultCallUs. REQUIRES: the handler has not used the scope yet.
+  void SetTimeLimit(int64_t limit_us) { scope_.deadline = DeadlineOf(context_, limit_us); }
+  /// Removes from a part of the answer what the caller may not see.
+  void Hide(Message* part) const { admission_.Hide(request_->GetDescriptor(), part); }
+  /// Keeps the share until the answer has left.
   void Hold(AnswerBudget::Share share) { share_ = std::move(share); }
 
   // One of these ends the call, and this object with it.
   void Answer() { Conclude(Status(), nullptr); }
   void Fail(const Error& error) { Conclude(error, nullptr); }
   void Fail(const Error& error, const TopicPartition& where) { Conclude(error, &where); }
-  void AnswerWith(const Status& status) { status.ok() ? Answer() : Fail(status.error()); }
+  void AnswerWith(const Status& status) { Conclude(status, nullptr); }
+  /// Rejects the caller's credentials. Security has audited that already.
+  void FailLogin(const Error& error);
+
+  /// False: the call has ended with the error.
+  template <class T>
+  [[nodiscard]] bool Passes(const Result<T>& checked) {
+    if (!checked.ok()) Fail(checked.error());
+    return checked.ok();
+  }
 
  private:
-  void Conclude(const Status& outcome, const TopicPartition* where) {
-    CHECK_MSG(request_ != nullptr, "a handler must call Admit first");
-    admission_->Conclude(*request_, outcome, response_);
-    End(outcome.ok() ? grpc::Status::OK : StatusOf(outcome.error(), where, shared_.broker));
-  }
-  void End(const grpc::Status& status) {
-    shared_.meter.Answered(method_, -MicrosUntil(began_));
-    shared_.meter.Ended(method_, status.error_code());
-    Finish(context_.Seal(status));
-  }
+  void OnReadDone(bool ok) override;
   void OnCancel() override { scope_.cancellation->Cancel(); }
   void OnDone() override { delete this; }
 
-  ServiceContext& shared_;
-  const Method method_;
-  const CallContext& context_;
-  const TimePoint began_ = Now();
-  // Constant after Admit.
-  CallScope scope_;
-  std::optional<Admission> admission_;
-  const google::protobuf::Message* request_ = nullptr;
-  google::protobuf::Message* response_ = nullptr;
+  void Conclude(const Status& outcome, const TopicPartition* where);
+  void End(const grpc::Status& status);
 
+  ServiceContext& shared_;
+  const grpc::CallbackServerContext& context_;
+  const UnaryHandler& handler_;
+  Intake intake_{shared_, context_};
   AnswerBudget::Share share_;
+  grpc::ByteBuffer wire_;  // the request as it arrives, then the response as it leaves
+  const std::unique_ptr<Message> request_;
+  const std::unique_ptr<Message> response_;
+
+  // Set when the request has arrived.
+  CallScope scope_;
+  Admission admission_;
+  TimePoint began_;
 };
+
+/// A callback that ends `call`, for a change that reports only whether it was done.
+inline Callback<Status> AnswerTo(UnaryCall* call) {
+  return [call](const Status& status) { call->AnswerWith(status); };
+}
 
 }  // namespace jangada::server::grpc_api

@@ -1,5 +1,5 @@
-#include "server/grpc/groups/group_service.h"
-
+// The service ConsumerGroup: each call is checked, and answered by the group's coordinator, which
+// is this node or one hop away.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -8,13 +8,14 @@
 #include <vector>
 
 #include "base/latch.h"
+#include "jangada/v1/group.grpc.pb.h"
 #include "server/grpc/call/arguments.h"
-#include "server/grpc/call/unary_call.h"
 #include "server/grpc/groups/group_arguments.h"
 #include "server/grpc/groups/group_convert.h"
 #include "server/grpc/groups/group_errors.h"
 #include "server/grpc/groups/group_lag.h"
 #include "server/grpc/groups/group_stream.h"
+#include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -64,11 +65,10 @@ void ListAt(ServiceContext& shared, NodeId node, const CallScope& scope,
 template <class Request, class Response>
 void AtCoordinator(UnaryCall* call, const CoordinatorCall<GroupAsync, Request, Response>& asked,
                    std::function<void(Callback<Status>)> here) {
-  call->shared().forwarding.AtCoordinator(
+  call->forwarding().AtCoordinator(
       asked, call->scope(), std::move(here), [call, asked](const Status& status) {
         if (status.ok()) return call->Answer();
-        call->Fail(status.error(),
-                   OffsetsPartitionOf(asked.request->group(), call->shared().broker));
+        call->Fail(status.error(), OffsetsPartitionOf(asked.request->group(), call->broker()));
       });
 }
 
@@ -139,45 +139,33 @@ void DescribeHere(ServiceContext& shared, const CallScope& scope, const std::str
   shared.broker.groups().Describe(group, std::move(described));
 }
 
-}  // namespace
-
-grpc::ServerUnaryReactor* GroupService::FindCoordinator(grpc::CallbackServerContext* context,
-                                                        const v1::FindCoordinatorRequest* request,
-                                                        v1::FindCoordinatorResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kFindCoordinator, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (const Status checked = CheckGroup(request->group()); !checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
-  shared_.forwarding.FindCoordinator(
-      request->group(), call->scope(), [this, call, response](const Result<NodeId>& node) {
+void ServeFindCoordinator(UnaryCall* call, const v1::FindCoordinatorRequest* request,
+                          v1::FindCoordinatorResponse* response) {
+  if (!call->Passes(CheckGroup(request->group()))) return;
+  call->forwarding().FindCoordinator(
+      request->group(), call->scope(), [call, response](const Result<NodeId>& node) {
         if (!node.ok()) return call->Fail(node.error());
         response->set_node_id(node->value());
-        const ClusterMetadataPtr metadata = shared_.broker.metadata();
+        const ClusterMetadataPtr metadata = call->broker().metadata();
         const NodeInfo* info = metadata->FindNode(*node);
         if (info != nullptr && info->grpc.port != 0) {
           response->set_grpc_address(info->grpc.ToString());
         }
         call->Answer();
       });
-  return call;
 }
 
-grpc::ServerUnaryReactor* GroupService::ListGroups(grpc::CallbackServerContext* context,
-                                                   const v1::ListGroupsRequest* request,
-                                                   v1::ListGroupsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kListGroups, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
+void ServeListGroups(UnaryCall* call, const v1::ListGroupsRequest*,
+                     v1::ListGroupsResponse* response) {
   if (call->scope().local_only()) {
-    ListHere(shared_, [call, response](Result<v1::ListGroupsResponse> here) {
+    ListHere(call->shared(), [call, response](Result<v1::ListGroupsResponse> here) {
       if (!here.ok()) return call->Fail(here.error());
       *response = std::move(*here);
       call->Answer();
     });
-    return call;
+    return;
   }
-  const ClusterMetadataPtr metadata = shared_.broker.metadata();
+  const ClusterMetadataPtr metadata = call->broker().metadata();
   auto listing = std::make_shared<Listing>();
   listing->response = response;
   auto latch = std::make_shared<Latch>(static_cast<int>(metadata->nodes.size()), [call, response] {
@@ -189,41 +177,27 @@ grpc::ServerUnaryReactor* GroupService::ListGroups(grpc::CallbackServerContext* 
     call->Answer();
   });
   for (const auto& [id, node] : metadata->nodes) {
-    ListAt(shared_, id, call->scope(),
+    ListAt(call->shared(), id, call->scope(),
            [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
              listing->Add(node, part);
              latch->Done();
            });
   }
-  return call;
 }
 
-grpc::ServerUnaryReactor* GroupService::DescribeGroup(grpc::CallbackServerContext* context,
-                                                      const v1::DescribeGroupRequest* request,
-                                                      v1::DescribeGroupResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDescribeGroup, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (const Status checked = CheckGroup(request->group()); !checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
+void ServeDescribeGroup(UnaryCall* call, const v1::DescribeGroupRequest* request,
+                        v1::DescribeGroupResponse* response) {
+  if (!call->Passes(CheckGroup(request->group()))) return;
   AtCoordinator<v1::DescribeGroupRequest, v1::DescribeGroupResponse>(
       call, {.request = request, .response = response, .method = &GroupAsync::DescribeGroup},
-      [this, scope = call->scope(), request, response](Callback<Status> done) {
-        DescribeHere(shared_, scope, request->group(), response, std::move(done));
+      [call, scope = call->scope(), request, response](Callback<Status> done) {
+        DescribeHere(call->shared(), scope, request->group(), response, std::move(done));
       });
-  return call;
 }
 
-grpc::ServerUnaryReactor* GroupService::DeleteGroup(grpc::CallbackServerContext* context,
-                                                    const v1::DeleteGroupRequest* request,
-                                                    v1::DeleteGroupResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kDeleteGroup, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (const Status checked = CheckGroup(request->group()); !checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
+void ServeDeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* request,
+                      v1::DeleteGroupResponse* response) {
+  if (!call->Passes(CheckGroup(request->group()))) return;
   // Not repeated where its fate is unknown: a second time there would be no such group.
   AtCoordinator<v1::DeleteGroupRequest, v1::DeleteGroupResponse>(
       call,
@@ -231,30 +205,23 @@ grpc::ServerUnaryReactor* GroupService::DeleteGroup(grpc::CallbackServerContext*
        .response = response,
        .method = &GroupAsync::DeleteGroup,
        .idempotent = false},
-      [this, request](Callback<Status> done) {
-        shared_.broker.groups().DeleteGroup(
+      [call, request](Callback<Status> done) {
+        call->broker().groups().DeleteGroup(
             request->group(), [request, done = std::move(done)](GroupError error) mutable {
               if (error == GroupError::kNone) return done(Status());
               done(ErrorOf(error, request->group()));
             });
       });
-  return call;
 }
 
-grpc::ServerUnaryReactor* GroupService::CommitOffsets(grpc::CallbackServerContext* context,
-                                                      const v1::CommitOffsetsRequest* request,
-                                                      v1::CommitOffsetsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kCommitOffsets, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  const Status checked = CheckGroup(request->group());
+void ServeCommitOffsets(UnaryCall* call, const v1::CommitOffsetsRequest* request,
+                        v1::CommitOffsetsResponse* response) {
+  if (!call->Passes(CheckGroup(request->group()))) return;
   const auto offsets = OffsetsFrom(request->offsets());
-  if (!checked.ok() || !offsets.ok()) {
-    call->Fail(checked.ok() ? offsets.error() : checked.error());
-    return call;
-  }
+  if (!offsets.ok()) return call->Fail(offsets.error());
   AtCoordinator<v1::CommitOffsetsRequest, v1::CommitOffsetsResponse>(
       call, {.request = request, .response = response, .method = &GroupAsync::CommitOffsets},
-      [this, request, response, offsets = *offsets](Callback<Status> done) {
+      [call, request, response, offsets = *offsets](Callback<Status> done) {
         server::CommitOffsets commit{.member = {.group = request->group(),
                                                 .generation = -1,
                                                 .member_id = {},
@@ -262,34 +229,26 @@ grpc::ServerUnaryReactor* GroupService::CommitOffsets(grpc::CallbackServerContex
                                      .offsets = offsets};
         std::vector<TopicPartition> where;
         for (const OffsetToCommit& offset : offsets) where.push_back(offset.where);
-        shared_.broker.groups().Commit(
-            std::move(commit), [this, request, response, where = std::move(where),
+        call->broker().groups().Commit(
+            std::move(commit), [call, request, response, where = std::move(where),
                                 done = std::move(done)](const OffsetErrors& errors) mutable {
               if (errors.error != GroupError::kNone) {
                 return done(ErrorOf(errors.error, request->group()));
               }
-              AddFailures(errors, where, request->group(), shared_.broker,
+              AddFailures(errors, where, request->group(), call->broker(),
                           response->mutable_failed());
               done(Status());
             });
       });
-  return call;
 }
 
-grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext* context,
-                                                     const v1::FetchOffsetsRequest* request,
-                                                     v1::FetchOffsetsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kFetchOffsets, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  Status checked = CheckGroup(request->group());
-  if (checked.ok()) checked = CheckPartitions(request->partitions());
-  if (!checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
+void ServeFetchOffsets(UnaryCall* call, const v1::FetchOffsetsRequest* request,
+                       v1::FetchOffsetsResponse* response) {
+  if (!call->Passes(CheckGroup(request->group()))) return;
+  if (!call->Passes(CheckPartitions(request->partitions()))) return;
   AtCoordinator<v1::FetchOffsetsRequest, v1::FetchOffsetsResponse>(
       call, {.request = request, .response = response, .method = &GroupAsync::FetchOffsets},
-      [this, call, request, response](Callback<Status> done) {
+      [call, request, response](Callback<Status> done) {
         const int64_t wait_us =
             std::clamp<int64_t>(call->scope().MicrosLeft() / 2, 0, kStableOffsetsWaitUs);
         server::FetchOffsets fetch{
@@ -298,7 +257,7 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
         for (const auto& where : request->partitions()) {
           fetch.where->push_back({where.topic(), where.partition()});
         }
-        shared_.broker.groups().Fetch(std::move(fetch), [request, response, done = std::move(done)](
+        call->broker().groups().Fetch(std::move(fetch), [request, response, done = std::move(done)](
                                                             const FetchedOffsets& fetched) mutable {
           if (fetched.error != GroupError::kNone) {
             return done(ErrorOf(fetched.error, request->group()));
@@ -310,7 +269,19 @@ grpc::ServerUnaryReactor* GroupService::FetchOffsets(grpc::CallbackServerContext
           done(Status());
         });
       });
-  return call;
+}
+
+}  // namespace
+
+void AddGroupService(Router& router) {
+  router.AddService<v1::ConsumerGroup>();
+  router.AddUnary(ServeFindCoordinator);
+  router.AddUnary(ServeListGroups);
+  router.AddUnary(ServeDescribeGroup);
+  router.AddUnary(ServeDeleteGroup);
+  router.AddUnary(ServeCommitOffsets);
+  router.AddUnary(ServeFetchOffsets);
+  router.AddStream<v1::GroupMemberRequest>(StartGroupStream);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -14,6 +14,7 @@
 #include "server/grpc/groups/group_member.h"
 #include "server/grpc/groups/incremental_member.h"
 #include "server/grpc/intake/expand.h"
+#include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
@@ -32,10 +33,11 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   GroupStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
         client_host_(HostOf(context.peer())),
-        admission_(shared.gate.Admit(context, v1::GroupMemberRequest())),
+        intake_(shared, context),
+        admission_(intake_.AdmitStream(v1::GroupMemberRequest())),
         scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
     scope_.SetCaller(admission_);
-    shared_.meter.Began(Method::kJoin);
+    shared_.meter.Began(admission_.rule());
   }
 
   void Begin(std::shared_ptr<GroupStreamCall> self) {
@@ -54,6 +56,7 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
   void OnCancel() override;
   void OnDone() override {
     shared_.stopping.Forget(stopping_id_);
+    intake_.Release();
     self_.reset();
   }
 
@@ -75,6 +78,7 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
 
   ServiceContext& shared_;
   const std::string client_host_;
+  Intake intake_;
   const Admission admission_;
   CallScope scope_;  // constant after construction
   std::shared_ptr<GroupStreamCall> self_;
@@ -295,7 +299,7 @@ void GroupStreamCall::FinishIfOver() {
       status = StatusOf(ending_->error(), &shard, shared_.broker);
     }
   }
-  shared_.meter.Ended(Method::kJoin, status.error_code());
+  shared_.meter.Ended(admission_.rule(), status.error_code());
   Finish(status);
 }
 

@@ -1,11 +1,14 @@
 #include "server/grpc/intake/intake.h"
 
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/troubles.h"
+#include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/expand.h"
+#include "server/grpc/intake/wire_message.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -19,52 +22,68 @@ constexpr troubles::Trouble kTooManyCalls = {
     .impact = "too many are under way",
     .next = "find the client that leaks calls or streams, or give the node more memory"};
 
+void AuthorizeFields(const google::protobuf::Message& request, Admission& admission) {
+  if (!admission.ok()) return;
+  if (const Status allowed = admission.Authorize(request); !allowed.ok()) {
+    admission.Refuse(allowed.error());
+  }
+}
+
 }  // namespace
 
-void BeginCall(ServiceContext& shared, grpc::CallbackServerContext& context,
-               const google::protobuf::Descriptor* request) {
-  CallContext& call = CallContext::Of(context);
-  Admission& admission = call.admission.emplace(shared.gate.AdmitCaller(context, request));
-  if (!admission.ok()) return;
-  if (std::optional share = shared.calls.TryTake(admission.caller().host, 1)) {
-    call.call_share = *std::move(share);
-    return;
+Admission Intake::AdmitRequest(grpc::ByteBuffer& wire, Message* request) {
+  Admission admission = AdmitCaller(*request);
+  if (admission.ok()) {
+    if (const grpc::Status parsed = Parse(admission, wire, request); !parsed.ok()) {
+      admission.Refuse(parsed);
+      request->Clear();
+    }
+  }
+  wire.Clear();
+  AuthorizeFields(*request, admission);
+  return admission;
+}
+
+Admission Intake::AdmitStream(const Message& empty) {
+  Admission admission = AdmitCaller(empty);
+  AuthorizeFields(empty, admission);
+  return admission;
+}
+
+Admission Intake::AdmitCaller(const Message& request) {
+  Admission admission = shared_.gate.Admit(context_, RuleOf(request.GetDescriptor()));
+  if (!admission.ok()) return admission;
+  if (std::optional share = shared_.calls.TryTake(admission.caller().host, 1)) {
+    call_share_ = *std::move(share);
+    return admission;
   }
   troubles::Note(kTooManyCalls, "the last from " + admission.caller().host);
   admission.Refuse({ErrorCode::kThrottled,
                     "This node serves too many calls of this address: end some, then try again."});
+  return admission;
 }
 
-void BeginCall(ServiceContext& shared, grpc::CallbackServerContext& context,
-               const grpc::ByteBuffer& wire, google::protobuf::Message* request) {
-  // gRPC's own copy would stay until the call ends, for a stream maybe days.
-  grpc::ByteBuffer bytes;
-  bytes.Swap(const_cast<grpc::ByteBuffer*>(&wire));
-  BeginCall(shared, context, request->GetDescriptor());
-  CallContext& call = CallContext::Of(context);
-  if (!call.admission || !call.admission->ok()) return;
-  Admission& admission = *call.admission;
-  if (admission.is_before_login() && bytes.Length() > kMaxBytesBeforeLogin) {
-    return admission.Refuse(
+grpc::Status Intake::Parse(const Admission& admission, grpc::ByteBuffer& wire, Message* request) {
+  const auto refusal = [this](const Error& error) {
+    return StatusOf(error, nullptr, shared_.broker);
+  };
+  const bool before_login = admission.rule().before_login;
+  if (before_login && wire.Length() > kMaxBytesBeforeLogin) {
+    return refusal(
         {ErrorCode::kInvalidArgument, "The request is too long for a user name and a password."});
   }
   const std::string& host = admission.caller().host;
-  std::optional room = shared.request_bytes.TryTake(host, bytes.Length());
-  if (!room) return admission.Refuse(Throttled(shared, host));
-  const size_t max_bytes =
-      admission.is_before_login() ? kMaxBytesBeforeLogin : shared.options.max_message_bytes;
-  if (const grpc::Status expanded = Expand(bytes, max_bytes); !expanded.ok()) {
-    return admission.Refuse(expanded);
-  }
-  const Result<size_t> weight = ParseRequest(bytes, request);
+  std::optional room = shared_.request_bytes.TryTake(host, wire.Length());
+  if (!room) return refusal(Throttled(shared_, host));
+  const size_t max_bytes = before_login ? kMaxBytesBeforeLogin : shared_.options.max_message_bytes;
+  if (grpc::Status expanded = Expand(wire, max_bytes); !expanded.ok()) return expanded;
+  const Result<size_t> weight = ParseRequest(wire, request);
+  if (!weight.ok()) return refusal(weight.error());
   room.reset();
-  if (weight.ok()) room = shared.request_bytes.TryTake(host, *weight);
-  if (room) {
-    call.request_share = *std::move(room);
-    return;
-  }
-  request->Clear();
-  admission.Refuse(weight.ok() ? Throttled(shared, host) : weight.error());
+  room = shared_.request_bytes.TryTake(host, *weight);
+  if (!room) return refusal(Throttled(shared_, host));
+  request_share_ = *std::move(room);
+  return grpc::Status::OK;
 }
 
 }  // namespace jangada::server::grpc_api

@@ -1,39 +1,45 @@
-// Intake: what happens to a call before its service sees it. gRPC hands over the request as bytes.
-// The gate finds out who calls and checks the rights that no field decides; the call gets its share
-// of the node's bounds; and only then the request is parsed. A refusal stays in the call's context:
-// the service gets an empty request, and learns of it from the gate. On gRPC's threads.
+// Intake: what happens to a call before its handler runs. The gate identifies the caller and checks
+// the rights that no field decides; the call takes its shares of the node's bounds; only then its
+// request is expanded and parsed, and the other rights are checked. One intake belongs to one call,
+// and holds that call's shares. On gRPC's threads.
 #pragma once
 
+#include <google/protobuf/message.h>
 #include <grpcpp/grpcpp.h>
 
-#include <memory>
-
+#include "server/grpc/access/gate.h"
 #include "server/grpc/call/service_context.h"
-#include "server/grpc/intake/call_context.h"
+#include "server/grpc/intake/address_shares.h"
 
 namespace jangada::server::grpc_api {
 
-/// For a stream of requests, which parses each by itself.
-void BeginCall(ServiceContext& shared, grpc::CallbackServerContext& context,
-               const google::protobuf::Descriptor* request);
-/// `request` is empty afterwards if the call is refused.
-void BeginCall(ServiceContext& shared, grpc::CallbackServerContext& context,
-               const grpc::ByteBuffer& wire, google::protobuf::Message* request);
+class Intake {
+ public:
+  using Message = google::protobuf::Message;
 
-/// Serves a call that gRPC has not parsed with `method` of `service`.
-template <class Service, class Base, class Request, class Response>
-grpc::ServerUnaryReactor* ServeUnary(ServiceContext& shared, grpc::CallbackServerContext* context,
-                                     const grpc::ByteBuffer& wire, grpc::ByteBuffer* wire_response,
-                                     Service& service,
-                                     grpc::ServerUnaryReactor* (Base::*method)(
-                                         grpc::CallbackServerContext*, const Request*, Response*)) {
-  CallContext& call = CallContext::Of(*context);
-  call.request = std::make_unique<Request>();
-  call.response = std::make_unique<Response>();
-  call.wire_response = wire_response;
-  BeginCall(shared, *context, wire, call.request.get());
-  return (static_cast<Base&>(service).*method)(context, static_cast<Request*>(call.request.get()),
-                                               static_cast<Response*>(call.response.get()));
-}
+  /// Both live until the call ends.
+  Intake(ServiceContext& shared, const grpc::CallbackServerContext& context)
+      : shared_(shared), context_(context) {}
+
+  /// For a call with one request. Empties `wire`, and fills `request` if the call is admitted.
+  Admission AdmitRequest(grpc::ByteBuffer& wire, Message* request);
+  /// For a stream of requests like `empty`. The stream parses and authorizes each itself.
+  Admission AdmitStream(const Message& empty);
+
+  /// Returns the shares, for an owner that may outlive its call.
+  void Release() {
+    call_share_ = {};
+    request_share_ = {};
+  }
+
+ private:
+  Admission AdmitCaller(const Message& request);
+  grpc::Status Parse(const Admission& admission, grpc::ByteBuffer& wire, Message* request);
+
+  ServiceContext& shared_;
+  const grpc::CallbackServerContext& context_;
+  AddressShares::Share call_share_;
+  AddressShares::Share request_share_;
+};
 
 }  // namespace jangada::server::grpc_api

@@ -10,6 +10,7 @@
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/cursor.h"
 #include "server/grpc/log/quota_pacer.h"
@@ -17,42 +18,27 @@
 namespace jangada::server::grpc_api {
 namespace {
 
-class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
+class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                           public std::enable_shared_from_this<ConsumeCall> {
  public:
-  ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
-              const v1::ConsumeRequest& request)
+  ConsumeCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
-        admission_(shared.gate.Admit(context, request)),
-        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())),
-        request_(request) {
-    scope_.SetCaller(admission_);
-    shared_.meter.Began(Method::kConsume);
-  }
+        context_(context),
+        scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {}
 
   void Begin(std::shared_ptr<ConsumeCall> self) {
     self_ = std::move(self);
-    if (!admission_.ok()) return Fail(admission_.refusal());
     BeginWork();
-    stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
-      if (auto call = weak.lock()) call->Fail(Stopping(), nullptr);
-    });
-    if (const Status checked = CheckConsume(request_); !checked.ok()) {
-      Fail(checked.error(), nullptr);
-      return EndWork();
-    }
-    shared_.forwarding.Resolve<std::deque<Cursor>>(
-        scope_, [this](const ClusterMetadata& metadata) { return CursorsFrom(request_, metadata); },
-        [call = self_](Result<std::deque<Cursor>> cursors) {
-          call->OnCursors(std::move(cursors));
-        });
+    StartRead(&arrived_);
   }
 
  private:
+  void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override {
     shared_.stopping.Forget(stopping_id_);
+    intake_.Release();
     self_.reset();
   }
 
@@ -83,9 +69,13 @@ class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   void FinishIfOver();
 
   ServiceContext& shared_;
-  const Admission admission_;
-  CallScope scope_;  // constant after construction
-  const v1::ConsumeRequest request_;
+  const grpc::CallbackServerContext& context_;
+  Intake intake_{shared_, context_};
+  grpc::ByteBuffer arrived_;  // the read's
+  // These three are constant once the request has arrived.
+  Admission admission_;
+  CallScope scope_;
+  v1::ConsumeRequest request_;
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kFetch};
   std::shared_ptr<ConsumeCall> self_;
   uint64_t stopping_id_ = 0;
@@ -99,12 +89,33 @@ class ConsumeCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   std::mutex mutex_;
   std::deque<size_t> ready_;  // cursors with something to write, first come first served
   size_t open_ = 0;           // cursors that have not ended
-  size_t working_ = 0;        // questions and timers under way
+  size_t working_ = 0;        // the read, questions and timers under way
   bool started_ = false;
   bool writing_ = false;  // the pump is at work, or a write is
   bool finished_ = false;
   std::optional<grpc::Status> failure_;
 };
+
+void ConsumeCall::OnReadDone(bool ok) {
+  if (!ok && context_.IsCancelled()) return Finish(grpc::Status::CANCELLED);
+  admission_ = intake_.AdmitRequest(arrived_, &request_);
+  shared_.meter.Began(admission_.rule());
+  if (!admission_.ok()) {
+    Fail(admission_.refusal());
+    return EndWork();
+  }
+  scope_.SetCaller(admission_);
+  stopping_id_ = shared_.stopping.OnCancel([weak = weak_from_this()] {
+    if (auto call = weak.lock()) call->Fail(Stopping(), nullptr);
+  });
+  if (const Status checked = CheckConsume(request_); !checked.ok()) {
+    Fail(checked.error(), nullptr);
+    return EndWork();
+  }
+  shared_.forwarding.Resolve<std::deque<Cursor>>(
+      scope_, [this](const ClusterMetadata& metadata) { return CursorsFrom(request_, metadata); },
+      [call = self_](Result<std::deque<Cursor>> cursors) { call->OnCursors(std::move(cursors)); });
+}
 
 void ConsumeCall::OnCursors(Result<std::deque<Cursor>> cursors) {
   if (!cursors.ok()) {
@@ -383,16 +394,15 @@ void ConsumeCall::FinishIfOver() {
   // Nobody works with them any more, and this call may outlive the API by a moment.
   written_ = {};
   for (Cursor& cursor : cursors_) cursor.share = {};
-  shared_.meter.Ended(Method::kConsume, status.error_code());
+  shared_.meter.Ended(admission_.rule(), status.error_code());
   Finish(status);
 }
 
 }  // namespace
 
-grpc::ServerWriteReactor<grpc::ByteBuffer>* StartConsume(ServiceContext& shared,
-                                                         const grpc::CallbackServerContext& context,
-                                                         const v1::ConsumeRequest& request) {
-  auto call = std::make_shared<ConsumeCall>(shared, context, request);
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
+    ServiceContext& shared, const grpc::CallbackServerContext& context) {
+  auto call = std::make_shared<ConsumeCall>(shared, context);
   call->Begin(call);
   return call.get();
 }

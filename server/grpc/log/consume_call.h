@@ -10,9 +10,8 @@
 
 namespace jangada::server::grpc_api {
 
-/// The reactor ends itself. `request` need not outlive this call.
-grpc::ServerWriteReactor<grpc::ByteBuffer>* StartConsume(ServiceContext& shared,
-                                                         const grpc::CallbackServerContext& context,
-                                                         const v1::ConsumeRequest& request);
+/// The reactor ends itself.
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
+    ServiceContext& shared, const grpc::CallbackServerContext& context);
 
 }  // namespace jangada::server::grpc_api

@@ -1,14 +1,18 @@
-#include "server/grpc/log/log_service.h"
-
+// The service Log: each call is checked and handed to the forwarding broker. The streams have files
+// of their own.
 #include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "base/latch.h"
+#include "jangada/v1/log.grpc.pb.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
-#include "server/grpc/call/unary_call.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/log/consume_call.h"
+#include "server/grpc/log/produce_stream.h"
 #include "server/grpc/log/quota_pacer.h"
+#include "server/grpc/services.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -95,11 +99,11 @@ struct FetchCall {
                                .topic_id = *TopicIdFrom(request->topic_id())};
     fetch.max_bytes = Pacer().LimitFetch(fetch.max_bytes);
     fetch.min_bytes = std::min(fetch.min_bytes, fetch.max_bytes);
-    call->shared().forwarding.Fetch(std::move(fetch), request->isolation(), call->scope(),
-                                    [*this](Result<FetchResult> result) {
-                                      if (!result.ok()) return call->Fail(result.error(), where());
-                                      OnRead(*result);
-                                    });
+    call->forwarding().Fetch(std::move(fetch), request->isolation(), call->scope(),
+                             [*this](Result<FetchResult> result) {
+                               if (!result.ok()) return call->Fail(result.error(), where());
+                               OnRead(*result);
+                             });
   }
 
   void OnRead(FetchResult& result) const {
@@ -185,11 +189,11 @@ void FillAnswer(const ServiceContext& shared, const TopicPartition& where,
 
 void ProduceTo(UnaryCall* call, TopicPartition where, const v1::ProduceRequest& request,
                Callback<Result<ProduceResult>> done) {
-  auto batch = BatchFrom(request, call->shared().broker.DateMs());
+  auto batch = BatchFrom(request, call->broker().DateMs());
   if (!batch.ok()) return done(batch.error());
   ProduceRequest produce{
       .where = std::move(where), .batch = std::move(*batch), .transaction = TransactionOf(request)};
-  call->shared().forwarding.Produce(std::move(produce), call->scope(), std::move(done));
+  call->forwarding().Produce(std::move(produce), call->scope(), std::move(done));
 }
 
 void ProduceNow(UnaryCall* call, const v1::ProduceRequest* request, size_t bytes,
@@ -242,73 +246,59 @@ void ProduceWithinQuota(UnaryCall* call, const v1::ProduceRequest* request,
   });
 }
 
-}  // namespace
-
-grpc::ServerUnaryReactor* LogService::InitProducer(grpc::CallbackServerContext* context,
-                                                   const v1::InitProducerRequest* request,
-                                                   v1::InitProducerResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kInitProducer, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  shared_.forwarding.InitProducer(call->scope(),
+void ServeInitProducer(UnaryCall* call, const v1::InitProducerRequest*,
+                       v1::InitProducerResponse* response) {
+  call->forwarding().InitProducer(call->scope(),
                                   [call, response](Result<ProducerIdentity> identity) {
                                     if (!identity.ok()) return call->Fail(identity.error());
                                     response->set_producer_id(identity->producer_id);
                                     response->set_producer_epoch(identity->epoch);
                                     call->Answer();
                                   });
-  return call;
 }
 
-grpc::ServerUnaryReactor* LogService::Produce(grpc::CallbackServerContext* context,
-                                              const v1::ProduceRequest* request,
-                                              v1::ProduceResponse* response) {
+void ServeProduce(UnaryCall* call, const v1::ProduceRequest* request,
+                  v1::ProduceResponse* response) {
   const auto limit_us = WaitOf("timeout_ms", request->timeout_ms(), kDefaultCallUs, kMaxCallUs);
-  auto* call = new UnaryCall(shared_, Method::kProduce, *context, limit_us.ok() ? *limit_us : 0);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (const Status checked = CheckProduce(*request); !checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
+  call->SetTimeLimit(limit_us.ok() ? *limit_us : 0);
+  if (!call->Passes(CheckProduce(*request))) return;
   ProduceWithinQuota(call, request, response);
-  return call;
 }
 
-grpc::ServerUnaryReactor* LogService::Fetch(grpc::CallbackServerContext* context,
-                                            const v1::FetchRequest* request,
-                                            v1::FetchResponse* response) {
+void ServeFetch(UnaryCall* call, const v1::FetchRequest* request, v1::FetchResponse* response) {
   const int64_t wait_us = int64_t{std::max(request->max_wait_ms(), 0)} * 1000;
-  auto* call = new UnaryCall(shared_, Method::kFetch, *context, kDefaultCallUs + wait_us);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (const Status checked = CheckFetch(*request); !checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
+  call->SetTimeLimit(kDefaultCallUs + wait_us);
+  if (!call->Passes(CheckFetch(*request))) return;
   FetchCall{call, request, response}.Read(wait_us);
-  return call;
 }
 
-grpc::ServerUnaryReactor* LogService::ListOffsets(grpc::CallbackServerContext* context,
-                                                  const v1::ListOffsetsRequest* request,
-                                                  v1::ListOffsetsResponse* response) {
-  auto* call = new UnaryCall(shared_, Method::kListOffsets, *context, kDefaultCallUs);
-  if (!call->Admit(*context, *request, response)) return call;
-  if (const Status checked = CheckListOffsets(*request); !checked.ok()) {
-    call->Fail(checked.error());
-    return call;
-  }
+void ServeListOffsets(UnaryCall* call, const v1::ListOffsetsRequest* request,
+                      v1::ListOffsetsResponse* response) {
+  if (!call->Passes(CheckListOffsets(*request))) return;
   for (int i = 0; i < request->queries_size(); ++i) response->add_answers();
   auto latch = std::make_shared<Latch>(request->queries_size(), [call] { call->Answer(); });
   for (int i = 0; i < request->queries_size(); ++i) {
     const auto& query = request->queries(i);
     const TopicPartition where{query.topic(), query.partition()};
-    shared_.forwarding.ListOffset(
+    call->forwarding().ListOffset(
         where, TimestampOf(query), request->isolation(), call->scope(),
-        [this, where, latch, answer = response->mutable_answers(i)](Result<ListedOffset> listed) {
-          FillAnswer(shared_, where, listed, answer);
+        [call, where, latch, answer = response->mutable_answers(i)](Result<ListedOffset> listed) {
+          FillAnswer(call->shared(), where, listed, answer);
           latch->Done();
         });
   }
-  return call;
+}
+
+}  // namespace
+
+void AddLogService(Router& router) {
+  router.AddService<v1::Log>();
+  router.AddUnary(ServeInitProducer);
+  router.AddUnary(ServeProduce);
+  router.AddUnary(ServeFetch);
+  router.AddUnary(ServeListOffsets);
+  router.AddStream<v1::ProduceStreamRequest>(StartProduceStream);
+  router.AddStream<v1::ConsumeRequest>(StartConsume);
 }
 
 }  // namespace jangada::server::grpc_api

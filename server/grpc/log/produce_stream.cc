@@ -12,6 +12,7 @@
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/forwarding/produce_queue.h"
 #include "server/grpc/intake/expand.h"
+#include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
 #include "server/grpc/log/quota_pacer.h"
 
@@ -27,10 +28,11 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
  public:
   ProduceStreamCall(ServiceContext& shared, const grpc::CallbackServerContext& context)
       : shared_(shared),
-        admission_(shared.gate.Admit(context, v1::ProduceStreamRequest())),
+        intake_(shared, context),
+        admission_(intake_.AdmitStream(v1::ProduceStreamRequest())),
         scope_(ScopeOf(context, kUnboundedUs, std::make_shared<CancellationToken>())) {
     scope_.SetCaller(admission_);
-    shared_.meter.Began(Method::kProduceStream);
+    shared_.meter.Began(admission_.rule());
   }
 
   void Begin(std::shared_ptr<ProduceStreamCall> self) {
@@ -69,6 +71,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void OnCancel() override;
   void OnDone() override {
     shared_.stopping.Forget(stopping_id_);
+    intake_.Release();
     self_.reset();
   }
 
@@ -88,6 +91,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void FinishIfOver();
 
   ServiceContext& shared_;
+  Intake intake_;
   const Admission admission_;
   CallScope scope_;  // constant after construction
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kProduce};
@@ -232,7 +236,7 @@ void ProduceStreamCall::Answer(Ticket ticket, Result<ProduceResult> result) {
   }
   if (ticket.budgeted) shared_.produce_bytes.Return(ticket.bytes);
   if (ticket.share != nullptr) *ticket.share = {};
-  shared_.meter.Answered(Method::kProduceStream, -MicrosUntil(ticket.read_at));
+  shared_.meter.Answered(admission_.rule(), -MicrosUntil(ticket.read_at));
   {
     const std::lock_guard lock(mutex_);
     if (result.ok()) {
@@ -361,7 +365,7 @@ void ProduceStreamCall::FinishIfOver() {
       status = refusal_.ok() ? StatusOf(Stopping(), nullptr, shared_.broker) : refusal_;
     }
   }
-  shared_.meter.Ended(Method::kProduceStream, status.error_code());
+  shared_.meter.Ended(admission_.rule(), status.error_code());
   Finish(status);
 }
 

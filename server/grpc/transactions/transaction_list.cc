@@ -77,19 +77,19 @@ void ListHere(Broker& broker, bool include_ended, Callback<Result<TransactionLis
 
 }  // namespace
 
-void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request,
-                TransactionListing* response) {
-  if (request.limit() < 0 || request.limit() > kMaxLimit) {
-    return call->Fail({ErrorCode::kInvalidArgument, "limit is " + std::to_string(request.limit()) +
+void ServeListTransactions(UnaryCall* call, const v1::ListTransactionsRequest* request,
+                           TransactionListing* response) {
+  if (request->limit() < 0 || request->limit() > kMaxLimit) {
+    return call->Fail({ErrorCode::kInvalidArgument, "limit is " + std::to_string(request->limit()) +
                                                         ": it must be 0 (the default) to " +
                                                         std::to_string(kMaxLimit) + "."});
   }
   ServiceContext& shared = call->shared();
-  const int32_t limit = request.limit() == 0 ? kDefaultLimit : request.limit();
+  const int32_t limit = request->limit() == 0 ? kDefaultLimit : request->limit();
   const bool is_alone = call->scope().local_only();
   const CallScope scope = call->scope().WithDeadline(AfterNow(kListPartUs));
   // The other nodes do not know what the caller may see, and that must not use its limit up.
-  v1::ListTransactionsRequest passed_on = request;
+  v1::ListTransactionsRequest passed_on = *request;
   if (shared.gate.enforces_acls()) passed_on.set_limit(kMaxLimit);
 
   std::set<NodeId> nodes = {shared.broker.self()};

@@ -7,8 +7,7 @@
 
 namespace jangada::server::grpc_api {
 
-/// Fills `response` and ends `call`, which was admitted.
-void AnswerList(UnaryCall* call, const v1::ListTransactionsRequest& request,
-                v1::ListTransactionsResponse* response);
+void ServeListTransactions(UnaryCall* call, const v1::ListTransactionsRequest* request,
+                           v1::ListTransactionsResponse* response);
 
 }  // namespace jangada::server::grpc_api

@@ -1,5 +1,5 @@
-#include "server/grpc/transactions/transaction_service.h"
-
+// The service Transactions: each call is checked, and answered by the coordinator of its
+// transactional id (CommitOffsets: of its group), which is this node or one hop away.
 #include <functional>
 #include <string>
 #include <utility>
@@ -10,18 +10,15 @@
 #include "server/broker/transaction_broker.h"
 #include "server/groups/partition_of_group.h"
 #include "server/grpc/call/arguments.h"
-#include "server/grpc/call/unary_call.h"
 #include "server/grpc/groups/group_convert.h"
 #include "server/grpc/groups/group_errors.h"
 #include "server/grpc/groups/group_stream.h"
+#include "server/grpc/services.h"
 #include "server/grpc/transactions/transaction_convert.h"
 #include "server/grpc/transactions/transaction_list.h"
 
 namespace jangada::server::grpc_api {
 namespace {
-
-using grpc::CallbackServerContext;
-using grpc::ServerUnaryReactor;
 
 /// The partition whose leader coordinates the id, for an error to name.
 TopicPartition ShardOf(const std::string& transactional_id, const Broker& broker) {
@@ -36,23 +33,16 @@ template <class Request, class Response>
 void AtCoordinator(UnaryCall* call,
                    const CoordinatorCall<TransactionAsync, Request, Response>& asked,
                    std::function<void(Callback<Status>)> here) {
-  call->shared().forwarding.AtCoordinator(
+  call->forwarding().AtCoordinator(
       asked, call->scope(), std::move(here), [call, request = asked.request](const Status& status) {
         if (status.ok()) return call->Answer();
-        const Broker& broker = call->shared().broker;
+        const Broker& broker = call->broker();
         if constexpr (kNamesGroup<Request>) {
           call->Fail(status.error(), OffsetsPartitionOf(request->group(), broker));
         } else {
           call->Fail(status.error(), ShardOf(request->transactional_id(), broker));
         }
       });
-}
-
-/// False: the call has ended with the error.
-template <class T>
-bool Passes(UnaryCall* call, const Result<T>& checked) {
-  if (!checked.ok()) call->Fail(checked.error());
-  return checked.ok();
 }
 
 template <class Response>
@@ -79,116 +69,83 @@ void StageHere(Broker& broker, const StageOffsets& stage, v1::CommitOffsetsRespo
       });
 }
 
-class TransactionService final : public v1::Transactions::CallbackService {
- public:
-  explicit TransactionService(ServiceContext& shared) : shared_(shared) {}
+void ServeInitTransactions(UnaryCall* call, const v1::InitTransactionsRequest* request,
+                           v1::InitTransactionsResponse* response) {
+  const Result<InitTransactions> init = InitFrom(*request);
+  if (!init.ok()) return call->Fail(init.error());
+  // An epoch that no client learns is never used, so asking again is safe.
+  AtCoordinator<v1::InitTransactionsRequest, v1::InitTransactionsResponse>(
+      call, {.request = request, .response = response, .method = &TransactionAsync::Init},
+      [call, init = *init, response](Callback<Status> done) {
+        call->broker().transactions().Init(init, FillProducer(response, std::move(done)));
+      });
+}
 
-  ServerUnaryReactor* Init(CallbackServerContext* context,
-                           const v1::InitTransactionsRequest* request,
-                           v1::InitTransactionsResponse* response) override {
-    auto* call = new UnaryCall(shared_, Method::kInitTransactions, *context, kDefaultCallUs);
-    if (!call->Admit(*context, *request, response)) return call;
-    const Result<InitTransactions> init = InitFrom(*request);
-    if (!Passes(call, init)) return call;
-    // An epoch that no client learns is never used, so asking again is safe.
-    AtCoordinator<v1::InitTransactionsRequest, v1::InitTransactionsResponse>(
-        call, {.request = request, .response = response, .method = &TransactionAsync::Init},
-        [this, init = *init, response](Callback<Status> done) {
-          transactions().Init(init, FillProducer(response, std::move(done)));
-        });
-    return call;
-  }
+void ServeCommitTransactionOffsets(UnaryCall* call,
+                                   const v1::CommitTransactionOffsetsRequest* request,
+                                   v1::CommitOffsetsResponse* response) {
+  Result<StageOffsets> stage = StageFrom(*request);
+  if (!stage.ok()) return call->Fail(stage.error());
+  AtCoordinator<v1::CommitTransactionOffsetsRequest, v1::CommitOffsetsResponse>(
+      call, {.request = request, .response = response, .method = &TransactionAsync::CommitOffsets},
+      [call, stage = std::make_shared<const StageOffsets>(*std::move(stage)), response](
+          Callback<Status> done) { StageHere(call->broker(), *stage, response, std::move(done)); });
+}
 
-  ServerUnaryReactor* CommitOffsets(CallbackServerContext* context,
-                                    const v1::CommitTransactionOffsetsRequest* request,
-                                    v1::CommitOffsetsResponse* response) override {
-    auto* call =
-        new UnaryCall(shared_, Method::kCommitTransactionOffsets, *context, kDefaultCallUs);
-    if (!call->Admit(*context, *request, response)) return call;
-    Result<StageOffsets> stage = StageFrom(*request);
-    if (!Passes(call, stage)) return call;
-    AtCoordinator<v1::CommitTransactionOffsetsRequest, v1::CommitOffsetsResponse>(
-        call,
-        {.request = request, .response = response, .method = &TransactionAsync::CommitOffsets},
-        [this, stage = std::make_shared<const StageOffsets>(*std::move(stage)),
-         response](Callback<Status> done) {
-          StageHere(shared_.broker, *stage, response, std::move(done));
-        });
-    return call;
-  }
+void ServeEndTransaction(UnaryCall* call, const v1::EndTransactionRequest* request,
+                         v1::EndTransactionResponse* response) {
+  const Result<EndTransaction> end = EndFrom(*request);
+  if (!end.ok()) return call->Fail(end.error());
+  AtCoordinator<v1::EndTransactionRequest, v1::EndTransactionResponse>(
+      call, {.request = request, .response = response, .method = &TransactionAsync::End},
+      [call, end = *end, response](Callback<Status> done) {
+        call->broker().transactions().End(end, FillProducer(response, std::move(done)));
+      });
+}
 
-  ServerUnaryReactor* End(CallbackServerContext* context, const v1::EndTransactionRequest* request,
-                          v1::EndTransactionResponse* response) override {
-    auto* call = new UnaryCall(shared_, Method::kEndTransaction, *context, kDefaultCallUs);
-    if (!call->Admit(*context, *request, response)) return call;
-    const Result<EndTransaction> end = EndFrom(*request);
-    if (!Passes(call, end)) return call;
-    AtCoordinator<v1::EndTransactionRequest, v1::EndTransactionResponse>(
-        call, {.request = request, .response = response, .method = &TransactionAsync::End},
-        [this, end = *end, response](Callback<Status> done) {
-          transactions().End(end, FillProducer(response, std::move(done)));
-        });
-    return call;
-  }
+void ServeDescribeTransaction(UnaryCall* call, const v1::DescribeTransactionRequest* request,
+                              v1::TransactionInfo* response) {
+  if (!call->Passes(CheckTransactionalId(request->transactional_id()))) return;
+  AtCoordinator<v1::DescribeTransactionRequest, v1::TransactionInfo>(
+      call, {.request = request, .response = response, .method = &TransactionAsync::Describe},
+      [call, request, response](Callback<Status> done) {
+        call->broker().transactions().Describe(
+            request->transactional_id(),
+            [self = call->broker().self(), response,
+             done = std::move(done)](const Result<TransactionDescription>& described) mutable {
+              if (!described.ok()) return done(described.error());
+              ToProto(*described, self, response);
+              done(Status());
+            });
+      });
+}
 
-  ServerUnaryReactor* List(CallbackServerContext* context,
-                           const v1::ListTransactionsRequest* request,
-                           v1::ListTransactionsResponse* response) override {
-    auto* call = new UnaryCall(shared_, Method::kListTransactions, *context, kDefaultCallUs);
-    if (call->Admit(*context, *request, response)) AnswerList(call, *request, response);
-    return call;
-  }
-
-  ServerUnaryReactor* Describe(CallbackServerContext* context,
-                               const v1::DescribeTransactionRequest* request,
-                               v1::TransactionInfo* response) override {
-    auto* call = new UnaryCall(shared_, Method::kDescribeTransaction, *context, kDefaultCallUs);
-    if (!call->Admit(*context, *request, response)) return call;
-    if (!Passes(call, CheckTransactionalId(request->transactional_id()))) return call;
-    AtCoordinator<v1::DescribeTransactionRequest, v1::TransactionInfo>(
-        call, {.request = request, .response = response, .method = &TransactionAsync::Describe},
-        [this, request, response](Callback<Status> done) {
-          transactions().Describe(request->transactional_id(),
-                                  [self = shared_.broker.self(), response, done = std::move(done)](
-                                      const Result<TransactionDescription>& described) mutable {
-                                    if (!described.ok()) return done(described.error());
-                                    ToProto(*described, self, response);
-                                    done(Status());
-                                  });
-        });
-    return call;
-  }
-
-  ServerUnaryReactor* Abort(CallbackServerContext* context,
-                            const v1::AbortTransactionRequest* request,
-                            v1::AbortTransactionResponse* response) override {
-    auto* call = new UnaryCall(shared_, Method::kAbortTransaction, *context, kDefaultCallUs);
-    if (!call->Admit(*context, *request, response)) return call;
-    const Result<AbortTransaction> abort = AbortFrom(*request);
-    if (!Passes(call, abort)) return call;
-    // Not repeated where its fate is unknown: a second time it might hit the next transaction.
-    AtCoordinator<v1::AbortTransactionRequest, v1::AbortTransactionResponse>(
-        call,
-        {.request = request,
-         .response = response,
-         .method = &TransactionAsync::Abort,
-         .idempotent = false},
-        [this, abort = *abort](Callback<Status> done) {
-          transactions().Abort(abort, std::move(done));
-        });
-    return call;
-  }
-
- private:
-  TransactionBroker& transactions() { return shared_.broker.transactions(); }
-
-  ServiceContext& shared_;
-};
+void ServeAbortTransaction(UnaryCall* call, const v1::AbortTransactionRequest* request,
+                           v1::AbortTransactionResponse* response) {
+  const Result<AbortTransaction> abort = AbortFrom(*request);
+  if (!abort.ok()) return call->Fail(abort.error());
+  // Not repeated where its fate is unknown: a second time it might hit the next transaction.
+  AtCoordinator<v1::AbortTransactionRequest, v1::AbortTransactionResponse>(
+      call,
+      {.request = request,
+       .response = response,
+       .method = &TransactionAsync::Abort,
+       .idempotent = false},
+      [call, abort = *abort](Callback<Status> done) {
+        call->broker().transactions().Abort(abort, std::move(done));
+      });
+}
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeTransactionService(ServiceContext& shared) {
-  return std::make_unique<TransactionService>(shared);
+void AddTransactionService(Router& router) {
+  router.AddService<v1::Transactions>();
+  router.AddUnary(ServeInitTransactions);
+  router.AddUnary(ServeCommitTransactionOffsets);
+  router.AddUnary(ServeEndTransaction);
+  router.AddUnary(ServeListTransactions);
+  router.AddUnary(ServeDescribeTransaction);
+  router.AddUnary(ServeAbortTransaction);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -95,6 +95,12 @@ def acl(who: Identity, right: str, permission: str, host: str) -> dict[str, str]
             "principal": who.principal, "operation": operation.upper(), "permission": permission}
 
 
+def refusals(metrics: str, rpc: str) -> int:
+    service, method = rpc.split("/")
+    series = f'jangada_grpc_requests_total{{service="{service}",method="{method}",code="UNAUTHENTICATED"}} '
+    return sum(int(line.removeprefix(series)) for line in metrics.splitlines() if line.startswith(series))
+
+
 class AccessCase(unittest.TestCase):
     cluster: ClosedCluster
     admin: RawClient
@@ -143,6 +149,15 @@ class OneNodeTest(AccessCase):
             nobody.metadata = metadata
             for method in METHODS.keys() - {"Auth/Login"}:
                 self.assertEqual(nobody.status(method), "UNAUTHENTICATED", (method, metadata))
+
+    def test_every_rpc_is_counted_under_its_service_and_method(self) -> None:
+        nobody = self.connect(Identity(ca_file=self.cluster.ca_file))
+        before = self.cluster.page(1, "/metrics")
+        for method in METHODS:
+            self.assertEqual(nobody.status(method), "UNAUTHENTICATED", method)
+        after = self.cluster.page(1, "/metrics")
+        self.assertEqual({method: refusals(after, method) - refusals(before, method) for method in METHODS},
+                         dict.fromkeys(METHODS, 1))
 
     def test_every_rpc_needs_exactly_its_rights(self) -> None:
         self.assertEqual(METHODS.keys() - NEEDS.keys(), {"Auth/Login", "Log/ProduceStream"})  # tested below

@@ -1,6 +1,4 @@
 // Admin over real loopback gRPC: what reaches the broker, what comes back.
-#include "server/grpc/admin/admin_service.h"
-
 #include <gmock/gmock.h>
 
 #include "server/config/log_level.h"

@@ -1,6 +1,4 @@
 // server/grpc/recovery_service: what is asked of one node reaches it, and it alone.
-#include "server/grpc/admin/recovery_service.h"
-
 #include "server/broker/recovery.h"
 #include "tests/server/grpc/service_fixture.h"
 

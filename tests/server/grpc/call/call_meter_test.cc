@@ -4,16 +4,14 @@
 
 #include <gmock/gmock.h>
 
-#include "jangada/v1/admin.pb.h"
-#include "jangada/v1/group.pb.h"
+#include <set>
+
 #include "jangada/v1/log.pb.h"
-#include "jangada/v1/transaction.pb.h"
+#include "server/grpc/access/rpc_rules.h"
 #include "tests/server/grpc/service_fixture.h"
 
 namespace jangada::server::testing {
 namespace {
-
-using grpc_api::kMethods;
 
 class CallMeterTest : public ServiceTest {
  protected:
@@ -30,20 +28,23 @@ class CallMeterTest : public ServiceTest {
   TestNode& node_;
 };
 
-TEST_F(CallMeterTest, ItsMethodsAreThoseOfTheServices) {
-  std::vector<std::pair<std::string, std::string>> ours, theirs;
-  for (const MethodStats& stats : node_.server->stats().methods) {
-    ours.emplace_back(stats.service, stats.method);
-  }
-  for (const auto* file :
-       {v1::ProduceRequest::descriptor()->file(), v1::CreateTopicRequest::descriptor()->file(),
-        v1::ListGroupsRequest::descriptor()->file(), v1::TransactionInfo::descriptor()->file()}) {
-    for (int i = 0; i < file->service(0)->method_count(); ++i) {
-      theirs.emplace_back(file->service(0)->name(), file->service(0)->method(i)->name());
+// access_test.py reads the .proto files themselves, so it also notices a service without any rule.
+TEST_F(CallMeterTest, EveryMethodOfEveryServiceHasARuleAndIsCounted) {
+  std::set<const google::protobuf::ServiceDescriptor*> services;
+  for (const grpc_api::RpcRule& rule : grpc_api::AllRules())
+    services.insert(rule.method->service());
+  std::vector<std::string> described, counted;
+  for (const auto* service : services) {
+    for (int i = 0; i < service->method_count(); ++i) {
+      const auto* method = service->method(i);
+      EXPECT_EQ(grpc_api::RuleOf(method->input_type()).method, method);
+      described.push_back(service->name() + "/" + method->name());
     }
   }
-  EXPECT_EQ(ours, theirs);
-  EXPECT_EQ(ours.size(), kMethods);
+  for (const MethodStats& stats : node_.server->stats().methods) {
+    counted.push_back(stats.service + "/" + stats.method);
+  }
+  EXPECT_THAT(counted, ::testing::UnorderedElementsAreArray(described));
 }
 
 TEST_F(CallMeterTest, ACallIsCountedOnceUnderItsStatus) {

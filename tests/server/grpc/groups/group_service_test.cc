@@ -1,7 +1,5 @@
 // The service ConsumerGroup over real connections: who answers, what is passed on to the
 // coordinator, what is refused. What happens inside groups is scripted.
-#include "server/grpc/groups/group_service.h"
-
 #include <gmock/gmock.h>
 
 #include <atomic>

@@ -1,6 +1,4 @@
 // The unary calls of Log over real loopback gRPC, on one node.
-#include "server/grpc/log/log_service.h"
-
 #include <set>
 
 #include "base/murmur2.h"

@@ -1,0 +1,48 @@
+#include "server/grpc/call/unary_call.h"
+
+#include "server/broker/limits.h"
+#include "server/grpc/call/status_map.h"
+#include "server/grpc/intake/wire_message.h"
+
+namespace jangada::server::grpc_api {
+
+UnaryCall::UnaryCall(ServiceContext& shared, const grpc::CallbackServerContext& context,
+                     const UnaryHandler& handler)
+    : shared_(shared),
+      context_(context),
+      handler_(handler),
+      request_(handler.request->New()),
+      response_(handler.response->New()),
+      scope_(ScopeOf(context, kDefaultCallUs, std::make_shared<CancellationToken>())) {
+  StartRead(&wire_);
+}
+
+void UnaryCall::OnReadDone(bool ok) {
+  if (!ok && context_.IsCancelled()) return Finish(grpc::Status::CANCELLED);
+  admission_ = intake_.AdmitRequest(wire_, request_.get());
+  began_ = Now();
+  shared_.meter.Began(admission_.rule());
+  if (!admission_.ok()) return End(admission_.refusal());
+  scope_.SetCaller(admission_);
+  SetTimeLimit(kDefaultCallUs);  // from now: the time of a slow upload does not count
+  handler_.serve(this, request_.get(), response_.get());
+}
+
+void UnaryCall::FailLogin(const Error& error) {
+  End(Unauthenticated(error, /*retriable=*/false, shared_.broker));
+}
+
+void UnaryCall::Conclude(const Status& outcome, const TopicPartition* where) {
+  admission_.Conclude(*request_, outcome, response_.get());
+  End(outcome.ok() ? grpc::Status::OK : StatusOf(outcome.error(), where, shared_.broker));
+}
+
+void UnaryCall::End(const grpc::Status& status) {
+  shared_.meter.Answered(admission_.rule(), -MicrosUntil(began_));
+  shared_.meter.Ended(admission_.rule(), status.error_code());
+  if (!status.ok()) return Finish(status);
+  wire_ = ToWire(*response_);
+  StartWriteAndFinish(&wire_, {}, status);
+}
+
+}  // namespace jangada::server::grpc_api

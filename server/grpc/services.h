@@ -1,0 +1,31 @@
+// The services of the clients' API. Each function adds the handlers of one service to a router.
+// Handlers run on gRPC's threads and never block.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "server/grpc/call/router.h"
+#include "server/grpc/call/service_context.h"
+#include "server/grpc/grpc_stats.h"
+
+namespace jangada::server::grpc_api {
+
+void AddLogService(Router& router);
+void AddAdminService(Router& router);
+void AddGroupService(Router& router);
+void AddTransactionService(Router& router);
+
+// REQUIRES: the part of GrpcServerOptions that the service calls is not null.
+void AddAuthService(Router& router);
+void AddSecurityService(Router& router);
+void AddClusterConfigService(Router& router);
+void AddTrashService(Router& router);
+void AddMaintenanceService(Router& router);
+void AddRecoveryService(Router& router);
+void AddQuotaService(Router& router);
+/// `group_lags` returns those of the groups that this node coordinates.
+void AddStatusService(Router& router, ServiceContext& shared,
+                      std::function<std::vector<GroupLagStats>()> group_lags);
+
+}  // namespace jangada::server::grpc_api
