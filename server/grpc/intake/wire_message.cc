@@ -28,12 +28,22 @@ constexpr uint32_t kSized = 2;
 constexpr uint32_t kFixed32 = 5;
 constexpr uint32_t kTypeBits = 3;
 constexpr uint32_t kTypeMask = 7;
+/// Protobuf's parser refuses a longer tag or length, which CodedInputStream would read.
+constexpr size_t kMaxPrefixBytes = 5;
 
 // What a parsed field takes at most, with its place in a list that has just doubled.
 constexpr size_t kMessageBytes = 112;
 constexpr size_t kTextBytes = 64;
 constexpr size_t kNumberBytes = 16;
 constexpr int kMaxDepth = 16;
+
+/// What the fields of a request take in memory beside their bytes.
+struct Overhead {
+  size_t limit = kMaxFieldOverheadBytes;
+  size_t bytes = 0;
+
+  bool fits() const { return bytes <= limit; }
+};
 
 Error Malformed() {
   return {ErrorCode::kInvalidArgument,
@@ -52,19 +62,22 @@ bool SkipNumber(CodedInputStream& in, uint32_t type) {
   return (type == kFixed64 && in.Skip(8)) || (type == kFixed32 && in.Skip(4));
 }
 
-/// Adds what the fields up to the stream's limit take beside their bytes, and stops beyond
-/// kMaxFieldOverheadBytes. False: they are malformed.
-bool AddOverhead(CodedInputStream& in, const Descriptor& type, size_t& overhead) {
+/// Adds what the fields up to the stream's limit take beside their bytes, and stops once that no
+/// longer fits. False: they are malformed.
+bool AddOverhead(CodedInputStream& in, const Descriptor& type, Overhead& overhead) {
   struct Open {
     const Descriptor* type;
     CodedInputStream::Limit outer;
   };
   std::vector<Open> open;
   const Descriptor* current = &type;
-  while (overhead <= kMaxFieldOverheadBytes) {
+  while (overhead.fits()) {
     const uint32_t tag = in.ReadTag();
     if (tag == 0) {
-      if (open.empty() || in.BytesUntilLimit() != 0) return open.empty();
+      // Protobuf's parser would complete a tag that is cut short with the bytes behind it.
+      if (!in.ConsumedEntireMessage()) return false;
+      if (open.empty()) return true;
+      if (in.BytesUntilLimit() != 0) return false;
       in.PopLimit(open.back().outer);
       current = open.back().type;
       open.pop_back();
@@ -72,20 +85,22 @@ bool AddOverhead(CodedInputStream& in, const Descriptor& type, size_t& overhead)
     }
     const FieldDescriptor* field = current->FindFieldByNumber(static_cast<int>(tag >> kTypeBits));
     if ((tag & kTypeMask) != kSized) {
-      overhead += 2 * kNumberBytes;
+      overhead.bytes += 2 * kNumberBytes;
       if (!SkipNumber(in, tag & kTypeMask)) return false;
       continue;
     }
     int size = 0;
     if (!in.ReadVarintSizeAsInt(&size)) return false;
     if (field != nullptr && field->message_type() != nullptr) {
-      if (open.size() == kMaxDepth) return false;
-      overhead += kMessageBytes;
+      // The parser notices only at its end that a message overruns the one around it.
+      const bool overruns = !open.empty() && size > in.BytesUntilLimit();
+      if (overruns || open.size() == kMaxDepth) return false;
+      overhead.bytes += kMessageBytes;
       open.push_back({std::exchange(current, field->message_type()), in.PushLimit(size)});
       continue;
     }
     const bool is_packed = field != nullptr && field->is_packable();
-    overhead += kTextBytes + (is_packed ? kNumberBytes * static_cast<size_t>(size) : 0);
+    overhead.bytes += kTextBytes + (is_packed ? kNumberBytes * static_cast<size_t>(size) : 0);
     if (!in.Skip(size)) return false;
   }
   return true;
@@ -97,10 +112,10 @@ CodedInputStream StreamOf(std::string_view bytes) {
 }
 
 /// Parses `bytes` on top of what `message` holds.
-Status MergeBounded(std::string_view bytes, Message* message, size_t& overhead) {
+Status MergeBounded(std::string_view bytes, Message* message, Overhead& overhead) {
   CodedInputStream weighed = StreamOf(bytes);
   if (!AddOverhead(weighed, *message->GetDescriptor(), overhead)) return Malformed();
-  if (overhead > kMaxFieldOverheadBytes) return TooManyFields();
+  if (!overhead.fits()) return TooManyFields();
   CodedInputStream in = StreamOf(bytes);
   const bool parsed = message->MergeFromCodedStream(&in) && in.ConsumedEntireMessage();
   return parsed ? Status() : Malformed();
@@ -115,11 +130,14 @@ Status ForEachField(std::string_view bytes, int number, Visit visit) {
   while (at() < bytes.size()) {
     const size_t begin = at();
     const uint32_t tag = in.ReadTag();
+    const size_t after_tag = at();
     const bool is_sized = (tag & kTypeMask) == kSized;
     int size = 0;
     const bool skipped =
         is_sized ? in.ReadVarintSizeAsInt(&size) && in.Skip(size) : SkipNumber(in, tag & kTypeMask);
-    if (tag == 0 || !skipped) return Malformed();
+    if (tag == 0 || !skipped || after_tag - begin > kMaxPrefixBytes) return Malformed();
+    if (is_sized && at() - after_tag > kMaxPrefixBytes + static_cast<size_t>(size))
+      return Malformed();
     const std::string_view whole = bytes.substr(begin, at() - begin);
     TRY(visit(is_sized && std::cmp_equal(tag >> kTypeBits, number), whole,
               whole.substr(whole.size() - static_cast<size_t>(size))));
@@ -150,7 +168,7 @@ google::protobuf::UnknownFieldSet& UnknownFieldsOf(v1::ProduceRequest* request) 
   return *v1::ProduceRequest::GetReflection()->MutableUnknownFields(request);
 }
 
-Status ParsePacking(std::string_view bytes, Message* message, size_t& overhead) {
+Status ParsePacking(std::string_view bytes, Message* message, Overhead& overhead) {
   v1::ProduceRequest* const produce = ProduceIn(message);
   if (produce == nullptr) return TooManyFields();
   const bool is_of_stream = produce != message;
@@ -176,30 +194,30 @@ Status ParsePacking(std::string_view bytes, Message* message, size_t& overhead) 
 
 }  // namespace
 
-Result<size_t> ParseRequest(grpc::ByteBuffer& wire, Message* message) {
+Result<size_t> ParseRequest(grpc::ByteBuffer& wire, Message* message, size_t max_overhead_bytes) {
   grpc::ByteBuffer bytes;
   bytes.Swap(&wire);
   message->Clear();
   if (!bytes.Valid()) return Malformed();
-  size_t overhead = 0;
+  Overhead overhead{.limit = max_overhead_bytes};
   {
     grpc::ProtoBufferReader reader(&bytes);
     CodedInputStream in(&reader);
     if (!AddOverhead(in, *message->GetDescriptor(), overhead)) return Malformed();
   }
-  if (overhead <= kMaxFieldOverheadBytes) {
+  if (overhead.fits()) {
     grpc::ProtoBufferReader reader(&bytes);
     if (!message->ParseFromZeroCopyStream(&reader)) return Malformed();
     v1::ProduceRequest* const produce = ProduceIn(message);
     if (produce != nullptr && HasUnknownFields(*produce)) UnknownFieldsOf(produce).Clear();
-    return bytes.Length() + overhead;
+    return bytes.Length() + overhead.bytes;
   }
   grpc::Slice flat;
   if (!bytes.DumpToSingleSlice(&flat).ok()) return Malformed();
   bytes.Clear();
-  overhead = 0;
+  overhead.bytes = 0;
   TRY(ParsePacking({reinterpret_cast<const char*>(flat.begin()), flat.size()}, message, overhead));
-  return flat.size() + overhead;
+  return flat.size() + overhead.bytes;
 }
 
 grpc::ByteBuffer ToWire(const Message& message) {
@@ -220,7 +238,7 @@ Status ForEachPlainRecord(const v1::ProduceRequest& request,
   if (packed == nullptr) return {};
   v1::Record record;
   const auto unpack = [&](bool, std::string_view, std::string_view content) -> Status {
-    size_t overhead = 0;
+    Overhead overhead;
     record.Clear();
     TRY(MergeBounded(content, &record, overhead));
     return visit(record);

@@ -20,7 +20,8 @@ inline constexpr size_t kMaxFieldOverheadBytes = 24 << 20;
 
 /// About the memory that `message` takes afterwards. `wire` is emptied. kInvalidArgument: it is no
 /// such message, or has too many fields.
-Result<size_t> ParseRequest(grpc::ByteBuffer& wire, google::protobuf::Message* message);
+Result<size_t> ParseRequest(grpc::ByteBuffer& wire, google::protobuf::Message* message,
+                            size_t max_overhead_bytes = kMaxFieldOverheadBytes);
 
 grpc::ByteBuffer ToWire(const google::protobuf::Message& message);
 

@@ -58,6 +58,21 @@ TEST(WireMessage, AFloodOfOtherFieldsIsRefusedUnparsed) {
   EXPECT_FALSE(Parse(unknown, &produce).ok());
 }
 
+TEST(WireMessage, ARecordThatOverrunsItsRequestIsRefusedUnparsed) {
+  // A request of 3 bytes holds a record of 2,003, whose header has 1,000 fields.
+  const std::string bytes =
+      "\x12\x03\x1a\xd3\x0f\x1a\xd0\x0f" + Repeated(std::string("\x7a\x00", 2), 1'000);
+  v1::ProduceStreamRequest request;
+  EXPECT_FALSE(Parse(bytes, &request).ok());
+  EXPECT_FALSE(request.has_produce());
+}
+
+TEST(WireMessage, ARequestThatEndsWithinATagIsRefusedUnparsed) {
+  v1::LoginRequest login;
+  EXPECT_FALSE(Parse("\x0a\x01u\xa2", &login).ok());
+  EXPECT_EQ(login.user(), "");
+}
+
 TEST(WireMessage, AnUnknownFieldIsNotTakenForRecordsAndGarbageIsRefused) {
   v1::ProduceRequest request;
   EXPECT_TRUE(Parse("\x78\x01", &request).ok());
