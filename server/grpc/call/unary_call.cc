@@ -18,7 +18,7 @@ UnaryCall::UnaryCall(ServiceContext& shared, const grpc::CallbackServerContext& 
 }
 
 void UnaryCall::OnReadDone(bool ok) {
-  if (!ok && context_.IsCancelled()) return Finish(grpc::Status::CANCELLED);
+  if (!ok) return Finish(intake_.NoRequest());
   admission_ = intake_.AdmitRequest(wire_, request_.get());
   began_ = Now();
   shared_.meter.Began(admission_.rule());

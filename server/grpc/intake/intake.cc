@@ -50,6 +50,11 @@ Admission Intake::AdmitStream(const Message& empty) {
   return admission;
 }
 
+grpc::Status Intake::NoRequest() const {
+  return StatusOf({ErrorCode::kInvalidArgument, "The call has no request: send one."}, nullptr,
+                  shared_.broker);
+}
+
 Admission Intake::AdmitCaller(const Message& request) {
   Admission admission = shared_.gate.Admit(context_, RuleOf(request.GetDescriptor()));
   if (!admission.ok()) return admission;

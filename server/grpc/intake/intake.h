@@ -26,6 +26,10 @@ class Intake {
   /// For a stream of requests like `empty`. The stream parses and authorizes each itself.
   Admission AdmitStream(const Message& empty);
 
+  /// Ends a call whose one request has not arrived: the client sent none or went away, or gRPC
+  /// refused its size. The gate does not see such a call, because its peer may be unknown by then.
+  grpc::Status NoRequest() const;
+
   /// Returns the shares, for an owner that may outlive its call.
   void Release() {
     call_share_ = {};

@@ -97,7 +97,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
 };
 
 void ConsumeCall::OnReadDone(bool ok) {
-  if (!ok && context_.IsCancelled()) return Finish(grpc::Status::CANCELLED);
+  if (!ok) return Finish(intake_.NoRequest());
   admission_ = intake_.AdmitRequest(arrived_, &request_);
   shared_.meter.Began(admission_.rule());
   if (!admission_.ok()) {

@@ -159,6 +159,15 @@ class OneNodeTest(AccessCase):
         self.assertEqual({method: refusals(after, method) - refusals(before, method) for method in METHODS},
                          dict.fromkeys(METHODS, 1))
 
+    def test_a_request_that_grpc_refuses_for_its_size_is_no_failed_login(self) -> None:
+        nobody = self.connect(Identity(ca_file=self.cluster.ca_file))
+        for method in ("Log/Produce", "Log/Consume"):
+            before = refusals(self.cluster.page(1, "/metrics"), method)
+            call = nobody.open(method)
+            call.requests.put(bytes(17 << 20))
+            self.assertEqual(call.half_close().end(), "RESOURCE_EXHAUSTED")
+            self.assertEqual(refusals(self.cluster.page(1, "/metrics"), method), before)
+
     def test_every_rpc_needs_exactly_its_rights(self) -> None:
         self.assertEqual(METHODS.keys() - NEEDS.keys(), {"Auth/Login", "Log/ProduceStream"})  # tested below
         who, client = self.user("walker", "")
