@@ -88,25 +88,13 @@ void Participant::Ask(TransactionQuestion question, Callback<Result<Admission>> 
 }
 
 Status Participant::Propose(raft::EntryType type, Bytes payload, Callback<Status> done) {
-  struct Proposal {
-    bool returned = false;
-    Status refusal;
-  };
-  const auto proposal = std::make_shared<Proposal>();
-  replica_->Append(
+  return replica_->TryAppend(
       type, std::move(payload), type == raft::EntryType::kRecords ? 1 : 0,
-      [proposal, leads = std::weak_ptr<bool>(leadership_),
+      [leads = std::weak_ptr<bool>(leadership_),
        done = std::move(done)](const Result<Proposed>& proposed) mutable {
-        const Status fate = proposed.ok() ? Status() : proposed.error();
-        if (!proposal->returned) {
-          proposal->refusal = fate;
-        } else if (!leads.expired()) {
-          done(fate);
-        }
+        if (!leads.expired()) done(proposed.ok() ? Status() : proposed.error());
       },
       context_.executor.NowUs() + kProposalUs);
-  proposal->returned = true;
-  return proposal->refusal;
 }
 
 // ---- beginnings ----

@@ -226,12 +226,26 @@ void Replica::OnPeerUnreachable(NodeId peer) {
 
 void Replica::Append(raft::EntryType type, Bytes payload, int32_t record_count,
                      Callback<Result<Proposed>> done, int64_t deadline_us, uint32_t payload_crc) {
+  const Result<Proposed> proposed = Propose(type, std::move(payload), record_count, payload_crc);
+  if (!proposed.ok()) return done(proposed.error());
+  AwaitCommit(*proposed, deadline_us, std::move(done));
+}
+
+Status Replica::TryAppend(raft::EntryType type, Bytes payload, int32_t record_count,
+                          Callback<Result<Proposed>> done, int64_t deadline_us,
+                          uint32_t payload_crc) {
+  TRY_ASSIGN(const Proposed proposed, Propose(type, std::move(payload), record_count, payload_crc));
+  AwaitCommit(proposed, deadline_us, std::move(done));
+  return {};
+}
+
+Result<Proposed> Replica::Propose(raft::EntryType type, Bytes payload, int32_t record_count,
+                                  uint32_t payload_crc) {
   CHECK_EQ(record_count > 0, type == raft::EntryType::kRecords);
-  if (const Status ready = CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  TRY(CheckReadyLeader());
   // Followers may commit without this disk, and faster than it writes.
   if (type == raft::EntryType::kRecords && core_.context().backlog.IsFull()) {
-    return done(
-        Error{ErrorCode::kThrottled, "too many writes wait for this node's disk; try again"});
+    return Error{ErrorCode::kThrottled, "too many writes wait for this node's disk; try again"};
   }
   Touch();
   const int64_t base_offset = next_offset_;
@@ -242,18 +256,23 @@ void Replica::Append(raft::EntryType type, Bytes payload, int32_t record_count,
                                                           .payload = std::move(payload),
                                                           .payload_crc = payload_crc});
   ScheduleTurn();
-  if (!position.ok()) return done(position.error());
+  if (!position.ok()) return position.error();
   next_offset_ += record_count;
   if (type == raft::EntryType::kRecords) {
     ++core_.counters().appended_batches;
     core_.counters().appended_records += static_cast<uint64_t>(record_count);
     core_.counters().appended_bytes += bytes;
   }
+  return Proposed{*position, base_offset};
+}
+
+void Replica::AwaitCommit(const Proposed& proposed, int64_t deadline_us,
+                          Callback<Result<Proposed>> done) {
   const int64_t latest_us = core_.executor().NowUs() + core_.options().proposal_timeout_us;
   deadline_us = deadline_us == 0 ? latest_us : std::min(deadline_us, latest_us);
   // On a grid: what came together is looked through once.
   deadline_us += kDeadlineGridUs - deadline_us % kDeadlineGridUs;
-  proposals_.Add({*position, base_offset}, deadline_us, std::move(done));
+  proposals_.Add(proposed, deadline_us, std::move(done));
 }
 
 int64_t Replica::log_end_offset() const { return log_end_offset_; }

@@ -94,6 +94,11 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// and after options.proposal_timeout_us at the latest. `payload_crc`: see raft::Entry.
   void Append(raft::EntryType type, Bytes payload, int32_t record_count,
               Callback<Result<Proposed>> done, int64_t deadline_us = 0, uint32_t payload_crc = 0);
+  /// As Append, but it returns a refusal: then the entry is not in the log, and `done` never runs.
+  /// Otherwise `done` runs after this call has returned.
+  Status TryAppend(raft::EntryType type, Bytes payload, int32_t record_count,
+                   Callback<Result<Proposed>> done, int64_t deadline_us = 0,
+                   uint32_t payload_crc = 0);
   /// The offset after the last record of this log, committed or not.
   int64_t log_end_offset() const;
   /// The offset of the next record that is proposed. REQUIRES: IsReadyLeader().
@@ -201,6 +206,9 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   void OnTimer();
   void WatchLag();
   void AskForReads();
+  Result<Proposed> Propose(raft::EntryType type, Bytes payload, int32_t record_count,
+                           uint32_t payload_crc);
+  void AwaitCommit(const Proposed& proposed, int64_t deadline_us, Callback<Result<Proposed>> done);
   Status CheckRunning() const;
   Error NotLeader() const;
   static Error ShuttingDown();
