@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "server/partition/compactor.h"
-#include "storage/markers.h"
 
 namespace jangada::server {
 
@@ -11,8 +10,9 @@ namespace jangada::server {
 
 class Partition::Machine final : public StateMachine {
  public:
-  Machine(Partition& partition, ReplicaObserver& observer)
-      : partition_(partition), observer_(observer) {}
+  Machine(Partition& partition, PartitionState& state, const PartitionOptions& options,
+          ReplicaObserver& observer)
+      : partition_(partition), state_(state), options_(options), observer_(observer) {}
 
   void Apply(const raft::Entry& entry) override {
     if (stuck_) return;
@@ -20,123 +20,103 @@ class Partition::Machine final : public StateMachine {
     const auto command = is_command ? DecodeCommand(entry.payload.view()) : std::nullopt;
     if (is_command && !command) {
       stuck_ = true;
-      return observer_.OnFatal(partition_.options_.replica.group,
+      return observer_.OnFatal(options_.replica.group,
                                {ErrorCode::kUnsupportedVersion,
                                 "a partition's log has a command that this program does not know; "
                                 "run the version that wrote it"});
     }
-    const int64_t old_log_start = partition_.state_.log_start_offset();
-    const int64_t old_stable_offset = partition_.state_.last_stable_offset();
-    partition_.state_.Apply(entry);
-    if (const auto* give_up = command ? std::get_if<GiveUpCommand>(&*command) : nullptr) {
-      partition_.OnGivenUp(*give_up);
-    }
+    const int64_t old_log_start = state_.log_start_offset();
+    const int64_t old_stable_offset = state_.last_stable_offset();
+    state_.Apply(entry);
+    if (command) partition_.OnCommand(*command);
     partition_.OnApplied(entry, old_log_start, old_stable_offset);
   }
-  Bytes EncodeState() const override { return partition_.state_.Encode(); }
+  Bytes EncodeState() const override { return state_.Encode(); }
   bool AppliedEverything() const override { return !stuck_; }
-  int64_t log_start_offset() const override { return partition_.state_.log_start_offset(); }
-  CleanPoints clean_points() const override { return partition_.state_.compaction().points(); }
+  int64_t log_start_offset() const override { return state_.log_start_offset(); }
+  CleanPoints clean_points() const override { return state_.compaction().points(); }
   Result<CleanPoints> CleanPointsIn(std::string_view state, int64_t next_offset) const override {
-    PartitionState decoded(partition_.options_.max_producers);
+    PartitionState decoded(options_.max_producers);
     TRY(decoded.Restore(state, next_offset, 0));
     return decoded.compaction().points();
   }
   Status RestoreState(std::string_view state, int64_t next_offset,
                       int64_t log_start_offset) override {
-    return partition_.state_.Restore(state, next_offset, log_start_offset);
+    return state_.Restore(state, next_offset, log_start_offset);
   }
   void OnLeaderReady(raft::Term) override { partition_.OnLeaderReady(); }
   void OnLeadershipLost() override { partition_.OnLeadershipLost(); }
 
  private:
   Partition& partition_;
+  PartitionState& state_;
+  const PartitionOptions& options_;
   ReplicaObserver& observer_;
   bool stuck_ = false;  // an entry could not be applied: nothing after it may be
 };
 
 Partition::Partition(const PartitionOptions& options, const ReplicaContext& context,
                      ReplicaObserver& observer)
-    : options_(options),
-      context_(context),
-      config_(options.config),
-      state_(options.max_producers),
-      repeated_({.shard = context_.executor,
-                 .where = where_,
-                 .state = state_,
-                 .replica = &replica_,
-                 .checker = options.duplicate_checker,
-                 .max_bytes = options.max_waiting_bytes}),
-      participant_(ParticipantOptionsOf(options), context_, &replica_),
-      recent_aborts_(options.max_recent_aborts),
-      waiters_{.fetches = {context.executor, options.max_fetch_waiters}},
-      stable_waiters_{.fetches = {context.executor, options.max_fetch_waiters}},
-      replica_(options.replica, context, std::make_unique<Machine>(*this, observer), observer) {}
+    : state_(options.max_producers),
+      core_(options, context, state_, &replica_),
+      appender_(core_),
+      fetcher_(core_),
+      offset_finder_(core_),
+      trimmer_(core_, [this](FetchRequest request,
+                             Fetcher::Done done) { Read(std::move(request), std::move(done)); }),
+      producer_expiry_(core_),
+      lost_batches_(core_),
+      replica_(options.replica, context,
+               std::make_unique<Machine>(*this, state_, core_.options(), observer), observer) {}
 
-Partition::~Partition() {
-  context_.executor.Cancel(retention_timer_);
-  context_.executor.Cancel(expiry_timer_);
-  context_.executor.Cancel(waiting_timer_);
+Partition::~Partition() = default;
+
+void Partition::OnCommand(const PartitionCommand& command) {
+  if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
 }
 
 void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
                           int64_t old_stable_offset) {
   if (state_.log_start_offset() != old_log_start) replica_.OnLogStartMoved();
-  ResumeSoon();  // what was committed left room
-  unstable_bytes_ += entry.payload.size();
-  const int64_t stable_offset = state_.last_stable_offset();
-  // Where other transactions stay open this is more than became stable: some wake too early.
-  if (stable_offset != old_stable_offset) TellWaiters(stable_waiters_, unstable_bytes_);
-  if (stable_offset == state_.high_watermark()) unstable_bytes_ = 0;
+  appender_.OnEntryApplied();
+  fetcher_.OnEntryApplied(entry, old_stable_offset);
   if (entry.type != raft::EntryType::kRecords) return;
-  if (entry.base_offset == state_.last_abort_offset() && replica_.IsReadyLeader()) {
-    if (const auto aborted = storage::AbortOf(entry)) recent_aborts_.Add(*aborted);
-  }
-  OnBatchApplied(entry);
-  appended_since_check_ = true;
-  TellWaiters(waiters_, entry.payload.size());
-}
-
-/// Readers are woken once a turn, after the replica has noted what it applied.
-void Partition::TellWaiters(Waiters& waiters, size_t bytes) {
-  if (waiters.fetches.empty() || bytes == 0) return;
-  if (std::exchange(waiters.untold_bytes, waiters.untold_bytes + bytes) > 0) return;
-  context_.executor.Defer(
-      IfAlive([&waiters] { waiters.fetches.OnCommitted(std::exchange(waiters.untold_bytes, 0)); }));
-}
-
-void Partition::WakeAllWaiters() {
-  waiters_.fetches.WakeAll(FetchWaiters::Wake::kNotServing);
-  stable_waiters_.fetches.WakeAll(FetchWaiters::Wake::kNotServing);
+  appender_.OnBatchApplied(entry);
+  trimmer_.OnBatchApplied();
+  fetcher_.OnBatchApplied(entry);
 }
 
 void Partition::OnLeaderReady() {
-  appended_since_check_ = true;
-  retention_due_ms_ = undated_to_ = 0;
-  ArmRetention();
-  ArmExpiry();
+  trimmer_.OnLeaderReady();
+  producer_expiry_.OnLeaderReady();
   UpdateCompactor();
-  participant_.OnLeaderReady(state_.transactions());
-  recent_aborts_.BeginAt(state_.last_abort_offset() + 1);
-  // The first leader's first entry is the first of all.
-  unknown_producers_.Begin(context_.executor.NowUs(), /*first=*/replica_.applied() <= 1);
-  ResumeSoon();
+  fetcher_.OnLeaderReady();
+  appender_.OnLeaderReady();
 }
 
 void Partition::OnLeadershipLost() {
-  context_.executor.Cancel(std::exchange(retention_timer_, 0));
-  context_.executor.Cancel(std::exchange(expiry_timer_, 0));
-  idle_producers_.Clear();
+  trimmer_.OnLeadershipLost();
+  producer_expiry_.OnLeadershipLost();
   compactor_.reset();
-  ForgetFlights();
-  repeated_.OnLeadershipLost();
-  participant_.OnLeadershipLost();
-  recent_aborts_.BeginAt(0);
-  RefuseWaiting();
-  WakeAllWaiters();
+  appender_.OnLeadershipLost();
+  fetcher_.OnLeadershipLost();
 }
 
-// ---- the public face ----
+void Partition::UpdateCompactor() {
+  if (!core_.config().compacts || !replica_.IsReadyLeader()) return compactor_.reset();
+  if (compactor_ != nullptr) return compactor_->OnConfigChanged();
+  compactor_ = std::make_unique<Compactor>(
+      Compactor::Context{.shard = core_.context(),
+                         .options = core_.options().replica,
+                         .replica = &replica_,
+                         .state = state_,
+                         .config = core_.config(),
+                         .check_us = core_.options().compaction_check_us,
+                         .min_dirty_bytes = core_.options().min_dirty_bytes,
+                         .headers_true_from_ms = core_.options().headers_true_from_ms});
+}
+
+// ---- life ----
 
 Status Partition::Start(const storage::GroupState& state, const raft::Membership& bootstrap) {
   return replica_.Start(state, bootstrap);
@@ -144,47 +124,98 @@ Status Partition::Start(const storage::GroupState& state, const raft::Membership
 
 void Partition::Stop(Callback<> done) {
   replica_.Stop(std::move(done));
-  WakeAllWaiters();
+  fetcher_.WakeAll();
 }
 
 void Partition::Remove(Callback<Status> done) {
   replica_.Remove(std::move(done));
-  WakeAllWaiters();
+  fetcher_.WakeAll();
 }
 
 void Partition::UpdateConfig(const TopicConfig& config) {
-  config_ = config;
+  core_.UpdateConfig(config);
   UpdateCompactor();
-  retention_due_ms_ = 0;
-  appended_since_check_ = true;
+  trimmer_.OnConfigChanged();
 }
 
 void Partition::UpdateTopic(const std::string& name, bool in_trash) {
-  where_.topic = name;
-  in_trash_ = in_trash;
-  if (in_trash) WakeAllWaiters();
+  core_.UpdateTopic(name, in_trash);
+  if (in_trash) fetcher_.WakeAll();
+}
+
+// ---- requests ----
+
+void Partition::Append(ProduceRequest request, Callback<Result<ProduceResult>> done) {
+  appender_.Append(std::move(request), std::move(done));
+}
+
+void Partition::Read(FetchRequest request, Callback<Result<FetchResult>> done) {
+  fetcher_.Read(std::move(request), std::move(done));
+}
+
+void Partition::ListOffset(int64_t timestamp_ms, Callback<Result<ListedOffset>> done) {
+  offset_finder_.ListOffset(timestamp_ms, std::move(done));
+}
+
+void Partition::FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done) {
+  offset_finder_.FindEpochEnd(epoch, std::move(done));
+}
+
+void Partition::DeleteRecords(int64_t offset, Callback<Result<int64_t>> done) {
+  trimmer_.DeleteRecords(offset, std::move(done));
+}
+
+void Partition::Compact(Callback<Result<int64_t>> done) {
+  if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  if (compactor_ == nullptr) {
+    return done(Error{ErrorCode::kFailedPrecondition,
+                      "the topic is not compacted; set cleanup.policy=compact first"});
+  }
+  compactor_->CompactNow(std::move(done));
+}
+
+void Partition::GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
+  lost_batches_.GiveUp(base_offset, end_offset, std::move(done));
+}
+
+// ---- what can be seen ----
+
+/// A follower answers too, with what it has applied: Kafka's tools ask a node about all its
+/// replicas.
+Result<std::vector<ProducerDescription>> Partition::DescribeProducers() const {
+  std::vector<ProducerDescription> described;
+  for (const auto& [producer_id, producer] : state_.producers().all()) {
+    const OpenTransaction* open = state_.transactions().Find(producer_id);
+    described.push_back({.producer = open != nullptr
+                                         ? open->begun.producer
+                                         : ProducerIdentity{producer_id, producer.epoch},
+                         .last_sequence = producer.window.back().last_sequence,
+                         .last_timestamp_ms = producer.window.back().timestamp_ms,
+                         .transaction_first_offset = open != nullptr ? open->first_offset : -1});
+  }
+  return described;
 }
 
 ReplicaCounters Partition::counters() const {
   ReplicaCounters counters = replica_.counters();
-  counters.Add(fetched_);
-  counters.orphans_aborted = participant_.orphans_aborted();
+  counters.Add(fetcher_.counters());
+  counters.orphans_aborted = appender_.participant().orphans_aborted();
   return counters;
 }
 
 ReplicaVitals Partition::vitals() const {
   ReplicaVitals vitals = replica_.vitals();
-  vitals.waiting_fetches = waiters_.fetches.size() + stable_waiters_.fetches.size();
+  vitals.waiting_fetches = fetcher_.waiting_fetches();
   if (compactor_ != nullptr) vitals.dirty_bytes = compactor_->dirty_bytes();
   return vitals;
 }
 
 PartitionGauges Partition::gauges() const {
-  PartitionGauges gauges = GaugesOf(where_);
+  PartitionGauges gauges = GaugesOf(core_.where());
   gauges.log_start_offset = log_start_offset();
   gauges.high_watermark = high_watermark();
   gauges.last_stable_offset = last_stable_offset();
-  gauges.compacted = config_.compacts;
+  gauges.compacted = core_.config().compacts;
   if (gauges.compacted) {
     const ReplicaVitals now = vitals();
     gauges.dirty_bytes = now.dirty_bytes;
@@ -194,7 +225,7 @@ PartitionGauges Partition::gauges() const {
 }
 
 PartitionView Partition::View() const {
-  PartitionView view = ViewOf(where_, options_.replica);
+  PartitionView view = ViewOf(core_.where(), core_.options().replica);
   view.log_start_offset = log_start_offset();
   view.high_watermark = high_watermark();
   if (const OpenTransaction* oldest = state_.transactions().Oldest()) {

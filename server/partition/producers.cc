@@ -234,13 +234,6 @@ void ProducersInFlight::OnProposed(const ProducerBatch& batch, uint64_t flight) 
   flights_[batch.producer_id].push_back({batch, flight});
 }
 
-void ProducersInFlight::OnRefused(const ProducerBatch& batch) {
-  const auto it = flights_.find(batch.producer_id);
-  CHECK(it != flights_.end() && it->second.back().batch == batch);
-  it->second.pop_back();
-  if (it->second.empty()) flights_.erase(it);
-}
-
 std::optional<uint64_t> ProducersInFlight::OnApplied(const ProducerBatch& batch) {
   const auto it = flights_.find(batch.producer_id);
   if (it == flights_.end() || it->second.front().batch != batch) return std::nullopt;

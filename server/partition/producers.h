@@ -131,8 +131,6 @@ class ProducersInFlight {
   uint64_t LastFlightOf(const ProducerBatch& batch) const;
 
   void OnProposed(const ProducerBatch& batch, uint64_t flight);
-  /// The proposal just made was refused: it is not under way after all.
-  void OnRefused(const ProducerBatch& batch);
   /// `batch` was applied: the flight that carried it, if this leader proposed it.
   std::optional<uint64_t> OnApplied(const ProducerBatch& batch);
   /// Leadership was lost: the applied state says what became of them.

@@ -1,7 +1,7 @@
 // NearestReplica: where the reader of one Fetch should read, if it names its rack (KIP-392). A
 // leader in another rack sends it to a follower in its own. A follower serves the readers of its
 // rack, and sends all others on. This class goes by the node's soft state; the partition has the
-// last word (server/partition/partition_followers.cc). Constant once it is made; any thread.
+// last word (server/partition/fetcher.h). Constant once it is made; any thread.
 #pragma once
 
 #include <cstdint>

@@ -151,13 +151,6 @@ TEST_F(ProducersTest, FlightsEndInOrderAsTheyAreApplied) {
   EXPECT_EQ(in_flight_.OnApplied(Batch(1)), std::nullopt);
 }
 
-TEST_F(ProducersTest, RefusedProposalIsNotWaitedFor) {
-  in_flight_.OnProposed(Batch(0), 41);
-  in_flight_.OnProposed(Batch(1), 42);
-  in_flight_.OnRefused(Batch(1));
-  EXPECT_TRUE(IsNew(Batch(1)));
-}
-
 TEST_F(ProducersTest, LostLeadershipForgetsFlightsButNotWhatWasApplied) {
   const int64_t offset = Commit(Batch(0));
   in_flight_.OnProposed(Batch(1), 42);

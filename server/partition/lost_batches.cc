@@ -1,11 +1,11 @@
-// Batches of which no replica has a sound copy. Only an operator gives them up, and the decision is
-// replicated. Their offsets stay, in empty batches, so that readers and new replicas get past them.
+#include "server/partition/lost_batches.h"
+
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/log.h"
-#include "server/partition/partition.h"
 #include "storage/record_batch/blank.h"
 
 namespace jangada::server {
@@ -17,13 +17,13 @@ constexpr size_t kReadBytes = 1 << 20;
 }  // namespace
 
 // It reads first: a leader that has just started knows of no damage, and a disk may have come back.
-void Partition::GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
+void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready);
   base_offset = std::max(base_offset, state_.log_start_offset());
   if (base_offset >= std::min(end_offset, state_.high_watermark())) return done({});
-  auto on_read = [this, alive = std::weak_ptr<bool>(life_), base_offset, end_offset,
+  auto on_read = [this, alive = core_.life(), base_offset, end_offset,
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
-    if (alive.expired()) return done(Gone());
+    if (alive.expired()) return done(PartitionClosed());
     if (!read.ok() && read.error().code == ErrorCode::kDataCorrupt) {
       return ProposeGiveUp(base_offset, end_offset, std::move(done));
     }
@@ -35,20 +35,22 @@ void Partition::GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Sta
   replica_.ReadOffset(base_offset, kReadBytes, std::move(on_read));
 }
 
-void Partition::GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
-  context_.store.Reload(options_.replica.group, context_.executor,
-                        [this, alive = std::weak_ptr<bool>(life_), base_offset, end_offset,
-                         done = std::move(done)](const Result<storage::GroupState>&) mutable {
-                          if (alive.expired()) return done(Gone());
-                          GiveUpLost(base_offset, end_offset, std::move(done));
-                        });
+void LostBatches::GiveUpBehindWrites(int64_t base_offset, int64_t end_offset,
+                                     Callback<Status> done) {
+  core_.context().store.Reload(
+      core_.group(), core_.executor(),
+      [this, alive = core_.life(), base_offset, end_offset,
+       done = std::move(done)](const Result<storage::GroupState>&) mutable {
+        if (alive.expired()) return done(PartitionClosed());
+        GiveUp(base_offset, end_offset, std::move(done));
+      });
 }
 
-void Partition::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
+void LostBatches::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
   GiveUpCommand command;
   int64_t next = base_offset;
   for (const storage::DamagedEntry& entry :
-       context_.store.damage().Lost(options_.replica.group, base_offset, kBatchesInCommand)) {
+       core_.context().store.damage().Lost(core_.group(), base_offset, kBatchesInCommand)) {
     // An entry of unknown type may be a command, without which the state would be wrong.
     if (entry.type != raft::EntryType::kRecords || entry.base_offset > next ||
         entry.end_offset > end_offset || entry.position.index > replica_.applied()) {
@@ -65,15 +67,15 @@ void Partition::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<
             " is not that of whole record batches within the named offsets; make a new plan"});
   }
   replica_.Append(raft::EntryType::kCommand, EncodeCommand(command), 0,
-                  [this, alive = std::weak_ptr<bool>(life_), next, end_offset,
+                  [this, alive = core_.life(), next, end_offset,
                    done = std::move(done)](const Result<Proposed>& proposed) mutable {
                     if (!proposed.ok()) return done(proposed.error());
-                    if (alive.expired()) return done(Gone());
+                    if (alive.expired()) return done(PartitionClosed());
                     GiveUpBehindWrites(next, end_offset, std::move(done));
                   });
 }
 
-void Partition::OnGivenUp(const GiveUpCommand& command) {
+void LostBatches::OnGivenUp(const GiveUpCommand& command) {
   std::vector<raft::Entry> entries;
   for (const GiveUpCommand::Batch& batch : command.batches) {
     entries.push_back({.index = batch.position.index,
@@ -84,7 +86,7 @@ void Partition::OnGivenUp(const GiveUpCommand& command) {
                        .payload = storage::EmptyBatch(batch.record_count)});
   }
   log::Warn("lost batches are given up group={} topic={} partition={} count={} from={} to={}",
-            options_.replica.group.value(), where_.topic, where_.partition, entries.size(),
+            core_.group().value(), core_.where().topic, core_.where().partition, entries.size(),
             entries.front().base_offset, entries.back().base_offset + entries.back().record_count);
   // Where this write fails the entries stay damaged, and are repaired from a replica where it did
   // not.

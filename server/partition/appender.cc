@@ -1,0 +1,242 @@
+#include "server/partition/appender.h"
+
+#include <limits>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/partition/refusing_topics.h"
+#include "server/partition/timestamp_limits.h"
+#include "storage/record_batch/record_batch.h"
+
+namespace jangada::server {
+namespace {
+
+Error Keyless(int32_t place) {
+  return {ErrorCode::kInvalidArgument,
+          "record " + std::to_string(place) +
+              " of the batch has no key, and the topic is compacted: nothing was written; give "
+              "each record a key"};
+}
+
+Participant::Options ParticipantOptionsOf(const PartitionOptions& options) {
+  return {.group = options.replica.group,
+          .calls = options.transaction_calls,
+          .encode_begin = [](const BeginTransaction& begun) { return EncodeCommand(begun); },
+          .encode_end = storage::EncodeMarker,
+          .end_type = raft::EntryType::kRecords};
+}
+
+}  // namespace
+
+Appender::Appender(const PartitionCore& core)
+    : core_(core),
+      participant_(ParticipantOptionsOf(core.options()), core.context(), &core.replica()),
+      proposer_(core),
+      waiting_(core, participant_, [this](const ValidBatch& batch) {
+        return AppendValid(batch, Leadership::kAssumed);
+      }) {}
+
+void Appender::OnLeaderReady() {
+  participant_.OnLeaderReady(state_.transactions());
+  // The first leader's first entry is the first of all.
+  unknown_producers_.Begin(core_.executor().NowUs(), /*first=*/replica_.applied() <= 1);
+  waiting_.ResumeSoon();
+}
+
+void Appender::OnLeadershipLost() {
+  proposer_.OnLeadershipLost();
+  participant_.OnLeadershipLost();  // releases the held batches
+  waiting_.RefuseAll();
+}
+
+// ---- from a request to its proposal ----
+
+void Appender::Append(ProduceRequest request, ProduceCall::Done done) {
+  // About to lead, it has them wait: those that come later must not be taken before them.
+  const Status ready = replica_.CheckReadyLeader();
+  if (!ready.ok() && !IsTransientRefusal(ready.error())) return done(ready.error());
+  storage::StampCheck stamps = StampsToCheck(core_.config(), core_.context().DateMs());
+  stamps.needs_keys = core_.config().compacts;
+  const auto header = storage::ValidateBatch(
+      request.batch.view(),
+      {.max_batch_bytes = static_cast<size_t>(core_.config().max_message_bytes)},
+      /*decompress=*/true, &stamps);
+  if (!header.ok()) {
+    refusing_topics::OnRefused(core_.where().topic, header.error().code, core_.context().DateMs());
+    return done(header.error());
+  }
+  // Retention and searches by time go by the header, and some clients leave this field at -1.
+  if (header->max_timestamp_ms != stamps.greatest_ms) {
+    request.batch =
+        Bytes(storage::WithMaxTimestamp(std::string(request.batch.view()), stamps.greatest_ms));
+  }
+  ValidBatch valid{.bytes = std::move(request.batch),
+                   .record_count = header->record_count,
+                   .abandoned = std::move(request.abandoned)};
+  if (header->producer_id != storage::kNoProducerId) {
+    valid.producer = ProducerBatch{header->producer_id, header->producer_epoch,
+                                   header->base_sequence, header->record_count};
+  }
+  if (header->transactional()) {
+    if (!request.transaction) {
+      return done(Error{ErrorCode::kInvalidArgument,
+                        "the batch belongs to a transaction: send its transactional id with it"});
+    }
+    valid.transaction = std::make_shared<const TransactionClaim>(
+        TransactionClaim{.transactional_id = std::move(request.transaction->transactional_id),
+                         .producer = {header->producer_id, header->producer_epoch},
+                         .adds = request.transaction->adds});
+  }
+  valid.call = std::make_shared<ProduceCall>(core_.executor(), request.timeout_us, std::move(done));
+  const bool mistimed = !stamps.found.empty();
+  if (ready.ok() && valid.producer && (mistimed || !stamps.keyless.empty() || !waiting_.empty())) {
+    const auto verdict = proposer_.Check(*valid.producer);
+    if (IsRepetition(valid, verdict)) {
+      AnswerRepetition(valid, *verdict);
+      return;
+    }
+  }
+  if (!stamps.keyless.empty()) {
+    if (request.keyless != nullptr) *request.keyless = stamps.keyless;
+    refusing_topics::OnRefused(core_.where().topic, ErrorCode::kInvalidArgument,
+                               core_.context().DateMs());
+    return valid.call->Answer(Keyless(stamps.keyless.front()));
+  }
+  if (mistimed) {
+    if (request.mistimed != nullptr) *request.mistimed = PlacesOf(stamps);
+    const Error refusal = Mistimed(core_.config(), stamps);
+    refusing_topics::OnRefused(core_.where().topic, refusal.code, core_.context().DateMs());
+    return valid.call->Answer(refusal);
+  }
+  refusing_topics::OnAccepted(core_.where().topic);
+  if (!ready.ok() || !waiting_.empty()) return waiting_.Add(std::move(valid));
+  AppendOrWait(std::move(valid), Leadership::kAssumed);
+}
+
+void Appender::AppendOrWait(ValidBatch batch, Leadership leadership) {
+  if (AppendValid(batch, leadership) == AppendOutcome::kMustWait) waiting_.Add(std::move(batch));
+}
+
+/// A leader that was replaced without knowing it yet would refuse what its successor has long been
+/// waiting for, and a producer takes such a refusal for final. So it is given only once it is
+/// confirmed that this replica leads, and has applied everything that went before.
+AppendOutcome Appender::AppendValid(const ValidBatch& batch, Leadership leadership) {
+  Result<BatchVerdict> verdict = BatchVerdict(BatchIsNew());
+  if (batch.producer) verdict = proposer_.Check(*batch.producer);
+  if (IsRepetition(batch, verdict)) return AnswerRepetition(batch, *verdict);
+  // After the duplicates: those need no room, and nothing has to come before them.
+  if (batch.IsAbandoned()) return RefuseBatch(batch, BatchOvertaken());
+  // Before what is missing of its producer: those batches were refused for this, too.
+  if (!core_.context().store.usage().accepts_produce) {
+    return RefuseBatch(batch,
+                       {ErrorCode::kDiskFull,
+                        "this node's disk has less free space than storage.min_free_bytes; free "
+                        "some, or lower the topic's retention"});
+  }
+  if (MustAskCoordinator(batch)) return waiting_.Hold(batch);
+  if (verdict.ok()) verdict = CheckInTransactions(batch, *verdict);
+  const bool strange = verdict.ok() && std::holds_alternative<BatchOfUnknownProducer>(*verdict);
+  if ((strange || !verdict.ok()) && leadership == Leadership::kAssumed) {
+    return ConfirmLeadership(batch);
+  }
+  if (!verdict.ok()) {
+    const ErrorCode code = verdict.error().code;
+    const bool repeats =
+        (code == ErrorCode::kDuplicateSequence || code == ErrorCode::kOutOfOrderSequence) &&
+        proposer_.RepeatsSequence(*batch.producer);
+    return repeats ? CompareWithLog(batch, verdict.error()) : RefuseBatch(batch, verdict.error());
+  }
+  if (strange) {
+    const bool explained = core_.options().recreated || state_.producers().MayHaveForgotten();
+    const Status first =
+        unknown_producers_.Admit(*batch.producer, core_.executor().NowUs(), explained);
+    if (!first.ok()) return RefuseBatch(batch, first.error());
+  }
+  return Propose(batch);
+}
+
+AppendOutcome Appender::ConfirmLeadership(const ValidBatch& batch) {
+  batch.call->ArmTimer();
+  replica_.ReadBarrier([this, alive = core_.life(), batch](const Status& leads) {
+    if (!leads.ok()) return batch.call->Answer(leads.error());
+    if (alive.expired()) return batch.call->Answer(PartitionClosed());
+    AppendOrWait(batch, Leadership::kConfirmed);
+  });
+  return AppendOutcome::kUnderWay;
+}
+
+AppendOutcome Appender::Propose(const ValidBatch& batch) {
+  const Result<int64_t> base_offset = proposer_.Propose(batch);
+  if (!base_offset.ok()) {
+    if (IsTransientRefusal(base_offset.error())) return AppendOutcome::kMustWait;
+    return RefuseBatch(batch, base_offset.error());
+  }
+  if (batch.transaction != nullptr) {
+    participant_.OnProposed(batch.transaction->producer.producer_id, *base_offset,
+                            *base_offset + batch.record_count);
+  }
+  return AppendOutcome::kUnderWay;
+}
+
+// ---- repeated sequence numbers ----
+
+/// Whether a batch in the log or in flight has the same sequence numbers. That counts only once the
+/// coordinator has said that the batch's transaction is ongoing.
+bool Appender::IsRepetition(const ValidBatch& batch, const Result<BatchVerdict>& verdict) const {
+  if (!verdict.ok()) return false;
+  const bool has_original = std::holds_alternative<BatchIsInLog>(*verdict) ||
+                            std::holds_alternative<BatchIsInFlight>(*verdict);
+  return has_original && (batch.transaction == nullptr || participant_.IsOpen(*batch.transaction));
+}
+
+/// REQUIRES: IsRepetition(batch, verdict).
+AppendOutcome Appender::AnswerRepetition(const ValidBatch& batch, const BatchVerdict& verdict) {
+  const auto* in_log = std::get_if<BatchIsInLog>(&verdict);
+  if (in_log != nullptr) return CompareWithLog(batch, proposer_.DuplicateOf(in_log->where));
+  return CompareWithLog(batch, ProduceResult());  // the flight fills it in
+}
+
+/// REQUIRES: the batch repeats a sequence number, and its transaction, if it has one, is open.
+AppendOutcome Appender::CompareWithLog(const ValidBatch& batch,
+                                       Result<ProduceResult> answer_if_equal) {
+  RepeatedBatch repeated{.bytes = batch.bytes,
+                         .producer = *batch.producer,
+                         .call = batch.call,
+                         .answer_if_equal = std::move(answer_if_equal)};
+  if (batch.transaction != nullptr) {
+    const int64_t first = participant_.FindOpen(batch.producer->producer_id)->first_offset;
+    repeated.transaction_first_offset = first >= 0 ? first : std::numeric_limits<int64_t>::max();
+  }
+  proposer_.AddRepetition(std::move(repeated));
+  return AppendOutcome::kUnderWay;
+}
+
+// ---- transactions ----
+
+bool Appender::MustAskCoordinator(const ValidBatch& batch) const {
+  if (batch.transaction == nullptr) return false;
+  return !participant_.IsOpen(*batch.transaction) ||
+         waiting_.Holds(batch.transaction->producer.producer_id);
+}
+
+Result<BatchVerdict> Appender::CheckInTransactions(const ValidBatch& batch,
+                                                   BatchVerdict verdict) const {
+  if (!batch.producer) return verdict;
+  const auto name = [id = batch.producer->producer_id] { return "producer " + std::to_string(id); };
+  if (batch.transaction == nullptr && participant_.HasOpen(batch.producer->producer_id)) {
+    return Error{ErrorCode::kInvalidTransactionState,
+                 name() + " has an open transaction here: end it before writing outside of one"};
+  }
+  // Each such transaction has an epoch of its own, and no producer is forgotten while it is open.
+  if (batch.transaction != nullptr && batch.transaction->adds &&
+      std::holds_alternative<BatchOfUnknownProducer>(verdict)) {
+    return Error{ErrorCode::kOutOfOrderSequence,
+                 name() + " sent sequence " + std::to_string(batch.producer->sequence) +
+                     " but 0 comes next; an earlier batch was not appended"};
+  }
+  return verdict;
+}
+
+}  // namespace jangada::server

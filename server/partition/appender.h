@@ -1,0 +1,64 @@
+// Appender: decides which batches enter a partition's log, and in which order. It validates a
+// batch, and judges it by its producer's sequence numbers and transaction. It then refuses the
+// batch, has it wait (WaitingBatches), or has it proposed or compared with the log (BatchProposer).
+// On the partition's shard.
+#pragma once
+
+#include <cstdint>
+
+#include "server/partition/batch_proposer.h"
+#include "server/partition/participant.h"
+#include "server/partition/partition_core.h"
+#include "server/partition/unknown_producers.h"
+#include "server/partition/valid_batch.h"
+#include "server/partition/waiting_batches.h"
+
+namespace jangada::server {
+
+class Appender {
+ public:
+  explicit Appender(const PartitionCore& core);
+  Appender(const Appender&) = delete;
+  Appender& operator=(const Appender&) = delete;
+
+  /// See Partition::Append.
+  void Append(ProduceRequest request, ProduceCall::Done done);
+
+  /// It appends the beginnings and the markers of transactions.
+  Participant& participant() { return participant_; }
+  const Participant& participant() const { return participant_; }
+
+  /// An entry of any type was committed, which leaves room for batches that wait.
+  void OnEntryApplied() { waiting_.ResumeSoon(); }
+  void OnBatchApplied(const raft::Entry& entry) { proposer_.OnBatchApplied(entry); }
+  void OnLeaderReady();
+  void OnLeadershipLost();
+
+ private:
+  /// Whether a read barrier has just shown that this replica leads.
+  enum class Leadership : uint8_t { kAssumed, kConfirmed };
+
+  void AppendOrWait(ValidBatch batch, Leadership leadership);
+  AppendOutcome AppendValid(const ValidBatch& batch, Leadership leadership);
+  AppendOutcome ConfirmLeadership(const ValidBatch& batch);
+  AppendOutcome Propose(const ValidBatch& batch);
+
+  bool IsRepetition(const ValidBatch& batch, const Result<BatchVerdict>& verdict) const;
+  AppendOutcome AnswerRepetition(const ValidBatch& batch, const BatchVerdict& verdict);
+  AppendOutcome CompareWithLog(const ValidBatch& batch, Result<ProduceResult> answer_if_equal);
+
+  bool MustAskCoordinator(const ValidBatch& batch) const;
+  Result<BatchVerdict> CheckInTransactions(const ValidBatch& batch, BatchVerdict verdict) const;
+
+  // Constant after construction.
+  const PartitionCore& core_;
+  const PartitionState& state_ = core_.state();
+  Replica& replica_ = core_.replica();
+
+  Participant participant_;
+  BatchProposer proposer_;
+  WaitingBatches waiting_;
+  UnknownProducers unknown_producers_;
+};
+
+}  // namespace jangada::server

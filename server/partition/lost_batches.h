@@ -1,0 +1,34 @@
+// LostBatches: gives up the batches of which no replica has a sound copy. Only an operator orders
+// that, and the decision is replicated. Their offsets stay, in empty batches, so that readers and
+// new replicas get past them. On the partition's shard.
+#pragma once
+
+#include <cstdint>
+
+#include "base/callback.h"
+#include "server/partition/partition_core.h"
+
+namespace jangada::server {
+
+class LostBatches {
+ public:
+  explicit LostBatches(const PartitionCore& core) : core_(core) {}
+  LostBatches(const LostBatches&) = delete;
+  LostBatches& operator=(const LostBatches&) = delete;
+
+  /// See Partition::GiveUpLost.
+  void GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+  /// Every replica replaces the batches when it applies the command.
+  void OnGivenUp(const GiveUpCommand& command);
+
+ private:
+  /// GiveUp, once the store has done the writes before: the answer promises readable offsets.
+  void GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+  void ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+
+  const PartitionCore& core_;
+  const PartitionState& state_ = core_.state();
+  Replica& replica_ = core_.replica();
+};
+
+}  // namespace jangada::server

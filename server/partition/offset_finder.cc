@@ -1,0 +1,217 @@
+#include "server/partition/offset_finder.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/partition/retention.h"
+#include "storage/record_batch/marker.h"
+#include "storage/record_batch/record_batch.h"
+
+namespace jangada::server {
+namespace {
+
+constexpr size_t kScanBytes = 1 << 20;  // read at once while looking for a timestamp
+
+}  // namespace
+
+ListedOffset OffsetFinder::Listed(int64_t offset, int64_t timestamp_ms) const {
+  raft::Term epoch = state_.EpochOf(offset);
+  if (epoch == 0) epoch = replica_.status().term;
+  return {offset, timestamp_ms, static_cast<int32_t>(epoch)};
+}
+
+/// `done`, with what is told of the partition whatever was asked.
+OffsetFinder::Done OffsetFinder::WithEnds(Done done) const {
+  return [stable = state_.last_stable_offset(), records_end = state_.records_end_offset(),
+          deleted_end = state_.deleted_records_end_offset(),
+          done = std::move(done)](Result<ListedOffset> listed) mutable {
+    if (listed.ok()) {
+      listed->last_stable_offset = stable;
+      listed->records_end_offset = records_end;
+      listed->deleted_records_end_offset = deleted_end;
+    }
+    done(std::move(listed));
+  };
+}
+
+void OffsetFinder::ListOffset(int64_t timestamp_ms, Done done) {
+  replica_.ReadBarrier([this, alive = core_.life(), timestamp_ms,
+                        done = std::move(done)](const Status& barrier) mutable {
+    if (!barrier.ok()) return done(barrier.error());
+    if (alive.expired()) return done(PartitionClosed());
+    done = WithEnds(std::move(done));
+    if (timestamp_ms == kLatestOffset) return done(Listed(state_.high_watermark(), -1));
+    if (timestamp_ms == kEarliestOffset) return done(Listed(state_.log_start_offset(), -1));
+    if (timestamp_ms == kMaxTimestampOffset) return ListMaxTimestamp(std::move(done));
+    if (timestamp_ms < 0) {
+      return done(Error{ErrorCode::kInvalidArgument,
+                        "timestamp " + std::to_string(timestamp_ms) +
+                            " is neither a time (0 or more) nor -1, -2 or -3"});
+    }
+    ListByTime(timestamp_ms, std::move(done));
+  });
+}
+
+// ---- the greatest timestamp ----
+
+void OffsetFinder::ListMaxTimestamp(Done done) {
+  const std::optional<TimePeak> peak = state_.latest_peak();
+  if (!peak) return done(ListedOffset{});
+  const int64_t start = state_.log_start_offset();
+  if (const int64_t clean_point = state_.compaction().points().clean_point;
+      clean_point > std::max(start, peak->base_offset)) {
+    const std::optional<TimePeak> dirty = state_.first_dirty_peak();
+    const int64_t end_offset = dirty ? dirty->base_offset + 1 : state_.high_watermark();
+    return ScanForGreatest(start, end_offset, {}, std::move(done));
+  }
+  if (peak->base_offset >= start) return FindGreatest(peak->base_offset, std::move(done));
+  // What is left of its batch, if anything, may all be earlier than the next peak.
+  FindGreatest(start, [this, alive = core_.life(), next = state_.next_peak(),
+                       done = std::move(done)](const Result<ListedOffset>& left) mutable {
+    if (alive.expired()) return done(PartitionClosed());
+    if (!left.ok() || !next || left->timestamp_ms >= next->timestamp_ms) return done(left);
+    FindGreatest(next->base_offset, std::move(done));
+  });
+}
+
+/// The record with the greatest timestamp from `offset` on, in the batch that holds it.
+void OffsetFinder::FindGreatest(int64_t offset, Done done) {
+  replica_.ReadOffset(offset, 1,
+                      [this, alive = core_.life(), offset, done = std::move(done)](
+                          const Result<std::vector<raft::Entry>>& read) mutable {
+                        if (alive.expired()) return done(PartitionClosed());
+                        if (!read.ok()) return done(read.error());
+                        if (read->empty()) return done(ListedOffset{});
+                        const raft::Entry& entry = read->front();
+                        if (storage::IsMarker(entry.payload.view())) return done(ListedOffset{});
+                        const auto records =
+                            storage::DecodeRecords(entry.payload.view(), entry.base_offset);
+                        if (!records.ok()) return done(records.error());
+                        ListedOffset best;
+                        for (const storage::Record& record : *records) {
+                          if (record.offset >= offset && record.timestamp_ms > best.timestamp_ms) {
+                            best = Listed(record.offset, record.timestamp_ms);
+                          }
+                        }
+                        done(best);
+                      });
+}
+
+/// Peaks below the clean point may name records that are gone. From `end_offset` on none is greater
+/// than the batch before it.
+void OffsetFinder::ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak best, Done done) {
+  auto on_read = [this, alive = core_.life(), end_offset, best,
+                  done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
+    if (alive.expired()) return done(PartitionClosed());
+    if (!read.ok()) return done(read.error());
+    int64_t next = end_offset;
+    for (const raft::Entry& entry : *read) {
+      next = entry.base_offset + entry.record_count;
+      const auto header = storage::ReadBatchHeader(entry.payload.view());
+      if (!header.ok() || header->control() || header->record_count == 0) continue;
+      TimePeak peak{entry.base_offset, header->max_timestamp_ms};
+      if (entry.base_offset < state_.log_start_offset()) {
+        const auto records = storage::DecodeRecords(entry.payload.view(), entry.base_offset);
+        if (!records.ok()) return done(records.error());
+        peak = {state_.log_start_offset(), -1};
+        for (const storage::Record& record : *records) {
+          if (record.offset < peak.base_offset) continue;
+          peak.timestamp_ms = std::max(peak.timestamp_ms, record.timestamp_ms);
+        }
+      }
+      if (peak.timestamp_ms > best.timestamp_ms) best = peak;
+    }
+    if (next < end_offset) return ScanForGreatest(next, end_offset, best, std::move(done));
+    if (best.timestamp_ms < 0) return done(ListedOffset{});
+    FindGreatest(std::max(best.base_offset, state_.log_start_offset()), std::move(done));
+  };
+  replica_.ReadOffset(std::max(offset, state_.log_start_offset()), kScanBytes, std::move(on_read));
+}
+
+// ---- by time ----
+
+void OffsetFinder::ListByTime(int64_t timestamp_ms, Done done) {
+  replica_.FindTimestamp(timestamp_ms, [this, alive = core_.life(), timestamp_ms,
+                                        done = std::move(done)](
+                                           const Result<storage::OffsetAndTime>& found) mutable {
+    if (alive.expired()) return done(PartitionClosed());
+    if (!found.ok()) return done(found.error());
+    if (found->offset >= 0 && found->offset < state_.log_start_offset()) {
+      // It was removed, yet lies on the disk still.
+      return ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
+    }
+    if (!HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms())) {
+      return done(found->offset < 0 ? ListedOffset{} : Listed(found->offset, found->timestamp_ms));
+    }
+    // The index was made from the headers. If the last records before its answer contradict
+    // it, only the records can tell.
+    constexpr int64_t kProbedOffsets = 8;  // some may be markers
+    const int64_t end = found->offset < 0 ? state_.high_watermark() : found->offset;
+    ScanForTime(std::max(state_.log_start_offset(), end - kProbedOffsets), timestamp_ms,
+                [this, alive, timestamp_ms, end,
+                 done = std::move(done)](const Result<ListedOffset>& probed) mutable {
+                  if (alive.expired()) return done(PartitionClosed());
+                  if (!probed.ok() || probed->offset < 0 || probed->offset >= end)
+                    return done(probed);
+                  ScanForTime(state_.log_start_offset(), timestamp_ms, std::move(done));
+                });
+  });
+}
+
+void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done done) {
+  replica_.ReadOffset(
+      from_offset, kScanBytes,
+      [this, alive = core_.life(), from_offset, timestamp_ms,
+       done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
+        if (alive.expired()) return done(PartitionClosed());
+        if (!read.ok()) return done(read.error());
+        if (read->empty()) return done(ListedOffset{});
+        const bool trusted =
+            !HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms());
+        for (const raft::Entry& entry : *read) {
+          const auto header = storage::ReadBatchHeader(entry.payload.view());
+          if (header.ok() &&
+              (header->control() || (trusted && header->max_timestamp_ms < timestamp_ms))) {
+            continue;
+          }
+          const auto records = storage::DecodeRecords(entry.payload.view(), entry.base_offset);
+          if (!records.ok()) return done(records.error());
+          for (const storage::Record& record : *records) {
+            if (record.offset >= from_offset && record.timestamp_ms >= timestamp_ms) {
+              return done(Listed(record.offset, record.timestamp_ms));
+            }
+          }
+        }
+        ScanForTime(read->back().base_offset + read->back().record_count, timestamp_ms,
+                    std::move(done));
+      });
+}
+
+// ---- epochs ----
+
+/// An ended epoch stays as it is. Only a confirmed leader tells the end of the present one: a
+/// leader that was replaced without knowing it would have consumers believe that records were cut
+/// off.
+void OffsetFinder::FindEpochEnd(int32_t epoch, Callback<Result<EpochEnd>> done) {
+  if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) {
+    return done(ready.error());
+  }
+  const raft::Term current = replica_.status().term;
+  if (epoch < 0 || static_cast<raft::Term>(epoch) > current) return done(EpochEnd{});
+  const auto asked = static_cast<raft::Term>(epoch);
+  if (asked < current) {
+    const PartitionState::TermEnd end = state_.EndOf(asked);
+    return done(EpochEnd{static_cast<int32_t>(end.term), end.end_offset});
+  }
+  replica_.ReadBarrier(
+      [this, alive = core_.life(), epoch, done = std::move(done)](const Status& barrier) mutable {
+        if (!barrier.ok()) return done(barrier.error());
+        if (alive.expired()) return done(PartitionClosed());
+        done(EpochEnd{epoch, state_.high_watermark()});
+      });
+}
+
+}  // namespace jangada::server

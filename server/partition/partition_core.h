@@ -1,0 +1,80 @@
+// PartitionCore: what all parts of a Partition share: its options, its topic, the applied state and
+// the replica. Only the partition changes the topic, and only applied entries change the state. On
+// the partition's shard.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/result.h"
+#include "server/partition/partition_options.h"
+#include "server/partition/partition_state.h"
+#include "server/replication/replica.h"
+
+namespace jangada::server {
+
+/// The answer to a call that still waited when its partition was closed.
+inline Error PartitionClosed() {
+  return {ErrorCode::kShuttingDown, "the partition was closed on this node; try another one"};
+}
+
+class PartitionCore {
+ public:
+  /// `state` and `replica` belong to the same partition; `replica` may be constructed later.
+  PartitionCore(PartitionOptions options, const ReplicaContext& context,
+                const PartitionState& state, Replica* replica)
+      : options_(std::move(options)), context_(context), state_(state), replica_(replica) {}
+  PartitionCore(const PartitionCore&) = delete;
+  PartitionCore& operator=(const PartitionCore&) = delete;
+
+  /// As they were at the start. The topic's present name and settings are where() and config().
+  const PartitionOptions& options() const { return options_; }
+  const ReplicaContext& context() const { return context_; }
+  GroupId group() const { return options_.replica.group; }
+  Executor& executor() const { return context_.executor; }
+  const PartitionState& state() const { return state_; }
+  Replica& replica() const { return *replica_; }
+
+  const TopicPartition& where() const { return where_; }
+  bool in_trash() const { return in_trash_; }
+  const TopicConfig& config() const { return config_; }
+  void UpdateTopic(const std::string& name, bool in_trash) {
+    where_.topic = name;
+    in_trash_ = in_trash;
+  }
+  void UpdateConfig(const TopicConfig& config) { config_ = config; }
+
+  /// kOffsetOutOfRange, which names the valid range.
+  Error OutOfRange(int64_t offset) const {
+    return {ErrorCode::kOffsetOutOfRange,
+            "offset " + std::to_string(offset) + " is not in the partition, which holds offsets " +
+                std::to_string(state_.log_start_offset()) + " to " +
+                std::to_string(state_.high_watermark()) + " (the end)"};
+  }
+
+  /// Expires when the partition is destroyed.
+  std::weak_ptr<bool> life() const { return life_; }
+  /// A completion that is dropped if the partition is gone.
+  template <class F>
+  auto IfAlive(F function) const {
+    return [alive = life(), function = std::move(function)](auto&&... args) mutable {
+      if (!alive.expired()) function(std::forward<decltype(args)>(args)...);
+    };
+  }
+
+ private:
+  // Constant after construction.
+  const PartitionOptions options_;
+  const ReplicaContext context_;
+  const PartitionState& state_;
+  Replica* const replica_;
+  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+
+  TopicPartition where_ = options_.where;
+  bool in_trash_ = options_.in_trash;
+  TopicConfig config_ = options_.config;
+};
+
+}  // namespace jangada::server

@@ -1,0 +1,40 @@
+// What a partition is made with: its topic, its limits, and what it uses of its node.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "server/cluster/feature_level.h"
+#include "server/cluster/partition_view.h"
+#include "server/cluster/topic_config.h"
+#include "server/partition/duplicate_checker.h"
+#include "server/partition/transaction_calls.h"
+#include "server/replication/replica_options.h"
+
+namespace jangada::server {
+
+struct PartitionOptions {
+  TopicPartition where;
+  ReplicaOptions replica;
+  TopicConfig config;
+  bool in_trash = false;                          // see Partition::UpdateTopic
+  bool recreated = false;                         // a topic of this name was deleted lately
+  int64_t retention_check_us = 5'000'000;         // how often a leader looks what retention removes
+  int64_t producer_expiry_check_us = 60'000'000;  // ... and which producers were idle too long
+  size_t max_producers = 10'000;  // remembered for idempotence; the same on every replica, for ever
+  size_t max_fetch_waiters = 10'000;    // long polls; beyond it a fetch answers at once
+  size_t max_waiting_bytes = 64 << 20;  // of batches that wait for others to be committed
+  size_t max_recent_aborts = 64;  // in a leader's memory; earlier ones are read from the store
+  TransactionCalls* transaction_calls = nullptr;             // see Participant
+  std::shared_ptr<DuplicateChecker> duplicate_checker = {};  // the node's; see RepeatedBatches
+  int64_t compaction_check_us = 5'000'000;  // how often a leader looks what is dirty
+  int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
+  /// The cluster's.
+  std::function<uint32_t()> feature_level = [] { return kNewestFeatureLevel; };
+  /// A batch that was appended before this date may have a wrong max timestamp in its header.
+  std::function<int64_t()> headers_true_from_ms = [] { return INT64_MIN; };
+};
+
+}  // namespace jangada::server
