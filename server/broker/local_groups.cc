@@ -1,7 +1,7 @@
 #include "server/broker/local_groups.h"
 
 #include <algorithm>
-#include <atomic>
+#include <iterator>
 #include <memory>
 #include <type_traits>
 
@@ -22,6 +22,18 @@ Answer Refuse(GroupError error) {
     answer.error = error;
     return answer;
   }
+}
+
+/// A coordinator that is about to serve makes the list one that must be asked for again.
+void AddGroups(GroupList part, GroupList& all) {
+  if (part.error == GroupError::kLoading) all.error = part.error;
+  std::ranges::move(part.groups, std::back_inserter(all.groups));
+}
+
+GroupList ListGroupsAt(ShardReplicas& host) {
+  GroupList all;
+  for (groups::Coordinator* coordinator : host.Coordinators()) AddGroups(coordinator->List(), all);
+  return all;
 }
 
 constexpr int64_t kMetadataBarrierUs = 2'000'000;
@@ -200,36 +212,13 @@ void LocalGroups::DeleteGroup(std::string group, Callback<GroupError> done) {
                 });
 }
 
-/// Every shard is asked; the last one answers for all. A coordinator that is about to serve makes
-/// the list one that must be asked for again.
 void LocalGroups::List(Callback<GroupList> done) {
-  struct Sum {
-    std::atomic<size_t> left;
-    std::vector<GroupList> lists;  // one a shard
-    Callback<GroupList> done;
-  };
-  const auto& hosts = context_.replicas.hosts();
-  auto sum = std::make_shared<Sum>();
-  sum->left = hosts.size();
-  sum->lists.resize(hosts.size());
-  sum->done = std::move(done);
-  for (size_t i = 0; i < hosts.size(); ++i) {
-    hosts[i]->shard().Post([&host = *hosts[i], i, sum] {
-      GroupList& mine = sum->lists[i];
-      for (groups::Coordinator* coordinator : host.Coordinators()) {
-        GroupList list = coordinator->List();
-        if (list.error == GroupError::kLoading) mine.error = list.error;
-        std::move(list.groups.begin(), list.groups.end(), std::back_inserter(mine.groups));
-      }
-      if (sum->left.fetch_sub(1) > 1) return;
-      GroupList all;
-      for (GroupList& list : sum->lists) {
-        if (list.error != GroupError::kNone) all.error = list.error;
-        std::move(list.groups.begin(), list.groups.end(), std::back_inserter(all.groups));
-      }
-      sum->done(std::move(all));
-    });
-  }
+  context_.replicas.AskAllShards<GroupList>(
+      &ListGroupsAt, [done = std::move(done)](std::vector<GroupList> lists) mutable {
+        GroupList all;
+        for (GroupList& list : lists) AddGroups(std::move(list), all);
+        done(std::move(all));
+      });
 }
 
 }  // namespace jangada::server

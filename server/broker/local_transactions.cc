@@ -1,7 +1,6 @@
 #include "server/broker/local_transactions.h"
 
 #include <algorithm>
-#include <atomic>
 #include <iterator>
 #include <memory>
 #include <utility>
@@ -168,38 +167,30 @@ void LocalTransactions::Abort(AbortTransaction request, Callback<Status> done) {
                 });
 }
 
-/// Every shard is asked; the last one answers for all.
 void LocalTransactions::List(ListTransactions request,
                              Callback<Result<std::vector<TransactionDescription>>> done) {
   using Descriptions = std::vector<TransactionDescription>;
-  struct Sum {
-    std::atomic<size_t> left;
-    std::atomic<bool> loading = false;
-    std::vector<Descriptions> lists;  // one a shard
-    Callback<Result<Descriptions>> done;
+  auto list = [request = std::move(request)](ShardReplicas& host) -> Result<Descriptions> {
+    Descriptions all;
+    for (const transactions::Coordinator* coordinator : host.TransactionCoordinators()) {
+      Result<Descriptions> listed = coordinator->List(request);
+      if (!listed.ok() && listed.error().code == ErrorCode::kUnavailable) {
+        return Error{ErrorCode::kUnavailable,
+                     "this node is taking transactional ids over; try again"};
+      }
+      if (listed.ok()) std::ranges::move(*listed, std::back_inserter(all));
+    }
+    return all;
   };
-  const auto& hosts = context_.replicas.hosts();
-  const auto sum = std::make_shared<Sum>();
-  sum->left = hosts.size();
-  sum->lists.resize(hosts.size());
-  sum->done = std::move(done);
-  for (size_t i = 0; i < hosts.size(); ++i) {
-    hosts[i]->shard().Post([&host = *hosts[i], i, request, sum] {
-      for (const transactions::Coordinator* coordinator : host.TransactionCoordinators()) {
-        Result<Descriptions> listed = coordinator->List(request);
-        if (listed.ok()) std::ranges::move(*listed, std::back_inserter(sum->lists[i]));
-        if (!listed.ok() && listed.error().code == ErrorCode::kUnavailable) sum->loading = true;
-      }
-      if (sum->left.fetch_sub(1) > 1) return;
-      if (sum->loading) {
-        return sum->done(Error{ErrorCode::kUnavailable,
-                               "this node is taking transactional ids over; try again"});
-      }
-      Descriptions all;
-      for (Descriptions& list : sum->lists) std::ranges::move(list, std::back_inserter(all));
-      sum->done(std::move(all));
-    });
-  }
+  context_.replicas.AskAllShards<Result<Descriptions>>(
+      list, [done = std::move(done)](std::vector<Result<Descriptions>> lists) mutable {
+        Descriptions all;
+        for (Result<Descriptions>& listed : lists) {
+          if (!listed.ok()) return done(listed.error());
+          std::ranges::move(*listed, std::back_inserter(all));
+        }
+        done(std::move(all));
+      });
 }
 
 // ---- at a partition's leader ----

@@ -1,9 +1,10 @@
 #include "server/broker/replica_manager.h"
 
 #include <algorithm>
-#include <atomic>
+#include <numeric>
 #include <utility>
 
+#include "base/latch.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
 
@@ -88,26 +89,6 @@ ReplicaManager::ReplicaManager(Context context, std::vector<storage::GroupState>
   }
 }
 
-/// Runs `ask` on every shard and hands the sum of its answers to `done`, on the shard that answered
-/// last.
-void ReplicaManager::SumOverHosts(const std::function<size_t(ShardReplicas&)>& ask,
-                                  Callback<size_t> done) {
-  struct Sum {
-    std::atomic<size_t> left;
-    std::atomic<size_t> total{0};
-    Callback<size_t> done;
-  };
-  auto sum = std::make_shared<Sum>();
-  sum->left = hosts_.size();
-  sum->done = std::move(done);
-  for (const auto& host : hosts_) {
-    host->shard().Post([&host = *host, ask, sum] {
-      sum->total += ask(host);
-      if (sum->left.fetch_sub(1) == 1) sum->done(sum->total);
-    });
-  }
-}
-
 /// A disk that hangs has none. A group that writes nothing just now would learn of it only when its
 /// next producer waits.
 bool ReplicaManager::HasRoom() const {
@@ -116,73 +97,51 @@ bool ReplicaManager::HasRoom() const {
 }
 
 void ReplicaManager::StopReplicas(Callback<> done) {
-  auto left = std::make_shared<std::atomic<size_t>>(hosts_.size());
-  auto finish = std::make_shared<Callback<>>(std::move(done));
+  const auto stopped = std::make_shared<Latch>(static_cast<int>(hosts_.size()), std::move(done));
   for (const auto& host : hosts_) {
-    host->shard().Post([&host = *host, left, finish] {
-      host.StopAll([left, finish] {
-        if (left->fetch_sub(1) == 1) (*finish)();
-      });
-    });
+    host->shard().Post([&host = *host, stopped] { host.StopAll([stopped] { stopped->Done(); }); });
   }
 }
 
 void ReplicaManager::HandOver(bool try_now, std::vector<NodeId> unfit, Callback<size_t> done) {
-  SumOverHosts([try_now, unfit = std::move(unfit)](
-                   ShardReplicas& host) { return host.HandOver(try_now, unfit); },
-               std::move(done));
+  AskAllShards<size_t>([try_now, unfit = std::move(unfit)](
+                           ShardReplicas& host) { return host.HandOver(try_now, unfit); },
+                       [done = std::move(done)](const std::vector<size_t>& led) mutable {
+                         done(std::reduce(led.begin(), led.end()));
+                       });
 }
 
 void ReplicaManager::AreInSync(size_t partitions, Callback<bool> done) {
-  SumOverHosts(
+  AskAllShards<size_t>(
       [](ShardReplicas& host) { return host.IsRepairing() ? 0 : host.replica_count(); },
-      [partitions, done = std::move(done)](size_t whole) mutable { done(whole >= partitions); });
+      [partitions, done = std::move(done)](const std::vector<size_t>& in_sync) mutable {
+        done(std::reduce(in_sync.begin(), in_sync.end()) >= partitions);
+      });
 }
 
 void ReplicaManager::Tally(Callback<ReplicaTally> done) {
-  struct Sum {
-    std::atomic<size_t> left;
-    std::vector<ReplicaTally> tallies;  // one a shard
-    Callback<ReplicaTally> done;
-  };
-  auto sum = std::make_shared<Sum>();
-  sum->left = hosts_.size();
-  sum->tallies.resize(hosts_.size());
-  sum->done = std::move(done);
-  const ClusterMetadataPtr metadata = context_.metadata.Get();
-  for (size_t i = 0; i < hosts_.size(); ++i) {
-    hosts_[i]->shard().Post([&host = *hosts_[i], i, sum, metadata] {
-      sum->tallies[i] = host.Tally(metadata);
-      if (sum->left.fetch_sub(1) > 1) return;
-      ReplicaTally total;
-      for (const ReplicaTally& tally : sum->tallies) total.Add(tally);
-      sum->done(total);
-    });
-  }
+  AskAllShards<ReplicaTally>(
+      [metadata = context_.metadata.Get()](ShardReplicas& host) { return host.Tally(metadata); },
+      [done = std::move(done)](const std::vector<ReplicaTally>& tallies) mutable {
+        ReplicaTally total;
+        for (const ReplicaTally& tally : tallies) total.Add(tally);
+        done(total);
+      });
 }
 
 void ReplicaManager::Survey(Callback<ReplicaSurvey> done) {
-  struct Sum {
-    std::atomic<size_t> left;
-    std::vector<ReplicaSurvey> surveys;  // one a shard, and of what does not run
-    Callback<ReplicaSurvey> done;
-  };
-  auto sum = std::make_shared<Sum>();
-  sum->left = hosts_.size();
-  sum->surveys.resize(hosts_.size() + 1);
-  sum->done = std::move(done);
+  ReplicaSurvey not_running;
   for (const auto& [group, state] : loaded_) {
-    if (group != kControllerGroup) sum->surveys.back().replicas.push_back(SurveyOf(state));
+    if (group != kControllerGroup) not_running.replicas.push_back(SurveyOf(state));
   }
-  for (size_t i = 0; i < hosts_.size(); ++i) {
-    hosts_[i]->shard().Post([&host = *hosts_[i], i, sum] {
-      sum->surveys[i] = host.Survey();
-      if (sum->left.fetch_sub(1) > 1) return;
-      ReplicaSurvey total;
-      for (ReplicaSurvey& survey : sum->surveys) total.Add(std::move(survey));
-      sum->done(std::move(total));
-    });
-  }
+  AskAllShards<ReplicaSurvey>([](ShardReplicas& host) { return host.Survey(); },
+                              [not_running = std::move(not_running),
+                               done = std::move(done)](std::vector<ReplicaSurvey> surveys) mutable {
+                                ReplicaSurvey total;
+                                for (ReplicaSurvey& survey : surveys) total.Add(std::move(survey));
+                                total.Add(std::move(not_running));
+                                done(std::move(total));
+                              });
 }
 
 void ReplicaManager::With(GroupId group, Callback<ReplicatedLog*> call) {

@@ -7,8 +7,10 @@
 
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
+#include "base/gather.h"
 #include "server/broker/shard_replicas.h"
 #include "server/cluster/metadata_cache.h"
 #include "server/config/config.h"
@@ -55,6 +57,17 @@ class ReplicaManager final : public LocalReplicas {
   /// controller's executor; `done` on an unspecified thread.
   void Survey(Callback<ReplicaSurvey> done);
 
+  /// Runs a copy of `ask(ShardReplicas&)` on every shard. `done` gets the answers in the order of
+  /// the shards, on the shard that answers last.
+  template <class Answer, class Ask>
+  void AskAllShards(const Ask& ask, Callback<std::vector<Answer>> done) const {
+    std::vector<Callback<Answer>> replies = Gather<Answer>(hosts_.size(), std::move(done));
+    for (size_t i = 0; i < hosts_.size(); ++i) {
+      hosts_[i]->shard().Post(
+          [&host = *hosts_[i], ask, reply = std::move(replies[i])]() mutable { reply(ask(host)); });
+    }
+  }
+
   /// Every shard's; constant after construction.
   const std::vector<std::unique_ptr<ShardReplicas>>& hosts() const { return hosts_; }
   /// Group 0's shard: the controller's executor.
@@ -99,7 +112,6 @@ class ReplicaManager final : public LocalReplicas {
                                                   ReplicaOptions replica) const;
   transactions::CoordinatorOptions TransactionOptionsOf(const TopicPartition& where,
                                                         ReplicaOptions replica) const;
-  void SumOverHosts(const std::function<size_t(ShardReplicas&)>& ask, Callback<size_t> done);
   Executor& controller_executor() { return hosts_.front()->shard(); }
 
   // Constant after construction.

@@ -1,9 +1,9 @@
 #include "server/broker/transaction_router.h"
 
-#include <atomic>
 #include <memory>
 #include <string>
 
+#include "base/gather.h"
 #include "server/broker/limits.h"
 #include "server/broker/transaction_messages.h"
 #include "server/cluster/fields.h"
@@ -180,34 +180,24 @@ void TransactionRouter::AskHere(TransactionQuestion question, std::vector<GroupI
   });
 }
 
-/// The last participant answers for all.
 void TransactionRouter::EndHere(const TransactionEnd& end, const std::vector<GroupId>& participants,
                                 Callback<Ended> done) {
-  if (participants.empty()) return done({});
-  struct Sum {
-    std::atomic<size_t> left;
-    std::vector<uint8_t> committed;  // each is written by its own shard
-    Callback<Ended> done;
-  };
-  const auto sum = std::make_shared<Sum>();
-  sum->left = participants.size();
-  sum->committed.resize(participants.size());
-  sum->done = std::move(done);
-  const auto note = [sum](size_t place, bool committed) {
-    sum->committed[place] = committed ? 1 : 0;
-    if (sum->left.fetch_sub(1) > 1) return;
-    Ended ended;
-    for (size_t i = 0; i < sum->committed.size(); ++i) {
-      if (sum->committed[i] != 0) ended.push_back(i);
-    }
-    sum->done(std::move(ended));
-  };
+  std::vector<Callback<bool>> replies = Gather<bool>(
+      participants.size(), [done = std::move(done)](const std::vector<bool>& committed) mutable {
+        Ended ended;
+        for (size_t place = 0; place < committed.size(); ++place) {
+          if (committed[place]) ended.push_back(place);
+        }
+        done(std::move(ended));
+      });
   for (size_t place = 0; place < participants.size(); ++place) {
     ShardReplicas& host = context_.replicas.HostOf(participants[place]);
-    host.shard().Post([&host, group = participants[place], end, place, note] {
+    host.shard().Post([&host, group = participants[place], end,
+                       reply = std::move(replies[place])]() mutable {
       Participant* participant = host.FindParticipant(group);
-      if (participant == nullptr) return note(place, false);
-      participant->End(end, [place, note](const Status& written) { note(place, written.ok()); });
+      if (participant == nullptr) return reply(false);
+      participant->End(
+          end, [reply = std::move(reply)](const Status& written) mutable { reply(written.ok()); });
     });
   }
 }

@@ -47,19 +47,18 @@ NodeSampler::Sample LocalSampler::Take() const {
   return sample;
 }
 
-void LocalSampler::CountTraffic(Callback<Traffic> done) const { CountFrom(0, {}, std::move(done)); }
-
-void LocalSampler::CountFrom(size_t shard, Traffic sum, Callback<Traffic> done) const {
-  const auto& hosts = context_.replicas.hosts();
-  if (shard == hosts.size()) return done(sum);
-  ShardReplicas& host = *hosts[shard];
-  host.shard().Post([this, &host, shard, sum, done = std::move(done)]() mutable {
-    const ReplicaCounters counters = host.stats(/*per_partition=*/false).counters;
-    sum.produced_records += counters.appended_records;
-    sum.produced_bytes += counters.appended_bytes;
-    sum.fetched_bytes += counters.fetched_bytes;
-    CountFrom(shard + 1, sum, std::move(done));
-  });
+void LocalSampler::CountTraffic(Callback<Traffic> done) const {
+  context_.replicas.AskAllShards<ReplicaCounters>(
+      [](ShardReplicas& host) { return host.stats(/*per_partition=*/false).counters; },
+      [done = std::move(done)](const std::vector<ReplicaCounters>& shards) mutable {
+        Traffic sum;
+        for (const ReplicaCounters& counters : shards) {
+          sum.produced_records += counters.appended_records;
+          sum.produced_bytes += counters.appended_bytes;
+          sum.fetched_bytes += counters.fetched_bytes;
+        }
+        done(sum);
+      });
 }
 
 }  // namespace jangada::server

@@ -35,8 +35,6 @@ class LocalSampler final : public NodeSampler {
 
  private:
   int64_t NowUs() const;
-  /// Adds the traffic of the shards from this one on.
-  void CountFrom(size_t shard, Traffic sum, Callback<Traffic> done) const;
 
   const Context context_;
   const int64_t began_us_;
