@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <utility>
 
 #include "server/broker/limits.h"
@@ -86,6 +87,7 @@ LocalBroker::LocalBroker(const Context& context)
                .replicas = context.replicas,
                .leaders = context.leaders,
                .metadata = context.metadata,
+               .await_current_metadata = std::bind_front(&LocalBroker::AwaitCurrentMetadata, this),
                .partitions = static_cast<int32_t>(context.config.groups.partitions)}),
       transactions_({.broker = *this,
                      .replicas = context.replicas,
@@ -372,6 +374,10 @@ Controller* LocalBroker::Front(Done& done) const {
 
 void LocalBroker::Submit(request::Request request, Callback<Status> done) {
   if (Controller* front = Front(done)) front->Submit(std::move(request), std::move(done));
+}
+
+void LocalBroker::AwaitCurrentMetadata(int64_t timeout_us, Callback<Status> done) {
+  if (Controller* front = Front(done)) front->AwaitCurrentMetadata(timeout_us, std::move(done));
 }
 
 void LocalBroker::CreateTopic(server::CreateTopic request, Callback<Result<Uuid>> done) {

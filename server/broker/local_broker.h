@@ -100,6 +100,8 @@ class LocalBroker final : public Broker {
                        Callback<Result<PartitionView>> done);
   /// What another node must be asked about, or nullopt: this one answers, if anybody does.
   std::optional<NodeId> LeaderElsewhere(const TopicPartition& where) const;
+  /// See Controller::AwaitCurrentMetadata.
+  void AwaitCurrentMetadata(int64_t timeout_us, Callback<Status> done);
   /// The front, or nullptr after having answered `done`.
   template <class Done>
   Controller* Front(Done& done) const;

@@ -38,21 +38,6 @@ GroupList ListGroupsAt(ShardReplicas& host) {
 
 constexpr int64_t kMetadataBarrierUs = 2'000'000;
 
-/// A read barrier: true once this node's metadata holds all that was decided before the call. A dry
-/// run of a creation is one: the controller's leader confirms that it leads and writes nothing, and
-/// the answer waits for its metadata version. The cluster's id serves as a name that no topic has.
-void AwaitCurrentMetadata(Broker& broker, Callback<bool> done) {
-  CreateTopic dry_run;
-  dry_run.name = "__barrier-" + broker.metadata()->cluster_id.ToString();
-  dry_run.partitions = 1;
-  dry_run.replication_factor = 1;
-  dry_run.validate_only = true;
-  dry_run.timeout_us = kMetadataBarrierUs;
-  broker.CreateTopic(
-      std::move(dry_run),
-      [done = std::move(done)](const Result<Uuid>& result) mutable { done(result.ok()); });
-}
-
 }  // namespace
 
 LocalGroups::LocalGroups(const Context& context)
@@ -179,13 +164,14 @@ void LocalGroups::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
   };
   read([this, read, done = std::move(done)](FetchedOffsets first) mutable {
     if (first.error != GroupError::kUnknownTopic) return done(std::move(first));
-    AwaitCurrentMetadata(context_.broker, [read, done = std::move(done)](bool current) mutable {
-      if (!current) return done(Refuse<FetchedOffsets>(GroupError::kLoading));
+    auto read_again = [read, done = std::move(done)](const Status& current) mutable {
+      if (!current.ok()) return done(Refuse<FetchedOffsets>(GroupError::kLoading));
       read([done = std::move(done)](FetchedOffsets second) mutable {
         if (second.error == GroupError::kUnknownTopic) second.error = GroupError::kNone;
         done(std::move(second));
       });
-    });
+    };
+    context_.await_current_metadata(kMetadataBarrierUs, std::move(read_again));
   });
 }
 

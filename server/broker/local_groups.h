@@ -3,6 +3,7 @@
 // elsewhere. Makes that topic when a coordinator is asked for and there is none. Any thread.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -24,6 +25,8 @@ class LocalGroups final : public GroupBroker {
     ReplicaManager& replicas;
     const PartitionLeaders& leaders;
     const MetadataCache& metadata;
+    /// See Controller::AwaitCurrentMetadata.
+    std::function<void(int64_t timeout_us, Callback<Status> done)> await_current_metadata;
     int32_t partitions = 16;  // of the topic, if it is to be made
   };
 

@@ -1,19 +1,20 @@
 # The controller: group 0's state machine, bootstrap, placement, reconciler and the cluster's front.
 
-# Its records are compiled here and not with the gRPC API: this library and the simulator link no gRPC.
+# Its records and calls are compiled here and not with the gRPC API: this library and the simulator link no gRPC.
 find_package(Protobuf REQUIRED)
 set(records_folder ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${records_folder})
-add_custom_command(
-  OUTPUT ${records_folder}/jangada/v1/controller_records.pb.h
-         ${records_folder}/jangada/v1/controller_records.pb.cc
-  COMMAND ${Protobuf_PROTOC_EXECUTABLE} --proto_path=${CMAKE_SOURCE_DIR}/proto
-          --cpp_out=${records_folder} jangada/v1/controller_records.proto
-  DEPENDS ${CMAKE_SOURCE_DIR}/proto/jangada/v1/controller_records.proto
-  COMMENT "Generating code for the controller's records")
-add_library(jangada_controller_records STATIC
-  ${records_folder}/jangada/v1/controller_records.pb.h
-  ${records_folder}/jangada/v1/controller_records.pb.cc)
+set(records_sources)
+foreach(stem jangada/v1/controller_calls jangada/v1/controller_records)
+  set(outputs ${records_folder}/${stem}.pb.h ${records_folder}/${stem}.pb.cc)
+  add_custom_command(
+    OUTPUT ${outputs}
+    COMMAND ${Protobuf_PROTOC_EXECUTABLE} --proto_path=${CMAKE_SOURCE_DIR}/proto --cpp_out=${records_folder} ${stem}.proto
+    DEPENDS ${CMAKE_SOURCE_DIR}/proto/${stem}.proto
+    COMMENT "Generating code for ${stem}.proto")
+  list(APPEND records_sources ${outputs})
+endforeach()
+add_library(jangada_controller_records STATIC ${records_sources})
 target_compile_options(jangada_controller_records PRIVATE -w -g0)
 target_include_directories(jangada_controller_records SYSTEM PUBLIC ${records_folder})
 target_link_libraries(jangada_controller_records PUBLIC ${Protobuf_LIBRARIES})
@@ -26,6 +27,7 @@ jangada_library(jangada_controller
     controller_registration.cc
     admission.cc
     apply_record.cc
+    barrier_call.cc
     bootstrap.cc
     bootstrap_driver.cc
     liveness.cc

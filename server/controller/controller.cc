@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/controller/barrier_call.h"
 #include "server/controller/controller_impl.h"
 #include "server/controller/producer_ids.h"
 #include "server/controller/upgrade.h"
@@ -16,6 +17,10 @@ using request::Answer;
 
 constexpr int64_t kWaitPollUs = 20'000;  // leaders' readiness is looked at this often
 constexpr int64_t kProducerIdsPerBlock = 1'000;
+
+Error NoControllerReplica() {
+  return {ErrorCode::kNotLeader, "this node has no replica of the controller yet"};
+}
 
 }  // namespace
 
@@ -141,6 +146,37 @@ void Controller::Impl::Create(server::CreateTopic create, Callback<Result<Uuid>>
                 });
 }
 
+// ---- the read barrier ----
+
+/// `done(true)`: the metadata is current.
+void Controller::Impl::ReadBarrier(int64_t timeout_us, Callback<bool> done) {
+  client->ReadBarrier(timeout_us, [this, deadline_us = Now() + timeout_us,
+                                   done = std::move(done)](const Answer& answer) mutable {
+    if (answer.error == ErrorCode::kUnsupportedVersion) {
+      return ReadBarrierByDryRun(std::max<int64_t>(1, deadline_us - Now()), std::move(done));
+    }
+    if (answer.error) return done(false);
+    Waiting wait;
+    wait.version = answer.version;
+    wait.deadline_us = deadline_us;
+    wait.done = std::move(done);
+    WaitFor(std::move(wait));
+  });
+}
+
+/// For a leader whose program has no read barrier. It also confirms its leadership before it
+/// answers the dry run of a creation. The cluster's id serves as a name that no topic has.
+void Controller::Impl::ReadBarrierByDryRun(int64_t timeout_us, Callback<bool> done) {
+  server::CreateTopic dry_run;
+  dry_run.name = "__barrier-" + metadata->cluster_id.ToString();
+  dry_run.partitions = 1;
+  dry_run.replication_factor = 1;
+  dry_run.validate_only = true;
+  dry_run.timeout_us = timeout_us;
+  Create(std::move(dry_run),
+         [done = std::move(done)](const Result<Uuid>& result) mutable { done(result.ok()); });
+}
+
 // ---- producers ----
 
 void Controller::Impl::InitProducer(Callback<Result<ProducerIdentity>> done) {
@@ -215,6 +251,16 @@ void Controller::Submit(request::Request asked, Callback<Status> done) {
     if (const Status known = self.CheckLeaderKnows(asked); !known.ok()) return done(known);
     self.SubmitAndShow(std::move(asked), self.options.default_timeout_us, nullptr, nullptr,
                        std::move(done));
+  });
+}
+
+void Controller::AwaitCurrentMetadata(int64_t timeout_us, Callback<Status> done) {
+  impl_->Post([timeout_us, done = std::move(done)](Impl& self) mutable {
+    self.ReadBarrier(timeout_us, [done = std::move(done)](bool is_current) mutable {
+      if (is_current) return done({});
+      done(Error{ErrorCode::kUnavailable,
+                 "this node cannot confirm that its metadata is current; try again"});
+    });
   });
 }
 
@@ -316,6 +362,12 @@ void Controller::ReportSettled(GroupId group, uint64_t revision, Callback<Status
 }
 
 void Controller::OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<Bytes>> reply) {
+  if (call.method == kReadBarrierMethod) {
+    if (!impl_->leader || impl_->stopped) return reply(NoControllerReplica());
+    return impl_->leader->ReadBarrier([reply = std::move(reply)](const Answer& answer) mutable {
+      reply(EncodeBarrierAnswer(answer));
+    });
+  }
   if (call.method != kControllerRequestMethod) {
     return reply(Error{ErrorCode::kUnsupportedVersion,
                        "this node knows no call '" + call.method + "': run one version on all"});
@@ -327,8 +379,7 @@ void Controller::OnPeerCall(NodeId from, const PeerCall& call, Callback<Result<B
     return reply(Error{ErrorCode::kPermissionDenied, "a node can register only itself"});
   }
   if (!impl_->leader || impl_->stopped) {
-    return reply(request::EncodeAnswer(request::Refusal(
-        {ErrorCode::kNotLeader, "this node has no replica of the controller yet"})));
+    return reply(request::EncodeAnswer(request::Refusal(NoControllerReplica())));
   }
   impl_->leader->Handle(*asked, [reply = std::move(reply)](const Answer& answer) mutable {
     reply(request::EncodeAnswer(answer));

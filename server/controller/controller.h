@@ -119,6 +119,9 @@ class Controller final : public MachineListener, public ReconcilerFront {
   /// Answers when the node is out of every group, or with kTimeout while the removal goes on.
   void RemoveNode(NodeId node, Callback<Status> done);
   void FinalizeUpgrade(Callback<Result<uint32_t>> done);
+  /// A read barrier: OK once this node's metadata holds all that was decided before the call. It
+  /// changes nothing, so after any error it may be called again.
+  void AwaitCurrentMetadata(int64_t timeout_us, Callback<Status> done);
   /// How group 0 stands. kUnavailable unless this node is its ready leader.
   void DescribeGroup(Callback<Result<raft::RaftStatus>> done);
 

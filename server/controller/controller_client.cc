@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/controller/barrier_call.h"
+
 namespace jangada::server {
 namespace {
 
@@ -13,8 +15,19 @@ constexpr int64_t kRetryUs = 50'000;
 /// Of one attempt of a request that may be repeated: the node asked may hang.
 constexpr int64_t kAttemptUs = 2'000'000;
 
-bool IsCreation(const Request& request) {
-  return std::holds_alternative<request::CreateTopic>(request);
+// In these three, nullopt is a read barrier.
+
+bool IsCreation(const std::optional<Request>& request) {
+  return request && std::holds_alternative<request::CreateTopic>(*request);
+}
+
+bool MayRepeat(const std::optional<Request>& request) {
+  return !request || request::IsRepeatable(*request);
+}
+
+PeerCall CallFor(const std::optional<Request>& request) {
+  if (!request) return {kReadBarrierMethod, Bytes()};
+  return {kControllerRequestMethod, request::EncodeRequest(*request)};
 }
 
 /// No effect, and another try may succeed.
@@ -64,6 +77,15 @@ void ControllerClient::SetNodes(const ClusterMetadata& metadata) {
 }
 
 void ControllerClient::Submit(Request request, int64_t timeout_us, Callback<Answer> done) {
+  Start(std::move(request), timeout_us, std::move(done));
+}
+
+void ControllerClient::ReadBarrier(int64_t timeout_us, Callback<Answer> done) {
+  Start(std::nullopt, timeout_us, std::move(done));
+}
+
+void ControllerClient::Start(std::optional<Request> request, int64_t timeout_us,
+                             Callback<Answer> done) {
   if (stopped_) {
     return done(request::Refusal({ErrorCode::kShuttingDown, "this node is being stopped"}));
   }
@@ -95,9 +117,11 @@ void ControllerClient::Try(const PendingPtr& asked) {
   if (!asked->done) return;
   if (leader_ != nullptr && group_->IsReadyLeader()) {
     asked->under_way = true;
-    leader_->Handle(asked->request, [weak = weak_from_this(), asked](Answer answer) {
+    auto on_answer = [weak = weak_from_this(), asked](Answer answer) {
       if (auto self = weak.lock()) self->OnAnswer(asked, std::move(answer));
-    });
+    };
+    if (!asked->request) return leader_->ReadBarrier(std::move(on_answer));
+    leader_->Handle(*asked->request, std::move(on_answer));
   } else if (const std::optional<NodeId> whom = WhomToAsk()) {
     Ask(asked, *whom);
   } else {
@@ -107,11 +131,10 @@ void ControllerClient::Try(const PendingPtr& asked) {
 
 void ControllerClient::Ask(const PendingPtr& asked, NodeId whom) {
   const int64_t left_us = asked->deadline_us - executor_.NowUs();
-  const int64_t patience_us =
-      request::IsRepeatable(asked->request) ? std::min(left_us, kAttemptUs) : left_us;
+  const int64_t patience_us = MayRepeat(asked->request) ? std::min(left_us, kAttemptUs) : left_us;
   asked->under_way = true;
   transport_.Call(
-      whom, {kControllerRequestMethod, request::EncodeRequest(asked->request)}, patience_us,
+      whom, CallFor(asked->request), patience_us,
       [weak = weak_from_this(), &executor = executor_, asked, whom](Result<Bytes> reply) {
         executor.Post([weak, asked, whom, reply = std::move(reply)] {
           if (auto self = weak.lock()) self->OnReply(asked, whom, reply);
@@ -138,12 +161,16 @@ std::optional<NodeId> ControllerClient::WhomToAsk() {
 }
 
 void ControllerClient::OnReply(const PendingPtr& asked, NodeId from, const Result<Bytes>& reply) {
+  if (!asked->request && !reply.ok() && reply.error().code == ErrorCode::kUnsupportedVersion) {
+    return Finish(asked, request::Refusal(reply.error()));
+  }
   if (!reply.ok()) {
     OnAnswer(asked, NotReached(reply.error()));
     if (asked->done) asked->last_refusal = reply.error();
     return;
   }
-  Result<Answer> answer = request::DecodeAnswer(reply->view());
+  Result<Answer> answer =
+      asked->request ? request::DecodeAnswer(reply->view()) : DecodeBarrierAnswer(reply->view());
   if (!answer.ok()) return OnAnswer(asked, request::Refusal(answer.error()));
   if (answer->leader && *answer->leader != from) hint_ = answer->leader;
   OnAnswer(asked, *std::move(answer));
@@ -153,7 +180,7 @@ void ControllerClient::OnAnswer(const PendingPtr& asked, Answer answer) {
   if (!asked->done) return;
   const bool fate_unknown = answer.error == ErrorCode::kTimeout;
   const bool again = answer.error && (IsSurelyNotDone(*answer.error) ||
-                                      (fate_unknown && request::IsRepeatable(asked->request)));
+                                      (fate_unknown && MayRepeat(asked->request)));
   if (!again || stopped_) {
     if (answer.error && asked->unknown_before) answer = UnknownAfter(answer);
     return Finish(asked, std::move(answer));

@@ -36,6 +36,9 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   /// done (kPermissionDenied if the others did not even let this node connect), else kTimeout;
   /// kShuttingDown after Stop.
   void Submit(request::Request request, int64_t timeout_us, Callback<request::Answer> done);
+  /// As Submit, for ControllerLeader::ReadBarrier. kUnsupportedVersion: the node that was asked
+  /// runs an older program.
+  void ReadBarrier(int64_t timeout_us, Callback<request::Answer> done);
   void Stop();
 
   /// Further topics wait here: thousands in one request would outlast an attempt and be sent again.
@@ -43,7 +46,7 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
 
  private:
   struct Pending {
-    request::Request request;
+    std::optional<request::Request> request;  // nullopt: a read barrier
     int64_t deadline_us = 0;
     Callback<request::Answer> done;
     Executor::TimerId deadline_timer = 0;
@@ -55,6 +58,8 @@ class ControllerClient : public std::enable_shared_from_this<ControllerClient> {
   };
   using PendingPtr = std::shared_ptr<Pending>;
 
+  void Start(std::optional<request::Request> request, int64_t timeout_us,
+             Callback<request::Answer> done);
   void StartQueued();
   void Try(const PendingPtr& asked);
   void Ask(const PendingPtr& asked, NodeId whom);

@@ -76,6 +76,9 @@ struct Controller::Impl : std::enable_shared_from_this<Controller::Impl> {
   Status CheckLeaderKnows(const request::Request& asked);
   void Create(server::CreateTopic create, Callback<Result<Uuid>> done);
 
+  void ReadBarrier(int64_t timeout_us, Callback<bool> done);
+  void ReadBarrierByDryRun(int64_t timeout_us, Callback<bool> done);
+
   void InitProducer(Callback<Result<ProducerIdentity>> done);
   void OnBlock(const request::Answer& answer);
 

@@ -23,7 +23,8 @@ constexpr int64_t kFoundingPatienceUs = 10'000'000;
 /// False for what nodes ask while they start, and for what no node's absence changes.
 bool DependsOnWhoIsUp(const request::Request& request) {
   if (const auto* create = std::get_if<request::CreateTopic>(&request)) {
-    return !create->validate_only || create->replication_factor != 1;  // else a read barrier
+    // Older programs send a dry run with one replica as their read barrier.
+    return !create->validate_only || create->replication_factor != 1;
   }
   return !std::holds_alternative<request::RegisterNode>(request) &&
          !std::holds_alternative<request::SettleReplicas>(request) &&
@@ -86,6 +87,30 @@ Status ControllerLeader::CheckKnowsWhoIsUp() const {
 
 // ---- requests; those about topics are planned in topic_requests.cc ----
 
+std::optional<request::Answer> ControllerLeader::RefusalUnlessServing() const {
+  if (!group_.IsReadyLeader()) {
+    request::Answer answer =
+        request::Refusal({ErrorCode::kNotLeader, "this node does not lead the controller"});
+    answer.leader = group_.status().leader;
+    if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
+    return answer;
+  }
+  if (PredatesRestore(metadata(), options_.cluster_id)) {
+    return request::Refusal({ErrorCode::kUnavailable, "the cluster is being restored"});
+  }
+  return std::nullopt;
+}
+
+void ControllerLeader::ReadBarrier(Callback<request::Answer> done) {
+  if (auto refusal = RefusalUnlessServing()) return done(*std::move(refusal));
+  group_.ConfirmLeads([this, done = std::move(done)](const Status& leads) mutable {
+    if (!leads.ok()) return done(request::Refusal({ErrorCode::kNotLeader, leads.error().message}));
+    request::Answer answer;
+    answer.version = metadata().version;
+    done(std::move(answer));
+  });
+}
+
 void ControllerLeader::Handle(const request::Request& request, Callback<request::Answer> done) {
   Handle(request, /*confirmed=*/false, std::move(done));
 }
@@ -94,16 +119,7 @@ void ControllerLeader::Handle(const request::Request& request, Callback<request:
 /// refusal, could be of the past where this leader was replaced without knowing it yet: so it is
 /// answered only once it is `confirmed` that this replica leads.
 void ControllerLeader::Handle(const request::Request& request, bool confirmed, Answered done) {
-  if (!group_.IsReadyLeader()) {
-    request::Answer answer =
-        request::Refusal({ErrorCode::kNotLeader, "this node does not lead the controller"});
-    answer.leader = group_.status().leader;
-    if (answer.leader == options_.self.id) answer.leader.reset();  // about to lead, not ready
-    return done(std::move(answer));
-  }
-  if (PredatesRestore(metadata(), options_.cluster_id)) {
-    return done(request::Refusal({ErrorCode::kUnavailable, "the cluster is being restored"}));
-  }
+  if (auto refusal = RefusalUnlessServing()) return done(*std::move(refusal));
   if (DependsOnWhoIsUp(request)) {
     const Status knows = CheckKnowsWhoIsUp();
     if (!knows.ok()) return done(request::Refusal(knows.error()));

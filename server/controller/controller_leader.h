@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/random.h"
@@ -30,6 +31,9 @@ class ControllerLeader {
 
   /// Answers once the request's record is applied here; kNotLeader where group 0 is not led.
   void Handle(const request::Request& request, Callback<request::Answer> done);
+
+  /// Answers the metadata's version once it is confirmed that this replica leads. Writes nothing.
+  void ReadBarrier(Callback<request::Answer> done);
 
   /// One look at what is to do; starts at most one record and one step of group 0's membership.
   /// `news`: something changed. Otherwise it is time to look again, also at what failed before.
@@ -61,6 +65,7 @@ class ControllerLeader {
   Result<record::Body> Plan(const request::MovePartition& request) const;
 
   // controller_leader.cc
+  std::optional<request::Answer> RefusalUnlessServing() const;
   Status CheckKnowsWhoIsUp() const;
   Status CheckNotFinalizing(uint32_t needed_level) const;
   Result<record::Body> Plan(const request::AllotProducerIds& request) const;

@@ -51,7 +51,7 @@ WALLS = {
     "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
-                    "server/controller/security_records", "server/controller/quota_records", "client/"],
+                    "server/controller/barrier_call.cc", "server/controller/security_records", "server/controller/quota_records", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
     "re2/": ["server/groups/topic_pattern.cc", "server/kafka/handlers/66_list_transactions.cc",

@@ -9,7 +9,7 @@ jangada_test(controller_reconciler_test
   SOURCES reconciler_test.cc retired_replica_test.cc
   LIBS jangada_controller jangada_raft)
 jangada_test(controller_test
-  SOURCES admission_test.cc controller_test.cc controller_nodes_test.cc controller_start_test.cc controller_upgrade_test.cc requests_test.cc trash_test.cc
+  SOURCES admission_test.cc controller_test.cc controller_nodes_test.cc controller_start_test.cc controller_upgrade_test.cc read_barrier_test.cc requests_test.cc trash_test.cc
   LIBS jangada_controller jangada_raft)
 jangada_test(controller_stuck_machine_test
   SOURCES stuck_machine_test.cc
