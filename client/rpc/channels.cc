@@ -15,7 +15,7 @@
 
 #include "base/hosts_file.h"
 #include "client/rpc/port_probe.h"
-#include "jangada/v1/auth.pb.h"
+#include "jangada/v1/auth.grpc.pb.h"  // also teaches gRPC to serialize Protobuf messages
 
 namespace jangada::client {
 namespace {

@@ -1,6 +1,7 @@
 // A produce stream over gRPC's callback API. gRPC's threads meet the client's loop here: writes
 // come from the loop, answers are posted to it. CallsUnderWay owns the reactor until gRPC's OnDone.
 #include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/grpcpp.h>
 
 #include <algorithm>
 #include <deque>
