@@ -1,7 +1,7 @@
 #include "server/broker/local_groups.h"
 
 #include <algorithm>
-#include <atomic>
+#include <iterator>
 #include <memory>
 #include <type_traits>
 
@@ -24,22 +24,19 @@ Answer Refuse(GroupError error) {
   }
 }
 
-constexpr int64_t kMetadataBarrierUs = 2'000'000;
-
-/// A read barrier: true once this node's metadata holds all that was decided before the call. A dry
-/// run of a creation is one: the controller's leader confirms that it leads and writes nothing, and
-/// the answer waits for its metadata version. The cluster's id serves as a name that no topic has.
-void AwaitCurrentMetadata(Broker& broker, Callback<bool> done) {
-  CreateTopic dry_run;
-  dry_run.name = "__barrier-" + broker.metadata()->cluster_id.ToString();
-  dry_run.partitions = 1;
-  dry_run.replication_factor = 1;
-  dry_run.validate_only = true;
-  dry_run.timeout_us = kMetadataBarrierUs;
-  broker.CreateTopic(
-      std::move(dry_run),
-      [done = std::move(done)](const Result<Uuid>& result) mutable { done(result.ok()); });
+/// A coordinator that is about to serve makes the list one that must be asked for again.
+void AddGroups(GroupList part, GroupList& all) {
+  if (part.error == GroupError::kLoading) all.error = part.error;
+  std::ranges::move(part.groups, std::back_inserter(all.groups));
 }
+
+GroupList ListGroupsAt(ShardReplicas& host) {
+  GroupList all;
+  for (groups::Coordinator* coordinator : host.Coordinators()) AddGroups(coordinator->List(), all);
+  return all;
+}
+
+constexpr int64_t kMetadataBarrierUs = 2'000'000;
 
 }  // namespace
 
@@ -167,13 +164,14 @@ void LocalGroups::Fetch(FetchOffsets request, Callback<FetchedOffsets> done) {
   };
   read([this, read, done = std::move(done)](FetchedOffsets first) mutable {
     if (first.error != GroupError::kUnknownTopic) return done(std::move(first));
-    AwaitCurrentMetadata(context_.broker, [read, done = std::move(done)](bool current) mutable {
-      if (!current) return done(Refuse<FetchedOffsets>(GroupError::kLoading));
+    auto read_again = [read, done = std::move(done)](const Status& current) mutable {
+      if (!current.ok()) return done(Refuse<FetchedOffsets>(GroupError::kLoading));
       read([done = std::move(done)](FetchedOffsets second) mutable {
         if (second.error == GroupError::kUnknownTopic) second.error = GroupError::kNone;
         done(std::move(second));
       });
-    });
+    };
+    context_.await_current_metadata(kMetadataBarrierUs, std::move(read_again));
   });
 }
 
@@ -200,36 +198,13 @@ void LocalGroups::DeleteGroup(std::string group, Callback<GroupError> done) {
                 });
 }
 
-/// Every shard is asked; the last one answers for all. A coordinator that is about to serve makes
-/// the list one that must be asked for again.
 void LocalGroups::List(Callback<GroupList> done) {
-  struct Sum {
-    std::atomic<size_t> left;
-    std::vector<GroupList> lists;  // one a shard
-    Callback<GroupList> done;
-  };
-  const auto& hosts = context_.replicas.hosts();
-  auto sum = std::make_shared<Sum>();
-  sum->left = hosts.size();
-  sum->lists.resize(hosts.size());
-  sum->done = std::move(done);
-  for (size_t i = 0; i < hosts.size(); ++i) {
-    hosts[i]->shard().Post([&host = *hosts[i], i, sum] {
-      GroupList& mine = sum->lists[i];
-      for (groups::Coordinator* coordinator : host.Coordinators()) {
-        GroupList list = coordinator->List();
-        if (list.error == GroupError::kLoading) mine.error = list.error;
-        std::move(list.groups.begin(), list.groups.end(), std::back_inserter(mine.groups));
-      }
-      if (sum->left.fetch_sub(1) > 1) return;
-      GroupList all;
-      for (GroupList& list : sum->lists) {
-        if (list.error != GroupError::kNone) all.error = list.error;
-        std::move(list.groups.begin(), list.groups.end(), std::back_inserter(all.groups));
-      }
-      sum->done(std::move(all));
-    });
-  }
+  context_.replicas.AskAllShards<GroupList>(
+      &ListGroupsAt, [done = std::move(done)](std::vector<GroupList> lists) mutable {
+        GroupList all;
+        for (GroupList& list : lists) AddGroups(std::move(list), all);
+        done(std::move(all));
+      });
 }
 
 }  // namespace jangada::server
