@@ -1,11 +1,13 @@
-"""The manual's rarer incidents, on the lived-in cluster: disks that hang or rot, and lost volumes.
+"""The manual's rarer incidents, on the lived-in cluster: wrong clocks, disks that hang or rot, and lost volumes.
 
 The nodes have the options of the Helm chart, with which empty nodes join and replace lost disks by themselves.
 """
 
 import contextlib
 import json
+import os
 import signal
+import time
 import unittest
 import urllib.error
 
@@ -17,9 +19,10 @@ from tests.lived_in.features.orders import ORDERS
 from tests.lived_in.features.transfers import DEBITS
 from tests.lived_in.features.trash import Trash
 from tests.lived_in.history import Fate, Outcome
-from tests.lived_in.machine_faults import FAIL, HANG, faulty_syncs, rot
-from tests.lived_in.procedures import ProcedureCase
+from tests.lived_in.machine_faults import FAIL, HANG, faulty_syncs, restart_with_own_clock, rot
+from tests.lived_in.procedures import ProcedureCase, copy_folder
 
+HOUR, DAY = 3600, 86400
 ROTTING = b"rotting."
 LARGE = 20_000  # bytes; a batch of this size shares no block of a table with others
 
@@ -62,6 +65,42 @@ class IncidentsTest(ProcedureCase):
             done = self.cluster.run_as(self.cluster.admin, *words)
             return answer in done.stdout + done.stderr
         poll(answers, f"`jangada {' '.join(words)}` to say '{answer}'")
+
+    def offsets(self, topic):
+        (found,) = self.cluster.json("offsets", topic)["partitions"]
+        return found["earliest"], found["latest"]
+
+    @unittest.skipIf(os.environ.get("JANGADA_SANITIZED") == "1", "needs programs without a sanitizer, for libfaketime")
+    def test_a_wrong_clock_on_the_node_that_leads_everything(self):
+        cluster = self.cluster
+        set_clock = restart_with_own_clock(cluster, 1)
+        cluster.do("topic", "create", "dated", "--assignment", "1", "--set", "message.timestamp.type=LogAppendTime")
+        for _ in range(4):
+            cluster.do("produce", "dated", "--value", "x" * 100_000)
+        cluster.await_caught_up()
+        self.await_answer("may stop now", "node", "drain", "2")
+        self.await_answer("it is drained until it restarts", "node", "drain", "3", "--timeout", "3")
+        self.await_leaders(1)
+
+        set_clock(-3 * HOUR)  # by this clock, the producers' timestamps are too far ahead
+        self.await_cause("clock_wrong", 1, "3 hours behind")
+        cluster.await_progress()
+        set_clock(30 * DAY)  # by this one, all records, tokens and the trash have expired
+        self.await_cause("clock_wrong", 1, "30 days ahead")
+        cluster.await_progress()
+        cluster.do("produce", "dated", "--value", "new")
+        stamp_ms = cluster.json("consume", "dated", "--from", "-1")["timestamp_ms"]
+        self.assertAlmostEqual(stamp_ms / 1000, time.time(), delta=HOUR)
+        cluster.do("topic", "alter", "dated", "--set", "retention.bytes=200000", "--set", "retention.ms=1")
+        poll(lambda: self.offsets("dated")[0] > 0, "retention by size")
+        self.assertLess(self.offsets("dated")[0], 4)
+
+        set_clock(0)
+        poll(lambda: self.offsets("dated") == (5, 5), "retention by age")
+        for node in ("2", "3"):
+            self.await_answer("takes its leaderships back", "node", "undrain", node)
+        cluster.do("topic", "delete", "dated", "--purge")
+        cluster.restart(1)
 
     def test_a_disk_hangs_and_later_fails_a_sync(self):
         cluster = self.cluster
@@ -127,6 +166,33 @@ class IncidentsTest(ProcedureCase):
             for write in lost:
                 write.outcome = Outcome(Fate.ABORTED)  # the comparison demands all other records, and none of these
         cluster.do("topic", "compact", PRICES, "--wait")
+
+    def test_a_lost_table_an_older_copy_and_an_empty_volume(self):
+        cluster = self.cluster
+        node, old = cluster.members[3], cluster.folder / "old"
+        cluster.restart(3)  # which writes tables
+        cluster.stop(3)
+        copy_folder(node.data, old)
+        next(node.data.glob("log/db/*.sst")).unlink()
+        cluster.start(3)
+        cluster.await_caught_up()
+        self.await_line(node.log, "removing a damaged store")
+
+        cluster.do("topic", "create", "single", "--assignment", "3")
+        cluster.do("topic", "delete", "single")
+        # A replaced node leaves the metadata, which can block librdkafka's `send_offsets_to_transaction` for ever.
+        with cluster.consumers_stopped():
+            cluster.kill(3)
+            copy_folder(old, node.data)
+            cluster.start(3, wait=False)
+            self.assertEqual(node.wait(PATIENCE), 1)
+            self.assertIn("comes from an older copy", node.last_lines(3))
+
+            cluster.wipe(3)
+            cluster.start(3, wait=False)
+            self.await_line(node.log, "jangada topic purge single")
+            cluster.do("topic", "purge", "single")
+            self.await_refill(3)
 
     def await_refill(self, *nodes):
         def is_ready(node):
