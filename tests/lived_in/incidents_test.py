@@ -20,7 +20,7 @@ from tests.lived_in.features.transfers import DEBITS
 from tests.lived_in.features.trash import Trash
 from tests.lived_in.history import Fate, Outcome
 from tests.lived_in.machine_faults import FAIL, HANG, faulty_syncs, restart_with_own_clock, rot
-from tests.lived_in.procedures import ProcedureCase, copy_folder
+from tests.lived_in.procedures import ProcedureCase, add_node, copy_folder, remove_node
 
 HOUR, DAY = 3600, 86400
 ROTTING = b"rotting."
@@ -193,6 +193,14 @@ class IncidentsTest(ProcedureCase):
             self.await_line(node.log, "jangada topic purge single")
             cluster.do("topic", "purge", "single")
             self.await_refill(3)
+
+    def test_a_new_node_joins_by_itself(self):
+        cluster = self.cluster
+        add_node(cluster, 4)
+        poll(lambda: len(cluster.json("cluster", "nodes")["nodes"]) == 4, "node 4 to join")
+        cluster.do("wait", "--ready")
+        cluster.do("partition", "move", PRICES, "0", "--replicas", "4,1,2", "--wait")
+        remove_node(cluster, 4)
 
     def await_refill(self, *nodes):
         def is_ready(node):

@@ -57,7 +57,8 @@ def restart(cluster: LivedInCluster, node: int, programs: pathlib.Path | None = 
 
 def add_node(cluster: LivedInCluster, number: int) -> None:
     """A new machine, or one with a new disk."""
-    cluster.do("node", "add", str(number))
+    if "cluster.admit_new_nodes=true" not in cluster.settings:
+        cluster.do("node", "add", str(number))
     seeds = [node for node in cluster.members.values() if node.runs()]
     if number not in cluster.members:
         cluster.members[number] = Node(number, cluster.folder / f"node-{number}", shift=number + cluster.offset)

@@ -109,26 +109,42 @@ class BackupTest(ProcedureCase):
             cluster.await_caught_up()
         self.assertNotIn("younger", cluster.do("topic", "list"))
 
+    def drill(self, nodes, history):
+        """On the copies of so many nodes. The copy of one node is recovered."""
+        cluster = self.cluster
+        drill = ClosedCluster(nodes=nodes, settings=SETTINGS)
+        self.addCleanup(drill.__exit__)
+        shutil.copytree(cluster.certificates, drill.certificates, dirs_exist_ok=True)
+        restore(cluster, drill, f"drill-of-{nodes}")
+        if nodes == 1:
+            plan = str(drill.folder / "plan.json")
+            drill.start(wait=False)
+            wait_until(lambda: drill.run_as(drill.admin, "recover", "--save", plan).returncode == 0, PATIENCE, "a plan")
+            drill.run("recover", "--apply", plan, "--yes", timeout=PATIENCE)
+            history.forget(TRASHED)
+        else:
+            drill.start()
+            drill.run("topic", "undelete", TRASHED, "--timeout", "50")
+            drill.run("wait", "--caught-up")
+        wait_until(lambda: '"transactions": []' in drill.run("transaction", "list", "-o", "json"), PATIENCE,
+                   "the copy to abort its open transactions")
+        connection = Connection(drill.addresses("kafka"), drill.addresses(), cluster.application)
+        self.assertEqual(compare(history, read_with_python(connection, history.topics)), [])
+        drill.stop()
+
     def test_a_drill_at_new_addresses_leaves_the_original_alone(self):
         cluster = self.cluster
         since = time.monotonic()
+        cluster.await_caught_up()  # each copy has all that was acknowledged before this call
         back_up(cluster)
         with cluster.producers_resting():
             history = copy.deepcopy(cluster.history)
         history.accept_loss(since, tears_transactions=False)
         addresses = [node["peers"] for node in cluster.json("cluster", "nodes")["nodes"]]
 
-        drill = ClosedCluster(settings=SETTINGS)
-        self.addCleanup(drill.__exit__)
-        shutil.copytree(cluster.certificates, drill.certificates, dirs_exist_ok=True)
-        restore(cluster, drill, "drill")
-        drill.start()
-        drill.run("topic", "undelete", TRASHED, "--timeout", "50")
-        drill.run("wait", "--caught-up")
-        wait_until(lambda: '"transactions": []' in drill.run("transaction", "list", "-o", "json"), PATIENCE,
-                   "the copy to abort its open transactions")
-        connection = Connection(drill.addresses("kafka"), drill.addresses(), cluster.application)
-        self.assertEqual(compare(history, read_with_python(connection, history.topics)), [])
+        self.drill(3, history)
+        history.accept_loss(since, tears_transactions=True)
+        self.drill(1, history)
 
         cluster.restart(1)  # a node that starts must find the original too
         self.assertEqual([node["peers"] for node in cluster.json("cluster", "nodes")["nodes"]], addresses)

@@ -1,9 +1,11 @@
 """The manual's everyday procedures, on the lived-in cluster: restarts, options, topics, groups and transactions."""
 
 import json
+import signal
 import subprocess
 import unittest
 
+from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.features.compaction import PRICES
 from tests.lived_in.features.open_transactions import SEATS, OpenTransactions
@@ -24,6 +26,18 @@ class RoutineTest(ProcedureCase):
     def test_restart_of_all_nodes_at_once(self):
         self.cluster.stop()
         self.cluster.start()
+
+    def test_rotate_the_log(self):
+        cluster = self.cluster
+        log = cluster.folder / "node.log"
+        cluster.stop(1)
+        cluster.start(1, settings=[f"log.file={log}"])
+        rotated = log.rename(log.with_suffix(".1"))
+        cluster.members[1].signal(signal.SIGHUP)
+        wait_until(log.exists, PATIENCE, "a new log")
+        cluster.restart(1)
+        self.assertIn("listening", rotated.read_text())
+        self.assertIn("stopp", log.read_text())
 
     def test_change_options_topics_and_groups(self):
         cluster = self.cluster

@@ -13,10 +13,21 @@ MOVE = 4
 
 
 class ScalingTest(ProcedureCase):
+    def undo_a_move_to_a_dead_node(self, node):
+        cluster = self.cluster
+        cluster.kill(node)
+        cluster.do("partition", "move", SEATS, "0", "--replicas", f"{node},1,2")
+        cluster.await_progress()
+        cluster.do("partition", "move", SEATS, "0", "--replicas", "3,1,2", "--wait")
+        self.assertCountEqual(cluster.json("partition", "list", SEATS)["partitions"][0]["voters"], [1, 2, 3])
+        cluster.start(node)
+        cluster.do("wait", "--ready")
+
     def test_add_a_node_move_partitions_balance_and_remove_it(self):
         cluster = self.cluster
         add_node(cluster, 4)
         cluster.do("wait", "--ready")
+        self.undo_a_move_to_a_dead_node(4)
         for topic in (PRICES, SEATS, BOOKINGS, TRIMMED, EMPTIED, "__transaction_state", "__consumer_offsets"):
             cluster.do("partition", "move", topic, "0", "--replicas", "4,1,2", "--wait")
             cluster.do("partition", "transfer-leader", topic, "0", "4")
