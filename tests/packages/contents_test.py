@@ -115,7 +115,7 @@ class ContentsTest(unittest.TestCase):
         run("cmake", "-S", project, "-B", build, "-G", "Ninja", f"-DFETCHCONTENT_SOURCE_DIR_JANGADA={ROOT}",
             *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in absent))
         commands = run("ninja", "-C", build, "-t", "commands")
-        self.assertEqual(set(re.findall(rf" -c {re.escape(str(ROOT))}/(\S+)/", commands)),
+        self.assertEqual(set(re.findall(rf" -c {re.escape(str(ROOT))}/(client(?=/(?!cli/))|\S+)/", commands)),
                          {"base", "client", "storage/record_batch"})
         self.assertNotRegex(commands, "-Werror|-O2|rocksdb")
 
