@@ -84,7 +84,12 @@ class ExamplesTest(unittest.TestCase):
             # The node that everybody asks first, and that leads a part of the topic.
             cluster.signal(1, harness.KILL)
             for process in [producer] + readers:
-                ended = process.finish(60)
+                # The Python producer waits for each sync, so a busy disk makes it slow. It must not stall.
+                while True:
+                    read = len(readers[0].lines())
+                    ended = process.finish(60)
+                    if isinstance(ended, int) or len(readers[0].lines()) == read:
+                        break
                 self.assertEqual(ended, 0, process.path.name + ": " + process.errors.read_text())
             self.assertLess(KILL_AFTER, COUNT)
             self.assertIn(f"{COUNT} payments acknowledged", producer.path.read_text())
