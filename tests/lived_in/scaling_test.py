@@ -2,6 +2,8 @@
 
 import unittest
 
+from tests.fixture.local_cluster import wait_until
+from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.features.compaction import PRICES
 from tests.lived_in.features.open_transactions import BOOKINGS, SEATS
 from tests.lived_in.features.trash import TRASHED
@@ -15,8 +17,16 @@ MOVE = 4
 class ScalingTest(ProcedureCase):
     def undo_a_move_to_a_dead_node(self, node):
         cluster = self.cluster
+
+        def moves_there():
+            """A move is refused once the controller has noticed that the node hangs."""
+            cluster.resume(node)
+            cluster.do("wait", "--ready")
+            cluster.pause(node)
+            return cluster.run_as(cluster.admin, "partition", "move", SEATS, "0", "--replicas", f"{node},1,2",
+                                  "--yes", node=1).returncode == 0
+        wait_until(moves_there, PATIENCE, "a move to begin")
         cluster.kill(node)
-        cluster.do("partition", "move", SEATS, "0", "--replicas", f"{node},1,2")
         cluster.await_progress()
         cluster.do("partition", "move", SEATS, "0", "--replicas", "3,1,2", "--wait")
         self.assertCountEqual(cluster.json("partition", "list", SEATS)["partitions"][0]["voters"], [1, 2, 3])
