@@ -325,10 +325,12 @@ class RollingUpgradeTest(UpgradeTest):
         self.addCleanup(self.cluster.stop)
         self.cluster.start(programs=self.old)
         self.cli = Cli(self.cluster.addresses())
-        self.old_level = feature_level(self.cluster)
         for topic in ("load", "transfers"):
             self.do("topic", "create", topic, "--partitions", str(PARTITIONS), "--replicas", "3")
         self.do("produce", "transfers", "--value", "before the upgrade")
+        # A new cluster raises its level a moment after it is founded. The oldest release lacks this call.
+        self.cli.run("cluster", "finalize-upgrade")
+        self.old_level = feature_level(self.cluster)
 
     def change(self, node: int, programs: pathlib.Path) -> None:
         self.cluster.restart(node, programs)
