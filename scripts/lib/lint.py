@@ -27,6 +27,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 CONFIG = ROOT / ".clang-tidy"
 # Version 22 skips system headers, which makes it several times as fast as older ones.
 PROGRAM = shutil.which("clang-tidy-22") or "clang-tidy"
+# A header has no compile command. It gets that of a file with a similar name, which may be generated and lack these.
+OUR_INCLUDES = [f"--extra-arg=-I{folder}" for folder in (ROOT, ROOT / "include")]
 
 
 def single_commands(command):
@@ -61,7 +63,7 @@ def findings_of(output):
 def lint(path, folder, seconds, header_filter):
     """(findings, why the file could not be judged or None) of one file."""
     try:
-        done = subprocess.run([PROGRAM, "--quiet", "-p", folder, f"--config-file={CONFIG}",
+        done = subprocess.run([PROGRAM, "--quiet", "-p", folder, f"--config-file={CONFIG}", *OUR_INCLUDES,
                                f"--header-filter={header_filter}", path], text=True, timeout=seconds,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     except subprocess.TimeoutExpired:
