@@ -82,16 +82,19 @@ function(jangada_precompiled name)
   target_precompile_headers(${name} PRIVATE ${ARG_HEADERS})
 endfunction()
 
-# Tests are compiled more often than their own code runs: without optimisation, in half the time.
+# Tests are compiled more often than their own code runs: without optimisation, in half the time. With a sanitizer's
+# checks, -Og compiles faster still.
 add_library(jangada_test_options INTERFACE)
-if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN AND NOT JANGADA_FUZZ)
+if(JANGADA_ASAN OR JANGADA_TSAN)
+  target_compile_options(jangada_test_options INTERFACE -Og)
+elseif(NOT JANGADA_FUZZ)
   target_compile_options(jangada_test_options INTERFACE -O0)
 endif()
 
 # Cold code runs once a command or a question of an operator, never once a record. It is optimised little, which saves time
 # only over headers that were precompiled in the same way.
 add_library(jangada_cold_options INTERFACE)
-if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN AND NOT JANGADA_FUZZ)
+if(NOT JANGADA_FUZZ)
   target_compile_options(jangada_cold_options INTERFACE $<$<NOT:$<CONFIG:Debug>>:-Og -Wno-maybe-uninitialized>)
 endif()
 
