@@ -127,6 +127,8 @@ BANS = [
      ["base/", "raft/", "storage/", "server/"], ["server/kafka/", "server/monitoring/http_server"]),
     (r"\b(Retry|MayRetry|Forward)\b\s*[<(]", "a call of ForwardingBroker: the services neither retry nor choose a node",
      ["server/grpc/"], ["server/grpc/forwarding/"]),
+    # The temporary dies before the loop begins, and with it perhaps the last owner of that version.
+    (r"\bfor \(.* : .*(\bmetadata|\bGet)\(\)->", "a variable that holds the pointer during the loop", OURS, []),
     (r"\bconst_cast\b", "an honest signature", OURS, ["server/config/option_values.cc", "storage/record_batch/codec.cc",
                                                       "storage/disk/write_behind.cc", "server/peer/frame_buffer.cc",
                                                       "client/wire/produce_request.cc"]),

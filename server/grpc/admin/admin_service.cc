@@ -57,7 +57,8 @@ void ServeDeleteTopic(UnaryCall* call, const v1::DeleteTopicRequest* request,
 
 void ServeListTopics(UnaryCall* call, const v1::ListTopicsRequest*,
                      v1::ListTopicsResponse* response) {
-  for (const auto& [name, topic] : call->broker().metadata()->topics) {
+  const ClusterMetadataPtr metadata = call->broker().metadata();
+  for (const auto& [name, topic] : metadata->topics) {
     auto* entry = response->add_topics();
     entry->set_name(name);
     entry->set_topic_id(topic->id.ToString());
