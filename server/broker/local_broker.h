@@ -88,6 +88,8 @@ class LocalBroker final : public Broker {
   void FinalizeUpgrade(Callback<Result<uint32_t>> done) override;
   /// See Controller::Submit: for requests that only operators make.
   void Submit(request::Request request, Callback<Status> done);
+  /// See Controller::AwaitCurrentMetadata.
+  void AwaitCurrentMetadata(int64_t timeout_us, Callback<Status> done);
 
  private:
   /// Where a partition's data is, or kUnknownTopic.
@@ -100,8 +102,6 @@ class LocalBroker final : public Broker {
                        Callback<Result<PartitionView>> done);
   /// What another node must be asked about, or nullopt: this one answers, if anybody does.
   std::optional<NodeId> LeaderElsewhere(const TopicPartition& where) const;
-  /// See Controller::AwaitCurrentMetadata.
-  void AwaitCurrentMetadata(int64_t timeout_us, Callback<Status> done);
   /// The front, or nullptr after having answered `done`.
   template <class Done>
   Controller* Front(Done& done) const;

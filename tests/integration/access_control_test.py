@@ -46,6 +46,14 @@ class OpenNodeTest(ClusterCase):
         self.refused(3, "there is no user 'a'", "user", "set-password", "a", data=b"x")
         self.assertEqual(self.json("user", "list"), {"users": []})
 
+    def test_a_deletion_waits_for_current_metadata_without_writing_a_record(self) -> None:
+        deletions = 20
+        before = self.cluster.metric("jangada_store_writes_total")
+        for _ in range(deletions):
+            self.refused(3, "no ACL matches", "acl", "delete", "alice")
+        # A node that has just started still writes a few records of its own.
+        self.assertLess(self.cluster.metric("jangada_store_writes_total") - before, deletions / 2)
+
     def test_roles_and_filters(self) -> None:
         producer = self.acls("allow alice --producer --topic shop.orders")
         self.assertEqual(producer, {f"allow User:alice * {operation} topic literal shop.orders"

@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/broker/limits.h"
 #include "server/broker/local_broker.h"
+#include "server/cluster/feature_level.h"
+#include "server/controller/upgrade.h"
 #include "server/net/tls_context.h"
 #include "server/node/process/allowance.h"
 #include "server/security/crypto.h"
@@ -82,8 +85,11 @@ void SubmitAndAudit(Security& security, LocalBroker& broker, const Caller& calle
 
 void DeleteMatches(Security& security, LocalBroker& broker, const Caller& caller,
                    const std::vector<AclFilter>& filters, Callback<Result<DeletedAcls>> done) {
-  const auto state = broker.metadata()->security;
-  Result<DeletedAcls> matches = OrEmpty(state).FindAcls(filters);
+  const ClusterMetadataPtr metadata = broker.metadata();
+  if (metadata->feature_level < kSecurityFeatureLevel) {
+    return done(NeedsFeatureLevel(kSecurityFeatureLevel, metadata->feature_level));
+  }
+  Result<DeletedAcls> matches = OrEmpty(metadata->security).FindAcls(filters);
   if (!matches.ok()) return done(std::move(matches));
   std::set<Acl> all;
   for (const std::vector<Acl>& acls : *matches) all.insert(acls.begin(), acls.end());
@@ -184,13 +190,13 @@ void LocalSecurity::DeleteAcls(const Caller& caller, std::vector<AclFilter> filt
                                Callback<Result<DeletedAcls>> done) {
   if (const Status valid = CheckFilters(filters); !valid.ok()) return done(valid.error());
   if (const Status loaded = security_.CheckLoaded(); !loaded.ok()) return done(loaded.error());
-  // An empty change is a barrier: the filters must also see what another node has just created.
+  // The filters must also see what another node has just created.
   auto next = [&security = security_, &broker = broker_, caller, filters = std::move(filters),
                done = std::move(done)](const Status& caught_up) mutable {
     if (!caught_up.ok()) return done(caught_up.error());
     DeleteMatches(security, broker, caller, filters, std::move(done));
   };
-  broker_.Submit(request::AlterAcls(), OnWorker(security_, std::move(next)));
+  broker_.AwaitCurrentMetadata(kDefaultCallUs, OnWorker(security_, std::move(next)));
 }
 
 }  // namespace jangada::server
