@@ -119,6 +119,18 @@ class LogStoreDiskContract : public ::testing::Test {
     EXPECT_GT(last * record_bytes, kDiskMiB * kMiB / part) << "most of the disk is for records";
     return last;
   }
+  /// Whether the store comes to take some MB of records again, from the index `first` on. A refusal
+  /// may pass here too: what a compaction keeps lies on the disk twice until it ends.
+  bool TakesRecordsAgain(GroupId group, raft::Index first) {
+    constexpr raft::Index kRecords = 10;
+    for (raft::Index index = first; index < first + kRecords; ++index) {
+      const auto takes_it = [&] {
+        return store().usage().accepts_produce && AppendOne(group, index).ok();
+      };
+      if (!Eventually(takes_it)) return false;
+    }
+    return true;
+  }
   bool Eventually(const std::function<bool()>& holds, std::chrono::seconds patience = kPatience) {
     const auto deadline = std::chrono::steady_clock::now() + patience;
     while (!holds()) {
@@ -177,8 +189,7 @@ TYPED_TEST(LogStoreDiskContract, WhatRecordsHaveFilledAnErasureGivesBack) {
   GroupWrite erase{kGroup};
   erase.erase = true;
   ASSERT_TRUE(this->call().Persist(std::move(erase)).ok());
-  EXPECT_TRUE(this->Eventually([this] { return this->store().usage().accepts_produce; }));
-  EXPECT_TRUE(this->AppendOne(kOther, 2).ok());
+  EXPECT_TRUE(this->TakesRecordsAgain(kOther, 2));
 }
 
 TYPED_TEST(LogStoreDiskContract, WhatRecordsHaveFilledATrimGivesBack) {
@@ -188,8 +199,7 @@ TYPED_TEST(LogStoreDiskContract, WhatRecordsHaveFilledATrimGivesBack) {
   trim.checkpoint = CheckpointAt({last, 1}, static_cast<int64_t>(last));
   trim.trim_below = last - 50;
   ASSERT_TRUE(this->call().Persist(std::move(trim)).ok());
-  EXPECT_TRUE(this->Eventually([this] { return this->store().usage().accepts_produce; }));
-  EXPECT_TRUE(this->AppendOne(kGroup, last + 1).ok());
+  EXPECT_TRUE(this->TakesRecordsAgain(kGroup, last + 1));
   EXPECT_EQ(this->call().Read(kGroup, {last - 50, last + 1})->size(), 52U);
 }
 
@@ -201,8 +211,7 @@ TYPED_TEST(LogStoreDiskContract, WhatSmallRecordsHaveFilledATrimGivesBack) {
   trim.checkpoint = CheckpointAt({last, 1}, static_cast<int64_t>(last));
   trim.trim_below = last / 2;
   ASSERT_TRUE(this->call().Persist(std::move(trim)).ok());
-  EXPECT_TRUE(this->Eventually([this] { return this->store().usage().accepts_produce; }));
-  EXPECT_TRUE(this->AppendOne(kGroup, last + 1).ok());
+  EXPECT_TRUE(this->TakesRecordsAgain(kGroup, last + 1));
   EXPECT_EQ(this->call().Read(kGroup, {last / 2, last / 2 + 9})->size(), 10U);
 }
 

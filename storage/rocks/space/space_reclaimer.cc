@@ -44,6 +44,14 @@ int64_t BlobBytes(const rocksdb::ColumnFamilyMetaData& family) {
   return static_cast<int64_t>(family.blob_file_size);
 }
 
+/// Keys are written anew, step by step, before the old ones go, and a write without space ends the
+/// node.
+int64_t RoomToCompact(const rocksdb::ColumnFamilyMetaData& family, int64_t step_bytes) {
+  const int64_t waiting =
+      family.levels.empty() ? 0 : static_cast<int64_t>(family.levels.front().size);
+  return std::min(static_cast<int64_t>(family.size), 2 * step_bytes + waiting);
+}
+
 }  // namespace
 
 SpaceReclaimer::SpaceReclaimer(const SpaceContext& context, const SegmentReclaimer& segments)
@@ -51,6 +59,10 @@ SpaceReclaimer::SpaceReclaimer(const SpaceContext& context, const SegmentReclaim
       segments_(segments),
       eraser_(context, canceled_),
       makes_blobs_(db_.db->GetOptions(db_.entries).enable_blob_files) {
+  // Now, or else a full store would ask for records until its first look, and then refuse them.
+  rocksdb::ColumnFamilyMetaData family;
+  db_.db->GetColumnFamilyMetaData(db_.entries, &family);
+  space_.SetToCompact(RoomToCompact(family, db_.compaction_step_bytes));
   context_.executor.Post([this] { Look(); });
 }
 
@@ -64,11 +76,7 @@ void SpaceReclaimer::Look() {
   const LogStore::Usage usage = space_.usage();
   const bool full = !usage.accepts_produce;
   const auto keys = static_cast<int64_t>(family.size);
-  // Keys are written anew, step by step, before the old ones go, and a write without space ends the
-  // node.
-  const int64_t waiting =
-      family.levels.empty() ? 0 : static_cast<int64_t>(family.levels.front().size);
-  const int64_t needed = std::min(keys, 2 * db_.compaction_step_bytes + waiting);
+  const int64_t needed = RoomToCompact(family, db_.compaction_step_bytes);
   space_.SetToCompact(needed);
   AllowCompactions(needed);
   StopMakingBlobs();
