@@ -4,6 +4,7 @@ them fresh, with every record that the lost disks did not hold alone. Judged by 
 
 import json
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
@@ -187,11 +188,16 @@ class RecoverGroupsTest(unittest.TestCase):
         cluster.kill(2)
         do("produce", "events", data="lost\nlost\n")
         self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["kept", "lost", "lost"])
+        member = self.enterContext(subprocess.Popen(
+            ["kcat", "-q", "-b", cluster.address(1, "kafka"), "-G", "ahead", "-X", "session.timeout.ms=10000", "events"]))
+        self.addCleanup(member.kill)
+        wait_until(lambda: json.loads(do("group", "describe", "ahead", "-o", "json"))["members"], 60, "the member to join")
         cluster.kill(3, 4)
         cluster.start(2, wait=False)
 
         wait_until(lambda: Cli(cluster.address(2)).run("recover").code == 0, 60, "node 2 to answer")
         do("recover", "--save", plan)
+        member.kill()  # it stays a member until its session ends
         self.assertIn("group ahead has read lost records of events/0, and is moved back to offset 1",
                       do("recover", "--apply", plan, "--yes"))
         do("produce", "events", data="new\n" * 3)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -284,7 +285,9 @@ Status Recoverer::AbortAtCoordinators(v1::AbortTransactionsRequest request,
   return outcome;
 }
 
-/// A coordinator that cannot be asked must not keep the partitions down, so that is only reported.
+/// Consumers that were stopped while their coordinator was down could not leave, so this waits
+/// until their sessions end. A group that cannot be moved must not keep the partitions down for
+/// longer, so that is only reported.
 Status Recoverer::RewindGroupsAtRisk() {
   if (std::ranges::none_of(plan_.groups(), MayLoseReadRecords)) return {};
   Status asked;
@@ -296,7 +299,8 @@ Status Recoverer::RewindGroupsAtRisk() {
   if (!asked.ok()) {
     to_.say("groups may have read lost records, and could not be moved back (" +
             asked.error().message +
-            "): reset each offset that lies beyond KEPT, or they skip new records");
+            "): stop their members, and use `jangada group reset-offsets` on each offset that lies "
+            "beyond KEPT, or they skip new records");
   }
   return {};
 }
@@ -317,9 +321,18 @@ Status Recoverer::RewindGroups() {
     ends[{group.topic(), group.partition()}] = group.end_offset();
   }
   if (!HasCommittedBeyond(surveys, ends)) return {};
-  for (const GroupEntry& entry : list.groups)
-    TRY(RewindGroup(to_.client, entry.group, ends, to_.say));
-  return {};
+  std::optional<Error> failed;  // names every group
+  for (const GroupEntry& entry : list.groups) {
+    const Status moved = RewindGroup(to_.client, entry.group, ends, to_.say);
+    if (moved.ok()) continue;
+    if (failed) {
+      failed->message += "; " + moved.error().message;
+      if (MayPass(moved)) failed->code = moved.error().code;
+    } else {
+      failed = moved.error();
+    }
+  }
+  return failed ? Status(*failed) : Status();
 }
 
 /// Until everybody who was told to go on does.
@@ -424,7 +437,9 @@ Status Recoverer::Run() {
   TRY(ContinuePartitions(Content::kTransactions));
   TRY(AbortTransactionsAtRisk());
   TRY(ContinuePartitions(Content::kGroups));
-  TRY(AwaitLeaders(v1::GROUP_CONTINUES, Content::kGroups));
+  // A coordinator without a leader must not keep the other partitions down: the next wait names it.
+  const Status coordinators = AwaitLeaders(v1::GROUP_CONTINUES, Content::kGroups);
+  if (!MayPass(coordinators)) TRY(coordinators);
   TRY(RewindGroupsAtRisk());
   TRY(ContinuePartitions(Content::kRecords));
   TRY(AwaitLeaders(v1::GROUP_CONTINUES, Content::kRecords));

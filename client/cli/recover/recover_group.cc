@@ -20,14 +20,14 @@ Status RewindGroup(Client& client, const std::string& group,
   }
   if (offsets.empty()) return {};
   const Status moved = client.CommitOffsets(group, offsets, kGroupCallMs);
-  if (!moved.ok() && moved.error().code != ErrorCode::kFailedPrecondition) return moved;
+  if (!moved.ok() && moved.error().code == ErrorCode::kFailedPrecondition) {
+    return Error{ErrorCode::kUnavailable, "group " + group + " has members"};
+  }
+  TRY(moved);
   for (const GroupOffset& end : offsets) {
-    std::string line = "group " + group + " has read lost records of " + end.where.topic + "/" +
-                       std::to_string(end.where.partition);
-    line += moved.ok() ? ", and is moved back to offset "
-                       : ", and will skip new ones: stop its members, and use `jangada group "
-                         "reset-offsets` to move it back to offset ";
-    say(line + std::to_string(end.offset));
+    say("group " + group + " has read lost records of " + end.where.topic + "/" +
+        std::to_string(end.where.partition) + ", and is moved back to offset " +
+        std::to_string(end.offset));
   }
   return {};
 }

@@ -13,8 +13,8 @@
 namespace jangada::client {
 
 /// Moves each committed offset that lies beyond the end of its partition in `ends` back to that
-/// end, and says so. A group with members cannot be moved: `say` gets what to do about it. The
-/// partitions must not take records meanwhile. May be repeated.
+/// end, and says so. kUnavailable: the group has members, perhaps only until their sessions end.
+/// The partitions must not take records meanwhile. May be repeated.
 Status RewindGroup(Client& client, const std::string& group,
                    const std::map<TopicPartition, int64_t>& ends,
                    const std::function<void(const std::string&)>& say);
