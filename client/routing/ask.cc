@@ -70,6 +70,11 @@ Reply<Nothing> ConfirmNode(Core& core, const CallTarget& target) {
   if (!reply.ok()) {
     Failure failure = reply.failure();
     failure.fate_unknown = false;  // the caller's own request was not sent
+    // An advertised address may lead to anything, so the client must not stay there.
+    if (!failure.retriable && !core.nodes.IsBootstrap(target.node)) {
+      failure.retriable = !IsRefusal(failure);
+      failure.disconnected = true;
+    }
     return failure;
   }
   const v1::DescribeClusterResponse& cluster = reply.value();

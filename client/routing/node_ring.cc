@@ -69,10 +69,15 @@ bool NodeRing::IsConfirmed(const std::string& address, int64_t since_us) const {
 }
 
 bool NodeRing::IsForeign(const std::string& address, const std::string& cluster_id) const {
+  if (IsBootstrap(address)) return false;
+  const std::lock_guard lock(mutex_);
+  return !cluster_id_.empty() && cluster_id != cluster_id_;
+}
+
+bool NodeRing::IsBootstrap(const std::string& address) const {
   const std::lock_guard lock(mutex_);
   const auto node = std::ranges::find(nodes_, address, &Node::address);
-  if (node != nodes_.end() && node->bootstrap) return false;
-  return !cluster_id_.empty() && cluster_id != cluster_id_;
+  return node != nodes_.end() && node->bootstrap;
 }
 
 size_t NodeRing::size() const {

@@ -32,6 +32,7 @@ class NodeRing {
   bool IsConfirmed(const std::string& address, int64_t since_us) const;
   /// Whether a node with this cluster id is of another cluster. A bootstrap node never is.
   bool IsForeign(const std::string& address, const std::string& cluster_id) const;
+  bool IsBootstrap(const std::string& address) const;
 
   size_t size() const;
 

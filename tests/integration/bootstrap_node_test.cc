@@ -187,5 +187,17 @@ TEST(BootstrapNodeTest, AnAdvertisedAddressOfAnotherClusterIsNotUsed) {
   EXPECT_EQ(ErrorOf(other.MakeClient()->DescribeTopics({"t"}, kMs)), "");
 }
 
+TEST(BootstrapNodeTest, TheClientDoesNotStayAtAnAdvertisedAddressOfAnotherService) {
+  TestCluster other(1, SmallNodes());
+  ASSERT_TRUE(other.StartAndServe());
+  TestCluster tunnelled(1, {"shards=1", "grpc.advertised=" + other.peer_address(1)});
+  ASSERT_TRUE(tunnelled.StartAndServe());
+  const auto client = UsedClient(tunnelled);
+  tunnelled.Pause(1);
+  EXPECT_FALSE(client->ListTopics(1'000).ok());
+  tunnelled.Resume(1);
+  EXPECT_EQ(ErrorOf(client->ListTopics(kMs)), "");
+}
+
 }  // namespace
 }  // namespace jangada::integration

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -92,6 +93,15 @@ ServerProcess::~ServerProcess() { Kill(); }
 
 void ServerProcess::Signal(int signal) const {
   if (!ended_) kill(pid_, signal);
+}
+
+void ServerProcess::Pause() const {
+  if (ended_) return;
+  Signal(SIGSTOP);
+  siginfo_t info{};
+  while (waitid(P_PID, static_cast<id_t>(pid_), &info, WSTOPPED | WEXITED | WNOWAIT) != 0) {
+    CHECK(errno == EINTR);
+  }
 }
 
 void ServerProcess::Kill() {

@@ -21,6 +21,8 @@ class ServerProcess {
 
   pid_t pid() const { return pid_; }
   void Signal(int signal) const;
+  /// SIGSTOP, and waits until all threads have stopped: on a busy machine some go on for a while.
+  void Pause() const;
   /// SIGKILL, and waits for its end.
   void Kill();
   /// How it ended: the exit code, or 128 + the signal. nullopt: it still runs.

@@ -123,7 +123,7 @@ void TestCluster::Kill(int node) { processes_.at(node)->Kill(); }
 
 void TestCluster::Signal(int node, int signal) { processes_.at(node)->Signal(signal); }
 
-void TestCluster::Pause(int node) { processes_.at(node)->Signal(SIGSTOP); }
+void TestCluster::Pause(int node) { processes_.at(node)->Pause(); }
 
 void TestCluster::Resume(int node) { processes_.at(node)->Signal(SIGCONT); }
 

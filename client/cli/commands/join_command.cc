@@ -273,7 +273,7 @@ class Join {
       if (!node->live) continue;
       // The node learns of itself from the controller, so connections work in both directions.
       const Result<ClusterView> own = local->DescribeCluster(context_.timeout_ms);
-      if (own.ok() && FindRegistered(*own, id) != nullptr) return {};
+      if (own.ok() && own->answered_by == id && FindRegistered(*own, id) != nullptr) return {};
     } while (NowUs() < give_up_us && stop.WaitFor(kPollUs));
     return Error{ErrorCode::kUnavailable,
                  Name(id) + " has not joined yet and keeps trying; the others must reach it at " +
