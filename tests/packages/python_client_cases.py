@@ -4,12 +4,16 @@ import contextlib
 import datetime
 import io
 import itertools
+import os
 import re
+import time
 import unittest
 from collections.abc import Callable
+from unittest import mock
 
 import jangada
 from jangada import JangadaError, Message, Record
+from jangada._nodes import Nodes
 
 from tests.fixture import silent_dns
 from tests.packages.python_support import WAIT, ClusterCase
@@ -85,6 +89,19 @@ class ClientTest(ClusterCase):
         self.client.create_topic("elected", replicas=1, exist_ok=True)
         for client, call in zip(clients, calls, strict=True):
             call(client)
+
+    def test_the_only_named_node_is_tried_once_when_it_hangs_and_the_others_are_slow_to_greet(self) -> None:
+        client = self.enterContext(jangada.Client(self.cluster.address(1), timeout=12))
+        self.cluster.run("wait", "--ready")
+        client.whoami()
+        probe = Nodes._probe
+        self.enterContext(mock.patch.object(Nodes, "_probe", lambda *given: (time.sleep(0.3), probe(*given))))
+        left = self.enterContext(mock.patch.object(Nodes, "leave", autospec=True, side_effect=Nodes.leave))
+        self.cluster.pause(1)
+        self.addCleanup(self.cluster.resume, 1)
+        os.waitid(os.P_PID, self.cluster.pid(1), os.WSTOPPED | os.WNOWAIT)
+        client.whoami()
+        self.assertEqual(left.call_count, 1)
 
     def test_an_advertised_address_of_another_cluster_is_not_used(self) -> None:
         with (Cluster(nodes=1, settings=[f"grpc.advertised={self.cluster.address(2)}"]) as tunnelled,

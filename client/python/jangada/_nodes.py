@@ -1,7 +1,7 @@
 """Connections to some nodes, and retries over them. Any node serves any call, so one that lives is enough.
 
 Calls go to the nodes that the user named. When a node fails, the cluster's other nodes are probed in the background,
-and those that answer are used too. So advertised addresses that this client cannot reach delay no call.
+and those that answer are used too. So advertised addresses that this client cannot reach delay a call only after a hang.
 """
 
 import atexit
@@ -25,6 +25,7 @@ from .v1 import admin_pb2, admin_pb2_grpc, auth_pb2, auth_pb2_grpc, group_pb2_gr
 
 ATTEMPT_SECONDS = 10.0  # a node that hangs is passed over after this long, or after a third of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
+PROBE_SECONDS = 2.0  # how long a call whose node hung waits for the probes, before it tries that node again
 REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before the next call
 _CHANNEL_OPTIONS = [
     ("grpc.initial_reconnect_backoff_ms", 100),
@@ -107,9 +108,10 @@ class Nodes:
         self._named = {address: self._connect(address) for address in addresses}
         self._cluster_id = ""
         self._advertised: set[str] = set()
-        self._lock = threading.RLock()  # for changes of the next four
+        self._lock = threading.RLock()  # for changes of the nodes below
         self._learnt: dict[str, Node] = {}  # connected at the first failure
         self._probing: set[Node] = set()
+        self._probe_ended = threading.Condition(self._lock)
         self._all = list(self._named.values())  # in turn: the named nodes, and the learnt ones until they fail
         self.current = self._all[0]
         self.timeout = timeout
@@ -157,6 +159,7 @@ class Nodes:
         finally:
             with self._lock:
                 self._probing.discard(node)
+                self._probe_ended.notify_all()
 
     def _confirm(self, node: Node, seconds: float) -> None:
         """Checks that the node answers and belongs to the client's cluster, and learns the other nodes from it."""
@@ -173,8 +176,11 @@ class Nodes:
             self._advertised = {one.grpc_address for one in cluster.nodes if one.grpc_address}
             node.confirmed_at = time.monotonic()
 
-    def pass_over(self, node: Node) -> None:
+    def pass_over(self, node: Node, probe_seconds: float = 0) -> None:
+        """Waits up to `probe_seconds` for another node, if none is in use yet."""
         self.leave(node)
+        with self._lock:
+            self._probe_ended.wait_for(lambda: self.current is not node or not self._probing, probe_seconds)
         time.sleep(PAUSE_SECONDS)
 
     def call(self, attempt: Callable[[Node, float], T], on_retry: Callable[[JangadaError], None] | None = None) -> T:
@@ -183,7 +189,7 @@ class Nodes:
         maybe_done = False
         faults: dict[Node, str | None] = {}  # of TLS, by the nodes to which no connection was made
         while True:
-            node = self.current
+            node, began = self.current, time.monotonic()
             try:
                 if node.login:
                     node.login.refresh(min(self.attempt_seconds, deadline - time.monotonic()))
@@ -214,7 +220,9 @@ class Nodes:
                 raise error
             if on_retry:
                 on_retry(error)
-            self.pass_over(node)
+            now = time.monotonic()
+            # A node that refuses at once costs nothing to try again; one that hangs costs another attempt.
+            self.pass_over(node, min(PROBE_SECONDS, now - began, deadline - now - 2 * PAUSE_SECONDS))
 
     def reach(self, on_retry: Callable[[JangadaError], None] | None = None) -> Node:
         """A node that answers, and at which the user is logged in: where to begin a stream."""
