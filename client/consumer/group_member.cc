@@ -152,12 +152,11 @@ class GroupMember::Impl {
   /// Until the stream ends. nullopt: the member has left.
   std::optional<Failure> TakePartAt(const std::string& node) {
     auto context = std::make_unique<grpc::ClientContext>();
-    Reply<Nothing> ready = ConfirmNode(core_, {node, kSilenceMs});
-    if (ready.ok()) {
-      ready = AwaitOnLoop(core_.loop, [&](Done<Nothing> done) {
-        core_.channels.Authenticate(node, context.get(), kSilenceMs, std::move(done));
-      });
-    }
+    const Reply<Freshness> confirmed = ConfirmNode(core_, {node, kSilenceMs});
+    if (!confirmed.ok()) return confirmed.failure();
+    const Reply<Nothing> ready = AwaitOnLoop(core_.loop, [&](Done<Nothing> done) {
+      core_.channels.Authenticate(node, context.get(), kSilenceMs, std::move(done));
+    });
     if (!ready.ok()) return ready.failure();
     JoinStream stream(core_.channels.To(node), std::move(context));
     if (!Subscribe(&stream)) return std::nullopt;

@@ -64,7 +64,7 @@ void PauseFor(Executor& loop, int64_t pause_ms) {
 
 }  // namespace
 
-Reply<Nothing> ConfirmNode(Core& core, const CallTarget& target) {
+Reply<Freshness> ConfirmNode(Core& core, const CallTarget& target) {
   const auto reply =
       core.channels.Call<v1::DescribeClusterResponse>(target, v1::DescribeClusterRequest());
   if (!reply.ok()) {
@@ -86,12 +86,12 @@ Reply<Nothing> ConfirmNode(Core& core, const CallTarget& target) {
                    .retriable = true,
                    .disconnected = true};
   }
-  if (cluster.controller_node_id() == 0) return Nothing();  // its list may be empty or outdated
+  if (cluster.controller_node_id() == 0) return Freshness::kMaybeStale;  // and so is its list
   std::vector<std::string> addresses;
   for (const v1::Node& node : cluster.nodes()) addresses.push_back(node.grpc_address());
   core.nodes.Learn(addresses);
   core.nodes.Confirm(target.node, cluster.cluster_id(), core.loop.NowUs());
-  return Nothing();
+  return Freshness::kCurrent;
 }
 
 Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
@@ -102,8 +102,15 @@ Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
   const auto try_ms = [&] { return std::min(left.ms(), longest_try_ms); };
   const auto try_node = [&](const std::string& node) -> Reply<Freshness> {
     if (MustConfirm(core, kind, node)) {
-      const Reply<Nothing> confirmed = ConfirmNode(core, {node, try_ms()});
+      const Reply<Freshness> confirmed = ConfirmNode(core, {node, try_ms()});
       if (!confirmed.ok()) return confirmed.failure();
+      // That node would wait for a leader for as long as this call has, and leave the fate unknown.
+      if (kind == CallKind::kChangeOnce && confirmed.value() == Freshness::kMaybeStale) {
+        return Failure{.error = {ErrorCode::kUnavailable,
+                                 "the cluster's controller has no leader now: nothing was changed, "
+                                 "try again"},
+                       .retriable = true};
+      }
     }
     return try_at({node, kind == CallKind::kChangeOnce ? left.ms() : try_ms()});
   };

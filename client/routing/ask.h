@@ -24,8 +24,8 @@ enum class CallKind : uint8_t {
   kSlow,
   /// As kSlow. If time runs out after a try that may have been carried out, the error is kTimeout.
   kChange,
-  /// A change that is not safe to repeat. It goes to a node that has just answered, and to another
-  /// one only if it was certainly not made.
+  /// A change that is not safe to repeat. It goes to a node that has just named the controller's
+  /// leader, and to another one only if it was certainly not made.
   kChangeOnce,
 };
 
@@ -43,12 +43,12 @@ class TimeLeft {
   const int64_t until_us_;
 };
 
-/// Checks that the node answers and belongs to the client's cluster, and learns the other nodes
-/// from it. One try.
-Reply<Nothing> ConfirmNode(Core& core, const CallTarget& target);
-
 /// A node that is cut off from the controller answers too, but another node's answer is preferred.
 enum class Freshness : uint8_t { kCurrent, kMaybeStale };
+
+/// Checks that the node answers and belongs to the client's cluster, and learns the other nodes
+/// from it. One try.
+Reply<Freshness> ConfirmNode(Core& core, const CallTarget& target);
 
 /// The loop behind AskWith. The failure's `fate_unknown` covers all tries.
 Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,

@@ -69,6 +69,16 @@ class OpenNodeTest(ClusterCase):
         self.assertEqual(self.acls("delete --all"), denial | on_group | on_topic)
 
 
+class NoMajorityTest(ClusterCase):
+    def test_a_change_names_the_controller_and_is_not_made(self) -> None:
+        self.cluster = self.enterContext(new_cluster(3))
+        self.cluster.kill(2, 3)
+        self.eventually(lambda: "\njangada_controller_known 0" in self.cluster.page(1, "/metrics"), "no controller")
+        for words in (("acl", "allow", "a", "--topic", "t", "--producer"), ("acl", "delete", "a")):
+            self.refused(4, "has no leader now: nothing was changed", *words, "--timeout", "2")
+        self.refused(4, "start it, or see `jangada cluster status`", "cluster", "config", "--node", "2")
+
+
 class ClosedClusterTest(ClusterCase):
     cluster: ClosedCluster
 

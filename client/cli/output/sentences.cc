@@ -55,35 +55,43 @@ bool IsOtherProtocol(const std::string& message) {
 }
 
 /// gRPC tells the story of every attempt; a person needs its end: "Connection refused".
+std::string WithoutStory(const std::string& message, size_t open, size_t close) {
+  if (open == std::string::npos || close == std::string::npos || close < open) return message;
+  const size_t last = message.rfind(": ", close);
+  if (last == std::string::npos || last < open) return message;
+  return message.substr(0, open) + " (" + message.substr(last + 2);
+}
+
 Error Unreachable(const Error& error, const Context& context) {
-  std::string message = error.message;
-  const size_t open = message.find(" (");
-  const size_t close = message.rfind(')');
-  if (open != std::string::npos && close != std::string::npos && open < close) {
-    const std::string story = message.substr(open + 2, close - open - 2);
-    const size_t last = story.rfind(": ");
-    message = message.substr(0, open) + " (" +
-              (last == std::string::npos ? story : story.substr(last + 2)) + ")";
+  const size_t close = error.message.rfind(')');
+  const std::string message = WithoutStory(error.message, error.message.find(" ("), close);
+  const std::vector<std::string>& bootstrap = context.connection.bootstrap;
+  const bool was_named = std::ranges::any_of(bootstrap, [&](const std::string& address) {
+    return message.find(address + " ") != std::string::npos;
+  });
+  if (!was_named && !IsOtherProtocol(message)) {
+    return {error.code, message + "; start it, or see `jangada cluster status`"};
   }
   return {error.code,
           message +
               (IsOtherProtocol(message) ? "; is it a node's gRPC port (7092 unless "
                                           "configured otherwise), and does the node run?"
                                         : "; start it, or name others with -b") +
-              "; asked: " + Joined(context.connection.bootstrap, ",") + " (" +
-              context.connection.because + ")"};
+              "; asked: " + Joined(bootstrap, ",") + " (" + context.connection.because + ")"};
 }
 
 }  // namespace
 
 std::string Sentence(std::string message) {
+  const size_t story = message.find(" (failed to connect");
+  message = WithoutStory(message, story, message.find(')', story));
   for (char& c : message) {
     if (c == '\n' || c == '\r') c = ' ';
   }
   while (!message.empty() && (message.back() == '.' || message.back() == ' ')) message.pop_back();
   const bool is_word = message.size() > 1 && std::islower(static_cast<unsigned char>(message[1]));
   const bool single = message.size() > 1 && message[1] == ' ';  // "A topic"
-  if (is_word || single) {
+  if ((is_word || single) && !message.starts_with("User:")) {   // a principal is copied from here
     message[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(message[0])));
   }
   return Printable(message);

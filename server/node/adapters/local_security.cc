@@ -193,7 +193,11 @@ void LocalSecurity::DeleteAcls(const Caller& caller, std::vector<AclFilter> filt
   // The filters must also see what another node has just created.
   auto next = [&security = security_, &broker = broker_, caller, filters = std::move(filters),
                done = std::move(done)](const Status& caught_up) mutable {
-    if (!caught_up.ok()) return done(caught_up.error());
+    if (!caught_up.ok()) {
+      return done(Error{caught_up.error().code,
+                        "the cluster's controller has no leader now, or this node lags behind it: "
+                        "nothing was changed, try again"});
+    }
     DeleteMatches(security, broker, caller, filters, std::move(done));
   };
   broker_.AwaitCurrentMetadata(kDefaultCallUs, OnWorker(security_, std::move(next)));

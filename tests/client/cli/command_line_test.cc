@@ -249,6 +249,16 @@ TEST(Sentence, SpeaksWithOneVoice) {
   EXPECT_EQ(Sentence(""), "");
 }
 
+TEST(Sentence, KeepsAPrincipalAsItMustBeTyped) {
+  EXPECT_EQ(Sentence("User:alice is not allowed to read."), "User:alice is not allowed to read");
+}
+
+TEST(Sentence, KeepsOnlyTheEndOfAFailureToConnect) {
+  EXPECT_EQ(Sentence("node a:1 can't be reached (failed to connect to all addresses; last error: "
+                     "UNKNOWN: ipv4:a:1: Connection refused); asked: a:1 (-b)"),
+            "node a:1 can't be reached (Connection refused); asked: a:1 (-b)");
+}
+
 TEST(ExitCode, EveryCodeIsExplained) {
   std::vector<std::string> codes;
   for (const ExitCodeRow& row : ExitCodes()) codes.push_back(row.code);
