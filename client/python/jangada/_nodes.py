@@ -1,7 +1,7 @@
 """Connections to some nodes, and retries over them. Any node serves any call, so one that lives is enough.
 
 Calls go to the nodes that the user named. When a node fails, the cluster's other nodes are probed in the background,
-and those that answer are used too. So advertised addresses that this client cannot reach delay a call only after a hang.
+and those that answer are used too. So addresses that this client cannot reach delay a call only after a hang.
 """
 
 import atexit
