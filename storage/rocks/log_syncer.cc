@@ -250,7 +250,7 @@ Status LogSyncer::AddToBatch(Write* pending) {
     NoteOverwritten(write.group, {write.entries.front().first_index(), UINT64_MAX});
   }
   if (write.erase) {
-    bytes_dropped_ += held_before;
+    batch_dropped_bytes_ += held_before;
     writer.Erase();
     if (!stays) {
       writer.NoteErased();
@@ -266,7 +266,7 @@ Status LogSyncer::AddToBatch(Write* pending) {
     segments_->AddToDirectories(write, pending->placement, &batch_);
     NoteAppend(pending->bytes, &log);
   }
-  if (!is_new) bytes_dropped_ += log.bytes_gone - gone_before;
+  if (!is_new) batch_dropped_bytes_ += log.bytes_gone - gone_before;
   NoteOverwritten(write.group, {0, log.first - 1});
   return applied;
 }
@@ -355,6 +355,7 @@ void LogSyncer::Publish() {
     (void)ConfirmDamage(group, suspects);  // else the next read finds them
   }
   batch_erases_ = false;
+  bytes_dropped_ += std::exchange(batch_dropped_bytes_, 0);
   if (std::exchange(batch_removes_, false)) ++removals_;
 }
 

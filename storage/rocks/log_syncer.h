@@ -79,7 +79,7 @@ class LogSyncer {
   bool lost_groups() const { return lost_groups_; }
   uint32_t format() const { return format_; }
   /// Bytes of entries that were trimmed or erased so far: their space returns when tables are
-  /// compacted.
+  /// compacted. The views show them as gone by then.
   int64_t bytes_dropped() const { return bytes_dropped_; }
   /// Any thread.
   RewriteLedger& rewrites() { return replacer_.ledger(); }
@@ -165,6 +165,7 @@ class LogSyncer {
   std::vector<std::pair<GroupId, raft::IndexRange>> overwritten_;  // by the batch
   bool batch_removes_ = false;                                     // entries
   bool batch_erases_ = false;                                      // a group
+  int64_t batch_dropped_bytes_ = 0;
   size_t admitted_bytes_ = 0;           // of records that this round still has space for
   std::optional<SegmentLog> segments_;  // from format 2 on
   Replacer replacer_{context_.db};

@@ -233,6 +233,25 @@ TEST_F(SegmentStore, ADiskThatOthersFillJustBeforeAFrameIsWrittenCostsOnlyBallas
   crash_hook = nullptr;
 }
 
+/// The reclaimer looks for deleted rows once for each rise of that count.
+TEST_F(SegmentStore, TrimmedBytesAreCountedOnlyWhenReadersSeeTheTrim) {
+  static std::atomic<const RocksLogStore*> to_ask;
+  static std::atomic<int64_t> counted_early;
+  counted_early = -1;
+  crash_hook = [](std::string_view point) {
+    if (point != kCrashAfterMark || to_ask == nullptr) return;
+    counted_early = to_ask.exchange(nullptr)->stats().writer.dropped_bytes;
+  };
+  Start();
+  Fill({kShort}, 1, 12);
+  to_ask = &running_->store();
+  TrimTo(kShort, 10);
+  EXPECT_EQ(counted_early, 0);
+  EXPECT_GT(running_->store().stats().writer.dropped_bytes, 0);
+  Stop();
+  crash_hook = nullptr;
+}
+
 TEST_F(SegmentStore, VotesAndDeletionsGoOnWhileAnotherProgramTakesEveryFreeBlock) {
   OwnFileSystem disk(256);
   SKIP_WITHOUT_OWN_FILE_SYSTEM(disk);
