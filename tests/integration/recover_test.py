@@ -188,18 +188,32 @@ class RecoverGroupsTest(unittest.TestCase):
         cluster.kill(2)
         do("produce", "events", data="lost\nlost\n")
         self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["kept", "lost", "lost"])
-        member = self.enterContext(subprocess.Popen(
-            ["kcat", "-q", "-b", cluster.address(1, "kafka"), "-G", "ahead", "-X", "session.timeout.ms=10000", "events"]))
-        self.addCleanup(member.kill)
-        wait_until(lambda: json.loads(do("group", "describe", "ahead", "-o", "json"))["members"], 60, "the member to join")
+
+        def join(group):
+            member = self.enterContext(subprocess.Popen(
+                ["kcat", "-q", "-b", cluster.address(1, "kafka"), "-G", group, "-X", "session.timeout.ms=6000",
+                 "-X", "enable.auto.offset.store=false", "events"], stdout=subprocess.DEVNULL))
+            self.addCleanup(member.kill)
+            wait_until(lambda: json.loads(do("group", "describe", group, "-o", "json"))["members"], 60, "it to join")
+            return member
+
+        members = [join("ahead"), join("behind")]
         cluster.kill(3, 4)
         cluster.start(2, wait=False)
 
         wait_until(lambda: Cli(cluster.address(2)).run("recover").code == 0, 60, "node 2 to answer")
         do("recover", "--save", plan)
-        member.kill()  # it stays a member until its session ends
-        self.assertIn("group ahead has read lost records of events/0, and is moved back to offset 1",
-                      do("recover", "--apply", plan, "--yes"))
+        said = cluster.folder / "said"
+        with said.open("w") as out:
+            applying = self.enterContext(subprocess.Popen(
+                [*cluster.command(), "recover", "--apply", plan, "--yes", "--timeout", PATIENCE], stdout=out))
+        self.addCleanup(applying.kill)
+        # The members of that group have read lost records too, and might still commit that.
+        wait_until(lambda: "group behind has members" in said.read_text(), 60, "the recovery to wait for the members")
+        for member in members:
+            member.kill()  # it stays a member until its session ends
+        self.assertEqual(applying.wait(120), 0)
+        self.assertIn("group ahead has read lost records of events/0, and is moved back to offset 1", said.read_text())
         do("produce", "events", data="new\n" * 3)
         self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["new"] * 3)
         self.assertEqual(do("consume", "events", "--group", "behind").split(), ["kept"] + ["new"] * 3)

@@ -291,16 +291,22 @@ Status Recoverer::AbortAtCoordinators(v1::AbortTransactionsRequest request,
 Status Recoverer::RewindGroupsAtRisk() {
   if (std::ranges::none_of(plan_.groups(), MayLoseReadRecords)) return {};
   Status asked;
+  bool told = false;
   const Status waited = Persist([&] {
     asked = RewindGroups();
+    const bool waits = MayPass(asked) && asked.error().message.ends_with("has members");
+    if (waits && !std::exchange(told, true)) {
+      to_.say("waiting for the sessions of consumers to end: " + asked.error().message);
+    }
     return MayPass(asked) ? asked : Status();
   });
   if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
   if (!asked.ok()) {
-    to_.say("groups may have read lost records, and could not be moved back (" +
-            asked.error().message +
-            "): stop their members, and use `jangada group reset-offsets` on each offset that lies "
-            "beyond KEPT, or they skip new records");
+    warning_ =
+        "groups may have read lost records, and could not be moved back (" + asked.error().message +
+        "): stop their members, and use `jangada group reset-offsets` on each offset that lies "
+        "beyond KEPT, or they skip new records";
+    to_.say(warning_);
   }
   return {};
 }
@@ -320,10 +326,12 @@ Status Recoverer::RewindGroups() {
     if (!MayLoseReadRecords(group) || LeaderAmong(surveys, group.group_id()) != nullptr) continue;
     ends[{group.topic(), group.partition()}] = group.end_offset();
   }
-  if (!HasCommittedBeyond(surveys, ends)) return {};
+  if (ends.empty()) return {};
+  const bool any_is_beyond = HasCommittedBeyond(surveys, ends);
   std::optional<Error> failed;  // names every group
   for (const GroupEntry& entry : list.groups) {
-    const Status moved = RewindGroup(to_.client, entry.group, ends, to_.say);
+    if (!any_is_beyond && !HasMembers(entry)) continue;
+    const Status moved = RewindGroup(to_.client, entry, ends, to_.say);
     if (moved.ok()) continue;
     if (failed) {
       failed->message += "; " + moved.error().message;
@@ -454,7 +462,9 @@ Status Recoverer::Run() {
   for (const v1::PlannedLoss& loss : plan_.losses()) {
     if (loss.give_up()) TRY(GiveUp(loss));
   }
-  return RemoveNodes();
+  const Status removed = RemoveNodes();
+  if (!warning_.empty()) to_.say(warning_);
+  return removed;
 }
 
 }  // namespace jangada::client

@@ -65,6 +65,7 @@ class Recoverer {
   const v1::RecoveryPlan& plan_;
   const Surroundings to_;
   std::string controller_;  // the address of its leader; empty: not known
+  std::string warning_;     // said again at the end, where it is seen
   Surveys seen_;            // by the last look
 };
 

@@ -9,20 +9,27 @@ constexpr int64_t kGroupCallMs = 10'000;
 
 }  // namespace
 
-Status RewindGroup(Client& client, const std::string& group,
+bool HasMembers(const GroupEntry& entry) { return entry.state != GroupState::kEmpty; }
+
+Status RewindGroup(Client& client, const GroupEntry& entry,
                    const std::map<TopicPartition, int64_t>& ends,
                    const std::function<void(const std::string&)>& say) {
+  const std::string& group = entry.group;
+  const Error has_members{ErrorCode::kUnavailable, "group " + group + " has members"};
   TRY_ASSIGN(const auto committed, client.CommittedOffsets(group, kGroupCallMs));
   std::vector<GroupOffset> offsets;
+  bool may_read_them = committed.empty();
   for (const auto& [where, offset] : committed) {
     const auto end = ends.find(where);
-    if (end != ends.end() && offset > end->second) offsets.push_back({where, end->second});
+    if (end == ends.end()) continue;
+    may_read_them = true;
+    if (offset > end->second) offsets.push_back({where, end->second});
   }
+  // A member may yet commit what it has read, as one that is closing does.
+  if (may_read_them && HasMembers(entry)) return has_members;
   if (offsets.empty()) return {};
   const Status moved = client.CommitOffsets(group, offsets, kGroupCallMs);
-  if (!moved.ok() && moved.error().code == ErrorCode::kFailedPrecondition) {
-    return Error{ErrorCode::kUnavailable, "group " + group + " has members"};
-  }
+  if (!moved.ok() && moved.error().code == ErrorCode::kFailedPrecondition) return has_members;
   TRY(moved);
   for (const GroupOffset& end : offsets) {
     say("group " + group + " has read lost records of " + end.where.topic + "/" +

@@ -12,10 +12,12 @@
 
 namespace jangada::client {
 
+bool HasMembers(const GroupEntry& entry);
+
 /// Moves each committed offset that lies beyond the end of its partition in `ends` back to that
-/// end, and says so. kUnavailable: the group has members, perhaps only until their sessions end.
-/// The partitions must not take records meanwhile. May be repeated.
-Status RewindGroup(Client& client, const std::string& group,
+/// end, and says so. kUnavailable: it may read them and has members, perhaps only until their
+/// sessions end. The partitions must not take records meanwhile. May be repeated.
+Status RewindGroup(Client& client, const GroupEntry& entry,
                    const std::map<TopicPartition, int64_t>& ends,
                    const std::function<void(const std::string&)>& say);
 
