@@ -3,7 +3,12 @@
 // The sanitizers bring an allocator of their own, which tells of what it gives. Elsewhere malloc,
 // on which new stands too, is ours here, in front of the C library's.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if __has_include(<sanitizer/allocator_interface.h>)
 #include <sanitizer/allocator_interface.h>
+#else  // GCC 12 has the function, but does not install its header
+extern "C" int __sanitizer_install_malloc_and_free_hooks(  // NOLINT(bugprone-reserved-identifier)
+    void (*on_malloc)(const volatile void*, size_t), void (*on_free)(const volatile void*));
+#endif
 #else
 extern "C" {
 void* __libc_malloc(size_t size);
