@@ -17,6 +17,8 @@ using server::ProduceResult;
 constexpr int64_t kProducerRetryUs = 100'000;
 constexpr int64_t kIdentityPatienceUs = 5'000'000;
 constexpr int64_t kEpochs = 1 << 16;
+/// The low bits of an id tell the producers of a run apart, and leave room for the epoch.
+constexpr int64_t kIdsInHistory = int64_t{1} << 46;
 
 bool IsSurelyNotDone(ErrorCode code) {
   switch (code) {
@@ -92,7 +94,7 @@ void PartitionProducer::MakeBatch() {
   batch.deadline_us = context_.world.now_us() + context_.swarm.patience_us;
   storage::BatchBuilder builder;
   if (identity_) {
-    batch.producer = (identity_->producer_id + 1) * kEpochs + identity_->epoch;
+    batch.producer = (identity_->producer_id % kIdsInHistory + 1) * kEpochs + identity_->epoch;
     builder.SetProducer(identity_->producer_id, identity_->epoch, batch.sequence);
   }
   batch.values = AddRecords(context_, random_, &builder);

@@ -25,6 +25,7 @@ class ReplicaRouterTest : public testing::Test {
 
   /// The node starts, from what is on its disk.
   void Start() {
+    shard_ = {};  // the timers of its earlier run
     ReplicaManager::Context context{.config = config_,
                                     .store = store_,
                                     .transport = transport_,

@@ -319,6 +319,7 @@ TEST_F(KafkaListener, RepliesBehindAParkedJoinDoNotFillTheNode) {
   EXPECT_TRUE(member.Ended());
   Client other(port());
   Greet(other);
+  broker_.fake_groups().join.Release();  // the broker outlives the dispatcher here
 }
 
 TEST_F(KafkaListener, ParkedJoinsDoNotKeepOthersFromBeingRead) {
