@@ -87,8 +87,7 @@ endforeach()
 # A cluster is closed node by node (with JANGADA_RELEASED=FOLDER after an upgrade from that release), its certificates
 # are replaced, and strangers come to its ports.
 foreach(test closing_test renewal_test strangers_test)
-  jangada_python_test(${test} TIMEOUT 300 LABELS integration
-    ENVIRONMENT "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
+  jangada_python_test(${test} TIMEOUT 300 LABELS integration)
 endforeach()
 
 # Producers that reuse sequence numbers, with our Python package and librdkafka.

@@ -1,6 +1,7 @@
 """The Kafka listeners of real nodes: their addresses, TLS, SASL, and what their clients leave in the audit log."""
 
 import base64
+import concurrent.futures
 import contextlib
 import dataclasses
 import hashlib
@@ -192,10 +193,12 @@ class ListenersTest(unittest.TestCase):
 
         def elects() -> bool:
             """False if the nodes have returned the leaderships by themselves."""
-            for topic, partition in itertools.product(topics, "01"):
-                self.cluster.run("partition", "transfer-leader", topic, partition, "1", check=False)
+            connection = self.connect(tls=operator.ssl_context())
+            with concurrent.futures.ThreadPoolExecutor(4) as threads:  # at once: a leadership soon returns
+                for where in itertools.product(topics, "01"):
+                    threads.submit(self.cluster.run, "partition", "transfer-leader", *where, "1", check=False)
             everything = struct.pack(">ii", -1, PATIENCE * 1000)
-            answer = ask(self.connect(tls=operator.ssl_context()), ELECT_LEADERS, 0, everything)
+            answer = ask(connection, ELECT_LEADERS, 0, everything)
             self.assertNotIn(b"hidden", answer)
             return b"visible" in answer
 

@@ -192,8 +192,9 @@ class MistakesTest(CliTest):
             for _ in range(10):
                 self.expect_the_cluster_to_serve()
             self.assertLess(time.monotonic() - started, 30)
-            for node, mib in before.items():
-                self.assertLess(resident_mib(self.cluster.pid(node)), mib + 200, f"node {node}")
+            if os.environ.get("JANGADA_SANITIZED") != "1":  # a sanitizer keeps what is freed
+                for node, mib in before.items():
+                    self.assertLess(resident_mib(self.cluster.pid(node)), mib + 200, f"node {node}")
         finally:
             for reader in readers:
                 reader.kill()

@@ -5,7 +5,6 @@ jangada_python_test(lived_in_comparison_test FILE comparison_test.py)
 foreach(test routine scaling repair incidents security upgrade)
   jangada_python_test(lived_in_${test}_test FILE ../fixture/python_clients.py
     ARGS ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py TIMEOUT 1500 LABELS integration
-    ENVIRONMENT JANGADA_BUILD=${CMAKE_BINARY_DIR}
-      "JANGADA_SANITIZED=$<OR:$<BOOL:${JANGADA_ASAN}>,$<BOOL:${JANGADA_TSAN}>>")
+    ENVIRONMENT JANGADA_BUILD=${CMAKE_BINARY_DIR})
   set_tests_properties(lived_in_${test}_test PROPERTIES PROCESSORS 2)  # three nodes and twenty clients
 endforeach()

@@ -64,7 +64,9 @@ std::string WithoutStory(const std::string& message, size_t open, size_t close) 
 
 Error Unreachable(const Error& error, const Context& context) {
   const size_t close = error.message.rfind(')');
-  const std::string message = WithoutStory(error.message, error.message.find(" ("), close);
+  // What follows the reason is the library's advice, which ours replaces.
+  const std::string told = error.message.substr(0, close == std::string::npos ? close : close + 1);
+  const std::string message = WithoutStory(told, told.find(" ("), close);
   const std::vector<std::string>& bootstrap = context.connection.bootstrap;
   const bool was_named = std::ranges::any_of(bootstrap, [&](const std::string& address) {
     return message.find(address + " ") != std::string::npos;
