@@ -447,7 +447,7 @@ Status Recoverer::Run() {
   TRY(ContinuePartitions(Content::kGroups));
   // A coordinator without a leader must not keep the other partitions down: the next wait names it.
   const Status coordinators = AwaitLeaders(v1::GROUP_CONTINUES, Content::kGroups);
-  if (!MayPass(coordinators)) TRY(coordinators);
+  if (!coordinators.ok() && !MayPass(coordinators)) return coordinators.error();
   TRY(RewindGroupsAtRisk());
   TRY(ContinuePartitions(Content::kRecords));
   TRY(AwaitLeaders(v1::GROUP_CONTINUES, Content::kRecords));

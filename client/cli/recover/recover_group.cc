@@ -30,7 +30,7 @@ Status RewindGroup(Client& client, const GroupEntry& entry,
   if (offsets.empty()) return {};
   const Status moved = client.CommitOffsets(group, offsets, kGroupCallMs);
   if (!moved.ok() && moved.error().code == ErrorCode::kFailedPrecondition) return has_members;
-  TRY(moved);
+  if (!moved.ok()) return moved.error();
   for (const GroupOffset& end : offsets) {
     say("group " + group + " has read lost records of " + end.where.topic + "/" +
         std::to_string(end.where.partition) + ", and is moved back to offset " +
