@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/cluster/cluster_clock.h"
+
 namespace jangada::server {
 namespace {
 
@@ -47,6 +49,7 @@ void Compactor::Check() {
   times_.ForgetUpTo(points().clean_point);
   AskMembers();
   if (proposals_ == 0) RaiseHorizon();
+  if (proposals_ == 0) RaiseMisdatedHorizon();
   Measure();
 }
 
@@ -78,6 +81,22 @@ void Compactor::RaiseHorizon() {
   const int64_t horizon = context_.state.compaction().CleanedEverywhereBy(
       context_.shard.DateMs() - context_.config.delete_retention_ms);
   if (horizon > points().delete_horizon) Propose({.delete_horizon = horizon});
+}
+
+/// After most clocks were far ahead for a moment, the dates of "cleaned everywhere" stay in the
+/// future. Then this leader counts `delete.retention.ms` itself, from when it sees an offset.
+void Compactor::RaiseMisdatedHorizon() {
+  const CleanPoints now = points();
+  const int64_t latest_ms = context_.shard.DateMs() + ClusterClock::kFarMs;
+  if (context_.state.compaction().CleanedEverywhereBy(latest_ms) >= now.cleaned_everywhere) return;
+  if (misdated_offset_ <= now.delete_horizon) {
+    misdated_offset_ = now.cleaned_everywhere;
+    misdated_since_us_ = NowUs();
+  }
+  const int64_t waited_ms = (NowUs() - misdated_since_us_) / 1000;
+  if (waited_ms > context_.config.delete_retention_ms && context_.shard.MayDeleteByAge()) {
+    Propose({.delete_horizon = misdated_offset_});
+  }
 }
 
 // ---- the clean point ----

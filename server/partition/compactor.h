@@ -61,6 +61,7 @@ class Compactor {
   void ArmTimer(int64_t delay_us);
   void Check();
   void RaiseHorizon();
+  void RaiseMisdatedHorizon();
   void AskMembers();
   void Measure();
   Extent ExtentNow(bool at_once) const;
@@ -80,7 +81,9 @@ class Compactor {
   // Operators who wait for the measurement under way, and for the next.
   std::vector<Callback<Result<int64_t>>> served_;
   std::vector<Callback<Result<int64_t>>> ordered_;
-  int proposals_ = 0;  // under way
+  int proposals_ = 0;            // under way
+  int64_t misdated_offset_ = 0;  // was cleaned everywhere at misdated_since_us_, or before
+  int64_t misdated_since_us_ = 0;
 
   int64_t delay_us_ = 0;  // of the timer; short after an operator's order, and then growing
   Executor::TimerId timer_ = 0;
