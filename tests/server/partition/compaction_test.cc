@@ -45,6 +45,21 @@ TEST(Compaction, TombstonesGoAfterTheirRetentionWithoutAnyProducer) {
   cluster.ExpectAllServe({"2 c=1", "4 b"});  // the last record stays
 }
 
+TEST(Compaction, TombstonesGoAlthoughAllClocksWereAheadWhenTheyWereCleaned) {
+  constexpr int64_t kDayMs = 86'400'000;
+  CompactedCluster cluster;
+  cluster.Write({"a=1", "b=1", "c=1"});
+  cluster.Write({"a", "b"});
+  for (const int node : {1, 2, 3}) cluster.executor(node).SetWallShift(kDayMs);
+  cluster.Compact();
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.View().cleaned_everywhere > 0; }));
+  for (const int node : {1, 2, 3}) cluster.executor(node).SetWallShift(0);
+  cluster.RunFor((CompactedCluster::kRetentionMs - 2000) * 1000);
+  EXPECT_EQ(cluster.Served(), (Lines{"2 c=1", "3 a", "4 b"}));
+  cluster.AwaitHorizon();
+  cluster.ExpectAllServe({"2 c=1", "4 b"});
+}
+
 TEST(Compaction, RowsDoNotGrowWithUpdates) {
   const auto rows_after = [](int updates) {
     CompactedCluster cluster;
