@@ -5,7 +5,7 @@
 #
 #   release   optimised, with line numbers (default)
 #   debug     not optimised, DCHECK on
-#   asan      AddressSanitizer over everything of ours, and UndefinedBehaviorSanitizer over all but the tests
+#   asan      AddressSanitizer and UndefinedBehaviorSanitizer over everything of ours
 #   tsan      ThreadSanitizer, only the targets that link neither gRPC nor RocksDB
 #   fuzz      clang's libFuzzer with the sanitizers of asan, only the fuzz targets (scripts/fuzz.sh runs them)
 #   coverage  counts which lines the simulator reaches; builds only what scripts/sim.sh --coverage needs

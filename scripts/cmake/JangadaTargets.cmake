@@ -83,10 +83,10 @@ function(jangada_precompiled name)
 endfunction()
 
 # Tests are compiled more often than their own code runs: without optimisation, in half the time. With a sanitizer's
-# checks -Og compiles faster still. Those for undefined behaviour cost most, and are kept for the libraries under test.
+# checks -Og compiles faster still.
 add_library(jangada_test_options INTERFACE)
 if(JANGADA_ASAN OR JANGADA_TSAN)
-  target_compile_options(jangada_test_options INTERFACE -Og -fno-sanitize=undefined,float-cast-overflow,float-divide-by-zero)
+  target_compile_options(jangada_test_options INTERFACE -Og)
 elseif(NOT JANGADA_FUZZ)
   target_compile_options(jangada_test_options INTERFACE -O0)
 endif()

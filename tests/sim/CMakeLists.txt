@@ -24,7 +24,7 @@ target_link_libraries(sim PRIVATE jangada_options jangada_sim)
 # A minute of two cores on the same worlds every time; sanitizers make each several times as slow. More: scripts/sim.sh.
 set(sim_test_seeds 120)
 if(JANGADA_ASAN)
-  set(sim_test_seeds 12)
+  set(sim_test_seeds 60)
 endif()
 add_test(NAME sim_test COMMAND sim --seeds ${sim_test_seeds} --jobs 2)
 set_tests_properties(sim_test PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 1000)  # first: not beside real nodes
