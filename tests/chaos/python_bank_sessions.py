@@ -15,6 +15,7 @@ import confluent_kafka
 import jangada
 
 from tests.chaos.bank_check import PYTHON_BANK, Seen
+from tests.fixture.abandon import call_or_abandon
 
 GROUP = "chaos-python-clerks"
 TRANSACTION_SECONDS = 20
@@ -196,14 +197,19 @@ class LibrdkafkaSession(Session):
                 self._producer.poll(min(left, 0.01))
         return len(self._producer) == 0
 
+    def _send_offsets(self, consumer: confluent_kafka.Consumer) -> None:
+        ends = {entry.partition: entry.offset + 1 for entry in self._uncopied}
+        offsets = [confluent_kafka.TopicPartition(PYTHON_BANK.ledger, *end) for end in ends.items()]
+        member = consumer.consumer_group_metadata()
+        if not call_or_abandon(lambda: self._producer.send_offsets_to_transaction(offsets, member, TRANSACTION_SECONDS),
+                               TRANSACTION_SECONDS + 5):
+            raise Broken("BLOCKED: send_offsets_to_transaction has outlasted its timeout")
+
     def commit(self) -> str:
         with self._translating():
             try:
                 if self._consumer is not None:
-                    ends = {entry.partition: entry.offset + 1 for entry in self._uncopied}
-                    self._producer.send_offsets_to_transaction(
-                        [confluent_kafka.TopicPartition(PYTHON_BANK.ledger, *end) for end in ends.items()],
-                        self._consumer.consumer_group_metadata(), TRANSACTION_SECONDS)
+                    self._send_offsets(self._consumer)
                 self._producer.commit_transaction(TRANSACTION_SECONDS)
             except confluent_kafka.KafkaException as failure:
                 # After a time-out the library also asks for an abort where the commit has taken effect.

@@ -5,6 +5,7 @@ workload failed, 2 wrong arguments. Any thread may use a Run.
 
 import argparse
 import collections
+import faulthandler
 import logging
 import os
 import sys
@@ -81,6 +82,7 @@ class Run:
         while not is_done():
             if time.monotonic() > deadline:
                 logging.error("waited %d s in vain for %s", FINISH_SECONDS, what)
+                faulthandler.dump_traceback()  # shows which call each thread is in
                 self.exit(1)
             time.sleep(PAUSE_SECONDS)
 

@@ -1,14 +1,12 @@
 """librdkafka turns each order into one invoice, and commits its group's offsets in the same transaction."""
 
 import collections
-import concurrent.futures
 import contextlib
 import functools
-import threading
-from collections.abc import Callable
 
 import confluent_kafka
 
+from tests.fixture.abandon import call_or_abandon
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE, ClientThread
 from tests.lived_in.connection import Connection
@@ -21,27 +19,7 @@ from tests.lived_in.readers import read_with_python
 
 INVOICES = "shop.invoices"
 NAME = "shop.invoicing"  # of the group and the transactional id
-# librdkafka keeps a node that has left the metadata as the group's coordinator, and `send_offsets_to_transaction` then
-# blocks for ever, whatever its timeout (its issues 5511 and 5456). After so many seconds the application leaves that
-# call to itself, and makes a new producer.
-OFFSETS_PATIENCE = 15
-
-
-def call_or_abandon(call: Callable[[], None], seconds: float) -> bool:
-    """False: it has not returned in time. Its thread does not keep the process from ending."""
-    outcome: concurrent.futures.Future[None] = concurrent.futures.Future()
-
-    def run() -> None:
-        try:
-            call()
-            outcome.set_result(None)
-        except Exception as error:
-            outcome.set_exception(error)
-    threading.Thread(target=run, daemon=True).start()
-    if not concurrent.futures.wait([outcome], seconds).done:
-        return False
-    outcome.result()
-    return True
+OFFSETS_PATIENCE = 15  # seconds, after which the application abandons `send_offsets_to_transaction`
 
 
 class Invoicer:
