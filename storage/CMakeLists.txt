@@ -22,7 +22,7 @@ jangada_library(jangada_storage
     rocks/db/claiming_env.cc rocks/db/deferred_rows.cc rocks/db/families.cc rocks/db/flush_pace.cc rocks/db/manifest_check.cc
     rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
     rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
-    rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/row_salvage.cc
+    rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/damaged_block.cc
     rocks/entries/log_rewriter.cc rocks/entries/row_cursor.cc rocks/entries/stretch_window.cc
     rocks/load.cc rocks/log_syncer.cc rocks/replacer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
     rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc

@@ -15,8 +15,6 @@
 namespace jangada::storage {
 namespace {
 
-/// More entries than one block of a table holds.
-constexpr raft::Index kMaxDamagedRun = 1024;
 constexpr size_t kInspectBytes = 4 << 20;
 
 Error RowsDamaged(GroupId group, const char* which) {
@@ -161,22 +159,17 @@ struct LogEnd {
   bool is_known = true;  // else `last` is the first of the damaged rows that hide the end
 };
 
-/// Where a damaged block stops an iterator: asks for one row after the other, from `index` on.
-Result<LogEnd> ProbeEnd(const RocksDb& db, GroupId group, raft::Index index) {
-  for (raft::Index damaged = 0; damaged < kMaxDamagedRun; ++index) {
-    rocksdb::PinnableSlice value;
-    const rocksdb::Status status = db.Get(db.entries, EntryKey(group, index), &value);
-    if (IsPassing(status)) return RowsUnread(status);
-    if (status.IsNotFound()) {  // the log's end, or a gap's inside
-      TRY_ASSIGN(const RowOrHole next, RowCursor(db, group).At(index));
-      if (next.last == RowOrHole::kNoEnd) {
-        return next.has_unreadable ? LogEnd{index, false} : LogEnd{index - 1};
-      }
-      index = next.last;
+/// Where a damaged block stops an iterator: asks for one row after the other, from the open stretch
+/// on.
+Result<LogEnd> ProbeEnd(const RocksDb& db, GroupId group, const GroupLog& log) {
+  RowCursor rows(db, group, log.rewritten.indices);
+  for (raft::Index index = std::max(log.open.first, log.first);;) {
+    TRY_ASSIGN(const RowOrHole next, rows.At(index));
+    if (next.last == RowOrHole::kNoEnd) {
+      return next.has_unreadable ? LogEnd{index, false} : LogEnd{index - 1};
     }
-    damaged = status.ok() || status.IsNotFound() ? 0 : damaged + 1;
+    index = next.last + 1;
   }
-  return LogEnd{index - kMaxDamagedRun, false};
 }
 
 Result<LogEnd> FindEnd(const RocksDb& db, GroupId group, const GroupLog& log) {
@@ -184,7 +177,7 @@ Result<LogEnd> FindEnd(const RocksDb& db, GroupId group, const GroupLog& log) {
   if (IsOf(*entry, group)) return LogEnd{IndexOfKey(View(entry->key()))};
   if (IsPassing(entry->status())) return RowsUnread(entry->status());
   if (entry->status().ok()) return LogEnd{log.first - 1};
-  return ProbeEnd(db, group, std::max(log.open.first, log.first));
+  return ProbeEnd(db, group, log);
 }
 
 /// Completes the log from its sparse rows and its last entries.

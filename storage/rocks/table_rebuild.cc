@@ -32,7 +32,7 @@ class RowCopier {
     TRY(CopyFamily(from_.sparse, to_.sparse));
     const std::map<GroupId, raft::Index> cut(logs.damaged_tails.begin(), logs.damaged_tails.end());
     for (const auto& [group, log] : logs.groups) {
-      TRY(CopyEntries(group, {log.first, log.last.index}, cut.contains(group)));
+      TRY(CopyEntries(group, log, cut.contains(group)));
     }
     TRY_ASSIGN(const Positions positions, ReadPositions(from_));
     to_.PutPosition(positions.oldest, &batch_);
@@ -57,8 +57,9 @@ class RowCopier {
 
   /// `hides_end`: more may have followed. The copy then ends with a damaged row, so that the start
   /// cuts and marks it.
-  Status CopyEntries(GroupId group, raft::IndexRange range, bool hides_end) {
-    RowCursor rows(from_, group);
+  Status CopyEntries(GroupId group, const GroupLog& log, bool hides_end) {
+    const raft::IndexRange range{log.first, log.last.index};
+    RowCursor rows(from_, group, log.rewritten.indices);
     for (raft::Index index = range.first; index <= range.last;) {
       TRY_ASSIGN(const RowOrHole found, rows.At(index));
       const raft::IndexRange indices{index, std::min(found.last, range.last)};

@@ -23,7 +23,12 @@ class LogRewriter {
  public:
   /// `format`: of the store. Below format 5, a write without a gap leaves the sparse rows alone.
   LogRewriter(const RocksDb& db, GroupId group, GroupLog* log, uint32_t format)
-      : db_(db), group_(group), log_(log), format_(format), view_(log->View()), rows_(db, group) {}
+      : db_(db),
+        group_(group),
+        log_(log),
+        format_(format),
+        view_(log->View()),
+        rows_(db, group, log->rewritten.indices) {}
 
   /// Only reads. Once, before Write.
   Status Plan(const std::vector<raft::Entry>& replacements);

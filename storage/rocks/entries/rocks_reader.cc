@@ -38,7 +38,7 @@ Result<std::optional<raft::IndexRange>> RocksReader::VisitRows(
   const std::optional<raft::IndexRange> none;
   const raft::IndexRange held = Intersection(range, {view.first, view.last});
   if (held.empty()) return none;
-  RowCursor cursor(db_, group);
+  RowCursor cursor(db_, group, view.rewritten);
   std::optional<int64_t> end_offset;  // of the row before
   for (raft::Index index = held.first; index <= held.last;) {
     Result<RowOrHole> found = cursor.At(index);

@@ -6,12 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "storage/rocks/entries/row_salvage.h"
-
 namespace jangada::storage {
 namespace {
 
-/// It may show rows that the table which it leaves out has deleted.
+/// The range deletions of the table that it leaves out still count, its single deletions do not.
 std::unique_ptr<rocksdb::Iterator> WalkWithout(const RocksDb& db, std::optional<uint64_t> table,
                                                const rocksdb::Slice* upper) {
   rocksdb::ReadOptions options;
@@ -24,9 +22,10 @@ std::unique_ptr<rocksdb::Iterator> WalkWithout(const RocksDb& db, std::optional<
 
 }  // namespace
 
-RowCursor::RowCursor(const RocksDb& db, GroupId group)
+RowCursor::RowCursor(const RocksDb& db, GroupId group, raft::IndexRange rewritten)
     : db_(db),
       group_(group),
+      rewritten_(rewritten),
       end_(GroupKey(GroupId(group.value() + 1))),
       upper_(end_),
       row_(db.Walk(db.entries, &upper_)) {}
@@ -81,8 +80,9 @@ Result<RowCursor::Found> RowCursor::Probe(raft::Index index, raft::Index* from) 
   }
   // Behind a long gap only those keys are tried that the block or another table names.
   *from = std::max(key, EndOfFailure(first, failure));
-  const std::vector<raft::Index> guessed = GuessIndices(failure, group_);
-  const auto others = WalkWithout(db_, FailedTable(failure), &upper_);
+  const DamagedBlock block(failure);
+  const std::vector<raft::Index> guessed = block.GuessIndices(group_);
+  const auto others = WalkWithout(db_, block.Table(), &upper_);
   for (; key < *from; ++key) {
     const auto guess = std::ranges::lower_bound(guessed, key);
     others->Seek(EntryKey(group_, key));
@@ -101,13 +101,37 @@ Result<RowCursor::Found> RowCursor::Get(raft::Index index, raft::Index key) {
   if (status.IsNotFound()) return Found();
   if (IsPassing(status)) return Unread(status, index);
   if (!status.ok()) {
-    std::optional<std::string> salvaged = SalvageRow(status.ToString(), group_, key);
-    met_unreadable_ |= !salvaged;
-    if (!salvaged) return Found();
-    got_ = *std::move(salvaged);
+    TRY_ASSIGN(std::optional<std::string> row, GetPastDamage(key, status));
+    if (!row) return Found();
+    got_ = *std::move(row);
   }
   TRY_ASSIGN(RowOrHole found, Judge(index, key, got_));
   return Found(std::move(found));
+}
+
+// A block spans all keys between its first and its last, also those whose rows lie in older tables.
+// Where the block itself may hold the key, an older row counts only if the entry was never
+// rewritten: it would bring back records that compaction has removed.
+Result<std::optional<std::string>> RowCursor::GetPastDamage(raft::Index key,
+                                                            const rocksdb::Status& failure) {
+  using Row = std::optional<std::string>;
+  if (std::string text = failure.ToString(); !block_ || block_->failure() != text) {
+    other_tables_ = WalkWithout(db_, block_.emplace(std::move(text)).Table(), &upper_);
+  }
+  if (const auto row = block_->SoundRow(group_, key)) return Row(*row);
+  const bool may_hold = block_->MayHold(group_, key);
+  const bool may_be_rewritten = rewritten_.first <= key && key <= rewritten_.last;
+  if (!may_hold || !may_be_rewritten) {
+    other_tables_->Seek(EntryKey(group_, key));
+    const rocksdb::Status status = other_tables_->status();
+    if (IsPassing(status)) return Unread(status, key);
+    if (other_tables_->Valid() && IndexOfKey(other_tables_->key().ToStringView()) == key) {
+      return Row(other_tables_->value().ToString());
+    }
+    met_unreadable_ |= !status.ok();
+  }
+  met_unreadable_ |= may_hold;
+  return Row();
 }
 
 raft::Index RowCursor::EndOfFailure(raft::Index from, const std::string& failure) {

@@ -1,7 +1,8 @@
 // RowCursor: tells which row stands for an index. A gap lies under its last index, so that is the
 // first row at or after the index, if it reaches back so far. Its work is in proportion to rows and
-// never to indices, also where a table is damaged. It checks a row's CRC, and not the chain. Blocks
-// on the disk; one thread.
+// never to indices, also where a table is damaged. A damaged block hides only the rows that it
+// holds itself. The cursor checks a row's CRC, and not its term or the chain. Blocks on the disk;
+// one thread.
 #pragma once
 
 #include <limits>
@@ -12,6 +13,7 @@
 
 #include "storage/rocks/db/rocks_db.h"
 #include "storage/rocks/db/rows.h"
+#include "storage/rocks/entries/damaged_block.h"
 
 namespace jangada::storage {
 
@@ -21,7 +23,7 @@ struct RowOrHole {
 
   raft::Index last = kNoEnd;         // of the row or the hole
   std::optional<EntryRow> row = {};  // a gap is cut to begin at the index that was asked for
-  bool has_unreadable = false;       // the hole has a place that RocksDB refuses to read
+  bool has_unreadable = false;       // a damaged block may hold a row of the hole
 };
 
 /// More rows than one block of a table holds. A longer hole is most likely that of one gap.
@@ -30,7 +32,8 @@ inline bool IsShort(raft::IndexRange hole) { return hole.last - hole.first < kSh
 
 class RowCursor {
  public:
-  RowCursor(const RocksDb& db, GroupId group);
+  /// `rewritten`: see Rewritten.
+  RowCursor(const RocksDb& db, GroupId group, raft::IndexRange rewritten);
   RowCursor(const RowCursor&) = delete;
   RowCursor& operator=(const RowCursor&) = delete;
 
@@ -51,18 +54,23 @@ class RowCursor {
   /// one, `*from` is where the iterator may be tried again.
   Result<Found> Probe(raft::Index index, raft::Index* from);
   Result<Found> Get(raft::Index index, raft::Index key);
+  /// The row of `key`, where the block that `failure` names stands in RocksDB's way.
+  Result<std::optional<std::string>> GetPastDamage(raft::Index key, const rocksdb::Status& failure);
   /// An index after `from` at which a search no longer fails so.
   raft::Index EndOfFailure(raft::Index from, const std::string& failure);
   Error Unread(const rocksdb::Status& status, raft::Index index) const;
 
   const RocksDb& db_;
   const GroupId group_;
+  const raft::IndexRange rewritten_;
   const std::string end_;
   const rocksdb::Slice upper_;
   const std::unique_ptr<rocksdb::Iterator> row_;
   std::string got_;  // a row that the iterator did not give
   std::string_view value_;
-  bool met_unreadable_ = false;  // in this search
+  bool met_unreadable_ = false;                      // in this search
+  std::optional<DamagedBlock> block_;                // that was met last
+  std::unique_ptr<rocksdb::Iterator> other_tables_;  // than that of block_
 };
 
 }  // namespace jangada::storage
