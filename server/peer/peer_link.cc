@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/troubles.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
@@ -19,6 +20,12 @@ constexpr int64_t kRefusedBackoffUs = 1'000'000;
 constexpr int64_t kStableUs = 1'000'000;
 /// Drops are told of once in this time: the notice reaches every group.
 constexpr int64_t kDropNoticeDelayUs = 250'000;
+
+constexpr troubles::Trouble kMessageTooLarge{
+    .kind = "message_too_large",
+    .what = "dropped messages to another node that exceed 64 MiB",
+    .impact = "a replica there cannot catch up past that entry",
+    .next = "find it with jangada topic describe, and write the keys of its largest batch again"};
 
 /// The peer's machine answered that nobody listens on the port. gRPC has no code for it, only the
 /// words of the system (strerror(ECONNREFUSED)) at the end of its own.
@@ -86,6 +93,7 @@ void PeerLink::SetAddresses(std::vector<Endpoint> addresses) {
 
 void PeerLink::Send(ConnectionClass kind, Outgoing item) {
   const bool too_large = WireBytes(item) > kMaxMessageBytes;
+  if (too_large) troubles::Note(kMessageTooLarge);
   const Outbox::Pushed pushed =
       too_large ? Outbox::Pushed::kFull : state(kind).outbox.Push(std::move(item));
   if (pushed == Outbox::Pushed::kQueued) return;

@@ -5,14 +5,12 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "storage/record_batch/codec.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/records.h"
+#include "storage/record_batch/repack.h"
 
 namespace jangada::storage {
 namespace {
-
-constexpr int16_t kCompressionBits = 7;
 
 void AppendBlank(std::string* records, const RecordView& record) {
   std::string body(1, '\0');  // attributes
@@ -54,12 +52,7 @@ Result<std::optional<Bytes>> BlankFirstRecords(std::string_view batch, int32_t c
   // We write no snappy, and every client reads gzip.
   const Compression codec =
       header.compression() == Compression::kSnappy ? Compression::kGzip : header.compression();
-  if (codec != Compression::kNone) {
-    TRY_ASSIGN(records, Compress(codec, records));
-  }
-  std::string blanked = std::string(batch.substr(0, kBatchHeaderSize)) + records;
-  StoreBig(blanked.data() + kAttributesAt,
-           static_cast<int16_t>((header.attributes & ~kCompressionBits) | static_cast<int>(codec)));
+  TRY_ASSIGN(std::string blanked, Repack(batch, codec, records));
   return std::optional(Sealed(std::move(blanked)));
 }
 

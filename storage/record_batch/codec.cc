@@ -259,4 +259,20 @@ Result<std::string> CompressAgain(Compression compression, std::string_view in) 
   return out;
 }
 
+Result<std::string> CompressWithWindow(std::string_view in, int window_log) {
+  const std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> context(ZSTD_createCCtx(),
+                                                                   ZSTD_freeCCtx);
+  if (context == nullptr ||
+      ZSTD_isError(ZSTD_CCtx_setParameter(context.get(), ZSTD_c_enableLongDistanceMatching, 1)) ||
+      ZSTD_isError(ZSTD_CCtx_setParameter(context.get(), ZSTD_c_windowLog, window_log))) {
+    return CannotCompress("zstd");
+  }
+  std::string out(ZSTD_compressBound(in.size()), '\0');
+  const size_t size = ZSTD_compress2(context.get(), out.data(), out.size(), in.data(), in.size());
+  if (ZSTD_isError(size)) return CannotCompress("zstd");
+  out.resize(size);
+  out.shrink_to_fit();
+  return out;
+}
+
 }  // namespace jangada::storage

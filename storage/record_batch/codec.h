@@ -26,4 +26,8 @@ Result<std::string> Compress(Compression compression, std::string_view in);
 /// The same for records that their producer had compressed so, which may be with snappy.
 Result<std::string> CompressAgain(Compression compression, std::string_view in);
 
+/// With zstd, which then finds repetitions up to 2^window_log bytes apart. A reader needs as much
+/// memory.
+Result<std::string> CompressWithWindow(std::string_view in, int window_log);
+
 }  // namespace jangada::storage

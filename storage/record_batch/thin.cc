@@ -7,9 +7,9 @@
 
 #include "base/coding.h"
 #include "storage/record_batch/blank.h"
-#include "storage/record_batch/codec.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/records.h"
+#include "storage/record_batch/repack.h"
 
 namespace jangada::storage {
 
@@ -37,8 +37,7 @@ Result<ThinnedBatch> ThinBatch(std::string_view batch, std::span<const int32_t> 
   }
   thinned.removed = header.record_count - thinned.kept;
   if (thinned.kept == 0 || thinned.removed == 0) return thinned;
-  TRY_ASSIGN(const std::string packed, CompressAgain(header.compression(), records));
-  std::string bytes = std::string(batch.substr(0, kBatchHeaderSize)) + packed;
+  TRY_ASSIGN(std::string bytes, Repack(batch, header.compression(), records));
   StoreBig(bytes.data() + kLastOffsetDeltaAt, last_delta);
   StoreBig(bytes.data() + kRecordCountAt, thinned.kept);
   // The sparse rows were made from the old header, and must stay upper bounds.

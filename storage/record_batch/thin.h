@@ -17,9 +17,9 @@ struct ThinnedBatch {
 };
 
 /// The batch with only the records at the ascending offset deltas `kept`, and all from `kept_from`
-/// on. They are copied byte for byte. Base timestamp, producer and codec stay. The header's last
-/// offset delta becomes the last survivor's, so a reader never meets an empty end.
-/// REQUIRES: the batch holds records.
+/// on. They are copied byte for byte. Base timestamp and producer stay, and the codec as Repack
+/// says. The header's last offset delta becomes the last survivor's, so a reader never meets an
+/// empty end. REQUIRES: the batch holds records.
 Result<ThinnedBatch> ThinBatch(std::string_view batch, std::span<const int32_t> kept,
                                int32_t kept_from);
 

@@ -6,10 +6,12 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "base/random.h"
 #include "storage/record_batch/blank.h"
 #include "storage/record_batch/codec.h"
 #include "storage/record_batch/layout.h"
 #include "storage/record_batch/record_batch.h"
+#include "storage/record_batch/repack.h"
 
 namespace jangada::storage {
 namespace {
@@ -50,6 +52,37 @@ TEST(ThinBatch, KeepsItsSurvivorsAndItsCodec) {
     const ThinnedBatch again = ThinBatch(thinned.bytes.view(), {}, 2).value();
     EXPECT_TRUE(DecodeRecords(again.bytes.view(), 100).value() == std::vector{all[3]});
   }
+}
+
+/// Versions of one document, each farther from the last than zstd looks back by default.
+TEST(ThinBatch, StaysAsSmallAsItsProducerHasMadeIt) {
+  Random random(1);
+  std::string document;
+  while (document.size() < (3 << 20)) AppendBig(&document, random.Next());
+  BatchBuilder builder;
+  for (int i = 0; i < 5; ++i) builder.Add({.key = std::to_string(i), .value = document});
+  const Bytes plain = builder.Build().value();
+  std::string packed = std::string(plain.view().substr(0, kBatchHeaderSize)) +
+                       CompressWithWindow(plain.view().substr(kBatchHeaderSize), 22).value();
+  StoreBig(packed.data() + kAttributesAt, static_cast<int16_t>(Compression::kZstd));
+  const Bytes batch = Sealed(std::move(packed));
+
+  const ThinnedBatch thinned = ThinBatch(batch.view(), {}, 1).value();
+  EXPECT_LT(thinned.bytes.size(), 2 * batch.size());
+  EXPECT_TRUE(DecodeRecords(thinned.bytes.view(), 0).value().back().value == document);
+  EXPECT_LT(BlankFirstRecords(batch.view(), 1).value().value_or(plain).size(), 2 * batch.size());
+}
+
+TEST(Repack, LeavesACodecInWhichTheRecordsCouldNotBeReplicated) {
+  Random random(1);
+  std::string document;
+  while (document.size() < (1 << 20)) AppendBig(&document, random.Next());
+  std::string records;
+  while (records.size() <= kMaxRepackedBytes) records += document;
+  const Bytes batch = SixRecords(Compression::kLz4);
+  const Bytes repacked = Sealed(Repack(batch.view(), Compression::kLz4, records).value());
+  EXPECT_EQ(ReadBatchHeader(repacked.view())->compression(), Compression::kZstd);
+  EXPECT_LT(repacked.size(), 2 * document.size());
 }
 
 TEST(ThinBatch, KeepsTheTimeOfItsAppend) {
