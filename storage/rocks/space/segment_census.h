@@ -36,6 +36,7 @@ class SegmentCensus {
     std::optional<uint64_t> held_when_marked = {};
     std::optional<int64_t> garbage_since_us = {};
     int64_t retry_at_us = 0;
+    bool is_scattered = false;  // the last sweep left more than twice the live bytes
 
     // Of the tidier.
     enum class Move : uint8_t { kNone, kUnderWay, kDone } move = Move::kNone;

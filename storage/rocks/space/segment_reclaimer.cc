@@ -154,17 +154,20 @@ Status SegmentReclaimer::Sweep(const Marked& marked, bool short_of_space) {
   }
   const uint64_t block = options_.block_bytes;
   uint64_t begin = 0;
+  uint64_t pinned_bytes = size.length;
   for (size_t i = 0; i <= marked.live.size() && !canceled_; ++i) {
     const bool is_tail = i == marked.live.size();
     const uint64_t end = (is_tail ? size.length : marked.live[i].offset) / block * block;
     if (begin < end) {
       TRY(files_.Punch(marked.segment, begin, end - begin));
+      pinned_bytes -= end - begin;
       ReachCrashPoint(kCrashAfterPunch);
     }
     if (!is_tail) begin = std::max(begin, (marked.live[i].end() + block - 1) / block * block);
   }
   Segment& segment = census_.segments().at(marked.segment);
   segment.kept_bytes = segment.live_bytes;
+  segment.is_scattered = pinned_bytes > 2 * segment.live_bytes;
   segment.garbage_since_us.reset();
   return {};
 }

@@ -63,7 +63,7 @@ void SegmentTidier::Earn(Segment& segment, uint64_t live_bytes) {
 void SegmentTidier::Tidy(bool short_of_space) {
   if (busy() || context_.writer.format() < kRewriteStoreFormat) return;
   const auto can_afford = [&](const Segment& segment, uint64_t live_bytes) {
-    return short_of_space ||
+    return short_of_space || segment.is_scattered ||
            credit_ + EarningOf(segment, live_bytes) >= static_cast<int64_t>(live_bytes);
   };
   std::set<uint64_t> chosen;

@@ -153,6 +153,23 @@ TEST(Tidying, SegmentsThatAreAThirdLiveAreCopiedOnlyAsFarAsTheCreditGoes) {
   EXPECT_LE(store.moved_bytes(), kEntries * 200'000 / 8);
 }
 
+TEST(Tidying, SmallSurvivorsThatPinMostBlocksAreCopiedWithoutCredit) {
+  BusyStore store;
+  store.options.segments.min_run_bytes = 512;
+  store.Start();
+  constexpr raft::Index kEntries = 600;
+  constexpr size_t kBytes = 1000;
+  for (raft::Index index = 1; index <= kEntries; ++index) {
+    store.Append(kUntouched, BusyStore::EntryOf(index, kBytes));
+    store.Append(kFirehose, BusyStore::EntryOf(index, 2 * kBytes));
+  }
+  store.TrimTo(kFirehose, kEntries);
+  const auto segments_needed = 2 * kEntries * kBytes / BusyStore::kSegmentBytes + 2;
+  EXPECT_TRUE(Eventually([&] { return store.Files(".seg").size() <= segments_needed; }))
+      << store.Files(".seg").size();
+  EXPECT_EQ(store.call().Read(kUntouched, {1, kEntries})->size(), kEntries);
+}
+
 TEST(Tidying, ADamagedEntryStaysWhereItIsAndItsNeighboursMove) {
   BusyStore store(/*format=*/2);
   store.Start();
