@@ -81,11 +81,11 @@ std::string Encode(const DataFolderMeta& meta) {
 }
 
 Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
-  const Error damaged{
-      ErrorCode::kDataCorrupt,
-      path +
-          " is damaged; restore it from a copy, or empty the folder and bring the node "
-          "back with `jangada node remove` and `jangada node add`"};
+  const Error damaged{ErrorCode::kDataCorrupt,
+                      path +
+                          " is damaged; restore it from a copy of this node's folder; or, only if "
+                          "other nodes have all of its partitions, move the folder aside and bring "
+                          "the node back with `jangada node remove` and `jangada node add`"};
   const std::optional<std::string_view> body = Unseal(bytes);
   if (!body) return damaged;
   ByteReader reader(*body);
@@ -186,8 +186,8 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
     if (HoldsFiles(log_path())) {
       return Error{ErrorCode::kDataCorrupt,
                    "data_dir " + path_ +
-                       " holds a log but no file \"meta\"; restore that file from a copy, "
-                       "or empty the folder"};
+                       " holds a log but no file \"meta\"; restore that file from a copy; or, only "
+                       "if other nodes have all of its partitions, move the folder aside"};
     }
     return Save({.node = node, .disk_id = new_disk_id, .cluster_id = Uuid(), .seed_disks = ""});
   }

@@ -304,9 +304,10 @@ void FindDamage(const Assessment& all, CauseList& causes) {
     }
   }
   AddImpact(all, repairing);
-  repairing.next = repairing.severity == v1::Cause::CRITICAL
-                       ? "start the nodes with other copies, or if there are none: jangada recover"
-                       : "stop no other node while they restore it, and " + check;
+  repairing.next =
+      repairing.severity == v1::Cause::CRITICAL
+          ? "bring back the nodes with other copies, or only if none is left: jangada recover"
+          : "stop no other node while they restore it, and " + check;
   Report(repairing, causes);
   waiting.impact =
       Counted(static_cast<int64_t>(entries), "{entry waits|entries wait} for a sound copy");

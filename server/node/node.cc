@@ -27,6 +27,7 @@
 #include "server/node/adapters/local_sampler.h"
 #include "server/node/adapters/local_security.h"
 #include "server/node/checks/self_check.h"
+#include "server/node/identity/log_presence.h"
 #include "server/node/identity/rollback_guard.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/node/kafka_listeners.h"
@@ -196,7 +197,7 @@ Status Node::Impl::OpenDisk() {
   TRY_ASSIGN(folder, storage::DataFolder::Open(config.data_dir, config.self(), Uuid::Make(random)));
   TRY(CheckFeatureLevel(folder->meta()));
   // Before anything is made there: the disk that holds the log may not be mounted yet.
-  TRY(storage::CheckLogIsThere(folder->meta(), !storage::RocksLogStore::IsIn(folder->log_path())));
+  TRY(CheckLogPresence(*folder));
   identity = std::make_unique<SavedIdentity>(
       folder->meta(), [this](const storage::DataFolderMeta& meta) -> Status {
         TRY(folder->Save(meta));  // first: older programs refuse the folder before its log changes

@@ -4,9 +4,9 @@
 #include <memory>
 #include <utility>
 
+#include "server/node/identity/log_presence.h"
 #include "server/node/identity/saved_identity.h"
 #include "server/security/crypto.h"
-#include "storage/rocks/rocks_log_store.h"
 
 namespace jangada::server {
 namespace {
@@ -61,7 +61,7 @@ Result<Uuid> MarkFolderAsRestored(const std::string& data_dir, NodeId node, std:
   TRY_ASSIGN(const std::unique_ptr<storage::DataFolder> folder,
              storage::DataFolder::Open(data_dir, node, Uuid()));
   TRY(CheckFeatureLevel(folder->meta()));
-  TRY(storage::CheckLogIsThere(folder->meta(), !storage::RocksLogStore::IsIn(folder->log_path())));
+  TRY(CheckLogPresence(*folder));
   TRY_ASSIGN(storage::DataFolderMeta marked, MarkedAsRestored(folder->meta(), name));
   TRY(folder->Save(std::move(marked)));
   return folder->meta().cluster_id;
