@@ -4,7 +4,7 @@ jangada_library(jangada_partition
           appender.cc batch_proposer.cc participant.cc refusing_topics.cc timestamp_limits.cc unknown_producers.cc waiting_batches.cc
           duplicate_checker.cc original_search.cc record_comparison.cc repeated_batches.cc
           abort_finder.cc fetch_waiters.cc fetcher.cc offset_finder.cc
-          lost_batches.cc producer_expiry.cc records_end.cc retention.cc trimmer.cc
+          lost_batches.cc lost_markers.cc producer_expiry.cc records_end.cc retention.cc trimmer.cc
           cleaning_survey.cc compaction_state.cc compactor.cc dirt_gauge.cc
   PUBLIC jangada_replication jangada_cluster
   PRIVATE jangada_cleaner jangada_record_batch jangada_log jangada_visible_batches)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "server/partition/lost_markers.h"
 #include "storage/record_batch/blank.h"
 
 namespace jangada::server {
@@ -25,7 +26,7 @@ void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Statu
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
     if (alive.expired()) return done(PartitionClosed());
     if (!read.ok() && read.error().code == ErrorCode::kDataCorrupt) {
-      return ProposeGiveUp(base_offset, end_offset, std::move(done));
+      return RebuildOrGiveUp(base_offset, end_offset, std::move(done));
     }
     if (!read.ok()) return done(read.error());
     if (read->empty()) return done({});
@@ -44,6 +45,29 @@ void LostBatches::GiveUpBehindWrites(int64_t base_offset, int64_t end_offset,
         if (alive.expired()) return done(PartitionClosed());
         GiveUp(base_offset, end_offset, std::move(done));
       });
+}
+
+// The other replicas are repaired from a rebuilt marker as from any sound copy.
+void LostBatches::RebuildOrGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
+  using Aborted = Result<std::vector<storage::AbortedTransaction>>;
+  auto on_read = [this, alive = core_.life(), base_offset, end_offset,
+                  done = std::move(done)](const Aborted& aborted) mutable {
+    if (alive.expired()) return done(PartitionClosed());
+    if (!aborted.ok()) return done(aborted.error());
+    std::vector<raft::Entry> markers = RebuildAbortMarkers(
+        core_.context().store.damage().Lost(core_.group(), base_offset, kBatchesInCommand),
+        *aborted);
+    if (markers.empty()) return ProposeGiveUp(base_offset, end_offset, std::move(done));
+    log::Warn("lost abort markers are rebuilt group={} count={}", core_.group().value(),
+              markers.size());
+    replica_.ReplaceEntries(std::move(markers), [this, alive, base_offset, end_offset,
+                                                 done = std::move(done)](Status status) mutable {
+      if (alive.expired()) return done(PartitionClosed());
+      status.ok() ? GiveUp(base_offset, end_offset, std::move(done)) : done(std::move(status));
+    });
+  };
+  core_.context().store.ReadAborted(core_.group(), base_offset, end_offset, core_.executor(),
+                                    std::move(on_read));
 }
 
 void LostBatches::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {

@@ -24,6 +24,8 @@ class LostBatches {
  private:
   /// GiveUp, once the store has done the writes before: the answer promises readable offsets.
   void GiveUpBehindWrites(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+  /// At an offset that cannot be read. See lost_markers.h.
+  void RebuildOrGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
   void ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
 
   const PartitionCore& core_;

@@ -1,7 +1,10 @@
 """What has one copy left, or none: the program never destroys it, and an operator gives up no more than is lost."""
 
+import re
+import subprocess
 import unittest
 
+from tests.fixture.local_cluster import BIN
 from tests.integration.cluster_case import new_cluster
 from tests.integration.damage_case import ALL, DamageCase
 
@@ -35,6 +38,7 @@ class LastCopyTest(DamageCase):
         self.refused(5, "no replica has a sound copy", "node", "scrub")
         self.assertIn("jangada recover", self.causes())
         self.assertIn("--give-up TOPIC/PARTITION", self.do("recover").replace("\n", " "))
+        self.assertIn("compacted topic", self.do("recover", "--give-up", "large/0"))
         plan = self.json("recover", "--give-up", "large/0", "--save", self.plan)
         self.assertEqual([(loss["range"]["base_offset"], loss["range"]["end_offset"], loss["give_up"])
                           for loss in plan["losses"]], [(40, 42, True), (70, 71, True), (99, 100, True)])
@@ -51,6 +55,44 @@ class LastCopyTest(DamageCase):
         self.lose_a_table(3)
         self.cluster.start(3)
         self.assert_every_node_serves("large", self.without(*lost))
+
+    def test_a_lost_abort_marker_is_rebuilt_so_that_readers_get_the_later_commits(self) -> None:
+        self.do("topic", "create", "bank", "--partitions", "1")
+        produce = ("produce", "bank", "--transaction", "--transactional-id", "teller")
+        with subprocess.Popen([BIN / "jangada", "-b", self.cluster.address(1), *produce], stdin=subprocess.PIPE,
+                              bufsize=0) as first:
+            first.stdin.write(b"aborted\n")
+            self.eventually(lambda: "aborted" in self.do("consume", "bank", "--isolation", "read-uncommitted"),
+                            "the first record")
+            first.kill()
+        self.do(*produce, data=b"committed\n")
+        self.eventually(lambda: self.do("consume", "bank") == "committed\n", "the second marker")
+        self.stop_with_all_in_files()
+        # The key and the value of an abort marker's record, and the name of its header.
+        marker = re.compile(rb"\x08\0{4}\x0c\0\0.{4}\x02\x0eoffsets", re.DOTALL)
+        for node in ALL:
+            for table in self.cluster.members[node].data.glob("log/db/*.sst"):
+                for found in marker.finditer(table.read_bytes()):
+                    self.flip(table, found.end() - 1)
+        self.cluster.start(*ALL)
+        self.refused(5, "no replica has a sound copy", "node", "scrub")
+        self.do("recover", "--give-up", "bank/0", "--save", self.plan)
+        self.do("recover", "--apply", self.plan, "--yes")
+        self.assertEqual(self.run_kcat("-C", "-t", "bank", "-e", "-q"), "committed\n")
+        self.eventually(lambda: self.jangada("node", "scrub").returncode == 0, "the repair of the other replicas")
+        self.assert_every_node_serves("bank", b"committed\n")
+
+    def test_a_node_without_its_mark_names_that_file_and_advises_nothing_that_destroys(self) -> None:
+        self.cluster.stop(1)
+        mark = self.cluster.members[1].data / "log/synced"
+        mark.unlink()
+        self.cluster.start(1, wait=False)
+        self.await_log(f"touch {mark}")
+        self.assertNotIn("empty data_dir", self.cluster.members[1].log.read_text())
+        self.cluster.kill(1)
+        mark.touch()
+        self.cluster.start(1)
+        self.assert_every_node_serves("large", self.data)
 
     def test_recover_reads_the_copy_that_it_chooses(self) -> None:
         self.stop_with_all_in_files()

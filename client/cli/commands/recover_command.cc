@@ -130,6 +130,11 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
         "Readers and new replicas stop at such offsets. To give up just those, and keep all "
         "others: --give-up TOPIC/PARTITION. Run `jangada node scrub` first, which finds them all.");
   }
+  if (std::ranges::any_of(plan.losses(), &v1::PlannedLoss::give_up)) {
+    advice += Paragraph(
+        "In a compacted topic, a key whose newest record or tombstone is given up may get an older "
+        "value back, and keeps it. Write or delete such keys again.");
+  }
   if (std::ranges::any_of(plan.losses(),
                           [](const auto& loss) { return !loss.range().only_batches(); })) {
     advice += Paragraph(
