@@ -16,7 +16,8 @@ namespace {
 constexpr size_t kMaxBlockBytes = 64 << 10;
 constexpr size_t kEntryKeyBytes = sizeof(EntryKeyBytes);
 /// RocksDB adds a sequence number and a type to our key.
-constexpr size_t kStoredKeyBytes = kEntryKeyBytes + sizeof(uint64_t);
+constexpr size_t kKeySuffixBytes = sizeof(uint64_t);
+constexpr size_t kStoredKeyBytes = kEntryKeyBytes + kKeySuffixBytes;
 
 /// Of "block checksum mismatch: ...  in FILE offset 4096 size 4011". Empty: it cannot be read.
 std::string ReadBlock(const std::string& failure) {
@@ -71,9 +72,13 @@ bool RowsEndAt(std::string_view block, size_t end) {
 
 /// The store's own row comes last in a table, and has no checksum of ours.
 bool IsStoreRowAt(std::string_view block, size_t begin) {
-  constexpr size_t kLengthsBytes = 3;
-  return block.substr(std::min(begin + kLengthsBytes, block.size()))
-      .starts_with(GroupKey(kStoreRows));
+  const std::string key = MetaKey(kStoreRows, MetaTag::kPosition);
+  ByteReader in(block.substr(begin));
+  if (in.UnsignedVarint() != 0 || in.UnsignedVarint() != key.size() + kKeySuffixBytes) return false;
+  const uint64_t value_bytes = in.UnsignedVarint();
+  const bool has_key = in.Take(key.size() + kKeySuffixBytes).starts_with(key);
+  in.Take(value_bytes);
+  return has_key && in.ok() && RowsEndAt(block, block.size() - in.remaining());
 }
 
 }  // namespace
@@ -83,44 +88,53 @@ DamagedBlock::DamagedBlock(std::string failure)
   Parse();
 }
 
-// Behind a row that fails its checksum, the next one is looked for at every byte. If the lengths
-// lead exactly to it, the keys on the way count: where a key was hit its row is still sound under
-// the right one. A deletion has no checksum, so its key never counts.
+// Behind a row that fails its checksum, the next one is looked for at every byte. (So a record in
+// the damaged row can pose as a row, if it has the right key, term and offsets.) Where the lengths
+// lead exactly to the next sound row, a key on the way is certain as far as it shares its bytes
+// with a sound row's.
 void DamagedBlock::Parse() {
   std::string stored_key(kStoredKeyBytes, '\0');
   std::string last_sound;
-  size_t next = 0;  // where the lengths say that the next row begins
-  bool has_deletion = false;
-  std::vector<std::string_view> astray;  // values that the lengths do not lead to
-  const auto close = [&](bool is_reached, std::optional<std::string> before) {
-    if (!is_reached) values_.insert(values_.end(), astray.begin(), astray.end());
-    if (!is_reached || has_deletion) doubts_.push_back({last_sound, std::move(before)});
+  size_t next = 0;                        // where the lengths say that the next row begins
+  std::vector<size_t> shared_by_unsound;  // of the rows since the last sound one
+  std::vector<std::string_view> astray;   // values that the lengths do not lead to
+  const auto close = [&](bool is_reached, size_t shared_by_next,
+                         std::optional<std::string> before) {
+    Doubt doubt{.after = last_sound, .before = std::move(before)};
+    if (!is_reached) {
+      values_.insert(values_.end(), astray.begin(), astray.end());
+      doubts_.push_back(std::move(doubt));
+    } else if (!shared_by_unsound.empty()) {
+      size_t certain = std::ranges::min(shared_by_unsound);
+      if (shared_by_unsound.size() == 1) certain = std::max(certain, shared_by_next);
+      doubt.prefix = stored_key.substr(0, std::min(certain, kEntryKeyBytes));
+      doubts_.push_back(std::move(doubt));
+    }
     astray.clear();
-    has_deletion = false;
+    shared_by_unsound.clear();
   };
   for (size_t at = 0; at < bytes_.size(); ++at) {
-    if (at == next && IsStoreRowAt(bytes_, at)) return close(true, GroupKey(kStoreRows));
+    if (at == next && IsStoreRowAt(bytes_, at)) return close(true, 0, std::nullopt);
     const std::optional<StoredRow> row = StoredRowAt(bytes_, at);
     if (!row) continue;
     std::string whole = stored_key.substr(0, row->shared_bytes).append(row->key_end);
     const std::string key = whole.substr(0, kEntryKeyBytes);
-    const bool is_sound = DecodeEntry(GroupOfKey(key), IndexOfKey(key), row->value).ok();
-    if (!is_sound && at != next) {
+    if (DecodeEntry(GroupOfKey(key), IndexOfKey(key), row->value).ok()) {
+      close(at == next, row->shared_bytes, key);
+      last_sound = key;
+      at = row->end - 1;
+    } else if (at == next) {
+      shared_by_unsound.push_back(row->shared_bytes);
+    } else {
       astray.push_back(row->value);
       continue;
     }
-    if (is_sound) {
-      close(at == next, key);
-      last_sound = key;
-      at = row->end - 1;
-    }
-    has_deletion |= row->value.empty();
     values_.push_back(row->value);
     keys_.push_back(key);
     stored_key = std::move(whole);
     next = row->end;
   }
-  close(RowsEndAt(bytes_, next), std::nullopt);
+  close(RowsEndAt(bytes_, next), 0, std::nullopt);
 }
 
 std::optional<uint64_t> DamagedBlock::Table() const {
@@ -138,12 +152,12 @@ std::optional<std::string_view> DamagedBlock::SoundRow(GroupId group, raft::Inde
   return row == values_.end() ? std::nullopt : std::optional(*row);
 }
 
-bool DamagedBlock::MayHold(GroupId group, raft::Index index) const {
+bool DamagedBlock::MayHide(GroupId group, raft::Index index) const {
   const std::string key = EntryKey(group, index);
-  return std::ranges::find(keys_, key) != keys_.end() ||
-         std::ranges::any_of(doubts_, [&key](const Doubt& doubt) {
-           return doubt.after < key && (!doubt.before || key < *doubt.before);
-         });
+  return std::ranges::any_of(doubts_, [&key](const Doubt& doubt) {
+    return key.starts_with(doubt.prefix) && doubt.after < key &&
+           (!doubt.before || key < *doubt.before);
+  });
 }
 
 std::vector<raft::Index> DamagedBlock::GuessIndices(GroupId group) const {

@@ -19,27 +19,29 @@ namespace jangada::storage {
 
 class DamagedBlock {
  public:
-  /// RocksDB names the block in the words of its `failure` only. Where they change, the block
-  /// yields no row and may hold any.
+  /// RocksDB names the block in the words of its `failure` only. Where they change, it is not read.
   explicit DamagedBlock(std::string failure);
   DamagedBlock(const DamagedBlock&) = delete;
   DamagedBlock& operator=(const DamagedBlock&) = delete;
 
   const std::string& failure() const { return failure_; }
+  /// False: it yields no row, and may hide any.
+  bool was_read() const { return !bytes_.empty(); }
   /// The number of the block's table.
   std::optional<uint64_t> Table() const;
   /// The row of that entry, if the block holds it and it is sound.
   std::optional<std::string_view> SoundRow(GroupId group, raft::Index index) const;
-  /// False: the block holds neither a row nor a deletion under the entry's key.
-  bool MayHold(GroupId group, raft::Index index) const;
+  /// Whether the block may hold a damaged row or a deletion under the entry's key.
+  bool MayHide(GroupId group, raft::Index index) const;
   /// The indices that the group's keys in the block seem to have, ascending. Some may be wrong.
   std::vector<raft::Index> GuessIndices(GroupId group) const;
 
  private:
-  /// The keys between two sound rows, where the bytes between these do not tell theirs.
+  /// The keys that the bytes between two sound rows may stand for.
   struct Doubt {
     std::string after;                  // empty: from the lowest key on
     std::optional<std::string> before;  // nullopt: up to the highest
+    std::string prefix = {};            // that they all have
   };
 
   void Parse();

@@ -110,8 +110,8 @@ Result<RowCursor::Found> RowCursor::Get(raft::Index index, raft::Index key) {
 }
 
 // A block spans all keys between its first and its last, also those whose rows lie in older tables.
-// Where the block itself may hold the key, an older row counts only if the entry was never
-// rewritten: it would bring back records that compaction has removed.
+// Where the block may hide a newer row, an older one counts only if the entry was never rewritten:
+// it could bring back records that compaction has removed.
 Result<std::optional<std::string>> RowCursor::GetPastDamage(raft::Index key,
                                                             const rocksdb::Status& failure) {
   using Row = std::optional<std::string>;
@@ -119,9 +119,9 @@ Result<std::optional<std::string>> RowCursor::GetPastDamage(raft::Index key,
     other_tables_ = WalkWithout(db_, block_.emplace(std::move(text)).Table(), &upper_);
   }
   if (const auto row = block_->SoundRow(group_, key)) return Row(*row);
-  const bool may_hold = block_->MayHold(group_, key);
+  const bool may_hide = block_->MayHide(group_, key);
   const bool may_be_rewritten = rewritten_.first <= key && key <= rewritten_.last;
-  if (!may_hold || !may_be_rewritten) {
+  if (block_->was_read() && (!may_hide || !may_be_rewritten)) {
     other_tables_->Seek(EntryKey(group_, key));
     const rocksdb::Status status = other_tables_->status();
     if (IsPassing(status)) return Unread(status, key);
@@ -130,7 +130,7 @@ Result<std::optional<std::string>> RowCursor::GetPastDamage(raft::Index key,
     }
     met_unreadable_ |= !status.ok();
   }
-  met_unreadable_ |= may_hold;
+  met_unreadable_ |= may_hide;
   return Row();
 }
 

@@ -1,8 +1,8 @@
 // RowCursor: tells which row stands for an index. A gap lies under its last index, so that is the
 // first row at or after the index, if it reaches back so far. Its work is in proportion to rows and
-// never to indices, also where a table is damaged. A damaged block hides only the rows that it
-// holds itself. The cursor checks a row's CRC, and not its term or the chain. Blocks on the disk;
-// one thread.
+// never to indices, also where a table is damaged. It reads past a damaged block, as
+// docs/storage-format.md says under "Damage". The cursor checks a row's CRC, and not its term or
+// the chain. Blocks on the disk; one thread.
 #pragma once
 
 #include <limits>
@@ -23,7 +23,7 @@ struct RowOrHole {
 
   raft::Index last = kNoEnd;         // of the row or the hole
   std::optional<EntryRow> row = {};  // a gap is cut to begin at the index that was asked for
-  bool has_unreadable = false;       // a damaged block may hold a row of the hole
+  bool has_unreadable = false;       // a damaged block may hide a row of the hole
 };
 
 /// More rows than one block of a table holds. A longer hole is most likely that of one gap.
@@ -32,7 +32,7 @@ inline bool IsShort(raft::IndexRange hole) { return hole.last - hole.first < kSh
 
 class RowCursor {
  public:
-  /// `rewritten`: see Rewritten.
+  /// `rewritten`: no entry outside of these indices was thinned or replaced by a gap.
   RowCursor(const RocksDb& db, GroupId group, raft::IndexRange rewritten);
   RowCursor(const RowCursor&) = delete;
   RowCursor& operator=(const RowCursor&) = delete;
@@ -70,7 +70,7 @@ class RowCursor {
   std::string_view value_;
   bool met_unreadable_ = false;                      // in this search
   std::optional<DamagedBlock> block_;                // that was met last
-  std::unique_ptr<rocksdb::Iterator> other_tables_;  // than that of block_
+  std::unique_ptr<rocksdb::Iterator> other_tables_;  // all but the table of block_
 };
 
 }  // namespace jangada::storage

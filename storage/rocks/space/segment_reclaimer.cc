@@ -167,7 +167,9 @@ Status SegmentReclaimer::Sweep(const Marked& marked, bool short_of_space) {
   }
   Segment& segment = census_.segments().at(marked.segment);
   segment.kept_bytes = segment.live_bytes;
-  segment.is_scattered = pinned_bytes > 2 * segment.live_bytes;
+  uint64_t live_bytes = 0;
+  for (const Extent& extent : marked.live) live_bytes += extent.length;
+  segment.is_scattered = pinned_bytes > 2 * live_bytes;
   segment.garbage_since_us.reset();
   return {};
 }

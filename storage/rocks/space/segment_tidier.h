@@ -5,7 +5,7 @@
 // 1. At most half of a chosen segment is live, and none of it has died for a while: what retention
 //    is about to remove is not worth a copy.
 // 2. Each segment that goes earns an eighth of its garbage as credit, and each copied byte spends
-//    one. So tidying writes at most an eighth of the traffic, unless the disk is short of space.
+//    one. So such copies are at most an eighth of the traffic, unless the disk is short of space.
 // 3. Small survivors that pin more than twice their size in spite of holes need no credit: their
 //    copy frees more than it writes.
 #pragma once

@@ -11,7 +11,8 @@
 namespace jangada::storage {
 namespace {
 
-constexpr GroupId kBefore{4};
+constexpr GroupId kBefore{3};
+constexpr GroupId kAlone{4};
 constexpr GroupId kIdle{5};
 constexpr GroupId kCompacted{6};
 constexpr GroupId kBehind{7};
@@ -30,6 +31,7 @@ class SpanningBlock : public ::testing::Test {
       Put(kBefore, index, "before");
       Put(kBehind, index, "behind");
     }
+    Put(kAlone, 1000, std::string(72, '\xff'));  // as in a batch without a producer id
     Put(kCompacted, 2, "thinned");
     Put(kCompacted, kOlderRows + 1, "new");
   }
@@ -62,9 +64,22 @@ class SpanningBlock : public ::testing::Test {
       losses.most_of_idle = std::max(losses.most_of_idle, of_idle);
       losses.most = std::max(
           losses.most, of_idle + CountLost(kBefore) + CountLost(kBehind) + CountLostOfCompacted());
+      EXPECT_TRUE(IsFoundOrMissed(kAlone, 1000));
+      EXPECT_TRUE(IsFoundOrMissed(kBehind, 3));
       FlipBit(newer->first, 8 * byte + byte % 8);
     }
     return losses;
+  }
+
+  /// A start must never take a log for shorter than it is.
+  bool IsFoundOrMissed(GroupId group, raft::Index last) const {
+    RowCursor cursor(db_, group, {});
+    for (raft::Index index = 1;;) {
+      const RowOrHole at = cursor.At(index).value();
+      if (at.last == RowOrHole::kNoEnd) return at.has_unreadable;
+      if (at.last >= last) return true;
+      index = at.last + 1;
+    }
   }
 
   size_t CountLost(GroupId group, raft::IndexRange rewritten = {}) const {
@@ -117,6 +132,17 @@ TEST_F(SpanningBlock, BringsBackNoRowThatItsTableHasDeleted) {
   written_.erase({kIdle, 9});
   written_.erase({kIdle, 10});
   EXPECT_EQ(Sweep().most_of_idle, 0U);
+}
+
+TEST(DamagedBlock, MayHideAnyRowWhereItsBytesAreAllAlike) {
+  const TempFolder folder;
+  const std::string file = folder.path() / "000007.sst";
+  for (const char byte : {'\0', '\xff'}) {
+    std::ofstream(file) << std::string(4096, byte);
+    const DamagedBlock block("block checksum mismatch:  in " + file + " offset 0 size 4096");
+    EXPECT_TRUE(block.was_read());
+    EXPECT_TRUE(block.MayHide(kIdle, 1));
+  }
 }
 
 TEST(DamagedBlock, LeavesALongLogInAnOlderTableWholeAlsoThroughARebuild) {
