@@ -20,7 +20,7 @@ jangada_library(jangada_storage
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
     segments/segment_files.cc
     rocks/db/claiming_env.cc rocks/db/deferred_rows.cc rocks/db/families.cc rocks/db/flush_pace.cc rocks/db/manifest_check.cc
-    rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
+    rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rocks_logger.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
     rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/damaged_block.cc
     rocks/entries/log_rewriter.cc rocks/entries/row_cursor.cc rocks/entries/stretch_window.cc

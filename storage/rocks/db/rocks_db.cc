@@ -21,6 +21,7 @@
 #include "storage/rocks/db/claiming_env.h"
 #include "storage/rocks/db/families.h"
 #include "storage/rocks/db/flush_pace.h"
+#include "storage/rocks/db/rocks_logger.h"
 #include "storage/rocks/db/rows.h"
 #include "storage/rocks/db/sizes.h"
 
@@ -100,9 +101,8 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options, bool is_new, con
   db.max_total_wal_size = 4 * options.write_buffer_bytes;
   db.max_manifest_file_size = options.compaction_step_bytes / kManifestsInStep;
   db.manifest_preallocation_size = kManifestAhead;
-  db.keep_log_file_num = 3;
-  db.max_log_file_size = 4 << 20;
-  db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
+  db.info_log = NewRocksLogger();
+  db.keep_log_file_num = 1;  // of those that older programs have left
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.skip_stats_update_on_db_open = true;

@@ -321,6 +321,8 @@ TEST(RocksPowerLoss, AFailedSyncIsFinal) {
   ASSERT_TRUE(disk.Unmount());
   ASSERT_TRUE(disk.Mount());
   ExpectAllAcked(disk.path(), acked);
+  EXPECT_FALSE(fs::exists(fs::path(SmallOptions(disk.path()).path) / "db/LOG"))
+      << "RocksDB aborts after a failed write to that file";
 }
 
 TEST(RocksFullDisk, RefusesRecordsOnlyAndTakesThemAgainWhenSpaceReturns) {
