@@ -22,5 +22,8 @@ jangada_test(first_order_test SOURCES first_order_test.cc)
 add_library(steady_timers SHARED steady_timers.cc)
 set_target_properties(steady_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 target_link_libraries(steady_timers PRIVATE jangada_options)
+# It is preloaded into programs that have no sanitizer's runtime.
+target_compile_options(steady_timers PRIVATE -fno-sanitize=all)
+target_link_options(steady_timers PRIVATE -fno-sanitize=all)
 jangada_python_test(chaos_test ARGS ${CMAKE_BINARY_DIR}/bin TIMEOUT 300 LABELS integration)
 set_tests_properties(chaos_test PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
