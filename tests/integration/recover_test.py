@@ -106,6 +106,16 @@ class RecoverTest(unittest.TestCase):
         self.assertEqual(read, {0: 0, 1: 10, 2: 0}, group)
         self.expect_everything_from_three_nodes(numbers(7000, 7010))
 
+    def test_replicas_that_were_given_to_lost_nodes_again_hold_up_no_removal(self) -> None:
+        self.lose(2, 3)
+        plan = self.make_plan("--give-up", "one")
+        for group in plan["groups"]:
+            if group["topic"] == "three":
+                group["revision"] += 1  # as if the controller had changed its replicas since
+        pathlib.Path(self.plan).write_text(json.dumps(plan))
+        self.do("recover", "--apply", self.plan, "--yes")
+        self.expect_everything_from_three_nodes([])
+
     def test_a_producer_that_outlives_its_coordinators_majority_is_fenced(self) -> None:
         transaction = OpenTransaction(self, self.cli, "one")
         transaction.write("9000", partition=0)

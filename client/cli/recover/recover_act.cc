@@ -194,7 +194,8 @@ Status Recoverer::Continue(const v1::PlannedGroup& group, int64_t begin_at) {
 }
 
 /// The controller adds replicas by itself as soon as there are nodes for them. So whoever repeats
-/// a plan finds others than it says; only those on lost disks must be gone.
+/// a plan finds others than it says; only those on lost disks must be gone. A group that goes on
+/// already loses them before the nodes are removed.
 Status Recoverer::Place(const v1::PlannedGroup& group) {
   v1::PlaceReplicasRequest request;
   request.set_group_id(group.group_id());
@@ -205,7 +206,9 @@ Status Recoverer::Place(const v1::PlannedGroup& group) {
       const Status placed = to_.calls.PlaceReplicas(controller_, request, kStepMs);
       const bool changed = !placed.ok() && placed.error().code == ErrorCode::kFailedPrecondition;
       if (!changed && !MayPass(placed)) return placed;
-      if (changed) return HasNobodyLost(group) ? Status() : placed;
+      if (changed) {
+        return group.fate() == v1::GROUP_CONTINUES || HasNobodyLost(group) ? Status() : placed;
+      }
     }
     TRY_ASSIGN(const Surveys surveys, Look());
     const v1::SurveyResponse* leader = LeaderAmong(surveys);
@@ -399,6 +402,29 @@ Status Recoverer::GiveUp(const v1::PlannedLoss& loss) {
   return {};
 }
 
+/// An empty node under a lost id counts as up for a moment when it connects, so the controller may
+/// have given it replicas again. A partition that has a leader although its other replicas are no
+/// majority has not made those voters, and they would hold up every removal.
+Status Recoverer::DropLostReplicas() {
+  TRY_ASSIGN(const Surveys surveys, Look());
+  const v1::SurveyResponse* controller = LeaderAmong(surveys);
+  if (controller == nullptr) return Error{ErrorCode::kUnavailable, "the controller has no leader"};
+  for (const v1::SurveyedPartition& partition : controller->partitions()) {
+    v1::PlaceReplicasRequest request;
+    request.set_group_id(partition.group_id());
+    request.set_revision(partition.revision());
+    for (const int32_t node : partition.replicas()) {
+      if (!IsGone(node)) request.add_replicas(node);
+    }
+    if (request.replicas().empty() || 2 * request.replicas_size() > partition.replicas_size() ||
+        LeaderAmong(surveys, partition.group_id()) == nullptr) {
+      continue;
+    }
+    TRY(to_.calls.PlaceReplicas(AddressOf(controller->node_id()), request, kStepMs));
+  }
+  return {};
+}
+
 /// By the ordinary request, which also says why it is not possible. A node that holds what is lost
 /// and was not given up can't go yet.
 Status Recoverer::RemoveNodes() {
@@ -423,6 +449,7 @@ Status Recoverer::RemoveNodes() {
       if (!status.ok() && status.error().code == ErrorCode::kNotFound) return {};
       // Who leads what is told around within a second or so.
       if (!status.ok() && status.error().code == ErrorCode::kFailedPrecondition) {
+        (void)DropLostReplicas();  // where it fails, the next attempt says what is in the way
         return Error{ErrorCode::kUnavailable, status.error().message};
       }
       return status;

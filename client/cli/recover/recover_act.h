@@ -56,6 +56,7 @@ class Recoverer {
   Status AwaitLeaders(v1::GroupFate fate, Content last);
   Result<int64_t> BeginOf(const v1::PlannedGroup& group);
   Status GiveUp(const v1::PlannedLoss& loss);
+  Status DropLostReplicas();
   Status RemoveNodes();
   const std::string& AddressOf(int32_t node) const;
   bool IsGone(int32_t node) const;
