@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/exit_guard.h"
 #include "base/log.h"
 #include "base/log_rate_limiter.h"
 #include "server/net/open_handshakes.h"
@@ -193,7 +194,9 @@ GrpcTls::~GrpcTls() { CHECK(impl_->context->WatchIdentity(nullptr).ok()); }
 Result<std::unique_ptr<GrpcTls>> GrpcTls::Make(std::shared_ptr<TlsContext> context,
                                                const Options& options) {
   CHECK(options.peer_mode != TlsMode::kOff && options.client_mode != TlsMode::kOff);
-  gpr_set_log_function(LogForGrpc);
+  log::ExitGuard::Get();
+  gpr_set_log_function(
+      [](gpr_log_func_args* line) { log::ExitGuard::Get().Run([line] { LogForGrpc(line); }); });
   auto impl = std::make_unique<Impl>();
   impl->context = std::move(context);
   impl->options = options;

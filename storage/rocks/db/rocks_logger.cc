@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "base/exit_guard.h"
 #include "base/log.h"
 
 namespace jangada::storage {
@@ -20,12 +21,16 @@ class RocksLogger final : public rocksdb::Logger {
     const log::Level ours = level == rocksdb::ERROR_LEVEL || level == rocksdb::FATAL_LEVEL
                                 ? log::Level::kWarn
                                 : log::Level::kDebug;
-    if (!log::IsOn(ours)) return;
     std::array<char, 1024> text{};
     std::vsnprintf(text.data(), text.size(), format, arguments);
     const std::string_view lines = text.data();
-    log::Write(ours, "RocksDB reports text=\"{}\"", lines.substr(0, lines.find('\n')));
+    guard_.Run([&] {
+      log::Write(ours, "RocksDB reports text=\"{}\"", lines.substr(0, lines.find('\n')));
+    });
   }
+
+ private:
+  log::ExitGuard& guard_ = log::ExitGuard::Get();
 };
 
 }  // namespace
