@@ -33,6 +33,7 @@ void LogCleaning::Cancel() {
 /// The copy of another member may hold tombstones that this one had dropped.
 void LogCleaning::OnReplacing() {
   Cancel();
+  failure_.clear();  // its cause may be what is replaced, and the next pass begins now
   if (mark_.clean_point > 0) mark_.first_expiring = 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -201,6 +202,21 @@ TEST(Compaction, AFailureIsNamedAndTriedAgain) {
   cluster.RunFor(10 * kSecond);
   EXPECT_EQ(cluster.View().cleaned_everywhere, 60);
   EXPECT_FALSE(cluster.partition(2).vitals().cleaning_failed);
+}
+
+TEST(Compaction, AFailureIsNoLongerNamedOnceEntriesWereReplaced) {
+  CompactedCluster cluster;
+  for (int i = 0; i < 60; ++i) cluster.Write({std::to_string(i % 30) + "=x"});
+  cluster.scratch(2).SetFull(true);
+  cluster.Compact();
+  ASSERT_TRUE(cluster.partition(2).vitals().cleaning_failed);
+  std::optional<bool> is_named;
+  cluster.executor(2).Post([&, entry = cluster.Rows(2).back()] {
+    cluster.partition(2).replica().ReplaceEntries({entry}, [](const Status&) {});
+    is_named = cluster.partition(2).vitals().cleaning_failed;
+  });
+  ASSERT_TRUE(cluster.RunUntil([&] { return is_named.has_value(); }));
+  EXPECT_EQ(is_named, false);
 }
 
 TEST(Compaction, KeepsItsPace) {
