@@ -181,54 +181,61 @@ class RecoverTest(unittest.TestCase):
 
 
 class RecoverGroupsTest(unittest.TestCase):
-    def test_a_group_that_has_read_lost_records_misses_no_new_one(self):
-        cluster = self.enterContext(harness.Cluster(nodes=4, settings=["groups.partitions=1"]))
-        plan = str(cluster.folder / "plan.json")
+    """The group "ahead" has read records that the recovery loses. It and the group "behind" each have a member."""
 
-        def do(*words, data=""):
-            ran = Cli(cluster.addresses()).run(*words, "--timeout", PATIENCE, data=data)
-            self.assertEqual(ran.code, 0, f"{words}: {ran}")
-            return ran.out
-
-        do("topic", "create", "events", "--assignment", "3,4,2")
-        do("produce", "events", data="kept\n")
-        do("group", "reset-offsets", "behind", "events", "--to", "0", "--yes")
-        do("partition", "move", "__consumer_offsets", "0", "--replicas", "1", "--wait")
-        do("wait", "--caught-up")
+    def setUp(self):
+        cluster = self.cluster = self.enterContext(harness.Cluster(nodes=4, settings=["groups.partitions=1"]))
+        self.plan = str(cluster.folder / "plan.json")
+        self.do("topic", "create", "events", "--assignment", "3,4,2")
+        self.do("produce", "events", data="kept\n")
+        self.do("group", "reset-offsets", "behind", "events", "--to", "0", "--yes")
+        self.do("partition", "move", "__consumer_offsets", "0", "--replicas", "1", "--wait")
+        self.do("wait", "--caught-up")
         cluster.kill(2)
-        do("produce", "events", data="lost\nlost\n")
-        self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["kept", "lost", "lost"])
-
-        def join(group):
-            member = self.enterContext(subprocess.Popen(
-                ["kcat", "-q", "-b", cluster.address(1, "kafka"), "-G", group, "-X", "session.timeout.ms=6000",
-                 "-X", "enable.auto.offset.store=false", "events"], stdout=subprocess.DEVNULL))
-            self.addCleanup(member.kill)
-            wait_until(lambda: json.loads(do("group", "describe", group, "-o", "json"))["members"], 60, "it to join")
-            return member
-
-        members = [join("ahead"), join("behind")]
+        self.do("produce", "events", data="lost\nlost\n")
+        self.assertEqual(self.do("consume", "events", "--group", "ahead").split(), ["kept", "lost", "lost"])
+        self.members = [self.join("ahead"), self.join("behind")]
         cluster.kill(3, 4)
         cluster.start(2, wait=False)
-
         wait_until(lambda: Cli(cluster.address(2)).run("recover").code == 0, 60, "node 2 to answer")
-        do("recover", "--save", plan)
-        said = cluster.folder / "said"
+        self.do("recover", "--save", self.plan)
+
+    def do(self, *words, data=""):
+        ran = Cli(self.cluster.addresses()).run(*words, "--timeout", PATIENCE, data=data)
+        self.assertEqual(ran.code, 0, f"{words}: {ran}")
+        return ran.out
+
+    def join(self, group):
+        member = self.enterContext(subprocess.Popen(
+            ["kcat", "-q", "-b", self.cluster.address(1, "kafka"), "-G", group, "-X", "session.timeout.ms=6000",
+             "-X", "enable.auto.offset.store=false", "events"], stdout=subprocess.DEVNULL))
+        self.addCleanup(member.kill)
+        wait_until(lambda: json.loads(self.do("group", "describe", group, "-o", "json"))["members"], 60, "it to join")
+        return member
+
+    def test_a_group_that_has_read_lost_records_misses_no_new_one(self):
+        said = self.cluster.folder / "said"
         with said.open("w") as out:
             applying = self.enterContext(subprocess.Popen(
-                [*cluster.command(), "recover", "--apply", plan, "--yes", "--timeout", PATIENCE], stdout=out))
+                [*self.cluster.command(), "recover", "--apply", self.plan, "--yes", "--timeout", PATIENCE], stdout=out))
         self.addCleanup(applying.kill)
         # The members of that group have read lost records too, and might still commit that.
         wait_until(lambda: "group behind has members" in said.read_text(), 60, "the recovery to wait for the members")
-        for member in members:
+        for member in self.members:
             member.kill()  # it stays a member until its session ends
         self.assertEqual(applying.wait(120), 0)
         self.assertIn("group ahead has read lost records of events/0, and is moved back to offset 1", said.read_text())
-        do("produce", "events", data="new\n" * 3)
-        self.assertEqual(do("consume", "events", "--group", "ahead").split(), ["new"] * 3)
-        self.assertEqual(do("consume", "events", "--group", "behind").split(), ["kept"] + ["new"] * 3)
-        do("recover", "--apply", plan, "--yes")  # as after an interruption
-        self.assertEqual(do("consume", "events", "--group", "ahead"), "")
+        self.do("produce", "events", data="new\n" * 3)
+        self.assertEqual(self.do("consume", "events", "--group", "ahead").split(), ["new"] * 3)
+        self.assertEqual(self.do("consume", "events", "--group", "behind").split(), ["kept"] + ["new"] * 3)
+        self.do("recover", "--apply", self.plan, "--yes")  # as after an interruption
+        self.assertEqual(self.do("consume", "events", "--group", "ahead"), "")
+
+    def test_a_group_that_cannot_be_moved_back_is_named_also_beside_json(self):
+        ran = Cli(self.cluster.addresses()).run("recover", "--apply", self.plan, "--yes", "-o", "json", "--timeout", "15s")
+        self.assertEqual(ran.code, 0, ran)
+        self.assertIn("groups", json.loads(ran.out))
+        self.assertRegex(ran.err, "warning: .* could not be moved back .*group ahead has members")
 
 
 if __name__ == "__main__":

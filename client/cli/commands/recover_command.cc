@@ -1,8 +1,10 @@
 // jangada recover: a cluster, or partitions of it, whose disks are lost for good.
 #include <algorithm>
+#include <iostream>
 #include <memory>
 #include <utility>
 
+#include "base/printable.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/context.h"
 #include "client/cli/output/table.h"
@@ -227,7 +229,11 @@ Status Apply(const Context& context, const RecoverOptions& options) {
                                    }
                                  },
                              .patience_us = patience_ms * 1000});
-  TRY(recoverer.Run());
+  const Status outcome = recoverer.Run();
+  for (const std::string& warning : recoverer.warnings()) {
+    std::cerr << "jangada: warning: " << Printable(warning) << "\n";
+  }
+  TRY(outcome);
   TRY(said);
   if (only_losses) return Answer(context, PlanText(plan), "recovered");
   const std::string removed =

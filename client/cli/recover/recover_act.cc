@@ -139,6 +139,11 @@ Status Recoverer::Persist(const std::function<Status()>& step) const {
   }
 }
 
+void Recoverer::Warn(const std::string& line) {
+  to_.say(line);
+  warnings_.push_back(line);
+}
+
 Result<Recoverer::Surveys> Recoverer::Look() {
   std::vector<std::string> addresses;
   for (const v1::PlannedNode& node : plan_.nodes()) {
@@ -255,8 +260,8 @@ Status Recoverer::AbortTransactionsAtRisk() {
   });
   if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
   if (!asked.ok()) {
-    to_.say("open transactions may have lost records, and could not be aborted (" +
-            asked.error().message + "): restart the transactional producers");
+    Warn("open transactions may have lost records, and could not be aborted (" +
+         asked.error().message + "): restart the transactional producers");
   }
   return {};
 }
@@ -305,11 +310,10 @@ Status Recoverer::RewindGroupsAtRisk() {
   });
   if (!waited.ok() && !MayPass(waited)) return waited;  // interrupted
   if (!asked.ok()) {
-    warning_ =
-        "groups may have read lost records, and could not be moved back (" + asked.error().message +
-        "): stop their members, and use `jangada group reset-offsets` on each offset that lies "
-        "beyond KEPT, or they skip new records";
-    to_.say(warning_);
+    Warn("groups may have read lost records, and could not be moved back (" +
+         asked.error().message +
+         "): stop their members, and use `jangada group reset-offsets` on each offset that lies "
+         "beyond KEPT, or they skip new records");
   }
   return {};
 }
@@ -489,9 +493,7 @@ Status Recoverer::Run() {
   for (const v1::PlannedLoss& loss : plan_.losses()) {
     if (loss.give_up()) TRY(GiveUp(loss));
   }
-  const Status removed = RemoveNodes();
-  if (!warning_.empty()) to_.say(warning_);
-  return removed;
+  return RemoveNodes();
 }
 
 }  // namespace jangada::client

@@ -33,6 +33,8 @@ class Recoverer {
 
   /// Does exactly what the plan says. kFailedPrecondition: something is not as the plan has it.
   Status Run();
+  /// What Run has left for the operator to do, so as not to keep the partitions down.
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   using Surveys = std::vector<v1::SurveyResponse>;
@@ -40,6 +42,7 @@ class Recoverer {
   enum class Content : uint8_t { kMetadata, kTransactions, kGroups, kRecords };
 
   static Content ContentOf(const v1::PlannedGroup& group);
+  void Warn(const std::string& line);
   Result<Surveys> Look();
   Status CheckNodes(const Surveys& surveys) const;
   Status Continue(const v1::PlannedGroup& group, int64_t begin_at);
@@ -66,8 +69,8 @@ class Recoverer {
   const v1::RecoveryPlan& plan_;
   const Surroundings to_;
   std::string controller_;  // the address of its leader; empty: not known
-  std::string warning_;     // said again at the end, where it is seen
   Surveys seen_;            // by the last look
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace jangada::client
