@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/unsent_call.h"
 #include "jangada/v1/common.pb.h"
 
 namespace jangada::client {
@@ -16,12 +17,9 @@ ErrorCode CodeByName(const std::string& name) {
   return ErrorCode::kInternal;  // a newer node's: its sentence still says what is wrong
 }
 
-/// Whether the call surely never left this process. gRPC says so only in words; where these change,
-/// the fate of a call is unknown, which is safe.
 bool WasNotSent(const grpc::Status& status) {
-  const std::string& why = status.error_message();
   return status.error_code() == grpc::StatusCode::UNAVAILABLE &&
-         (why.starts_with("failed to connect") || why.starts_with("DNS resolution failed"));
+         SaysNotSent(status.error_message());
 }
 
 /// A status without details was made by gRPC on this side of the connection.

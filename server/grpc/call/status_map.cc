@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/cut_text.h"
+#include "base/unsent_call.h"
 #include "server/broker/limits.h"
 #include "server/cluster/topic_config.h"
 
@@ -121,7 +122,12 @@ std::optional<v1::ErrorDetail> DetailFrom(const grpc::Status& status) {
   return std::nullopt;
 }
 
-Error ErrorFrom(const grpc::Status& status, bool reached_wire) {
+Error LeaderNotReached() {
+  return {ErrorCode::kUnavailable,
+          "The partition's leader cannot be reached: nothing was done; try again shortly."};
+}
+
+Error ErrorFrom(const grpc::Status& status) {
   CHECK(!status.ok());
   if (const auto detail = DetailFrom(status)) {
     const auto code = CodeNamed(detail->code());
@@ -129,16 +135,13 @@ Error ErrorFrom(const grpc::Status& status, bool reached_wire) {
   }
   switch (status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:
+      if (SaysNotSent(status.error_message())) return LeaderNotReached();
+      [[fallthrough]];
     case grpc::StatusCode::DEADLINE_EXCEEDED:
     case grpc::StatusCode::CANCELLED:
-      if (!reached_wire) {
-        return {ErrorCode::kUnavailable,
-                "The partition's leader cannot be reached: nothing was done; try again shortly."};
-      }
       return {ErrorCode::kTimeout,
               "The partition's leader did not answer, or the connection to it broke: whether it "
-              "was done is "
-              "not known."};
+              "was done is not known."};
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
       return {ErrorCode::kRecordTooLarge,
               "The message is too large to pass on to the partition's leader: " +

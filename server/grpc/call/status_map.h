@@ -43,8 +43,11 @@ grpc::Status Unauthenticated(const Error& error, bool retriable, const Broker& b
 /// What another node said, read from the status's details; nullopt if the status has none.
 std::optional<v1::ErrorDetail> DetailFrom(const grpc::Status& status);
 
-/// The error that an answer of another node means. `reached_wire`: some byte of the call may have
-/// left this node; if not, a failure to connect is surely-not-done. REQUIRES: !status.ok().
-Error ErrorFrom(const grpc::Status& status, bool reached_wire);
+/// Of a call to another node that never left this one.
+Error LeaderNotReached();
+
+/// The error that an answer of another node means. Without an answer the fate is unknown, unless
+/// gRPC failed to connect. REQUIRES: !status.ok().
+Error ErrorFrom(const grpc::Status& status);
 
 }  // namespace jangada::server::grpc_api

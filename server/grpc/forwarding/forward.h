@@ -14,6 +14,7 @@
 #include "server/broker/limits.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
+#include "server/grpc/call/timer.h"
 #include "server/grpc/forwarding/peers.h"
 
 namespace jangada::server::grpc_api {
@@ -30,12 +31,6 @@ using UnaryMethod = void (Async::*)(grpc::ClientContext*, const Request*, Respon
 /// The scope of one attempt of an idempotent call, which is retried if the node stays silent.
 inline CallScope OneAttempt(const CallScope& scope, int64_t wait_us = 0) {
   return scope.WithDeadline(AfterNow(wait_us + kForwardTryUs));
-}
-
-/// A call that never met a transport has no peer but its channel's target, which names no protocol.
-inline bool ReachedWire(const grpc::ClientContext& context) {
-  const std::string uri = context.peer();
-  return uri.starts_with("ipv4:") || uri.starts_with("ipv6:") || uri.starts_with("unix:");
 }
 
 namespace internal {
@@ -58,6 +53,10 @@ template <class Async, class Request, class Response>
 void Forward(std::shared_ptr<Peer> peer, std::type_identity_t<Async>* stub,
              UnaryMethod<Async, Request, Response> method, Request request, const CallScope& scope,
              std::type_identity_t<Callback<Result<Response>>> done) {
+  // A call that is begun and then runs out of time has an unknown fate, so these are not begun.
+  if (scope.MicrosLeft() <= 0 || peer->IsUnreachable()) {
+    return RunAfter(0, [done = std::move(done)]() mutable { done(LeaderNotReached()); });
+  }
   using Call = internal::ForwardedCall<Request, Response>;
   auto call = std::make_shared<Call>();
   call->peer = std::move(peer);
@@ -71,7 +70,7 @@ void Forward(std::shared_ptr<Peer> peer, std::type_identity_t<Async>* stub,
     call->cancellation->Forget(call->cancel_id);
     auto finished = std::move(call->done);
     if (status.ok()) return finished(std::move(call->response));
-    finished(ErrorFrom(status, ReachedWire(call->context)));
+    finished(ErrorFrom(status));
   });
 }
 

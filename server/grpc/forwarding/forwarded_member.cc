@@ -62,7 +62,7 @@ class ForwardedMember final
   void OnDone(const grpc::Status& status) override {
     const auto self = std::move(self_);
     if (status.ok()) return voice_.end({});
-    if (DetailFrom(status)) return voice_.end(ErrorFrom(status, true));
+    if (DetailFrom(status)) return voice_.end(ErrorFrom(status));
     voice_.end(
         Error{ErrorCode::kUnavailable,
               "The coordinator of the consumer group cannot be reached: begin a new stream."});

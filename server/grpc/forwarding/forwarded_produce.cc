@@ -126,7 +126,7 @@ class ForwardedProduce::Stream final
     const int64_t last_written = last_written_;
     lock.unlock();
     // A leader that ends the stream in good order has answered all that it has read.
-    const Error error = status.ok() ? NotSent() : ErrorFrom(status, ReachedWire(context_));
+    const Error error = status.ok() ? NotSent() : ErrorFrom(status);
     for (auto& [number, one] : left) {
       const bool is_unsent = number > last_written && FateUnknown(error.code);
       one.done(is_unsent ? NotSent() : error);

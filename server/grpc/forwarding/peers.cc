@@ -35,7 +35,7 @@ bool Peers::Entry::IsStuck() {
   const auto now = std::chrono::steady_clock::now();
   if (now < next_look) return false;
   next_look = now + kLookEvery;
-  return channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+  return peer->IsUnreachable();
 }
 
 std::shared_ptr<Peer> Peers::At(NodeId node, const std::string& address) {
@@ -46,9 +46,8 @@ std::shared_ptr<Peer> Peers::At(NodeId node, const std::string& address) {
       entry.IsStuck()) {
     entry.with_tls = with_tls;
     entry.address = address;
-    entry.channel =
-        OpenChannel(address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_));
-    entry.peer = std::make_shared<Peer>(entry.channel);
+    entry.peer = std::make_shared<Peer>(
+        OpenChannel(address, NodeCredentials(tls_, with_tls), ChannelSettings(max_message_bytes_)));
   }
   return entry.peer;
 }

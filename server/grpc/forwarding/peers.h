@@ -23,8 +23,15 @@ class GrpcTls;
 namespace jangada::server::grpc_api {
 
 struct Peer {
-  explicit Peer(const std::shared_ptr<grpc::Channel>& channel)
-      : log(channel), admin(channel), groups(channel), transactions(channel) {}
+  explicit Peer(const std::shared_ptr<grpc::Channel>& to)
+      : channel(to), log(to), admin(to), groups(to), transactions(to) {}
+
+  /// The last attempt to connect has failed. gRPC keeps trying.
+  bool IsUnreachable() const {
+    return channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+  }
+
+  std::shared_ptr<grpc::Channel> channel;
   v1::Log::Stub log;
   v1::Admin::Stub admin;
   v1::ConsumerGroup::Stub groups;
@@ -46,7 +53,6 @@ class Peers {
     std::string address;
     bool with_tls = false;
     std::shared_ptr<Peer> peer;
-    std::shared_ptr<grpc::Channel> channel;
     std::chrono::steady_clock::time_point next_look;
 
     bool IsStuck();

@@ -51,7 +51,7 @@ Error ErrorFromDetail(const v1::ErrorDetail& detail) {
   v1::RpcStatus rich;
   rich.add_details()->PackFrom(detail);
   return ErrorFrom(
-      grpc::Status(grpc::StatusCode::UNKNOWN, detail.message(), rich.SerializeAsString()), true);
+      grpc::Status(grpc::StatusCode::UNKNOWN, detail.message(), rich.SerializeAsString()));
 }
 
 v1::ProduceRequest ToForward(const ProduceRequest& request, int64_t timeout_us) {

@@ -76,7 +76,7 @@ TEST_F(StatusMapTest, EveryErrorSurvivesTheWayToAnotherNodeAndBack) {
   for (const ErrorCode code : AllCodes()) {
     const Error error{code, "What is wrong, and what to do."};
     const grpc::Status status = StatusOf(error, nullptr, broker_);
-    EXPECT_EQ(ErrorFrom(status, true), error);
+    EXPECT_EQ(ErrorFrom(status), error);
   }
 }
 
@@ -96,15 +96,16 @@ TEST_F(StatusMapTest, SilenceOfTheLeaderIsUnknownUnlessNothingWasSent) {
        {grpc::StatusCode::UNAVAILABLE, grpc::StatusCode::DEADLINE_EXCEEDED,
         grpc::StatusCode::CANCELLED}) {
     const grpc::Status silent(code, "Socket closed");
-    EXPECT_EQ(ErrorFrom(silent, true).code, ErrorCode::kTimeout);
-    EXPECT_EQ(ErrorFrom(silent, false).code, ErrorCode::kUnavailable);
+    EXPECT_EQ(ErrorFrom(silent).code, ErrorCode::kTimeout);
   }
+  const grpc::Status unsent(grpc::StatusCode::UNAVAILABLE, "failed to connect to all addresses");
+  EXPECT_EQ(ErrorFrom(unsent).code, ErrorCode::kUnavailable);
 }
 
 TEST_F(StatusMapTest, GarbageInPlaceOfADetailIsNoDetail) {
   const grpc::Status garbage(grpc::StatusCode::INTERNAL, "x", std::string("\xff\xff\x00\x01", 4));
   EXPECT_FALSE(DetailFrom(garbage).has_value());
-  EXPECT_EQ(ErrorFrom(garbage, true).code, ErrorCode::kInternal);
+  EXPECT_EQ(ErrorFrom(garbage).code, ErrorCode::kInternal);
 }
 
 }  // namespace

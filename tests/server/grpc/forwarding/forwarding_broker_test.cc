@@ -162,6 +162,16 @@ TEST_F(ForwardingBrokerTest, ConnectionCutBeforeTheAnswerLeavesTheFateUnknown) {
   EXPECT_EQ(leader_.broker.produces.load(), 1);  // not sent again
 }
 
+TEST_F(ForwardingBrokerTest, TimeThatEndsBeforeTheAnswerLeavesTheFateUnknown) {
+  Produce(here_, One("t", 0, "connects"));
+  leader_.broker.HoldAnswers(true);
+  v1::ProduceRequest request = One("t", 0, "a");
+  request.set_timeout_ms(1'000);
+  const grpc::Status status = TryProduce(here_, request);
+  EXPECT_TRUE(Eventually([&] { return Values(where_).size() == 2; }));
+  EXPECT_EQ(Detail(status).fate(), v1::FATE_UNKNOWN) << status.error_message();
+}
+
 TEST_F(ForwardingBrokerTest, IdempotentBatchOfUnknownFateIsSentAgainAndAppendedOnce) {
   CuttingProxy proxy(leader_.server->port());
   SetGrpcPort(NodeId(2), proxy.port());
