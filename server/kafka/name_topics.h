@@ -7,11 +7,19 @@
 
 #include "server/kafka/access/denied.h"
 #include "server/kafka/call.h"
+#include "server/kafka/protocol/messages/08_offset_commit.h"
 #include "server/kafka/protocol/messages/09_offset_fetch.h"
 
 namespace jangada::server::kafka {
 
-/// Takes topics with unknown ids out of the request, and has UNKNOWN_TOPIC_ID answered for them.
+Code CodeOfUnknownId(const auto& /*request*/) { return Code::kUnknownTopicId; }
+/// Java's consumer commits before it gives up the partitions of a deleted topic. After
+/// UNKNOWN_TOPIC_ID it repeats that until max.poll.interval.ms is over, and holds up its group.
+inline Code CodeOfUnknownId(const OffsetCommitRequest& request) {
+  return request.member_id.empty() ? Code::kUnknownTopicId : Code::kUnknownTopicOrPartition;
+}
+
+/// Takes topics with unknown ids out of the request, and has CodeOfUnknownId answered for them.
 template <class Request>
 void NameTopics(Call<Request>& call) {
   using Response = typename Request::Response;
@@ -22,9 +30,10 @@ void NameTopics(Call<Request>& call) {
     const auto found = index->topics.find(topic.id);
     if (found != index->topics.end()) topic.name = found->second->name;
   }
-  const auto refusal_of = [](const auto& topic) -> std::optional<Answer> {
+  const Code unknown = CodeOfUnknownId(call.request);
+  const auto refusal_of = [unknown](const auto& topic) -> std::optional<Answer> {
     if (!topic.name.empty()) return std::nullopt;
-    return RefusePartitions<Answer>(topic, Code::kUnknownTopicId);
+    return RefusePartitions<Answer>(topic, unknown);
   };
   RemoveDenied(call, call.request.topics, &Response::topics, refusal_of);
 }

@@ -66,6 +66,13 @@ TEST_F(KafkaNewerVersions, OffsetsAreCommittedAndFetchedById) {
   EXPECT_EQ(fetched.topics.at(1).partitions.at(0).error_code, Code::kUnknownTopicId);
 }
 
+TEST_F(KafkaNewerVersions, AMemberThatCommitsForADeletedTopicGetsTheCodeAfterWhichJavaGoesOn) {
+  const OffsetCommitRequest commit{
+      .group_id = "g", .member_id = "m", .topics = {{.partitions = {{}}}}};
+  EXPECT_EQ(Ask(commit, 10).topics.at(0).partitions.at(0).error_code,
+            Code::kUnknownTopicOrPartition);
+}
+
 TEST_F(KafkaNewerVersions, AGroupThatIsNotThereIsNotFoundFromVersion6On) {
   broker_.fake_groups();
   const DescribeGroupsRequest request{.groups = {"none"}};
