@@ -24,7 +24,9 @@ constexpr int32_t kSessionMs = 10'000;
 constexpr int64_t kHeartbeatMs = 500;
 /// A node that answers no heartbeat for so long hangs.
 constexpr int64_t kSilenceMs = 3'000;
-static_assert(2 * kSilenceMs < kSessionMs, "another node is reached within the session");
+constexpr int64_t kAskWhyMs = 1'000;
+static_assert(2 * kSilenceMs + kAskWhyMs < kSessionMs,
+              "another node is reached within the session");
 constexpr int64_t kLeaveMs = 2'000;
 
 Clock::time_point After(int64_t ms) { return Clock::now() + milliseconds(ms); }
@@ -162,8 +164,10 @@ class GroupMember::Impl {
     if (!Subscribe(&stream)) return std::nullopt;
     Clock::time_point silent_at = After(kSilenceMs);
     Clock::time_point heartbeat_at = After(kHeartbeatMs);
+    bool answered = false;
     while (!stream.ended() && Clock::now() < silent_at) {
       if (const auto response = stream.Next(kHeartbeatMs / 2)) {
+        answered = true;
         silent_at = After(kSilenceMs);
         OnResponse(*response);
       }
@@ -174,8 +178,20 @@ class GroupMember::Impl {
       stream.Send(std::move(request));
     }
     Disconnect();
+    if (!answered && !stream.ended()) {
+      if (std::optional<Failure> missing = MissingCoordinator(node)) return missing;
+    }
     const grpc::Status silence(grpc::StatusCode::DEADLINE_EXCEEDED, "");
     return core_.channels.Outcome(node, stream.ended() ? stream.status() : silence);
+  }
+
+  /// A healthy node is silent too while it waits for the group to have a coordinator.
+  std::optional<Failure> MissingCoordinator(const std::string& node) {
+    v1::FindCoordinatorRequest request;
+    request.set_group(subscribe_.group());
+    const auto found = core_.channels.Call<v1::FindCoordinatorResponse>({node, kAskWhyMs}, request);
+    if (found.ok() || !found.failure().retriable) return std::nullopt;
+    return found.failure();
   }
 
   /// False: the member is leaving.

@@ -174,6 +174,15 @@ class ConsumeInGroupTest(ClusterCase):
         self.assertEqual(self.group("shared", node=2)["lag_records"], 0)
 
 
+class FirstGroupTest(ClusterCase):
+    def test_a_healthy_node_is_not_blamed_while_too_few_nodes_are_up_for_the_first_group(self) -> None:
+        self.cluster = self.enterContext(new_cluster(3))
+        self.cluster.kill(3)
+        self.do("topic", "create", "events", "--assignment", "1")
+        self.eventually(lambda: b"has no coordinator" in self.jangada(
+            "consume", "events", "--group", "first", "--count", "1", "--timeout", "2").stderr, "the cause to be named")
+
+
 class ClosedClusterTest(unittest.TestCase):
     def test_a_member_logs_in_and_needs_the_right_on_its_group(self) -> None:
         with ClosedCluster(nodes=1, settings=["shards=1", "groups.partitions=1"]) as cluster:

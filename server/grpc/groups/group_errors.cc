@@ -37,8 +37,9 @@ Error ErrorOf(GroupError error, const std::string& group) {
                   "again shortly."};
     case GroupError::kLateCommit:  // no commit of this API names a connection
     case GroupError::kNotAvailable:
-      return {ErrorCode::kUnavailable,
-              the_group + " has no coordinator: nothing was done; try again shortly."};
+      return {ErrorCode::kUnavailable, the_group +
+                                           " has no coordinator: nothing was done; try again "
+                                           "shortly, or start the nodes that are down."};
     case GroupError::kTimeout:
       return {ErrorCode::kTimeout, "Whether the change of the consumer group " + Quoted(group) +
                                        " was written is not known; it is safe to retry."};
