@@ -239,9 +239,17 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
   body.topic_id = topic->id;
   body.first = present;
   if (request.assignment.empty()) {
-    TRY_ASSIGN(body.assignment,
-               PlacePartitions(metadata(), FitCandidates(), request.total - present,
-                               topic->replication_factor, state_->assignments_under_way));
+    Result<Assignment> placed =
+        PlacePartitions(metadata(), FitCandidates(), request.total - present,
+                        topic->replication_factor, state_->assignments_under_way);
+    if (!placed.ok()) {
+      return Error{placed.error().code,
+                   "topic '" + request.topic + "' has " +
+                       std::to_string(topic->replication_factor) +
+                       " replicas of each partition, which need as many nodes that are up and not "
+                       "drained: add the partitions when there are enough"};
+    }
+    body.assignment = *std::move(placed);
     return record::Body(std::move(body));
   }
   if (request.assignment.size() != static_cast<size_t>(request.total - present)) {

@@ -88,6 +88,10 @@ TEST_F(ControllerStartTest, ATopicCreatedWhileANodeIsOutGetsItsThirdReplicaLater
   ASSERT_TRUE(CreateTopic(2, Topic("pair", 1, 2)).ok());
   EXPECT_EQ(CodeOfCreation(2, Topic("explicit", 1, 3)), ErrorCode::kInvalidArgument);
   EXPECT_EQ(topic().partitions[0].replicas.size(), 2u);
+  const Status grown =
+      Wait([&](auto done) { node(2).controller->CreatePartitions({"t", 2, {}}, std::move(done)); });
+  ASSERT_FALSE(grown.ok());
+  EXPECT_TRUE(grown.error().message.ends_with("add the partitions when there are enough"));
   Join(4);
   RunForSeconds(3);
   EXPECT_EQ(topic().partitions[0].replicas.size(), 3u);
