@@ -39,6 +39,10 @@
 #include "server/node/process/health_check.h"
 #include "server/node/process/service_manager.h"
 
+#if defined(__SANITIZE_ADDRESS__)
+#include <sanitizer/lsan_interface.h>
+#endif
+
 namespace {
 
 using jangada::Error;
@@ -185,6 +189,16 @@ bool SetUpLog(const Config& config, LogSink& log) {
   _exit(exit_code);  // no destructors: after a failed sync nothing more may be written
 }
 
+/// After the node is destroyed. Threads of gRPC and RocksDB may outlive it, and exit() would
+/// destroy the libraries' static objects under them.
+[[noreturn]] void EndWithoutStaticDestructors(int exit_code) {
+  FinishLog();
+#if defined(__SANITIZE_ADDRESS__)
+  __lsan_do_leak_check();  // as exit() does
+#endif
+  _exit(exit_code);
+}
+
 /// Scripts rely on exit 1; only a unit of Type=notify gets a code of its own.
 int WrongConfigExitCode() { return HasServiceManager() ? EX_CONFIG : 1; }
 
@@ -315,5 +329,5 @@ int main(int argc, char** argv) {
   if (std::error_code ignored; !file.empty() && !std::filesystem::is_regular_file(file, ignored)) {
     load_config = nullptr;
   }
-  return Run(loaded.config, std::move(load_config));
+  EndWithoutStaticDestructors(Run(loaded.config, std::move(load_config)));
 }

@@ -1,4 +1,4 @@
-"""A node that is told to stop while the threads of its store are at work ends cleanly."""
+"""A node that is told to stop while the threads of its store or of its libraries are at work ends cleanly."""
 
 import os
 import pathlib
@@ -55,6 +55,17 @@ class BusyStopTest(ClusterCase):
         self.eventually(lambda: "pread64" in trace.read_text(), "a read to begin")
         self.node.signal(signal.SIGTERM)
         self.assertEqual(self.node.wait(STOP_SECONDS), 0, self.node.last_lines(5))
+
+
+class ExitTest(unittest.TestCase):
+    def test_no_library_is_finalized_under_the_threads_that_outlive_the_node(self) -> None:
+        cluster = self.enterContext(new_cluster(1))
+        cluster.stop()
+        cluster.start(within=["env", "LD_DEBUG=files", f"LD_DEBUG_OUTPUT={cluster.folder}/loader"])
+        told = cluster.folder / f"loader.{cluster.members[1].pid}"
+        cluster.stop()
+        self.assertIn("calling init", told.read_text())
+        self.assertEqual(re.findall("calling fini.*grpc.*", told.read_text()), [])
 
 
 if __name__ == "__main__":
