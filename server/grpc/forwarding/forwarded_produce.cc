@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <utility>
@@ -126,9 +127,17 @@ class ForwardedProduce::Stream final
     const int64_t last_written = last_written_;
     lock.unlock();
     // A leader that ends the stream in good order has answered all that it has read.
-    const Error error = status.ok() ? NotSent() : ErrorFrom(status);
+    Error error = status.ok() ? NotSent() : ErrorFrom(status);
+    const bool one_was_too_large = error.code == ErrorCode::kRecordTooLarge && !DetailFrom(status);
+    // gRPC does not say which one, and the leader may have appended those before it.
+    if (one_was_too_large && std::distance(left.begin(), left.upper_bound(last_written)) > 1) {
+      error = {ErrorCode::kTimeout,
+               "A message that was too large ended the stream to the partition's leader: whether "
+               "this one was appended is not known."};
+    }
     for (auto& [number, one] : left) {
-      const bool is_unsent = number > last_written && FateUnknown(error.code);
+      const bool is_unsent =
+          number > last_written && (FateUnknown(error.code) || one_was_too_large);
       one.done(is_unsent ? NotSent() : error);
     }
   }

@@ -102,6 +102,14 @@ TEST_F(StatusMapTest, SilenceOfTheLeaderIsUnknownUnlessNothingWasSent) {
   EXPECT_EQ(ErrorFrom(unsent).code, ErrorCode::kUnavailable);
 }
 
+TEST_F(StatusMapTest, ExhaustedResourcesAreARefusalOnlyWhereTheMessageWasTooLarge) {
+  constexpr grpc::StatusCode kExhausted = grpc::StatusCode::RESOURCE_EXHAUSTED;
+  EXPECT_EQ(ErrorFrom({kExhausted, "Sent message larger than max (9 vs. 8)"}).code,
+            ErrorCode::kRecordTooLarge);
+  EXPECT_EQ(ErrorFrom({kExhausted, "Received RST_STREAM with error code 11"}).code,
+            ErrorCode::kTimeout);
+}
+
 TEST_F(StatusMapTest, GarbageInPlaceOfADetailIsNoDetail) {
   const grpc::Status garbage(grpc::StatusCode::INTERNAL, "x", std::string("\xff\xff\x00\x01", 4));
   EXPECT_FALSE(DetailFrom(garbage).has_value());

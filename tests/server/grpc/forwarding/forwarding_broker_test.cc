@@ -2,6 +2,10 @@
 // repeated.
 #include "server/grpc/forwarding/forwarding_broker.h"
 
+#include <future>
+
+#include "server/grpc/call/convert.h"
+#include "server/grpc/forwarding/forwarded_produce.h"
 #include "tests/server/grpc/cutting_proxy.h"
 #include "tests/server/grpc/service_fixture.h"
 
@@ -135,7 +139,7 @@ TEST_F(ForwardingBrokerTest, LeaderThatRefusesConnectionsIsSurelyNotReached) {
   leader_.server->Shutdown(0);
   leader_.server.reset();
   v1::ProduceRequest request = One("t", 0, "a");
-  request.set_timeout_ms(300);
+  request.set_timeout_ms(2'000);  // the first attempt to connect must end within it
   const grpc::Status status = TryProduce(here_, request);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::UNAVAILABLE) << status.error_message() << port;
   EXPECT_EQ(Detail(status).fate(), v1::FATE_NOT_DONE);
@@ -170,6 +174,31 @@ TEST_F(ForwardingBrokerTest, TimeThatEndsBeforeTheAnswerLeavesTheFateUnknown) {
   const grpc::Status status = TryProduce(here_, request);
   EXPECT_TRUE(Eventually([&] { return Values(where_).size() == 2; }));
   EXPECT_EQ(Detail(status).fate(), v1::FATE_UNKNOWN) << status.error_message();
+}
+
+TEST_F(ForwardingBrokerTest, ATooLargeBatchLeavesTheFateOfThoseBeforeItOnItsStreamUnknown) {
+  constexpr size_t kMaxBytes = 1'000;
+  grpc_api::Peers peers(kMaxBytes, nullptr);
+  const grpc_api::CallScope scope{.deadline = grpc_api::AfterNow(60'000'000),
+                                  .cancellation = std::make_shared<CancellationToken>()};
+  grpc_api::ForwardedProduce stream(
+      peers.At(NodeId(2), "127.0.0.1:" + std::to_string(leader_.server->port())), scope);
+  const auto send = [&](const std::string& value) {
+    std::promise<Result<ProduceResult>> promise;
+    auto answer = promise.get_future();
+    stream.Send({.where = where_, .batch = *grpc_api::BatchFrom(One("t", 0, value), 1)},
+                scope.deadline,
+                [promise = std::move(promise)](Result<ProduceResult> result) mutable {
+                  promise.set_value(std::move(result));
+                });
+    return answer;
+  };
+  leader_.broker.HoldAnswers(true);
+  auto appended = send("a");
+  ASSERT_TRUE(Eventually([&] { return Values(where_).size() == 1; }));
+  auto too_large = send(std::string(kMaxBytes, 'x'));
+  EXPECT_EQ(appended.get().error().code, ErrorCode::kTimeout);
+  EXPECT_FALSE(too_large.get().ok());
 }
 
 TEST_F(ForwardingBrokerTest, IdempotentBatchOfUnknownFateIsSentAgainAndAppendedOnce) {
