@@ -178,11 +178,10 @@ class GroupMember::Impl {
       stream.Send(std::move(request));
     }
     Disconnect();
-    if (!answered && !stream.ended()) {
-      if (std::optional<Failure> missing = MissingCoordinator(node)) return missing;
-    }
-    const grpc::Status silence(grpc::StatusCode::DEADLINE_EXCEEDED, "");
-    return core_.channels.Outcome(node, stream.ended() ? stream.status() : silence);
+    if (stream.ended()) return core_.channels.Outcome(node, stream.status());
+    stream.Cancel();  // or the node might still admit a member that nobody listens to
+    if (auto missing = answered ? std::nullopt : MissingCoordinator(node)) return missing;
+    return core_.channels.Outcome(node, {grpc::StatusCode::DEADLINE_EXCEEDED, ""});
   }
 
   /// A healthy node is silent too while it waits for the group to have a coordinator.

@@ -33,7 +33,7 @@ class Recoverer {
 
   /// Does exactly what the plan says. kFailedPrecondition: something is not as the plan has it.
   Status Run();
-  /// What Run has left for the operator to do, so as not to keep the partitions down.
+  /// What Run could not do without keeping the partitions down. The operator must do it.
   const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
