@@ -1,5 +1,5 @@
-// ExitGuard: the threads of gRPC and RocksDB may outlive main(), and exit() destroys the logger
-// under them. So they write their lines through this guard. Any thread.
+// ExitGuard: in a program that ends by exit(), as the tests do, the threads of gRPC and RocksDB
+// outlive the logger. So they write their lines through this guard. Any thread.
 #pragma once
 
 #include <functional>

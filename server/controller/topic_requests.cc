@@ -244,7 +244,7 @@ Result<record::Body> ControllerLeader::Plan(const request::CreatePartitions& req
                         topic->replication_factor, state_->assignments_under_way);
     if (!placed.ok()) {
       return Error{placed.error().code,
-                   "topic '" + request.topic + "' has " +
+                   "topic '" + request.topic + "' asks for " +
                        std::to_string(topic->replication_factor) +
                        " replicas of each partition, which need as many nodes that are up and not "
                        "drained: add the partitions when there are enough"};

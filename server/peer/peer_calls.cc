@@ -5,15 +5,16 @@
 #include <utility>
 #include <vector>
 
+#include "base/unsent_call.h"
+
 namespace jangada::server {
 namespace {
 
 Error ShuttingDown() { return {ErrorCode::kShuttingDown, "this node is shutting down"}; }
 
-/// gRPC says with these words, and no code of its own, that the call never left this machine.
 bool WasNeverSent(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::UNAVAILABLE &&
-         status.error_message().starts_with("failed to connect");
+         SaysNotSent(status.error_message());
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 package, three nodes on free ports.
 """
 
+import contextlib
 import os
 import pathlib
 import re
@@ -19,7 +20,7 @@ def run(*words, timeout=250, **options):
     """The output of a command that must succeed."""
     result = subprocess.run([str(word) for word in words], capture_output=True, text=True, timeout=timeout, **options)
     if result.returncode != 0:
-        raise AssertionError(f"{' '.join(map(str, words))}: exit {result.returncode}\n{result.stdout}{result.stderr}")
+        raise AssertionError(f"{' '.join(map(str, words))}: exit {result.returncode}\n{result.stderr}{result.stdout}")
     return result.stdout
 
 
@@ -35,9 +36,16 @@ def python_with_package() -> pathlib.Path:
     return python_clients.with_package("python")
 
 
+@contextlib.contextmanager
 def three_nodes(folder):
-    """Nodes 1 to 3 of the installed program, on free ports."""
-    return harness.Cluster(folder)
+    """Nodes 1 to 3 of the installed program, on free ports, once their health checks pass.
+
+    The examples show single calls and leave out the retries that an election asks for. The compilers of other
+    tests can stall this machine for longer than the default timeout, so these nodes wait longer for their leaders.
+    """
+    with harness.Cluster(folder, settings=["raft.election_timeout_ms=5000"]) as cluster:
+        cluster.run("wait", "--ready", "--timeout", "50")
+        yield cluster
 
 
 def with_ports_of(cluster, text):
