@@ -44,7 +44,7 @@ def three_nodes(folder):
     tests can stall this machine for longer than the default timeout, so these nodes wait longer for their leaders.
     """
     with harness.Cluster(folder, settings=["raft.election_timeout_ms=5000"]) as cluster:
-        cluster.run("wait", "--ready", "--timeout", "50")
+        harness.wait_until(lambda: cluster.metric("jangada_ready") == cluster.nodes, 60, "ready nodes", 0.1)
         yield cluster
 
 
