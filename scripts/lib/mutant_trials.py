@@ -20,7 +20,8 @@ import tempfile
 import time
 import zlib
 
-HANG_CPU_SECONDS = 40  # a world takes about two
+# A world takes about two. Sanitizers make it many times as slow, and their builds set the factor.
+HANG_CPU_SECONDS = 40 * int(os.environ.get("JANGADA_TIMEOUT_FACTOR", "1"))
 UNIT_TEST_SECONDS = 300
 MAY_SURVIVE = 1 / 20
 MAY_NEED_A_UNIT_TEST = 1 / 5

@@ -59,7 +59,9 @@ foreach(canary_with_file ${canaries})
   add_test(NAME sim_canary_${canary}_test
     COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/lib/mutants.py run --sim $<TARGET_FILE:sim_canary> --only ${canary}
       --jobs 2 --max-seeds 20)
-  set_tests_properties(sim_canary_${canary}_test PROPERTIES TIMEOUT 300)
+  math(EXPR timeout "300 * ${JANGADA_TIMEOUT_FACTOR}")
+  set_tests_properties(sim_canary_${canary}_test PROPERTIES TIMEOUT ${timeout} PROCESSORS 2
+    ENVIRONMENT JANGADA_TIMEOUT_FACTOR=${JANGADA_TIMEOUT_FACTOR})
 endforeach()
 add_executable(sim_canary ${canary_files} $<TARGET_OBJECTS:jangada_sim_main>)
 target_link_libraries(sim_canary PRIVATE jangada_options jangada_sim)
