@@ -179,6 +179,10 @@ class FirstGroupTest(ClusterCase):
         self.cluster = self.enterContext(new_cluster(3))
         self.cluster.kill(3)
         self.do("topic", "create", "events", "--assignment", "1")
+        # While the controller counts node 3 as up, it creates the groups' topic, and the group gets a coordinator.
+        for node in (1, 2):
+            self.eventually(lambda node=node: [one["live"] for one in self.json("cluster", "nodes", node=node)["nodes"]]
+                            == [True, True, False], "node 3 to count as down")
         self.eventually(lambda: b"has no coordinator" in self.jangada(
             "consume", "events", "--group", "first", "--count", "1", "--timeout", "2").stderr, "the cause to be named")
 
