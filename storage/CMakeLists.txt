@@ -15,17 +15,18 @@ endif()
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
   SOURCES checkpoint.cc damage_table.cc entry_cache.cc markers.cc timestamps.cc
-    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/read_file.cc disk/write_behind.cc
+    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/parity_file.cc disk/read_file.cc disk/write_behind.cc
     disk/zero_range.cc
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
     segments/segment_files.cc
-    rocks/db/claiming_env.cc rocks/db/deferred_rows.cc rocks/db/families.cc rocks/db/flush_pace.cc rocks/db/manifest_check.cc
+    rocks/db/claiming_env.cc rocks/db/database_parity.cc rocks/db/deferred_rows.cc rocks/db/families.cc
+    rocks/db/flush_pace.cc rocks/db/manifest_check.cc rocks/db/mending_iterator.cc
     rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rocks_logger.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
     rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/damaged_block.cc
     rocks/entries/log_rewriter.cc rocks/entries/row_cursor.cc rocks/entries/stretch_window.cc
     rocks/load.cc rocks/log_syncer.cc rocks/replacer.cc rocks/rocks_log_store.cc rocks/segment_log.cc
-    rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc
+    rocks/store_files.cc rocks/store_reads.cc rocks/table_rebuild.cc rocks/version_check.cc
     rocks/space/damaged_stores.cc rocks/space/deleted_keys.cc rocks/space/entry_mover.cc rocks/space/segment_census.cc
     rocks/space/segment_eraser.cc rocks/space/segment_reclaimer.cc rocks/space/segment_tidier.cc
     rocks/space/space_reclaimer.cc rocks/space/store_erasure.cc rocks/space/table_eraser.cc

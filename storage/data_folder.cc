@@ -16,11 +16,14 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/descriptors.h"
+#include "storage/file_scrub.h"
 
 namespace jangada::storage {
 namespace {
 
 constexpr std::string_view kMagic = "jangada\n";  // so that `file` and people can tell
+constexpr char kMetaFile[] = "meta";
+constexpr char kMetaCopyFile[] = "meta.copy";
 constexpr char kGenerationsFile[] = "generations";
 
 std::string Reason() { return std::strerror(errno); }
@@ -38,6 +41,14 @@ std::optional<std::string> ReadFile(const std::string& path) {
   bytes << file.rdbuf();
   if (!file) return std::nullopt;
   return bytes.str();
+}
+
+/// The next read of the file goes to the device.
+void DropCached(const std::string& path) {
+  const int fd = descriptors::Open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return;
+  posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+  close(fd);
 }
 
 std::string Seal(std::string_view body) {
@@ -186,14 +197,13 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
     if (HoldsFiles(log_path())) {
       return Error{ErrorCode::kDataCorrupt,
                    "data_dir " + path_ +
-                       " holds a log but no file \"meta\"; restore that file from a copy; or, only "
-                       "if other nodes have all of its partitions, move the folder aside"};
+                       " holds a log but no file \"meta\"; copy \"meta.copy\" to that name, or "
+                       "restore it from a backup; or, only if other nodes have all of its "
+                       "partitions, move the folder aside"};
     }
     return Save({.node = node, .disk_id = new_disk_id, .cluster_id = Uuid(), .seed_disks = ""});
   }
-  const std::optional<std::string> bytes = ReadFile(meta_path);
-  if (!bytes) return CannotUse(path_, "read " + meta_path + ": " + Reason());
-  TRY_ASSIGN(meta_, Decode(meta_path, *bytes));
+  TRY_ASSIGN(meta_, LoadMeta());
   if (meta_.node != node) {
     return Error{ErrorCode::kFailedPrecondition,
                  "data_dir " + path_ + " belongs to node " + std::to_string(meta_.node.value()) +
@@ -203,28 +213,82 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
   return {};
 }
 
+Result<DataFolderMeta> DataFolder::LoadMeta() const {
+  const std::string path = path_ + "/" + kMetaFile;
+  const std::optional<std::string> bytes = ReadFile(path);
+  if (!bytes) return CannotUse(path_, "read " + path + ": " + Reason());
+  if (Unseal(*bytes)) {
+    const std::lock_guard lock(mutex_);
+    contents_[kMetaFile] = *bytes;
+    return Decode(path, *bytes);
+  }
+  const std::string copy = LoadSealed(kMetaCopyFile);
+  if (copy.empty()) return Decode(path, *bytes);
+  TRY(Replace(kMetaFile, copy));
+  ReportMendedFile(path);
+  return Decode(path, copy);
+}
+
+std::string DataFolder::LoadSealed(const std::string& file) const {
+  const std::string bytes = ReadFile(path_ + "/" + file).value_or("");
+  if (!Unseal(bytes)) return "";
+  const std::lock_guard lock(mutex_);
+  return contents_[file] = bytes;
+}
+
+Status DataFolder::Replace(const std::string& file, const std::string& sealed) const {
+  const std::lock_guard lock(mutex_);
+  TRY(ReplaceFile(path_, file, sealed));
+  contents_[file] = sealed;
+  return {};
+}
+
+/// An outdated copy would be worse than none.
+void DataFolder::ReplaceCopy(const std::string& sealed) const {
+  if (!Replace(kMetaCopyFile, sealed).ok()) unlink((path_ + "/" + kMetaCopyFile).c_str());
+}
+
+// The copy comes first, so it is never the older one.
 Status DataFolder::Save(DataFolderMeta meta) {
-  TRY(ReplaceFile(path_, "meta", Encode(meta)));
+  const std::string sealed = Encode(meta);
+  ReplaceCopy(sealed);
+  TRY(Replace(kMetaFile, sealed));
   meta_ = std::move(meta);
   return {};
 }
 
-std::string DataFolder::LoadGenerations() const {
-  const std::string bytes = ReadFile(path_ + "/" + kGenerationsFile).value_or("");
-  return std::string(Unseal(bytes).value_or(""));
+void DataFolder::CopyMeta() const {
+  const std::string sealed = Encode(meta_);
+  if (LoadSealed(kMetaCopyFile) != sealed) ReplaceCopy(sealed);
 }
 
+std::string DataFolder::LoadGenerations() const { return LoadNote(kGenerationsFile); }
+
 Status DataFolder::SaveGenerations(std::string_view bytes) const {
-  return ReplaceFile(path_, kGenerationsFile, Seal(bytes));
+  return SaveNote(kGenerationsFile, bytes);
 }
 
 std::string DataFolder::LoadNote(const char* file) const {
-  const std::string bytes = ReadFile(path_ + "/" + file).value_or("");
-  return std::string(Unseal(bytes).value_or(""));
+  return std::string(Unseal(LoadSealed(file)).value_or(""));
 }
 
 Status DataFolder::SaveNote(const char* file, std::string_view bytes) const {
-  return ReplaceFile(path_, file, Seal(bytes));
+  return Replace(file, Seal(bytes));
+}
+
+// A file that is missing stays so: the folder may not be this node's any more.
+Result<size_t> DataFolder::MendFiles() const {
+  const std::lock_guard lock(mutex_);
+  size_t mended = 0;
+  for (const auto& [file, sealed] : contents_) {
+    const std::string path = path_ + "/" + file;
+    DropCached(path);
+    if (access(path.c_str(), F_OK) != 0 || Unseal(ReadFile(path).value_or(""))) continue;
+    TRY(ReplaceFile(path_, file, sealed));
+    ReportMendedFile(path);
+    ++mended;
+  }
+  return mended;
 }
 
 }  // namespace jangada::storage

@@ -1,10 +1,12 @@
 // DataFolder: the folder of everything that one node keeps. Holds the lock that keeps a second
 // process out, the file that says whose folder it is, and the log store's own folder. Formats:
-// docs/storage-format.md. One thread at a time.
+// docs/storage-format.md. One thread at a time, but for the calls that may run beside Save.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -64,6 +66,9 @@ class DataFolder {
 
   /// Replaces what `meta` says, in one step, synced before it returns.
   Status Save(DataFolderMeta meta);
+  /// Brings `meta.copy` up to date, from which Open mends a damaged `meta`. Older programs do not
+  /// write it. On a full disk there is no copy afterwards.
+  void CopyMeta() const;
 
   /// What SaveGenerations was given last; empty if the file is missing or damaged.
   std::string LoadGenerations() const;
@@ -76,14 +81,26 @@ class DataFolder {
   static constexpr char kErasedFile[] = "erased";
   static constexpr char kRunsFile[] = "runs";
 
+  /// Writes each of these files again that is damaged on the device and that this process has read
+  /// or written before. Answers how many. May run beside Save.
+  Result<size_t> MendFiles() const;
+
  private:
   DataFolder(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}
 
   Status LoadOrMake(NodeId node, const Uuid& new_disk_id);
+  Result<DataFolderMeta> LoadMeta() const;
+  /// Empty where the file is missing or damaged.
+  std::string LoadSealed(const std::string& file) const;
+  Status Replace(const std::string& file, const std::string& sealed) const;
+  void ReplaceCopy(const std::string& sealed) const;
 
   const std::string path_;
   const int lock_fd_;
   DataFolderMeta meta_;
+
+  mutable std::mutex mutex_;
+  mutable std::map<std::string, std::string> contents_;  // of the files, by name; under mutex_
 };
 
 }  // namespace jangada::storage

@@ -3,10 +3,12 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/log.h"
 #include "base/thread_executor.h"
 #include "storage/disk/crash_points.h"
 #include "storage/disk/disk_space.h"
 #include "storage/disk/sync_folder.h"
+#include "storage/rocks/db/flush_pace.h"
 #include "storage/rocks/db/sizes.h"
 #include "storage/rocks/db/synced_mark.h"
 #include "storage/rocks/load.h"
@@ -14,6 +16,7 @@
 #include "storage/rocks/reply.h"
 #include "storage/rocks/space/damaged_stores.h"
 #include "storage/rocks/space/store_erasure.h"
+#include "storage/rocks/store_files.h"
 #include "storage/rocks/store_parts.h"
 #include "storage/rocks/store_reads.h"
 #include "storage/rocks/table_rebuild.h"
@@ -47,6 +50,11 @@ Result<RocksOpened> OpenOrRebuild(const RocksOptions& options, SyncedMark* mark,
   if (!opened.has_damaged_table || mark == nullptr) return opened;
   const Status rebuilt = RebuildTables(std::move(opened.db), options, mark, space);
   if (rebuilt.ok()) return OpenRocksDb(options, /*is_new=*/false);
+  if (rebuilt.error().code == ErrorCode::kDiskFull) {
+    log::Warn("the store opens with a damaged table reason=\"{}\"", rebuilt.error().message);
+    ClearSuspect(options.path);  // the next compaction that meets the table sets it again
+    return OpenRocksDb(options, /*is_new=*/false);
+  }
   if (rebuilt.error().code != ErrorCode::kDataCorrupt) return rebuilt.error();
   return OpenNewInstead(options, rebuilt.error().message);
 }
@@ -127,6 +135,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   std::optional<SyncedMark> mark;
   if (!is_new) {
     TRY(FinishRebuild(options.path));
+    if (options.keeps_parity) DatabaseParity(options.path + "/db").MendBeforeOpen();
     TRY_ASSIGN(SyncedMark old_mark, SyncedMark::Open(mark_path));
     mark.emplace(std::move(old_mark));
   }
@@ -212,6 +221,16 @@ RocksLogStore::~RocksLogStore() = default;
 
 void RocksLogStore::Stop() { impl_->StopThreads(); }
 
+Status RocksLogStore::StopAndFlush() {
+  const RocksDb& db = impl_->db;
+  FlushPace::Lift(*db.db->GetDBOptions().rate_limiter);
+  Stop();
+  if (impl_->writer.met_io_error()) return {};
+  TRY(FlushIfThereIsRoom(db, *impl_->space));
+  if (db.parity) db.parity->OnManifestGrew();  // the flush may return before its listener has run
+  return impl_->mark.Note(impl_->mark.noted(), db.Manifest());
+}
+
 void RocksLogStore::ReclaimSegmentsOn(Executor& executor) {
   CHECK(!impl_->segment_reclaimer);
   impl_->segment_reclaimer.emplace(impl_->SpaceOn(executor));
@@ -296,6 +315,15 @@ void RocksLogStore::Verify(GroupId group, raft::IndexRange range, size_t max_byt
   impl_->reads.Verify(group, range, max_bytes, reply_to, std::move(done));
 }
 
+void RocksLogStore::ScrubFile(uint64_t place, Executor& reply_to,
+                              Callback<Result<FileScrub>> done) {
+  // A table takes long to read, and no reader waits for this thread.
+  impl_->prefetch_thread->Post(
+      [impl = impl_.get(), place, &reply_to, done = std::move(done)]() mutable {
+        Reply(reply_to, std::move(done), ScrubNextFile(impl->db, *impl->space, place));
+      });
+}
+
 DamageTable& RocksLogStore::damage() { return impl_->damage; }
 
 std::vector<GroupId> RocksLogStore::Groups() const { return impl_->views.Groups(); }
@@ -328,6 +356,8 @@ void RocksLogStore::EraseDeleted(Executor& reply_to, Callback<Status> done) {
                       impl_->reclaimer ? &*impl_->reclaimer : nullptr,
                       ReplyingOn(reply_to, std::move(done)));
 }
+
+bool RocksLogStore::cannot_compact() const { return *impl_->db.cannot_compact; }
 
 void RocksLogStore::SetMinFreeBytes(int64_t bytes) { impl_->space->SetMinFreeBytes(bytes); }
 

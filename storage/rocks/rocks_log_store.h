@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 
+#include "storage/file_scrub.h"
 #include "storage/log_store.h"
 #include "storage/rocks/db/options.h"
 #include "storage/store_stats.h"
@@ -38,6 +39,9 @@ class RocksLogStore final : public LogStore {
   /// Ends the store's own threads after the calls that they are carrying out. What still waits is
   /// never answered. Idempotent.
   void Stop();
+  /// Stop, after which the next start has no frame to replay, if the disk has room for that.
+  /// Blocks. REQUIRES: the writer's executor has stopped.
+  Status StopAndFlush();
 
   /// For a store from OpenOn, once. `executor` stops before the store is destroyed.
   void ReclaimSegmentsOn(Executor& executor);
@@ -73,11 +77,16 @@ class RocksLogStore final : public LogStore {
   void EraseDeleted(Executor& reply_to, Callback<Status> done) override;
   Usage usage() const override;
   std::optional<int64_t> LogBytes(GroupId group) const override;
+  /// See ScrubNextFile. REQUIRES: RocksOptions::keeps_parity.
+  void ScrubFile(uint64_t place, Executor& reply_to, Callback<Result<FileScrub>> done);
   /// Any thread.
   StoreStats stats() const;
   /// The files that the store relies on and that are not in its folder, or that it has replaced a
   /// moment ago. Blocks; any thread.
   std::vector<std::string> MissingFiles() const;
+  /// A table is damaged beyond its parity. The store serves, but frees and erases no row until its
+  /// next start has rebuilt the tables. Any thread.
+  bool cannot_compact() const;
   /// Replaces RocksOptions::min_free_bytes. Any thread.
   void SetMinFreeBytes(int64_t bytes);
   /// See DiskSpace::min_free_bytes. Any thread.

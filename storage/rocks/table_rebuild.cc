@@ -121,7 +121,7 @@ Result<uint64_t> CopyInto(const RocksOptions& target, const RocksDb& damaged, ui
   TRY_ASSIGN(const LoadedLogs logs, ReplayAndLoad(damaged, synced, space));
   if (!space.CanWrite(BytesOfFilesIn(fs::path(damaged.path) / "db") +
                       2 * damaged.BufferedBytes())) {
-    return Error{ErrorCode::kDataCorrupt, "a table is damaged, and there is no room to rebuild it"};
+    return Error{ErrorCode::kDiskFull, "the disk has no room to rebuild the tables"};
   }
   std::error_code ignored;  // the database then fails to open, and says why
   fs::create_directory(target.path, ignored);

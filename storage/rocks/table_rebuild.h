@@ -16,8 +16,8 @@
 
 namespace jangada::storage {
 
-/// Closes `damaged`. kDataCorrupt, with the database as it was: it is in format 1, more than
-/// entries is damaged, or the disk has no room for the copy.
+/// Closes `damaged`. After these errors the database is as it was: kDataCorrupt, it is in format 1,
+/// or more than entries is damaged; kDiskFull, the disk has no room for the copy.
 Status RebuildTables(RocksDb damaged, const RocksOptions& options, SyncedMark* mark,
                      DiskSpace& space);
 

@@ -83,7 +83,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/",
                    "server/transactions/", "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
-                "base/exit_guard",
+                "base/exit_guard", "storage/data_folder",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer"]

@@ -16,6 +16,7 @@ jangada_test(log_store_contract_test SOURCES log_store_contract_test.cc log_stor
              LIBS jangada_mem_log_store jangada_record_batch)
 jangada_test(rocks_damage_test SOURCES rocks/damage_test.cc rocks/synced_mark_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 jangada_test(rocks_table_rebuild_test SOURCES rocks/damaged_block_test.cc rocks/table_rebuild_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
+jangada_test(parity_test SOURCES disk/parity_file_test.cc rocks/database_parity_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(rocks_version_check_test SOURCES rocks/version_check_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 jangada_test(rocks_crash_test SOURCES rocks/crash_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_mem_log_store jangada_record_batch)
@@ -35,7 +36,7 @@ endforeach()
 
 # They wait for thousands of syncs: scripts/test.sh --quick leaves them out.
 set_tests_properties(rocks_log_store_test rocks_damage_test rocks_crash_test read_errors_test segments_test store_crash_loop_test
-  rocks_space_test log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)
+  parity_test rocks_space_test log_store_contract_format1_test rocks_crash_format1_test rocks_damage_format1_test read_errors_format1_test PROPERTIES LABELS slow)
 
 # A mount namespace that another test makes keeps a file system alive that these have shut down, and mount again.
 set_tests_properties(rocks_crash_test rocks_crash_format1_test PROPERTIES RUN_SERIAL TRUE)

@@ -108,10 +108,44 @@ TEST_F(DataFolderTest, ALogWithoutItsMetaIsRefusedAndADiskJustMountedThereIsNone
   EXPECT_NE(refused.error().message.find("no file \"meta\""), std::string::npos);
 }
 
-TEST_F(DataFolderTest, EveryFlippedBitOfTheMetaIsNoticed) {
+TEST_F(DataFolderTest, ADamagedMetaIsMendedFromItsCopy) {
+  Uuid disk;
+  {
+    auto folder = Open(1);
+    DataFolderMeta meta = (*folder)->meta();
+    disk = meta.disk_id;
+    meta.feature_level = 7;
+    ASSERT_TRUE((*folder)->Save(meta).ok());
+  }
+  std::ofstream(path() + "/meta") << "rubbish";
+  for (const char* when : {"from the copy", "as it was mended"}) {
+    auto folder = Open(1, 2);
+    ASSERT_TRUE(folder.ok()) << when;
+    EXPECT_EQ((*folder)->meta().disk_id, disk) << when;
+    EXPECT_EQ((*folder)->meta().feature_level, 7U) << when;
+    std::filesystem::remove(path() + "/meta.copy");
+  }
+}
+
+TEST_F(DataFolderTest, FilesThatAreDamagedWhileItIsOpenAreWrittenAgain) {
+  auto folder = Open(1);
+  ASSERT_TRUE((*folder)->SaveGenerations("some bytes").ok());
+  ASSERT_TRUE((*folder)->SaveNote(DataFolder::kRunsFile, "more").ok());
+  for (const char* file : {"/meta", "/meta.copy", "/generations"}) {
+    std::ofstream(path() + file, std::ios::app) << 'x';
+  }
+  std::filesystem::remove(path() + "/runs");
+  EXPECT_EQ((*folder)->MendFiles().value(), 3U);
+  EXPECT_EQ((*folder)->MendFiles().value(), 0U);
+  EXPECT_EQ((*folder)->LoadGenerations(), "some bytes");
+  EXPECT_FALSE(std::filesystem::exists(path() + "/runs"));
+}
+
+TEST_F(DataFolderTest, EveryFlippedBitOfAMetaWithoutACopyIsNoticed) {
   {
     ASSERT_TRUE(Open(1).ok());
   }
+  std::filesystem::remove(path() + "/meta.copy");
   std::ifstream in(path() + "/meta", std::ios::binary);
   const std::string good((std::istreambuf_iterator<char>(in)), {});
   for (size_t bit = 0; bit < good.size() * 8; ++bit) {

@@ -3,10 +3,14 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <filesystem>
 #include <string_view>
+#include <system_error>
+#include <vector>
 
 #include "base/crc32c.h"
 #include "base/descriptors.h"
@@ -35,6 +39,7 @@ Result<std::string> ReadAll(const std::string& path) {
   std::string bytes;
   const int fd = descriptors::Open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0 && errno == ENOENT) return bytes;
+  if (fd >= 0) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);  // the next start may read the device
   char piece[kBlock];
   ssize_t got = fd < 0 ? -1 : 0;
   while (fd >= 0 && (got = read(fd, piece, sizeof piece)) > 0) {
@@ -61,6 +66,17 @@ size_t SoundBytes(std::string_view log) {
   }
 }
 
+/// Its name; empty where the folder has none, or several.
+std::string OnlyManifest(const std::string& db_path) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (const auto& file : std::filesystem::directory_iterator(db_path, error)) {
+    const std::string name = file.path().filename();
+    if (name.starts_with(kNamePrefix)) names.push_back(name);
+  }
+  return names.size() == 1 ? names.front() : "";
+}
+
 }  // namespace
 
 Result<bool> ManifestReaches(const std::string& db_path, const ManifestLength& noted) {
@@ -77,6 +93,42 @@ Result<bool> ManifestReaches(const std::string& db_path, const ManifestLength& n
   if (number > noted.number) return true;
   TRY_ASSIGN(const std::string manifest, ReadAll(db_path + "/" + std::string(name)));
   return SoundBytes(manifest) >= noted.bytes;
+}
+
+Result<std::string> CurrentManifest(const std::string& db_path) {
+  TRY_ASSIGN(const std::string current, ReadAll(db_path + "/CURRENT"));
+  const size_t end = current.find_first_not_of("0123456789", kNamePrefix.size());
+  if (!current.starts_with(kNamePrefix) || end + 1 != current.size() || current[end] != '\n') {
+    return std::string();
+  }
+  const std::string path = db_path + "/" + current.substr(0, end);
+  return access(path.c_str(), F_OK) == 0 ? path : std::string();
+}
+
+Result<bool> IsManifestSound(const std::string& path, uint64_t bytes) {
+  TRY_ASSIGN(const std::string manifest, ReadAll(path));
+  return SoundBytes(manifest) >= std::min<uint64_t>(bytes, manifest.size());
+}
+
+// RocksDB replaces CURRENT by a rename. The file is opened first, so one that it replaces meanwhile
+// is never overwritten.
+Result<bool> MendCurrent(const std::string& db_path) {
+  const std::string path = db_path + "/CURRENT";
+  int fd = descriptors::Open(path.c_str(), O_WRONLY | O_CLOEXEC);
+  const Result<std::string> named = CurrentManifest(db_path);
+  const std::string name = named.ok() && named->empty() ? OnlyManifest(db_path) : "";
+  const std::string line = name + "\n";
+  bool failed = false;
+  if (!name.empty()) {
+    if (fd < 0) fd = descriptors::Open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    failed = fd < 0 || pwrite(fd, line.data(), line.size(), 0) != std::ssize(line) ||
+             ftruncate(fd, std::ssize(line)) != 0 || fsync(fd) != 0;
+  }
+  const int reason = errno;
+  if (fd >= 0) close(fd);
+  if (!named.ok()) return named.error();
+  if (!failed) return !name.empty();
+  return Error{ErrorCode::kIoError, "cannot write " + path + ": " + std::strerror(reason)};
 }
 
 }  // namespace jangada::storage

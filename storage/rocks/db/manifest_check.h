@@ -24,4 +24,15 @@ struct ManifestLength {
 /// before the noted length. kIoError: it can't be read, which says nothing of what is in it.
 Result<bool> ManifestReaches(const std::string& db_path, const ManifestLength& noted);
 
+/// The path of the MANIFEST that the file CURRENT names; empty: it names none that exists.
+Result<std::string> CurrentManifest(const std::string& db_path);
+
+/// Whether its records are sound, read from the device, up to `bytes` or else to its end. One that
+/// RocksDB has removed meanwhile counts as sound.
+Result<bool> IsManifestSound(const std::string& path, uint64_t bytes = UINT64_MAX);
+
+/// Where CURRENT is damaged or missing and the folder has one MANIFEST, writes that one's name into
+/// it. False: it changed nothing.
+Result<bool> MendCurrent(const std::string& db_path);
+
 }  // namespace jangada::storage

@@ -34,6 +34,8 @@ struct RocksOptions {
   uint64_t compaction_step_bytes = 256 << 20;
   size_t block_cache_bytes = 16 << 20;
   int reader_threads = 2;
+  /// See database_parity.h. It uses the machine's files, whatever `env` is.
+  bool keeps_parity = false;
   /// Of the folder that the store is part of. A store that names another one is refused; zero: any
   /// will do.
   Uuid disk_id;

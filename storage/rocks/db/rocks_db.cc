@@ -21,6 +21,7 @@
 #include "storage/rocks/db/claiming_env.h"
 #include "storage/rocks/db/families.h"
 #include "storage/rocks/db/flush_pace.h"
+#include "storage/rocks/db/mending_iterator.h"
 #include "storage/rocks/db/rocks_logger.h"
 #include "storage/rocks/db/rows.h"
 #include "storage/rocks/db/sizes.h"
@@ -42,13 +43,16 @@ constexpr uint64_t kManifestsInStep = 16;
 /// A file beside the database that says: some of its files were found unreadable while it ran.
 fs::path SuspectFile(const std::string& path) { return fs::path(path) / "suspect"; }
 
-/// Hears from RocksDB's background threads. After damage it refuses writes, so the node stops.
+/// Hears from RocksDB's background threads. After an error it refuses writes, so the node stops;
+/// but a compaction that meets damage has changed nothing, and the store goes on.
 class Listener final : public rocksdb::EventListener {
  public:
   Listener(std::string path, const RocksDb& db, FlushPace pace)
       : path_(std::move(path)),
         manifest_grew_(db.manifest_grew),
         deferred_(db.deferred),
+        parity_(db.parity),
+        cannot_compact_(db.cannot_compact),
         pace_(std::move(pace)) {}
 
   void OnMemTableSealed(const rocksdb::MemTableInfo& buffer) override {
@@ -62,23 +66,44 @@ class Listener final : public rocksdb::EventListener {
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
     StopCountingOnThisThread();
   }
-  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
-    *manifest_grew_ = true;
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
+    if (parity_ && table.status.ok() && table.file_size > 0)
+      parity_->OnTableCreated(table.file_path);
   }
+  void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& table) override {
+    if (parity_) parity_->OnTableDeleted(table.file_path);
+  }
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override { OnManifestGrew(); }
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
-    *manifest_grew_ = true;
+    OnManifestGrew();
   }
-  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* status) override {
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
     if (status->IsShutdownInProgress()) return;  // a flush that the end of the process cut short
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && !IsPassing(*status)) {
+      return OnDamageInCompaction(std::exchange(*status, rocksdb::Status::OK()));
+    }
     log::Error("the store failed in the background error=\"{}\"", status->ToString());
     if (status->IsCorruption()) MarkSuspect(path_);
     deferred_->Stop();
   }
 
  private:
+  void OnDamageInCompaction(const rocksdb::Status& damage) {
+    if (parity_ && parity_->MendNamedIn(damage)) return;  // RocksDB compacts again
+    MarkSuspect(path_);
+    if (cannot_compact_->exchange(true)) return;
+    log::Error("a damaged table cannot be compacted error=\"{}\"", damage.ToString());
+  }
+  void OnManifestGrew() {
+    *manifest_grew_ = true;
+    if (parity_) parity_->OnManifestGrew();
+  }
+
   const std::string path_;
   const std::shared_ptr<std::atomic<bool>> manifest_grew_;
   const std::shared_ptr<DeferredRows> deferred_;
+  const std::shared_ptr<DatabaseParity> parity_;
+  const std::shared_ptr<std::atomic<bool>> cannot_compact_;
   FlushPace pace_;
 };
 
@@ -135,6 +160,7 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
   auto segments = SegmentFiles::Open(DatabaseIn(options) + "/segments");
   if (!segments.ok()) return rocksdb::Status::IOError(segments.error().message);
   out->segments = *std::move(segments);
+  if (options.keeps_parity) out->parity = std::make_shared<DatabaseParity>(DatabaseIn(options));
   rocksdb::DB* raw = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DBOptions database = DatabaseOptions(options, is_new, *out);
@@ -143,9 +169,14 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
     database.env = out->env.get();
   }
   const bool has_segments = !out->segments->List().empty();
-  const rocksdb::Status status = rocksdb::DB::Open(database, DatabaseIn(options),
-                                                   Families(options, has_segments), &handles, &raw);
-  if (status.ok()) Fill(out, options, raw, handles);
+  rocksdb::Status status;
+  do {
+    status = rocksdb::DB::Open(database, DatabaseIn(options), Families(options, has_segments),
+                               &handles, &raw);
+  } while (out->Mend(status));
+  if (!status.ok()) return status;
+  Fill(out, options, raw, handles);
+  if (out->parity) out->parity->RemoveUnused();
   return status;
 }
 
@@ -250,6 +281,13 @@ void RocksDb::PutPosition(const LogPosition& position, rocksdb::WriteBatch* batc
   for (auto* family : {entries, sparse, meta}) batch->Put(family, key, value);
 }
 
+rocksdb::Status RocksDb::SetOption(rocksdb::ColumnFamilyHandle* family, const char* name,
+                                   bool on) const {
+  const rocksdb::Status status = db->SetOptions(family, {{name, on ? "true" : "false"}});
+  if (parity) parity->OnManifestGrew();
+  return status;
+}
+
 rocksdb::Status RocksDb::ApplyDeferred() const {
   if (deferred->empty()) return {};
   const std::array families = {entries, sparse, meta};
@@ -279,15 +317,21 @@ rocksdb::Status RocksDb::Flush() const {
 rocksdb::Status RocksDb::Compact(const rocksdb::CompactRangeOptions& options,
                                  rocksdb::ColumnFamilyHandle* family, const rocksdb::Slice* begin,
                                  const rocksdb::Slice* end) const {
-  const rocksdb::Status applied = ApplyDeferred();
-  return applied.ok() ? db->CompactRange(options, family, begin, end) : applied;
+  rocksdb::Status status = ApplyDeferred();
+  if (!status.ok()) return status;
+  do status = db->CompactRange(options, family, begin, end);
+  while (Mend(status));
+  return status;
 }
 
 std::unique_ptr<rocksdb::Iterator> RocksDb::Iterate(rocksdb::ColumnFamilyHandle* family,
                                                     const rocksdb::ReadOptions& options) const {
-  const rocksdb::Status applied = ApplyDeferred();
-  return std::unique_ptr<rocksdb::Iterator>(applied.ok() ? db->NewIterator(options, family)
-                                                         : rocksdb::NewErrorIterator(applied));
+  const auto open = [this, family, options] {
+    const rocksdb::Status applied = ApplyDeferred();
+    return std::unique_ptr<rocksdb::Iterator>(applied.ok() ? db->NewIterator(options, family)
+                                                           : rocksdb::NewErrorIterator(applied));
+  };
+  return parity ? NewMendingIterator(open, *parity) : open();
 }
 
 void StopCountingOnThisThread() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
@@ -369,7 +413,8 @@ Result<RocksOpened> OpenRocksDb(const RocksOptions& options, bool is_new) {
   rocksdb::Status status = TryOpen(options, is_new, &opened.db);
   if (status.ok() && opened.suspect) {
     log::Warn("checking all of the store, since damage was found before the last stop");
-    status = opened.db.db->VerifyChecksum();
+    do status = opened.db.db->VerifyChecksum();
+    while (opened.db.Mend(status));
     opened.has_damaged_table = status.IsCorruption();
     if (opened.has_damaged_table) status = rocksdb::Status::OK();
   }

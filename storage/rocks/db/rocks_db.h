@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "storage/rocks/db/database_parity.h"
 #include "storage/rocks/db/deferred_rows.h"
 #include "storage/rocks/db/manifest_check.h"
 #include "storage/rocks/db/options.h"
@@ -25,6 +26,7 @@ struct RocksDb {
   /// It may lack the deferred rows: rows are read and written through the methods below.
   std::unique_ptr<rocksdb::DB> db;
   std::shared_ptr<DeferredRows> deferred = std::make_shared<DeferredRows>();
+  std::shared_ptr<DatabaseParity> parity;  // may be null
   // Owned by `db`, which destroys them.
   rocksdb::ColumnFamilyHandle* entries = nullptr;
   rocksdb::ColumnFamilyHandle* sparse = nullptr;
@@ -38,6 +40,8 @@ struct RocksDb {
   bool abandoned = false;
   /// Set whenever RocksDB has written tables, and so its MANIFEST.
   std::shared_ptr<std::atomic<bool>> manifest_grew = std::make_shared<std::atomic<bool>>(true);
+  /// A compaction has met damage that parity does not mend. Only the next start gets rid of it.
+  std::shared_ptr<std::atomic<bool>> cannot_compact = std::make_shared<std::atomic<bool>>(false);
 
   RocksDb() = default;
   RocksDb(RocksDb&&) = default;
@@ -55,9 +59,14 @@ struct RocksDb {
   /// (facebook/rocksdb#11148); replay begins at the oldest, and rows may be applied twice.
   void PutPosition(const LogPosition& position, rocksdb::WriteBatch* batch) const;
 
-  rocksdb::Status ApplyDeferred() const;
+  /// RocksDB also writes a record into its MANIFEST for that.
+  rocksdb::Status SetOption(rocksdb::ColumnFamilyHandle* family, const char* name, bool on) const;
 
-  // ---- RocksDB's calls on rows; each applies the deferred rows first ----
+  rocksdb::Status ApplyDeferred() const;
+  /// True: the call has met damage that is mended now, so it can be repeated.
+  bool Mend(const rocksdb::Status& status) const { return parity && parity->MendNamedIn(status); }
+
+  // ---- RocksDB's calls on rows; each applies the deferred rows first, and reads mend ----
 
   /// Through RocksDB's write-ahead log.
   rocksdb::Status WriteSynced(rocksdb::WriteBatch* batch) const;
@@ -74,8 +83,11 @@ struct RocksDb {
   template <class Value>
   rocksdb::Status Get(rocksdb::ColumnFamilyHandle* family, const rocksdb::Slice& key, Value* value,
                       const rocksdb::ReadOptions& options = {}) const {
-    const rocksdb::Status applied = ApplyDeferred();
-    return applied.ok() ? db->Get(options, family, key, value) : applied;
+    rocksdb::Status status = ApplyDeferred();
+    if (!status.ok()) return status;
+    do status = db->Get(options, family, key, value);
+    while (Mend(status));
+    return status;
   }
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family,
                                              const rocksdb::ReadOptions& options) const;

@@ -3,6 +3,7 @@
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -70,6 +71,11 @@ void SpaceReclaimer::Look() {
   // An idle store keeps no rows waiting, which an error in the background would keep from readers.
   db_.ApplyDeferred().PermitUncheckedError();  // the next frame meets it too
   space_.Tend();
+  *db_.cannot_compact ? StopCompactions() : Reclaim();
+  context_.executor.After(kLookEveryUs, [this] { Look(); });
+}
+
+void SpaceReclaimer::Reclaim() {
   const int64_t dropped = context_.writer.bytes_dropped();
   rocksdb::ColumnFamilyMetaData family;
   db_.db->GetColumnFamilyMetaData(db_.entries, &family);
@@ -102,21 +108,26 @@ void SpaceReclaimer::Look() {
     log::Warn("the space of rewritten entries was not reclaimed error=\"{}\"",
               dropped_rows.error().message);
   }
-  context_.executor.After(kLookEveryUs, [this] { Look(); });
 }
 
 void SpaceReclaimer::AllowCompactions(int64_t needed) {
   // Not to and fro: each change writes a file.
   const bool may = space_.HasRoom(may_compact_ ? needed : 2 * needed);
   if (may == may_compact_) return;
-  const rocksdb::Status status =
-      db_.db->SetOptions(db_.entries, {{"disable_auto_compactions", may ? "false" : "true"}});
-  if (status.ok()) may_compact_ = may;
+  if (db_.SetOption(db_.entries, "disable_auto_compactions", !may).ok()) may_compact_ = may;
+}
+
+void SpaceReclaimer::StopCompactions() {
+  if (has_stopped_compactions_) return;
+  has_stopped_compactions_ =
+      std::ranges::all_of(std::array{db_.entries, db_.sparse, db_.meta}, [this](auto* family) {
+        return db_.SetOption(family, "disable_auto_compactions", true).ok();
+      });
 }
 
 void SpaceReclaimer::StopMakingBlobs() {
   if (!makes_blobs_ || context_.writer.format() < kSegmentStoreFormat) return;
-  makes_blobs_ = !db_.db->SetOptions(db_.entries, {{"enable_blob_files", "false"}}).ok();
+  makes_blobs_ = !db_.SetOption(db_.entries, "enable_blob_files", false).ok();
 }
 
 void SpaceReclaimer::MergeSmallTables(rocksdb::ColumnFamilyHandle* handle) {

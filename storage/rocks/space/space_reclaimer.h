@@ -28,6 +28,9 @@ class SpaceReclaimer {
 
  private:
   void Look();
+  void Reclaim();
+  /// RocksDB would try a damaged table every second, and stall all writes while new ones pile up.
+  void StopCompactions();
   /// Allows RocksDB's own compactions, or stops them. `needed`: what one takes for a while.
   void AllowCompactions(int64_t needed);
   /// For a store that got its segment log while it ran: see Families.
@@ -65,6 +68,7 @@ class SpaceReclaimer {
   uint64_t waiting_bytes_ = 0;  // in the first level, at the last look
   int64_t resting_looks_ = 0;   // since they changed
   bool makes_blobs_;
+  bool has_stopped_compactions_ = false;
   bool may_compact_ = false;  // RocksDB by itself; not when the store opens
   int full_looks_ = 0;        // in a row that found the disk full
   bool searched_ = false;     // since it is: there is nothing more to give back

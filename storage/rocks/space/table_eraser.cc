@@ -35,6 +35,10 @@ uint64_t NumberOf(const fs::path& file) {
 void TableEraser::Erase(const std::vector<Replaced>& replaced, Callback<Status> done) {
   Status status = CompactTables(replaced);
   if (status.ok()) status = EmptyBlobs();
+  if (!status.ok() && *context_.db.cannot_compact) {
+    status = Error{ErrorCode::kDataCorrupt,
+                   "a table is damaged, so it cannot be rewritten; see `jangada status`"};
+  }
   if (!status.ok()) return done(std::move(status));
   AwaitRemoval(UnusedFiles(), kMaxLooks, std::move(done));
 }
@@ -107,7 +111,10 @@ std::set<std::string> TableEraser::UnusedFiles() const {
 void TableEraser::AwaitRemoval(std::set<std::string> files, int looks_left, Callback<Status> done) {
   const std::set<std::string> unused = UnusedFiles();
   std::erase_if(files, [&unused](const std::string& file) { return !unused.contains(file); });
-  if (files.empty()) return done({});
+  if (files.empty()) {
+    if (context_.db.parity) context_.db.parity->RemoveUnused();
+    return done({});
+  }
   if (looks_left == 0) {
     return done(Error{ErrorCode::kTimeout,
                       "RocksDB has not removed " + context_.db.db->GetName() + *files.begin()});

@@ -45,6 +45,11 @@ class RunningStore {
     store_.reset();
   }
   RocksLogStore& store() { return *store_; }
+  ThreadExecutor& shard() { return shard_; }
+  Status StopAndFlush() {
+    writer_.Stop();
+    return store_->StopAndFlush();
+  }
   Caller call() { return Caller(*store_, shard_); }
 
  private:
