@@ -82,7 +82,9 @@ std::vector<DamagedEntry> DamageTable::Lost(GroupId group, int64_t from_offset,
   const std::lock_guard lock(mutex_);
   for (auto at = entries_.lower_bound({group, 0});
        at != entries_.end() && at->first.first == group && lost.size() < max_entries; ++at) {
-    if (at->second.lost && at->second.end_offset > from_offset) lost.push_back(at->second);
+    const DamagedEntry& entry = at->second;
+    const bool is_wanted = entry.end_offset > from_offset || entry.base_offset == from_offset;
+    if (entry.lost && is_wanted) lost.push_back(entry);
   }
   return lost;
 }

@@ -28,6 +28,14 @@ struct DamagedEntry {
   bool ends_exactly = true;
   /// Every member of the group has said that it has no sound copy.
   bool lost = false;
+  /// The neighbours in its stretch that have no sound row either, and itself. Its offsets are those
+  /// of them all. Empty: its own row is sound.
+  raft::IndexRange hole = {};
+
+  bool is_batch() const { return type == raft::EntryType::kRecords; }
+  raft::IndexRange indices_of_hole() const {
+    return hole.empty() ? raft::IndexRange{position.index, position.index} : hole;
+  }
 };
 
 class DamageTable {
@@ -65,7 +73,7 @@ class DamageTable {
   /// The entries that may hold `offset`, and those that follow without a gap and are as lost as the
   /// first, as one entry with the first one's position.
   std::optional<DamagedEntry> FindRun(GroupId group, int64_t offset) const;
-  /// The group's first `max_entries` lost ones that hold offsets from `from_offset` on, ascending.
+  /// The group's first `max_entries` lost ones from `from_offset` on, ascending.
   std::vector<DamagedEntry> Lost(GroupId group, int64_t from_offset, size_t max_entries) const;
   size_t CountOf(GroupId group) const;
   Totals totals() const;

@@ -27,7 +27,10 @@ struct LogPlace {
 struct LostRange {
   int64_t base_offset = 0;
   int64_t end_offset = 0;
-  bool only_batches = true;  // else commands may be among them
+  bool only_batches = true;  // else commands may be among them, and the indices are given
+  uint64_t first_index = 0;
+  uint64_t last_index = 0;
+  bool stops_replica = false;  // it cannot apply its log beyond them
 };
 
 /// One replica of this node as it stands, whether it runs or waits for metadata that names it.
@@ -36,7 +39,10 @@ struct SurveyedReplica {
   LogPlace last;
   uint64_t term = 0;  // the newest that it has met
   bool leads = false;
-  bool damaged = false;  // or never filled: it does not vote
+  bool damaged = false;          // or never filled: it does not vote
+  bool is_unready = false;       // it leads, and does not serve yet
+  bool awaits_cleaning = false;  // a pass of compaction is due or under way
+  uint64_t applied = 0;
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;  // records before it are known here to be committed
   int64_t end_offset = 0;
@@ -82,7 +88,7 @@ class Recovery {
   /// Answers where to go on; 0: at `last`, or the log's end, it is done.
   virtual void CheckReplica(GroupId group, uint64_t first, uint64_t last,
                             Callback<Result<uint64_t>> done) = 0;
-  /// See Partition::GiveUpLost; only where the partition is led.
+  /// See server/broker/give_up.h.
   virtual void GiveUpLost(GroupId group, const LostRange& range, Callback<Status> done) = 0;
   /// The replicas that a partition is to have, where the controller is led here; how many it should
   /// have stays as it was. Done before, it changes nothing.

@@ -262,6 +262,7 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   PartitionOptions options = context_.base;
   options.where = where;
   options.transaction_calls = transaction_host_;
+  options.max_transaction_timeout_ms = context_.config.transactions.max_timeout_ms;
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);
   options.feature_level = [&metadata = context_.metadata] { return metadata.Get()->feature_level; };

@@ -39,12 +39,16 @@ void ReplicaSurvey::AddCommitted(const groups::CoordinatorState& state) {
 
 SurveyedReplica SurveyOf(GroupId group, const Replica& replica) {
   const raft::RaftStatus status = replica.status();
-  SurveyedReplica survey{.group = group,
-                         .last = {status.last.index, status.last.term},
-                         .term = status.term,
-                         .leads = status.role == raft::Role::kLeader,
-                         .damaged = status.repairing,
-                         .end_offset = replica.log_end_offset()};
+  SurveyedReplica survey{
+      .group = group,
+      .last = {status.last.index, status.last.term},
+      .term = status.term,
+      .leads = status.role == raft::Role::kLeader,
+      .damaged = status.repairing,
+      .is_unready = status.role == raft::Role::kLeader && !replica.IsReadyLeader(),
+      .awaits_cleaning = replica.cleaning().pending_us() > 0,
+      .applied = replica.applied(),
+      .end_offset = replica.log_end_offset()};
   SetMembers(status.membership.membership, &survey);
   return survey;
 }
@@ -71,11 +75,21 @@ void AddDamage(const storage::DamageTable& damage, SurveyedReplica* replica) {
   raft::Index last = 0;
   for (const storage::DamagedEntry& entry :
        damage.Lost(replica->group, replica->log_start_offset, kMaxEntries)) {
-    const bool is_batch = entry.type == raft::EntryType::kRecords;
-    const bool joins = std::exchange(last, entry.position.index) + 1 == entry.position.index &&
-                       !replica->lost.empty() && replica->lost.back().only_batches == is_batch;
-    if (!joins) replica->lost.push_back({entry.base_offset, entry.end_offset, is_batch});
-    replica->lost.back().end_offset = entry.end_offset;
+    const raft::IndexRange hole = entry.indices_of_hole();
+    const bool is_batch = entry.is_batch();
+    const bool joins = hole.first <= last + 1 && !replica->lost.empty() &&
+                       replica->lost.back().only_batches == is_batch;
+    last = std::max(last, hole.last);
+    if (!joins) {
+      replica->lost.push_back({.base_offset = entry.base_offset,
+                               .only_batches = is_batch,
+                               .first_index = is_batch ? 0 : hole.first});
+    }
+    LostRange& range = replica->lost.back();
+    range.end_offset = std::max(range.end_offset, entry.end_offset);
+    if (is_batch) continue;
+    range.last_index = last;
+    range.stops_replica = last > replica->applied;
   }
 }
 

@@ -73,6 +73,8 @@ inline constexpr uint32_t kDeferredMarkersFeatureLevel = 11;
 inline constexpr uint32_t kAssignedTopicsFeatureLevel = 11;
 /// A trim says where the committed records end that it deletes.
 inline constexpr uint32_t kDeletedRecordsEndFeatureLevel = 11;
+/// Placeholders may stand for lost commands, so a transaction may lack its beginning.
+inline constexpr uint32_t kPlaceholdersFeatureLevel = 11;
 /// A request for a topic may leave the number of replicas to the controller's leader.
 inline constexpr uint32_t kDefaultReplicasFeatureLevel = 11;
 /// Every leader corrects the max timestamp in the header of a batch.

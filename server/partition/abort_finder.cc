@@ -24,7 +24,8 @@ void AbortFinder::Find(int64_t offset, int64_t end_offset, Done done) const {
 
 void AbortFinder::OnBatchApplied(const raft::Entry& entry) {
   if (entry.base_offset != state_.last_abort_offset() || !replica_.IsReadyLeader()) return;
-  if (const auto aborted = storage::AbortOf(entry)) recent_aborts_.Add(*aborted);
+  const auto aborted = storage::AbortOf(entry);
+  aborted ? recent_aborts_.Add(*aborted) : recent_aborts_.BeginAt(entry.base_offset + 1);
 }
 
 void AbortFinder::OnLeaderReady() { recent_aborts_.BeginAt(state_.last_abort_offset() + 1); }

@@ -1,11 +1,13 @@
 #include "server/partition/appender.h"
 
+#include <functional>
 #include <limits>
 #include <memory>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include "server/partition/lost_markers.h"
 #include "server/partition/refusing_topics.h"
 #include "server/partition/timestamp_limits.h"
 #include "storage/record_batch/record_batch.h"
@@ -20,19 +22,21 @@ Error Keyless(int32_t place) {
               "each record a key"};
 }
 
-Participant::Options ParticipantOptionsOf(const PartitionOptions& options) {
-  return {.group = options.replica.group,
-          .calls = options.transaction_calls,
+Participant::Options ParticipantOptionsOf(const PartitionCore& core) {
+  return {.group = core.group(),
+          .calls = core.options().transaction_calls,
           .encode_begin = [](const BeginTransaction& begun) { return EncodeCommand(begun); },
           .encode_end = storage::EncodeMarker,
-          .end_type = raft::EntryType::kRecords};
+          .end_type = raft::EntryType::kRecords,
+          .find_lost_commit = std::bind_front(FindLostCommit, std::cref(core)),
+          .max_timeout_ms = core.options().max_transaction_timeout_ms};
 }
 
 }  // namespace
 
 Appender::Appender(const PartitionCore& core)
     : core_(core),
-      participant_(ParticipantOptionsOf(core.options()), core.context(), &core.replica()),
+      participant_(ParticipantOptionsOf(core), core.context(), &core.replica()),
       proposer_(core),
       waiting_(core, participant_, [this](const ValidBatch& batch) {
         return AppendValid(batch, Leadership::kAssumed);

@@ -21,7 +21,9 @@ constexpr size_t kReadBytes = 1 << 20;
 void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done) {
   if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready);
   base_offset = std::max(base_offset, state_.log_start_offset());
-  if (base_offset >= std::min(end_offset, state_.high_watermark())) return done({});
+  if (base_offset >= std::min(end_offset, state_.high_watermark())) {
+    return RepeatDecisions(std::move(done));
+  }
   auto on_read = [this, alive = core_.life(), base_offset, end_offset,
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
     if (alive.expired()) return done(PartitionClosed());
@@ -29,7 +31,7 @@ void LostBatches::GiveUp(int64_t base_offset, int64_t end_offset, Callback<Statu
       return RebuildOrGiveUp(base_offset, end_offset, std::move(done));
     }
     if (!read.ok()) return done(read.error());
-    if (read->empty()) return done({});
+    if (read->empty()) return RepeatDecisions(std::move(done));
     const int64_t next = read->back().base_offset + read->back().record_count;
     GiveUpBehindWrites(next, end_offset, std::move(done));
   };
@@ -76,8 +78,8 @@ void LostBatches::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callbac
   for (const storage::DamagedEntry& entry :
        core_.context().store.damage().Lost(core_.group(), base_offset, kBatchesInCommand)) {
     // An entry of unknown type may be a command, without which the state would be wrong.
-    if (entry.type != raft::EntryType::kRecords || entry.base_offset > next ||
-        entry.end_offset > end_offset || entry.position.index > replica_.applied()) {
+    if (!entry.is_batch() || entry.base_offset > next || entry.end_offset > end_offset ||
+        entry.position.index > replica_.applied()) {
       break;
     }
     next = entry.end_offset;
@@ -97,6 +99,24 @@ void LostBatches::ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callbac
                     if (alive.expired()) return done(PartitionClosed());
                     GiveUpBehindWrites(next, end_offset, std::move(done));
                   });
+}
+
+void LostBatches::RepeatDecisions(Callback<Status> done) {
+  std::vector<PartitionCommand> commands;
+  if (const int64_t start = state_.log_start_offset(); start > 0) {
+    const int64_t records_end = state_.deleted_records_end_offset();
+    commands.emplace_back(
+        TrimCommand{start, records_end < start ? std::optional(records_end) : std::nullopt});
+  }
+  if (const int64_t clean_point = state_.compaction().points().clean_point; clean_point > 0) {
+    commands.emplace_back(CompactCommand{.clean_point = clean_point});
+  }
+  for (const PartitionCommand& command : commands) {
+    const Status proposed = replica_.TryAppend(raft::EntryType::kCommand, EncodeCommand(command), 0,
+                                               [](const Result<Proposed>&) {});
+    if (!proposed.ok()) return done(proposed);
+  }
+  done({});
 }
 
 void LostBatches::OnGivenUp(const GiveUpCommand& command) {

@@ -27,6 +27,9 @@ class LostBatches {
   /// At an offset that cannot be read. See lost_markers.h.
   void RebuildOrGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
   void ProposeGiveUp(int64_t base_offset, int64_t end_offset, Callback<Status> done);
+  /// A replica that applies placeholders misses the commands that they stand for. Those whose
+  /// effect lasts are written again.
+  void RepeatDecisions(Callback<Status> done);
 
   const PartitionCore& core_;
   const PartitionState& state_ = core_.state();

@@ -26,6 +26,10 @@ std::optional<OpenTransaction> OpenTransactions::End(int64_t producer_id) {
   return std::move(node.mapped());
 }
 
+void OpenTransactions::EndBelow(int64_t offset) {
+  while (StableOffset(offset) < offset) End(by_first_offset_.begin()->second);
+}
+
 const OpenTransaction* OpenTransactions::Find(int64_t producer_id) const {
   const auto found = open_.find(producer_id);
   return found == open_.end() ? nullptr : &found->second;

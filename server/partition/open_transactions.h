@@ -20,6 +20,12 @@ struct BeginTransaction {
   TransactionNumber number;
   int64_t timeout_ms = 0;
   int64_t start_ms = 0;  // the date, for people
+
+  /// In the place of a beginning that was given up. Its coordinator cannot be asked.
+  static BeginTransaction Unnamed(const ProducerIdentity& producer) {
+    return {.transactional_id = "", .producer = producer, .number = {}};
+  }
+  bool is_unnamed() const { return transactional_id.empty(); }
   static void Fields(auto& m, auto& v) {
     v(m.transactional_id), v(m.producer), v(m.number), v(m.timeout_ms), v(m.start_ms);
   }
@@ -41,6 +47,8 @@ class OpenTransactions {
   void NoteRecords(int64_t producer_id, int64_t base_offset, int64_t end_offset);
   /// The transaction that ended, if one was open.
   std::optional<OpenTransaction> End(int64_t producer_id);
+  /// The leader knew that none is open below `offset`. One is only if its marker was lost.
+  void EndBelow(int64_t offset);
 
   const OpenTransaction* Find(int64_t producer_id) const;
   /// The one whose first record comes first; nullptr if none has records.

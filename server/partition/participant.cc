@@ -177,7 +177,11 @@ void Participant::End(const TransactionEnd& end, Callback<Status> done) {
   const OpenTransaction* open = proposed_.Find(producer_id);
   // The later one was admitted when this marker had been committed everywhere.
   if (open != nullptr && open->begun.number > end.number) return done({});
-  if (open != nullptr && open->begun.number < end.number) {
+  if (open != nullptr && open->begun.is_unnamed() &&
+      end.producer.epoch < open->begun.producer.epoch) {
+    return done({});
+  }
+  if (open != nullptr && open->begun.number < end.number && !open->begun.is_unnamed()) {
     Inquire(producer_id);
     return done(TryAgain("the producer's last transaction has not ended here"));
   }
@@ -244,6 +248,7 @@ void Participant::Abort(const ProducerIdentity& producer, Callback<Status> done)
                                                       " has epoch " +
                                                       std::to_string(open->begun.producer.epoch)});
   }
+  if (open->begun.is_unnamed()) return AbortOrphan(BeginTransaction(open->begun), std::move(done));
   options_.calls->Ask(options_.group, About(open->begun, TransactionQuestion::Kind::kAbort),
                       [this, leads = std::weak_ptr<bool>(leadership_), begun = open->begun,
                        done = std::move(done)](const Result<Admission>& answer) mutable {
@@ -252,15 +257,16 @@ void Participant::Abort(const ProducerIdentity& producer, Callback<Status> done)
                           return done(answer.error());
                         }
                         if (leads.expired()) return done(NotLeading());
-                        AbortOrphan(begun, std::move(done));
+                        EndOrphan(begun, &Participant::RefuseAbort, std::move(done));
                       });
 }
 
 // ---- orphans ----
 
 void Participant::Watch(const BeginTransaction& begun) {
+  const int64_t timeout_ms = begun.is_unnamed() ? options_.max_timeout_ms : begun.timeout_ms;
   watched_[begun.producer.producer_id] = {.inquire_at_us = context_.executor.NowUs() +
-                                                           begun.timeout_ms * 1000 + kGraceUs};
+                                                           timeout_ms * 1000 + kGraceUs};
   ArmTimer();
 }
 
@@ -279,24 +285,67 @@ void Participant::ArmTimer() {
   });
 }
 
+const OpenTransaction* Participant::FindStillOpen(const BeginTransaction& begun) const {
+  const OpenTransaction* open = proposed_.Find(begun.producer.producer_id);
+  return open != nullptr && open->begun.number == begun.number ? open : nullptr;
+}
+
 void Participant::Inquire(int64_t producer_id) {
-  if (std::exchange(watched_.at(producer_id).inquiring, true)) return;
-  const BeginTransaction& begun = proposed_.Find(producer_id)->begun;
+  Watched& watched = watched_.at(producer_id);
+  const BeginTransaction begun = proposed_.Find(producer_id)->begun;
+  if (begun.is_unnamed() && context_.executor.NowUs() < watched.inquire_at_us) return;
+  if (std::exchange(watched.inquiring, true)) return;
+  // What fails is found again.
+  auto ask_later = [this, leads = std::weak_ptr<bool>(leadership_), begun](const Status&) {
+    if (leads.expired() || FindStillOpen(begun) == nullptr) return;
+    watched_[begun.producer.producer_id] = {.inquire_at_us = context_.executor.NowUs() + kGraceUs};
+  };
+  if (begun.is_unnamed()) {
+    // The caller may be walking over the open transactions.
+    return context_.executor.Post(
+        [this, leads = std::weak_ptr<bool>(leadership_), begun, ask_later] {
+          if (!leads.expired()) EndOrphan(begun, &Participant::CommitAgain, ask_later);
+        });
+  }
   Ask(About(begun, TransactionQuestion::Kind::kInquire),
-      [this, producer_id, begun](const Result<Admission>& answer) {
-        const OpenTransaction* open = proposed_.Find(producer_id);
-        if (open == nullptr || open->begun.number != begun.number) return;
-        watched_[producer_id] = {.inquire_at_us = context_.executor.NowUs() + kGraceUs};
-        if (answer.ok() || answer.error().code != ErrorCode::kNotFound) return;
-        AbortOrphan(begun, [](const Status&) {});  // what fails is found again
+      [this, begun, ask_later](const Result<Admission>& answer) {
+        if (answer.ok() || answer.error().code != ErrorCode::kNotFound) return ask_later({});
+        EndOrphan(begun, &Participant::CommitAgain, ask_later);
       });
 }
 
 /// A coordinator forgets a transaction when its markers are committed everywhere. So one that it
-/// does not know, and that is still open here, was lost with a part of a log.
+/// does not know, and that is still open here, was lost with a part of a log: its own, or this one.
+void Participant::EndOrphan(const BeginTransaction& begun, OrphanStep if_committed,
+                            Callback<Status> done) {
+  const OpenTransaction* open = FindStillOpen(begun);
+  if (open == nullptr || open->first_offset < 0 || !options_.find_lost_commit) {
+    return AbortOrphan(begun, std::move(done));
+  }
+  auto on_found = [this, if_committed, leads = std::weak_ptr<bool>(leadership_), begun,
+                   done = std::move(done)](const Result<bool>& was_committed) mutable {
+    if (leads.expired()) return done(NotLeading());
+    if (!was_committed.ok()) return done(was_committed.error());
+    (this->*(*was_committed ? if_committed : &Participant::AbortOrphan))(begun, std::move(done));
+  };
+  options_.find_lost_commit(*open, std::move(on_found));
+}
+
+void Participant::RefuseAbort(const BeginTransaction& begun, Callback<Status> done) {
+  done(Error{ErrorCode::kInvalidTransactionState,
+             "the transaction of producer " + std::to_string(begun.producer.producer_id) +
+                 " was committed, and its marker is lost; it gets a new one after its time-out"});
+}
+
+void Participant::CommitAgain(const BeginTransaction& begun, Callback<Status> done) {
+  if (FindStillOpen(begun) == nullptr) return done({});
+  log::Warn("a lost commit marker is written again group={} id=\"{}\" producer={}",
+            options_.group.value(), Printable(begun.transactional_id), begun.producer.producer_id);
+  End({.producer = begun.producer, .number = begun.number, .commit = true}, std::move(done));
+}
+
 void Participant::AbortOrphan(const BeginTransaction& begun, Callback<Status> done) {
-  const OpenTransaction* open = proposed_.Find(begun.producer.producer_id);
-  if (open == nullptr || open->begun.number != begun.number) return done({});
+  if (FindStillOpen(begun) == nullptr) return done({});
   // Counted once it is committed: a leader that was replaced has only missed the marker.
   End({.producer = begun.producer, .number = begun.number}, [this, begun, done = std::move(done)](
                                                                 const Status& written) mutable {

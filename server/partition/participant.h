@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -43,6 +44,9 @@ class Participant {
     Bytes (*encode_begin)(const BeginTransaction&) = nullptr;
     Bytes (*encode_end)(const storage::Marker&) = nullptr;
     raft::EntryType end_type = raft::EntryType::kCommand;
+    /// See FindLostCommit; may be empty.
+    std::function<void(const OpenTransaction&, Callback<Result<bool>>)> find_lost_commit = {};
+    int64_t max_timeout_ms = 0;  // for a transaction whose beginning was given up
   };
 
   /// Both outlive it; `replica` is not used before OnLeaderReady.
@@ -109,7 +113,14 @@ class Participant {
   void Watch(const BeginTransaction& begun);
   void ArmTimer();
   void Inquire(int64_t producer_id);
+  using OrphanStep = void (Participant::*)(const BeginTransaction&, Callback<Status>);
+  /// Aborts it, unless its commit marker was lost: then `if_committed` takes over.
+  void EndOrphan(const BeginTransaction& begun, OrphanStep if_committed, Callback<Status> done);
+  void RefuseAbort(const BeginTransaction& begun, Callback<Status> done);
+  void CommitAgain(const BeginTransaction& begun, Callback<Status> done);
   void AbortOrphan(const BeginTransaction& begun, Callback<Status> done);
+  /// nullptr: it has ended.
+  const OpenTransaction* FindStillOpen(const BeginTransaction& begun) const;
   /// `done` is dropped if this replica has stopped leading since.
   void Ask(TransactionQuestion question, Callback<Result<Admission>> done);
 

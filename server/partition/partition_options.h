@@ -27,6 +27,7 @@ struct PartitionOptions {
   size_t max_fetch_waiters = 10'000;    // long polls; beyond it a fetch answers at once
   size_t max_waiting_bytes = 64 << 20;  // of batches that wait for others to be committed
   size_t max_recent_aborts = 64;  // in a leader's memory; earlier ones are read from the store
+  int64_t max_transaction_timeout_ms = 900'000;              // that coordinators allow
   TransactionCalls* transaction_calls = nullptr;             // see Participant
   std::shared_ptr<DuplicateChecker> duplicate_checker = {};  // the node's; see RepeatedBatches
   int64_t compaction_check_us = 5'000'000;  // how often a leader looks what is dirty

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "server/replication/placeholders.h"
 #include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -140,17 +141,29 @@ void PartitionState::Apply(const raft::Entry& entry) {
 }
 
 void PartitionState::ApplyRecords(const raft::Entry& entry) {
-  CHECK_EQ(entry.base_offset, high_watermark_);  // offsets have no holes
-  high_watermark_ += entry.record_count;
-  if (epochs_.empty() || epochs_.back().term != entry.term) {
-    epochs_.push_back({entry.term, entry.base_offset});
+  // Offsets have no holes. But placeholders for lost entries may divide theirs otherwise than a
+  // checkpoint among them knows.
+  if (entry.base_offset != high_watermark_ && !IsPlaceholder(entry)) {
+    CHECK_EQ(entry.base_offset, high_watermark_);
   }
+  if (epochs_.empty() || epochs_.back().term != entry.term) {
+    epochs_.push_back({entry.term, high_watermark_});
+  }
+  high_watermark_ = std::max(high_watermark_, entry.base_offset + entry.record_count);
   const Result<storage::BatchHeader> header = storage::ReadBatchHeader(entry.payload.view());
   if (!header.ok() || !header->transactional()) records_end_offset_ = high_watermark_;
-  if (!header.ok()) return;  // Append lets no such batch in
+  if (!header.ok()) {  // it is lost, and may have been an abort marker
+    if (!transactions_.all().empty()) last_abort_offset_ = entry.base_offset;
+    return;
+  }
   if (header->transactional()) {
     has_transactions_ = true;
     if (header->control()) return ApplyMarker(entry);
+    const ProducerIdentity producer{header->producer_id, header->producer_epoch};
+    const OpenTransaction* open = transactions_.Find(producer.producer_id);
+    if (open == nullptr || open->begun.producer != producer) {
+      transactions_.Begin(BeginTransaction::Unnamed(producer));
+    }
     transactions_.NoteRecords(header->producer_id, entry.base_offset, high_watermark_);
   }
   while (!peaks_.empty() && peaks_.back().timestamp_ms < header->max_timestamp_ms) {
@@ -170,6 +183,7 @@ void PartitionState::ApplyMarker(const raft::Entry& entry) {
     records_end_offset_ = std::max(records_end_offset_, ended->end_offset);
   }
   if (!marker->commit && marker->first_offset >= 0) last_abort_offset_ = entry.base_offset;
+  transactions_.EndBelow(marker->stable_offset);
 }
 
 void PartitionState::ApplyCommand(const PartitionCommand& command) {
@@ -184,6 +198,7 @@ void PartitionState::ApplyCommand(const PartitionCommand& command) {
     transactions_.Begin(*begun);
   } else if (const auto* compact = std::get_if<CompactCommand>(&command)) {
     compaction_.Apply(*compact, high_watermark_);
+    transactions_.EndBelow(compaction_.points().clean_point);
   }
 }
 

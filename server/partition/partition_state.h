@@ -105,7 +105,7 @@ class PartitionState {
   /// of committed records that has come so far has missed nothing.
   int64_t deleted_records_end_offset() const { return deleted_records_end_offset_; }
   bool has_transactions() const { return has_transactions_; }
-  /// Of the last marker that aborted records; -1: there was none.
+  /// Of the last marker that aborted records, or lost entry that may have; -1: there was none.
   int64_t last_abort_offset() const { return last_abort_offset_; }
   const Producers& producers() const { return producers_; }
   const OpenTransactions& transactions() const { return transactions_; }

@@ -2,7 +2,8 @@
 jangada_library(jangada_replication
   SOURCES applier.cc batched_heartbeats.cc campaigner.cc checkpoint_state.cc checkpointer.cc cleaned_copies.cc
           cleaning_calls.cc election_queue.cc log_cleaning.cc
-          group_heartbeats.cc log_reader.cc message_check.cc pending_proposals.cc read_barriers.cc repair_calls.cc repairer.cc
+          group_heartbeats.cc hidden_entries.cc log_reader.cc message_check.cc pending_proposals.cc placeholders.cc
+          read_barriers.cc repair_calls.cc repairer.cc
           replica.cc replica_core.cc replica_erasure.cc replica_lifecycle.cc replica_readers.cc replica_ready.cc replica_recovery.cc
           replica_stats.cc replicated_log.cc replicator.cc trim.cc write_queue.cc
   PUBLIC jangada_raft jangada_storage jangada_base

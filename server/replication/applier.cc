@@ -72,14 +72,20 @@ bool Applier::HasMore() const {
   if (state_.applied >= apply_to_ || reading_) return false;
   if (MustSkip()) return state_.machine <= apply_to_;
   const auto damaged = NextIfDamaged();
-  return !damaged || damaged->lost;  // else the repairer schedules a turn
+  return !damaged || (damaged->lost && !AwaitsOperator());  // else a repair schedules a turn
+}
+
+// The controller's records are never given up: without one, nodes might erase a topic's replicas.
+bool Applier::AwaitsOperator() const {
+  const auto damaged = NextIfDamaged();
+  return damaged && damaged->lost && !damaged->is_batch() && core_.group() != kControllerGroup;
 }
 
 /// The state needs little of a record batch but its offsets, so the records behind a lost one are
 /// served. Without a command it would be wrong.
 void Applier::PassLost(const storage::DamagedEntry& entry) {
-  if (!entry.lost) return;  // the scrubber has found it just now
-  if (entry.type != raft::EntryType::kRecords) return driver_.Withhold(entry);
+  if (!entry.lost || AwaitsOperator()) return;  // the scrubber has found it just now
+  if (!entry.is_batch()) return driver_.Withhold(entry);
   ApplyOne({.index = entry.position.index,
             .term = entry.position.term,
             .type = raft::EntryType::kRecords,
@@ -147,7 +153,9 @@ void Applier::ApplyOne(const raft::Entry& entry) {
   CHECK_EQ(entry.index, state_.applied + 1);
   if (entry.index > state_.machine) {
     machine_.Apply(entry);
-    state_.SetMachine(entry.position(), entry.base_offset + entry.record_count);
+    // Placeholders may divide their offsets otherwise than a checkpoint among them knows.
+    state_.SetMachine(entry.position(),
+                      std::max(state_.machine_next_offset, entry.base_offset + entry.record_count));
   }
   state_.applied = entry.index;
   state_.next_offset = entry.base_offset + entry.record_count;

@@ -73,6 +73,8 @@ class Applier {
   void Apply();
   /// Whether another call of Apply would do something.
   bool HasMore() const;
+  /// The next entry is lost and may have been a command. It is passed only once it is given up.
+  bool AwaitsOperator() const;
 
  private:
   /// The next entry, if the store has found it damaged.

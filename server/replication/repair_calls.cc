@@ -28,7 +28,9 @@ Result<RepairRequest> DecodeRepairRequest(const PeerCall& call) {
 
 Bytes EncodeRepairAnswer(const RepairAnswer& answer) {
   repair_wire::Answer wire{.copy = answer.copy};
-  if (answer.cleaned > 0 || !answer.checkpoint.empty()) {
+  if (answer.last_damaged > 0) {
+    wire.cleaning.push_back({static_cast<int64_t>(answer.last_damaged), ""});
+  } else if (answer.cleaned > 0 || !answer.checkpoint.empty()) {
     wire.cleaning.push_back({answer.cleaned, std::string(answer.checkpoint.view())});
   }
   for (const raft::Entry& entry : answer.entries) {
@@ -48,7 +50,8 @@ Result<RepairAnswer> DecodeRepairAnswer(const Bytes& bytes) {
   for (repair_wire::Cleaning& cleaning : wire.cleaning) {
     if (cleaning.spans.size() != wire.entries.size()) return broken;
     for (size_t i = 0; i < wire.entries.size(); ++i) wire.entries[i].entry.span = cleaning.spans[i];
-    answer.cleaned = cleaning.cleaned;
+    answer.cleaned = is_sound ? cleaning.cleaned : 0;
+    answer.last_damaged = is_sound ? 0 : static_cast<raft::Index>(cleaning.cleaned);
     answer.checkpoint = Bytes(std::move(cleaning.checkpoint));
   }
   for (repair_wire::Entry& one : wire.entries) {

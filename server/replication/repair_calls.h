@@ -33,6 +33,8 @@ struct RepairAnswer {
   // Of a compacted log.
   int64_t cleaned = 0;    // the donor has durably cleaned below this offset
   Bytes checkpoint = {};  // where entries were cleaned: one that covers them
+  /// With kDamaged: the last of the neighbouring entries without a sound row; 0: not known.
+  raft::Index last_damaged = 0;
 };
 
 bool IsRepairCall(const PeerCall& call);

@@ -27,7 +27,7 @@ struct Entry {
 };
 
 struct Cleaning {
-  int64_t cleaned = 0;
+  int64_t cleaned = 0;  // in an answer without entries last_damaged, which older programs ignore
   std::string checkpoint;
   std::vector<raft::Index> spans = {};  // of each entry
   static void Fields(auto& m, auto& v) { v(m.cleaned), v(m.checkpoint), v(m.spans); }

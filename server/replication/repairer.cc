@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "raft/quorum.h"
 #include "server/cluster/feature_level.h"
+#include "server/replication/placeholders.h"
 #include "storage/cleaner/cleaned_entries.h"
 #include "storage/entry_cache.h"
 
@@ -39,6 +40,13 @@ void Repairer::OnDamage() {
   BeginPass(/*with_lost=*/false);
 }
 
+void Repairer::AskAgain() {
+  OnDamage();
+  if (core_.running() && !in_pass_ && !table().Lost(core_.group(), 0, 1).empty()) {
+    BeginPass(/*with_lost=*/true);
+  }
+}
+
 void Repairer::OnLogStartMoved() {
   const auto first = table().FindFrom(core_.group(), 0);
   if (!first || !core_.running() || in_pass_ || pause_us_ == 0) return;
@@ -62,6 +70,17 @@ void Repairer::UpdateCore() {
     entry = table().FindFrom(core_.group(), entry->position.index + 1);
   }
   core_->SetFirstDamaged(entry ? entry->position.index : 0);
+  if (core_->IsLeader() && applier_.AwaitsOperator()) OfferLeadership();
+}
+
+/// Another voter may have applied the entry before it was damaged, and could serve. Each gets one
+/// offer, so the offers end where all of them wait.
+void Repairer::OfferLeadership() {
+  const raft::RaftStatus status = core_->status();
+  std::vector<NodeId> others = status.membership.membership.voters;
+  std::erase(others, core_.options().raft.self);
+  if (offers_ >= others.size() || std::exchange(offered_in_, status.term) == status.term) return;
+  (void)core_->TransferLeadership(others[offers_++]);
 }
 
 void Repairer::BeginPass(bool with_lost) {
@@ -90,12 +109,17 @@ void Repairer::GoOnFrom(raft::Index index) {
 void Repairer::EndPass() {
   auto entry = table().FindFrom(core_.group(), 0);
   if (!entry) return Cancel();
+  // What was repaired may narrow the offsets of the lost entries beside it.
+  if (std::exchange(has_repaired_, false) && !table().Lost(core_.group(), 0, 1).empty()) {
+    return BeginPass(/*with_lost=*/true);
+  }
   in_pass_ = false;
   while (entry && entry->lost) entry = table().FindFrom(core_.group(), entry->position.index + 1);
   const bool all_lost = !entry;
   timer_ = core_.executor().After(all_lost ? kPauseOfLostUs : pause_us_,
                                   core_.InSession([this, all_lost] {
                                     timer_ = 0;
+                                    if (all_lost) offers_ = offered_in_ = 0;
                                     BeginPass(all_lost);
                                   }));
   pause_us_ = std::min(2 * pause_us_, kLongestPauseUs);
@@ -161,7 +185,16 @@ void Repairer::OnAnswer(Search search, const Result<Bytes>& bytes) {
     return TakeCopies(std::move(search), *std::move(answer));
   }
   if (answer->copy != Copy::kSound) search.answers[peer] = answer->copy;
-  AskNext(std::move(search));
+  // The store lists only the first entry of a long hole, and the peer may hold later ones.
+  const raft::Index next = answer->last_damaged + 1;
+  if (next <= search.entry.position.index || next > search.entry.hole.last ||
+      table().Find(core_.group(), next)) {
+    return AskNext(std::move(search));
+  }
+  core_.context().store.Verify(core_.group(), {next, next}, 1, core_.executor(),
+                               core_.InSession([this, search = std::move(search)](const auto&) {
+                                 if (core_.running()) AskNext(search);
+                               }));
 }
 
 /// A copy that is less clean than this log has promised could bring a deleted key back.
@@ -197,6 +230,8 @@ bool Repairer::Fits(const raft::Entry& copy) const {
   }
   const auto damaged = table().Find(core_.group(), copy.index);
   if (!damaged || damaged->position != copy.position() || !IsInLog(copy.position())) return false;
+  // The leader may have known less of the entry, and have given it up together with its neighbours.
+  if (damaged->lost && IsPlaceholder(copy)) return true;
   const int64_t end_offset = copy.base_offset + copy.record_count;
   if (!damaged->type)
     return copy.base_offset >= damaged->base_offset && end_offset <= damaged->end_offset;
@@ -220,6 +255,7 @@ void Repairer::Replace(std::vector<raft::Entry> entries) {
     }
     if (!status.ok()) return EndPass();
     table().CountRepaired(count, bytes);
+    has_repaired_ = true;
     log::Info("repaired damaged entries group={} index={} count={} bytes={}", core_.group().value(),
               first, count, bytes);
     GoOnFrom(first + 1);
@@ -287,14 +323,18 @@ void Repairer::Donate(const RepairRequest& request, Callback<Result<RepairAnswer
   }
   core_.context().store.Read(
       core_.group(), range, kAnswerBytes, core_.executor(),
-      [this, alive = core_.session(), cleaned, done = std::move(done)](auto read) mutable {
+      [this, alive = core_.session(), cleaned, first = range.first,
+       done = std::move(done)](auto read) mutable {
         if (read.ok() && alive.expired()) {
           return done(Error{ErrorCode::kUnavailable, "the replica is starting or stopping"});
         }
         if (read.ok()) return done(SoundAnswer(*std::move(read), cleaned));
         if (read.error().code != ErrorCode::kDataCorrupt) return done(read.error());
-        if (!alive.expired()) OnDamage();
-        done(RepairAnswer{Copy::kDamaged});
+        if (alive.expired()) return done(RepairAnswer{Copy::kDamaged});
+        const auto damaged = table().Find(core_.group(), first);
+        OnDamage();
+        done(RepairAnswer{.copy = Copy::kDamaged,
+                          .last_damaged = damaged ? damaged->indices_of_hole().last : 0});
       });
 }
 

@@ -37,6 +37,8 @@ class Repairer {
 
   /// The store's table may have a new entry of this group.
   void OnDamage();
+  /// OnDamage, but it also asks again for lost entries: the leader may have placeholders by now.
+  void AskAgain();
   /// Damage in deleted records ends with a trim to exactly there.
   void OnLogStartMoved();
   /// Tells the core which entries count as no copy. At the start of each turn.
@@ -62,6 +64,7 @@ class Repairer {
   storage::DamageTable& table() const { return core_.context().store.damage(); }
   bool IsInLog(const raft::Position& position) const;
 
+  void OfferLeadership();
   void BeginPass(bool with_lost);
   void GoOnFrom(raft::Index index);
   void EndPass();
@@ -86,12 +89,15 @@ class Repairer {
   CleanedCopies& copies_;
 
   bool in_pass_ = false;
+  bool has_repaired_ = false;  // in this pass
   bool was_met_ =
       false;  // by a reader, since this replica last handed its leadership away for that
   bool with_lost_ = false;     // this pass also asks again for entries that were lost
   uint64_t found_before_ = 0;  // DamageTable::Totals::found when the last pass began
   NodeId last_donor_;          // is asked first, so that a silent peer delays one entry only
   int64_t pause_us_ = 0;       // before the next pass; 0: no damage is known
+  size_t offers_ = 0;          // of the leadership, since the lost entries were last asked for
+  raft::Term offered_in_ = 0;  // the term of the last one
   Executor::TimerId timer_ = 0;
 };
 

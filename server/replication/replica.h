@@ -3,8 +3,8 @@
 // the order that Ready's groups state. It owns the group's pending proposals and reads.
 //
 // Parts with their own state do the rest: Applier, Checkpointer, Replicator, Repairer, Campaigner,
-// GroupHeartbeats, LogCleaning and CleanedCopies. They share a ReplicaCore, and call back through
-// ReplicaDriver only.
+// GroupHeartbeats, LogCleaning, CleanedCopies and HiddenEntries. They share a ReplicaCore, and all
+// but the last call back through ReplicaDriver only.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@
 #include "server/replication/checkpointer.h"
 #include "server/replication/cleaned_copies.h"
 #include "server/replication/group_heartbeats.h"
+#include "server/replication/hidden_entries.h"
 #include "server/replication/log_cleaning.h"
 #include "server/replication/log_reader.h"
 #include "server/replication/pending_proposals.h"
@@ -155,6 +156,12 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
 
   /// The store has found damaged entries of this group.
   void OnDamage() { repairer_.OnDamage(); }
+  /// An operator's check has read its log.
+  void OnDamageChecked() { repairer_.AskAgain(); }
+  /// See HiddenEntries::GiveUp.
+  void GiveUpHidden(const LogHole& named, Callback<Status> done) {
+    hidden_entries_.GiveUp(named, std::move(done));
+  }
   /// Another member asks for sound copies of its damaged entries.
   void Donate(const RepairRequest& request, Callback<Result<RepairAnswer>> done) {
     repairer_.Donate(request, std::move(done));
@@ -300,6 +307,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   CleanedCopies cleaned_copies_;
   Replicator replicator_;
   Repairer repairer_;
+  HiddenEntries hidden_entries_{core_, *this, applier_, *this};
   Campaigner campaigner_;
   GroupHeartbeats heartbeats_;
 

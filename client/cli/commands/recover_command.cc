@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <iostream>
 #include <memory>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/printable.h"
@@ -80,15 +82,23 @@ std::string GroupTable(const v1::RecoveryPlan& plan, bool color) {
 }
 
 std::string LossTable(const v1::RecoveryPlan& plan, bool color) {
-  Table table({"PARTITION", "FIRST", "LAST", "FATE"});
+  Table table({"PARTITION", "FIRST", "LAST", "HELD", "FATE"});
   for (const v1::PlannedLoss& loss : plan.losses()) {
-    const char* fate = loss.give_up()                ? "given up"
-                       : loss.range().only_batches() ? "stays unreadable"
-                                                     : "cannot be given up";
-    table.Add({loss.topic() + "/" + std::to_string(loss.partition()), loss.range().base_offset(),
-               loss.range().end_offset() - 1, Table::Cell(fate, Tone::kBad)});
+    const v1::LostRange& range = loss.range();
+    const bool has_offsets = range.base_offset() < range.end_offset();
+    const char* held = range.only_batches() ? "records"
+                       : has_offsets        ? "records, perhaps commands"
+                                            : "no record, perhaps commands";
+    const char* fate = loss.give_up()          ? "given up"
+                       : !CanBeGivenUp(range)  ? "cannot be given up before an upgrade"
+                       : range.stops_replica() ? "stops the partition"
+                                               : "stays unreadable";
+    table.Add({loss.topic() + "/" + std::to_string(loss.partition()),
+               has_offsets ? Table::Cell(range.base_offset()) : Table::Cell(""),
+               has_offsets ? Table::Cell(range.end_offset() - 1) : Table::Cell(""), held,
+               Table::Cell(fate, Tone::kBad)});
   }
-  return "No replica has a sound copy of these offsets:\n\n" + table.ToString(color);
+  return "No replica has a sound copy of these entries:\n\n" + table.ToString(color);
 }
 
 bool Has(const v1::RecoveryPlan& plan, v1::GroupFate fate) {
@@ -98,6 +108,45 @@ bool Has(const v1::RecoveryPlan& plan, v1::GroupFate fate) {
 
 std::string Paragraph(const std::string& text) {
   return "\n" + Wrapped(text, 0, kAdviceWidth) + "\n";
+}
+
+/// What follows where the entries are given up; empty: they held only records.
+std::string_view EffectOfLostCommands(const v1::PlannedLoss& loss) {
+  if (loss.range().only_batches()) return "";
+  if (loss.topic() == "__consumer_offsets") {
+    return "A lost command of __consumer_offsets may have committed or deleted offsets: a group "
+           "may read some records again, and a deleted one may return.";
+  }
+  if (loss.topic() == "__transaction_state") {
+    return "The producers of that partition of __transaction_state are fenced: restart them. A "
+           "transaction that had not ended in all of its partitions may end differently in each.";
+  }
+  return "A lost command may have been a trim: records that it deleted may return until you trim "
+         "again. A transaction that was open there may hold readers back for up to "
+         "transactions.max_timeout_ms.";
+}
+
+std::string AdviceOnLosses(const v1::RecoveryPlan& plan) {
+  std::set<std::string_view> paragraphs;
+  for (const v1::PlannedLoss& loss : plan.losses()) {
+    if (!loss.give_up()) {
+      paragraphs.insert(
+          "Readers and new replicas stop at such entries."
+          " To give up just those entries, and keep all others: --give-up "
+          "TOPIC/PARTITION. Run `jangada node scrub` first, which finds them all.");
+      continue;
+    }
+    paragraphs.insert(EffectOfLostCommands(loss));
+    if (loss.range().base_offset() == loss.range().end_offset()) continue;
+    paragraphs.insert(
+        "In a compacted topic, a key whose newest record or tombstone is given up may get an older "
+        "value back, and keeps it. Write or delete such keys again.");
+  }
+  std::string advice;
+  for (const std::string_view text : paragraphs) {
+    if (!text.empty()) advice += Paragraph(std::string(text));
+  }
+  return advice;
 }
 
 std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) {
@@ -125,25 +174,7 @@ std::string Advice(const v1::RecoveryPlan& plan, const RecoverOptions& options) 
         "What is lost stays as it is, and holds up the removal of its node, until it is given up "
         "by name: --give-up TOPIC/PARTITION.");
   }
-  if (std::ranges::any_of(plan.losses(), [](const auto& loss) {
-        return loss.range().only_batches() && !loss.give_up();
-      })) {
-    advice += Paragraph(
-        "Readers and new replicas stop at such offsets. To give up just those, and keep all "
-        "others: --give-up TOPIC/PARTITION. Run `jangada node scrub` first, which finds them all.");
-  }
-  if (std::ranges::any_of(plan.losses(), &v1::PlannedLoss::give_up)) {
-    advice += Paragraph(
-        "In a compacted topic, a key whose newest record or tombstone is given up may get an older "
-        "value back, and keeps it. Write or delete such keys again.");
-  }
-  if (std::ranges::any_of(plan.losses(),
-                          [](const auto& loss) { return !loss.range().only_batches(); })) {
-    advice += Paragraph(
-        "Where the damage hides what an entry was, it may have been a command, which is never "
-        "given up. Move consumers past it (`jangada group reset-offsets`); retention or `jangada "
-        "topic trim` ends it.");
-  }
+  advice += AdviceOnLosses(plan);
   if (!ChangesAnything(plan)) return advice;
   if (options.save.empty()) {
     return advice + Paragraph(
@@ -204,6 +235,20 @@ Status PlanRecovery(const Context& context, const RecoverOptions& options) {
                                                   : Shown(plan, options, context.output.color));
 }
 
+std::string LastWord(const v1::RecoveryPlan& plan) {
+  const bool is_damage_left =
+      !std::ranges::all_of(plan.losses(), &v1::PlannedLoss::give_up) ||
+      std::ranges::any_of(plan.groups(), [](const auto& one) { return one.damaged_entries() > 0; });
+  const std::string word = is_damage_left
+                               ? "done, but damaged entries are left: `jangada recover` lists them"
+                               : "recovered";
+  const auto is_removed = [](const v1::PlannedNode& node) { return node.remove(); };
+  if (std::ranges::none_of(plan.nodes(), is_removed)) return word;
+  return word + ". For each lost node (" + NodesText(plan, is_removed) +
+         "): `jangada node add NODE`, then start it with an empty data folder; replicas are "
+         "restored automatically";
+}
+
 Status Apply(const Context& context, const RecoverOptions& options) {
   if (!options.give_up.empty() || !options.save.empty()) {
     return Error{ErrorCode::kInvalidArgument,
@@ -215,7 +260,7 @@ Status Apply(const Context& context, const RecoverOptions& options) {
   const bool only_losses = plan.groups().empty() && !plan.losses().empty();
   TRY(Confirm(context,
               "carry out " + options.apply +
-                  (only_losses ? ", and give up its records for good?"
+                  (only_losses ? ", and give up what it names for good?"
                                : ", and never start the old disks of nodes " + gone + " again?")));
   RecoveryCalls calls(context.client);
   const int64_t patience_ms = context.timeout_given ? context.timeout_ms : kUsualPatienceMs;
@@ -235,13 +280,7 @@ Status Apply(const Context& context, const RecoverOptions& options) {
   }
   TRY(outcome);
   TRY(said);
-  if (only_losses) return Answer(context, PlanText(plan), "recovered");
-  const std::string removed =
-      NodesText(plan, [](const v1::PlannedNode& node) { return node.remove(); });
-  return Answer(context, PlanText(plan),
-                "recovered. For each lost node (" + removed +
-                    "): `jangada node add NODE`, then start it with an empty data folder; replicas "
-                    "are restored automatically");
+  return Answer(context, PlanText(plan), LastWord(plan));
 }
 
 constexpr const char* kRecoverShape = R"({
@@ -254,7 +293,8 @@ constexpr const char* kRecoverShape = R"({
               "damaged_entries": "integer"}],
   "untouched_partitions": "integer",
   "losses": [{"group_id": "integer", "topic": "string", "partition": "integer", "give_up": "boolean",
-              "range": {"base_offset": "integer", "end_offset": "integer", "only_batches": "boolean"}}]
+              "range": {"base_offset": "integer", "end_offset": "integer", "only_batches": "boolean",
+                        "first_index": "integer", "last_index": "integer", "stops_replica": "boolean"}}]
 })";
 
 }  // namespace
@@ -271,7 +311,7 @@ Command RecoverRow() {
           "then the lost nodes are removed, new ones can be admitted, and replicas are restored. "
           "Without --apply it decides nothing: it reads those copies whole and prints what is "
           "left, up to where that is known "
-          "to be committed, and what is at risk. It also lists the damaged batches of which no "
+          "to be committed, and what is at risk. It also lists the damaged entries of which no "
           "replica has a sound copy. Name every node that still runs with -b, or one "
           "that knows the others. Never start a lost disk again afterwards: together they may "
           "still form their own majority, and would serve clients a divergent history.",
@@ -280,7 +320,7 @@ Command RecoverRow() {
             .value = "TOPIC/PARTITION",
             .target = &options->give_up,
             .help = "Let a partition of which nothing is left restart empty, or give up the "
-                    "batches of one that have no sound copy; a topic without a "
+                    "entries of one that have no sound copy; a topic without a "
                     "number: all of its partitions. May be repeated",
             .comma_separated = true},
            {.names = "--save",

@@ -12,6 +12,7 @@
 #include "client/cli/parser/values.h"
 #include "client/cli/recover/recover_group.h"
 #include "client/cli/recover/recover_plan.h"
+#include "client/cli/recover/recover_steps.h"
 #include "client/cli/stop_signal.h"
 #include "client/rpc/port_probe.h"
 
@@ -21,37 +22,12 @@ namespace {
 /// Longer than an attempt to connect takes: then it is known whether anybody listens.
 constexpr int64_t kLookMs = 4'000;
 constexpr int64_t kConnectMs = 1'000;
-constexpr int64_t kStepMs = 10'000;
 constexpr int64_t kLookAtStepEveryUs = 100'000;
 constexpr std::string_view kCoordinatorsTopic = "__transaction_state";
 constexpr std::string_view kGroupsTopic = "__consumer_offsets";
 
 Error NotAsPlanned(const std::string& sentence) {
   return {ErrorCode::kFailedPrecondition, sentence + ": make a new plan"};
-}
-
-bool MayPass(const Status& status) {
-  if (status.ok()) return false;
-  const ErrorCode code = status.error().code;
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kNotLeader ||
-         code == ErrorCode::kTimeout;
-}
-
-const v1::SurveyedReplica* ReplicaOf(const v1::SurveyResponse& survey, uint64_t group) {
-  for (const v1::SurveyedReplica& replica : survey.replicas()) {
-    if (replica.group_id() == group) return &replica;
-  }
-  return nullptr;
-}
-
-/// The node that leads the group, or nullptr. The controller's leader has the newest metadata.
-const v1::SurveyResponse* LeaderAmong(const std::vector<v1::SurveyResponse>& surveys,
-                                      uint64_t group = 0) {
-  for (const v1::SurveyResponse& survey : surveys) {
-    const v1::SurveyedReplica* replica = ReplicaOf(survey, group);
-    if (replica != nullptr && replica->leads()) return &survey;
-  }
-  return nullptr;
 }
 
 bool MayLoseReadRecords(const v1::PlannedGroup& group) {
@@ -384,28 +360,6 @@ Result<int64_t> Recoverer::BeginOf(const v1::PlannedGroup& group) {
   return begin;
 }
 
-Status Recoverer::GiveUp(const v1::PlannedLoss& loss) {
-  v1::GiveUpLostRequest request;
-  request.set_group_id(loss.group_id());
-  request.set_base_offset(loss.range().base_offset());
-  request.set_end_offset(loss.range().end_offset());
-  TRY(Persist([&]() -> Status {
-    for (const v1::SurveyResponse& survey : seen_) {
-      const v1::SurveyedReplica* replica = ReplicaOf(survey, loss.group_id());
-      if (replica == nullptr || !replica->leads()) continue;
-      const Status status = to_.calls.GiveUpLost(AddressOf(survey.node_id()), request, kStepMs);
-      if (!MayPass(status)) return status;
-    }
-    TRY_ASSIGN(seen_, Look());
-    return Error{ErrorCode::kUnavailable,
-                 NameOf(loss) +
-                     " are not given up yet: start every node that is down, and give "
-                     "the same plan again"};
-  }));
-  to_.say(NameOf(loss) + " are given up");
-  return {};
-}
-
 /// An empty node under a lost id counts as up for a moment when it connects, so the controller may
 /// have given it replicas again. A partition that has a leader although its other replicas are no
 /// majority has not made those voters, and they would hold up every removal.
@@ -489,11 +443,9 @@ Status Recoverer::Run() {
     TRY(Continue(group, begin_at));
   }
   TRY(AwaitLeaders(v1::GROUP_BEGINS_ANEW, Content::kRecords));
-  seen_ = surveys;
-  for (const v1::PlannedLoss& loss : plan_.losses()) {
-    if (loss.give_up()) TRY(GiveUp(loss));
-  }
-  return RemoveNodes();
+  TRY(GiveUpLosses());
+  TRY(RemoveNodes());
+  return AwaitDamagedPartitions();
 }
 
 }  // namespace jangada::client

@@ -58,7 +58,14 @@ class Recoverer {
   /// Of the groups with that fate, up to those with the content `last`.
   Status AwaitLeaders(v1::GroupFate fate, Content last);
   Result<int64_t> BeginOf(const v1::PlannedGroup& group);
-  Status GiveUp(const v1::PlannedLoss& loss);
+  // recover_losses.cc
+  Status GiveUpLosses();
+  Status AskLeader(const v1::GiveUpLostRequest& request, const v1::PlannedLoss& loss);
+  /// Until each partition of which all losses were given up serves, and is repaired and compacted.
+  Status AwaitDamagedPartitions();
+  /// One look.
+  Status CheckWhole(const v1::PlannedLoss& loss);
+
   Status DropLostReplicas();
   Status RemoveNodes();
   const std::string& AddressOf(int32_t node) const;

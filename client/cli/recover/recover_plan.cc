@@ -119,7 +119,8 @@ Result<Cluster> ClusterOf(const std::vector<v1::SurveyResponse>& surveys) {
     return NotNow(members.empty()
                       ? "no node answers that holds anything of a cluster"
                       : "every copy of the controller's log that is left is damaged, so the list "
-                        "of partitions is uncertain: nothing can be recovered");
+                        "of partitions is uncertain: nothing can be recovered; keep the nodes' "
+                        "folders, and restore a backup (docs/backup.md)");
   }
   for (const v1::SurveyResponse* survey : members) {
     if (survey->node_id() == best->node) cluster.newest = survey;
@@ -292,18 +293,30 @@ class RecoveryPlanner {
     return given_up;
   }
 
-  /// As the leader knows them, which is the one to decide.
+  /// As the leader knows them, which is the one to decide. Replicas that wait before a lost entry
+  /// pass the leadership around, so for a moment there may be none.
   void AddLosses(const Case& one) {
-    for (const Copy& copy : one.copies) {
-      if (!copy.replica->leads()) continue;
-      for (const v1::LostRange& range : copy.replica->lost()) {
-        v1::PlannedLoss* loss = plan_.add_losses();
-        loss->set_group_id(one.group());
-        loss->set_topic(one.partition->topic());
-        loss->set_partition(one.partition->partition());
-        *loss->mutable_range() = range;
-        loss->set_give_up(IsGivenUp(one) && range.only_batches());
-      }
+    const auto rank = [](const Copy& copy) {
+      return std::pair(copy.replica->leads() && !copy.replica->is_unready(),
+                       copy.replica->lost_size());
+    };
+    const auto best = std::ranges::max_element(one.copies, {}, rank);
+    if (best == one.copies.end()) return;
+    const auto& ranges = best->replica->lost();
+    const auto holds_records = [](const v1::LostRange& range) {
+      return range.base_offset() < range.end_offset();
+    };
+    // To give up no record needs no name, where that brings the partition back.
+    const bool needs_name = std::ranges::any_of(
+        ranges, [&](const auto& range) { return range.stops_replica() && holds_records(range); });
+    for (const v1::LostRange& range : ranges) {
+      v1::PlannedLoss* loss = plan_.add_losses();
+      loss->set_group_id(one.group());
+      loss->set_topic(one.partition->topic());
+      loss->set_partition(one.partition->partition());
+      *loss->mutable_range() = range;
+      const bool is_wanted = IsGivenUp(one) || (range.stops_replica() && !needs_name);
+      loss->set_give_up(is_wanted && CanBeGivenUp(range));
     }
   }
 
@@ -374,7 +387,11 @@ class RecoveryPlanner {
                          ": name what to give up as TOPIC/PARTITION, or a topic for all of its "
                          "partitions that are lost"};
       }
-      return NotNow(what + " is not lost, so it is not given up: a node that answers holds it");
+      return NotNow(
+          what +
+          " is not lost, so it is not given up: a node that answers holds it. If it has "
+          "damage, start every node that is down and run `jangada node scrub`; if it has no "
+          "leader, first make a plan without --give-up");
     }
     return {};
   }
@@ -410,7 +427,15 @@ std::string NameOf(const v1::PlannedGroup& group) {
   return "partition " + std::to_string(group.partition()) + " of " + group.topic();
 }
 
+bool CanBeGivenUp(const v1::LostRange& range) {
+  return range.only_batches() || range.first_index() != 0;
+}
+
 std::string NameOf(const v1::PlannedLoss& loss) {
+  if (loss.range().base_offset() == loss.range().end_offset()) {
+    return "the lost entries without records in " + loss.topic() + "/" +
+           std::to_string(loss.partition());
+  }
   return "offsets " + std::to_string(loss.range().base_offset()) + " to " +
          std::to_string(loss.range().end_offset() - 1) + " of " + loss.topic() + "/" +
          std::to_string(loss.partition());

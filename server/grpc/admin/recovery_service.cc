@@ -44,6 +44,8 @@ void ToProto(const SurveyedReplica& replica, v1::SurveyedReplica* out) {
   out->set_term(replica.term);
   out->set_leads(replica.leads);
   out->set_damaged(replica.damaged);
+  out->set_is_unready(replica.is_unready);
+  out->set_awaits_cleaning(replica.awaits_cleaning);
   out->set_log_start_offset(replica.log_start_offset);
   out->set_high_watermark(replica.high_watermark);
   out->set_end_offset(replica.end_offset);
@@ -56,6 +58,9 @@ void ToProto(const SurveyedReplica& replica, v1::SurveyedReplica* out) {
     to->set_base_offset(range.base_offset);
     to->set_end_offset(range.end_offset);
     to->set_only_batches(range.only_batches);
+    to->set_first_index(range.first_index);
+    to->set_last_index(range.last_index);
+    to->set_stops_replica(range.stops_replica);
   }
 }
 
@@ -125,12 +130,17 @@ void ServeCheckReplica(UnaryCall* call, const v1::CheckReplicaRequest* request,
 
 void ServeGiveUpLost(UnaryCall* call, const v1::GiveUpLostRequest* request,
                      v1::GiveUpLostResponse*) {
-  if (request->base_offset() < 0 || request->end_offset() <= request->base_offset()) {
+  if (request->base_offset() < 0 || request->end_offset() < request->base_offset() ||
+      request->last_index() < request->first_index()) {
     return call->Fail({ErrorCode::kInvalidArgument,
-                       "base_offset must be 0 or more, and end_offset greater than it."});
+                       "base_offset must be 0 or more, end_offset no less than it, and last_index "
+                       "no less than first_index."});
   }
   call->options().recovery->GiveUpLost(GroupId(request->group_id()),
-                                       {request->base_offset(), request->end_offset()},
+                                       {.base_offset = request->base_offset(),
+                                        .end_offset = request->end_offset(),
+                                        .first_index = request->first_index(),
+                                        .last_index = request->last_index()},
                                        AnswerTo(call));
 }
 

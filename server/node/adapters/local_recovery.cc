@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/broker/give_up.h"
 #include "server/broker/replica_survey.h"
 #include "server/cluster/feature_level.h"
 #include "server/transactions/coordinator.h"
@@ -97,18 +98,16 @@ void LocalRecovery::CheckReplica(GroupId group, uint64_t first, uint64_t last,
 }
 
 void LocalRecovery::GiveUpLost(GroupId group, const LostRange& range, Callback<Status> done) {
-  if (context_.metadata()->feature_level < kRepairFeatureLevel) {
+  const bool only_batches = range.first_index == 0 && range.base_offset < range.end_offset;
+  const uint32_t level = only_batches ? kRepairFeatureLevel : kPlaceholdersFeatureLevel;
+  if (context_.metadata()->feature_level < level) {
     return done(Error{ErrorCode::kFailedPrecondition,
-                      "older programs do not know batches that were given up: upgrade all nodes, "
+                      "older programs do not know entries that were given up: upgrade all nodes, "
                       "then run `jangada cluster finalize-upgrade`"});
   }
   ShardReplicas& host = context_.replicas.HostOf(group);
   host.shard().Post([&host, group, range, done = std::move(done)]() mutable {
-    Partition* const partition = host.FindPartition(group);
-    if (partition == nullptr) {
-      return done(Error{ErrorCode::kNotLeader, "no replica of this partition runs here"});
-    }
-    partition->GiveUpLost(range.base_offset, range.end_offset, std::move(done));
+    server::GiveUpLost(host, group, range, std::move(done));
   });
 }
 

@@ -51,7 +51,7 @@ void CopyChecker::CheckHere(const CopyQuestion& question, Callback<Result<CopyAn
                                            done = std::move(done)](Replica* replica) mutable {
       if (replica == nullptr) return done(answer);
       const bool is_sound = !context_.store.damage().FindFrom(group, 0);
-      if (!is_sound) replica->OnDamage();
+      if (!is_sound) replica->OnDamageChecked();
       const raft::RaftStatus status = replica->status();
       const ReplicaVitals vitals = replica->vitals();
       answer.last = status.last.index;

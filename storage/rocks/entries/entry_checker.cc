@@ -84,17 +84,20 @@ Result<DamagedEntry> EntryChecker::DescribeByNeighbours(raft::Index index) const
   DamagedEntry entry{.position = {index, view_.TermOf(index)},
                      .base_offset = stretch.base_offset,
                      .end_offset = stretch.end_offset,
-                     .ends_exactly = index + 1 == stretch.next};
+                     .ends_exactly = index + 1 == stretch.next,
+                     .hole = {std::max(stretch.first, view_.first), stretch.next - 1}};
   bool begins_exactly = index == stretch.first;
   const auto narrow = [&](raft::IndexRange at, const std::optional<EntryRow>& row) {
     if (!row || (at.first <= index && index <= at.last)) return true;
     if (at.last < index) {
       entry.base_offset = row->end_offset();
+      entry.hole.first = at.last + 1;
       begins_exactly = at.last + 1 == index;
       return true;
     }
     const bool is_known = row->first_offset >= entry.base_offset;
     entry.end_offset = is_known || !row->is_gap() ? row->first_offset : row->end_offset();
+    entry.hole.last = at.first - 1;
     entry.ends_exactly = at.first == index + 1 && entry.end_offset == row->first_offset;
     return false;
   };

@@ -295,6 +295,26 @@ TEST(RecoverPlan, TermsAreAboveWhatTheLostNodesCanHaveSeen) {
   EXPECT_EQ(LowestTerm(0), 1u) << "a clock that is wrong";
 }
 
+TEST(RecoverPlan, OnlyALossWithoutRecordsThatStopsItsPartitionIsGivenUpUnnamed) {
+  World world(1);
+  world.Add("events", 0, {1});
+  v1::LostRange& range = *world.Of(1, 1).add_lost();
+  const auto gives_up = [&world](const PlanOptions& options) {
+    return PlanOf(world, {1}, options).losses(0).give_up();
+  };
+  const PlanOptions named{.give_up = {"events/0"}};
+  EXPECT_FALSE(gives_up(named)) << "an older program names no indices";
+  range.set_first_index(5);
+  range.set_last_index(5);
+  EXPECT_FALSE(gives_up({}));
+  EXPECT_TRUE(gives_up(named));
+  range.set_stops_replica(true);
+  EXPECT_TRUE(gives_up({}));
+  range.set_end_offset(1);
+  EXPECT_FALSE(gives_up({}));
+  EXPECT_TRUE(gives_up(named));
+}
+
 TEST(RecoverPlan, AFileHoldsExactlyThePlan) {
   World world(3);
   world.Add("123", 0, {1, 2, 3});  // a topic whose name is a number
