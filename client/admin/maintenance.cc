@@ -107,7 +107,10 @@ Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node,
                   .completed_at_ms = answer.completed_at_ms(),
                   .waiting_entries = answer.waiting_entries(),
                   .lost_entries = answer.lost_entries(),
-                  .repaired_entries = answer.repaired_entries()};
+                  .repaired_entries = answer.repaired_entries(),
+                  .mended_files = answer.mended_files(),
+                  .damaged_files = answer.damaged_files(),
+                  .has_lost_store = answer.has_lost_store()};
 }
 
 }  // namespace jangada::client

@@ -41,6 +41,9 @@ class MaintenanceCalls {
     uint64_t waiting_entries = 0;
     uint64_t lost_entries = 0;
     uint64_t repaired_entries = 0;
+    uint64_t mended_files = 0;
+    uint64_t damaged_files = 0;
+    bool has_lost_store = false;
   };
 
   /// `timeout_ms`: of each call.

@@ -25,6 +25,7 @@ struct ScrubView {
   uint64_t waiting_entries = 0;  // damaged, and neither repaired nor lost yet
   uint64_t lost_entries = 0;
   uint64_t repaired_entries = 0;  // since the process began
+  bool has_lost_store = false;    // see LogStore::may_have_lost_groups
 };
 
 class Maintenance {

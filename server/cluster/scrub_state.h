@@ -11,7 +11,9 @@ struct ScrubState {
   int64_t checked_bytes = 0;
   int64_t total_bytes = 0;  // when the pass began
   uint64_t damaged_entries = 0;
-  uint64_t unchecked_groups = 0;  // the disk did not answer for them
+  uint64_t unchecked_groups = 0;  // the disk did not answer for them, or for a file
+  uint64_t mended_files = 0;
+  uint64_t damaged_files = 0;  // the next start needs them, and they could not be mended
 
   /// When the last pass ended that checked everything, since 1970; 0: none has.
   int64_t completed_at_ms = 0;

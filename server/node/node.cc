@@ -32,6 +32,7 @@
 #include "server/node/identity/saved_identity.h"
 #include "server/node/kafka_listeners.h"
 #include "server/node/node_cleaner.h"
+#include "server/node/node_files.h"
 #include "server/node/node_monitor.h"
 #include "server/node/node_services.h"
 #include "server/node/node_tls.h"
@@ -119,7 +120,7 @@ struct Node::Impl {
   Status OpenDisk();
   Status OpenGrpcServer();
   Status OpenListeners();
-  SavedNote NoteIn(const char* file);
+  SavedNote Note(const char* file) { return NoteIn(*folder, file, generations_thread); }
   void BuildServices(std::vector<storage::GroupState> loaded);
   /// Hands dynamic options to the parts that keep a copy. On the controller's shard.
   void Reconfigure(const Config& before, const Config& now);
@@ -183,6 +184,7 @@ Node::Impl::~Impl() {
   if (transport) transport->Shutdown();
   StopShards();
   if (writer) writer->Stop();
+  generations_thread.Stop();
   if (store) store->Stop();
 }
 
@@ -217,23 +219,14 @@ Status Node::Impl::OpenDisk() {
   options.format = StoreFormatOf(folder->meta());
   options.disk_id = folder->meta().disk_id;
   options.min_free_bytes = MinFreeBytes(config);
+  options.keeps_parity = true;
   options.write_buffer_bytes =
       std::min(options.write_buffer_bytes, static_cast<size_t>(allowance.memory_bytes / 64));
   TRY_ASSIGN(store, storage::RocksLogStore::Open(options, *writer));
+  folder->CopyMeta();
   cleaner = std::make_unique<NodeCleaner>(config.compaction, allowance.memory_bytes, *store,
                                           options.path);
   return {};
-}
-
-SavedNote Node::Impl::NoteIn(const char* file) {
-  const auto save = [this, file](std::string bytes) {
-    generations_thread.Post([this, file, bytes = std::move(bytes)] {
-      const Status saved = folder->SaveNote(file, bytes);
-      if (!saved.ok())
-        log::Warn("cannot save a file name={} error=\"{}\"", file, saved.error().message);
-    });
-  };
-  return {.loaded = folder->LoadNote(file), .save = save};
 }
 
 void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
@@ -261,8 +254,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
             local_quotas->Follow(now);
           },
       .commit = Commit(),
-      .upkeep_memory = {.scrub = NoteIn(storage::DataFolder::kScrubFile),
-                        .erased = NoteIn(storage::DataFolder::kErasedFile)},
+      .upkeep_memory = {.scrub = Note(storage::DataFolder::kScrubFile),
+                        .erased = Note(storage::DataFolder::kErasedFile)},
       .cleaner = &cleaner->cleaner()};
   surroundings.base.duplicate_checker = std::make_shared<DuplicateChecker>(duplicates_thread);
   for (size_t i = 0; i < ShardCount(config, allowance); ++i) {
@@ -270,6 +263,7 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
     transport->FlushAfterTurnsOf(*shards.back());
     surroundings.shards.push_back(shards.back().get());
   }
+  surroundings.scrub_file = ScrubOfFiles(*folder, *store, generations_thread, *shards.front());
   services->Assemble(surroundings, std::move(loaded));
   local_security = std::make_unique<LocalSecurity>(*security, services->broker());
   local_quotas = std::make_unique<LocalQuotas>(throttle, *security, services->broker());
@@ -317,7 +311,7 @@ Status Node::Impl::Start() {
   }
   log::Info("opened data folder path={} node={} disk={} groups={}", config.data_dir, config.node.id,
             identity->Get().disk_id.ToString(), loaded.size());
-  const SavedNote note = NoteIn(storage::DataFolder::kRunsFile);
+  const SavedNote note = Note(storage::DataFolder::kRunsFile);
   runs = std::make_unique<RunHistory>(note.loaded, PresentRun(generations_thread));
   note.save(runs->Encode());
   log::Info("sized for its limits processors={} memory_bytes={} open_files={} connections={}",
@@ -370,7 +364,7 @@ Status Node::Impl::OpenGrpcServer() {
   admin = std::make_unique<LocalAdmin>(config, *services);
   grpc_options.config_admin = admin.get();
   grpc_options.trash_admin = admin.get();
-  maintenance = std::make_unique<LocalMaintenance>(*services, store->damage());
+  maintenance = std::make_unique<LocalMaintenance>(*services, *store);
   grpc_options.maintenance = maintenance.get();
   recovery = std::make_unique<LocalRecovery>(LocalRecovery::Context{
       .self = config.self(),
@@ -455,7 +449,10 @@ void Node::Impl::Stop() {
   transport->Shutdown();
   StopShards();
   writer->Stop();
-  NoteIn(storage::DataFolder::kRunsFile).save(runs->EncodeStopped());
+  if (const Status flushed = store->StopAndFlush(); !flushed.ok()) {
+    log::Warn("the next start replays the newest writes reason=\"{}\"", flushed.error().message);
+  }
+  Note(storage::DataFolder::kRunsFile).save(runs->EncodeStopped());
   generations_thread.RunAndWait([] {});  // what peers told last is saved
   generations_thread.Stop();
   log::Info("stopped node={}", config.node.id);

@@ -87,7 +87,8 @@ void NodeServices::Assemble(const Surroundings& surroundings,
                       .metadata = metadata_,
                       .peer_levels = peer_levels_,
                       .with_replica = std::bind_front(&PeerDispatcher::WithReplica, &dispatcher_),
-                      .memory = surroundings.upkeep_memory});
+                      .memory = surroundings.upkeep_memory,
+                      .scrub_file = surroundings.scrub_file});
   clocks_ = std::make_unique<ClockWatch>(config_.self(), controller_shard(), date_);
   dispatcher_.Attach(*replicas_, *publisher_, *broker_, upkeep_->checker,
                      {.check = [this](const PeerIdentity& peer) { return CheckRollback(peer); },

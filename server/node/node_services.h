@@ -54,6 +54,7 @@ class NodeServices final : public ReplicasObserver,
     std::function<void(const ClusterMetadata&)> on_current_metadata = {};
     std::string_view commit = {};  // of the program, for the other nodes
     Upkeep::Memory upkeep_memory = {};
+    ScrubFile scrub_file = {};
     storage::Cleaner* cleaner = nullptr;  // see ReplicaContext
     int64_t preferred_live_us = Reconciler::Options().preferred_live_us;
   };

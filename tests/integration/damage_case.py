@@ -3,6 +3,7 @@
 import collections
 import pathlib
 import re
+import shutil
 import subprocess
 
 from tests.integration.cluster_case import PATIENCE, ClusterCase
@@ -24,12 +25,14 @@ class DamageCase(ClusterCase):
         return data
 
     def stop_with_all_in_files(self) -> None:
-        """A start writes the newest rows into tables. Damage to what it has to replay is a lost end of a log."""
+        """A stop writes the newest rows into tables. Their parity goes, so that a bit counts as damage beyond it."""
         self.do("wait", "--caught-up")
-        numbers = list(self.cluster.members)
-        self.cluster.stop(*numbers)
-        self.cluster.start(*numbers)
-        self.cluster.stop(*numbers)
+        self.cluster.stop()
+        self.remove_parity()
+
+    def remove_parity(self) -> None:
+        for node in self.cluster.members.values():
+            shutil.rmtree(node.data / "log/db/parity")
 
     def places(self, node: int, topic: str, unbroken: int = 0) -> dict[int, tuple[pathlib.Path, int]]:
         """The file and the position of each record of which so many bytes lie together. Where RocksDB has a record,

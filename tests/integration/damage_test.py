@@ -52,6 +52,24 @@ class ThreeNodesTest(DamageCase):
         self.assertEqual(self.cluster.metric("jangada_refills_started_total"), 0)
         self.assert_every_node_serves("tiny", data)
 
+    def test_an_erasure_that_meets_damaged_tables_ends_no_node(self) -> None:
+        data = self.fill("tiny", 3000, 100)
+        self.stop_with_all_in_files()
+        for node in ALL:
+            self.flip(*self.places(node, "tiny")[node * 700])
+        self.cluster.start(*ALL)
+        self.do("topic", "trim", "tiny", "--before", "10", "--yes")
+        kept = b"".join(data.splitlines(keepends=True)[10:])
+        self.refused(5, "a table is damaged", "node", "erase")
+        self.eventually(lambda: "cannot compact" in self.jangada("status").stdout.decode(), "a warning")
+        self.scrub()
+        self.assert_every_node_serves("tiny", kept)
+        for node in ALL:
+            self.assertTrue(self.cluster.members[node].runs())
+            self.cluster.restart(node)
+        self.eventually(lambda: self.jangada("node", "erase").returncode == 0, "an erasure")
+        self.assert_every_node_serves("tiny", kept)
+
 
 class OneNodeTest(DamageCase):
     def setUp(self) -> None:
@@ -86,7 +104,7 @@ class OneNodeTest(DamageCase):
     def test_the_newest_writes_are_given_up_only_when_the_operator_says_so(self) -> None:
         self.cluster.start(1)
         self.do("produce", "large", "--value", "newest")
-        self.cluster.stop(1)
+        self.cluster.kill(1)
         node = self.cluster.members[1]
         max(node.data.rglob("*.seg")).write_bytes(b"")
         self.cluster.start(1, wait=False)
@@ -98,6 +116,33 @@ class OneNodeTest(DamageCase):
         # A flush may have put the small record into a table.
         self.assertTrue(self.do("consume", "large").encode().removesuffix(b"newest\n") == self.data)
         self.do("produce", "large", "--value", "it goes on")
+
+    def test_a_scrub_mends_all_that_the_next_start_needs(self) -> None:
+        self.cluster.start(1)
+        self.scrub()
+        data = self.cluster.members[1].data
+        files = [*data.glob("log/db/*.sst"), *data.glob("log/db/MANIFEST-*"), data / "log/db/CURRENT",
+                 *(data / name for name in ("meta", "meta.copy", "generations"))]
+        for path in files:
+            self.flip(path, 10)
+        self.assertGreaterEqual(self.scrub()["mended_files"], len(files) - 1)  # the node may save `generations` first
+        self.eventually(lambda: "file_mended" in self.jangada("status", "-o", "json").stdout.decode(), "a notice")
+        self.cluster.kill(1)
+        self.remove_parity()
+        self.cluster.start(1)
+        self.assertTrue(self.do("consume", "large").encode() == self.data)
+
+    def test_a_scrub_names_a_file_that_it_cannot_mend_and_a_node_that_has_lost_its_store(self) -> None:
+        self.cluster.start(1)
+        self.scrub()
+        self.remove_parity()
+        self.flip(next(self.cluster.members[1].data.glob("log/db/MANIFEST-*")), 10)
+        self.refused(5, "Do not restart it", "node", "scrub")
+        self.eventually(lambda: "file_damaged" in self.jangada("status", "-o", "json").stdout.decode(), "a warning")
+        self.cluster.kill(1)
+        self.cluster.start(1, wait=False)
+        self.await_log("moved aside")
+        self.refused(5, "has lost its store", "node", "scrub")
 
     def test_the_last_pass_is_remembered_across_a_restart(self) -> None:
         self.cluster.start(1)

@@ -46,8 +46,7 @@ class LastCopyTest(DamageCase):
         self.cluster.start(*ALL)
         self.assertIn("offsets 40 to 41 of large/0 are given up", self.do("recover", "--apply", self.plan, "--yes"))
         self.do("recover", "--apply", self.plan, "--yes")
-        # Followers give the batches up when they hear of the commit.
-        self.eventually(lambda: self.jangada("node", "scrub").returncode == 0, "a scrub that finds nothing lost")
+        self.assertEqual(self.scrub()["damaged"], 0)
         self.assert_every_node_serves("large", self.without(*lost))
         self.assertTrue(self.run_kcat("-C", "-t", "large", "-e", "-q").encode() == self.without(*lost))
 
@@ -79,8 +78,29 @@ class LastCopyTest(DamageCase):
         self.do("recover", "--give-up", "bank/0", "--save", self.plan)
         self.do("recover", "--apply", self.plan, "--yes")
         self.assertEqual(self.run_kcat("-C", "-t", "bank", "-e", "-q"), "committed\n")
-        self.eventually(lambda: self.jangada("node", "scrub").returncode == 0, "the repair of the other replicas")
+        self.assertEqual(self.scrub()["damaged"], 0)
         self.assert_every_node_serves("bank", b"committed\n")
+
+    def test_a_lost_command_costs_no_record(self) -> None:
+        self.do("topic", "create", "bank", "--partitions", "1")
+        self.do("produce", "bank", "--transaction", "--transactional-id", "teller", data=b"committed\n")
+        self.eventually(lambda: self.do("consume", "bank") == "committed\n", "the marker")
+        self.do("produce", "bank", data=b"behind\n")
+        self.do("wait", "--caught-up")
+        self.scrub()  # which writes the rows into tables; after a kill they are applied again
+        self.cluster.kill(*ALL)
+        self.remove_parity()
+        beginning = re.compile(rb"\x03\0{7}.\0{12}\x01\x04.teller", re.DOTALL)
+        for node in ALL:
+            for table in self.cluster.members[node].data.glob("log/db/*.sst"):
+                for found in beginning.finditer(table.read_bytes()):
+                    self.flip(table, found.end() - 1)
+        self.cluster.start(*ALL)
+        self.refused(5, "no replica has a sound copy", "node", "scrub")
+        self.assertIn("may have been a trim", self.do("recover", "--save", self.plan).replace("\n", " "))
+        self.assertIn("recovered", self.do("recover", "--apply", self.plan, "--yes"))
+        self.assertEqual(self.scrub()["damaged"], 0)
+        self.assert_every_node_serves("bank", b"committed\nbehind\n")
 
     def test_a_node_without_its_mark_names_that_file_and_advises_nothing_that_destroys(self) -> None:
         self.cluster.stop(1)

@@ -13,6 +13,11 @@ namespace jangada::client {
 inline Result<std::vector<NodeView>> ChooseNodes(const Context& context,
                                                  const std::vector<int32_t>& ids) {
   TRY_ASSIGN(const ClusterView cluster, context.client.DescribeCluster(context.timeout_ms));
+  if (cluster.nodes.empty()) {
+    return Error{ErrorCode::kFailedPrecondition,
+                 "the node that answers knows no cluster: it has not found one yet, or has lost "
+                 "its store; see `jangada status`"};
+  }
   std::vector<NodeView> nodes;
   for (const NodeView& node : cluster.nodes) {
     const bool is_named = ids.empty() || std::ranges::find(ids, node.id) != ids.end();

@@ -68,7 +68,7 @@ std::string ProgressLine(const std::vector<NodeScrub>& scrubs) {
 }
 
 std::string Summary(const Output& output, const std::vector<NodeScrub>& scrubs) {
-  Table table({"NODE", "CHECKED", "DAMAGED", "REPAIRED", "WAITING", "LOST"});
+  Table table({"NODE", "CHECKED", "DAMAGED", "REPAIRED", "WAITING", "LOST", "MENDED-FILES"});
   nlohmann::ordered_json nodes = nlohmann::ordered_json::array();
   for (const NodeScrub& scrub : scrubs) {
     if (scrub.error) continue;
@@ -76,13 +76,15 @@ std::string Summary(const Output& output, const std::vector<NodeScrub>& scrubs) 
     table.Add({scrub.node.id, BytesText(state.checked_bytes),
                static_cast<int64_t>(state.damaged_entries), static_cast<int64_t>(scrub.repaired()),
                static_cast<int64_t>(state.waiting_entries),
-               static_cast<int64_t>(state.lost_entries)});
+               static_cast<int64_t>(state.lost_entries), static_cast<int64_t>(state.mended_files)});
     nodes.push_back({{"node", scrub.node.id},
                      {"checked_bytes", state.checked_bytes},
                      {"damaged", state.damaged_entries},
                      {"repaired", scrub.repaired()},
                      {"waiting", state.waiting_entries},
-                     {"lost", state.lost_entries}});
+                     {"lost", state.lost_entries},
+                     {"mended_files", state.mended_files},
+                     {"damaged_files", state.damaged_files}});
   }
   if (!output.json) return table.ToString(output.color);
   return nlohmann::ordered_json{{"nodes", nodes}}.dump(2) + "\n";
@@ -96,6 +98,20 @@ Status Verdict(const std::vector<NodeScrub>& scrubs) {
     if (scrub.error)
       return Error{scrub.error->code,
                    name + " was not scrubbed: " + Sentence(scrub.error->message)};
+    if (state.has_lost_store) {
+      return Error{ErrorCode::kFailedPrecondition,
+                   name +
+                       " has lost its store or its newest writes, and is not refilled yet; see "
+                       "`jangada status`"};
+    }
+    if (state.damaged_files > 0) {
+      return Error{
+          ErrorCode::kFailedPrecondition,
+          name +
+              " has a damaged file that it cannot mend, and its next start may lose its "
+              "store; its log names the file. Do not restart it before each of its partitions "
+              "has a replica on another node"};
+    }
     if (state.lost_entries > 0) {
       return Error{ErrorCode::kFailedPrecondition,
                    name +
@@ -151,9 +167,12 @@ Command NodeScrubRow() {
       .name = "scrub",
       .about = "Check all that nodes store now, and repair what is damaged",
       .more =
-          "The nodes read every entry from their disks at full speed, and replace damaged ones by "
-          "sound copies from other replicas. They do the same slowly by themselves "
-          "(storage.scrub_interval_hours). Exits with 5 if a damaged entry is left.",
+          "The nodes read their files and every entry from their disks at full speed. They mend "
+          "files "
+          "from parity, and replace damaged entries by sound copies from other replicas. They do "
+          "the "
+          "same slowly by themselves (storage.scrub_interval_hours). Exits with 5 if damage is "
+          "left.",
       .arguments = {{.names = "NODE",
                      .target = ids.get(),
                      .help = "The ids of the nodes",
@@ -162,7 +181,8 @@ Command NodeScrubRow() {
                      .completion = Completion::kNodes}},
       .examples = {{"After a disk of node 2 has reported errors", "jangada node scrub 2"}},
       .json = R"({"nodes": [{"node": "integer", "checked_bytes": "integer", "damaged": "integer",
-            "repaired": "integer", "waiting": "integer", "lost": "integer"}]})",
+            "repaired": "integer", "waiting": "integer", "lost": "integer", "mended_files": "integer",
+            "damaged_files": "integer"}]})",
       .also = {"verify", "fsck", "repair"},
       .run = [ids](const Context& context) { return Scrub(context, *ids); }};
 }

@@ -44,6 +44,9 @@ void ToProto(const ScrubView& view, v1::ScrubResponse* out) {
   out->set_waiting_entries(view.waiting_entries);
   out->set_lost_entries(view.lost_entries);
   out->set_repaired_entries(view.repaired_entries);
+  out->set_mended_files(view.pass.mended_files);
+  out->set_damaged_files(view.pass.damaged_files);
+  out->set_has_lost_store(view.has_lost_store);
 }
 
 void ServeSetDrained(UnaryCall* call, const v1::SetDrainedRequest* request,

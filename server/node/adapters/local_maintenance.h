@@ -14,8 +14,8 @@ class LocalMaintenance final : public Maintenance {
   static constexpr int64_t kCopyRateLeaseUs = 30'000'000;
 
   /// Both outlive this.
-  LocalMaintenance(NodeServices& services, const storage::DamageTable& damage)
-      : services_(services), damage_(damage) {}
+  LocalMaintenance(NodeServices& services, storage::LogStore& store)
+      : services_(services), store_(store) {}
 
   void SetDrained(bool drained, Callback<> done) override {
     services_.controller_shard().Post([this, drained, done = std::move(done)]() mutable {
@@ -41,11 +41,12 @@ class LocalMaintenance final : public Maintenance {
   void Scrub(bool start, Callback<ScrubView> done) override {
     services_.controller_shard().Post([this, start, done = std::move(done)]() mutable {
       if (start) services_.upkeep().scrubber.ScrubNow();
-      const storage::DamageTable::Totals totals = damage_.totals();
+      const storage::DamageTable::Totals totals = store_.damage().totals();
       done(ScrubView{.pass = services_.upkeep().scrubber.state(),
                      .waiting_entries = totals.damaged - totals.lost,
                      .lost_entries = totals.lost,
-                     .repaired_entries = totals.repaired});
+                     .repaired_entries = totals.repaired,
+                     .has_lost_store = store_.may_have_lost_groups()});
     });
   }
 
@@ -58,7 +59,7 @@ class LocalMaintenance final : public Maintenance {
 
  private:
   NodeServices& services_;
-  const storage::DamageTable& damage_;
+  storage::LogStore& store_;
 };
 
 }  // namespace jangada::server

@@ -105,6 +105,19 @@ footing::Faults SelfCheck::FindFaults() {
   const auto add = [&faults](const footing::Faults& more) {
     faults.insert(faults.end(), more.begin(), more.end());
   };
+  if (context_.services.upkeep().scrubber.state().damaged_files > 0) {
+    faults.push_back({.kind = "file_damaged",
+                      .what = "had a damaged file that it cannot mend",
+                      .impact = "its log names the file, and its next start may lose its store",
+                      .next = "do not restart it before each of its partitions has a replica on "
+                              "another node, and check its disk (dmesg, SMART)"});
+  } else if (context_.store.cannot_compact()) {
+    faults.push_back({.kind = "file_damaged",
+                      .what = "had a damaged table that it cannot compact",
+                      .impact = "it serves, but frees and erases no small records",
+                      .next = "run `jangada node scrub`; unless that warns of a restart, restart "
+                              "it while all other nodes run: the start rebuilds its tables"});
+  }
   add(footing::CheckLogs(config));
   add(footing::CheckResources(ReadControlGroup()));
   if (context_.load_config) add(footing::CheckNextStart(config, context_.load_config()));

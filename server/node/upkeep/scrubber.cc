@@ -74,7 +74,28 @@ void Scrubber::RunPass() {
     state_ = state;
   }
   log::Info("scrubbing the store bytes={} from_group={}", state.total_bytes, place_.group.value());
-  NextGroup();
+  file_place_ = 0;
+  const bool has_begun_logs = place_.group != GroupId() || place_.index != 0;
+  context_.scrub_file && !has_begun_logs ? NextFile() : NextGroup();
+}
+
+void Scrubber::NextFile() {
+  context_.scrub_file(file_place_, [this, pass = pass_](const auto& checked) {
+    if (pass == pass_) OnFileChecked(checked);
+  });
+}
+
+void Scrubber::OnFileChecked(const Result<storage::FileScrub>& checked) {
+  if (!checked.ok()) log::Error("cannot scrub a file error=\"{}\"", checked.error().message);
+  const auto step = checked.ok() ? *checked : storage::FileScrub();
+  {
+    const std::lock_guard lock(mutex_);
+    state_.mended_files += step.mended;
+    state_.damaged_files += step.damaged;
+    state_.unchecked_groups += checked.ok() ? 0 : 1;
+  }
+  file_place_ = step.next;
+  GoOn(step.bytes, step.next == 0 ? &Scrubber::NextGroup : &Scrubber::NextFile);
 }
 
 void Scrubber::NextGroup() {
@@ -111,28 +132,35 @@ void Scrubber::OnVerified(const Result<storage::LogStore::Verified>& verified) {
   if (step.next != 0) place_.index = step.next;
   group_bytes_left_ -= bytes;
   if (context_.executor.NowUs() - saved_at_us_ >= kMinuteUs) Save();
-  const auto next =
-      step.next == 0 || group_bytes_left_ < 0 ? &Scrubber::NextGroup : &Scrubber::Step;
-  if (hurries_) return (this->*next)();
-  // A pass takes half of the interval at most, so that a node that is often down still ends it.
+  GoOn(bytes, step.next == 0 || group_bytes_left_ < 0 ? &Scrubber::NextGroup : &Scrubber::Step);
+}
+
+void Scrubber::GoOn(int64_t bytes, void (Scrubber::*step)()) {
+  if (hurries_) return (this->*step)();
+  // The logs take half of the interval at most, so that a node that is often down still ends it.
   const double needed =
       2'000.0 * static_cast<double>(state_.total_bytes) / static_cast<double>(context_.interval_ms);
   const double seconds = static_cast<double>(bytes) / std::max(needed, kLeastBytesPerSecond);
   const auto pause_us = static_cast<int64_t>(seconds * 1e6);
-  Later(next == &Scrubber::NextGroup ? std::max(pause_us, kLeastPauseUs) : pause_us, next);
+  Later(step == &Scrubber::Step ? pause_us : std::max(pause_us, kLeastPauseUs), step);
 }
 
 void Scrubber::EndPass() {
   place_.running = hurries_ = false;
-  if (state_.unchecked_groups == 0) place_.completed_at_ms = context_.executor.WallNowMs();
+  if (state_.unchecked_groups == 0 && state_.damaged_files == 0) {
+    place_.completed_at_ms = context_.executor.WallNowMs();
+  }
   {
     const std::lock_guard lock(mutex_);
     state_.running = false;
     state_.checked_bytes = state_.total_bytes;
     state_.completed_at_ms = place_.completed_at_ms;
   }
-  log::Info("scrubbed the store bytes={} damaged_entries={} unchecked_groups={}",
-            state_.total_bytes, state_.damaged_entries, state_.unchecked_groups);
+  log::Info(
+      "scrubbed the store bytes={} damaged_entries={} unchecked_groups={} mended_files={} "
+      "damaged_files={}",
+      state_.total_bytes, state_.damaged_entries, state_.unchecked_groups, state_.mended_files,
+      state_.damaged_files);
   Save();
   Later(kMinuteUs, &Scrubber::BeginIfDue);
 }

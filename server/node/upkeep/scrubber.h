@@ -1,6 +1,7 @@
 // Scrubber: reads all that the node stores from the device, slowly, so that damage is found while
-// other replicas still have sound copies. It remembers its place across restarts. The replicas do
-// the repairs. On the controller's executor, but for state().
+// other replicas still have sound copies. The files that a start needs come first, and are mended
+// in place; the replicas repair their entries. It remembers its place across restarts. On the
+// controller's executor, but for state().
 #pragma once
 
 #include <cstdint>
@@ -11,9 +12,13 @@
 #include "base/executor.h"
 #include "server/cluster/scrub_state.h"
 #include "server/node/upkeep/saved_note.h"
+#include "storage/file_scrub.h"
 #include "storage/log_store.h"
 
 namespace jangada::server {
+
+/// Checks one of the node's files, and answers on the scrubber's executor. The first place is 0.
+using ScrubFile = std::function<void(uint64_t place, Callback<Result<storage::FileScrub>>)>;
 
 class Scrubber {
  public:
@@ -23,6 +28,7 @@ class Scrubber {
     int64_t interval_ms = 0;  // from the start of one pass to the next; 0: only on request
     std::function<void(GroupId)> on_damage;
     SavedNote memory;
+    ScrubFile scrub_file = {};  // may be empty
   };
 
   explicit Scrubber(Context context);
@@ -50,9 +56,13 @@ class Scrubber {
   void BeginIfDue();
   /// From `place_` on.
   void RunPass();
+  void NextFile();
+  void OnFileChecked(const Result<storage::FileScrub>& checked);
   void NextGroup();
   void Step();
   void OnVerified(const Result<storage::LogStore::Verified>& verified);
+  /// Goes on at once if it hurries, else after a pause in proportion to `bytes`.
+  void GoOn(int64_t bytes, void (Scrubber::*step)());
   void EndPass();
   void Later(int64_t delay_us, void (Scrubber::*step)());
   void Save();
@@ -62,6 +72,7 @@ class Scrubber {
   // Owned by the executor.
   Place place_;
   std::vector<GroupId> groups_;  // that the pass has yet to begin, the next one last
+  uint64_t file_place_ = 0;
   int64_t group_bytes_left_ = 0;
   bool hurries_ = false;
   bool stopped_ = false;

@@ -17,7 +17,8 @@ Upkeep::Upkeep(const Context& context)
                         if (replica != nullptr) replica->OnDamage();
                       });
                     },
-                .memory = context.memory.scrub}),
+                .memory = context.memory.scrub,
+                .scrub_file = context.scrub_file}),
       eraser({.executor = context.executor,
               .store = context.store,
               .metadata = context.metadata,

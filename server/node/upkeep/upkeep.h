@@ -24,6 +24,7 @@ struct Upkeep {
     const PeerLevels& peer_levels;
     WithReplica with_replica;
     Memory memory;
+    ScrubFile scrub_file = {};
   };
 
   explicit Upkeep(const Context& context);
