@@ -4,6 +4,7 @@
 #   scripts/sim.sh --seed N [--verbose]              # replay this one world; --verbose prints all that happens in it
 #   scripts/sim.sh --seeds N [--first-seed S]        # so many worlds, one after the other, in as many processes as there are cores
 #   scripts/sim.sh --minutes M [--first-seed S]      # as many as fit; from ten minutes on, until every rare situation has come
+#   scripts/sim.sh --last-copies --seeds N           # worlds in which every copy of some entries is damaged, and given up
 #   scripts/sim.sh --mutants [--only NAME,...]       # seeded bugs (tests/sim/mutants): does it see each of them?
 #   scripts/sim.sh --coverage [--seeds N] [--missed] # the share of the product's lines that it reaches
 #

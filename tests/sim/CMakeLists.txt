@@ -7,7 +7,8 @@ jangada_library(jangada_sim
   SOURCES absences.cc cluster.cc committed_reader.cc committed_reads.cc compacted_log.cc compaction_watch.cc compaction_workload.cc
     consumer.cc dead_nodes.cc disk.cc disk_replacement.cc disk_segments.cc driver.cc executor.cc finalization.cc ghost_machines.cc
     group_member.cc group_member_commits.cc group_member_consumer.cc group_member_reads.cc group_watch.cc group_workload.cc growth.cc
-    keyed_reader.cc keyed_writer.cc leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc network.cc
+    keyed_reader.cc keyed_writer.cc last_copy_run.cc last_copy_writer.cc
+    leader_prober.cc machines.cc metadata_client.cc needless_checkpoints.cc nemesis.cc network.cc
     node.cc node_dialing.cc node_network.cc operators.cc original_entries.cc partition_producer.cc partition_producer_kafka.cc
     pipeline_member.cc raft_checker.cc raft_cleaning.cc raft_observer.cc raft_promises.cc raft_queries.cc rot.cc routes.cc
     rule_checker.cc run.cc scenes.cc swarm.cc swarm_queries.cc
@@ -34,6 +35,10 @@ foreach(seed 9072 2700058 2701031 81234750)
   add_test(NAME sim_seed_${seed}_test COMMAND sim --seed ${seed})
   set_tests_properties(sim_seed_${seed}_test PROPERTIES TIMEOUT 120)
 endforeach()
+
+# Worlds in which every copy of some entries is damaged.
+add_test(NAME sim_last_copies_test COMMAND sim --last-copies --seeds ${sim_test_seeds})
+set_tests_properties(sim_last_copies_test PROPERTIES TIMEOUT 1500)
 
 # What clients saw is a history that another judge can read: nothing that the simulator knows beside it is needed.
 add_test(NAME sim_history_test COMMAND bash -c

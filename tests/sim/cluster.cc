@@ -11,6 +11,7 @@ namespace jangada::sim {
 Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reached)
     : world_(world),
       reached_(reached),
+      checks_logs_(swarm.checks_logs),
       network_(world, reached),
       checker_(judge, reached, swarm.base.max_producers),
       rules_(judge, {.heartbeat_us = swarm.config.raft.heartbeat_ms * kMs,
@@ -37,7 +38,7 @@ Cluster::Cluster(World& world, const Swarm& swarm, Judge& judge, Reached& reache
     nodes_.back()->SetDiskPace(swarm.disk);
     nodes_.back()->clock().SetDrift(swarm.drift_ppm[static_cast<size_t>(i) - 1]);
     if (swarm.compaction.IsOn()) nodes_.back()->clock().Synchronize();
-    checker_.Watch(*nodes_.back());
+    if (checks_logs_) checker_.Watch(*nodes_.back());
     if (i <= swarm.seed_nodes) Enlist(NodeId(i));
   }
 }
@@ -80,7 +81,7 @@ void Cluster::Renumber(const std::vector<NodeId>& movers, Random& random) {
 }
 
 void Cluster::OnStarted(SimNode& node) {
-  checker_.OnStarted(node);
+  if (checks_logs_) checker_.OnStarted(node);
   const std::vector<server::SeedNode>& named = node.config().cluster.seed_nodes;
   const bool alone =
       std::none_of(named.begin(), named.end(), [&](const server::SeedNode& seed_node) {
@@ -101,8 +102,10 @@ std::vector<NodeId> Cluster::Up() const {
 }
 
 void Cluster::OnEnding(SimNode& node) {
-  checker_.OnEnding(node);
-  rules_.OnEnding(node);
+  if (checks_logs_) {
+    checker_.OnEnding(node);
+    rules_.OnEnding(node);
+  }
   client_network_.OnProcessGone(node.id(), node.life());
 }
 

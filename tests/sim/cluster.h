@@ -67,10 +67,12 @@ class Cluster final : public SimNode::Observer {
   // ---- SimNode::Observer: all go to the checkers; the client network hears of processes that end
   // ----
   void OnSend(NodeId from, GroupId group, const raft::Message& message) override {
+    if (!checks_logs_) return;
     checker_.OnSend(from, group, message);
     rules_.OnSend(node(from), group, message);
   }
   void AfterTurn(SimNode& node) override {
+    if (!checks_logs_) return;
     checker_.AfterTurn(node);
     rules_.AfterTurn(node, checker_.Groups());
   }
@@ -80,6 +82,7 @@ class Cluster final : public SimNode::Observer {
  private:
   World& world_;
   Reached& reached_;
+  const bool checks_logs_;
   SimNetwork network_;
   RaftChecker checker_;
   RuleChecker rules_;

@@ -93,12 +93,13 @@ class SimRows final : public rocksdb::Iterator {
   void MoveTo(SimDisk::Table::const_iterator at) {
     at_ = at;
     flipped_.clear();
+    if (checks_rot_ && status_.IsCorruption()) status_ = {};  // as in RocksDB, a seek begins anew
     if (unreadable_ && at_ != table_.end()) status_ = rocksdb::Status::Corruption("injected");
     if (!checks_rot_ || at_ == table_.end() || IsBeyond()) return;
     const auto rotten = disk_.store_.rotten.find(at_->first);
     if (rotten == disk_.store_.rotten.end()) return;
     if (rotten->second) {
-      status_ = rocksdb::Status::Corruption("injected");
+      status_ = rocksdb::Status::Corruption("injected", Slice(at_->first).ToString(/*hex=*/true));
     } else {
       flipped_ = at_->second;
       flipped_[flipped_.size() / 2] ^= 0x10;

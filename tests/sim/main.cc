@@ -6,6 +6,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
 #include <cinttypes>
 #include <cmath>
 #include <cstdio>
@@ -22,6 +23,7 @@
 
 #include "tests/history/edn.h"
 #include "tests/sim/driver.h"
+#include "tests/sim/last_copy_run.h"
 #include "tests/sim/mutants/mutant.h"
 #include "tests/sim/swarm.h"
 #include "tests/sim/world.h"
@@ -45,6 +47,7 @@ struct Arguments {
   int jobs = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
   bool verbose = false;
   bool no_faults = false;
+  bool last_copies = false;
   std::vector<int> without;
   std::vector<int> only;
   std::vector<FaultKind> without_kinds;
@@ -252,6 +255,33 @@ int RunMany(const Arguments& arguments) {
   return shortfalls.empty() ? 0 : 1;
 }
 
+/// From so many seeds on, some run must have given up entries of each of these kinds.
+constexpr uint64_t kSeedsForAllKinds = 100;
+constexpr std::array kKindsOfLastCopies = {"abort marker", "commit marker", "command", "gap"};
+
+int RunLastCopies(const Arguments& arguments) {
+  if (arguments.verbose) TraceToStdout();
+  const uint64_t first = arguments.seeds == 0 ? arguments.seed : arguments.first_seed;
+  std::map<std::string, uint64_t> given_up;
+  bool failed = false;
+  for (uint64_t seed = first; seed < first + std::max<uint64_t>(arguments.seeds, 1); ++seed) {
+    const LastCopyOutcome outcome = RunLastCopySeed(seed);
+    if (outcome.gave_up) ++given_up[outcome.struck];
+    if (outcome.failure.empty()) continue;
+    failed = true;
+    std::printf("after the loss of a %s: %s\n  replay: scripts/sim.sh --last-copies --seed %" PRIu64
+                " --verbose\n",
+                outcome.struck.c_str(), outcome.failure.c_str(), seed);
+    std::fflush(stdout);
+  }
+  for (const char* kind : kKindsOfLastCopies) {
+    failed |= given_up[kind] == 0 && arguments.seeds >= kSeedsForAllKinds;
+  }
+  std::puts("runs that gave entries up, by the kind of the first:");
+  for (const auto& [kind, runs] : given_up) std::printf("  %6" PRIu64 "  %s\n", runs, kind.c_str());
+  return failed ? 1 : 0;
+}
+
 /// So many worlds of the theme, by their seeds.
 int ListSeeds(const Arguments& arguments) {
   uint64_t found = 0;
@@ -275,6 +305,9 @@ int Main(int argc, char** argv) {
   app.add_option("--jobs", arguments.jobs, "processes at once")
       ->capture_default_str()
       ->check(CLI::PositiveNumber);
+  app.add_flag("--last-copies", arguments.last_copies,
+               "worlds in which every copy of some entries is damaged, in one process")
+      ->excludes(minutes);
   app.add_flag("--verbose", arguments.verbose, "with --seed: print what happens")->needs(seed);
   app.add_option("--history", arguments.history_file, "with --seed: write what clients saw, as EDN")
       ->needs(seed);
@@ -313,6 +346,7 @@ int Main(int argc, char** argv) {
     return 2;
   }
   spdlog::set_level(spdlog::level::off);
+  if (arguments.last_copies && (*seed || *seeds)) return RunLastCopies(arguments);
   if (*seed) return RunOne(arguments);
   if (!arguments.listed_theme.empty()) return ListSeeds(arguments);
   if (*seeds || *minutes) return RunMany(arguments);

@@ -157,6 +157,7 @@ struct Swarm {
   int shards = 2;
   server::Config config;  // of every node, but for its id and address
   Theme theme = Theme::kNone;
+  bool checks_logs = true;            // false: RaftChecker and RuleChecker do not watch
   bool ambushes_await_trims = false;  // and nothing else
   server::PartitionOptions base;
   storage::CleanerOptions cleaner;
