@@ -32,8 +32,8 @@ F = TypeVar("F", bound=Feature)
 
 
 class LivedInCluster(ClosedCluster):
-    def __init__(self, programs: pathlib.Path = BIN, security: Sequence[str] | None = CLOSED) -> None:
-        super().__init__(settings=SETTINGS, security=security)
+    def __init__(self, programs: pathlib.Path = BIN, security: Sequence[str] | None = CLOSED, nodes: int = 3) -> None:
+        super().__init__(nodes=nodes, settings=SETTINGS, security=security)
         self.programs = programs
         self.history = History()
         self.application = Identity()  # as whom new clients connect
@@ -170,6 +170,15 @@ class LivedInCluster(ClosedCluster):
         self.history.accept_loss(since, tears_transactions)
         for feature in self.features:
             feature.on_records_lost()
+
+    def come_to_rest(self) -> list[Record]:
+        """Ends the clients, their transactions and the trash, for good. Answers the committed records."""
+        _stop(self.producers + self.consumers)
+        for feature in self.features:
+            feature.after_procedure()
+        self._stop_clients()
+        self.await_caught_up()
+        return self._compare()
 
     def _stop_clients(self) -> None:
         _stop(self.producers + self.consumers)
