@@ -144,6 +144,19 @@ Status ReplaceFile(const std::string& folder, const std::string& name, std::stri
   return synced ? Status() : Status(CannotUse(folder, "sync: " + sync_reason));
 }
 
+/// In place, which also a full disk allows. A crash leaves the file damaged, as it was.
+Status MendFile(const std::string& folder, const std::string& name, std::string_view bytes) {
+  const std::string path = folder + "/" + name;
+  const int fd = descriptors::Open(path.c_str(), O_WRONLY | O_CLOEXEC);
+  const bool written = fd >= 0 && write(fd, bytes.data(), bytes.size()) == std::ssize(bytes) &&
+                       ftruncate(fd, std::ssize(bytes)) == 0 && fsync(fd) == 0;
+  const std::string reason = Reason();
+  if (fd >= 0) close(fd);
+  if (!written) return CannotUse(folder, "mend the damaged file " + path + ": " + reason);
+  ReportMendedFile(path);
+  return {};
+}
+
 /// A disk that was just mounted there holds nothing but what its file system has put there.
 bool HoldsFiles(const std::string& folder) {
   std::error_code error;
@@ -217,16 +230,11 @@ Result<DataFolderMeta> DataFolder::LoadMeta() const {
   const std::string path = path_ + "/" + kMetaFile;
   const std::optional<std::string> bytes = ReadFile(path);
   if (!bytes) return CannotUse(path_, "read " + path + ": " + Reason());
-  if (Unseal(*bytes)) {
-    const std::lock_guard lock(mutex_);
-    contents_[kMetaFile] = *bytes;
-    return Decode(path, *bytes);
-  }
-  const std::string copy = LoadSealed(kMetaCopyFile);
-  if (copy.empty()) return Decode(path, *bytes);
-  TRY(Replace(kMetaFile, copy));
-  ReportMendedFile(path);
-  return Decode(path, copy);
+  const std::string sound = Unseal(*bytes) ? *bytes : LoadSealed(kMetaCopyFile);
+  if (sound.empty()) return Decode(path, *bytes);
+  if (sound != *bytes) TRY(MendFile(path_, kMetaFile, sound));
+  const std::lock_guard lock(mutex_);
+  return Decode(path, contents_[kMetaFile] = sound);
 }
 
 std::string DataFolder::LoadSealed(const std::string& file) const {
@@ -284,8 +292,7 @@ Result<size_t> DataFolder::MendFiles() const {
     const std::string path = path_ + "/" + file;
     DropCached(path);
     if (access(path.c_str(), F_OK) != 0 || Unseal(ReadFile(path).value_or(""))) continue;
-    TRY(ReplaceFile(path_, file, sealed));
-    ReportMendedFile(path);
+    TRY(MendFile(path_, file, sealed));
     ++mended;
   }
   return mended;

@@ -284,7 +284,7 @@ void FindDamage(const Assessment& all, CauseList& causes) {
                    .severity = v1::Cause::NOTICE,
                    .what = "{nodes} held damaged data",
                    .preposition = "until",
-                   .impact = "the other nodes have restored it",
+                   .impact = "the other nodes have restored it, unless it was given up",
                    .next = check};
   Finding waiting{
       .kind = "data_damaged",
@@ -312,7 +312,7 @@ void FindDamage(const Assessment& all, CauseList& causes) {
   waiting.impact =
       Counted(static_cast<int64_t>(entries), "{entry waits|entries wait} for a sound copy");
   Report(waiting, causes);
-  if (all.nodes.size() == 1) repaired.impact = "it was set right";
+  if (all.nodes.size() == 1) repaired.impact = "it was set right or given up";
   Report(repaired, causes);
 }
 

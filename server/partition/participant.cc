@@ -143,6 +143,7 @@ Status Participant::Begin(const TransactionClaim& claim, const Admission& admiss
   }
   // No second marker would come (KIP-890). Asked anew, the coordinator says what has happened.
   if (admission.number <= ended) return {};
+  NameIfUnnamed(claim, admission);
   const OpenTransaction* open = proposed_.Find(claim.producer.producer_id);
   if (open == nullptr || open->begun.number == admission.number) {
     unconfirmed_.erase(claim.producer.producer_id);
@@ -161,6 +162,24 @@ Status Participant::Begin(const TransactionClaim& claim, const Admission& admiss
   proposed_.Begin(begun);
   Watch(begun);
   return {};
+}
+
+/// The log keeps it unnamed, so each new leader learns the name from the producer's next batch.
+void Participant::NameIfUnnamed(const TransactionClaim& claim, const Admission& admission) {
+  const int64_t producer_id = claim.producer.producer_id;
+  const OpenTransaction* found = proposed_.Find(producer_id);
+  if (found == nullptr || !found->begun.is_unnamed()) return;
+  if (found->begun.producer != claim.producer) {
+    watched_.at(producer_id).inquire_at_us = 0;  // a later one is admitted, so this one has ended
+    return;
+  }
+  OpenTransaction open = *found;
+  open.begun.transactional_id = claim.transactional_id;
+  open.begun.number = admission.number;
+  open.begun.timeout_ms = admission.timeout_ms;
+  proposed_.Begin(open.begun);
+  proposed_.NoteRecords(producer_id, open.first_offset, open.end_offset);
+  Watch(open.begun);
 }
 
 // ---- ends ----

@@ -104,6 +104,7 @@ class Participant {
 
   void OnAnswer(int64_t producer_id, const Result<Admission>& answer);
   Status Begin(const TransactionClaim& claim, const Admission& admission, TransactionNumber ended);
+  void NameIfUnnamed(const TransactionClaim& claim, const Admission& admission);
   /// The answer to a marker that is in this leader's log already; nullopt if it is not.
   std::optional<Status> AnswerRepeatedMarker(const TransactionEnd& end);
   void WriteMarker(const TransactionEnd& end, Callback<Status> done);

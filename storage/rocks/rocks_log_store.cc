@@ -52,8 +52,11 @@ Result<RocksOpened> OpenOrRebuild(const RocksOptions& options, SyncedMark* mark,
   if (rebuilt.ok()) return OpenRocksDb(options, /*is_new=*/false);
   if (rebuilt.error().code == ErrorCode::kDiskFull) {
     log::Warn("the store opens with a damaged table reason=\"{}\"", rebuilt.error().message);
-    ClearSuspect(options.path);  // the next compaction that meets the table sets it again
-    return OpenRocksDb(options, /*is_new=*/false);
+    ClearSuspect(options.path);
+    Result<RocksOpened> as_it_is = OpenRocksDb(options, /*is_new=*/false);
+    MarkSuspect(options.path);  // the next start tries again
+    if (as_it_is.ok()) *as_it_is->db.cannot_compact = true;
+    return as_it_is;
   }
   if (rebuilt.error().code != ErrorCode::kDataCorrupt) return rebuilt.error();
   return OpenNewInstead(options, rebuilt.error().message);

@@ -61,7 +61,7 @@ class ThreeNodesTest(DamageCase):
         self.do("topic", "trim", "tiny", "--before", "10", "--yes")
         kept = b"".join(data.splitlines(keepends=True)[10:])
         self.refused(5, "a table is damaged", "node", "erase")
-        self.eventually(lambda: "cannot compact" in self.jangada("status").stdout.decode(), "a warning")
+        self.eventually(lambda: "cannot be compacted" in self.jangada("status").stdout.decode(), "a warning")
         self.scrub()
         self.assert_every_node_serves("tiny", kept)
         for node in ALL:

@@ -80,6 +80,7 @@ class LastCopyRun final : public Judge {
   Status Compact();
   Status Lead(NodeId node);
   Status ReplaceAReplica();
+  Status FinishOpenTransaction();
   bool AwaitEndOfTransactions();
 
   std::vector<storage::EntryRow> RowsOf(NodeId node, GroupId group);
@@ -104,6 +105,7 @@ class LastCopyRun final : public Judge {
 
   std::vector<NodeId> replicas_;  // of the partition
   int64_t trimmed_to_ = 0;
+  std::optional<int64_t> open_from_;  // no record of the open transaction lies below it
   GroupId struck_group_;
   std::set<int64_t> damaged_offsets_;
   std::set<int64_t> given_up_;
@@ -118,6 +120,7 @@ Status LastCopyRun::Play() {
   if (cluster_.LeaderOf(writer_.group())) TRY(Read(Reading::kAroundDamage));
   TRY(GiveUp());
   if (random_.Chance(1, 2)) Restart(/*all=*/true);
+  TRY(FinishOpenTransaction());
   TRY(random_.Chance(1, 2) ? writer_.WriteBatch() : writer_.WriteTransaction("afterwards", true));
   if (is_compacted_ && random_.Chance(1, 2)) TRY(Compact());
   for (const NodeId node : replicas_) {
@@ -153,7 +156,10 @@ Status LastCopyRun::Fill() {
   }
   for (uint64_t left = 10 + random_.Below(40); left > 0; --left) TRY(TakeStep());
   if (!AwaitEndOfTransactions()) return Wrong("transactions do not end");
-  if (random_.Chance(1, 2)) TRY(writer_.WriteTransaction("writer-0", std::nullopt));
+  if (random_.Chance(1, 2)) {
+    open_from_ = writer_.written().rbegin()->first + 1;
+    TRY(writer_.WriteTransaction("writer-0", std::nullopt));
+  }
   TRY(writer_.WriteBatch());  // a log that has lost its end is another case
   writer_.RunFor(kSecond);
   return {};
@@ -219,6 +225,16 @@ Status LastCopyRun::ReplaceAReplica() {
   return moved ? Status() : Wrong("a new replica does not catch up");
 }
 
+/// A producer that has lost a batch, or whose coordinator has lost a command, may have to restart.
+Status LastCopyRun::FinishOpenTransaction() {
+  if (!open_from_ || struck_group_ != writer_.group()) return {};
+  const auto is_record = [this](int64_t offset) { return writer_.written().contains(offset); };
+  if (std::any_of(damaged_offsets_.lower_bound(*open_from_), damaged_offsets_.end(), is_record)) {
+    return {};
+  }
+  return writer_.FinishTransaction("writer-0");
+}
+
 bool LastCopyRun::AwaitEndOfTransactions() {
   return writer_.RunUntil(kTransactionsEndUs, [this] {
     writer_.RunFor(kSecond);
@@ -260,7 +276,8 @@ void LastCopyRun::DamageLastCopies() {
   auto kind = std::next(by_kind.begin(), static_cast<int>(random_.Below(by_kind.size())));
   if (by_kind.contains("long gap")) kind = by_kind.find("long gap");
   outcome_.struck = kind->first;
-  const size_t first = OneOf(kind->second, random_);
+  // The last command may be the beginning of the open transaction.
+  const size_t first = random_.Chance(1, 3) ? kind->second.back() : OneOf(kind->second, random_);
   const size_t last =
       std::min(rows.size() - 2, first + (random_.Chance(1, 2) ? 0 : random_.Below(6)));
   const raft::IndexRange indices{rows[first].entry.first_index(), rows[last].entry.index};

@@ -41,7 +41,7 @@ Status LastCopyWriter::CreateTopic(int32_t replicas, bool is_compacted) {
   return {};
 }
 
-Result<int64_t> LastCopyWriter::Produce(const std::string& id) {
+Status LastCopyWriter::Produce(const std::string& id) {
   constexpr uint64_t kKeys = 6;
   storage::BatchBuilder builder;
   std::vector<WrittenRecord> records;
@@ -69,14 +69,14 @@ Result<int64_t> LastCopyWriter::Produce(const std::string& id) {
                broker.Produce(request, std::move(reply));
              }));
   int64_t offset = stored.base_offset;
-  for (WrittenRecord& record : records) written_[offset++] = std::move(record);
-  return stored.base_offset;
-}
-
-Status LastCopyWriter::WriteBatch() {
-  TRY(Produce(""));
+  for (WrittenRecord& record : records) {
+    if (!id.empty()) producers_.at(id).offsets.push_back(offset);
+    written_[offset++] = std::move(record);
+  }
   return {};
 }
+
+Status LastCopyWriter::WriteBatch() { return Produce(""); }
 
 Status LastCopyWriter::WriteTransaction(const std::string& id, std::optional<bool> commit) {
   using server::ProducerIdentity;
@@ -89,17 +89,26 @@ Status LastCopyWriter::WriteTransaction(const std::string& id, std::optional<boo
                  broker.transactions().Init({id, kTransactionTimeoutMs}, std::move(reply));
                }));
   }
-  TRY_ASSIGN(const int64_t first_offset, Produce(id));
+  TRY(Produce(id));
   if (random_.Chance(1, 2)) TRY(Produce(id));
-  if (!commit) return {};
+  return commit ? End(id, *commit) : Status();
+}
+
+Status LastCopyWriter::FinishTransaction(const std::string& id) {
+  TRY(Produce(id));
+  return End(id, /*commit=*/true);
+}
+
+Status LastCopyWriter::End(const std::string& id, bool commit) {
+  using server::ProducerIdentity;
   Producer& producer = producers_.at(id);
-  const server::EndTransaction end{id, producer.identity, *commit};
+  const server::EndTransaction end{id, producer.identity, commit};
   TRY_ASSIGN(producer.identity, AskAny<ProducerIdentity>([&](server::Broker& broker, auto reply) {
                broker.transactions().End(end, std::move(reply));
              }));
   producer.sequence = 0;
-  for (auto record = written_.find(first_offset); record != written_.end(); ++record) {
-    record->second.is_committed = *commit;
+  for (const int64_t offset : std::exchange(producer.offsets, {})) {
+    written_.at(offset).is_committed = commit;
   }
   return {};
 }

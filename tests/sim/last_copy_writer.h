@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tests/sim/cluster.h"
 #include "tests/sim/durations.h"
@@ -25,7 +26,7 @@ using RecordsByOffset = std::map<int64_t, WrittenRecord>;
 
 class LastCopyWriter {
  public:
-  static constexpr int64_t kTransactionTimeoutMs = 20'000;
+  static constexpr int64_t kTransactionTimeoutMs = 300'000;
 
   LastCopyWriter(Cluster& cluster, Random random) : cluster_(cluster), random_(random) {}
 
@@ -37,6 +38,8 @@ class LastCopyWriter {
   Status WriteBatch();
   /// Without a decision the transaction stays open, until its time-out aborts it.
   Status WriteTransaction(const std::string& id, std::optional<bool> commit);
+  /// Adds a batch to the transaction that was left open, and commits it.
+  Status FinishTransaction(const std::string& id);
 
   void RunFor(int64_t us);
   /// False: it did not come to be in time.
@@ -70,11 +73,13 @@ class LastCopyWriter {
   struct Producer {
     server::ProducerIdentity identity;
     int32_t sequence = 0;
+    std::vector<int64_t> offsets = {};  // of the records of its open transaction
   };
 
   static bool MayPass(const Error& error);
-  /// `id` is empty for a batch of no transaction. Answers its first offset.
-  Result<int64_t> Produce(const std::string& id);
+  /// `id` is empty for a batch of no transaction.
+  Status Produce(const std::string& id);
+  Status End(const std::string& id, bool commit);
 
   Cluster& cluster_;
   Random random_;

@@ -118,6 +118,8 @@ TEST_F(DataFolderTest, ADamagedMetaIsMendedFromItsCopy) {
     ASSERT_TRUE((*folder)->Save(meta).ok());
   }
   std::ofstream(path() + "/meta") << "rubbish";
+  std::filesystem::create_directory(path() +
+                                    "/meta.new");  // as on a full disk, no file can be made
   for (const char* when : {"from the copy", "as it was mended"}) {
     auto folder = Open(1, 2);
     ASSERT_TRUE(folder.ok()) << when;

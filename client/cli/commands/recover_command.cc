@@ -140,7 +140,8 @@ std::string AdviceOnLosses(const v1::RecoveryPlan& plan) {
     if (loss.range().base_offset() == loss.range().end_offset()) continue;
     paragraphs.insert(
         "In a compacted topic, a key whose newest record or tombstone is given up may get an older "
-        "value back, and keeps it. Write or delete such keys again.");
+        "value back, and keeps it. Write or delete such keys again. Restart the Kafka producers "
+        "whose last batches are among these: they may fail with OUT_OF_ORDER_SEQUENCE_NUMBER.");
   }
   std::string advice;
   for (const std::string_view text : paragraphs) {

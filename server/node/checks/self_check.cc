@@ -113,10 +113,10 @@ footing::Faults SelfCheck::FindFaults() {
                               "another node, and check its disk (dmesg, SMART)"});
   } else if (context_.store.cannot_compact()) {
     faults.push_back({.kind = "file_damaged",
-                      .what = "had a damaged table that it cannot compact",
-                      .impact = "it serves, but frees and erases no small records",
+                      .what = "had a damaged table that cannot be compacted",
+                      .impact = "small records are no longer freed or erased",
                       .next = "run `jangada node scrub`; unless that warns of a restart, restart "
-                              "it while all other nodes run: the start rebuilds its tables"});
+                              "one such node at a time, with room for a copy of its tables"});
   }
   add(footing::CheckLogs(config));
   add(footing::CheckResources(ReadControlGroup()));
