@@ -151,6 +151,7 @@ TEST_F(DatabaseWithParity, AScrubWritesTablesAgainWhoseDamageRocksDbHasNotMet) {
     for (const fs::path& file : FilesOfRocksDb()) {
       if (file.extension() == ".sst") std::ofstream(file, std::ios::app) << "no footer";
     }
+    Scrub(running);  // it cannot take a table that RocksDB is compacting
     EXPECT_EQ(Scrub(running).damaged, 0U);
   }
   RunningStore running(options_);
@@ -187,15 +188,18 @@ TEST_F(DatabaseWithParity, AScrubMendsEveryFileAlsoOfAStoreThatHadNoParity) {
 }
 
 TEST_F(DatabaseWithParity, AScrubNamesADamagedFileThatHasNoParity) {
-  RunningStore running(options_);
-  ASSERT_EQ(Scrub(running).damaged, 0U);
+  DatabaseParity parity(database_);
+  parity.OnManifestGrew();
+  fs::remove_all(database_ / "parity");
   for (const fs::path& file : FilesOfRocksDb()) {
-    if (!file.filename().string().starts_with("MANIFEST")) continue;
+    if (file.filename() == "CURRENT") continue;
     DamageIfThere(file);
-    DamageIfThere(database_ / "parity" / (file.filename().string() + ".parity"));
+    const auto scrub = [&] {
+      return file.extension() == ".sst" ? parity.ScrubTable(file) : parity.ScrubManifest();
+    };
+    EXPECT_EQ(scrub()->damaged, 1U) << file;
+    EXPECT_EQ(scrub()->damaged, 1U) << "parity of damaged bytes would hide them: " << file;
   }
-  EXPECT_EQ(Scrub(running).damaged, 1U);
-  EXPECT_EQ(Scrub(running).damaged, 1U) << "parity of damaged bytes would hide them";
 }
 
 TEST_F(DatabaseWithParity, ParityGoesWithItsFile) {
