@@ -11,16 +11,18 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
 endif()
 
+# Plain files, for the store and for the data folder.
+jangada_library(jangada_files SOURCES disk/open_file.cc disk/read_file.cc PUBLIC jangada_base)
+
 # The store. RocksDB stays in rocks/.
 find_package(RocksDB REQUIRED)
 jangada_library(jangada_storage
   SOURCES checkpoint.cc damage_table.cc entry_cache.cc markers.cc timestamps.cc
-    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/parity_file.cc disk/read_file.cc disk/write_behind.cc
-    disk/zero_range.cc
+    disk/ballast.cc disk/disk_room.cc disk/disk_space.cc disk/parity_file.cc disk/write_behind.cc disk/zero_range.cc
     segments/direct_read_buffer.cc segments/frame.cc segments/frame_replay.cc segments/frame_writer.cc
     segments/segment_files.cc
     rocks/db/claiming_env.cc rocks/db/database_parity.cc rocks/db/deferred_rows.cc rocks/db/families.cc
-    rocks/db/flush_pace.cc rocks/db/manifest_check.cc rocks/db/mending_iterator.cc
+    rocks/db/flush_pace.cc rocks/db/manifest_check.cc rocks/db/manifest_copy.cc rocks/db/mending_iterator.cc
     rocks/db/pace_limiter.cc rocks/db/rocks_db.cc rocks/db/rocks_logger.cc rocks/db/rows.cc rocks/db/segment_rows.cc rocks/db/sizes.cc rocks/db/synced_mark.cc
     rocks/entries/aborted_rows.cc rocks/entries/entry_checker.cc rocks/entries/group_log.cc rocks/entries/payload_reader.cc
     rocks/entries/rocks_reader.cc rocks/entries/row_encoder.cc rocks/entries/damaged_block.cc
@@ -30,7 +32,7 @@ jangada_library(jangada_storage
     rocks/space/damaged_stores.cc rocks/space/deleted_keys.cc rocks/space/entry_mover.cc rocks/space/segment_census.cc
     rocks/space/segment_eraser.cc rocks/space/segment_reclaimer.cc rocks/space/segment_tidier.cc
     rocks/space/space_reclaimer.cc rocks/space/store_erasure.cc rocks/space/table_eraser.cc
-  PUBLIC jangada_raft jangada_thread_executor
+  PUBLIC jangada_files jangada_raft jangada_thread_executor
   PRIVATE jangada_record_batch RocksDB::rocksdb-shared jangada_log)
 
 # Compaction of one log, over any LogStore.
@@ -42,4 +44,4 @@ jangada_library(jangada_cleaner
   PRIVATE jangada_record_batch OpenSSL::Crypto)
 
 # Whose folder it is: identity, lock, format version.
-jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base PRIVATE jangada_log)
+jangada_library(jangada_data_folder SOURCES data_folder.cc PUBLIC jangada_base jangada_files PRIVATE jangada_log)

@@ -2,20 +2,17 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <optional>
-#include <sstream>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/descriptors.h"
+#include "storage/disk/sync_folder.h"
 #include "storage/file_scrub.h"
 
 namespace jangada::storage {
@@ -34,23 +31,6 @@ Error CannotUse(const std::string& path, const std::string& reason) {
               "); check its owner and permissions, and that its disk is there"};
 }
 
-/// nullopt: see errno.
-std::optional<std::string> ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::ostringstream bytes;
-  bytes << file.rdbuf();
-  if (!file) return std::nullopt;
-  return bytes.str();
-}
-
-/// The next read of the file goes to the device.
-void DropCached(const std::string& path) {
-  const int fd = descriptors::Open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return;
-  posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-  close(fd);
-}
-
 std::string Seal(std::string_view body) {
   std::string bytes(kMagic);
   AppendBig(&bytes, Crc32c(body));
@@ -66,6 +46,12 @@ std::optional<std::string_view> Unseal(std::string_view bytes) {
   const std::string_view body = bytes.substr(bytes.size() - reader.remaining());
   if (Crc32c(body) != crc) return std::nullopt;
   return body;
+}
+
+/// Empty: the file is missing, unreadable or damaged.
+std::string ReadSealed(const std::string& path) {
+  const Result<std::string> bytes = ReadFromDevice(path);
+  return bytes.ok() && Unseal(*bytes) ? *bytes : "";
 }
 
 /// The oldest one that holds all of `meta`, so that older programs read it where they can.
@@ -128,31 +114,20 @@ Result<DataFolderMeta> Decode(const std::string& path, std::string_view bytes) {
 Status ReplaceFile(const std::string& folder, const std::string& name, std::string_view bytes) {
   const std::string path = folder + "/" + name;
   const std::string next = path + ".new";
-  const int fd = descriptors::Open(next.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644);
-  if (fd < 0) return CannotUse(folder, Reason());
-  const bool written =
-      write(fd, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()) && fsync(fd) == 0;
-  const std::string reason = Reason();
-  close(fd);
-  if (!written) return CannotUse(folder, "write " + next + ": " + reason);
+  const Result<OpenFile> file = OpenFile::Open(next, O_CREAT | O_TRUNC | O_WRONLY);
+  const Status written = file.ok() ? file->Overwrite(bytes) : file.error();
+  if (!written.ok()) return CannotUse(folder, written.error().message);
   if (rename(next.c_str(), path.c_str()) != 0) return CannotUse(folder, Reason());
-  const int dir = descriptors::Open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (dir < 0) return CannotUse(folder, Reason());
-  const bool synced = fsync(dir) == 0;
-  const std::string sync_reason = Reason();
-  close(dir);
-  return synced ? Status() : Status(CannotUse(folder, "sync: " + sync_reason));
+  const Status synced = SyncFolder(folder);
+  return synced.ok() ? synced : CannotUse(folder, synced.error().message);
 }
 
 /// In place, which also a full disk allows. A crash leaves the file damaged, as it was.
 Status MendFile(const std::string& folder, const std::string& name, std::string_view bytes) {
   const std::string path = folder + "/" + name;
-  const int fd = descriptors::Open(path.c_str(), O_WRONLY | O_CLOEXEC);
-  const bool written = fd >= 0 && write(fd, bytes.data(), bytes.size()) == std::ssize(bytes) &&
-                       ftruncate(fd, std::ssize(bytes)) == 0 && fsync(fd) == 0;
-  const std::string reason = Reason();
-  if (fd >= 0) close(fd);
-  if (!written) return CannotUse(folder, "mend the damaged file " + path + ": " + reason);
+  const Result<OpenFile> file = OpenFile::Open(path, O_WRONLY);
+  const Status written = file.ok() ? file->Overwrite(bytes) : ReplaceFile(folder, name, bytes);
+  if (!written.ok()) return CannotUse(folder, "a file is damaged: " + written.error().message);
   ReportMendedFile(path);
   return {};
 }
@@ -184,15 +159,15 @@ Result<std::unique_ptr<DataFolder>> DataFolder::Open(const std::string& path, No
   std::error_code error;
   std::filesystem::create_directories(path, error);
   if (error) return CannotUse(path, error.message());
-  const int lock = descriptors::Open((path + "/lock").c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0644);
-  if (lock < 0) return CannotUse(path, Reason());
-  std::unique_ptr<DataFolder> folder(new DataFolder(path, lock));
-  if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+  Result<OpenFile> lock = OpenFile::Open(path + "/lock", O_CREAT | O_RDWR);
+  if (!lock.ok()) return CannotUse(path, lock.error().message);
+  if (flock(lock->descriptor(), LOCK_EX | LOCK_NB) != 0) {
     return Error{ErrorCode::kFailedPrecondition,
                  "data_dir " + path +
                      " is in use by another process; stop that one, or give this node a "
                      "folder of its own"};
   }
+  std::unique_ptr<DataFolder> folder(new DataFolder(path, *std::move(lock)));
   TRY(folder->LoadOrMake(node, new_disk_id));
   return folder;
 }
@@ -201,8 +176,6 @@ bool DataFolder::Exists(const std::string& path) {
   std::error_code error;
   return std::filesystem::exists(path + "/meta", error) || error;  // Open reports the error
 }
-
-DataFolder::~DataFolder() { close(lock_fd_); }
 
 Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
   const std::string meta_path = path_ + "/meta";
@@ -228,8 +201,8 @@ Status DataFolder::LoadOrMake(NodeId node, const Uuid& new_disk_id) {
 
 Result<DataFolderMeta> DataFolder::LoadMeta() const {
   const std::string path = path_ + "/" + kMetaFile;
-  const std::optional<std::string> bytes = ReadFile(path);
-  if (!bytes) return CannotUse(path_, "read " + path + ": " + Reason());
+  const Result<std::string> bytes = ReadFromDevice(path);
+  if (!bytes.ok()) return CannotUse(path_, bytes.error().message);
   const std::string sound = Unseal(*bytes) ? *bytes : LoadSealed(kMetaCopyFile);
   if (sound.empty()) return Decode(path, *bytes);
   if (sound != *bytes) TRY(MendFile(path_, kMetaFile, sound));
@@ -238,8 +211,8 @@ Result<DataFolderMeta> DataFolder::LoadMeta() const {
 }
 
 std::string DataFolder::LoadSealed(const std::string& file) const {
-  const std::string bytes = ReadFile(path_ + "/" + file).value_or("");
-  if (!Unseal(bytes)) return "";
+  const std::string bytes = ReadSealed(path_ + "/" + file);
+  if (bytes.empty()) return "";
   const std::lock_guard lock(mutex_);
   return contents_[file] = bytes;
 }
@@ -253,7 +226,10 @@ Status DataFolder::Replace(const std::string& file, const std::string& sealed) c
 
 /// An outdated copy would be worse than none.
 void DataFolder::ReplaceCopy(const std::string& sealed) const {
-  if (!Replace(kMetaCopyFile, sealed).ok()) unlink((path_ + "/" + kMetaCopyFile).c_str());
+  if (Replace(kMetaCopyFile, sealed).ok()) return;
+  const std::lock_guard lock(mutex_);
+  contents_.erase(kMetaCopyFile);
+  unlink((path_ + "/" + kMetaCopyFile).c_str());
 }
 
 // The copy comes first, so it is never the older one.
@@ -284,14 +260,14 @@ Status DataFolder::SaveNote(const char* file, std::string_view bytes) const {
   return Replace(file, Seal(bytes));
 }
 
-// A file that is missing stays so: the folder may not be this node's any more.
 Result<size_t> DataFolder::MendFiles() const {
   const std::lock_guard lock(mutex_);
   size_t mended = 0;
   for (const auto& [file, sealed] : contents_) {
-    const std::string path = path_ + "/" + file;
-    DropCached(path);
-    if (access(path.c_str(), F_OK) != 0 || Unseal(ReadFile(path).value_or(""))) continue;
+    if (!ReadSealed(path_ + "/" + file).empty()) continue;
+    if (!lock_.IsAtItsPath()) {
+      return CannotUse(path_, "it was removed, moved or mounted over, or its file \"lock\" was");
+    }
     TRY(MendFile(path_, file, sealed));
     ++mended;
   }

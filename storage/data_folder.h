@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "storage/disk/open_file.h"
 
 namespace jangada::storage {
 
@@ -56,7 +57,6 @@ class DataFolder {
                                                   const Uuid& new_disk_id);
   /// Whether a node has made its folder at `path`.
   static bool Exists(const std::string& path);
-  ~DataFolder();
   DataFolder(const DataFolder&) = delete;
   DataFolder& operator=(const DataFolder&) = delete;
 
@@ -81,12 +81,13 @@ class DataFolder {
   static constexpr char kErasedFile[] = "erased";
   static constexpr char kRunsFile[] = "runs";
 
-  /// Writes each of these files again that is damaged on the device and that this process has read
-  /// or written before. Answers how many. May run beside Save.
+  /// Writes each of these files again that is damaged or missing and that this process has read or
+  /// written before. Answers how many. It writes into no other folder that has taken this one's
+  /// path. May run beside Save.
   Result<size_t> MendFiles() const;
 
  private:
-  DataFolder(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}
+  DataFolder(std::string path, OpenFile lock) : path_(std::move(path)), lock_(std::move(lock)) {}
 
   Status LoadOrMake(NodeId node, const Uuid& new_disk_id);
   Result<DataFolderMeta> LoadMeta() const;
@@ -96,7 +97,7 @@ class DataFolder {
   void ReplaceCopy(const std::string& sealed) const;
 
   const std::string path_;
-  const int lock_fd_;
+  const OpenFile lock_;
   DataFolderMeta meta_;
 
   mutable std::mutex mutex_;

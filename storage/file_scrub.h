@@ -16,6 +16,12 @@ struct FileScrub {
   int64_t bytes = 0;
   size_t mended = 0;   // files that were damaged and are sound again
   size_t damaged = 0;  // files that the next start needs, and that could not be mended
+
+  /// What another part of the same step has found.
+  void Add(const FileScrub& other) {
+    mended += other.mended;
+    damaged += other.damaged;
+  }
 };
 
 inline constexpr troubles::Trouble kFileMended = {

@@ -48,6 +48,14 @@ void AddElection(Finding finding, const std::string& if_it_lasts, CauseList& cau
   causes.Add(finding);
 }
 
+bool HasLostEntries(const std::string& topic, const Assessment& all) {
+  return std::ranges::any_of(all.nodes, [&topic](const auto& node) {
+    const v1::NodeReport* report = node.second.report;
+    return report != nullptr &&
+           std::ranges::count(report->losses(), topic, &v1::NodeReport::Loss::topic) > 0;
+  });
+}
+
 void FindElections(const Assessment& all, CauseList& causes) {
   const v1::NodeReport& view = all.view;
   // A node that is cut off does not hear of the leaders that there are.
@@ -62,13 +70,15 @@ void FindElections(const Assessment& all, CauseList& causes) {
   const Selection leaderless =
       Select(all, [](const PartitionFacts& facts) { return !facts.led && facts.has_majority; });
   if (leaderless.count == 0) return;
+  const char* advice = HasLostEntries(leaderless.topic, all)
+                           ? "but may need an entry of which none has a sound copy"
+                           : "so check the nodes for overload";
   AddElection({.kind = "no_leader",
                .what = Counted(leaderless.count, "{partition has|partitions have} had no leader"),
                .for_ms = AgeOf(view.has_leaderless_for_ms(), view.leaderless_for_ms(), all),
                .impact = "their clients wait",
                .partitions = leaderless.count},
-              "enough replicas run, so check the nodes for overload; details: jangada topic "
-              "describe " +
+              std::string("enough replicas run, ") + advice + "; details: jangada topic describe " +
                   leaderless.topic,
               causes);
 }

@@ -26,7 +26,7 @@ ScrubFile ScrubOfFiles(const storage::DataFolder& folder, storage::RocksLogStore
     thread.Post([&folder, &store, &reply_to, done = std::move(done)]() mutable {
       auto add = [mended = folder.MendFiles(), done = std::move(done)](Found found) mutable {
         if (!mended.ok()) return done(mended.error());
-        if (found.ok()) found->mended += *mended;
+        if (found.ok()) found->Add({.mended = *mended});
         done(std::move(found));
       };
       store.ScrubFile(0, reply_to, std::move(add));

@@ -84,7 +84,8 @@ bool Applier::AwaitsOperator() const {
 /// The state needs little of a record batch but its offsets, so the records behind a lost one are
 /// served. Without a command it would be wrong.
 void Applier::PassLost(const storage::DamagedEntry& entry) {
-  if (!entry.lost || AwaitsOperator()) return;  // the scrubber has found it just now
+  // One that the scrubber has found just now is not lost yet: a peer may have a copy.
+  if (!entry.lost || AwaitsOperator()) return;
   if (!entry.is_batch()) return driver_.Withhold(entry);
   ApplyOne({.index = entry.position.index,
             .term = entry.position.term,

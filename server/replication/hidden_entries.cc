@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/log.h"
-#include "server/replication/replica.h"
 
 namespace jangada::server {
 namespace {
@@ -43,7 +42,7 @@ void HiddenEntries::Verify(Order order, raft::Index from) {
     if (verified->next != 0 && verified->next <= range.last) {
       return Verify(std::move(same), verified->next);
     }
-    replica_.OnDamage();
+    repairer_.OnDamage();
     TakeNextHole(std::move(same));
   };
   core_.context().store.Verify(core_.group(), range, kVerifiedBytes, core_.executor(),
@@ -66,7 +65,7 @@ void HiddenEntries::TakeNextHole(Order order) {
     return ReadAborted(std::move(order));
   }
   order.last_of_gaps = applier_.state().applied;
-  replica_.TakeCheckpoint(Then<Status>(
+  checkpointer_.Take(Then<Status>(
       std::move(order), [this](Order same, const Status&) { ReadAborted(std::move(same)); }));
 }
 
@@ -122,7 +121,7 @@ void HiddenEntries::Replace(Order order, const storage::GroupState& log) {
     driver_.ScheduleTurn();  // the applier and the followers may be waiting
     TakeNextHole(std::move(same));
   };
-  replica_.ReplaceEntries(std::move(placeholders), Then<Status>(std::move(order), go_on));
+  driver_.ReplaceEntries(std::move(placeholders), Then<Status>(std::move(order), go_on));
 }
 
 }  // namespace jangada::server

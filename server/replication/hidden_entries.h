@@ -8,17 +8,22 @@
 
 #include "base/callback.h"
 #include "server/replication/applier.h"
+#include "server/replication/checkpointer.h"
 #include "server/replication/placeholders.h"
+#include "server/replication/repairer.h"
 #include "server/replication/replica_core.h"
 
 namespace jangada::server {
 
-class Replica;
-
 class HiddenEntries {
  public:
-  HiddenEntries(ReplicaCore& core, ReplicaDriver& driver, const Applier& applier, Replica& replica)
-      : core_(core), driver_(driver), applier_(applier), replica_(replica) {}
+  HiddenEntries(ReplicaCore& core, ReplicaDriver& driver, const Applier& applier,
+                Checkpointer& checkpointer, Repairer& repairer)
+      : core_(core),
+        driver_(driver),
+        applier_(applier),
+        checkpointer_(checkpointer),
+        repairer_(repairer) {}
   HiddenEntries(const HiddenEntries&) = delete;
   HiddenEntries& operator=(const HiddenEntries&) = delete;
 
@@ -50,7 +55,8 @@ class HiddenEntries {
   ReplicaCore& core_;
   ReplicaDriver& driver_;
   const Applier& applier_;
-  Replica& replica_;
+  Checkpointer& checkpointer_;
+  Repairer& repairer_;
 };
 
 }  // namespace jangada::server

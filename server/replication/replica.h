@@ -3,8 +3,8 @@
 // the order that Ready's groups state. It owns the group's pending proposals and reads.
 //
 // Parts with their own state do the rest: Applier, Checkpointer, Replicator, Repairer, Campaigner,
-// GroupHeartbeats, LogCleaning, CleanedCopies and HiddenEntries. They share a ReplicaCore, and all
-// but the last call back through ReplicaDriver only.
+// GroupHeartbeats, LogCleaning, CleanedCopies and HiddenEntries. They share a ReplicaCore, and call
+// back through ReplicaDriver only.
 #pragma once
 
 #include <cstdint>
@@ -150,7 +150,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   /// includes the deleted records of the first batch. kUnavailable: not now.
   void DropDeleted(bool may_blank, Callback<Status> done);
   /// Gives committed entries other payloads, in the store and for all later reads.
-  void ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done);
+  void ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done) override;
 
   const LogCleaning& cleaning() const { return cleaning_; }
 
@@ -307,7 +307,7 @@ class Replica final : private ReplicaDriver, private Applier::Listener {
   CleanedCopies cleaned_copies_;
   Replicator replicator_;
   Repairer repairer_;
-  HiddenEntries hidden_entries_{core_, *this, applier_, *this};
+  HiddenEntries hidden_entries_{core_, *this, applier_, checkpointer_, repairer_};
   Campaigner campaigner_;
   GroupHeartbeats heartbeats_;
 

@@ -35,6 +35,8 @@ class ReplicaDriver {
   virtual void DropUncommitted(const storage::DamagedEntry& entry) = 0;
   /// The replica drops its log, goes on from another member's checkpoint, and is refilled.
   virtual void StartOver(OpenedCheckpoint opened) = 0;
+  /// Writes other payloads in the place of stored entries.
+  virtual void ReplaceEntries(std::vector<raft::Entry> entries, Callback<Status> done) = 0;
   /// The machine was told that it leads, and not yet that this has ended.
   virtual bool Serves() const = 0;
   /// For GroupWrite::joins: true once, for the first write of a replica that joins its group.

@@ -1,8 +1,6 @@
 #include "storage/disk/parity_file.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -11,12 +9,11 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <system_error>
 #include <vector>
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/descriptors.h"
+#include "storage/disk/open_file.h"
 #include "storage/disk/read_file.h"
 
 namespace jangada::storage {
@@ -25,41 +22,6 @@ namespace {
 constexpr uint64_t kStripeBytes = kPagesInStripe * kParityPageBytes;
 constexpr size_t kStripeRecordBytes =
     sizeof(uint32_t) + 2 * sizeof(uint64_t) + kPagesInStripe * sizeof(uint32_t) + kParityPageBytes;
-
-class OpenedFile {
- public:
-  OpenedFile(const std::string& path, int flags)
-      : path_(path), descriptor_(descriptors::Open(path.c_str(), flags | O_CLOEXEC, 0644)) {}
-  ~OpenedFile() {
-    if (is_open()) close(descriptor_);
-  }
-  OpenedFile(const OpenedFile&) = delete;
-  OpenedFile& operator=(const OpenedFile&) = delete;
-
-  bool is_open() const { return descriptor_ >= 0; }
-  int descriptor() const { return descriptor_; }
-
-  Error Failed(const char* doing, int error = errno) const {
-    return {error == ENOENT ? ErrorCode::kNotFound : ErrorCode::kIoError,
-            std::string("cannot ") + doing + " " + path_ + ": " +
-                std::generic_category().message(error)};
-  }
-  Result<uint64_t> Size() const {
-    struct stat facts{};
-    if (fstat(descriptor_, &facts) != 0) return Failed("read");
-    return static_cast<uint64_t>(facts.st_size);
-  }
-  Status Write(std::string_view bytes, uint64_t offset) const {
-    const ssize_t written =
-        pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
-    if (written == std::ssize(bytes)) return {};
-    return Failed("write", written < 0 ? errno : ENOSPC);
-  }
-
- private:
-  const std::string path_;
-  const int descriptor_;
-};
 
 /// What a parity file holds for one stripe.
 struct StripeRecord {
@@ -111,7 +73,7 @@ std::string EncodeStripeRecord(std::string_view stripe, uint64_t offset, uint64_
 }
 
 /// nullopt: it is missing or damaged.
-std::optional<StripeRecord> ReadStripeRecord(const OpenedFile& parity, uint64_t offset) {
+std::optional<StripeRecord> ReadStripeRecord(const OpenFile& parity, uint64_t offset) {
   std::string bytes(kStripeRecordBytes, '\0');
   if (ReadAt(parity.descriptor(), PlaceOfRecord(offset), bytes).count != bytes.size()) return {};
   ByteReader in(bytes);
@@ -124,7 +86,7 @@ std::optional<StripeRecord> ReadStripeRecord(const OpenedFile& parity, uint64_t 
 }
 
 /// A page that the disk cannot give is left as it stands in `stripe`, and so fails its checksum.
-Status ReadStripe(const OpenedFile& file, uint64_t offset, std::span<char> stripe) {
+Status ReadStripe(const OpenFile& file, uint64_t offset, std::span<char> stripe) {
   posix_fadvise(file.descriptor(), static_cast<off_t>(offset), kStripeBytes, POSIX_FADV_DONTNEED);
   if (ReadAt(file.descriptor(), offset, stripe).count == stripe.size()) return {};
   for (size_t at = 0; at < stripe.size(); at += kParityPageBytes) {
@@ -136,10 +98,9 @@ Status ReadStripe(const OpenedFile& file, uint64_t offset, std::span<char> strip
 }
 
 Status WritePage(const std::string& path, std::string_view page, uint64_t offset) {
-  const OpenedFile file(path, O_WRONLY);
-  if (!file.is_open()) return file.Failed("write");
+  TRY_ASSIGN(const OpenFile file, OpenFile::Open(path, O_WRONLY));
   TRY(file.Write(page, offset));
-  return fdatasync(file.descriptor()) == 0 ? Status() : file.Failed("sync");
+  return file.Sync();
 }
 
 Status MendStripe(const std::string& path, std::string_view stripe, const StripeRecord& record,
@@ -166,11 +127,10 @@ Status MendStripe(const std::string& path, std::string_view stripe, const Stripe
 }  // namespace
 
 Result<uint64_t> WriteParity(const FileWithParity& file, uint64_t from) {
-  const OpenedFile in(file.path, O_RDONLY);
-  if (!in.is_open()) return in.Failed("read");
+  TRY_ASSIGN(const OpenFile in, OpenFile::Open(file.path, O_RDONLY));
   TRY_ASSIGN(const uint64_t size, in.Size());
-  const OpenedFile out(file.parity_path, O_WRONLY | O_CREAT | (from == 0 ? O_TRUNC : 0));
-  if (!out.is_open()) return out.Failed("write");
+  TRY_ASSIGN(const OpenFile out,
+             OpenFile::Open(file.parity_path, O_WRONLY | O_CREAT | (from == 0 ? O_TRUNC : 0)));
   std::string stripe;
   for (uint64_t offset = from / kStripeBytes * kStripeBytes; offset < size;
        offset += kStripeBytes) {
@@ -183,14 +143,13 @@ Result<uint64_t> WriteParity(const FileWithParity& file, uint64_t from) {
 }
 
 Result<ParityCheck> MendFromParity(const FileWithParity& file, uint64_t from) {
-  const OpenedFile in(file.path, O_RDONLY);
-  if (!in.is_open()) return in.Failed("read");
+  TRY_ASSIGN(const OpenFile in, OpenFile::Open(file.path, O_RDONLY));
   TRY_ASSIGN(const uint64_t size, in.Size());
-  const OpenedFile parity(file.parity_path, O_RDONLY);
+  const Result<OpenFile> parity = OpenFile::Open(file.parity_path, O_RDONLY);
   ParityCheck check;
   for (uint64_t offset = from / kStripeBytes * kStripeBytes; offset < size;
        offset += kStripeBytes) {
-    const auto record = parity.is_open() ? ReadStripeRecord(parity, offset) : std::nullopt;
+    const auto record = parity.ok() ? ReadStripeRecord(*parity, offset) : std::nullopt;
     if (!record || record->file_bytes > size || (record->file_bytes < size && !file.grows)) {
       ++check.uncovered_stripes;
       continue;

@@ -38,6 +38,8 @@ Status RemoveSpareFilesIfShort(const RocksOptions& options, int64_t free_bytes_b
   return segments->RemoveSpares();
 }
 
+std::string MarkPath(const std::string& folder) { return folder + "/synced"; }
+
 Callback<Status> ReplyingOn(Executor& reply_to, Callback<Status> done) {
   return [&reply_to, done = std::move(done)](Status status) mutable {
     Reply(reply_to, std::move(done), std::move(status));
@@ -112,7 +114,7 @@ struct RocksLogStore::Impl {
 bool RocksLogStore::IsIn(const std::string& path) {
   // What cannot be read now is not missing: the start will say why.
   std::error_code error;
-  if (!fs::exists(path + "/synced", error)) return static_cast<bool>(error);
+  if (!fs::exists(MarkPath(path), error)) return static_cast<bool>(error);
   // A start that moved a damaged database aside may have ended before it made the new one.
   if (fs::exists(path + "/db.damaged-1", error) || error) return true;
   const fs::directory_iterator files(path + "/db", error);
@@ -130,7 +132,7 @@ Result<std::unique_ptr<RocksLogStore>> RocksLogStore::Open(const RocksOptions& w
   }
   const auto disk = fs::space(wanted.path, error);
   RocksOptions options = FitToDisk(wanted, error ? 0 : static_cast<int64_t>(disk.capacity));
-  const std::string mark_path = options.path + "/synced";
+  const std::string mark_path = MarkPath(options.path);
   const bool is_new = !fs::exists(mark_path, error);
   if (error) {
     return Error{ErrorCode::kIoError, "cannot read " + mark_path + ": " + error.message()};
@@ -320,11 +322,19 @@ void RocksLogStore::Verify(GroupId group, raft::IndexRange range, size_t max_byt
 
 void RocksLogStore::ScrubFile(uint64_t place, Executor& reply_to,
                               Callback<Result<FileScrub>> done) {
-  // A table takes long to read, and no reader waits for this thread.
-  impl_->prefetch_thread->Post(
-      [impl = impl_.get(), place, &reply_to, done = std::move(done)]() mutable {
-        Reply(reply_to, std::move(done), ScrubNextFile(impl->db, *impl->space, place));
-      });
+  Impl* const impl = impl_.get();
+  auto go_on = [impl, place, &reply_to, done = std::move(done)](const FileScrub& before) mutable {
+    // A table takes long to read, and no reader waits for this thread.
+    impl->prefetch_thread->Post([impl, place, &reply_to, before, done = std::move(done)]() mutable {
+      Result<FileScrub> found = ScrubNextFile(impl->db, *impl->space, place);
+      if (found.ok()) found->Add(before);
+      Reply(reply_to, std::move(done), std::move(found));
+    });
+  };
+  if (place != 0) return go_on({});
+  impl->writer.Run([impl, go_on = std::move(go_on)]() mutable {
+    go_on(ScrubMark(impl->mark, MarkPath(impl->db.path)));
+  });
 }
 
 DamageTable& RocksLogStore::damage() { return impl_->damage; }
@@ -337,6 +347,7 @@ std::vector<std::string> RocksLogStore::MissingFiles() const {
   uint64_t manifest_bytes = 0;
   db.db->GetLiveFiles(files, &manifest_bytes, /*flush_memtable=*/false).PermitUncheckedError();
   for (std::string& file : files) file.insert(0, db.db->GetName());
+  files.push_back(MarkPath(db.path));
   for (const uint64_t segment : db.segments->List()) files.push_back(db.segments->NameOf(segment));
   std::erase_if(files, [](const std::string& file) {
     std::error_code error;

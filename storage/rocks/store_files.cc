@@ -64,6 +64,16 @@ Status FlushIfThereIsRoom(const RocksDb& db, DiskSpace& space) {
   return flushed.ok() ? Status() : ToError(flushed, "flush the store's rows");
 }
 
+FileScrub ScrubMark(SyncedMark& mark, const std::string& path) {
+  const Result<bool> was_damaged = mark.Mend();
+  if (!was_damaged.ok()) {
+    log::Error("cannot mend a file file={} error=\"{}\"", path, was_damaged.error().message);
+    return {.damaged = 1};
+  }
+  if (*was_damaged) ReportMendedFile(path);
+  return {.mended = *was_damaged ? 1U : 0U};
+}
+
 // After the MANIFEST the place is a table's number, and the scrub goes from there down.
 Result<FileScrub> ScrubNextFile(const RocksDb& db, DiskSpace& space, uint64_t place) {
   if (place == 0) {

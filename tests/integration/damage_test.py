@@ -124,12 +124,14 @@ class OneNodeTest(DamageCase):
         self.scrub()
         data = self.cluster.members[1].data
         files = [*data.glob("log/db/*.sst"), *data.glob("log/db/MANIFEST-*"), data / "log/db/CURRENT",
-                 *(data / name for name in ("meta", "meta.copy", "generations"))]
+                 data / "meta.copy", data / "generations"]
         for path in files:
             with contextlib.suppress(FileNotFoundError):  # RocksDB may have compacted a table away
                 self.flip(path, 10)
+        (data / "meta").unlink()
+        (data / "log/synced").unlink()
         # A compaction may mend the others first.
-        self.assertGreaterEqual(self.scrub()["mended_files"], len(("CURRENT", "meta", "meta.copy")))
+        self.assertGreaterEqual(self.scrub()["mended_files"], len(("CURRENT", "meta", "meta.copy", "synced")))
         self.eventually(lambda: "file_mended" in self.jangada("status", "-o", "json").stdout.decode(), "a notice")
         self.cluster.kill(1)
         self.remove_parity()
@@ -139,15 +141,7 @@ class OneNodeTest(DamageCase):
     def test_a_scrub_names_a_file_that_it_cannot_mend_and_a_node_that_has_lost_its_store(self) -> None:
         self.cluster.start(1)
         self.scrub()
-        database = self.cluster.members[1].data / "log/db"
-
-        def damage_is_named() -> bool:
-            """A compaction in between makes new parity, from which the damage is mended."""
-            shutil.rmtree(database / "parity", ignore_errors=True)
-            with open(next(database.glob("MANIFEST-*")), "r+b") as manifest:
-                manifest.write(b"\xff" * 4)
-            return self.jangada("node", "scrub").returncode != 0
-        self.eventually(damage_is_named, "a scrub that fails")
+        next(self.cluster.members[1].data.glob("log/db/MANIFEST-*")).unlink()  # RocksDB appends to it all the same
         self.refused(5, "Do not restart it", "node", "scrub")
         self.eventually(lambda: "file_damaged" in self.jangada("status", "-o", "json").stdout.decode(), "a warning")
         self.cluster.kill(1)

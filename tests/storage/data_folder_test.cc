@@ -137,10 +137,18 @@ TEST_F(DataFolderTest, FilesThatAreDamagedWhileItIsOpenAreWrittenAgain) {
     std::ofstream(path() + file, std::ios::app) << 'x';
   }
   std::filesystem::remove(path() + "/runs");
-  EXPECT_EQ((*folder)->MendFiles().value(), 3U);
+  EXPECT_EQ((*folder)->MendFiles().value(), 4U);
   EXPECT_EQ((*folder)->MendFiles().value(), 0U);
   EXPECT_EQ((*folder)->LoadGenerations(), "some bytes");
-  EXPECT_FALSE(std::filesystem::exists(path() + "/runs"));
+  EXPECT_EQ((*folder)->LoadNote(DataFolder::kRunsFile), "more");
+}
+
+TEST_F(DataFolderTest, NoFileIsWrittenIntoAFolderThatHasTakenItsPath) {
+  const auto folder = Open(1);
+  std::filesystem::rename(path(), path() + ".aside");
+  std::filesystem::create_directory(path());
+  EXPECT_FALSE((*folder)->MendFiles().ok());
+  EXPECT_TRUE(std::filesystem::is_empty(path()));
 }
 
 TEST_F(DataFolderTest, EveryFlippedBitOfAMetaWithoutACopyIsNoticed) {

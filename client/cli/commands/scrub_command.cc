@@ -168,11 +168,9 @@ Command NodeScrubRow() {
       .about = "Check all that nodes store now, and repair what is damaged",
       .more =
           "The nodes read their files and every entry from their disks at full speed. They mend "
-          "files "
-          "from parity, and replace damaged entries by sound copies from other replicas. They do "
-          "the "
-          "same slowly by themselves (storage.scrub_interval_hours). Exits with 5 if damage is "
-          "left.",
+          "files from parity or memory, and replace damaged entries by sound copies from other "
+          "replicas. They do the same slowly by themselves (storage.scrub_interval_hours). Exits "
+          "with 5 if damage is left.",
       .arguments = {{.names = "NODE",
                      .target = ids.get(),
                      .help = "The ids of the nodes",

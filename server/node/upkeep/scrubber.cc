@@ -147,9 +147,7 @@ void Scrubber::GoOn(int64_t bytes, void (Scrubber::*step)()) {
 
 void Scrubber::EndPass() {
   place_.running = hurries_ = false;
-  if (state_.unchecked_groups == 0 && state_.damaged_files == 0) {
-    place_.completed_at_ms = context_.executor.WallNowMs();
-  }
+  if (!HasFailed()) place_.completed_at_ms = context_.executor.WallNowMs();
   {
     const std::lock_guard lock(mutex_);
     state_.running = false;
@@ -175,7 +173,13 @@ void Scrubber::Later(int64_t delay_us, void (Scrubber::*step)()) {
 
 void Scrubber::Save() {
   saved_at_us_ = context_.executor.NowUs();
-  if (context_.memory.save) context_.memory.save(std::string(fields::Encode(place_).view()));
+  Place saved = place_;
+  // A restart forgets what the pass has found, so one that has failed begins anew.
+  if (HasFailed()) {
+    saved.group = GroupId();
+    saved.index = 0;
+  }
+  if (context_.memory.save) context_.memory.save(std::string(fields::Encode(saved).view()));
 }
 
 }  // namespace jangada::server

@@ -63,6 +63,7 @@ class Scrubber {
   void OnVerified(const Result<storage::LogStore::Verified>& verified);
   /// Goes on at once if it hurries, else after a pause in proportion to `bytes`.
   void GoOn(int64_t bytes, void (Scrubber::*step)());
+  bool HasFailed() const { return state_.unchecked_groups > 0 || state_.damaged_files > 0; }
   void EndPass();
   void Later(int64_t delay_us, void (Scrubber::*step)());
   void Save();

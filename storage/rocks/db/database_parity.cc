@@ -105,6 +105,7 @@ void DatabaseParity::CoverManifest() {
   const FileWithParity file = WithParity(manifest_);
   // The parity of the last stripe is made again, and must not take damage for the truth.
   if (manifest_bytes_ > 0) (void)MendAndReport(file, manifest_bytes_);
+  (void)manifest_copy_.Extend(manifest_);  // the next call catches up
   const Result<uint64_t> covered = Cover(file, manifest_bytes_);
   manifest_bytes_ = covered.ok() ? *covered : 0;
 }
@@ -150,6 +151,11 @@ Result<FileScrub> DatabaseParity::MendManifest() {
   }
   TRY_ASSIGN(const std::string path, CurrentManifest(database_));
   if (path.empty()) return found;
+  TRY_ASSIGN(const bool was_restored, manifest_copy_.Restore(path));
+  if (was_restored) {
+    ReportMendedFile(path);
+    ++found.mended;
+  }
   // Its own checksums decide first: parity of a file that grows may be another file's.
   TRY_ASSIGN(const bool is_sound, IsManifestSound(path));
   if (is_sound) return found;

@@ -14,6 +14,7 @@
 
 #include "storage/disk/parity_file.h"
 #include "storage/file_scrub.h"
+#include "storage/rocks/db/manifest_copy.h"
 
 namespace jangada::storage {
 
@@ -38,7 +39,7 @@ class DatabaseParity {
   /// Mends the table that a failed call names. False: a repetition of the call would fail again.
   bool MendNamedIn(const rocksdb::Status& failure);
 
-  /// With CURRENT.
+  /// With CURRENT. Damage beyond parity is mended from a copy in memory.
   Result<FileScrub> ScrubManifest();
   /// A sound table without parity gets it. One that is missing counts as damaged.
   Result<FileScrub> ScrubTable(const std::string& path);
@@ -55,6 +56,7 @@ class DatabaseParity {
   std::mutex manifest_mutex_;
   std::string manifest_;         // the path of the one that is covered; under manifest_mutex_
   uint64_t manifest_bytes_ = 0;  // that are covered; likewise
+  ManifestCopy manifest_copy_;   // likewise
 
   std::mutex failures_mutex_;
   std::set<std::string> hopeless_;  // failures that parity did not end; under failures_mutex_

@@ -4,16 +4,14 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
 #include <vector>
 
 #include "base/crc32c.h"
-#include "base/descriptors.h"
+#include "storage/disk/open_file.h"
 
 namespace jangada::storage {
 namespace {
@@ -36,34 +34,9 @@ uint32_t Mask(uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8U; 
 
 /// Empty where there is no such file.
 Result<std::string> ReadAll(const std::string& path) {
-  std::string bytes;
-  const int fd = descriptors::Open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0 && errno == ENOENT) return bytes;
-  if (fd >= 0) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);  // the next start may read the device
-  char piece[kBlock];
-  ssize_t got = fd < 0 ? -1 : 0;
-  while (fd >= 0 && (got = read(fd, piece, sizeof piece)) > 0) {
-    bytes.append(piece, static_cast<size_t>(got));
-  }
-  const int error = errno;
-  if (fd >= 0) close(fd);
-  if (got == 0) return bytes;
-  return Error{ErrorCode::kIoError, "cannot read " + path + ": " + std::strerror(error)};
-}
-
-/// Where the last sound record ends.
-size_t SoundBytes(std::string_view log) {
-  size_t at = 0;
-  for (;;) {
-    const size_t left_in_block = kBlock - at % kBlock;
-    if (left_in_block < kHeader) at += left_in_block;
-    if (at + kHeader > log.size()) return at;
-    const size_t length = LittleEndian32(log.substr(at + 4, 2));
-    if (length > kBlock - at % kBlock - kHeader || at + kHeader + length > log.size()) return at;
-    const std::string_view covered = log.substr(at + 6, length + 1);
-    if (LittleEndian32(log.substr(at, 4)) != Mask(Crc32c(covered))) return at;
-    at += kHeader + length;
-  }
+  Result<std::string> bytes = ReadFromDevice(path);  // as the next start may
+  if (!bytes.ok() && bytes.error().code == ErrorCode::kNotFound) return std::string();
+  return bytes;
 }
 
 /// Its name; empty where the folder has none, or several.
@@ -79,6 +52,19 @@ std::string OnlyManifest(const std::string& db_path) {
 
 }  // namespace
 
+size_t EndOfSoundRecords(std::string_view log, size_t from) {
+  for (size_t at = from;;) {
+    const size_t left_in_block = kBlock - at % kBlock;
+    if (left_in_block < kHeader) at += left_in_block;
+    if (at + kHeader > log.size()) return std::min(at, log.size());
+    const size_t length = LittleEndian32(log.substr(at + 4, 2));
+    if (length > kBlock - at % kBlock - kHeader || at + kHeader + length > log.size()) return at;
+    const std::string_view covered = log.substr(at + 6, length + 1);
+    if (LittleEndian32(log.substr(at, 4)) != Mask(Crc32c(covered))) return at;
+    at += kHeader + length;
+  }
+}
+
 Result<bool> ManifestReaches(const std::string& db_path, const ManifestLength& noted) {
   if (noted.number == 0) return true;
   std::string_view name;
@@ -92,7 +78,7 @@ Result<bool> ManifestReaches(const std::string& db_path, const ManifestLength& n
   // A newer file begins with all that the older one said.
   if (number > noted.number) return true;
   TRY_ASSIGN(const std::string manifest, ReadAll(db_path + "/" + std::string(name)));
-  return SoundBytes(manifest) >= noted.bytes;
+  return EndOfSoundRecords(manifest) >= noted.bytes;
 }
 
 Result<std::string> CurrentManifest(const std::string& db_path) {
@@ -107,28 +93,21 @@ Result<std::string> CurrentManifest(const std::string& db_path) {
 
 Result<bool> IsManifestSound(const std::string& path, uint64_t bytes) {
   TRY_ASSIGN(const std::string manifest, ReadAll(path));
-  return SoundBytes(manifest) >= std::min<uint64_t>(bytes, manifest.size());
+  return EndOfSoundRecords(manifest) >= std::min<uint64_t>(bytes, manifest.size());
 }
 
 // RocksDB replaces CURRENT by a rename. The file is opened first, so one that it replaces meanwhile
 // is never overwritten.
 Result<bool> MendCurrent(const std::string& db_path) {
   const std::string path = db_path + "/CURRENT";
-  int fd = descriptors::Open(path.c_str(), O_WRONLY | O_CLOEXEC);
-  const Result<std::string> named = CurrentManifest(db_path);
-  const std::string name = named.ok() && named->empty() ? OnlyManifest(db_path) : "";
-  const std::string line = name + "\n";
-  bool failed = false;
-  if (!name.empty()) {
-    if (fd < 0) fd = descriptors::Open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    failed = fd < 0 || pwrite(fd, line.data(), line.size(), 0) != std::ssize(line) ||
-             ftruncate(fd, std::ssize(line)) != 0 || fsync(fd) != 0;
-  }
-  const int reason = errno;
-  if (fd >= 0) close(fd);
-  if (!named.ok()) return named.error();
-  if (!failed) return !name.empty();
-  return Error{ErrorCode::kIoError, "cannot write " + path + ": " + std::strerror(reason)};
+  Result<OpenFile> file = OpenFile::Open(path, O_WRONLY);
+  TRY_ASSIGN(const std::string named, CurrentManifest(db_path));
+  const std::string name = named.empty() ? OnlyManifest(db_path) : "";
+  if (name.empty()) return false;
+  if (!file.ok()) file = OpenFile::Open(path, O_WRONLY | O_CREAT | O_EXCL);
+  if (!file.ok()) return file.error();
+  TRY(file->Overwrite(name + "\n"));
+  return true;
 }
 
 }  // namespace jangada::storage

@@ -6,8 +6,10 @@
 // thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 
@@ -19,6 +21,9 @@ struct ManifestLength {
   uint64_t bytes = 0;
   friend bool operator==(const ManifestLength&, const ManifestLength&) = default;
 };
+
+/// Where the last sound record of these bytes of a MANIFEST ends. REQUIRES: one begins at `from`.
+size_t EndOfSoundRecords(std::string_view log, size_t from = 0);
 
 /// False: the MANIFEST in `db_path` is not the noted one or a newer one, or has a damaged record
 /// before the noted length. kIoError: it can't be read, which says nothing of what is in it.

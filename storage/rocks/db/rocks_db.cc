@@ -176,7 +176,10 @@ rocksdb::Status TryOpen(const RocksOptions& options, bool is_new, RocksDb* out) 
   } while (out->Mend(status));
   if (!status.ok()) return status;
   Fill(out, options, raw, handles);
-  if (out->parity) out->parity->RemoveUnused();
+  if (out->parity) {
+    out->parity->RemoveUnused();
+    out->parity->OnManifestGrew();
+  }
   return status;
 }
 

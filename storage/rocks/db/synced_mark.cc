@@ -6,13 +6,15 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/descriptors.h"
+#include "storage/disk/open_file.h"
+#include "storage/disk/sync_folder.h"
 
 namespace jangada::storage {
 namespace {
@@ -49,29 +51,39 @@ Result<std::optional<Slot>> ReadSlot(MarkFile& file, int slot) {
 
 class RealMarkFile final : public MarkFile {
  public:
-  explicit RealMarkFile(int file) : file_(file) {}
-  ~RealMarkFile() override { ::close(file_); }
+  explicit RealMarkFile(OpenFile file) : file_(std::move(file)) {}
 
   Result<bool> Read(char* bytes, size_t size, int64_t offset) override {
-    const ssize_t read = ::pread(file_, bytes, size, offset);
+    const ssize_t read = ::pread(file_.descriptor(), bytes, size, offset);
     if (read < 0) return Failed("read");
     return read == static_cast<ssize_t>(size);
   }
   bool Write(const char* bytes, size_t size, int64_t offset) override {
-    return ::pwrite(file_, bytes, size, offset) == static_cast<ssize_t>(size);
+    return ::pwrite(file_.descriptor(), bytes, size, offset) == static_cast<ssize_t>(size);
   }
-  bool Sync() override { return ::fsync(file_) == 0; }
+  bool Sync() override { return ::fsync(file_.descriptor()) == 0; }
+  Result<bool> CreateIfRemoved() override {
+    if (file_.IsAtItsPath()) return false;
+    TRY_ASSIGN(OpenFile created, OpenFile::Open(file_.path(), O_RDWR | O_CREAT));
+    TRY_ASSIGN(const uint64_t size, created.Size());
+    if (size > 0) return false;  // it may be another store's
+    // A Note must not be the first to need a block: the disk may be full.
+    TRY(created.Overwrite(std::string(kSlots * kSlotDistance, '\0')));
+    file_ = std::move(created);
+    TRY(SyncFolder(std::filesystem::path(file_.path()).parent_path()));
+    return true;
+  }
 
  private:
-  const int file_;
+  OpenFile file_;
 };
 
 }  // namespace
 
 Result<SyncedMark> SyncedMark::Open(const std::string& path) {
-  const int file = descriptors::Open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (file < 0) return Failed("open");
-  return Open(std::make_unique<RealMarkFile>(file));
+  Result<OpenFile> file = OpenFile::Open(path, O_RDWR | O_CREAT);
+  if (!file.ok()) return Error{ErrorCode::kIoError, file.error().message};
+  return Open(std::make_unique<RealMarkFile>(*std::move(file)));
 }
 
 Result<SyncedMark> SyncedMark::Open(std::unique_ptr<MarkFile> file) {
@@ -102,6 +114,14 @@ Status SyncedMark::Reset() {
   for (int slot = 0; slot < kSlots; ++slot) TRY(Note(0, {}));
   if (!file_->Sync()) return Failed("sync");
   return {};
+}
+
+Result<bool> SyncedMark::Mend() {
+  TRY_ASSIGN(bool was_damaged, file_->CreateIfRemoved());
+  const auto newest = ReadSlot(*file_, (slot_ + 1) % kSlots);
+  was_damaged = was_damaged || !newest.ok() || !newest->has_value();
+  for (int slot = 0; slot < kSlots; ++slot) TRY(Note(noted_, manifest_));
+  return was_damaged;
 }
 
 }  // namespace jangada::storage

@@ -23,6 +23,8 @@ class MarkFile {
   virtual Result<bool> Read(char* bytes, size_t size, int64_t offset) = 0;
   virtual bool Write(const char* bytes, size_t size, int64_t offset) = 0;
   virtual bool Sync() = 0;
+  /// Makes an empty file if this one was removed, and answers whether it was.
+  virtual Result<bool> CreateIfRemoved() { return false; }
 };
 
 class SyncedMark {
@@ -40,6 +42,9 @@ class SyncedMark {
   Status Note(uint64_t sequence, const ManifestLength& manifest);
   /// Starts anew after the store did: the next Note may be smaller. Synced.
   Status Reset();
+  /// Writes both slots again, and the file if it was removed. True: the last note was lost.
+  /// REQUIRES: Note was called.
+  Result<bool> Mend();
 
  private:
   explicit SyncedMark(std::unique_ptr<MarkFile> file) : file_(std::move(file)) {}

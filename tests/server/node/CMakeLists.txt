@@ -8,6 +8,7 @@ jangada_test(memory_cluster_test SOURCES memory_cluster_test.cc LIBS jangada_mem
 jangada_test(node_parts_test SOURCES checks/checks_test.cc peers/catch_up_notice_test.cc process/memory_trimmer_test.cc identity/saved_identity_test.cc LIBS jangada_node)
 jangada_test(clock_watch_test SOURCES peers/clock_watch_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(eraser_test SOURCES upkeep/eraser_test.cc LIBS jangada_node_services jangada_test_cluster)
+jangada_test(scrubber_test SOURCES upkeep/scrubber_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(rollback_guard_test SOURCES identity/rollback_guard_test.cc LIBS jangada_node_services jangada_test_cluster)
 jangada_test(stop_obstacle_test SOURCES drain/stop_obstacle_test.cc LIBS jangada_node_services)
 jangada_test(catch_up_check_test SOURCES checks/catch_up_check_test.cc LIBS jangada_node_services jangada_test_cluster)

@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "base/troubles.h"
+#include "storage/disk/open_file.h"
 #include "storage/rocks/db/rocks_db.h"
+#include "storage/rocks/db/synced_mark.h"
 #include "tests/storage/rocks/rocks_store_fixture.h"
 
 namespace jangada::storage {
@@ -187,19 +189,48 @@ TEST_F(DatabaseWithParity, AScrubMendsEveryFileAlsoOfAStoreThatHadNoParity) {
   ExpectWhole(running);
 }
 
-TEST_F(DatabaseWithParity, AScrubNamesADamagedFileThatHasNoParity) {
+TEST_F(DatabaseWithParity, AScrubNamesADamagedTableThatHasNoParity) {
   DatabaseParity parity(database_);
-  parity.OnManifestGrew();
   fs::remove_all(database_ / "parity");
   for (const fs::path& file : FilesOfRocksDb()) {
-    if (file.filename() == "CURRENT") continue;
+    if (file.extension() != ".sst") continue;
     DamageIfThere(file);
-    const auto scrub = [&] {
-      return file.extension() == ".sst" ? parity.ScrubTable(file) : parity.ScrubManifest();
-    };
-    EXPECT_EQ(scrub()->damaged, 1U) << file;
-    EXPECT_EQ(scrub()->damaged, 1U) << "parity of damaged bytes would hide them: " << file;
+    EXPECT_EQ(parity.ScrubTable(file)->damaged, 1U) << file;
+    EXPECT_EQ(parity.ScrubTable(file)->damaged, 1U) << "parity would hide the damage: " << file;
   }
+}
+
+TEST_F(DatabaseWithParity, AManifestBeyondItsParityIsWrittenAgainFromMemory) {
+  const fs::path manifest = CurrentManifest(database_).value();
+  const std::string sound = ReadFromDevice(manifest).value();
+  DatabaseParity parity(database_);
+  parity.OnManifestGrew();
+  for (const std::string& damaged : {std::string(sound.size(), 'x'), std::string()}) {
+    fs::remove_all(database_ / "parity");
+    std::ofstream(manifest) << damaged;
+    const FileScrub found = parity.ScrubManifest().value();
+    EXPECT_EQ(found.mended, 1U);
+    EXPECT_EQ(found.damaged, 0U);
+    EXPECT_TRUE(ReadFromDevice(manifest).value() == sound);
+  }
+}
+
+TEST_F(DatabaseWithParity, AScrubWritesTheMarkOfSyncedWritesAgain) {
+  const std::string path = options_.path + "/synced";
+  RunningStore running(options_);
+  ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(kLast + 1, kLast + 1, 3, kLast)).ok());
+  EXPECT_EQ(ScrubFile(running, 0).mended, 0U);
+  const uint64_t noted = SyncedMark::Open(path)->noted();
+
+  std::ofstream(path) << "rubbish";
+  EXPECT_EQ(ScrubFile(running, 0).mended, 1U);
+  EXPECT_EQ(SyncedMark::Open(path)->noted(), noted);
+
+  fs::remove(path);
+  EXPECT_EQ(std::ranges::count(running.store().MissingFiles(), path), 1);
+  EXPECT_EQ(ScrubFile(running, 0).mended, 1U);
+  ASSERT_TRUE(running.call().Append(kGroup, MakeEntries(kLast + 2, kLast + 2, 3, kLast + 1)).ok());
+  EXPECT_GT(SyncedMark::Open(path)->noted(), noted);
 }
 
 TEST_F(DatabaseWithParity, ParityGoesWithItsFile) {

@@ -86,6 +86,24 @@ TEST_F(TableRebuild, CostsOnlyTheDamagedEntryAndKeepsTheOldTables) {
   EXPECT_TRUE(fs::exists(options_.path + "/db.damaged-1"));
 }
 
+TEST_F(TableRebuild, WaitsForADiskWithRoomAndServesMeanwhile) {
+  const fs::path filler = options_.path + "/db/filler";  // sparse, and larger than the free space
+  std::ofstream(filler).close();
+  fs::resize_file(filler, fs::space(filler).available + (uint64_t{100} << 30));
+  MarkSuspect(options_.path);
+  {
+    RunningStore running(options_);
+    EXPECT_TRUE(running.store().cannot_compact());
+    EXPECT_TRUE(running.call().Read(kLarge, {1, 10}).value() == large_);
+    EXPECT_FALSE(fs::exists(options_.path + "/db.damaged-1"));
+  }
+  fs::remove(filler);
+  RunningStore running(options_);
+  EXPECT_FALSE(running.store().cannot_compact());
+  EXPECT_EQ(Repair(running), 1U);
+  ExpectWhole(running);
+}
+
 TEST_F(TableRebuild, CostsNothingOnceTheEntriesWereReplaced) {
   {
     // Not through a store, whose compactions may meet the damage first.
