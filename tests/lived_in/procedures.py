@@ -1,5 +1,6 @@
 """Steps of the manual that several tests take, and the test case that lends them one lived-in cluster."""
 
+import faulthandler
 import pathlib
 import shutil
 import subprocess
@@ -9,6 +10,9 @@ from typing import ClassVar
 from tests.fixture.local_cluster import BIN, ENDS_WITH_US, Cluster, Node, wait_until
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.cluster import LivedInCluster
+
+# Then the program prints the stacks of its threads and ends, also if a library hangs with the interpreter's lock.
+PROCEDURE_SECONDS = 600
 
 
 class ProcedureCase(unittest.TestCase):
@@ -42,7 +46,11 @@ class ProcedureCase(unittest.TestCase):
                 self.tearDownClass()
                 raise
         setattr(self, self._testMethodName, checked)
-        return super().run(result)
+        faulthandler.dump_traceback_later(PROCEDURE_SECONDS, exit=True)
+        try:
+            return super().run(result)
+        finally:
+            faulthandler.cancel_dump_traceback_later()
 
 
 def restart(cluster: LivedInCluster, node: int, programs: pathlib.Path | None = None, drain: bool = True) -> None:

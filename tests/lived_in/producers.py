@@ -14,6 +14,7 @@ from typing import Any
 import confluent_kafka
 import jangada
 
+from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.connection import Connection
 from tests.lived_in.history import Fate, History, Outcome, Write, new_transaction
@@ -159,7 +160,7 @@ class KafkaProducer(Producer):
 
     def close(self) -> None:
         self._producer.purge()
-        del self._producer
+        call_or_abandon(lambda: delattr(self, "_producer"), CLOSE_SECONDS)
 
 
 class PythonProducer(Producer):

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 import confluent_kafka
 import jangada
 
+from tests.fixture.abandon import CLOSE_SECONDS, call_or_abandon
 from tests.lived_in.client_thread import PATIENCE
 from tests.lived_in.connection import Connection
 from tests.lived_in.history import ID_HEADER, Record, Topic
@@ -50,5 +51,5 @@ def read_with_kafka(connection: Connection, topics: Mapping[str, Topic]) -> list
             else:
                 raise confluent_kafka.KafkaException(message.error())
     finally:
-        consumer.close()
+        call_or_abandon(consumer.close, CLOSE_SECONDS)
     return records
