@@ -6,6 +6,17 @@
 #include "base/log.h"
 
 namespace jangada::server {
+namespace {
+
+/// A failure must not keep the scrub from the store's files.
+storage::FileScrub ScrubSideFiles(const storage::DataFolder& folder) {
+  const Result<size_t> mended = folder.MendFiles();
+  if (mended.ok()) return {.mended = *mended};
+  log::Error("cannot mend a file error=\"{}\"", mended.error().message);
+  return {.damaged = 1};
+}
+
+}  // namespace
 
 SavedNote NoteIn(const storage::DataFolder& folder, const char* file, Executor& thread) {
   const auto save = [&folder, file, &thread](std::string bytes) {
@@ -24,9 +35,8 @@ ScrubFile ScrubOfFiles(const storage::DataFolder& folder, storage::RocksLogStore
   return [&folder, &store, &thread, &reply_to](uint64_t place, Callback<Found> done) {
     if (place != 0) return store.ScrubFile(place, reply_to, std::move(done));
     thread.Post([&folder, &store, &reply_to, done = std::move(done)]() mutable {
-      auto add = [mended = folder.MendFiles(), done = std::move(done)](Found found) mutable {
-        if (!mended.ok()) return done(mended.error());
-        if (found.ok()) found->Add({.mended = *mended});
+      auto add = [before = ScrubSideFiles(folder), done = std::move(done)](Found found) mutable {
+        if (found.ok()) found->Add(before);
         done(std::move(found));
       };
       store.ScrubFile(0, reply_to, std::move(add));

@@ -230,7 +230,8 @@ class MistakesTest(CliTest):
         if os.geteuid() != 0:
             closed.chmod(0)
         said = self.ends(f"data_dir={closed}", user=NOBODY if os.geteuid() == 0 else None)
-        self.assertIn(f"data_dir {closed} cannot be used (Permission denied); check its owner and permissions", said)
+        self.assertIn(f"data_dir {closed} cannot be used (cannot open {closed}/lock: Permission denied); check its "
+                      "owner and permissions", said)
 
     def test_a_data_folder_from_the_future(self):
         theirs = self.cluster.members[3].data

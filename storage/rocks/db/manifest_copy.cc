@@ -1,35 +1,40 @@
 #include "storage/rocks/db/manifest_copy.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
-#include "storage/disk/open_file.h"
+#include <utility>
+
 #include "storage/rocks/db/manifest_check.h"
 
 namespace jangada::storage {
 
 Status ManifestCopy::Extend(const std::string& path) {
-  if (path != path_) {
-    path_ = path;
+  if (!file_ || file_->path() != path) {
+    TRY_ASSIGN(OpenFile opened, OpenFile::Open(path, O_RDWR));
+    file_.emplace(std::move(opened));
     std::string().swap(bytes_);
   }
-  TRY_ASSIGN(const OpenFile file, OpenFile::Open(path, O_RDONLY));
   const size_t known = bytes_.size();
-  TRY_ASSIGN(const std::string appended, file.ReadFrom(known));
+  TRY_ASSIGN(const std::string appended, file_->ReadFrom(known));
   bytes_ += appended;
   bytes_.resize(EndOfSoundRecords(bytes_, known));
   return {};
 }
 
 Result<bool> ManifestCopy::Restore(const std::string& path) const {
-  if (path != path_) return false;
+  if (!file_ || file_->path() != path || !file_->IsAtItsPath()) return false;
   const Result<std::string> stored = ReadFromDevice(path);
-  if (stored.ok() && stored->starts_with(bytes_)) return false;
-  const Result<OpenFile> file = OpenFile::Open(path, O_WRONLY);
-  if (!file.ok() && file.error().code == ErrorCode::kNotFound) return false;  // a newer one counts
-  if (!file.ok()) return file.error();
-  TRY(file->Write(bytes_, 0));
-  TRY(file->Sync());
+  if (stored.ok() ? stored->starts_with(bytes_) : stored.error().code == ErrorCode::kNotFound)
+    return false;
+  TRY(file_->Write(bytes_, 0));
+  TRY(file_->Sync());
   return true;
+}
+
+bool ManifestCopy::WasReplaced(const std::string& path) const {
+  // RocksDB removes the file once it has a newer one.
+  return file_ && file_->path() == path && !file_->IsAtItsPath() && access(path.c_str(), F_OK) == 0;
 }
 
 }  // namespace jangada::storage

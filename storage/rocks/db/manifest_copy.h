@@ -3,9 +3,11 @@
 // copy. The calls block; one thread at a time.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "base/result.h"
+#include "storage/disk/open_file.h"
 
 namespace jangada::storage {
 
@@ -16,9 +18,11 @@ class ManifestCopy {
   /// Writes the copy over the beginning of the file, if the device has other bytes there or cannot
   /// read them. False: it wrote nothing. RocksDB may append meanwhile.
   Result<bool> Restore(const std::string& path) const;
+  /// Another file has taken the path, so what RocksDB appends does not reach the next start.
+  bool WasReplaced(const std::string& path) const;
 
  private:
-  std::string path_;
+  std::optional<OpenFile> file_;  // its path may come to name a file of another store
   std::string bytes_;
 };
 

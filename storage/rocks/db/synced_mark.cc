@@ -14,7 +14,6 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "storage/disk/open_file.h"
-#include "storage/disk/sync_folder.h"
 
 namespace jangada::storage {
 namespace {
@@ -51,7 +50,8 @@ Result<std::optional<Slot>> ReadSlot(MarkFile& file, int slot) {
 
 class RealMarkFile final : public MarkFile {
  public:
-  explicit RealMarkFile(OpenFile file) : file_(std::move(file)) {}
+  RealMarkFile(OpenFile folder, OpenFile file)
+      : folder_(std::move(folder)), file_(std::move(file)) {}
 
   Result<bool> Read(char* bytes, size_t size, int64_t offset) override {
     const ssize_t read = ::pread(file_.descriptor(), bytes, size, offset);
@@ -64,17 +64,19 @@ class RealMarkFile final : public MarkFile {
   bool Sync() override { return ::fsync(file_.descriptor()) == 0; }
   Result<bool> CreateIfRemoved() override {
     if (file_.IsAtItsPath()) return false;
+    if (!folder_.IsAtItsPath()) {
+      return Error{ErrorCode::kIoError, folder_.path() + " was removed, moved or mounted over"};
+    }
     TRY_ASSIGN(OpenFile created, OpenFile::Open(file_.path(), O_RDWR | O_CREAT));
-    TRY_ASSIGN(const uint64_t size, created.Size());
-    if (size > 0) return false;  // it may be another store's
     // A Note must not be the first to need a block: the disk may be full.
     TRY(created.Overwrite(std::string(kSlots * kSlotDistance, '\0')));
+    TRY(folder_.Sync());
     file_ = std::move(created);
-    TRY(SyncFolder(std::filesystem::path(file_.path()).parent_path()));
     return true;
   }
 
  private:
+  const OpenFile folder_;
   OpenFile file_;
 };
 
@@ -83,7 +85,9 @@ class RealMarkFile final : public MarkFile {
 Result<SyncedMark> SyncedMark::Open(const std::string& path) {
   Result<OpenFile> file = OpenFile::Open(path, O_RDWR | O_CREAT);
   if (!file.ok()) return Error{ErrorCode::kIoError, file.error().message};
-  return Open(std::make_unique<RealMarkFile>(*std::move(file)));
+  TRY_ASSIGN(OpenFile folder,
+             OpenFile::Open(std::filesystem::path(path).parent_path(), O_RDONLY | O_DIRECTORY));
+  return Open(std::make_unique<RealMarkFile>(std::move(folder), *std::move(file)));
 }
 
 Result<SyncedMark> SyncedMark::Open(std::unique_ptr<MarkFile> file) {

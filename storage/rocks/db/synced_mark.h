@@ -23,7 +23,7 @@ class MarkFile {
   virtual Result<bool> Read(char* bytes, size_t size, int64_t offset) = 0;
   virtual bool Write(const char* bytes, size_t size, int64_t offset) = 0;
   virtual bool Sync() = 0;
-  /// Makes an empty file if this one was removed, and answers whether it was.
+  /// Makes an empty file if this one was removed or replaced, and answers whether it was.
   virtual Result<bool> CreateIfRemoved() { return false; }
 };
 

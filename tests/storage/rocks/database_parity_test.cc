@@ -233,6 +233,22 @@ TEST_F(DatabaseWithParity, AScrubWritesTheMarkOfSyncedWritesAgain) {
   EXPECT_GT(SyncedMark::Open(path)->noted(), noted);
 }
 
+TEST_F(DatabaseWithParity, NothingIsMendedInAStoreThatHasTakenThePath) {
+  DatabaseParity parity(database_);
+  parity.OnManifestGrew();
+  SyncedMark mark = SyncedMark::Open(options_.path + "/synced").value();
+  fs::rename(options_.path, folder_.path() / "aside");
+  fs::copy(folder_.path() / "aside", options_.path, fs::copy_options::recursive);
+  const fs::path manifest = CurrentManifest(database_).value();
+  fs::resize_file(manifest, 0);
+  fs::remove(options_.path + "/synced");
+
+  EXPECT_EQ(parity.ScrubManifest()->damaged, 1U);
+  EXPECT_EQ(fs::file_size(manifest), 0U);
+  EXPECT_FALSE(mark.Mend().ok());
+  EXPECT_FALSE(fs::exists(options_.path + "/synced"));
+}
+
 TEST_F(DatabaseWithParity, ParityGoesWithItsFile) {
   RunningStore running(options_);
   ASSERT_TRUE(running.call().Persist({.group = kGroup, .erase = true}).ok());
