@@ -348,12 +348,13 @@ void FindLateErasure(const Assessment& all, CauseList& causes) {
 
 /// Several replicas report the same loss, each as far as it has read.
 void FindLostRecords(const Assessment& all, CauseList& causes) {
-  Finding lost{.kind = "records_lost",
-               .severity = v1::Cause::CRITICAL,
-               .what = "{nodes} {has|have} held damaged data of which no replica has a sound copy",
-               .next =
-                   "check the disks (dmesg, SMART); readers and new replicas stop there until the "
-                   "records are given up: jangada recover"};
+  Finding lost{
+      .kind = "records_lost",
+      .severity = v1::Cause::CRITICAL,
+      .what = "{nodes} {has|have} held damaged data of which no replica has a sound copy",
+      .next =
+          "put back files that are missing, and check the disks (dmesg, SMART); readers and new "
+          "replicas stop there until the records are given up: jangada recover"};
   std::map<std::pair<std::string, int32_t>, const v1::NodeReport::Loss*> losses;
   for (const auto& [id, node] : all.nodes) {
     if (!Runs(node) || node.report == nullptr || node.report->losses().empty()) continue;

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "storage/disk/crash_points.h"
+#include "storage/file_scrub.h"
+#include "storage/rocks/db/row_batch_check.h"
 
 namespace jangada::storage {
 
@@ -92,7 +94,11 @@ Result<Replayed> ReplaySegments(const RocksDb& db, uint64_t synced, DiskSpace& s
     ReachCrashPoint(kCrashInReplay);
     return {};
   };
-  TRY_ASSIGN(const Replayed replayed, ReplayFrames(*db.segments, positions.oldest, synced, apply));
+  RowsCheck are_sound;
+  if (db.parity) are_sound = [&db](std::string_view rows) { return AreRowsSound(db, rows); };
+  TRY_ASSIGN(const Replayed replayed,
+             ReplayFrames(*db.segments, positions.oldest, synced, apply, are_sound));
+  if (replayed.mended_segment) ReportMendedFile(db.segments->NameOf(*replayed.mended_segment));
   if (replayed.end.frame >= positions.newest.frame) return replayed;
   return Error{ErrorCode::kDataCorrupt, "frames that a column family still needs are damaged"};
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "storage/segments/frame_mending.h"
 
 namespace jangada::storage {
 namespace {
@@ -19,7 +20,10 @@ using MaybeHeader = std::optional<FrameHeader>;
 /// Reads the frames that have one salt.
 class FrameReader {
  public:
-  FrameReader(SegmentFiles& files, uint64_t salt) : files_(files), salt_(salt) {}
+  FrameReader(SegmentFiles& files, uint64_t salt, const RowsCheck& are_sound)
+      : files_(files), salt_(salt), are_sound_(are_sound) {}
+
+  const std::optional<uint64_t>& mended_segment() const { return mended_segment_; }
 
   Status ListFrom(uint64_t first_segment) {
     for (const uint64_t segment : files_.List()) {
@@ -36,8 +40,11 @@ class FrameReader {
     using Place = std::pair<uint64_t, uint64_t>;
     for (const auto& [segment, offset] : {Place(end.segment, end.offset), {end.segment + 1, 0}}) {
       TRY_ASSIGN(const std::string bytes, Read(segment, offset, kFrameHeaderSize));
-      const MaybeHeader header = DecodeAt(bytes, segment, offset);
-      if (!header || header->number != end.frame + 1) continue;
+      MaybeHeader header = DecodeFrameHeader(bytes);
+      const bool needs_mending = !header && are_sound_;
+      if (needs_mending) header = MendFrameHeader(bytes);
+      if (!BelongsAt(header, segment, offset) || header->number != end.frame + 1) continue;
+      if (needs_mending) mended_segment_ = segment;
       if (header->flags != 0) {
         return Error{ErrorCode::kUnsupportedVersion,
                      "segment " + std::to_string(segment) +
@@ -58,11 +65,13 @@ class FrameReader {
   Result<std::optional<std::string>> Rows(const FrameHeader& header) {
     const uint64_t size = header.trailer_bytes();
     TRY_ASSIGN(std::string trailer, Read(header.segment, header.end().offset - size, size));
-    if (trailer.size() != size || Crc32c(trailer) != header.trailer_crc) {
-      return std::optional<std::string>();
+    if (trailer.size() != size) return std::optional<std::string>();
+    std::optional<std::string> sound = std::move(trailer);
+    if (Crc32c(*sound) != header.trailer_crc) {
+      TRY_ASSIGN(sound, Mend(header, *std::move(sound)));
     }
-    trailer.erase(0, header.table_bytes());
-    return std::optional(std::move(trailer));
+    if (sound) sound->erase(0, header.table_bytes());
+    return sound;
   }
 
   /// For a frame whose sync may not have finished. False: it is torn. A whole one may be in the
@@ -91,8 +100,9 @@ class FrameReader {
         TRY_ASSIGN(const std::string bytes, Read(segment, offset, kChunkBytes + kFrameHeaderSize));
         const std::string_view chunk = bytes;
         for (size_t at = chunk.find(prefix); at != chunk.npos; at = chunk.find(prefix, at + 1)) {
-          const MaybeHeader header = DecodeAt(chunk.substr(at), segment, offset + at);
-          if (header && header->number > end.frame + 1) return true;
+          const MaybeHeader header = DecodeFrameHeader(chunk.substr(at));
+          if (BelongsAt(header, segment, offset + at) && header->number > end.frame + 1)
+            return true;
         }
       }
     }
@@ -100,10 +110,23 @@ class FrameReader {
   }
 
  private:
-  MaybeHeader DecodeAt(std::string_view bytes, uint64_t segment, uint64_t offset) const {
-    const MaybeHeader header = DecodeFrameHeader(bytes);
-    if (!header || header->salt != salt_) return std::nullopt;
-    return header->segment == segment && header->offset == offset ? header : std::nullopt;
+  bool BelongsAt(const MaybeHeader& header, uint64_t segment, uint64_t offset) const {
+    return header && header->salt == salt_ && header->segment == segment &&
+           header->offset == offset;
+  }
+
+  Result<std::optional<std::string>> Mend(const FrameHeader& header, std::string trailer) {
+    if (!are_sound_) return std::optional<std::string>();
+    TRY_ASSIGN(const std::string payloads,
+               Read(header.segment, header.offset + kFrameHeaderSize, header.payload_bytes));
+    const auto is_sound = [&](std::string_view bytes) {
+      return PayloadsMatch(payloads, bytes.substr(0, header.table_bytes())) &&
+             are_sound_(bytes.substr(header.table_bytes()));
+    };
+    std::optional<std::string> mended =
+        MendTrailer(std::move(trailer), header.trailer_crc, is_sound);
+    if (mended) mended_segment_ = header.segment;
+    return mended;
   }
 
   /// As much of the range as the file has.
@@ -118,14 +141,16 @@ class FrameReader {
 
   SegmentFiles& files_;
   const uint64_t salt_;
+  const RowsCheck& are_sound_;
   std::map<uint64_t, uint64_t> lengths_;
+  std::optional<uint64_t> mended_segment_;
 };
 
 }  // namespace
 
 Result<Replayed> ReplayFrames(SegmentFiles& files, const LogPosition& from, uint64_t synced,
-                              const ApplyFrame& apply) {
-  FrameReader reader(files, from.salt);
+                              const ApplyFrame& apply, const RowsCheck& are_sound) {
+  FrameReader reader(files, from.salt, are_sound);
   TRY(reader.ListFrom(from.segment));
   LogPosition end = from;
   TRY_ASSIGN(MaybeHeader header, reader.HeaderAfter(end));
@@ -146,7 +171,7 @@ Result<Replayed> ReplayFrames(SegmentFiles& files, const LogPosition& from, uint
   // A position names a segment only after its file is durable.
   if (end.frame < synced || !reader.Has(end.segment)) return Replayed{end, true};
   TRY_ASSIGN(const bool lost_frames, reader.HasLaterFrame(end));
-  return Replayed{end, lost_frames};
+  return Replayed{end, lost_frames, reader.mended_segment()};
 }
 
 }  // namespace jangada::storage

@@ -7,6 +7,7 @@ if(JANGADA_FUZZ)
   jangada_library(fuzzed_states
     SOURCES ${CMAKE_SOURCE_DIR}/storage/checkpoint.cc ${CMAKE_SOURCE_DIR}/storage/rocks/db/rows.cc
       ${CMAKE_SOURCE_DIR}/storage/segments/frame.cc ${CMAKE_SOURCE_DIR}/storage/segments/frame_replay.cc
+      ${CMAKE_SOURCE_DIR}/storage/segments/frame_mending.cc
       ${CMAKE_SOURCE_DIR}/storage/segments/frame_writer.cc
       ${sources}/replication/checkpoint_state.cc ${sources}/replication/message_check.cc ${sources}/partition/partition_state.cc
       ${sources}/partition/producers.cc ${sources}/replication/batched_heartbeats.cc

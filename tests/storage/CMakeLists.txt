@@ -16,7 +16,7 @@ jangada_test(log_store_contract_test SOURCES log_store_contract_test.cc log_stor
              LIBS jangada_mem_log_store jangada_record_batch)
 jangada_test(rocks_damage_test SOURCES rocks/damage_test.cc rocks/synced_mark_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 jangada_test(rocks_table_rebuild_test SOURCES rocks/damaged_block_test.cc rocks/table_rebuild_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
-jangada_test(parity_test SOURCES disk/parity_file_test.cc rocks/database_parity_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
+jangada_test(parity_test SOURCES disk/parity_file_test.cc rocks/database_parity_test.cc rocks/frame_mending_test.cc LIBS jangada_storage jangada_record_batch rocksdb TIMEOUT 300)
 jangada_test(rocks_version_check_test SOURCES rocks/version_check_test.cc LIBS jangada_storage jangada_record_batch rocksdb)
 jangada_test(rocks_crash_test SOURCES rocks/crash_test.cc LIBS jangada_storage jangada_record_batch TIMEOUT 300)
 jangada_test(mem_log_store_test SOURCES mem_log_store_test.cc LIBS jangada_mem_log_store jangada_record_batch)
