@@ -320,15 +320,19 @@ void FindDamagedStores(const Assessment& all, CauseList& causes) {
   for (const auto& [id, node] : all.nodes) {
     if (!Runs(node) || node.report == nullptr || node.report->damaged_stores().empty()) continue;
     const auto& paths = node.report->damaged_stores();
-    causes.Add({.kind = "store_moved_aside",
-                .nodes = {id},
-                .what = "{nodes} keeps a damaged store of " +
-                        Counted(node.report->damaged_store_bytes() >> 20, "MiB"),
-                .impact = Listed({paths.begin(), paths.end()}) +
-                          " may hold the only copy of some records, and deleted ones stay there",
-                .next =
-                    "start every node that is down: the node removes it once most replicas of "
-                    "each of its partitions are verified; where one has no other, move it away"});
+    causes.Add(
+        {.kind = "store_moved_aside",
+         .nodes = {id},
+         .what = "{nodes} keeps a damaged store of " +
+                 Counted(node.report->damaged_store_bytes() >> 20, "MiB"),
+         .impact = Listed({paths.begin(), paths.end()}) +
+                   " may hold the only copy of some records, and deleted ones stay there",
+         .next =
+             all.nodes.size() == 1
+                 ? "if records are missing, restore a backup; delete it only once `jangada node "
+                   "scrub` passes"
+                 : "start every node that is down: the node removes it once most replicas of "
+                   "each of its partitions are verified; where one has no other, move it away"});
   }
 }
 

@@ -119,6 +119,15 @@ class OneNodeTest(DamageCase):
         self.assertTrue(self.do("consume", "large").encode().removesuffix(b"newest\n") == self.data)
         self.do("produce", "large", "--value", "it goes on")
 
+    def test_a_bit_in_a_write_that_the_start_must_replay_costs_nothing(self) -> None:
+        self.cluster.start(1)
+        for value in ("newest-00000001-", "newest-00000002-"):
+            self.do("produce", "large", "--value", value)
+        self.cluster.kill(1)
+        self.flip(*self.places(1, "newest")[1])
+        self.cluster.start(1)
+        self.assertTrue(self.do("consume", "large").encode() == self.data + b"newest-00000001-\nnewest-00000002-\n")
+
     def test_a_scrub_mends_all_that_the_next_start_needs(self) -> None:
         self.cluster.start(1)
         self.scrub()

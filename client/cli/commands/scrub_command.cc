@@ -109,8 +109,8 @@ Status Verdict(const std::vector<NodeScrub>& scrubs) {
           ErrorCode::kFailedPrecondition,
           name +
               " has a damaged file that it cannot mend, and its next start may lose its "
-              "store; its log names the file. Do not restart it before each of its partitions "
-              "has a replica on another node"};
+              "store; its log names the file. Do not restart it before each of its partitions, "
+              "also those of __consumer_offsets, has two replicas on other nodes"};
     }
     if (state.lost_entries > 0) {
       return Error{ErrorCode::kFailedPrecondition,

@@ -106,11 +106,13 @@ footing::Faults SelfCheck::FindFaults() {
     faults.insert(faults.end(), more.begin(), more.end());
   };
   if (context_.services.upkeep().scrubber.state().damaged_files > 0) {
-    faults.push_back({.kind = "file_damaged",
-                      .what = "had a damaged file that it cannot mend",
-                      .impact = "its log names the file, and its next start may lose its store",
-                      .next = "do not restart it before each of its partitions has a replica on "
-                              "another node, and check its disk (dmesg, SMART)"});
+    faults.push_back(
+        {.kind = "file_damaged",
+         .what = "had a damaged file that it cannot mend",
+         .impact = "its log names the file, and its next start may lose its store",
+         .next =
+             "do not restart it before each of its partitions, also those of __consumer_offsets, "
+             "has two replicas on other nodes, and check its disk (dmesg, SMART)"});
   } else if (context_.store.cannot_compact()) {
     faults.push_back({.kind = "file_damaged",
                       .what = "had a damaged table that cannot be compacted",
