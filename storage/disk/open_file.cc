@@ -5,12 +5,24 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <optional>
 #include <system_error>
 
 #include "base/descriptors.h"
 #include "storage/disk/read_file.h"
 
 namespace jangada::storage {
+namespace {
+
+/// nullopt: the path leads to nothing, or the file system does not say.
+std::optional<bool> IsSameFile(int descriptor, const std::string& path) {
+  struct stat own{};
+  struct stat named{};
+  if (fstat(descriptor, &own) != 0 || stat(path.c_str(), &named) != 0) return std::nullopt;
+  return own.st_dev == named.st_dev && own.st_ino == named.st_ino;
+}
+
+}  // namespace
 
 Result<OpenFile> OpenFile::Open(const std::string& path, int flags) {
   const int descriptor = descriptors::Open(path.c_str(), flags | O_CLOEXEC, 0644);
@@ -30,12 +42,9 @@ OpenFile::~OpenFile() {
   if (descriptor_ >= 0) close(descriptor_);
 }
 
-bool OpenFile::IsAtItsPath() const {
-  struct stat own{};
-  struct stat named{};
-  return fstat(descriptor_, &own) == 0 && stat(path_.c_str(), &named) == 0 &&
-         own.st_dev == named.st_dev && own.st_ino == named.st_ino;
-}
+bool OpenFile::IsAtItsPath() const { return IsSameFile(descriptor_, path_).value_or(false); }
+
+bool OpenFile::WasReplaced() const { return !IsSameFile(descriptor_, path_).value_or(true); }
 
 Result<uint64_t> OpenFile::Size() const {
   struct stat facts{};

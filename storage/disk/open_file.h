@@ -26,6 +26,8 @@ class OpenFile {
   const std::string& path() const { return path_; }
   /// False: the file was removed, or its path now leads to another one.
   bool IsAtItsPath() const;
+  /// Its path now leads to another file.
+  bool WasReplaced() const;
 
   Result<uint64_t> Size() const;
   /// To the end of the file.

@@ -231,6 +231,7 @@ Status RocksLogStore::StopAndFlush() {
   FlushPace::Lift(*db.db->GetDBOptions().rate_limiter);
   Stop();
   if (impl_->writer.met_io_error()) return {};
+  TRY(impl_->mark.CheckFolder());  // RocksDB creates tables by their paths
   TRY(FlushIfThereIsRoom(db, *impl_->space));
   if (db.parity) db.parity->OnManifestGrew();  // the flush may return before its listener has run
   return impl_->mark.Note(impl_->mark.noted(), db.Manifest());

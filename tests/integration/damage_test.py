@@ -128,6 +128,21 @@ class OneNodeTest(DamageCase):
         self.cluster.start(1)
         self.assertTrue(self.do("consume", "large").encode() == self.data + b"newest-00000001-\nnewest-00000002-\n")
 
+    def test_nothing_is_acknowledged_once_a_copy_has_taken_the_folders_path(self) -> None:
+        node = self.cluster.members[1]
+        shutil.copytree(node.data, node.folder / "copy", ignore=shutil.ignore_patterns("ballast"))
+        self.cluster.start(1)
+        self.do("produce", "large", "--value", "kept")
+        own = node.data.rename(node.folder / "own")
+        (node.folder / "copy").rename(node.data)
+        self.assertNotEqual(self.jangada("produce", "large", "--value", "unsure", "--timeout", "3").returncode, 0)
+        self.assertNotIn(node.wait(60), (None, 0))
+        self.assertIn("put the node's own folder back", node.log.read_text())
+        shutil.rmtree(node.data)
+        own.rename(node.data)
+        self.cluster.start(1)
+        self.assertTrue(self.do("consume", "large").encode().removesuffix(b"unsure\n") == self.data + b"kept\n")
+
     def test_a_scrub_mends_all_that_the_next_start_needs(self) -> None:
         self.cluster.start(1)
         self.scrub()

@@ -71,11 +71,13 @@ FolderId IdOf(const std::string& path) {
 
 Faults CheckDataFolder(const std::string& path, FolderId opened, std::vector<std::string> missing) {
   if (IdOf(path) != opened) {
-    return {{.kind = "data_folder_lost",
-             .severity = Severity::kCritical,
-             .what = "lost its data folder",
-             .impact = path + " was removed, moved or mounted over; the node ends at its next file",
-             .next = "put the folder back; else stop the node and treat it as a lost disk"}};
+    return {
+        {.kind = "data_folder_lost",
+         .severity = Severity::kCritical,
+         .what = "lost its data folder",
+         .impact =
+             path + " was removed, moved or mounted over; the node ends at its next write or file",
+         .next = "put the folder back; else stop the node and treat it as a lost disk"}};
   }
   for (const char* file : {"/meta", "/lock"}) {
     if (IsMissing(path + file)) missing.push_back(path + file);

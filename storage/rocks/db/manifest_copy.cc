@@ -1,7 +1,6 @@
 #include "storage/rocks/db/manifest_copy.h"
 
 #include <fcntl.h>
-#include <unistd.h>
 
 #include <utility>
 
@@ -33,8 +32,7 @@ Result<bool> ManifestCopy::Restore(const std::string& path) const {
 }
 
 bool ManifestCopy::WasReplaced(const std::string& path) const {
-  // RocksDB removes the file once it has a newer one.
-  return file_ && file_->path() == path && !file_->IsAtItsPath() && access(path.c_str(), F_OK) == 0;
+  return file_ && file_->path() == path && file_->WasReplaced();
 }
 
 }  // namespace jangada::storage

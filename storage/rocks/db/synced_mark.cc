@@ -74,6 +74,12 @@ class RealMarkFile final : public MarkFile {
     file_ = std::move(created);
     return true;
   }
+  Status CheckFolder() const override {
+    if (!folder_.WasReplaced()) return {};
+    return Error{ErrorCode::kIoError, folder_.path() +
+                                          " was replaced or mounted over while the node ran; put "
+                                          "the node's own folder back before you start it again"};
+  }
 
  private:
   const OpenFile folder_;
@@ -102,6 +108,7 @@ Result<SyncedMark> SyncedMark::Open(std::unique_ptr<MarkFile> file) {
 }
 
 Status SyncedMark::Note(uint64_t sequence, const ManifestLength& manifest) {
+  TRY(file_->CheckFolder());
   char raw[kSlotSize];
   StoreBig<uint64_t>(raw, sequence);
   StoreBig<uint64_t>(raw + 8, manifest.number);

@@ -25,6 +25,8 @@ class MarkFile {
   virtual bool Sync() = 0;
   /// Makes an empty file if this one was removed or replaced, and answers whether it was.
   virtual Result<bool> CreateIfRemoved() { return false; }
+  /// kIoError: another folder has taken the path of the file's own.
+  virtual Status CheckFolder() const { return {}; }
 };
 
 class SyncedMark {
@@ -39,7 +41,9 @@ class SyncedMark {
   /// Noted with it.
   const ManifestLength& manifest() const { return manifest_; }
 
+  /// Fails once another folder has taken the store's path: the next start would lack the write.
   Status Note(uint64_t sequence, const ManifestLength& manifest);
+  Status CheckFolder() const { return file_->CheckFolder(); }
   /// Starts anew after the store did: the next Note may be smaller. Synced.
   Status Reset();
   /// Writes both slots again, and the file if it was removed. True: the last note was lost.
