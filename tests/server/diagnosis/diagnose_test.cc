@@ -293,6 +293,16 @@ TEST_F(DiagnoseTest, DamagedEntriesAreAWarningWhileTheyWaitAndCriticalOnceLost) 
   EXPECT_EQ(Causes(), "CRITICAL records_lost 2, NOTICE data_damaged 2");
 }
 
+TEST_F(DiagnoseTest, APartitionThatHasLostAnEntryIsNotCalledOverloaded) {
+  Partitions().set_leader(0);
+  Report(1).set_leaderless_for_ms(kMinuteMs);
+  EXPECT_THAT(FirstLine(), HasSubstr("overload"));
+  Report(2).add_losses()->set_topic("events");
+  for (const v1::GetStatusResponse status = Ask(); const v1::Cause& cause : status.causes()) {
+    EXPECT_THAT(cause.text(), HasSubstr("has a sound copy"));
+  }
+}
+
 TEST_F(DiagnoseTest, AnElectionThatLastsBecomesCriticalAndComesFirst) {
   Seen(1, 2).set_clock_wrong_for_ms(0);
   Partitions().set_leader(0);
