@@ -1,6 +1,6 @@
 """Runs clang-tidy over files, some at once, and says once what it found.
 
-  lint.py --build build/release [--jobs N] [--seconds S] [--header-filter REGEX] FILE...
+  lint.py --build build/release [--jobs N] [--seconds S] [--header-filter REGEX] [--together] FILE...
 
 A finding in a header comes up in every file that includes it: it is printed the first time only. A file that
 clang-tidy could not judge (it failed, or did not end in time) is named with the reason. Exit: 0 nothing found,
@@ -37,13 +37,44 @@ def single_commands(command):
     if not unity_file.endswith(".unity.cc"):
         return [command]
     paths = [str(ROOT / name) for name in re.findall(r'#include "(.*)"', pathlib.Path(unity_file).read_text())]
-    return [dict(command, file=path, command=command["command"].replace(unity_file, path)) for path in paths]
+    return [command_for(path, command) for path in paths]
 
 
-def write_commands(build, folder):
+def command_for(path, command):
+    return dict(command, file=path, command=command["command"].replace(command["file"], path))
+
+
+def write_bundles(commands, files, folder):
+    """Joins those of the files that are compiled together, so that their headers are parsed once.
+
+    Their texts are copied, since some checks look only at the main file. Returns each bundle's command and files.
+    """
+    bundles = []
+    for command in commands:
+        parts = [single["file"] for single in single_commands(command) if single["file"] in files]
+        if len(parts) > 1:
+            bundle = folder / f"{len(bundles)}.bundle.cc"
+            bundle.write_text("".join(pathlib.Path(part).read_text() for part in parts))
+            bundles.append((command_for(str(bundle), command), parts))
+    return bundles
+
+
+def unbundled(text, bundle, parts):
+    """Names the file and line that each place in the bundle came from."""
+    def place(found):
+        line = int(found[1])
+        for part in parts:
+            lines = pathlib.Path(part).read_text().count("\n")
+            if line <= lines:
+                return f"{part}:{line}:"
+            line -= lines
+        return found[0]
+    return re.sub(re.escape(bundle) + r":(\d+):", place, text)
+
+
+def write_commands(commands, folder):
     """The compile commands without GCC's precompiled headers and other options that clang refuses."""
-    commands = [single for command in json.loads((build / "compile_commands.json").read_text())
-                for single in single_commands(command)]
+    commands = [single for command in commands for single in single_commands(command)]
     for command in commands:
         command["command"] = GCC_ONLY.sub("", command["command"])
     (folder / "compile_commands.json").write_text(json.dumps(commands))
@@ -83,26 +114,33 @@ def main():
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--seconds", type=int, default=900, help="for one file; a loaded machine needs minutes")
     parser.add_argument("--header-filter", default="", help="the headers whose findings count; default: none")
+    parser.add_argument("--together", action="store_true",
+                        help="judge files together as they are compiled: much quicker, but a missing include may not show")
     parser.add_argument("files", nargs="+")
     options = parser.parse_args()
 
     seen, unjudged = set(), 0
     with tempfile.TemporaryDirectory() as folder, \
             concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        write_commands(options.build, pathlib.Path(folder))
-        tasks = {pool.submit(lint, path, folder, options.seconds, options.header_filter): path
-                 for path in options.files}
+        commands = json.loads((options.build / "compile_commands.json").read_text())
+        bundles = write_bundles(commands, set(options.files), pathlib.Path(folder)) if options.together else []
+        write_commands(commands + [command for command, _ in bundles], pathlib.Path(folder))
+        units = {command["file"]: parts for command, parts in bundles}
+        bundled = {part for parts in units.values() for part in parts}
+        units |= {path: [] for path in options.files if path not in bundled}
+        tasks = {pool.submit(lint, path, folder, options.seconds, options.header_filter): path for path in units}
         for done, task in enumerate(concurrent.futures.as_completed(tasks), start=1):
             found, why = task.result()
-            for finding in found:
+            parts = units[tasks[task]]
+            for finding in (unbundled(text, tasks[task], parts) for text in found):
                 if finding.splitlines()[0] not in seen:
                     seen.add(finding.splitlines()[0])
                     print(finding, flush=True)
             if why:
                 unjudged += 1
-                print(f"{tasks[task]}: not judged: {why}", flush=True)
+                print(f"{', '.join(parts) or tasks[task]}: not judged: {why}", flush=True)
             if done % PROGRESS_EVERY == 0:
-                print(f"{done} of {len(tasks)} files linted", flush=True)
+                print(f"{done} of {len(tasks)} done", flush=True)
     print(f"{len(options.files)} files linted: {len(seen)} findings, {unjudged} files not judged")
     return 1 if seen or unjudged else 0
 

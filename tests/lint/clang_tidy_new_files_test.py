@@ -23,14 +23,26 @@ def new_files() -> list[pathlib.Path]:
     return sorted(found - {ROOT / name for name in OLDER})
 
 
+def included_by(sources: list[pathlib.Path]) -> set[pathlib.Path]:
+    """Also through other headers."""
+    found: set[pathlib.Path] = set()
+    unread = list(sources)
+    while unread:
+        file = unread.pop()
+        for name in re.findall(r'(?m)^#include "(.*)"', file.read_text()):
+            new = {folder / name for folder in (file.parent, ROOT, ROOT / "include") if (folder / name).is_file()} - found
+            found |= new
+            unread += new
+    return found
+
+
 def lint(files: list[pathlib.Path]) -> subprocess.CompletedProcess[str]:
     """A header is judged with the given sources that include it, or else by itself. Other headers are not judged."""
     headers = [file for file in files if file.suffix == ".h"]
     sources = [file for file in files if file.suffix == ".cc"]
-    included = {name for source in sources for name in re.findall(r'(?m)^#include "(.*)"', source.read_text())}
-    alone = [header for header in headers if not any(str(header).endswith("/" + name) for name in included)]
+    alone = sorted(set(headers) - included_by(sources))
     header_filter = "^(" + "|".join(re.escape(str(header)) for header in headers) + ")$"
-    return subprocess.run([sys.executable, ROOT / "scripts" / "lib" / "lint.py", "--build", BUILD,
+    return subprocess.run([sys.executable, ROOT / "scripts" / "lib" / "lint.py", "--build", BUILD, "--together",
                            "--header-filter", header_filter, *sources, *alone],
                           cwd=ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 

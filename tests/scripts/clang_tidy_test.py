@@ -20,6 +20,7 @@ case "$file" in
   warn*) printf '/x/%s:1:2: warning: slow [performance]\\n' "$file" ;;
   crash*) printf 'Stack dump:\\n12 warnings generated.\\n' >&2; exit 139 ;;
   commands*) echo "/x/$file:1:2: warning: $(cat "$3/compile_commands.json")" ;;
+  *.bundle.cc) echo "$file:$(grep -n wrong "$file" | cut -d: -f1):5: warning: wrong" ;;
   hang*) exec sleep 60 ;;
 esac
 """
@@ -49,6 +50,17 @@ class LintTest(unittest.TestCase):
         commands = json.loads(self.lint("commands.cc").stdout.partition("warning: ")[2].splitlines()[0])
         files = [str(SCRIPT.parents[2] / "base" / name) for name in ("a.cc", "b.cc")]
         self.assertEqual(commands, [{"directory": "/b", "command": f"c++ -c {file}", "file": file} for file in files])
+
+    def test_a_finding_among_files_that_are_judged_together_names_its_own_file_and_line(self):
+        first, older, second = (self.folder / name for name in ("first.cc", "older.cc", "second.cc"))
+        for file, text in ((first, "a\nb\nc\n"), (older, "wrong\n"), (second, "a\nwrong\n")):
+            file.write_text(text)
+        unity = self.folder / "all.1.unity.cc"
+        unity.write_text("".join(f'#include "{file}"\n' for file in (first, older, second)))
+        (self.folder / "compile_commands.json").write_text(
+            json.dumps([{"directory": "/b", "command": f"c++ -c {unity}", "file": str(unity)}]))
+        self.assertEqual(self.lint("--together", first, second).stdout,
+                         f"{second}:2:5: warning: wrong\n2 files linted: 1 findings, 0 files not judged\n")
 
     def test_good_files_pass_and_their_counts_are_not_printed(self):
         result = self.lint("good1.cc", "good2.cc")
