@@ -48,4 +48,10 @@ Status SetFromText(const Option& option, Config& config, const std::string& text
 /// The value as one would write it; SetFromText reads it back.
 std::string ToText(const Option& option, const Config& config);
 
+/// Whether a value still has the quotes that a shell would have removed.
+inline bool IsInQuotes(const std::string& value) {
+  return value.size() >= 2 && value.front() == value.back() &&
+         (value.front() == '"' || value.front() == '\'');
+}
+
 }  // namespace jangada::server

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/saved_text.h"
 #include "base/utf8.h"
 
 namespace jangada::server {
@@ -21,9 +22,10 @@ Result<std::string> ReadConsolePassword(const Config::Console& console) {
   if (std::filesystem::is_regular_file(path, ignored)) file.open(path);  // a pipe would block
   if (!file.is_open()) return wrong("cannot be read; name a file that the node's user may read.");
 
-  std::string password(2 * kMaxBytes, '\0');
+  std::string password(4 * kMaxBytes, '\0');
   file.read(password.data(), static_cast<std::streamsize>(password.size()));
   password.resize(static_cast<size_t>(file.gcount()));
+  password = SavedText(password).value_or("");
   password.erase(password.find_last_not_of("\r\n") + 1);
   const bool can_be_typed =
       IsUtf8(password) && std::ranges::none_of(password, [](unsigned char c) { return c < ' '; });

@@ -7,7 +7,9 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/saved_text.h"
 #include "server/config/config_table.h"
+#include "server/config/kafka_names.h"
 
 namespace jangada::server {
 namespace {
@@ -33,10 +35,29 @@ std::string KeyOf(const std::string& variable) {
   return "";
 }
 
+/// `name`: in lower case. Kafka's images take an option as KAFKA_NUM_PARTITIONS, or with
+/// KAFKA_CFG_.
+std::string AdviceForKafkaVariable(std::string name) {
+  std::ranges::replace(name, '_', '.');
+  for (const std::string_view prefix : {"", "kafka.", "kafka.cfg."}) {
+    if (!name.starts_with(prefix)) continue;
+    const std::string key = name.substr(prefix.size());
+    const auto known = std::ranges::find(KafkaNames(), key, &KafkaName::kafka);
+    if (known != KafkaNames().end() && known->kind == KafkaName::Kind::kOption) {
+      return "this is Kafka's name; here the variable is " + VariableOf(std::string(known->ours));
+    }
+    if (std::string advice = AdviceForKafkaName(key); !advice.empty()) return advice;
+  }
+  return {};
+}
+
 Error NoSuchOption(const std::string& variable) {
-  // Only the first underscore can be a dot, since no key has more than two levels.
   std::string guess = variable.substr(kPrefix.size());
   for (char& c : guess) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  if (const std::string advice = AdviceForKafkaVariable(guess); !advice.empty()) {
+    return Wrong(variable, advice + ".");
+  }
+  // Only the first underscore can be a dot, since no key has more than two levels.
   if (const size_t at = guess.find('_'); at != std::string::npos) guess[at] = '.';
   const std::string nearest = NearestKey(guess);
   return Wrong(variable,
@@ -52,8 +73,16 @@ Result<std::string> ReadValue(const std::string& variable, const std::string& pa
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (!file.eof()) return Wrong(variable, path + " must be a readable file of at most 64 KiB.");
   text.resize(static_cast<size_t>(file.gcount()));
+  std::optional<std::string> saved = SavedText(text);
+  if (!saved) return Wrong(variable, path + " must hold text; save it as UTF-8.");
+  text = *std::move(saved);
   text.erase(text.find_last_not_of("\r\n") + 1);
   return text;
+}
+
+std::string QuotesHint(const std::string& value) {
+  if (!IsInQuotes(value)) return {};
+  return " The quotes are part of its value; an env file keeps them, so leave them out.";
 }
 
 /// An option whose own name ends in "file" comes first.
@@ -86,7 +115,7 @@ LoadedConfig LoadConfigWithEnvironment(const std::optional<std::string>& path,
     if (!entry.starts_with(kPrefix) || equals == std::string::npos) continue;
     const Result<Setting> setting = SettingOf(entry.substr(0, equals), entry.substr(equals + 1));
     if (!setting.ok()) {
-      problems.push_back(setting.error().message);
+      problems.push_back(setting.error().message + QuotesHint(entry.substr(equals + 1)));
     } else if (!keys.insert(setting->key).second) {
       problems.push_back(VariableOf(setting->key) +
                          ": is set both directly and by a file; remove one of them.");
@@ -96,6 +125,15 @@ LoadedConfig LoadConfigWithEnvironment(const std::optional<std::string>& path,
   }
   all.insert(all.end(), settings.begin(), settings.end());
   LoadedConfig loaded = LoadConfig(path, all);
+  for (std::string& problem : loaded.problems) {
+    for (const std::string& setting : all) {
+      const size_t equals = setting.find('=');
+      if (equals == std::string::npos || !problem.starts_with(setting.substr(0, equals) + ":")) {
+        continue;
+      }
+      problem += QuotesHint(setting.substr(equals + 1));
+    }
+  }
   loaded.problems.insert(loaded.problems.begin(), problems.begin(), problems.end());
   return loaded;
 }

@@ -94,6 +94,10 @@ std::string Range(const Option& option) {
 
 // ---- one overload a kind of field ----
 
+bool TakesOff(const Option& option) {
+  return std::ranges::count(option.allowed, std::string_view("off")) > 0;
+}
+
 Status Set(const Option& option, std::string& field, const std::string& text) {
   if (text.empty() && option.required) return Wrong("must not be empty.");
   if (std::string_view(option.unit) == "path") {  // any bytes may be a file's name
@@ -106,7 +110,9 @@ Status Set(const Option& option, std::string& field, const std::string& text) {
     field = WithPlainBlanks(text);
     return {};
   }
-  const std::string_view word = Trimmed(text);
+  // Tools that follow YAML 1.1 write a bare `off` back as `false`.
+  const std::string_view word =
+      IsWord(Trimmed(text), "false") && TakesOff(option) ? "off" : Trimmed(text);
   std::string choices;
   for (const char* one : option.allowed) {
     if (IsWord(word, one)) {

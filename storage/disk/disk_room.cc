@@ -19,6 +19,7 @@ namespace {
 constexpr uint64_t kPlentyOfInodes = 4096;
 constexpr uint64_t kReservedInodes = 24;
 constexpr uint64_t kBytesPerInode = 8 << 20;
+constexpr int64_t kUnknownSizeBytes = int64_t{1} << 40;
 constexpr uint64_t kQuotaBlock = 1024;  // the unit of limits in quotactl(2)
 
 uint64_t Left(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
@@ -66,6 +67,9 @@ std::optional<DiskRoom> AskDiskRoom(const std::string& path) {
   if (::statvfs(path.c_str(), &space) != 0) return std::nullopt;
   DiskRoom room{.free_bytes = static_cast<int64_t>(space.f_bavail * space.f_frsize),
                 .total_bytes = static_cast<int64_t>(space.f_blocks * space.f_frsize)};
+  // ramfs and some FUSE file systems report no size. A write there fails when they are full.
+  if (space.f_blocks == 0)
+    room = {.free_bytes = kUnknownSizeBytes, .total_bytes = kUnknownSizeBytes};
   if (space.f_files != 0) room = WithinInodes(room, space.f_favail);  // 0: inodes have no limit
   const int folder = descriptors::Open(path.c_str(), O_PATH | O_CLOEXEC);
   if (folder < 0) return room;

@@ -9,6 +9,8 @@
 #include <fstream>
 #include <set>
 
+#include "server/config/console_password.h"
+
 namespace jangada::server {
 namespace {
 
@@ -61,6 +63,31 @@ TEST_F(EnvironmentTest, AMisspelledVariableIsAProblem) {
   EXPECT_THAT(Load({"JANGADA_SET_CLUSTER_SEEDNODES=1@a:1"}).problems,
               ElementsAre(HasSubstr("did you mean JANGADA_SET_CLUSTER_SEED_NODES?")));
   EXPECT_THAT(Load({"JANGADA_SET_=1"}).problems, ElementsAre(HasSubstr("no such option")));
+}
+
+TEST_F(EnvironmentTest, KafkasVariablesAreLedToOurs) {
+  for (const std::string name : {"", "KAFKA_", "KAFKA_CFG_"}) {
+    EXPECT_THAT(Load({"JANGADA_SET_" + name + "NUM_PARTITIONS=3"}).problems,
+                ElementsAre(HasSubstr("JANGADA_SET_KAFKA_DEFAULT_PARTITIONS")));
+  }
+  EXPECT_THAT(Load({"JANGADA_SET_LOG_RETENTION_HOURS=1"}).problems,
+              ElementsAre(HasSubstr("retention.ms")));
+}
+
+TEST_F(EnvironmentTest, QuotesThatAnEnvFileHasKeptAreNamed) {
+  EXPECT_THAT(Load({"JANGADA_SET_SHARDS=\"2\""}).problems, ElementsAre(HasSubstr("quotes")));
+  EXPECT_THAT(ConfigWarnings(Load({"JANGADA_SET_DATA_DIR='/data'"}).config),
+              ::testing::Contains(HasSubstr("data_dir")));
+}
+
+TEST_F(EnvironmentTest, FilesMeanWhatEditorsShowAndToolsOfYamlMeant) {
+  EXPECT_EQ(
+      Load({"JANGADA_SET_NODE_RACK_FILE=" + FileWith("\xef\xbb\xbfnorth\r\n")}).config.node.rack,
+      "north");
+  const Config::Console console{.password_file = FileWith("\xef\xbb\xbf"
+                                                          "correct horse battery\r\n")};
+  EXPECT_EQ(ReadConsolePassword(console).value(), "correct horse battery");
+  EXPECT_EQ(Load({"JANGADA_SET_TLS_HTTP_MODE=false"}).config.tls.http_mode, "off");
 }
 
 TEST_F(EnvironmentTest, AValueMayComeFromAFile) {

@@ -13,6 +13,10 @@ namespace {
 constexpr int64_t kMiB = 1 << 20;
 constexpr int64_t kGiB = 1 << 30;
 
+TEST(DiskSpaceTest, AFileSystemThatReportsNoSizeIsNotFull) {
+  EXPECT_GT(AskDiskRoom("/proc").value().free_bytes, 100 * kGiB);
+}
+
 TEST(DiskSpaceTest, AroundTheLimitItChangesItsMindOnce) {
   int64_t free = 2 * kGiB;
   const DiskSpace space([&free] { return DiskSpace::Room{free, 25 * kGiB}; }, kGiB);
