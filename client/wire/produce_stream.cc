@@ -10,6 +10,7 @@
 
 #include "client/rpc/channels.h"
 #include "client/wire/produce_request.h"
+#include "client/wire/send_window.h"
 #include "client/wire/wire.h"
 #include "jangada/v1/log.grpc.pb.h"
 
@@ -46,21 +47,16 @@ class StreamReactor final
                            });
   }
 
-  /// On the loop. The requests of one turn leave together, at its end: in one packet, so that the
-  /// leader replicates and syncs them together, too.
-  void Send(const grpc::ByteBuffer& request) {
-    {
-      const std::lock_guard lock(mutex_);
-      if (ended_) return;  // on_broken is on its way
-      waiting_.push_back(request);
-      if (std::exchange(writing_, true)) return;
-    }
-    events_.Defer([self = shared_from_this()] { self->StartWriting(); });
+  /// On the loop.
+  void Send(int64_t number, const grpc::ByteBuffer& request) {
+    held_.emplace_back(number, request);
+    SendHeld();
   }
 
   /// On the loop: no callback from now on.
   void Abandon() {
     abandoned_ = true;
+    held_.clear();
     context_.TryCancel();
   }
 
@@ -105,6 +101,34 @@ class StreamReactor final
   }
 
  private:
+  void SendHeld() {
+    const int64_t now_us = events_.NowUs();
+    for (; !held_.empty() && window_.OpensAtUs() <= now_us; held_.pop_front()) {
+      window_.OnSent(held_.front().first, held_.front().second.Length(), now_us);
+      Queue(held_.front().second);
+    }
+    if (held_.empty() || std::exchange(has_timer_, true)) return;
+    const int64_t wait_us = std::min(window_.OpensAtUs() - now_us, SendWindow::kPatienceUs);
+    events_.After(wait_us, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->has_timer_ = false;
+      self->SendHeld();
+    });
+  }
+
+  /// The requests of one turn leave together, at its end: in one packet, so that the leader
+  /// replicates and syncs them together, too.
+  void Queue(const grpc::ByteBuffer& request) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (ended_) return;  // on_broken is on its way
+      waiting_.push_back(request);
+      if (std::exchange(writing_, true)) return;
+    }
+    events_.Defer([self = shared_from_this()] { self->StartWriting(); });
+  }
+
   void Open() {
     channel_ = channels_.To(node_);
     if (!channels_.IsGateway(node_)) ForbidForwarding(&context_);
@@ -145,12 +169,14 @@ class StreamReactor final
 
   void Answer(v1::ProduceStreamResponse response) {
     if (abandoned_) return;
+    const int64_t throttle_us = int64_t{response.ack().throttle_time_ms()} * 1000;
+    window_.OnAnswer(response.number(), throttle_us, events_.NowUs());
+    SendHeld();
     if (response.has_ack()) {
-      callbacks_.on_answer(
-          response.number(),
-          ProduceAck{.base_offset = response.ack().base_offset(),
-                     .duplicate = response.ack().duplicate(),
-                     .throttle_us = int64_t{response.ack().throttle_time_ms()} * 1000});
+      callbacks_.on_answer(response.number(),
+                           ProduceAck{.base_offset = response.ack().base_offset(),
+                                      .duplicate = response.ack().duplicate(),
+                                      .throttle_us = throttle_us});
     } else {
       callbacks_.on_answer(response.number(), FailureOf(response.error()));
     }
@@ -165,6 +191,9 @@ class StreamReactor final
   // The loop's.
   ProduceStreamEvents callbacks_;
   bool abandoned_ = false;
+  SendWindow window_;
+  std::deque<std::pair<int64_t, grpc::ByteBuffer>> held_;  // by the window, with their numbers
+  bool has_timer_ = false;
 
   // gRPC's reactions'; they come one after the other for reads, and for writes.
   grpc::ClientContext context_;
@@ -191,7 +220,7 @@ class GrpcProduceStream final : public ProduceStream {
     produce.set_partition(where.partition);
     if (!transactional_id.empty()) produce.set_transactional_id(transactional_id);
     produce.set_timeout_ms(static_cast<int32_t>(std::min(timeout_ms, kMostProduceMs)));
-    reactor_->Send(EncodeStreamRequest(number, produce, batch));
+    reactor_->Send(number, EncodeStreamRequest(number, produce, batch));
   }
 
  private:
