@@ -23,8 +23,12 @@ jangada_library(jangada_commit SOURCES ${CMAKE_CURRENT_BINARY_DIR}/commit.cc PUB
 # Lines of the log. Only this library compiles spdlog's templates.
 find_package(fmt REQUIRED GLOBAL)
 find_package(spdlog REQUIRED GLOBAL)
-jangada_library(jangada_log SOURCES descriptors.cc exit_guard.cc log.cc log_rate_limiter.cc troubles.cc PUBLIC jangada_base fmt::fmt PRIVATE spdlog::spdlog)
+jangada_library(jangada_log SOURCES descriptors.cc exit_guard.cc log.cc log_rate_limiter.cc troubles.cc turn_clock.cc
+  PUBLIC jangada_base fmt::fmt PRIVATE spdlog::spdlog)
+
+# Threads for work whose cost a client chooses.
+jangada_library(jangada_workers SOURCES post_window.cc workers.cc PUBLIC jangada_base Threads::Threads)
 
 # Threads that also serve sockets.
 find_package(Boost 1.81 CONFIG REQUIRED GLOBAL)
-jangada_library(jangada_threads SOURCES shard.cc PUBLIC jangada_thread_executor Boost::headers)
+jangada_library(jangada_threads SOURCES shard.cc PUBLIC jangada_thread_executor Boost::headers PRIVATE jangada_log jangada_workers)

@@ -11,11 +11,18 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/post_window.h"
+#include "base/turn_clock.h"
 
 namespace jangada {
 namespace {
 
 namespace asio = boost::asio;
+
+/// After so many tasks a turn looks whether it has had its time.
+constexpr int kTasksPerLook = 4;
+/// A timer that fires later than this shows that the thread did not get to run.
+constexpr int64_t kLateUs = 20'000;
 
 /// The shard whose thread this is.
 thread_local const Shard* current_shard = nullptr;
@@ -45,6 +52,7 @@ void Shard::Stop() {
 }
 
 void Shard::Post(Callback<> task) {
+  PostWindow::Count(task);
   posted_.fetch_add(1, std::memory_order_relaxed);
   asio::post(io_, [this, task = std::move(task)]() mutable {
     run_.store(run_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
@@ -92,7 +100,10 @@ ShardStats Shard::stats() const {
   // In this order: what is posted in between makes the queue look longer, never negative.
   const uint64_t run = run_.load(std::memory_order_relaxed);
   const uint64_t posted = posted_.load(std::memory_order_relaxed);
-  return {.queue = posted > run ? posted - run : 0, .tasks = run, .cpu_us = ThreadCpuUs()};
+  return {.queue = posted > run ? posted - run : 0,
+          .tasks = run,
+          .cpu_us = ThreadCpuUs(),
+          .late_us = late_us_.load(std::memory_order_relaxed)};
 }
 
 int64_t Shard::ThreadCpuUs() const { return ClockUs(cpu_clock_); }
@@ -102,8 +113,9 @@ bool Shard::IsCurrent() const { return current_shard == this; }
 void Shard::Run() {
   current_shard = this;
   const auto work = asio::make_work_guard(io_);
-  while (io_.run_one() > 0) {
+  for (TurnClock::BeginShardTurn(); io_.run_one() > 0; TurnClock::BeginShardTurn()) {
     for (int i = 1; i < Turns::kTasksPerTurn && io_.poll_one() > 0; ++i) {
+      if (i % kTasksPerLook == 0 && TurnClock::IsOverBudget()) break;
     }
     in_task_ = true;
     const bool must_go_on = turns_.EndTurn();
@@ -124,8 +136,12 @@ void Shard::ArmTimer() {
 }
 
 void Shard::FireTimers() {
+  const int64_t now_us = NowUs();
+  if (armed_for_us_ >= 0 && now_us - armed_for_us_ > kLateUs) {
+    late_us_.fetch_add(now_us - armed_for_us_, std::memory_order_relaxed);
+  }
   in_task_ = true;
-  turns_.FireTimers(NowUs());
+  turns_.FireTimers(now_us);
   in_task_ = false;
   armed_for_us_ = -1;  // only now, or a task's After would arm for a timer that is about to fire
   ArmTimer();

@@ -2,9 +2,9 @@
 // or needs no sockets is a ThreadExecutor. A shard owns its replicas entirely: calls come in by
 // Post, completions go out by Post, so nothing below the listeners needs a lock.
 //
-// The thread works in turns: it runs what is ready (at most Turns::kTasksPerTurn tasks), then what
-// was deferred to the turn's end, then the end-of-turn hook. What one turn gathers is written and
-// sent once.
+// The thread works in turns: it runs what is ready (at most Turns::kTasksPerTurn tasks, and for
+// about TurnClock::kBudgetUs), then what was deferred to the turn's end, then the end-of-turn hook.
+// What one turn gathers is written and sent once.
 #pragma once
 
 #include <atomic>
@@ -70,6 +70,7 @@ class Shard final : public Executor {
   clockid_t cpu_clock_{};  // of the thread; constant after Start
 
   std::atomic<uint64_t> posted_ = 0;
+  std::atomic<int64_t> late_us_ = 0;
   std::atomic<uint64_t> run_ = 0;  // written by the shard's thread alone
 
   // Owned by the shard's thread.

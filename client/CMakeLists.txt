@@ -46,7 +46,8 @@ jangada_library(jangada_cli COLD
     cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/profile_command.cc
     cli/commands/quota_command.cc cli/commands/recover_command.cc cli/commands/scrub_command.cc
     cli/commands/topic_alter_command.cc cli/commands/topic_command.cc cli/commands/transaction_command.cc
-    cli/commands/trash_command.cc cli/commands/user_command.cc cli/commands/wait_command.cc cli/commands/whoami_command.cc
+    cli/commands/trash_command.cc cli/commands/user_clean_command.cc cli/commands/user_command.cc
+    cli/commands/wait_command.cc cli/commands/whoami_command.cc
     cli/context.cc cli/input/acl_arguments.cc cli/input/retention.cc cli/input/setting_units.cc cli/input/start_position.cc
     cli/machine/config_file.cc cli/machine/local_node.cc cli/machine/system.cc cli/output/compaction_report.cc
     cli/output/exit_code.cc cli/output/group_json.cc cli/output/maintenance_json.cc cli/output/partition_report.cc

@@ -113,4 +113,21 @@ Result<MaintenanceCalls::Scrubbed> MaintenanceCalls::Scrub(const NodeView& node,
                   .has_lost_store = answer.has_lost_store()};
 }
 
+Result<MaintenanceCalls::Unused> MaintenanceCalls::RemoveUnused(const NodeView& node,
+                                                                const std::string& principal,
+                                                                bool validate_only) {
+  v1::RemoveUnusedRequest request;
+  request.set_principal(principal);
+  request.set_validate_only(validate_only);
+  TRY_ASSIGN(const v1::RemoveUnusedResponse response,
+             CallNode<v1::RemoveUnusedResponse>(channels_, node, request, timeout_ms_));
+  return Unused{.groups = response.groups(),
+                .transactional_ids = response.transactional_ids(),
+                .groups_in_use = response.groups_in_use(),
+                .transactional_ids_in_use = response.transactional_ids_in_use(),
+                .has_more = response.has_more(),
+                .coordinators = response.coordinators(),
+                .all_coordinators = response.all_coordinators()};
+}
+
 }  // namespace jangada::client

@@ -45,6 +45,15 @@ class MaintenanceCalls {
     uint64_t damaged_files = 0;
     bool has_lost_store = false;
   };
+  struct Unused {
+    uint64_t groups = 0;
+    uint64_t transactional_ids = 0;
+    uint64_t groups_in_use = 0;
+    uint64_t transactional_ids_in_use = 0;
+    bool has_more = false;
+    int32_t coordinators = 0;
+    int32_t all_coordinators = 0;
+  };
 
   /// `timeout_ms`: of each call.
   MaintenanceCalls(Client& client, int64_t timeout_ms);
@@ -55,6 +64,8 @@ class MaintenanceCalls {
   Status LimitCopyRate(const NodeView& node, const TopicPartition& where, int64_t bytes_per_second);
   Result<Scrubbed> Scrub(const NodeView& node, bool start);
   Result<Erased> Erase(const NodeView& node, bool start);
+  Result<Unused> RemoveUnused(const NodeView& node, const std::string& principal,
+                              bool validate_only);
 
  private:
   const int64_t timeout_ms_;

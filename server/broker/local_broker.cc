@@ -137,6 +137,14 @@ void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
     ShardReplicas* host;
     std::vector<std::pair<GroupId, PartitionFetch>> fetches;
   };
+  constexpr size_t kFetchesPerTask = 128;
+  const auto hand_over = [](OfShard shard) {
+    Executor& executor = shard.host->shard();
+    PostWindow::AwaitRoom();
+    executor.RunOrPost([shard = std::move(shard)]() mutable {
+      for (auto& [group, fetch] : shard.fetches) FetchAt(*shard.host, group, std::move(fetch));
+    });
+  };
   std::vector<OfShard> shards;
   for (PartitionFetch& fetch : fetches) {
     const Result<GroupId> group = GroupOf(fetch.request.where);
@@ -148,12 +156,10 @@ void LocalBroker::FetchAll(std::vector<PartitionFetch> fetches) {
     auto shard = std::ranges::find(shards, host, &OfShard::host);
     if (shard == shards.end()) shard = shards.insert(shard, OfShard{host, {}});
     shard->fetches.emplace_back(*group, std::move(fetch));
+    if (shard->fetches.size() == kFetchesPerTask) hand_over(std::exchange(*shard, {host, {}}));
   }
   for (OfShard& shard : shards) {
-    Executor& executor = shard.host->shard();
-    executor.RunOrPost([shard = std::move(shard)]() mutable {
-      for (auto& [group, fetch] : shard.fetches) FetchAt(*shard.host, group, std::move(fetch));
-    });
+    if (!shard.fetches.empty()) hand_over(std::move(shard));
   }
 }
 

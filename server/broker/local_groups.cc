@@ -5,6 +5,7 @@
 #include <memory>
 #include <type_traits>
 
+#include "base/post_window.h"
 #include "server/groups/coordinator.h"
 #include "server/groups/partition_of_group.h"
 
@@ -30,10 +31,9 @@ void AddGroups(GroupList part, GroupList& all) {
   std::ranges::move(part.groups, std::back_inserter(all.groups));
 }
 
-GroupList ListGroupsAt(ShardReplicas& host) {
-  GroupList all;
-  for (groups::Coordinator* coordinator : host.Coordinators()) AddGroups(coordinator->List(), all);
-  return all;
+GroupList ListGroupsAt(ShardReplicas& host, GroupId shard) {
+  const groups::Coordinator* coordinator = host.FindCoordinator(shard);
+  return coordinator == nullptr ? GroupList() : coordinator->List();
 }
 
 constexpr int64_t kMetadataBarrierUs = 2'000'000;
@@ -79,6 +79,7 @@ void LocalGroups::OnCoordinator(const std::string& group, Callback<Answer> done,
   const std::optional<GroupId> shard = OffsetsShardOf(*context_.metadata.Get(), group);
   if (!shard) return done(Refuse<Answer>(GroupError::kNotCoordinator));
   ShardReplicas& host = context_.replicas.HostOf(*shard);
+  PostWindow::AwaitRoom();
   host.shard().Post(
       [&host, shard = *shard, done = std::move(done), call = std::move(call)]() mutable {
         groups::Coordinator* coordinator = host.FindCoordinator(shard);
@@ -199,8 +200,9 @@ void LocalGroups::DeleteGroup(std::string group, Callback<GroupError> done) {
 }
 
 void LocalGroups::List(Callback<GroupList> done) {
-  context_.replicas.AskAllShards<GroupList>(
-      &ListGroupsAt, [done = std::move(done)](std::vector<GroupList> lists) mutable {
+  context_.replicas.AskEachPartition<GroupList>(
+      context_.metadata.Get()->FindTopic(kGroupsTopic).get(), &ListGroupsAt,
+      [done = std::move(done)](std::vector<GroupList> lists) mutable {
         GroupList all;
         for (GroupList& list : lists) AddGroups(std::move(list), all);
         done(std::move(all));

@@ -89,6 +89,7 @@ void LocalTransactions::OnCoordinator(const std::string& transactional_id, Callb
   const auto shard = ShardOfTransactionalId(*context_.metadata.Get(), transactional_id);
   if (!shard) return done(NotCoordinator());
   ShardReplicas& host = context_.replicas.HostOf(*shard);
+  PostWindow::AwaitRoom();
   host.shard().RunOrPost(
       [&host, shard = *shard, done = std::move(done), call = std::move(call)]() mutable {
         transactions::Coordinator* coordinator = host.FindTransactions(shard);
@@ -170,20 +171,18 @@ void LocalTransactions::Abort(AbortTransaction request, Callback<Status> done) {
 void LocalTransactions::List(ListTransactions request,
                              Callback<Result<std::vector<TransactionDescription>>> done) {
   using Descriptions = std::vector<TransactionDescription>;
-  auto list = [request = std::move(request)](ShardReplicas& host) -> Result<Descriptions> {
-    Descriptions all;
-    for (const transactions::Coordinator* coordinator : host.TransactionCoordinators()) {
-      Result<Descriptions> listed = coordinator->List(request);
-      if (!listed.ok() && listed.error().code == ErrorCode::kUnavailable) {
-        return Error{ErrorCode::kUnavailable,
-                     "this node is taking transactional ids over; try again"};
-      }
-      if (listed.ok()) std::ranges::move(*listed, std::back_inserter(all));
-    }
-    return all;
+  auto list = [request = std::move(request)](ShardReplicas& host,
+                                             GroupId shard) -> Result<Descriptions> {
+    const transactions::Coordinator* coordinator = host.FindTransactions(shard);
+    if (coordinator == nullptr) return Descriptions();
+    Result<Descriptions> listed = coordinator->List(request);
+    if (listed.ok()) return listed;
+    if (listed.error().code != ErrorCode::kUnavailable) return Descriptions();
+    return Error{ErrorCode::kUnavailable, "this node is taking transactional ids over; try again"};
   };
-  context_.replicas.AskAllShards<Result<Descriptions>>(
-      list, [done = std::move(done)](std::vector<Result<Descriptions>> lists) mutable {
+  context_.replicas.AskEachPartition<Result<Descriptions>>(
+      context_.metadata.Get()->FindTopic(kTransactionsTopic).get(), list,
+      [done = std::move(done)](std::vector<Result<Descriptions>> lists) mutable {
         Descriptions all;
         for (Result<Descriptions>& listed : lists) {
           if (!listed.ok()) return done(listed.error());

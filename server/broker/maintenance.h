@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "server/cluster/erase_state.h"
 #include "server/cluster/scrub_state.h"
+#include "server/quotas/user_shares.h"
 
 namespace jangada::server {
 
@@ -28,6 +29,12 @@ struct ScrubView {
   bool has_lost_store = false;    // see LogStore::may_have_lost_groups
 };
 
+struct UnusedRemoved {
+  quotas::Removal groups;
+  quotas::Removal transactional_ids;
+  int32_t coordinators = 0;  // that this node leads
+};
+
 class Maintenance {
  public:
   virtual ~Maintenance() = default;
@@ -36,6 +43,8 @@ class Maintenance {
   virtual void LimitCopyRate(GroupId group, int64_t bytes_per_second, Callback<> done) = 0;
   virtual void Scrub(bool start, Callback<ScrubView> done) = 0;
   virtual void Erase(bool start, Callback<EraseState> done) = 0;
+  virtual void RemoveUnused(const std::string& principal, bool validate_only,
+                            Callback<Result<UnusedRemoved>> done) = 0;
 };
 
 }  // namespace jangada::server

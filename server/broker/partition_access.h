@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/post_window.h"
 #include "server/broker/replica_manager.h"
 
 namespace jangada::server {
@@ -21,6 +22,7 @@ void OnPartition(const ClusterMetadata& metadata, ReplicaManager& replicas,
   const Result<GroupId> group = GroupOf(metadata, where);
   if (!group.ok()) return done(group.error());
   ShardReplicas& host = replicas.HostOf(*group);
+  PostWindow::AwaitRoom();
   // A Kafka connection lives on a shard's thread: for what that shard leads, no other is woken.
   host.shard().RunOrPost(
       [&host, group = *group, where, done = std::move(done), call = std::move(call)]() mutable {

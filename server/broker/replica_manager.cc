@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/latch.h"
+#include "base/post_window.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
 
@@ -146,6 +147,7 @@ void ReplicaManager::Survey(Callback<ReplicaSurvey> done) {
 
 void ReplicaManager::With(GroupId group, Callback<ReplicatedLog*> call) {
   ShardReplicas& host = HostOf(group);
+  PostWindow::AwaitRoom();
   host.shard().Post([&host, group, call = std::move(call)]() mutable { call(host.Find(group)); });
 }
 
@@ -289,6 +291,8 @@ groups::CoordinatorOptions ReplicaManager::CoordinatorOptionsOf(const TopicParti
                    .initial_delay_us = config.initial_rebalance_delay_ms * 1000,
                    .max_members = static_cast<size_t>(config.max_members),
                    .consumer_session_us = config.consumer_session_timeout_ms * 1000};
+  options.max_bytes = context_.coordinator_bytes.value_or(options.max_bytes);
+  options.workers = context_.base.workers;
   options.offsets_retention_ms = config.offsets_retention_minutes * 60'000;
   options.metadata = [&metadata = context_.metadata] { return metadata.Get(); };
   return options;
@@ -301,7 +305,8 @@ transactions::CoordinatorOptions ReplicaManager::TransactionOptionsOf(
           .replica = ForCoordinator(std::move(replica)),
           .host = transaction_host_,
           .max_timeout_ms = config.max_timeout_ms,
-          .id_retention_ms = config.id_retention_minutes * 60'000};
+          .id_retention_ms = config.id_retention_minutes * 60'000,
+          .max_bytes = context_.coordinator_bytes.value_or(groups::kMaxShardBytes)};
 }
 
 void ReplicaManager::ErasePartition(GroupId group) {

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -34,6 +35,8 @@ class ReplicaManager final : public LocalReplicas {
     PartitionOptions base;
     const PeerLevels* peer_levels = nullptr;  // see ReplicaContext
     storage::Cleaner* cleaner = nullptr;      // likewise
+    /// For each table of a coordinator, by the node's memory; nullopt: their defaults.
+    std::optional<size_t> coordinator_bytes = {};
   };
 
   /// `loaded`: what the store found at start.
@@ -65,6 +68,23 @@ class ReplicaManager final : public LocalReplicas {
     for (size_t i = 0; i < hosts_.size(); ++i) {
       hosts_[i]->shard().Post(
           [&host = *hosts_[i], ask, reply = std::move(replies[i])]() mutable { reply(ask(host)); });
+    }
+  }
+
+  /// Runs a copy of `ask(ShardReplicas&, GroupId)` for each partition of the topic, each in a task
+  /// of its own on its shard. `done` runs as above, or at once if `topic` is null.
+  template <class Answer, class Ask>
+  void AskEachPartition(const TopicInfo* topic, const Ask& ask,
+                        Callback<std::vector<Answer>> done) {
+    if (topic == nullptr) return done({});
+    std::vector<Callback<Answer>> replies =
+        Gather<Answer>(topic->partitions.size(), std::move(done));
+    for (size_t i = 0; i < replies.size(); ++i) {
+      const GroupId group = topic->partitions[i].group;
+      HostOf(group).shard().Post(
+          [&host = HostOf(group), group, ask, reply = std::move(replies[i])]() mutable {
+            reply(ask(host, group));
+          });
     }
   }
 

@@ -79,6 +79,10 @@ inline constexpr uint32_t kPlaceholdersFeatureLevel = 11;
 inline constexpr uint32_t kDefaultReplicasFeatureLevel = 11;
 /// Every leader corrects the max timestamp in the header of a batch.
 inline constexpr uint32_t kTrueHeadersFeatureLevel = 11;
+/// Groups and transactional ids name the user whose share they take.
+inline constexpr uint32_t kOwnersFeatureLevel = 11;
+/// Nodes answer "node.echo". It is sent to each node whose program knows the level.
+inline constexpr uint32_t kEchoFeatureLevel = 11;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 

@@ -128,6 +128,14 @@ void FindCutOff(Assessment& all) {
   }
 }
 
+std::map<int32_t, const v1::NodeReport*> ReportsOfNodesUp(const Assessment& all) {
+  std::map<int32_t, const v1::NodeReport*> reports;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.state == NodeState::kUp && node.report != nullptr) reports[id] = node.report;
+  }
+  return reports;
+}
+
 PartitionFacts FactsOf(const PartitionClass& partitions, const Assessment& all) {
   const auto takes_part = [&](int32_t id) {
     return all.nodes.contains(id) && all.nodes.at(id).takes_part;
@@ -202,6 +210,7 @@ Assessment Assess(const Evidence& evidence) {
     node.takes_part = (node.state == NodeState::kUp || node.state == NodeState::kStarting) &&
                       !node.condition->has_disk_hung_for_ms();
   }
+  all.slow = FindSlowness(ReportsOfNodesUp(all));
   for (const PartitionClass& partitions : all.view.partitions()) {
     all.partitions.push_back(FactsOf(partitions, all));
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/diagnosis/diagnose.h"
+#include "server/diagnosis/slowness.h"
 
 namespace jangada::diagnosis {
 
@@ -57,6 +58,7 @@ struct Assessment {
   const v1::NodeReport& view;
   std::map<int32_t, NodeFacts> nodes;
   Links broken_links;  // between nodes that run
+  Slowness slow;
   std::vector<PartitionFacts> partitions;
 
   Nodes NodesIn(NodeState state) const;

@@ -56,6 +56,7 @@ std::string Counted(int64_t count, const std::string& text);
 
 // The rules, in the order in which causes explain each other.
 void FindNodeCauses(const Assessment& all, CauseList& causes);
+void FindSlowCauses(const Assessment& all, CauseList& causes);
 void FindReportedTroubles(const Assessment& all, CauseList& causes);
 void FindBadListeners(const Assessment& all, CauseList& causes);
 void FindDifferentOptions(const Assessment& all, CauseList& causes);

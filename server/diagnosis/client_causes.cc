@@ -45,7 +45,7 @@ void FindReportedTroubles(const Assessment& all, CauseList& causes) {
 void FindBadListeners(const Assessment& all, CauseList& causes) {
   for (const auto& [id, node] : all.nodes) {
     if (node.probe == nullptr || !Reports(node) || node.state != NodeState::kUp ||
-        node.condition->has_stopping_for_ms()) {
+        node.condition->has_stopping_for_ms() || all.slow.Explains(id)) {
       continue;
     }
     for (const auto& [name, tried] : node.probe->listener_faults) {

@@ -89,7 +89,7 @@ bool IsLagExplained(int32_t id, const Assessment& all) {
   const auto touches = [id](const auto& link) {
     return link.first.first == id || link.first.second == id;
   };
-  return node.state != NodeState::kUp || !node.takes_part ||
+  return node.state != NodeState::kUp || !node.takes_part || all.slow.Explains(id) ||
          node.condition->has_disk_full_for_ms() || node.condition->has_repairing_for_ms() ||
          (node.report != nullptr && node.report->has_disk_slow_for_ms()) ||
          std::ranges::any_of(all.broken_links, touches);

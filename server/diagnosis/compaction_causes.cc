@@ -1,5 +1,6 @@
-// The causes that concern compacted topics: a cleaning that fails or falls behind, members that
-// hold tombstones back, and topics that wait for an operator. Each kind has one line.
+// The causes that concern compacted topics: a cleaning that fails, falls behind or waits for a
+// transaction, members that hold tombstones back, and topics that wait for an operator. Each kind
+// has one line.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -77,6 +78,19 @@ Finding HeldBackCleanings(const Cleanings& held) {
   return finding;
 }
 
+Finding WaitingCleanings(const Cleanings& waiting) {
+  const Cleaning& first = *waiting.found.front();
+  const std::string& id = first.transactional_id();
+  return {.kind = "compaction_waits",
+          .severity = v1::Cause::NOTICE,
+          .what = "the compaction of " + waiting.Places() + " has waited for " +
+                  (id.empty() ? "a transaction" : "transaction " + Shown(id)),
+          .for_ms = first.transaction_for_ms(),
+          .impact = "old values stay behind its first record",
+          .partitions = static_cast<int32_t>(waiting.found.size()),
+          .next = "let its producer end it, or: jangada transaction abort ID"};
+}
+
 Finding AwaitingTopics(const v1::NodeReport& view) {
   std::vector<std::string> names;
   for (const auto& one : view.awaiting_compaction()) names.push_back(one.topic());
@@ -98,10 +112,11 @@ Finding AwaitingTopics(const v1::NodeReport& view) {
 }  // namespace
 
 void FindCompactionCauses(const Assessment& all, CauseList& causes) {
-  Cleanings failed, slow, held;
+  Cleanings failed, slow, held, waiting;
   for (const auto& [id, node] : all.nodes) {
     if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
-    if (node.report->more_cleanings()) failed.is_cut = slow.is_cut = held.is_cut = true;
+    if (node.report->more_cleanings())
+      failed.is_cut = slow.is_cut = held.is_cut = waiting.is_cut = true;
     for (const Cleaning& one : node.report->cleanings()) {
       if (!one.failure().empty()) {
         failed.found.push_back(&one);
@@ -110,6 +125,7 @@ void FindCompactionCauses(const Assessment& all, CauseList& causes) {
         slow.found.push_back(&one);
         slow.nodes.insert(id);
       }
+      if (one.has_transaction_for_ms()) waiting.found.push_back(&one);
       if (one.absent_node_ids().empty()) continue;
       held.found.push_back(&one);
       held.nodes.insert(one.absent_node_ids().begin(), one.absent_node_ids().end());
@@ -118,6 +134,7 @@ void FindCompactionCauses(const Assessment& all, CauseList& causes) {
   if (!failed.found.empty()) causes.Add(FailedCleanings(failed));
   if (!slow.found.empty()) causes.Add(SlowCleanings(slow));
   if (!held.found.empty()) causes.Add(HeldBackCleanings(held));
+  if (!waiting.found.empty()) causes.Add(WaitingCleanings(waiting));
   if (all.view.topics_awaiting_compaction() > 0) causes.Add(AwaitingTopics(all.view));
 }
 

@@ -1,5 +1,7 @@
 // The causes that concern consumer groups: committed offsets before the start of a log, or beyond
-// its end. Both look like a lag of 0.
+// its end, which both look like a lag of 0; and groups that do not get on. These are troubles of
+// applications, so all are notices.
+#include <algorithm>
 #include <map>
 
 #include "server/diagnosis/cause_list.h"
@@ -26,9 +28,78 @@ std::string GroupsWith(const Assessment& all, int64_t (v1::GroupLag::*records)()
   return (found.size() == 1 ? "group " : "groups ") + Listed(std::move(groups));
 }
 
+using GroupStall = v1::NodeReport::GroupStall;
+
+/// One line for all groups with that kind of stall, with the details of the oldest.
+void FindStalls(const Assessment& all, GroupStall::Kind kind, Finding finding, CauseList& causes) {
+  std::map<std::string, const GroupStall*> found;
+  for (const auto& [id, node] : all.nodes) {
+    if (node.report == nullptr || node.state == NodeState::kDataLost) continue;
+    for (const GroupStall& stall : node.report->group_stalls()) {
+      if (stall.kind() == kind) found[stall.group()] = &stall;
+    }
+  }
+  if (found.empty()) return;
+  std::vector<std::string> names;
+  const GroupStall* oldest = found.begin()->second;
+  for (const auto& [name, stall] : found) {
+    names.push_back(Shown(name));
+    if (stall->for_ms() > oldest->for_ms()) oldest = stall;
+  }
+  const bool is_one = found.size() == 1;
+  finding.severity = v1::Cause::NOTICE;
+  finding.what = (is_one ? "group " : "groups ") + Listed(std::move(names)) +
+                 (is_one ? " has " : " have ") + finding.what;
+  finding.for_ms = oldest->for_ms();
+  if (finding.impact.empty()) {
+    finding.impact = Counted(oldest->lag_records(), "{record waits|records wait}");
+    if (!is_one) finding.impact += " for " + Shown(oldest->group());
+  }
+  if (oldest->partitions() > 0) {
+    finding.impact += " from offset " + std::to_string(oldest->offset()) + " of " +
+                      oldest->topic() + "/" + std::to_string(oldest->partition());
+  }
+  if (const int32_t more = oldest->partitions() - 1; more > 0) {
+    finding.impact += ", and others in " + Counted(more, "more {partition|partitions}");
+  }
+  causes.Add(finding);
+}
+
+void FindStalledGroups(const Assessment& all, CauseList& causes) {
+  FindStalls(all, GroupStall::REBALANCING,
+             {.kind = "group_rebalancing",
+              .what = "kept rebalancing",
+              .impact = "members read little or nothing",
+              .next = "find the member that comes and goes, or polls too seldom: jangada group "
+                      "describe names the last cause"},
+             causes);
+  FindStalls(all, GroupStall::WAITS_FOR_TRANSACTION,
+             {.kind = "group_waits_for_transaction",
+              .what = "waited for an open transaction",
+              .next = "find it with jangada transaction list"},
+             causes);
+  FindStalls(all, GroupStall::STUCK,
+             {.kind = "group_stuck",
+              .what = "had a member that is alive and has not advanced",
+              .next = "read the log of the member that jangada group describe names; it may fail "
+                      "at that record"},
+             causes);
+  FindStalls(all, GroupStall::FALLING_BEHIND,
+             {.kind = "group_falling_behind",
+              .what = "been falling behind",
+              .next = "add members, up to one a partition, or make them quicker"},
+             causes);
+  FindStalls(all, GroupStall::ABANDONED,
+             {.kind = "group_abandoned",
+              .what = "had no members",
+              .next = "start the consumers, or if they are not needed: jangada group delete"},
+             causes);
+}
+
 }  // namespace
 
 void FindGroupCauses(const Assessment& all, CauseList& causes) {
+  FindStalledGroups(all, causes);
   if (const std::string groups = GroupsWith(all, &v1::GroupLag::missed_records); !groups.empty()) {
     causes.Add({.kind = "records_missed",
                 .severity = v1::Cause::NOTICE,

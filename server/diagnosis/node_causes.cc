@@ -188,6 +188,7 @@ void FindBadConnections(const Assessment& all, CauseList& causes) {
       .next = "check grpc.advertised, the firewall and {its|their} load" + AndCertificate(all)};
   std::vector<std::string> addresses;
   for (const auto& [id, node] : all.nodes) {
+    if (all.slow.Explains(id)) continue;
     const bool failed =
         node.client_reach == v1::REACH_SILENT || node.client_reach == v1::REACH_REFUSED;
     const bool is_excused = node.probe != nullptr &&
@@ -202,7 +203,8 @@ void FindBadConnections(const Assessment& all, CauseList& causes) {
     for (const Member& member : node.report->members()) {
       const int32_t other = member.node_id();
       if (!member.has_reconnecting_for_ms() || !is_steady(other)) continue;
-      unstable[std::minmax(id, other)] = member.reconnecting_for_ms();
+      if (!all.slow.Explains(other))
+        unstable[std::minmax(id, other)] = member.reconnecting_for_ms();
     }
   }
   closed.what = "{nodes} {is|are} in the cluster but {does|do} not answer at " + Listed(addresses);
@@ -210,7 +212,7 @@ void FindBadConnections(const Assessment& all, CauseList& causes) {
 
   Finding breaking{.kind = "connections_unstable",
                    .impact = "acknowledgements are late and leaders may change",
-                   .next = "look for a firewall, proxy or link that resets them"};
+                   .next = "look for a firewall, proxy or link that resets them, or a wrong MTU"};
   breaking.what = "the connections between " + Include(unstable, breaking) + " have kept breaking";
   Report(breaking, causes);
 }
@@ -482,6 +484,7 @@ void FindNodeCauses(const Assessment& all, CauseList& causes) {
   FindLateErasure(all, causes);
   FindFullDisks(all, causes);
   FindSlowDisks(all, causes);
+  FindSlowCauses(all, causes);
   FindBadConnections(all, causes);
   FindWrongClocks(all, causes);
   FindBadCertificates(all, causes);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/cluster/partition_view.h"
+#include "server/groups/consumer_requests.h"
 
 namespace jangada::server::groups {
 
@@ -23,6 +24,7 @@ struct AssignedMember {
   std::string member_id;
   std::vector<std::string> topics;      // that it wants to read
   std::vector<TopicPartition> reading;  // that it read so far
+  TopicNames matched_topics = {};       // it wants to read these too
 };
 
 using Assignments = std::map<std::string, std::vector<TopicPartition>>;  // member id -> in order

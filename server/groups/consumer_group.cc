@@ -7,7 +7,6 @@
 #include "server/cluster/topic_config.h"
 #include "server/groups/assignor.h"
 #include "server/groups/consumer_protocol.h"
-#include "server/groups/topic_pattern.h"
 
 namespace jangada::server::groups {
 namespace {
@@ -190,36 +189,33 @@ ConsumerGroup::Refusal ConsumerGroup::TakeProfile(const ConsumerHeartbeat& reque
       ms && (*ms * 1000 < options_.min_session_us || *ms * 1000 > options_.max_session_us)) {
     return {GroupError::kInvalidSessionTimeout};
   }
+  const PatternMatch* const match = request.match ? &*request.match : nullptr;
+  CHECK(match != nullptr || request.pattern.value_or("").empty());
+  if (match != nullptr && !match->fault.empty()) return {GroupError::kInvalidPattern, match->fault};
   if (request.epoch == kJoinEpoch) {
     return Seat(request.member_id, Updated({.instance_id = request.instance_id}, request),
-                request.may_see, now);
+                request.viewer, match, now);
   }
   const Member& member = members_.at(request.member_id);
   const MemberProfile& says = member.record.says;
   const bool tells = request.topics || request.pattern || request.assignor || request.rack ||
                      request.rebalance_timeout_ms;
-  const bool must_match = !says.pattern.empty() && (!member.matches || member.outgrown);
+  const bool must_match = !says.pattern.empty() && !member.viewer;
   if (!tells && !must_match) return {};
-  return Seat(request.member_id, Updated(says, request), request.may_see, now);
+  return Seat(request.member_id, Updated(says, request), request.viewer, match, now);
 }
 
 /// Makes `id` a member that says this: a new one, the same as before, or a static one's successor.
 ConsumerGroup::Refusal ConsumerGroup::Seat(const std::string& id, MemberProfile says,
-                                           TopicFilter may_see, const Moment& now) {
+                                           const TopicViewer& viewer, const PatternMatch* match,
+                                           const Moment& now) {
   Normalize(&says.topics);
   const auto former = FindFormer(id, says.instance_id);
   const bool is_new = former == members_.end();
   const bool is_same = !is_new && former->first == id && !former->second.record.away &&
                        former->second.record.says == says;
-  if (is_same && former->second.matches && !former->second.outgrown) return {};
-  std::vector<std::string> matches;
-  if (!says.pattern.empty()) {
-    if (std::string fault = FaultOfPattern(says.pattern); !fault.empty()) {
-      return {GroupError::kInvalidPattern, std::move(fault)};
-    }
-    matches = TopicsMatching(says.pattern, *now.metadata);
-    if (may_see) std::erase_if(matches, [&](const std::string& name) { return !may_see(name); });
-  }
+  if (is_same && (says.pattern.empty() || former->second.viewer)) return {};
+  const TopicNames matches = match == nullptr ? nullptr : match->topics;
   Refusal refusal = CheckRoom(is_new ? nullptr : &former->second, says, matches, now);
   if (refusal.refuses()) return refusal;
 
@@ -241,12 +237,16 @@ ConsumerGroup::Refusal ConsumerGroup::Seat(const std::string& id, MemberProfile 
              said.assignor != says.assignor) {
     StartRebalance(RebalanceCause::kSubscriptionChanged, id);
   }
-  if (!says.pattern.empty() && member.matches != matches) targets_in_doubt_ = true;
   if (said.instance_id) statics_.erase(*said.instance_id);
   if (says.instance_id) statics_[*says.instance_id] = id;
-  member.may_see = says.pattern.empty() ? nullptr : std::move(may_see);
-  member.matches = std::move(matches);
-  member.outgrown = false;
+  if (says.pattern.empty()) {
+    member.viewer.reset();
+    SetMatches(&member, {});
+  } else {
+    member.viewer = viewer;
+    if (match != nullptr) SetMatches(&member, *match);
+    if (match == nullptr || match->metadata_version < now.metadata->version) must_match_ = true;
+  }
   member.record.says = std::move(says);
   member.record.away = false;
   is_same ? CountBytes(entry) : Touch(entry);
@@ -254,7 +254,7 @@ ConsumerGroup::Refusal ConsumerGroup::Seat(const std::string& id, MemberProfile 
 }
 
 ConsumerGroup::Refusal ConsumerGroup::CheckRoom(const Member* former, const MemberProfile& says,
-                                                const std::vector<std::string>& matches,
+                                                const TopicNames& matches,
                                                 const Moment& now) const {
   if (former == nullptr && members_.size() >= options_.max_members) {
     return {GroupError::kGroupFull, "The group has as many members as groups.max_members allows."};
@@ -270,13 +270,12 @@ ConsumerGroup::Refusal ConsumerGroup::CheckRoom(const Member* former, const Memb
                                           std::to_string(kMaxPatterns) + " different patterns."};
     }
   }
-  size_t takes = BytesOf(says) + BytesOf(matches);
-  size_t frees = 0;
-  if (former != nullptr) {
-    frees = BytesOf(former->record.says) + (former->matches ? BytesOf(*former->matches) : 0);
-  }
+  const std::vector<std::string> none;
+  const auto& new_matches = matches == nullptr || matches_.Has(matches) ? none : *matches;
+  size_t takes = BytesOf(says) + BytesOf(new_matches);
+  const size_t frees = former == nullptr ? 0 : BytesOf(former->record.says);
   // Each partition that is new to the group will be in a target and in an assignment.
-  for (const std::vector<std::string>* names : {&says.topics, &matches}) {
+  for (const std::vector<std::string>* names : {&says.topics, &new_matches}) {
     for (const std::string& name : *names) {
       if (catalog_.subscribed().contains(name)) continue;
       const auto count = static_cast<size_t>(TopicCatalog::Find(*now.metadata, name).partitions);
@@ -289,7 +288,7 @@ ConsumerGroup::Refusal ConsumerGroup::CheckRoom(const Member* former, const Memb
 }
 
 bool ConsumerGroup::HasRoom(size_t frees, size_t takes, const Moment& now) const {
-  return takes <= frees || (takes - frees <= now.room && bytes_ + takes - frees <= kMaxGroupBytes);
+  return takes <= frees || (takes - frees <= now.room && bytes() + takes - frees <= kMaxGroupBytes);
 }
 
 // ---- going ----
@@ -325,6 +324,7 @@ void ConsumerGroup::Remove(Members::iterator member, RebalanceCause cause) {
   for (const auto& [key, since] : record.revoking) held_.erase(key);
   if (record.says.instance_id) statics_.erase(*record.says.instance_id);
   bytes_ -= node.mapped().bytes;
+  matches_.Release(node.mapped().matches);
   journal_.Note(node.key());
   notes_.NoteRemoval(cause);
   StartRebalance(cause, node.key());
@@ -414,8 +414,7 @@ std::optional<int64_t> ConsumerGroup::next_due_us() const {
 void ConsumerGroup::CountBytes(Entry& entry) {
   auto& [id, member] = entry;
   bytes_ -= member.bytes;
-  member.bytes =
-      id.size() + BytesOf(member.record) + (member.matches ? BytesOf(*member.matches) : 0);
+  member.bytes = id.size() + BytesOf(member.record);
   bytes_ += member.bytes;
 }
 

@@ -19,7 +19,9 @@
 #include "server/groups/change_journal.h"
 #include "server/groups/consumer_requests.h"
 #include "server/groups/group.h"
+#include "server/groups/shared_topic_lists.h"
 #include "server/groups/topic_catalog.h"
+#include "server/groups/topic_pattern.h"
 
 namespace jangada::server::groups {
 
@@ -65,6 +67,12 @@ class ConsumerGroup {
   /// nullptr: there is no such member.
   CommitOrder* CommitOrderOf(const std::string& member_id);
 
+  // ---- patterns: consumer_group_patterns.cc ----
+  /// What is to be matched again. Unless it is empty, OnMatched answers it before the next comes.
+  std::vector<PatternQuery> TakePatternQueries();
+  void OnMatched(const std::vector<PatternQuery>& queries, const std::vector<PatternMatch>& matches,
+                 const Moment& now);
+
   // ---- time ----
   void OnTime(int64_t now_us);
   /// When OnTime has something to do; may be early. nullopt: never.
@@ -81,7 +89,7 @@ class ConsumerGroup {
   GroupState state() const;
   const std::string& protocol_type() const { return head_.protocol_type; }
   size_t size() const { return members_.size(); }
-  size_t bytes() const { return bytes_; }
+  size_t bytes() const { return bytes_ + matches_.bytes(); }
   /// Without members, and the log says so.
   bool IsIdle() const { return members_.empty() && journal_.IsClean(); }
   RebalanceNotes& notes() { return notes_; }
@@ -106,10 +114,9 @@ class ConsumerGroup {
     int64_t release_due_us = kNever;  // also for the join that a classic member owes
     bool confirmed = false;           // it has said that it owns just what it is assigned
     int64_t confirmation_due_us = 0;
-    /// What its pattern matches, and it may see. nullopt: not known before it is heard.
-    std::optional<std::vector<std::string>> matches;
-    TopicFilter may_see;
-    bool outgrown = false;  // the group has no room for what its pattern matches now
+    std::optional<TopicViewer> viewer;  // of its pattern; nullopt: not known before it is heard
+    TopicNames matches;                 // one of matches_; null: not known, or it has no pattern
+    uint64_t matched_version = 0;       // of the metadata
     CommitOrder commits;
   };
   using Members = std::map<std::string, Member>;
@@ -126,9 +133,11 @@ class ConsumerGroup {
   /// The member that a joining one is, or replaces.
   Members::iterator FindFormer(const std::string& id, const std::optional<std::string>& instance);
   Refusal TakeProfile(const ConsumerHeartbeat& request, const Moment& now);
-  Refusal Seat(const std::string& id, MemberProfile says, TopicFilter may_see, const Moment& now);
-  Refusal CheckRoom(const Member* former, const MemberProfile& says,
-                    const std::vector<std::string>& matches, const Moment& now) const;
+  /// `match`: nullptr where the pattern is the one that the member had.
+  Refusal Seat(const std::string& id, MemberProfile says, const TopicViewer& viewer,
+               const PatternMatch* match, const Moment& now);
+  Refusal CheckRoom(const Member* former, const MemberProfile& says, const TopicNames& matches,
+                    const Moment& now) const;
   bool HasRoom(size_t frees, size_t takes, const Moment& now) const;
   bool IsCrowded() const;
   void Depart(const ConsumerHeartbeat& request, int64_t now_us);
@@ -147,8 +156,9 @@ class ConsumerGroup {
   void StartRebalance(RebalanceCause cause, const std::string& member_id);
   void LearnNames(const ClusterMetadata& metadata);
   void WatchTopics(const ClusterMetadata& metadata);
+  /// Without those that its pattern is known to match.
   std::vector<std::string> TopicsOf(const Member& member) const;
-  void MatchPatterns(const Moment& now);
+  std::set<std::string> TopicsOfAll() const;
   void AssignIfDue(const Moment& now);
   std::string ChooseAssignor() const;
   /// Whether any has changed.
@@ -158,6 +168,9 @@ class ConsumerGroup {
   void Advance(Entry& entry, const std::optional<PartitionSet>& owned, int64_t now_us);
   bool TakeRelease(Member* member, const std::optional<PartitionSet>& owned);
   static bool HasTarget(const ConsumerRecord& record);
+
+  // consumer_group_patterns.cc
+  void SetMatches(Member* member, const PatternMatch& match);
 
   // consumer_group_classic.cc
   GroupError CheckJoin(const JoinGroup& request, bool owns_any);
@@ -183,6 +196,10 @@ class ConsumerGroup {
   PartitionSet held_;
   size_t bytes_ = 0;
   int64_t due_us_ = kNever;  // no member is due earlier
+
+  SharedTopicLists matches_;
+  bool must_match_ = false;   // topics or rights may have changed, or a member's are not known
+  bool is_matching_ = false;  // between TakePatternQueries and OnMatched
 
   TopicCatalog catalog_;
   bool targets_in_doubt_ = true;  // what they were computed from may have changed

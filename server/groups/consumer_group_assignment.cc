@@ -5,7 +5,6 @@
 
 #include "server/groups/assignor.h"
 #include "server/groups/consumer_group.h"
-#include "server/groups/topic_pattern.h"
 
 namespace jangada::server::groups {
 
@@ -16,23 +15,19 @@ void ConsumerGroup::LearnNames(const ClusterMetadata& metadata) {
 }
 
 void ConsumerGroup::WatchTopics(const ClusterMetadata& metadata) {
-  std::set<std::string> subscribed;
   std::set<Uuid> held;
   for (const PartitionKey& key : held_) held.insert(key.topic_id);
   for (const auto& [id, member] : members_) {
-    for (std::string& name : TopicsOf(member)) subscribed.insert(std::move(name));
     for (const PartitionKey& key : member.record.target) held.insert(key.topic_id);
   }
-  catalog_.Watch(subscribed, held, metadata);
+  catalog_.Watch(TopicsOfAll(), held, metadata);
 }
 
 /// A new coordinator does not know the rights of a member before it is heard. Meanwhile the topics
 /// of its target stand for its pattern. A topic may be named twice.
 std::vector<std::string> ConsumerGroup::TopicsOf(const Member& member) const {
   std::vector<std::string> topics = member.record.says.topics;
-  if (member.matches) {
-    topics.insert(topics.end(), member.matches->begin(), member.matches->end());
-  } else if (!member.record.says.pattern.empty()) {
+  if (member.matches == nullptr && !member.record.says.pattern.empty()) {
     for (PartitionsOfTopic& topic : ByTopic(member.record.target)) {
       if (!topic.name.empty()) topics.push_back(std::move(topic.name));
     }
@@ -40,27 +35,15 @@ std::vector<std::string> ConsumerGroup::TopicsOf(const Member& member) const {
   return topics;
 }
 
-/// For all members at once, so that a new topic is divided once; for each with its own rights.
-void ConsumerGroup::MatchPatterns(const Moment& now) {
-  std::map<std::string, std::vector<std::string>> by_pattern;
-  for (Entry& entry : members_) {
-    Member& member = entry.second;
-    const std::string& pattern = member.record.says.pattern;
-    if (pattern.empty() || !member.matches) continue;
-    std::vector<std::string>& known = *member.matches;
-    const auto [all, is_first] = by_pattern.try_emplace(pattern);
-    if (is_first) all->second = TopicsMatching(pattern, *now.metadata);
-    std::vector<std::string> matches;
-    for (const std::string& name : all->second) {
-      if (!member.may_see || member.may_see(name)) matches.push_back(name);
-    }
-    if (matches == known) continue;
-    member.outgrown = !HasRoom(BytesOf(known), BytesOf(matches), now);
-    if (member.outgrown) continue;  // its next heartbeat is refused
-    known = std::move(matches);
-    CountBytes(entry);
-    targets_in_doubt_ = true;
+std::set<std::string> ConsumerGroup::TopicsOfAll() const {
+  std::set<std::string> topics;
+  for (const auto& [id, member] : members_) {
+    for (std::string& name : TopicsOf(member)) topics.insert(std::move(name));
   }
+  for (const SharedTopicLists::List& list : matches_.lists()) {
+    topics.insert(list.topics->begin(), list.topics->end());
+  }
+  return topics;
 }
 
 // ---- targets ----
@@ -79,7 +62,7 @@ void ConsumerGroup::AssignIfDue(const Moment& now) {
   const bool changed = catalog_.Follow(now.metadata, now.us);
   if (!changed && !targets_in_doubt_) return;
   next_assignment_us_ = now.us + kAssignEveryUs;
-  if (changed) MatchPatterns(now);
+  if (changed) must_match_ = true;
   if (!targets_in_doubt_ && !catalog_.IsOutdated(*now.metadata)) return;
 
   WatchTopics(*now.metadata);
@@ -111,7 +94,8 @@ bool ConsumerGroup::ComputeTargets() {
   // Static members come first, by their instances, so that a restart does not move their ranges.
   std::vector<AssignedMember> members;
   const auto add = [&](const std::string& id, const Member& member) {
-    members.push_back({id, TopicsOf(member), ByName(ByTopic(member.record.target))});
+    members.push_back(
+        {id, TopicsOf(member), ByName(ByTopic(member.record.target)), member.matches});
   };
   for (const auto& [instance, id] : statics_) add(id, members_.at(id));
   for (const auto& [id, member] : members_) {

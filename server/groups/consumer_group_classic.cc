@@ -181,7 +181,8 @@ void ConsumerGroup::Join(JoinGroup request, const Moment& now, Callback<JoinedGr
     }
   }
   const std::string& id = request.member_id;
-  error = Seat(id, ProfileOf(request, request.protocol_type, *subscription), nullptr, now).error;
+  error =
+      Seat(id, ProfileOf(request, request.protocol_type, *subscription), {}, nullptr, now).error;
   if (error != GroupError::kNone) return refuse(error);
 
   Entry& entry = *members_.find(id);

@@ -87,11 +87,7 @@ GroupDescription ConsumerGroup::Describe(const ClusterMetadata& metadata) {
 
 std::set<std::string> ConsumerGroup::SubscribedTopics(const ClusterMetadata& metadata) {
   LearnNames(metadata);
-  std::set<std::string> topics;
-  for (const auto& [id, member] : members_) {
-    for (std::string& name : TopicsOf(member)) topics.insert(std::move(name));
-  }
-  return topics;
+  return TopicsOfAll();
 }
 
 bool ConsumerGroup::HoldsReplacedTopic(const std::string& member_id, const TopicPartition& where,

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/cluster/partition_view.h"
+#include "server/groups/requests.h"
 
 namespace jangada::server::groups {
 
@@ -16,6 +17,13 @@ namespace jangada::server::groups {
 /// holds one of them.
 inline constexpr const char* kConsumerProtocolType = "consumer";
 inline constexpr const char* kGrpcProtocolType = "jangada";
+
+/// As Kafka's clients are told it. They describe only the groups of consumers, and the members of
+/// both APIs have that form.
+inline std::string ShownProtocolType(GroupType type, const std::string& protocol_type) {
+  const bool reads = type == GroupType::kConsumer || protocol_type == kGrpcProtocolType;
+  return reads ? kConsumerProtocolType : protocol_type;
+}
 
 struct Subscription {
   std::vector<std::string> topics;

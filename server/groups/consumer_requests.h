@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,8 +18,21 @@ inline constexpr int32_t kJoinEpoch = 0;
 inline constexpr int32_t kLeaveEpoch = -1;
 inline constexpr int32_t kAwayEpoch = -2;  // a static member leaves, and keeps its partitions
 
-/// Whether a member may know of a topic. Called on the coordinator's thread, also later.
-using TopicFilter = std::function<bool(const std::string& topic)>;
+/// Who asks which topics a pattern matches.
+struct TopicViewer {
+  std::string name = {};  // viewers of one name see the same topics
+  /// Called on any thread, also later. Null: it sees every topic.
+  std::function<bool(const std::string& topic)> may_see = {};
+};
+
+/// Ascending.
+using TopicNames = std::shared_ptr<const std::vector<std::string>>;
+
+struct PatternMatch {
+  std::string fault = {};  // why the pattern can't be used, for people; then there are no topics
+  TopicNames topics = {};
+  uint64_t metadata_version = 0;  // in which they were looked up
+};
 
 /// What is absent has not changed since the member's last heartbeat.
 struct ConsumerHeartbeat {
@@ -34,11 +48,14 @@ struct ConsumerHeartbeat {
   std::optional<std::string> pattern = {};  // RE2, for whole names; empty: none
   std::optional<std::string> assignor = {};
   std::optional<std::vector<PartitionsOfTopic>> owned = {};
-  TopicFilter may_see = {};  // for the pattern; null: every topic
+  TopicViewer viewer = {};  // for the pattern
   /// A member of the gRPC API chooses its session timeout, and takes the place of a static member
   /// that has not left.
   bool by_grpc = false;
   std::optional<int64_t> session_timeout_ms = {};
+  std::string owner = {};  // see JoinGroup
+  /// What `pattern` matches, if it is given and not empty. The coordinator fills it in.
+  std::optional<PatternMatch> match = {};
 };
 
 struct ConsumerAnswer {

@@ -126,6 +126,7 @@ void Coordinator::OnLeaderReady() {
     } else {
       Bring(id);
     }
+    live_[id].owner = kept.owner;
     SettleMembers(id);
   }
   if (!state_.groups().empty()) {
@@ -144,6 +145,7 @@ void Coordinator::OnLeadershipLost() {
   timer_at_us_ = kNever;
   dues_.clear();
   totals_ = {};
+  live_bytes_ = live_groups_ = {};
   for (auto& [id, live] : std::exchange(live_, {})) {
     live.With([](auto& group) { group.Kill(GroupError::kNotCoordinator); });
   }
@@ -187,6 +189,7 @@ Group& Coordinator::Bring(const std::string& id) {
                                : std::make_unique<Group>(id, options_.group, random_, kept->record,
                                                          context_.executor.NowUs());
   if (kept != nullptr) {
+    live.owner = kept->owner;
     live.topics = AssignedTopics(kept->assigned_topics);
     live.topics.Follow(kept->record, *options_.metadata());
   }
@@ -211,23 +214,6 @@ void Coordinator::FenceReadersOfReplacedTopics(const std::string& id) {
   SettleMembers(id);
 }
 
-/// Where the shard is full no group begins. One that is there goes on: its members come and go.
-bool Coordinator::HasRoomFor(const std::string& group) const {
-  if (live_.contains(group)) return true;
-  if (IsFull() && state_.Find(group) == nullptr) {
-    NoteFull();
-    return false;
-  }
-  if (live_.size() < kMaxLiveGroups) return true;
-  troubles::Note(kMembersRefused);
-  return false;
-}
-
-void Coordinator::NoteFull() const {
-  troubles::Note(kGroupsFull, "partition " + std::to_string(options_.where.partition) + ", with " +
-                                  std::to_string(state_.groups().size()) + " groups");
-}
-
 /// After every call of a group: what it wants written is proposed, and its next deadline noted. One
 /// about which the log says all there is to say is let go.
 void Coordinator::Settle(const std::string& id) {
@@ -235,12 +221,13 @@ void Coordinator::Settle(const std::string& id) {
   if (found == live_.end() || found->second.settling) return;
   Live& live = found->second;
   live.settling = true;
+  if (live.consumers) MatchAgain(id, live);
   CountRebalances(id, live);
   live.group ? WriteRecords(id, &live) : WriteChanges(id, &live);
   live.settling = false;
   if (live.With([](const auto& group) { return group.IsIdle(); })) {
     Reschedule(found, kNever);
-    totals_.Replace(live.counted, {});
+    Count(&live, {});
     live_.erase(found);
   } else {
     Reschedule(found, live.With([](auto& group) { return group.next_due_us(); }).value_or(kNever));
@@ -254,6 +241,7 @@ void Coordinator::WriteRecords(const std::string& id, Live* live) {
               record.generation, record.members.size(), ForLog(record.protocol));
     const ClusterMetadataPtr metadata = options_.metadata();
     live->topics.Follow(record, *metadata);
+    WriteOwner(id, live->owner);
     SetGroup set{id, context_.DateMs(), record};
     const bool names_topics =
         metadata->feature_level >= kAssignedTopicsFeatureLevel && !live->topics.ids().empty();
@@ -278,6 +266,7 @@ void Coordinator::CountRebalances(const std::string& id, const Live& live) {
 
 void Coordinator::Totals::Replace(const Totals& before, const Totals& now) {
   bytes += now.bytes - before.bytes;
+  groups += now.groups - before.groups;
   members += now.members - before.members;
   classic_groups += now.classic_groups - before.classic_groups;
   consumer_groups += now.consumer_groups - before.consumer_groups;
@@ -288,10 +277,11 @@ void Coordinator::SettleMembers(const std::string& id) {
   if (found == live_.end()) return;
   Live& live = found->second;
   if (live.consumers && !live.settling) MaybeBecomeClassic(id, &live);
-  Totals now = live.With(
-      [](const auto& group) { return Totals{.bytes = group.bytes(), .members = group.size()}; });
+  Totals now = live.With([](const auto& group) {
+    return Totals{.bytes = group.bytes(), .groups = 1, .members = group.size()};
+  });
   if (now.members > 0) ++(live.group ? now.classic_groups : now.consumer_groups);
-  totals_.Replace(std::exchange(live.counted, now), now);
+  Count(&live, now);
   Settle(id);
 }
 
@@ -367,14 +357,18 @@ void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
   if (error == GroupError::kNone && !known && !request.member_id.empty()) {
     error = GroupError::kUnknownMember;
   }
-  if (error == GroupError::kNone && !HasRoomFor(request.group)) error = GroupError::kGroupFull;
+  if (error == GroupError::kNone && !HasRoomFor(request.group, request.owner))
+    error = GroupError::kGroupFull;
   if (error != GroupError::kNone) {
     return done({.error = error, .member_id = request.member_id, .members = {}});
   }
   const std::string id = request.group;
-  const Moment now = Now();
-  auto noting = [done = std::move(done)](JoinedGroup joined) mutable {
-    if (joined.error == GroupError::kGroupFull) troubles::Note(kMembersRefused);
+  const std::string owner = request.owner;
+  const Moment now = Now(owner);
+  const auto was_refused = std::make_shared<bool>(false);
+  auto noting = [this, was_refused, done = std::move(done)](JoinedGroup joined) mutable {
+    *was_refused = joined.error != GroupError::kNone;
+    if (joined.error == GroupError::kGroupFull) NoteMemberRefused();
     done(std::move(joined));
   };
   if (ConsumerGroup* consumers = FindConsumers(id)) {
@@ -382,6 +376,7 @@ void Coordinator::Join(JoinGroup request, Callback<JoinedGroup> done) {
   } else {
     Bring(id).Join(std::move(request), now.us, std::move(noting), now.room);
   }
+  NoteJoin(id, owner, *was_refused);
   SettleMembers(id);
 }
 
@@ -396,10 +391,16 @@ void Coordinator::Sync(SyncGroup request, Callback<SyncedGroup> done) {
   if (error == GroupError::kNone && group == nullptr) error = GroupError::kUnknownMember;
   if (error != GroupError::kNone) return done({.error = error});
   const std::string id = request.group;
-  auto noting = [done = std::move(done)](SyncedGroup synced) mutable {
-    if (synced.error == GroupError::kTooLarge) troubles::Note(kMembersRefused);
+  auto noting = [this, done = std::move(done)](SyncedGroup synced) mutable {
+    if (synced.error == GroupError::kTooLarge) NoteMemberRefused();
     done(std::move(synced));
   };
+  size_t assigned = 0;
+  for (const SyncGroup::Assignment& one : request.assignments) assigned += one.assignment.size();
+  // The former assignments are among the group's bytes.
+  if (assigned > group->bytes() + Now(live_.at(id).owner).room && assigned <= kMaxGroupBytes) {
+    return noting({.error = GroupError::kTooLarge});
+  }
   group->Sync(std::move(request), context_.executor.NowUs(), std::move(noting));
   SettleMembers(id);
 }

@@ -7,6 +7,7 @@
 // before it returns. A `done` must not destroy the coordinator. See GroupBroker for the calls.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -19,6 +20,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/workers.h"
 #include "server/groups/assigned_topics.h"
 #include "server/groups/consumer_group.h"
 #include "server/groups/coordinator_state.h"
@@ -29,14 +31,11 @@
 
 namespace jangada::server::groups {
 
-/// What the groups and offsets of one shard may take: a checkpoint of it must travel in one
-/// message.
+/// What the groups and offsets of one shard may take, on a node with ample memory: a checkpoint of
+/// it must travel in one message. Here and below, users share a limit as user_shares.h says.
 inline constexpr size_t kMaxShardBytes = 16 << 20;
-/// Groups of one shard that have members, or are about to; and what all these members say of
-/// themselves and are assigned.
+/// Groups of one shard that have members, or are about to.
 inline constexpr size_t kMaxLiveGroups = 10'000;
-inline constexpr size_t kMaxLiveBytes = 32 << 20;
-static_assert(kMaxLiveBytes >= 4 * kMaxGroupBytes, "a few large groups must fit");
 /// One command of the log.
 inline constexpr size_t kMaxCommandBytes = 4 << 20;
 /// After a start or a standstill no offsets expire for so long, or for their retention if that is
@@ -52,6 +51,8 @@ struct CoordinatorOptions {
   uint64_t seed = 0;                     // of member ids
   std::function<ClusterMetadataPtr()> metadata;
   TransactionCalls* transaction_calls = nullptr;  // see Participant
+  size_t max_bytes = kMaxShardBytes;
+  Workers* workers = nullptr;  // they match patterns; null: the shard does
 };
 
 class Coordinator final : public ReplicatedLog {
@@ -96,6 +97,11 @@ class Coordinator final : public ReplicatedLog {
   /// For the markers that the coordinators of transactions send.
   Participant& participant() { return participant_; }
 
+  // ---- users' shares: coordinator_shares.cc ----
+  /// Deletes the owner's groups that have neither members nor offsets in an open transaction.
+  void RemoveUnused(const std::string& owner, bool validate_only,
+                    Callback<Result<quotas::Removal>> done);
+
   /// Replaces these options, also for the groups that have members now.
   void UpdateOptions(const GroupOptions& group, int64_t offsets_retention_ms);
 
@@ -107,6 +113,7 @@ class Coordinator final : public ReplicatedLog {
   /// What live groups add up to.
   struct Totals {
     size_t bytes = 0;
+    size_t groups = 0;
     size_t members = 0;
     size_t classic_groups = 0;   // with members, as are
     size_t consumer_groups = 0;  // these
@@ -119,7 +126,9 @@ class Coordinator final : public ReplicatedLog {
     AssignedTopics topics;     // of a classic group
     uint64_t incarnation = 0;  // tells it from a group of the same id that was here before
     int64_t due_us = kNever;
+    std::string owner;  // the log follows with the group's next record
     Totals counted;
+    std::string counted_owner;
     bool settling = false;
 
     /// Calls `function` with the one that there is.
@@ -146,9 +155,6 @@ class Coordinator final : public ReplicatedLog {
   Group* FindLive(const std::string& group);
   Group& Bring(const std::string& id);
   void FenceReadersOfReplacedTopics(const std::string& id);
-  bool HasRoomFor(const std::string& group) const;
-  bool IsFull() const { return state_.bytes() >= kMaxShardBytes; }
-  void NoteFull() const;
   void Settle(const std::string& id);
   void WriteRecords(const std::string& id, Live* live);
   void CountRebalances(const std::string& id, const Live& live);
@@ -160,8 +166,26 @@ class Coordinator final : public ReplicatedLog {
   void OnRecorded(const std::string& id, uint64_t incarnation, uint64_t number, GroupError fate);
   void Propose(const Command& command, Callback<GroupError> done);
 
+  /// `caller`, if the group is new.
+  const std::string& OwnerOf(const std::string& group, const std::string& caller) const;
+  void WriteOwner(const std::string& group, const std::string& owner);
+  /// What the members of all live groups say of themselves and are assigned; the largest must fit.
+  size_t MaxLiveBytes() const { return std::max(2 * options_.max_bytes, 2 * kMaxGroupBytes); }
+  bool HasRoomFor(const std::string& group, const std::string& owner) const;
+  bool HasRoomToStage(const std::string& owner) const;
+  bool IsFull() const { return state_.bytes() >= options_.max_bytes; }
+  bool IsFullFor(const std::string& owner) const;
+  bool HasReserves() const;
+  size_t RoomForMembers(const std::string& owner) const;
+  void NoteJoin(const std::string& group, const std::string& caller, bool was_refused);
+  void NoteFull() const;
+  void NoteMemberRefused() const;
+  void Count(Live* live, Totals now);
+
   ConsumerGroup* FindConsumers(const std::string& group);
-  Moment Now() const;
+  /// With the room that `owner` has.
+  Moment Now(const std::string& owner = {}) const;
+  void MatchAgain(const std::string& id, const Live& live);
   /// CheckGroup, for calls that may move partitions.
   GroupError CheckAssigning(const std::string& group) const;
   void StartConsumers(ConsumerHeartbeat request, const Moment& now, Callback<ConsumerAnswer> done);
@@ -176,7 +200,7 @@ class Coordinator final : public ReplicatedLog {
   CommitOrder* CommitOrderOf(const CommitOffsets& request);
   bool Rewinds(const CommitOffsets& request) const;
   GroupError CheckOffset(const ClusterMetadata& metadata, const std::string& group,
-                         const OffsetToCommit& offset) const;
+                         const OffsetToCommit& offset, bool is_full) const;
   /// Proposes the offsets that pass their checks, as staged ones if there is a `producer_id`.
   void WriteOffsets(CommitOffsets request, std::optional<int64_t> producer_id,
                     Callback<OffsetErrors> done);
@@ -222,11 +246,14 @@ class Coordinator final : public ReplicatedLog {
 
   // Where it leads; else empty.
   // 1. Every group with members in state_ is live. 2. dues_ holds each live group that is ever due.
-  // 3. totals_ is the sum of what is counted in live_.
+  // 3. totals_, live_bytes_ and live_groups_ are the sums of what is counted in live_.
   std::map<std::string, Live> live_;
   std::set<std::pair<int64_t, std::string>> dues_;
   uint64_t last_incarnation_ = 0;
   Totals totals_;
+  quotas::UserShares live_bytes_;
+  quotas::UserShares live_groups_;
+  quotas::UserShares matching_;  // heartbeats whose patterns are with the workers
   Executor::TimerId timer_ = 0;
   int64_t timer_at_us_ = kNever;
   uint64_t metadata_looked_at_ = 0;  // version of the metadata whose topics were compared last

@@ -14,10 +14,10 @@ ConsumerGroup* Coordinator::FindConsumers(const std::string& group) {
   return found == live_.end() ? nullptr : found->second.consumers.get();
 }
 
-Moment Coordinator::Now() const {
+Moment Coordinator::Now(const std::string& owner) const {
   return {.us = context_.executor.NowUs(),
           .metadata = options_.metadata(),
-          .room = kMaxLiveBytes - std::min(kMaxLiveBytes, totals_.bytes)};
+          .room = RoomForMembers(owner)};
 }
 
 /// With older metadata than its log has seen, a group would take partitions of new topics away.
@@ -31,7 +31,8 @@ GroupError Coordinator::CheckAssigning(const std::string& group) const {
 void Coordinator::Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> done) {
   const std::string id = request.group;
   if (const GroupError error = CheckGroup(id); error != GroupError::kNone) return done({error});
-  const Moment now = Now();
+  const std::string owner = request.owner.empty() ? OwnerOf(id, {}) : request.owner;
+  const Moment now = Now(owner);
   if (now.metadata->version < state_.metadata_version()) return done({GroupError::kLoading});
   if (now.metadata->feature_level < kConsumerProtocolFeatureLevel) {
     return done({GroupError::kNotEnabled,
@@ -39,8 +40,28 @@ void Coordinator::Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> 
                  "finalized: use group.protocol=classic until then."});
   }
   if (id.empty()) return done({GroupError::kInvalidRequest, "The group id is empty."});
-  auto noting = [done = std::move(done)](ConsumerAnswer answer) mutable {
-    if (answer.error == GroupError::kGroupFull) troubles::Note(kMembersRefused);
+  if (!request.pattern.value_or("").empty() && !request.match) {
+    constexpr size_t kMaxMatchesOfCaller = 256;
+    const std::string caller = owner.empty() ? request.client_host : owner;
+    if (matching_.HeldBy(caller) >= kMaxMatchesOfCaller) return done({GroupError::kLoading});
+    matching_.Add(caller, 1);
+    auto match = [query = PatternQuery{*request.pattern, request.viewer}, metadata = now.metadata] {
+      return MatchPatterns({query}, *metadata).front();
+    };
+    return RunAside(options_.workers, CallerKeyOf(caller), context_.executor, std::move(match),
+                    [this, caller, alive = std::weak_ptr<bool>(life_), request = std::move(request),
+                     done = std::move(done)](PatternMatch matched) mutable {
+                      if (alive.expired()) return done({GroupError::kNotCoordinator});
+                      matching_.Remove(caller, 1);
+                      request.match = std::move(matched);
+                      Reconcile(std::move(request), std::move(done));
+                    });
+  }
+  const bool joins = request.epoch == kJoinEpoch;
+  const auto was_refused = std::make_shared<bool>(false);
+  auto noting = [this, was_refused, done = std::move(done)](ConsumerAnswer answer) mutable {
+    *was_refused = answer.error != GroupError::kNone;
+    if (answer.error == GroupError::kGroupFull) NoteMemberRefused();
     done(std::move(answer));
   };
   if (ConsumerGroup* consumers = FindConsumers(id)) {
@@ -48,7 +69,24 @@ void Coordinator::Reconcile(ConsumerHeartbeat request, Callback<ConsumerAnswer> 
   } else {
     StartConsumers(std::move(request), now, std::move(noting));
   }
+  if (joins) NoteJoin(id, owner, *was_refused);
   SettleMembers(id);
+}
+
+void Coordinator::MatchAgain(const std::string& id, const Live& live) {
+  std::vector<PatternQuery> asked = live.consumers->TakePatternQueries();
+  if (asked.empty()) return;
+  const auto queries = std::make_shared<const std::vector<PatternQuery>>(std::move(asked));
+  RunAside(
+      options_.workers, CallerKeyOf(live.owner), context_.executor,
+      [queries, metadata = options_.metadata()] { return MatchPatterns(*queries, *metadata); },
+      IfAlive([this, id, queries,
+               incarnation = live.incarnation](const std::vector<PatternMatch>& matches) {
+        const auto found = live_.find(id);
+        if (found == live_.end() || found->second.incarnation != incarnation) return;
+        found->second.consumers->OnMatched(*queries, matches, Now(found->second.owner));
+        SettleMembers(id);
+      }));
 }
 
 /// The first such member makes the group, or converts it. One that is refused changes nothing.
@@ -56,7 +94,7 @@ void Coordinator::StartConsumers(ConsumerHeartbeat request, const Moment& now,
                                  Callback<ConsumerAnswer> done) {
   const std::string id = request.group;
   if (request.epoch != kJoinEpoch) return done({GroupError::kUnknownMember});
-  if (!HasRoomFor(id)) {
+  if (!HasRoomFor(id, request.owner)) {
     return done({GroupError::kGroupFull, "The coordinator is full: `jangada status` says more."});
   }
   FenceReadersOfReplacedTopics(id);
@@ -91,6 +129,7 @@ void Coordinator::WriteChanges(const std::string& id, Live* live) {
     if (options_.metadata()->feature_level < kConsumerProtocolFeatureLevel) {
       return live->consumers->OnRecorded(GroupError::kLoading, context_.executor.NowUs());
     }
+    WriteOwner(id, live->owner);
     change->group = id;
     change->at_ms = context_.DateMs();
     Propose(*std::move(change), [this, id, incarnation = live->incarnation](GroupError fate) {

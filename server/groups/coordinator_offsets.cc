@@ -87,12 +87,12 @@ bool Coordinator::Rewinds(const CommitOffsets& request) const {
 
 /// Where the shard is full, what is there may still move on.
 GroupError Coordinator::CheckOffset(const ClusterMetadata& metadata, const std::string& group,
-                                    const OffsetToCommit& offset) const {
+                                    const OffsetToCommit& offset, bool is_full) const {
   const TopicInfo* const topic = TopicOf(metadata, offset.where);
   if (topic == nullptr) return GroupError::kUnknownTopic;
   if (!offset.topic_id.IsZero() && offset.topic_id != topic->id) return GroupError::kTopicReplaced;
   if (offset.metadata.size() > kMaxOffsetMetadataBytes) return GroupError::kMetadataTooLarge;
-  if (!IsFull()) return GroupError::kNone;
+  if (!is_full) return GroupError::kNone;
   const OffsetRecord* const kept = state_.FindOffset(group, offset.where, topic->id);
   const bool grows = kept == nullptr || offset.metadata.size() > kept->metadata.size();
   return grows ? GroupError::kTooLarge : GroupError::kNone;
@@ -129,11 +129,12 @@ void Coordinator::WriteOffsets(CommitOffsets request, std::optional<int64_t> pro
                         .at_ms = context_.DateMs(),
                         .metadata_version = metadata->version,
                         .topics = {}};
+  const bool is_full = IsFullFor(OwnerOf(command.group, request.owner));
   size_t bytes = 0;
   for (OffsetToCommit& offset : request.offsets) {
     answer.each.push_back(HoldsReplacedTopic(request.member, offset.where, *metadata)
                               ? GroupError::kTopicReplaced
-                              : CheckOffset(*metadata, command.group, offset));
+                              : CheckOffset(*metadata, command.group, offset, is_full));
     if (answer.each.back() != GroupError::kNone) continue;
     bytes += offset.metadata.size() + sizeof(OffsetRecord);
     TopicOffsets& topic = command.topics[offset.where.topic];
@@ -150,6 +151,7 @@ void Coordinator::WriteOffsets(CommitOffsets request, std::optional<int64_t> pro
   }
   if (bytes > kMaxCommandBytes) return done({.error = GroupError::kTooLarge, .each = {}});
   if (command.topics.empty()) return done(std::move(answer));
+  if (state_.Find(command.group) == nullptr) WriteOwner(command.group, request.owner);
   const Command written = producer_id ? Command(StageCommand{*producer_id, std::move(command)})
                                       : Command(std::move(command));
   Propose(written, [answer = std::move(answer), done = std::move(done)](GroupError fate) mutable {

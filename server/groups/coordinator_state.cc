@@ -16,6 +16,8 @@ constexpr uint8_t kStateWithTransactionsVersion = 2;
 constexpr uint8_t kStateWithConsumersVersion = 3;
 /// Only while a classic group has assigned topics.
 constexpr uint8_t kStateWithAssignedTopicsVersion = 4;
+/// Only while a group has an owner.
+constexpr uint8_t kStateWithOwnersVersion = 5;
 constexpr size_t kOverhead = 64;  // of a node of a map, about
 
 size_t SizeOf(const GroupRecord& record) {
@@ -52,6 +54,13 @@ size_t SizeOf(const std::string& name, const TopicOffsets& topic) {
   return bytes;
 }
 
+size_t SizeOf(const std::string& id, const KeptGroup& group) {
+  size_t bytes = kOverhead + id.size() + SizeOf(group.record) + SizeOf(group.assigned_topics);
+  if (group.consumers) bytes += SizeOf(*group.consumers);
+  for (const auto& [name, topic] : group.topics) bytes += SizeOf(name, topic);
+  return bytes;
+}
+
 }  // namespace
 
 const KeptGroup* CoordinatorState::Find(const std::string& group) const {
@@ -76,7 +85,8 @@ void CoordinatorState::Apply(const Command& command) {
 
 KeptGroup& CoordinatorState::Touch(const std::string& group) {
   const auto [found, made] = groups_.try_emplace(group);
-  if (made) bytes_ += kOverhead + group.size() + SizeOf(found->second.record);
+  if (made)
+    shares_.Add(found->second.owner, kOverhead + group.size() + SizeOf(found->second.record));
   return found->second;
 }
 
@@ -100,33 +110,34 @@ void CoordinatorState::Do(const ChangeConsumerGroup& command) {
   SetRecord(&group,
             {.generation = command.head.epoch, .protocol_type = command.head.protocol_type});
   if (command.replaces) DropConsumers(&group);
-  if (group.consumers) bytes_ -= SizeOf(group.consumers->head);
+  if (group.consumers) shares_.Remove(group.owner, SizeOf(group.consumers->head));
   ConsumerGroupRecord& record = group.consumers ? *group.consumers : group.consumers.emplace();
   record.head = command.head;
-  bytes_ += SizeOf(record.head);
+  shares_.Add(group.owner, SizeOf(record.head));
   for (const auto& [id, member] : command.members) {
-    if (const auto former = record.members.extract(id)) bytes_ -= SizeOf(id, former.mapped());
+    if (const auto former = record.members.extract(id))
+      shares_.Remove(group.owner, SizeOf(id, former.mapped()));
     if (!member) continue;
     record.members.emplace(id, *member);
-    bytes_ += SizeOf(id, *member);
+    shares_.Add(group.owner, SizeOf(id, *member));
   }
 }
 
 void CoordinatorState::SetRecord(KeptGroup* group, GroupRecord record) {
-  bytes_ += SizeOf(record);
-  bytes_ -= SizeOf(group->record);
+  shares_.Add(group->owner, SizeOf(record));
+  shares_.Remove(group->owner, SizeOf(group->record));
   group->record = std::move(record);
   SetAssignedTopics(group, {});
 }
 
 void CoordinatorState::SetAssignedTopics(KeptGroup* group, TopicIdsByName topics) {
-  bytes_ += SizeOf(topics);
-  bytes_ -= SizeOf(group->assigned_topics);
+  shares_.Add(group->owner, SizeOf(topics));
+  shares_.Remove(group->owner, SizeOf(group->assigned_topics));
   group->assigned_topics = std::move(topics);
 }
 
 void CoordinatorState::DropConsumers(KeptGroup* group) {
-  if (group->consumers) bytes_ -= SizeOf(*group->consumers);
+  if (group->consumers) shares_.Remove(group->owner, SizeOf(*group->consumers));
   group->consumers.reset();
 }
 
@@ -155,13 +166,13 @@ void CoordinatorState::Commit(const CommitCommand& command) {
       topic =
           group.topics.emplace(name, TopicOffsets{.topic_id = committed.topic_id, .partitions = {}})
               .first;
-      bytes_ += SizeOf(name, topic->second);
+      shares_.Add(group.owner, SizeOf(name, topic->second));
     }
     for (const auto& [partition, offset] : committed.partitions) {
       const auto [kept, made] = topic->second.partitions.try_emplace(partition);
-      if (!made) bytes_ -= SizeOf(kept->second);
+      if (!made) shares_.Remove(group.owner, SizeOf(kept->second));
       kept->second = offset;
-      bytes_ += SizeOf(offset);
+      shares_.Add(group.owner, SizeOf(offset));
     }
   }
 }
@@ -178,7 +189,7 @@ void CoordinatorState::Do(const DeleteOffsetsCommand& command) {
     for (const int32_t partition : partitions) {
       const auto offset = topic->second.partitions.find(partition);
       if (offset == topic->second.partitions.end()) continue;
-      bytes_ -= SizeOf(offset->second);
+      shares_.Remove(group->second.owner, SizeOf(offset->second));
       topic->second.partitions.erase(offset);
     }
     if (topic->second.partitions.empty()) EraseTopic(&group->second, topic);
@@ -226,17 +237,22 @@ void CoordinatorState::Do(const EndTransactionCommand& command) {
   }
 }
 
+void CoordinatorState::Do(const SetOwner& command) {
+  KeptGroup& group = Touch(command.group);
+  group.idle_since_ms = command.at_ms;
+  const size_t bytes = SizeOf(command.group, group);
+  shares_.Remove(std::exchange(group.owner, command.owner), bytes);
+  shares_.Add(group.owner, bytes);
+}
+
 void CoordinatorState::Erase(std::map<std::string, KeptGroup>::iterator group) {
-  while (!group->second.topics.empty()) EraseTopic(&group->second, group->second.topics.begin());
-  DropConsumers(&group->second);
-  SetAssignedTopics(&group->second, {});
-  bytes_ -= kOverhead + group->first.size() + SizeOf(group->second.record);
+  shares_.Remove(group->second.owner, SizeOf(group->first, group->second));
   groups_.erase(group);
 }
 
 void CoordinatorState::EraseTopic(KeptGroup* group,
                                   std::map<std::string, TopicOffsets>::iterator topic) {
-  bytes_ -= SizeOf(topic->first, topic->second);
+  shares_.Remove(group->owner, SizeOf(topic->first, topic->second));
   group->topics.erase(topic);
 }
 
@@ -249,6 +265,8 @@ Bytes CoordinatorState::Encode() const {
   if (!transactions_.all().empty()) version = kStateWithTransactionsVersion;
   if (with_consumers > 0) version = kStateWithConsumersVersion;
   if (with_topics > 0) version = kStateWithAssignedTopicsVersion;
+  const quotas::OwnerList owners = quotas::OwnerList::Of(groups_);
+  if (owners.NamesAnyUser()) version = kStateWithOwnersVersion;
 
   fields::Writer writer;
   writer(version), writer(metadata_version_), writer(groups_);
@@ -264,17 +282,18 @@ Bytes CoordinatorState::Encode() const {
   for (const auto& [id, group] : groups_) {
     if (!group.assigned_topics.empty()) writer(id), writer(group.assigned_topics);
   }
+  if (version >= kStateWithOwnersVersion) writer(owners);
   return Bytes(std::move(writer.out));
 }
 
-void CoordinatorState::RestoreAssignedTopics(fields::Reader* in) {
+void CoordinatorState::RestoreAssignedTopics(fields::Reader* in, bool may_be_none) {
   std::map<std::string, TopicIdsByName> by_group;
   (*in)(by_group);
-  if (by_group.empty()) in->Fail();
+  if (by_group.empty() && !may_be_none) in->Fail();
   for (auto& [id, topics] : by_group) {
     const auto group = groups_.find(id);
     if (group == groups_.end() || topics.empty()) return in->Fail();
-    SetAssignedTopics(&group->second, std::move(topics));
+    group->second.assigned_topics = std::move(topics);
   }
 }
 
@@ -285,7 +304,6 @@ void CoordinatorState::RestoreConsumers(fields::Reader* in, bool may_be_none) {
   for (auto& [id, record] : records) {
     const auto group = groups_.find(id);
     if (group == groups_.end()) return in->Fail();
-    bytes_ += SizeOf(record);
     group->second.consumers = std::move(record);
   }
 }
@@ -299,7 +317,7 @@ Status CoordinatorState::Restore(std::string_view state) {
   fields::Reader reader(state);
   int64_t version = 0;
   reader(version);
-  if (version < kStateVersion || version > kStateWithAssignedTopicsVersion) {
+  if (version < kStateVersion || version > kStateWithOwnersVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a checkpoint of consumer groups has format version " + std::to_string(version) +
                      ", which this program does not know; run the version that wrote it"};
@@ -312,17 +330,22 @@ Status CoordinatorState::Restore(std::string_view state) {
   if (version == kStateWithTransactionsVersion && restored.transactions_.all().empty()) {
     reader.Fail();
   }
-  const bool has_topics = version == kStateWithAssignedTopicsVersion;
+  const bool has_owners = version >= kStateWithOwnersVersion;
+  const bool has_topics = version >= kStateWithAssignedTopicsVersion;
   if (version >= kStateWithConsumersVersion) restored.RestoreConsumers(&reader, has_topics);
-  if (has_topics) restored.RestoreAssignedTopics(&reader);
+  if (has_topics) restored.RestoreAssignedTopics(&reader, has_owners);
+  if (has_owners) {
+    quotas::OwnerList owners;
+    reader(owners);
+    if (!owners.NamesAnyUser() || !owners.AssignTo(restored.groups_)) reader.Fail();
+  }
   if (!reader.AtEnd()) {
     return Error{
         ErrorCode::kDataCorrupt,
         "a checkpoint of consumer groups is damaged; the replica must be repaired from its peers"};
   }
   for (const auto& [id, group] : restored.groups_) {
-    restored.bytes_ += kOverhead + id.size() + SizeOf(group.record);
-    for (const auto& [name, topic] : group.topics) restored.bytes_ += SizeOf(name, topic);
+    restored.shares_.Add(group.owner, SizeOf(id, group));
   }
   *this = std::move(restored);
   return {};

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "server/groups/records.h"
 #include "server/groups/staged_offsets.h"
+#include "server/quotas/user_shares.h"
 
 namespace jangada::server::groups {
 
@@ -29,6 +30,7 @@ struct KeptGroup {
   std::optional<ConsumerGroupRecord> consumers = {};
   /// See SetGroupAndTopics. A checkpoint holds them apart too.
   TopicIdsByName assigned_topics = {};
+  std::string owner = {};  // see SetOwner; likewise
 
   size_t size() const { return consumers ? consumers->members.size() : record.members.size(); }
   GroupType type() const { return consumers ? GroupType::kConsumer : GroupType::kClassic; }
@@ -50,7 +52,9 @@ class CoordinatorState {
   /// serves offsets must know it, or a later one: else a topic that it misses may merely be new.
   uint64_t metadata_version() const { return metadata_version_; }
   /// What the state takes in memory and in a checkpoint, about.
-  size_t bytes() const { return bytes_ + staged_.bytes(); }
+  size_t bytes() const { return shares_.total() + staged_.bytes(); }
+  /// The same by owner, without what is staged.
+  const quotas::UserShares& shares() const { return shares_; }
 
   /// Its own, versioned encoding.
   Bytes Encode() const;
@@ -71,20 +75,21 @@ class CoordinatorState {
   void Do(const StageCommand& command);
   void Do(const EndTransactionCommand& command);
   void Do(const ChangeConsumerGroup& command);
+  void Do(const SetOwner& command);
   void Commit(const CommitCommand& command);
   void SetRecord(KeptGroup* group, GroupRecord record);
   void SetAssignedTopics(KeptGroup* group, TopicIdsByName topics);
   void DropConsumers(KeptGroup* group);
   void RestoreConsumers(fields::Reader* in, bool may_be_none);
-  void RestoreAssignedTopics(fields::Reader* in);
+  void RestoreAssignedTopics(fields::Reader* in, bool may_be_none);
   KeptGroup& Touch(const std::string& group);
   void Erase(std::map<std::string, KeptGroup>::iterator group);
   void EraseTopic(KeptGroup* group, std::map<std::string, TopicOffsets>::iterator topic);
 
-  // 1. bytes_ is the sum of the sizes of all groups and offsets.
+  // 1. shares_ holds the size of each group, with its offsets, under its owner.
   std::map<std::string, KeptGroup> groups_;
   uint64_t metadata_version_ = 0;
-  size_t bytes_ = 0;
+  quotas::UserShares shares_;
   // 2. Only producers with an open transaction have staged offsets.
   OpenTransactions transactions_;
   StagedOffsets staged_;

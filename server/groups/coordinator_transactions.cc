@@ -53,9 +53,8 @@ void Coordinator::Stage(StageOffsets request, Callback<Result<OffsetErrors>> don
                                      metadata->feature_level < kTransactionsFeatureLevel)) {
     error = GroupError::kLoading;
   }
-  // A full shard lets its offsets move on, and staged ones stand beside them.
-  if (error == GroupError::kNone && state_.staged().bytes() >= kMaxShardBytes / 2) {
-    NoteFull();
+  if (error == GroupError::kNone &&
+      !HasRoomToStage(OwnerOf(request.commit.member.group, request.commit.owner))) {
     error = GroupError::kNotAvailable;
   }
   if (error != GroupError::kNone) return done(OffsetErrors{.error = error, .each = {}});

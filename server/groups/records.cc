@@ -21,7 +21,8 @@ constexpr std::array<uint32_t, std::variant_size_v<Command>> kLevels = {
     kTransactionsFeatureLevel,
     kTransactionsFeatureLevel,
     kConsumerProtocolFeatureLevel,
-    kAssignedTopicsFeatureLevel};
+    kAssignedTopicsFeatureLevel,
+    kOwnersFeatureLevel};
 static_assert(kLevels.back() != 0, "a new kind of command needs a feature level");
 
 constexpr size_t kMaxIdInLog = 128;

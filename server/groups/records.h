@@ -157,10 +157,20 @@ struct EndTransactionCommand {
   friend bool operator==(const EndTransactionCommand&, const EndTransactionCommand&) = default;
 };
 
+/// From now on the group takes that user's share. It is created if it is not there.
+struct SetOwner {
+  std::string group;
+  int64_t at_ms = 0;
+  std::string owner;
+  static void Fields(auto& m, auto& v) { v(m.group), v(m.at_ms), v(m.owner); }
+  friend bool operator==(const SetOwner&, const SetOwner&) = default;
+};
+
 /// Never reorder: the place is the kind on disk.
-using Command = std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand,
-                             ExpireGroups, DropTopics, BeginTransaction, StageCommand,
-                             EndTransactionCommand, ChangeConsumerGroup, SetGroupAndTopics>;
+using Command =
+    std::variant<SetGroup, CommitCommand, DeleteOffsetsCommand, DeleteGroupCommand, ExpireGroups,
+                 DropTopics, BeginTransaction, StageCommand, EndTransactionCommand,
+                 ChangeConsumerGroup, SetGroupAndTopics, SetOwner>;
 
 /// A group's id as a line of the log may show it: clients choose it, of any bytes and length.
 std::string ForLog(const std::string& group);

@@ -79,6 +79,8 @@ struct JoinGroup {
   std::vector<GroupProtocol> protocols;  // the dearest to the member first
   bool must_know_its_id = false;         // a new member is told its id and joins again with it
   bool understands_skipping = false;     // see JoinedGroup::skip_assignment
+  /// The principal whose share the group takes; empty: the client is anonymous.
+  std::string owner = {};
 };
 
 struct JoinedGroup {
@@ -157,6 +159,7 @@ struct CommitOffsets {
   /// When its connection was opened, by this node's monotonic clock. nullopt: all commits of its
   /// member come over one stream.
   std::optional<int64_t> connected_us = std::nullopt;
+  std::string owner = {};  // if the commit creates the group; see JoinGroup
 };
 
 /// Offsets that take effect if a transaction commits. Generation -1 without a member id passes also

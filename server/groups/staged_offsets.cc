@@ -128,6 +128,17 @@ std::vector<TopicPartition> StagedOffsets::PartitionsOf(const std::string& group
   return partitions;
 }
 
+std::map<std::string, size_t> StagedOffsets::BytesByGroup() const {
+  std::map<std::string, size_t> by_group;
+  for (const auto& [group, places] : groups_) {
+    size_t& bytes = by_group[group];
+    for (const auto& [place, line] : places) {
+      for (const Staged& staged : line) bytes += SizeOf({group, place}, staged);
+    }
+  }
+  return by_group;
+}
+
 void StagedOffsets::EncodeTo(fields::Writer* out) const { (*out)(groups_); }
 
 void StagedOffsets::DecodeFrom(fields::Reader* in) {

@@ -33,6 +33,7 @@ class StagedOffsets {
   std::vector<TopicPartition> PartitionsOf(const std::string& group) const;
   /// What they take in memory and in a checkpoint, about.
   size_t bytes() const { return bytes_; }
+  std::map<std::string, size_t> BytesByGroup() const;
 
   void EncodeTo(fields::Writer* out) const;
   void DecodeFrom(fields::Reader* in);

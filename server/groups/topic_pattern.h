@@ -1,19 +1,22 @@
-// Subscriptions by pattern. A pattern is RE2's, which takes linear time, and must match a topic's
-// whole name. Pure; any thread.
+// Subscriptions by pattern: which topics a pattern matches, of those that its member may see. The
+// cost grows with the patterns and the topics, so the workers do it. Pure; any thread.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "server/cluster/cluster_metadata.h"
+#include "server/groups/consumer_requests.h"
 
 namespace jangada::server::groups {
 
-/// Why the pattern can't be used, for people; empty: it can.
-std::string FaultOfPattern(const std::string& pattern);
+struct PatternQuery {
+  std::string pattern;
+  TopicViewer viewer;
+};
 
-/// The topics that match, ascending, without the cluster's own. None for a faulty pattern.
-std::vector<std::string> TopicsMatching(const std::string& pattern,
+/// One match for each query. The cluster's own topics never match, and equal lists are shared.
+std::vector<PatternMatch> MatchPatterns(const std::vector<PatternQuery>& queries,
                                         const ClusterMetadata& metadata);
 
 }  // namespace jangada::server::groups

@@ -22,6 +22,6 @@ jangada_library(jangada_grpc
     admin/await_followers.cc admin/compact_topic.cc admin/quota_service.cc
     admin/listener_checks.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
   PUBLIC jangada_base jangada_reports
-  PRIVATE jangada_grpc_wire jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
+  PRIVATE jangada_grpc_wire jangada_workers jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
     jangada_diagnosis jangada_quotas jangada_proto jangada_record_batch jangada_visible_batches grpc++_reflection jangada_log
   PRECOMPILED jangada_grpc_headers)

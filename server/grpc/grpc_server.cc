@@ -126,6 +126,10 @@ struct GrpcServer::Impl {
                .table = options.connections}) {}
 
   Status AddServer();
+  grpc_api::WatchedGroups Watched() const {
+    const std::lock_guard lock(watched);
+    return lag_watch ? lag_watch->groups() : grpc_api::WatchedGroups();
+  }
 
   grpc_api::ServiceContext shared;
   grpc_api::Router router{shared};
@@ -174,7 +178,7 @@ GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
   if (options.maintenance != nullptr) AddMaintenanceService(router);
   if (options.recovery != nullptr) AddRecoveryService(router);
   if (options.reporter != nullptr) {
-    AddStatusService(router, impl_->shared, [this] { return stats().groups; });
+    AddStatusService(router, impl_->shared, [this] { return impl_->Watched(); });
   }
   if (options.quota_admin != nullptr) AddQuotaService(router);
 }
@@ -198,18 +202,13 @@ void GrpcServer::SetServing(bool serving) { impl_->health.SetServing(serving); }
 
 GrpcStats GrpcServer::stats() const {
   const grpc_api::ServiceContext& shared = impl_->shared;
-  std::vector<GroupLagStats> groups;
-  {
-    const std::lock_guard lock(impl_->watched);
-    if (impl_->lag_watch) groups = impl_->lag_watch->stats();
-  }
   return {.methods = shared.meter.Stats(),
           .produce_bytes = shared.produce_bytes.used(),
           .produce_limit_bytes = shared.produce_bytes.limit(),
           .throttled = shared.throttled,
           .consume_bytes = shared.consume_bytes.used(),
           .forwarded = shared.forwarding.forwarded(),
-          .groups = std::move(groups),
+          .groups = impl_->Watched().lags,
           .anonymous_calls = shared.gate.anonymous_calls()};
 }
 

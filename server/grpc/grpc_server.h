@@ -14,6 +14,10 @@
 #include "server/broker/limits.h"
 #include "server/grpc/grpc_stats.h"
 
+namespace jangada {
+class Workers;
+}
+
 namespace jangada::server {
 
 namespace quotas {
@@ -77,6 +81,8 @@ struct GrpcServerOptions {
   /// They outlive the server; without them nobody is throttled, and there is no service Quotas.
   quotas::Throttle* throttle = nullptr;
   quotas::QuotaAdmin* quota_admin = nullptr;
+  /// They stop before the server is destroyed; without them gRPC's threads do all the work.
+  Workers* workers = nullptr;
   bool authentication = false;   // passwords and tokens are checked, and a call needs a name...
   bool allow_anonymous = false;  // ...unless this is set
   /// One sentence for whoever connects and speaks something else than gRPC.

@@ -7,6 +7,7 @@
 
 #include "server/grpc/call/router.h"
 #include "server/grpc/call/service_context.h"
+#include "server/grpc/groups/group_lag_watch.h"
 #include "server/grpc/grpc_stats.h"
 
 namespace jangada::server::grpc_api {
@@ -24,8 +25,8 @@ void AddTrashService(Router& router);
 void AddMaintenanceService(Router& router);
 void AddRecoveryService(Router& router);
 void AddQuotaService(Router& router);
-/// `group_lags` returns those of the groups that this node coordinates.
+/// `groups` returns what was last seen of the groups that this node coordinates.
 void AddStatusService(Router& router, ServiceContext& shared,
-                      std::function<std::vector<GroupLagStats>()> group_lags);
+                      std::function<WatchedGroups()> groups);
 
 }  // namespace jangada::server::grpc_api

@@ -15,7 +15,7 @@ jangada_library(jangada_kafka_protocol
     handlers/18_api_versions.cc handlers/19_create_topics.cc handlers/20_delete_topics.cc
     handlers/21_delete_records.cc handlers/22_init_producer_id.cc handlers/23_offset_for_leader_epoch.cc
     handlers/32_describe_configs.cc handlers/33_alter_configs.cc handlers/35_describe_log_dirs.cc
-    handlers/37_create_partitions.cc
+    handlers/34_alter_replica_log_dirs.cc handlers/37_create_partitions.cc handlers/74_list_config_resources.cc
     handlers/42_delete_groups.cc handlers/43_elect_leaders.cc handlers/44_incremental_alter_configs.cc
     handlers/45_alter_partition_reassignments.cc handlers/46_list_partition_reassignments.cc
     handlers/47_offset_delete.cc handlers/60_describe_cluster.cc handlers/75_describe_topic_partitions.cc
@@ -30,8 +30,8 @@ jangada_library(jangada_kafka_protocol
     handlers/55_describe_quorum.cc handlers/76_share_group_heartbeat.cc handlers/nearest_replica.cc
     handlers/68_consumer_group_heartbeat.cc handlers/69_consumer_group_describe.cc
     handlers/group_codes.cc handlers/transaction_codes.cc
-  PUBLIC jangada_base jangada_log jangada_quotas jangada_security
-  PRIVATE re2 jangada_record_batch jangada_cluster jangada_consumer_protocol)
+  PUBLIC jangada_base jangada_log jangada_quotas jangada_security jangada_workers
+  PRIVATE jangada_record_batch jangada_cluster jangada_consumer_protocol)
 
 # The sockets that carry it.
 jangada_library(jangada_kafka

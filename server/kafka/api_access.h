@@ -86,6 +86,9 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
       return Needs{.cluster = kDescribeConfigs, .topic = kDescribeConfigs};
     case AlterConfigsRequest::kKey:
       return Needs{.cluster = kAlterConfigs, .topic = kAlterConfigs, .audited = true};
+    case AlterReplicaLogDirsRequest::kKey: return Needs{.cluster = kAlter};
+    case ListConfigResourcesRequest::kKey:
+      return Needs{.cluster = kDescribeConfigs, .topic = kDescribe};
     case DescribeLogDirsRequest::kKey: return Needs{.cluster = kDescribe, .topic = kDescribe};
     case SaslAuthenticateRequest::kKey: return Needs{.checked = Checked::kNever};
     case CreatePartitionsRequest::kKey: return Needs{.topic = kAlter, .audited = true};

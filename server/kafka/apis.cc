@@ -5,10 +5,12 @@
 
 #include "base/coding.h"
 #include "server/kafka/access/audit.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/access/guards.h"
 #include "server/kafka/api_access.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/name_topics.h"
+#include "server/kafka/request_cost.h"
 #include "server/security/security.h"
 
 namespace jangada::server::kafka {
@@ -35,10 +37,9 @@ bool ControlAccess(Call<Request>& call, const security::Security& security) {
   return true;
 }
 
+/// `request` was read from the body of `incoming`.
 template <class Request, void (*kHandle)(Call<Request>)>
-void Serve(Incoming incoming) {
-  Request request;
-  incoming.body.ReadMessage(request);
+void ServeRead(Incoming incoming, Request request) {
   if (!incoming.body.ok()) {
     HandlerContext& shared = incoming.shared;
     shared.meter.Ended(incoming.place, shared.NowUs() - incoming.began_us, /*in_error=*/true);
@@ -49,6 +50,42 @@ void Serve(Incoming incoming) {
   if constexpr (requires { Request::kTopicIdsSince; }) NameTopics(call);
   const security::Security* security = call.shared().options.security;
   if (security == nullptr || ControlAccess(call, *security)) kHandle(std::move(call));
+}
+
+template <class Request, void (*kHandle)(Call<Request>)>
+void ReadAndServe(Incoming incoming) {
+  Request request;
+  incoming.body.ReadMessage(request);
+  ServeRead<Request, kHandle>(std::move(incoming), std::move(request));
+}
+
+void ServeOnWorkers(Incoming incoming, void (*serve)(Incoming)) {
+  Connection& connection = *incoming.connection;
+  incoming.turn = connection.turn();
+  connection.HandToWorkers([incoming = std::move(incoming), serve]() mutable {
+    // A producer without acknowledgements may close its connection behind its last request.
+    const bool is_awaited = incoming.header.key == ProduceRequest::kKey ||
+                            incoming.gone == nullptr || !incoming.gone->cancelled();
+    if (is_awaited) return serve(std::move(incoming));
+    incoming.done(Reply{.close = "its client has gone"});
+  });
+}
+
+/// The shard reads a request only as far as that is cheap.
+template <class Request, void (*kHandle)(Call<Request>)>
+void Serve(Incoming incoming) {
+  const HandlerContext& shared = incoming.shared;
+  if (kStaysOnShard<Request> || shared.options.workers == nullptr) {
+    return ReadAndServe<Request, kHandle>(std::move(incoming));
+  }
+  if (incoming.frame_bytes <= CheapFrameBytes<Request>(shared.broker)) {
+    Reader attempt = incoming.body;
+    attempt.LimitElements(kCheapElements);
+    Request request;
+    attempt.ReadMessage(request);
+    if (attempt.ok()) return ServeRead<Request, kHandle>(std::move(incoming), std::move(request));
+  }
+  ServeOnWorkers(std::move(incoming), &ReadAndServe<Request, kHandle>);
 }
 
 struct Versions {
@@ -117,6 +154,8 @@ std::vector<Api> UpperRows() {
       Row<DeleteAclsRequest, HandleDeleteAcls>("DeleteAcls", {.min = 0, .max = 3}),
       Row<DescribeConfigsRequest, HandleDescribeConfigs>("DescribeConfigs", {.min = 0, .max = 4}),
       Row<AlterConfigsRequest, HandleAlterConfigs>("AlterConfigs", {.min = 0, .max = 2}),
+      Row<AlterReplicaLogDirsRequest, HandleAlterReplicaLogDirs>("AlterReplicaLogDirs",
+                                                                 {.min = 0, .max = 2}),
       Row<DescribeLogDirsRequest, HandleDescribeLogDirs>("DescribeLogDirs", {.min = 0, .max = 5}),
       Row<SaslAuthenticateRequest, HandleSaslAuthenticate>("SaslAuthenticate",
                                                            {.min = 0, .max = 2}),
@@ -151,6 +190,8 @@ std::vector<Api> UpperRows() {
                                                                        {.min = 0, .max = 1}),
       Row<ConsumerGroupDescribeRequest, HandleConsumerGroupDescribe>("ConsumerGroupDescribe",
                                                                      {.min = 0, .max = 1}),
+      Row<ListConfigResourcesRequest, HandleListConfigResources>("ListConfigResources",
+                                                                 {.min = 0, .max = 1}),
       Row<DescribeTopicPartitionsRequest, HandleDescribeTopicPartitions>("DescribeTopicPartitions",
                                                                          {.min = 0, .max = 0}),
       Row<ShareGroupHeartbeatRequest, HandleShareGroupHeartbeat>("ShareGroupHeartbeat",

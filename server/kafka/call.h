@@ -42,6 +42,7 @@ struct Incoming {
   std::shared_ptr<ProduceOrder> order;            // the connection's; null: none is kept
   Callback<Reply> done;
   std::shared_ptr<Connection> connection;
+  std::optional<CallerKey> turn = {};  // set if the workers serve the request
 };
 
 template <class Request>
@@ -61,6 +62,7 @@ class Call {
         order_(std::move(incoming.order)),
         client_id_(std::move(incoming.header.client_id).value_or("")),
         connection_(std::move(incoming.connection)),
+        turn_(incoming.turn),
         done_(std::move(incoming.done)) {}
   Call(Call&&) noexcept = default;
   Call& operator=(Call&&) = delete;
@@ -81,6 +83,12 @@ class Call {
   /// What the client calls itself; empty: nothing.
   const std::string& client_id() const { return client_id_; }
   Connection& connection() const { return *connection_; }
+
+  /// Runs `task` on the workers if they serve this request, and else at once. The broker answers on
+  /// a shard, where a handler must not build a long response. `task` may own this call.
+  void Continue(Callback<> task) const {
+    RunOnWorkers(turn_ ? shared_->options.workers : nullptr, turn_.value_or(0), std::move(task));
+  }
 
   /// `amend` sees the handler's response before it is encoded; the one added last sees it first.
   void BeforeAnswer(Amendment amend) { amendments_.push_back(std::move(amend)); }
@@ -127,8 +135,27 @@ class Call {
   std::shared_ptr<ProduceOrder> order_;
   std::string client_id_;
   std::shared_ptr<Connection> connection_;
+  std::optional<CallerKey> turn_;
   std::vector<Amendment> amendments_;
   Callback<Reply> done_;
 };
+
+/// A callback for the broker that owns the call, and passes its value to `answer(call, value)`
+/// through Call::Continue.
+template <class Value, class Request, class Answer>
+Callback<Value> ContinueWith(Call<Request> call, Answer answer) {
+  return [call = std::make_shared<Call<Request>>(std::move(call)),
+          answer = std::move(answer)](Value value) mutable {
+    call->Continue([call, answer = std::move(answer), value = std::move(value)]() mutable {
+      answer(*call, std::move(value));
+    });
+  };
+}
+
+/// A callback that answers `work->call` with `work->response`, through Call::Continue.
+template <class Work>
+Callback<> AnswerOf(std::shared_ptr<Work> work) {
+  return [work] { work->call.Continue([work] { work->call.Answer(work->response); }); };
+}
 
 }  // namespace jangada::server::kafka

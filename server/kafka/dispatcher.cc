@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/turn_clock.h"
 #include "server/kafka/access/connection.h"
 #include "server/kafka/apis.h"
 
@@ -76,6 +77,7 @@ bool Dispatcher::Dispatch(Bytes frame, std::shared_ptr<const CancellationToken> 
     done(Reply{.close = std::move(refusal)});
     return false;
   }
+  TurnClock::NoteRequest(api->name);
   const bool flexible = header.version >= api->flexible_since;
   reader.SetVersion(header.version, flexible);
   if (flexible) reader.SkipTags();

@@ -10,6 +10,7 @@
 
 #include "base/log_rate_limiter.h"
 #include "base/memory_budget.h"
+#include "base/workers.h"
 #include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
@@ -48,6 +49,8 @@ struct KafkaOptions {
   /// Null: there are no quotas.
   quotas::Throttle* throttle = nullptr;
   quotas::QuotaAdmin* quota_admin = nullptr;
+  /// Null: the connection's thread serves every request. See request_cost.h.
+  Workers* workers = nullptr;
 };
 
 struct HandlerContext {
@@ -64,6 +67,7 @@ struct HandlerContext {
   std::atomic<int32_t> default_replicas{options.default_replicas};
   /// What fetches hold for all connections until it has left.
   AnswerBudget fetch_bytes{options.max_fetch_bytes_in_flight};
+  std::atomic<uint64_t> connections = 0;  // that were opened
   RequestMeter meter;
   TopicIds topic_ids;
   SequenceGaps sequence_gaps;

@@ -8,6 +8,7 @@
 #include "server/monitoring/fetch_families.h"
 #include "server/monitoring/group_families.h"
 #include "server/monitoring/quota_families.h"
+#include "server/monitoring/shard_families.h"
 #include "server/monitoring/transaction_families.h"
 
 namespace jangada::server {
@@ -274,26 +275,7 @@ void AddCache(const storage::CacheStats& cache, Families& out) {
       .Add(Number(cache.capacity_bytes));
 }
 
-// ---- shards, peers, APIs ----
-
-void AddShards(const std::vector<ShardSample>& shards, Families& out) {
-  const auto each = [&shards](Family& family, auto value) {
-    for (size_t i = 0; i < shards.size(); ++i) {
-      family.Add({{"shard", std::to_string(i)}}, value(shards[i]));
-    }
-  };
-  each(Gauge(out, "jangada_shard_responding", "1 if the shard answered this scrape in time."),
-       [](const auto& shard) { return Number(shard.responding); });
-  each(Gauge(out, "jangada_shard_response_seconds",
-             "How long the shard took to answer this scrape."),
-       [](const auto& shard) { return shard.response_seconds; });
-  each(Gauge(out, "jangada_shard_queue_tasks", "Tasks that wait for the shard."),
-       [](const auto& shard) { return Number(shard.stats.queue); });
-  each(Counter(out, "jangada_shard_tasks_total", "Tasks that the shard has run."),
-       [](const auto& shard) { return Number(shard.stats.tasks); });
-  each(Counter(out, "jangada_shard_cpu_seconds_total", "CPU time of the shard's thread."),
-       [](const auto& shard) { return Number(shard.stats.cpu_us) / kUsPerSecond; });
-}
+// ---- peers, APIs ----
 
 void AddTransport(const TransportStats& transport, Families& out) {
   const auto each = [&transport](Family& family, auto field) {
@@ -478,7 +460,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddPeerLag(stats.replicas.peers, out);
   AddStore(stats, out);
   AddCache(stats.replicas.cache, out);
-  AddShards(stats.shards, out);
+  AddShardFamilies(stats, out);
   AddTransport(stats.transport, out);
   AddGrpc(stats.grpc, out);
   AddGroups(stats, out);

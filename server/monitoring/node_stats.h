@@ -65,6 +65,8 @@ struct NodeStats {
   int64_t erased_before_ms = 0;
   int64_t damaged_store_bytes = 0;
   std::vector<ShardSample> shards;
+  int64_t longest_shard_turn_us = 0;  // see TurnClock
+  int64_t longest_grpc_turn_us = 0;
   ReplicaTotals replicas;  // of the shards that answered, and of group 0
   storage::StoreStats store;
   TransportStats transport;

@@ -107,4 +107,19 @@ size_t CountConnections(uint16_t port) {
          CountConnectionsIn("/proc/self/net/tcp6", port);
 }
 
+/// The file has a line of names for each protocol, and then one of numbers.
+TcpSegments ReadTcpSegments() {
+  std::ifstream in("/proc/net/snmp");
+  TcpSegments segments;
+  for (std::string names, numbers; std::getline(in, names) && std::getline(in, numbers);) {
+    if (!names.starts_with("Tcp:")) continue;
+    std::istringstream each_name(names), each_number(numbers);
+    for (std::string name, number; each_name >> name && each_number >> number;) {
+      if (name == "OutSegs") std::istringstream(number) >> segments.sent;
+      if (name == "RetransSegs") std::istringstream(number) >> segments.resent;
+    }
+  }
+  return segments;
+}
+
 }  // namespace jangada::server

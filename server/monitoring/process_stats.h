@@ -23,4 +23,11 @@ ProcessStats ReadProcessStats();
 /// of a listener hold, where its library does not count them.
 size_t CountConnections(uint16_t port);
 
+/// Of the whole machine or container; 0 where the system does not tell.
+struct TcpSegments {
+  uint64_t sent = 0;
+  uint64_t resent = 0;
+};
+TcpSegments ReadTcpSegments();
+
 }  // namespace jangada::server

@@ -14,8 +14,10 @@
 #include "base/shard.h"
 #include "base/thread_executor.h"
 #include "base/version.h"
+#include "base/workers.h"
 #include "server/config/log_level.h"
 #include "server/console/console.h"
+#include "server/groups/coordinator.h"
 #include "server/grpc/grpc_server.h"
 #include "server/kafka/dispatcher.h"
 #include "server/kafka/net/listener.h"
@@ -149,9 +151,10 @@ struct Node::Impl {
   std::unique_ptr<RollbackGuard> rollback_guard;
   ThreadExecutor generations_thread{"generations"};  // its syncs must not hold up the log's
   ThreadExecutor duplicates_thread{"duplicates"};    // stops before the shards go
-  std::unique_ptr<NodeCleaner> cleaner;              // stops before the store goes
-  std::unique_ptr<ThreadExecutor> writer;            // likewise
-  std::unique_ptr<storage::RocksLogStore> store;     // stops before the shards go
+  Workers workers{std::clamp<size_t>(allowance.processors, 2, 7) + 1};  // likewise
+  std::unique_ptr<NodeCleaner> cleaner;           // stops before the store goes
+  std::unique_ptr<ThreadExecutor> writer;         // likewise
+  std::unique_ptr<storage::RocksLogStore> store;  // stops before the shards go
   std::unique_ptr<security::Security> security;
   quotas::Throttle throttle;
   // Made with the APIs; but what partitions still hold of Kafka calls refers to it.
@@ -189,6 +192,7 @@ Node::Impl::~Impl() {
 }
 
 void Node::Impl::StopShards() {
+  workers.Stop();
   for (const auto& shard : shards) shard->Stop();
   duplicates_thread.Stop();
   if (cleaner) cleaner->Stop();
@@ -238,7 +242,8 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .store = *store,
       .network = *transport,
       .shards = {},
-      .base = {},
+      .base = {.workers = &workers},
+      .coordinator_bytes = allowance.Scale(groups::kMaxShardBytes),
       .on_status_round = [this] { watch->Look(); },
       // Before that a node knows no topics and nodes, or old ones,
       // and a client that is told so may believe it for minutes.
@@ -279,11 +284,13 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       std::make_unique<LocalSampler>(LocalSampler::Context{.identity = *identity,
                                                            .store = *store,
                                                            .transport = *transport,
+                                                           .shards = shards,
                                                            .replicas = services->replicas(),
                                                            .damage = store->damage(),
                                                            .upkeep = services->upkeep(),
                                                            .tls = tls.get(),
-                                                           .self_check = *self_check}));
+                                                           .self_check = *self_check,
+                                                           .processors = allowance.processors}));
 }
 
 void Node::Impl::Reconfigure(const Config& before, const Config& now) {
@@ -353,6 +360,7 @@ Status Node::Impl::OpenGrpcServer() {
   grpc_options.tls = grpc_tls.get();
   grpc_options.security = security.get();
   grpc_options.throttle = &throttle;
+  grpc_options.workers = &workers;
   grpc_options.quota_admin = local_quotas.get();
   grpc_options.authentication = config.security.authentication;
   grpc_options.allow_anonymous = config.allow_anonymous;
@@ -385,7 +393,8 @@ Status Node::Impl::OpenListeners() {
       kafka::KafkaOptions{.security = security.get(),
                           .max_fetch_bytes_in_flight = allowance.Scale(kMaxKafkaFetchBytesInFlight),
                           .throttle = &throttle,
-                          .quota_admin = local_quotas.get()});
+                          .quota_admin = local_quotas.get(),
+                          .workers = &workers});
   SetTopicDefaults(config.kafka, kafka_dispatcher->shared());
   kafka::ListenerOptions listener;
   listener.produce_waits = produce_waits;

@@ -5,6 +5,7 @@
 
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "base/turn_clock.h"
 #include "server/broker/partition_calls.h"
 #include "server/config/security_config.h"
 #include "server/monitoring/exposition.h"
@@ -341,6 +342,8 @@ void NodeMonitor::FillRest(NodeStats& stats) const {
   for (size_t i = 0; i < context_.shards.size(); ++i) {
     stats.shards[i].stats = context_.shards[i]->stats();
   }
+  stats.longest_shard_turn_us = TurnClock::LongestUs(TurnClock::Thread::kShard);
+  stats.longest_grpc_turn_us = TurnClock::LongestUs(TurnClock::Thread::kGrpc);
   stats.store = context_.store.stats();
   stats.damage = context_.store.damage().totals();
   stats.scrub = context_.services.upkeep().scrubber.state();

@@ -42,19 +42,20 @@ void NodeServices::Assemble(const Surroundings& surroundings,
   on_current_ = surroundings.on_current;
   on_current_metadata_ = surroundings.on_current_metadata;
   on_config_ = surroundings.on_config;
-  replicas_ =
-      std::make_unique<ReplicaManager>(ReplicaManager::Context{.config = config_,
-                                                               .store = *store_,
-                                                               .transport = *network_,
-                                                               .observer = *this,
-                                                               .metadata = metadata_,
-                                                               .date = date_,
-                                                               .seed = seed_,
-                                                               .shards = surroundings.shards,
-                                                               .base = surroundings.base,
-                                                               .peer_levels = &peer_levels_,
-                                                               .cleaner = surroundings.cleaner},
-                                       std::move(loaded));
+  replicas_ = std::make_unique<ReplicaManager>(
+      ReplicaManager::Context{.config = config_,
+                              .store = *store_,
+                              .transport = *network_,
+                              .observer = *this,
+                              .metadata = metadata_,
+                              .date = date_,
+                              .seed = seed_,
+                              .shards = surroundings.shards,
+                              .base = surroundings.base,
+                              .peer_levels = &peer_levels_,
+                              .cleaner = surroundings.cleaner,
+                              .coordinator_bytes = surroundings.coordinator_bytes},
+      std::move(loaded));
   broker_ = std::make_unique<LocalBroker>(LocalBroker::Context{.config = config_,
                                                                .replicas = *replicas_,
                                                                .leaders = leaders_,

@@ -40,8 +40,9 @@ class NodeServices final : public ReplicasObserver,
   struct Surroundings {  // all outlive the services
     storage::LogStore& store;
     PeerNetwork& network;
-    std::vector<Executor*> shards;  // group g lives on shards[g % size]
-    PartitionOptions base;          // see ReplicaManager::Context
+    std::vector<Executor*> shards;                 // group g lives on shards[g % size]
+    PartitionOptions base;                         // see ReplicaManager::Context
+    std::optional<size_t> coordinator_bytes = {};  // likewise
     /// About once a second, on the controller's executor; may be empty.
     std::function<void()> on_status_round;
     /// Once, on the controller's executor, when this node has registered and knows all that the

@@ -38,9 +38,10 @@ Appender::Appender(const PartitionCore& core)
     : core_(core),
       participant_(ParticipantOptionsOf(core), core.context(), &core.replica()),
       proposer_(core),
-      waiting_(core, participant_, [this](const ValidBatch& batch) {
-        return AppendValid(batch, Leadership::kAssumed);
-      }) {}
+      waiting_(
+          core, participant_,
+          [this](const ValidBatch& batch) { return AppendValid(batch, Leadership::kAssumed); }),
+      validator_(core, std::bind_front(&Appender::OnValidated, this)) {}
 
 void Appender::OnLeaderReady() {
   participant_.OnLeaderReady(state_.transactions());
@@ -61,22 +62,21 @@ void Appender::Append(ProduceRequest request, ProduceCall::Done done) {
   // About to lead, it has them wait: those that come later must not be taken before them.
   const Status ready = replica_.CheckReadyLeader();
   if (!ready.ok() && !IsTransientRefusal(ready.error())) return done(ready.error());
-  storage::StampCheck stamps = StampsToCheck(core_.config(), core_.context().DateMs());
-  stamps.needs_keys = core_.config().compacts;
-  const auto header = storage::ValidateBatch(
-      request.batch.view(),
-      {.max_batch_bytes = static_cast<size_t>(core_.config().max_message_bytes)},
-      /*decompress=*/true, &stamps);
+  auto call = std::make_shared<ProduceCall>(core_.executor(), request.timeout_us, std::move(done));
+  validator_.Validate(std::move(request), std::move(call));
+}
+
+void Appender::OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> call,
+                           BatchValidator::Checked checked) {
+  const Status ready = replica_.CheckReadyLeader();  // the workers may have taken a while
+  if (!ready.ok() && !IsTransientRefusal(ready.error())) return call->Answer(ready.error());
+  const Result<storage::BatchHeader>& header = checked.header;
+  const storage::StampCheck& stamps = checked.stamps;
   if (!header.ok()) {
     refusing_topics::OnRefused(core_.where().topic, header.error().code, core_.context().DateMs());
-    return done(header.error());
+    return call->Answer(header.error());
   }
-  // Retention and searches by time go by the header, and some clients leave this field at -1.
-  if (header->max_timestamp_ms != stamps.greatest_ms) {
-    request.batch =
-        Bytes(storage::WithMaxTimestamp(std::string(request.batch.view()), stamps.greatest_ms));
-  }
-  ValidBatch valid{.bytes = std::move(request.batch),
+  ValidBatch valid{.bytes = std::move(checked.bytes),
                    .record_count = header->record_count,
                    .abandoned = std::move(request.abandoned)};
   if (header->producer_id != storage::kNoProducerId) {
@@ -85,15 +85,16 @@ void Appender::Append(ProduceRequest request, ProduceCall::Done done) {
   }
   if (header->transactional()) {
     if (!request.transaction) {
-      return done(Error{ErrorCode::kInvalidArgument,
-                        "the batch belongs to a transaction: send its transactional id with it"});
+      return call->Answer(
+          Error{ErrorCode::kInvalidArgument,
+                "the batch belongs to a transaction: send its transactional id with it"});
     }
     valid.transaction = std::make_shared<const TransactionClaim>(
         TransactionClaim{.transactional_id = std::move(request.transaction->transactional_id),
                          .producer = {header->producer_id, header->producer_epoch},
                          .adds = request.transaction->adds});
   }
-  valid.call = std::make_shared<ProduceCall>(core_.executor(), request.timeout_us, std::move(done));
+  valid.call = std::move(call);
   const bool mistimed = !stamps.found.empty();
   if (ready.ok() && valid.producer && (mistimed || !stamps.keyless.empty() || !waiting_.empty())) {
     const auto verdict = proposer_.Check(*valid.producer);

@@ -1,12 +1,13 @@
-// Appender: decides which batches enter a partition's log, and in which order. It validates a
-// batch, and judges it by its producer's sequence numbers and transaction. It then refuses the
-// batch, has it wait (WaitingBatches), or has it proposed or compared with the log (BatchProposer).
-// On the partition's shard.
+// Appender: decides which batches enter a partition's log, and in which order. It has a batch
+// validated (BatchValidator), and judges it by its producer's sequence numbers and transaction. It
+// then refuses the batch, has it wait (WaitingBatches), or has it proposed or compared with the log
+// (BatchProposer). On the partition's shard.
 #pragma once
 
 #include <cstdint>
 
 #include "server/partition/batch_proposer.h"
+#include "server/partition/batch_validator.h"
 #include "server/partition/participant.h"
 #include "server/partition/partition_core.h"
 #include "server/partition/unknown_producers.h"
@@ -38,6 +39,8 @@ class Appender {
   /// Whether a read barrier has just shown that this replica leads.
   enum class Leadership : uint8_t { kAssumed, kConfirmed };
 
+  void OnValidated(ProduceRequest request, std::shared_ptr<ProduceCall> call,
+                   BatchValidator::Checked checked);
   void AppendOrWait(ValidBatch batch, Leadership leadership);
   AppendOutcome AppendValid(const ValidBatch& batch, Leadership leadership);
   AppendOutcome ConfirmLeadership(const ValidBatch& batch);
@@ -59,6 +62,7 @@ class Appender {
   BatchProposer proposer_;
   WaitingBatches waiting_;
   UnknownProducers unknown_producers_;
+  BatchValidator validator_;
 };
 
 }  // namespace jangada::server

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/workers.h"
 #include "server/partition/retention.h"
 #include "storage/record_batch/marker.h"
 #include "storage/record_batch/record_batch.h"
@@ -14,6 +15,68 @@ namespace jangada::server {
 namespace {
 
 constexpr size_t kScanBytes = 1 << 20;  // read at once while looking for a timestamp
+
+using Entries = std::vector<raft::Entry>;
+
+// A batch may expand to many megabytes, so the workers run these three.
+
+/// Of the records from `offset` on.
+Result<storage::OffsetAndTime> GreatestIn(const raft::Entry& entry, int64_t offset) {
+  TRY_ASSIGN(const auto records, storage::DecodeRecords(entry.payload.view(), entry.base_offset));
+  storage::OffsetAndTime best{.offset = -1, .timestamp_ms = -1};
+  for (const storage::Record& record : records) {
+    if (record.offset >= offset && record.timestamp_ms > best.timestamp_ms) {
+      best = {.offset = record.offset, .timestamp_ms = record.timestamp_ms};
+    }
+  }
+  return best;
+}
+
+Result<TimePeak> PeakIn(const Entries& entries, int64_t log_start_offset, TimePeak best) {
+  for (const raft::Entry& entry : entries) {
+    const auto header = storage::ReadBatchHeader(entry.payload.view());
+    if (!header.ok() || header->control() || header->record_count == 0) continue;
+    TimePeak peak{entry.base_offset, header->max_timestamp_ms};
+    if (entry.base_offset < log_start_offset) {
+      TRY_ASSIGN(const storage::OffsetAndTime left, GreatestIn(entry, log_start_offset));
+      peak = {log_start_offset, left.timestamp_ms};
+    }
+    if (peak.timestamp_ms > best.timestamp_ms) best = peak;
+  }
+  return best;
+}
+
+/// The first record from `from_offset` on that is so late; offset -1: there is none.
+Result<storage::OffsetAndTime> FirstIn(const Entries& entries, int64_t from_offset,
+                                       int64_t timestamp_ms, bool trusts_headers) {
+  for (const raft::Entry& entry : entries) {
+    const auto header = storage::ReadBatchHeader(entry.payload.view());
+    if (header.ok() &&
+        (header->control() || (trusts_headers && header->max_timestamp_ms < timestamp_ms))) {
+      continue;
+    }
+    TRY_ASSIGN(const auto records, storage::DecodeRecords(entry.payload.view(), entry.base_offset));
+    for (const storage::Record& record : records) {
+      if (record.offset >= from_offset && record.timestamp_ms >= timestamp_ms) {
+        return storage::OffsetAndTime{.offset = record.offset, .timestamp_ms = record.timestamp_ms};
+      }
+    }
+  }
+  return storage::OffsetAndTime{.offset = -1, .timestamp_ms = -1};
+}
+
+/// Runs `search` on the workers, where the searches of one topic share a turn. `then` gets its
+/// value and `done` on the shard, unless it has failed or the partition is gone.
+template <class Search, class Then>
+void SearchAside(const PartitionCore& core, Search search, OffsetFinder::Done done, Then then) {
+  RunAside(core.options().workers, CallerKeyOf(core.where().topic), core.executor(),
+           std::move(search),
+           [alive = core.life(), done = std::move(done), then](const auto& found) mutable {
+             if (alive.expired()) return done(PartitionClosed());
+             if (!found.ok()) return done(found.error());
+             then(*found, std::move(done));
+           });
+}
 
 }  // namespace
 
@@ -79,25 +142,21 @@ void OffsetFinder::ListMaxTimestamp(Done done) {
 
 /// The record with the greatest timestamp from `offset` on, in the batch that holds it.
 void OffsetFinder::FindGreatest(int64_t offset, Done done) {
-  replica_.ReadOffset(offset, 1,
-                      [this, alive = core_.life(), offset, done = std::move(done)](
-                          const Result<std::vector<raft::Entry>>& read) mutable {
-                        if (alive.expired()) return done(PartitionClosed());
-                        if (!read.ok()) return done(read.error());
-                        if (read->empty()) return done(ListedOffset{});
-                        const raft::Entry& entry = read->front();
-                        if (storage::IsMarker(entry.payload.view())) return done(ListedOffset{});
-                        const auto records =
-                            storage::DecodeRecords(entry.payload.view(), entry.base_offset);
-                        if (!records.ok()) return done(records.error());
-                        ListedOffset best;
-                        for (const storage::Record& record : *records) {
-                          if (record.offset >= offset && record.timestamp_ms > best.timestamp_ms) {
-                            best = Listed(record.offset, record.timestamp_ms);
-                          }
-                        }
-                        done(best);
-                      });
+  auto on_read = [this, alive = core_.life(), offset,
+                  done = std::move(done)](const Result<Entries>& read) mutable {
+    if (alive.expired()) return done(PartitionClosed());
+    if (!read.ok()) return done(read.error());
+    if (read->empty() || storage::IsMarker(read->front().payload.view())) {
+      return done(ListedOffset{});
+    }
+    SearchAside(
+        core_, [entry = read->front(), offset] { return GreatestIn(entry, offset); },
+        std::move(done),
+        [this](const storage::OffsetAndTime& best, Done then) {
+          then(best.offset < 0 ? ListedOffset{} : Listed(best.offset, best.timestamp_ms));
+        });
+  };
+  replica_.ReadOffset(offset, 1, std::move(on_read));
 }
 
 /// Peaks below the clean point may name records that are gone. From `end_offset` on none is greater
@@ -107,26 +166,19 @@ void OffsetFinder::ScanForGreatest(int64_t offset, int64_t end_offset, TimePeak 
                   done = std::move(done)](const Result<std::vector<raft::Entry>>& read) mutable {
     if (alive.expired()) return done(PartitionClosed());
     if (!read.ok()) return done(read.error());
-    int64_t next = end_offset;
-    for (const raft::Entry& entry : *read) {
-      next = entry.base_offset + entry.record_count;
-      const auto header = storage::ReadBatchHeader(entry.payload.view());
-      if (!header.ok() || header->control() || header->record_count == 0) continue;
-      TimePeak peak{entry.base_offset, header->max_timestamp_ms};
-      if (entry.base_offset < state_.log_start_offset()) {
-        const auto records = storage::DecodeRecords(entry.payload.view(), entry.base_offset);
-        if (!records.ok()) return done(records.error());
-        peak = {state_.log_start_offset(), -1};
-        for (const storage::Record& record : *records) {
-          if (record.offset < peak.base_offset) continue;
-          peak.timestamp_ms = std::max(peak.timestamp_ms, record.timestamp_ms);
-        }
-      }
-      if (peak.timestamp_ms > best.timestamp_ms) best = peak;
-    }
-    if (next < end_offset) return ScanForGreatest(next, end_offset, best, std::move(done));
-    if (best.timestamp_ms < 0) return done(ListedOffset{});
-    FindGreatest(std::max(best.base_offset, state_.log_start_offset()), std::move(done));
+    const int64_t next =
+        read->empty() ? end_offset : read->back().base_offset + read->back().record_count;
+    SearchAside(
+        core_,
+        [entries = *read, start = state_.log_start_offset(), best] {
+          return PeakIn(entries, start, best);
+        },
+        std::move(done),
+        [this, next, end_offset](const TimePeak& peak, Done then) {
+          if (next < end_offset) return ScanForGreatest(next, end_offset, peak, std::move(then));
+          if (peak.timestamp_ms < 0) return then(ListedOffset{});
+          FindGreatest(std::max(peak.base_offset, state_.log_start_offset()), std::move(then));
+        });
   };
   replica_.ReadOffset(std::max(offset, state_.log_start_offset()), kScanBytes, std::move(on_read));
 }
@@ -171,22 +223,17 @@ void OffsetFinder::ScanForTime(int64_t from_offset, int64_t timestamp_ms, Done d
         if (read->empty()) return done(ListedOffset{});
         const bool trusted =
             !HeadersMayUnderstate(0, timestamp_ms, core_.options().headers_true_from_ms());
-        for (const raft::Entry& entry : *read) {
-          const auto header = storage::ReadBatchHeader(entry.payload.view());
-          if (header.ok() &&
-              (header->control() || (trusted && header->max_timestamp_ms < timestamp_ms))) {
-            continue;
-          }
-          const auto records = storage::DecodeRecords(entry.payload.view(), entry.base_offset);
-          if (!records.ok()) return done(records.error());
-          for (const storage::Record& record : *records) {
-            if (record.offset >= from_offset && record.timestamp_ms >= timestamp_ms) {
-              return done(Listed(record.offset, record.timestamp_ms));
-            }
-          }
-        }
-        ScanForTime(read->back().base_offset + read->back().record_count, timestamp_ms,
-                    std::move(done));
+        const int64_t next = read->back().base_offset + read->back().record_count;
+        SearchAside(
+            core_,
+            [entries = *read, from_offset, timestamp_ms, trusted] {
+              return FirstIn(entries, from_offset, timestamp_ms, trusted);
+            },
+            std::move(done),
+            [this, next, timestamp_ms](const storage::OffsetAndTime& first, Done then) {
+              if (first.offset >= 0) return then(Listed(first.offset, first.timestamp_ms));
+              ScanForTime(std::max(next, state_.log_start_offset()), timestamp_ms, std::move(then));
+            });
       });
 }
 

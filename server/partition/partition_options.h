@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/workers.h"
 #include "server/cluster/feature_level.h"
 #include "server/cluster/partition_view.h"
 #include "server/cluster/topic_config.h"
@@ -30,6 +31,7 @@ struct PartitionOptions {
   int64_t max_transaction_timeout_ms = 900'000;              // that coordinators allow
   TransactionCalls* transaction_calls = nullptr;             // see Participant
   std::shared_ptr<DuplicateChecker> duplicate_checker = {};  // the node's; see RepeatedBatches
+  Workers* workers = nullptr;               // the node's; null: the shard does all the work
   int64_t compaction_check_us = 5'000'000;  // how often a leader looks what is dirty
   int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
   /// The cluster's.

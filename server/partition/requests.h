@@ -39,6 +39,8 @@ struct ProduceRequest {
   std::optional<InTransaction> transaction = {};
   /// As `mistimed`, for the records that a compacted topic refuses because they have no key.
   std::shared_ptr<std::vector<int32_t>> keyless = {};
+  /// A CallerKey (base/workers.h). The batches of one caller keep their order.
+  uint64_t caller = 0;
 };
 
 struct ProduceResult {

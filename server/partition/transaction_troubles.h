@@ -10,8 +10,10 @@ inline constexpr troubles::Trouble kTransactionsFull{
     .what = "had no room for more transactions",
     .impact =
         "a partition has 5,000 open transactions, a transaction 10,000 partitions, or a partition "
-        "of __transaction_state 16 MiB of ids that were used within the hour",
-    .next = "find the producers with jangada transaction list; let them reuse their ids"};
+        "of __transaction_state no room beside ids that were used within the hour",
+    .next =
+        "find the producers with jangada transaction list; let them reuse their ids, and "
+        "remove those of one user with jangada user clean NAME"};
 
 inline constexpr troubles::Trouble kOrphanTransactions{
     .kind = "orphan_transactions",

@@ -118,10 +118,12 @@ void PeerLink::Flush() {
   }
 }
 
-Result<std::shared_ptr<v1::Peer::Stub>> PeerLink::stub() const {
+Result<std::shared_ptr<v1::Peer::Stub>> PeerLink::stub(ConnectionClass kind) const {
   const std::lock_guard lock(stub_mutex_);
   if (!unavailable_.empty()) return Error{ErrorCode::kUnavailable, unavailable_};
-  return stub_;
+  const std::shared_ptr<v1::Peer::Stub>& stub = stubs_.at(static_cast<size_t>(kind));
+  if (stub == nullptr) return Error{ErrorCode::kUnavailable, "the connection is not dialed yet"};
+  return stub;
 }
 
 void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
@@ -134,9 +136,9 @@ void PeerLink::Dial(ConnectionClass kind, bool plaintext) {
   auto channel =
       OpenChannel(connection.dialed.ToString(), NodeCredentials(context_.tls, connection.with_tls),
                   DialerArguments(kind));
-  if (kind == ConnectionClass::kControl) {
+  if (kind != ConnectionClass::kBulk) {
     const std::lock_guard lock(stub_mutex_);
-    stub_ = v1::Peer::NewStub(channel);
+    stubs_.at(static_cast<size_t>(kind)) = v1::Peer::NewStub(channel);
   }
   v1::PeerHello hello;
   wire::EncodeIdentity(context_.identity(), hello.mutable_from());

@@ -52,7 +52,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   /// For a question to the peer. An error where the last dial failed, where we refuse the peer,
   /// and before its first reply to our hello, which may say that this node must not run.
-  Result<std::shared_ptr<v1::Peer::Stub>> stub() const;
+  Result<std::shared_ptr<v1::Peer::Stub>> stub(
+      ConnectionClass kind = ConnectionClass::kControl) const;
 
   /// Any thread.
   PeerTraffic traffic() const;
@@ -105,8 +106,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::atomic<bool> drop_notice_pending_ = false;
 
   mutable std::mutex stub_mutex_;
-  std::shared_ptr<v1::Peer::Stub> stub_;  // on the control connection
-  std::string unavailable_;               // not empty: why no question can be asked just now
+  std::array<std::shared_ptr<v1::Peer::Stub>, kConnectionClassCount> stubs_;  // none for bulk
+  std::string unavailable_;  // not empty: why no question can be asked just now
 
   // Executor only.
   AddressRound addresses_;

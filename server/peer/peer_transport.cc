@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/shard.h"
 #include "server/net/grpc_port.h"
+#include "server/peer/echo.h"
 #include "server/peer/peer_calls.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_link.h"
@@ -261,6 +262,18 @@ void PeerTransport::Call(NodeId to, PeerCall call, int64_t timeout_us,
   }
   Result<std::shared_ptr<v1::Peer::Stub>> stub = link->stub();
   if (!stub.ok()) return done(stub.error());
+  impl_->calls.Ask(*std::move(stub), to, std::move(call), timeout_us, std::move(done));
+}
+
+void PeerTransport::Echo(NodeId to, bool is_large, int64_t timeout_us,
+                         Callback<Result<Bytes>> done) {
+  constexpr size_t kLargeEchoBytes = 10 << 10;
+  const auto link = impl_->stopping ? nullptr : impl_->FindLink(to);
+  if (link == nullptr) return done(Error{ErrorCode::kUnavailable, "the node has no link there"});
+  Result<std::shared_ptr<v1::Peer::Stub>> stub =
+      link->stub(is_large ? ConnectionClass::kSnapshot : ConnectionClass::kControl);
+  if (!stub.ok()) return done(stub.error());
+  PeerCall call{kEchoMethod, Bytes(std::string(is_large ? kLargeEchoBytes : 0, '\0'))};
   impl_->calls.Ask(*std::move(stub), to, std::move(call), timeout_us, std::move(done));
 }
 

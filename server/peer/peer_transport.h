@@ -58,6 +58,10 @@ class PeerTransport final : public PeerNetwork {
   /// kUnsupportedVersion.
   void Call(NodeId to, PeerCall call, int64_t timeout_us, Callback<Result<Bytes>> done) override;
 
+  /// A call of kEchoMethod. A large one exceeds a jumbo frame. It takes the snapshot connection, so
+  /// that it holds up no vote where large packets are lost.
+  void Echo(NodeId to, bool is_large, int64_t timeout_us, Callback<Result<Bytes>> done);
+
   TransportStats stats() const;
 
  private:

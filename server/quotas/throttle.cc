@@ -38,6 +38,16 @@ int64_t Throttle::Account::DebtUs() const {
   return std::min<int64_t>(std::llround(micros), kMaxDebtUs);
 }
 
+bool Throttle::Account::TakeSmall(size_t answer_bytes, int64_t now_us) {
+  const double parts = static_cast<double>(answer_bytes) / BytesOf(kSmallFetchUs);
+  if (parts > 1) return false;
+  const int64_t paid_until_us = std::max(small_paid_until_us, now_us) +
+                                std::llround(parts * kSmallFetchUs * kSmallFetchParts);
+  if (paid_until_us > now_us + kBurstUs) return false;
+  small_paid_until_us = paid_until_us;
+  return true;
+}
+
 void Throttle::Load(std::shared_ptr<const QuotaSet> quotas) {
   const std::lock_guard lock(mutex_);
   if (quotas == quotas_) return;
@@ -88,7 +98,11 @@ Throttle::Account* Throttle::AccountOf(Direction direction, const Client& client
   bool is_new = false;
   if (found == ledger.accounts.end()) {
     // Clients choose their ids, but only operators the quotas: those bound the rest of the table.
-    const EntityView name = MakeRoom(ledger, now_us) ? match->account : match->quota;
+    EntityView name = match->account;
+    if (!MakeRoom(ledger, now_us)) {
+      name = match->quota;
+      if (ledger.accounts.size() < 2 * kMaxAccounts) name.user = UserOf(client.principal);
+    }
     std::tie(found, is_new) = ledger.accounts.try_emplace(Entity::Of(name));
   }
   Account& account = found->second;
@@ -105,8 +119,8 @@ std::optional<Balance> Throttle::BalanceOf(Direction direction, const Client& cl
   const Account* account = AccountOf(direction, client, now_us);
   if (account == nullptr) return std::nullopt;
   const int64_t debt_us = account->DebtUs();
-  if (debt_us > kMaxFetchDebtUs) return Balance{.debt_us = debt_us};
-  const double bytes = std::max(account->credit_bytes, account->BytesOf(kFetchShareUs));
+  const int64_t share_us = debt_us > kMaxFetchDebtUs ? kSmallFetchUs : kFetchShareUs;
+  const double bytes = std::max(account->credit_bytes, account->BytesOf(share_us));
   return Balance{debt_us, static_cast<size_t>(std::clamp(bytes, 1.0, kMostFetchBytes))};
 }
 
@@ -117,24 +131,30 @@ Receipt Throttle::Charge(Direction direction, const Client& client, size_t bytes
   Account* account = AccountOf(direction, client, now_us);
   if (account == nullptr) return {};
   Receipt receipt{.earlier_debt_us = account->DebtUs()};
-  receipt.charged = receipt.earlier_debt_us <= max_debt_us;
+  const bool is_small = direction == Direction::kFetch &&
+                        receipt.earlier_debt_us > kMaxFetchDebtUs &&
+                        account->TakeSmall(bytes, now_us);
+  receipt.charged = is_small || receipt.earlier_debt_us <= max_debt_us;
   if (receipt.charged) {
     account->bytes += bytes;
     account->credit_bytes -= static_cast<double>(bytes);
   }
   receipt.debt_us = account->DebtUs();
-  if (receipt.debt_us == 0) return receipt;
+  if (receipt.debt_us > 0) NoteDebt(direction, receipt, *account, now_us);
+  return is_small ? Receipt() : receipt;
+}
 
-  if (account->throttled_us == 0 || now_us - account->debt_ends_us > kRememberedUs) {
-    account->debt_began_us = now_us;
+void Throttle::NoteDebt(Direction direction, const Receipt& receipt, Account& account,
+                        int64_t now_us) {
+  if (account.throttled_us == 0 || now_us - account.debt_ends_us > kRememberedUs) {
+    account.debt_began_us = now_us;
   }
-  account->debt_ends_us = now_us + receipt.debt_us;
+  account.debt_ends_us = now_us + receipt.debt_us;
   const int64_t added_us = receipt.debt_us - receipt.earlier_debt_us;
-  account->throttled_us += added_us;
+  account.throttled_us += added_us;
   QuotaStats::Totals& totals = LedgerOf(direction).totals;
   totals.throttled_us += added_us;
   ++totals.throttled_requests;
-  return receipt;
 }
 
 QuotaStats Throttle::Stats(int64_t now_us) const {

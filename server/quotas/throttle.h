@@ -25,14 +25,19 @@ namespace jangada::server::quotas {
 inline constexpr int64_t kBurstUs = 1'000'000;
 /// What goes beyond it is forgiven, so no pause is longer.
 inline constexpr int64_t kMaxDebtUs = 300'000'000;
-/// With more debt an account fetches nothing, however many connections it opens.
+/// With more debt an account gets only small answers, however many connections it opens.
 inline constexpr int64_t kMaxFetchDebtUs = 2'000'000;
 /// A fetch may take the quota of so long, even if the account has not saved it up.
 inline constexpr int64_t kFetchShareUs = 250'000;
+/// An answer is small up to the quota of so long. Small answers may take one part in so many of the
+/// quota whatever the debt, so that the readers of large batches do not starve other readers.
+inline constexpr int64_t kSmallFetchUs = 50'000;
+inline constexpr int kSmallFetchParts = 4;
 /// A reader pauses so long at most, so that it does not take the node for dead.
 inline constexpr int64_t kMaxFetchPauseUs = 5'000'000;
 static_assert(kMaxFetchPauseUs > kMaxFetchDebtUs + kFetchShareUs, "most pauses pay the debt");
-/// Of each direction. Beyond it, the further clients of each default quota share one account.
+/// Of each direction. Beyond it the further clients of each user share one account, and beyond
+/// twice as many those of each default quota do.
 inline constexpr size_t kMaxAccounts = 10'000;
 /// Stats names an account for so long after its last debt, and at most so many.
 inline constexpr int64_t kRememberedUs = 60'000'000;
@@ -45,7 +50,7 @@ struct Client {
 
 struct Balance {
   int64_t debt_us = 0;
-  /// What one fetch may ask for now; 0: nothing.
+  /// What one fetch may ask for now.
   size_t fetch_bytes = 0;
 };
 
@@ -70,7 +75,8 @@ class Throttle {
 
   /// nullopt: no quota applies to the client.
   std::optional<Balance> BalanceOf(Direction direction, const Client& client, int64_t now_us);
-  /// Charges nothing to an account that owes more than `max_debt_us`.
+  /// Charges nothing to an account that owes more than `max_debt_us`. A small answer to a fetch
+  /// passes a high debt, and its receipt names none.
   Receipt Charge(Direction direction, const Client& client, size_t bytes, int64_t now_us,
                  int64_t max_debt_us = kMaxDebtUs);
 
@@ -82,10 +88,13 @@ class Throttle {
     double CreditAt(int64_t now_us) const;
     double BytesOf(int64_t micros) const;
     int64_t DebtUs() const;
+    /// Whether the bytes pass as a small answer, which uses up some of that credit.
+    bool TakeSmall(size_t answer_bytes, int64_t now_us);
 
     int64_t bytes_per_second = 0;
     double credit_bytes = 0;  // at updated_us
     int64_t updated_us = 0;
+    int64_t small_paid_until_us = 0;  // when the small answers so far will have had their part
     uint64_t bytes = 0;
     int64_t throttled_us = 0;  // 0: it was never in debt, and the next two mean nothing
     int64_t debt_began_us = 0;
@@ -109,6 +118,8 @@ class Throttle {
   /// Gives each account its new rate, and ends those that no client is charged to any more.
   /// REQUIRES: mutex_ is held.
   void ApplyQuotas(Direction direction);
+  /// Adds a charge to the figures of Stats.
+  void NoteDebt(Direction direction, const Receipt& receipt, Account& account, int64_t now_us);
   /// Whether one more account fits, if need be after those that are at rest have gone.
   static bool MakeRoom(Ledger& ledger, int64_t now_us);
 

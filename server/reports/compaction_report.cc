@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "jangada/v1/status.pb.h"
 #include "server/broker/broker.h"
+#include "server/diagnosis/long_transactions.h"
 #include "server/diagnosis/slow_cleanings.h"
 
 namespace jangada::server {
@@ -14,7 +15,16 @@ namespace {
 
 constexpr int kMaxReportedOfAKind = 20;
 
-void AddCleaning(const TopicPartition& where, const CompactionView& view, v1::NodeReport& report) {
+/// 0 unless one has been open there for long.
+int64_t TransactionForMs(const PartitionView& partition, int64_t now_ms) {
+  const int64_t for_ms =
+      partition.holding.empty() ? 0 : now_ms - partition.holding.front().start_ms;
+  return for_ms >= diagnosis::kLongTransactionMs ? for_ms : 0;
+}
+
+void AddCleaning(const PartitionView& partition, int64_t now_ms, v1::NodeReport& report) {
+  const TopicPartition& where = partition.where;
+  const CompactionView& view = partition.compaction.front();
   v1::NodeReport::Cleaning& out = *report.add_cleanings();
   out.set_topic(where.topic);
   out.set_partition(where.partition);
@@ -24,6 +34,10 @@ void AddCleaning(const TopicPartition& where, const CompactionView& view, v1::No
   for (const NodeId node : view.absent) out.add_absent_node_ids(node.value());
   out.set_failure(ToUtf8(view.failure));
   out.set_failed_node_id(view.failed_node.value());
+  if (const int64_t for_ms = TransactionForMs(partition, now_ms); for_ms > 0) {
+    out.set_transaction_for_ms(for_ms);
+    out.set_transactional_id(ToUtf8(partition.holding.front().transactional_id));
+  }
 }
 
 }  // namespace
@@ -51,12 +65,14 @@ void DescribeCompactedPartitions(Broker& broker, Callback<std::vector<PartitionV
   latch->Done();
 }
 
-void AddTroubledCleanings(const std::vector<PartitionView>& led, v1::NodeReport& report) {
-  int failed = 0, slow = 0, held_back = 0;
+void AddTroubledCleanings(const std::vector<PartitionView>& led, int64_t now_ms,
+                          v1::NodeReport& report) {
+  int failed = 0, slow = 0, held_back = 0, waiting = 0;
   for (const PartitionView& partition : led) {
     if (!partition.from_leader || partition.compaction.empty()) continue;
     const CompactionView& view = partition.compaction.front();
     int* kind = nullptr;  // the worst that applies
+    if (TransactionForMs(partition, now_ms) > 0) kind = &waiting;
     if (!view.absent.empty()) kind = &held_back;
     if (view.pending_ms > diagnosis::kSlowCleaningMs) kind = &slow;
     if (!view.failure.empty()) kind = &failed;
@@ -64,7 +80,7 @@ void AddTroubledCleanings(const std::vector<PartitionView>& led, v1::NodeReport&
     if (++*kind > kMaxReportedOfAKind) {
       report.set_more_cleanings(true);
     } else {
-      AddCleaning(partition.where, view, report);
+      AddCleaning(partition, now_ms, report);
     }
   }
 }

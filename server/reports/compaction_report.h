@@ -20,7 +20,8 @@ class Broker;
 /// if one hangs.
 void DescribeCompactedPartitions(Broker& broker, Callback<std::vector<PartitionView>> done);
 
-void AddTroubledCleanings(const std::vector<PartitionView>& led, v1::NodeReport& report);
+void AddTroubledCleanings(const std::vector<PartitionView>& led, int64_t now_ms,
+                          v1::NodeReport& report);
 void AddTopicsAwaitingCompaction(const ClusterMetadata& metadata, v1::NodeReport& report);
 
 }  // namespace jangada::server

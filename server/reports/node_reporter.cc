@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "server/broker/broker.h"
 #include "server/cluster/cluster_clock.h"
+#include "server/cluster/feature_level.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/diagnosis/partition_classes.h"
 #include "server/diagnosis/trends.h"
@@ -97,6 +98,8 @@ struct NodeReporter::Impl {
   Impl(const Broker& its_broker, std::unique_ptr<NodeSampler> its_sampler)
       : broker(its_broker), sampler(std::move(its_sampler)) {}
 
+  void ObserveVitals(int64_t now_ms);
+
   // REQUIRES: `mutex` is held.
   v1::NodeReport Look(const NodeSampler::Sample& sample);
   void AddMembers(const ClusterMetadata& metadata, const NodeSampler::Sample& sample,
@@ -111,6 +114,7 @@ struct NodeReporter::Impl {
 
   const Broker& broker;
   const std::unique_ptr<NodeSampler> sampler;
+  VitalSigns vitals;
 
   std::mutex mutex;
   // Under `mutex`. Times are uptimes.
@@ -127,6 +131,19 @@ struct NodeReporter::Impl {
   int64_t observed_at_ms = 0;
   size_t looks_skipped = 0;
 };
+
+void NodeReporter::Impl::ObserveVitals(int64_t now_ms) {
+  std::vector<NodeId> peers;
+  for (const auto& [id, node] : broker.Nodes()) {
+    const bool echoes = node.live && node.condition.feature_level >= kEchoFeatureLevel;
+    if (echoes && id != broker.self()) peers.push_back(id);
+  }
+  for (const VitalSigns::Echo& echo : vitals.Observe(now_ms, sampler->CountVitals(), peers)) {
+    sampler->SendEcho(echo, [this, echo](int64_t at_ms, int64_t round_trip_us) {
+      vitals.OnEcho(at_ms, echo, round_trip_us);
+    });
+  }
+}
 
 v1::NodeReport NodeReporter::Impl::Look(const NodeSampler::Sample& sample) {
   onsets.BeginLook(sample.uptime_ms);
@@ -149,6 +166,7 @@ v1::NodeReport NodeReporter::Impl::Look(const NodeSampler::Sample& sample) {
   AddOwnState(sample, report);
   AddDamage(*metadata, sample, report);
   AddSelfReport(sample.self, report);
+  vitals.AddTo(report);
   return report;
 }
 
@@ -285,6 +303,7 @@ void NodeReporter::Observe(std::set<NodeId> empty_disks) {
   const std::lock_guard lock(state.mutex);
   const NodeSampler::Sample sample = state.sampler->Take();
   state.observed_at_ms = sample.uptime_ms;
+  state.ObserveVitals(sample.uptime_ms);
   state.empty_disks = std::move(empty_disks);
   state.syncs.Add(sample.uptime_ms, sample.syncs);
   state.sync_us.Add(sample.uptime_ms, sample.sync_us);

@@ -1,6 +1,6 @@
 // NodeReporter: makes this node's NodeReport (status.proto) from the soft state that the node has
-// anyway, and remembers since when each condition holds. It asks no shard and no peer, so it
-// answers while they hang. Any thread.
+// anyway, and remembers since when each condition holds. It waits for no shard and no peer, so
+// it answers while they hang. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "server/cluster/erase_state.h"
 #include "server/reports/self_report.h"
+#include "server/reports/vital_signs.h"
 
 namespace jangada::v1 {
 class NodeReport;
@@ -64,6 +65,10 @@ class NodeSampler {
 
   virtual ~NodeSampler() = default;
   virtual Sample Take() const = 0;
+  virtual VitalSigns::Counters CountVitals() const = 0;
+  /// `done` gets the uptime in milliseconds and the round trip in microseconds. It is not called
+  /// where the echo could not be sent.
+  virtual void SendEcho(const VitalSigns::Echo& echo, Callback<int64_t, int64_t> done) const = 0;
   /// `done` runs on a shard, and never if one hangs or has stopped.
   virtual void CountTraffic(Callback<Traffic> done) const = 0;
 };

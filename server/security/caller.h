@@ -19,6 +19,13 @@ struct Caller {
   /// The name that x509::FormerSubject gives its certificate, if that is another. ACLs and super
   /// users match either.
   std::string former_principal = {};
+
+  /// The user whose share of a table it takes; empty for an anonymous client.
+  std::string_view owner() const {
+    return principal == kAnonymous ? std::string_view() : principal;
+  }
+  /// The name under which it takes turns at the workers.
+  std::string_view turn_name() const { return principal == kAnonymous ? host : principal; }
 };
 
 }  // namespace jangada::server::security

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/printable.h"
+#include "server/cluster/feature_level.h"
 #include "server/partition/transaction_troubles.h"
 #include "server/transactions/transactional_id.h"
 
@@ -133,11 +134,11 @@ Status Coordinator::CheckServing(std::string_view transactional_id) const {
   return Error{ErrorCode::kNotLeader, "this node does not coordinate the transactional id"};
 }
 
-Status Coordinator::CheckRoom(size_t max_bytes) const {
-  if (table_.bytes() < max_bytes) return {};
+Status Coordinator::CheckRoom(std::string_view owner, size_t max_bytes) const {
+  if (table_.shares().RoomOf(owner, max_bytes) > 0) return {};
   const std::string where = "partition " + std::to_string(options_.where.partition);
-  troubles::Note(kTransactionsFull,
-                 where + ", with " + std::to_string(table_.ids().size()) + " ids");
+  troubles::Note(kTransactionsFull, where + ", with " + std::to_string(table_.ids().size()) +
+                                        " ids" + table_.shares().LargestHolder());
   return Error{ErrorCode::kFailedPrecondition,
                where + " of " + options_.where.topic + " is full with " +
                    std::to_string(table_.ids().size()) +
@@ -154,8 +155,8 @@ Subject Coordinator::SubjectOf(std::string transactional_id) const {
 template <class Raising>
 void Coordinator::ProposeRaising(Raising command, Judged done) {
   const KeptId* kept = table_.Find(command.subject.transactional_id);
-  const bool needs_id =
-      kept == nullptr ? std::is_same_v<Raising, InitCommand> : kept->producer.epoch >= kLastEpoch;
+  const bool needs_id = kept == nullptr ? std::is_base_of_v<InitCommand, Raising>
+                                        : kept->producer.epoch >= kLastEpoch;
   if (!needs_id) return Propose(std::move(command), std::move(done));
   options_.host->AllotProducerId(
       options_.replica.group,
@@ -204,22 +205,29 @@ void Coordinator::Init(InitTransactions request, Callback<Result<ProducerIdentit
                           std::to_string(options_.max_timeout_ms) +
                           " ms; choose such a one, or raise transactions.max_timeout_ms"});
   }
-  if (const KeptId* known = table_.Find(id); known == nullptr) {
-    if (const Status room = CheckRoom(options_.max_bytes); !room.ok()) return done(room.error());
+  if (options_.host->metadata()->feature_level < kOwnersFeatureLevel) request.owner.clear();
+  const KeptId* known = table_.Find(id);
+  if (known == nullptr) {
+    const Status room = CheckRoom(request.owner, options_.max_bytes);
+    if (!room.ok()) return done(room.error());
   } else if (!known->ongoing) {
     // There is nothing to abort, and each try would spend an epoch.
     if (const Status moves = markers_->CheckNotStalled(id); !moves.ok()) return done(moves.error());
   }
-  ProposeRaising(InitCommand{SubjectOf(id), request.timeout_ms, request.current},
-                 [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
-                   if (!kept.ok()) return done(kept.error());
-                   if (markers_ == nullptr) return done(Moved());
-                   markers_->Await(id, [producer = (*kept)->producer,
-                                        done = std::move(done)](const Status& ended) mutable {
-                     if (!ended.ok()) return done(ended.error());
-                     done(producer);
-                   });
-                 });
+  Judged answer = [this, id, done = std::move(done)](const Result<const KeptId*>& kept) mutable {
+    if (!kept.ok()) return done(kept.error());
+    if (markers_ == nullptr) return done(Moved());
+    markers_->Await(
+        id, [producer = (*kept)->producer, done = std::move(done)](const Status& ended) mutable {
+          if (!ended.ok()) return done(ended.error());
+          done(producer);
+        });
+  };
+  const InitCommand command{SubjectOf(id), request.timeout_ms, request.current};
+  if (request.owner.empty() || (known != nullptr && known->owner == request.owner)) {
+    return ProposeRaising(command, std::move(answer));
+  }
+  ProposeRaising(OwnedInitCommand{command, std::move(request.owner)}, std::move(answer));
 }
 
 void Coordinator::End(EndTransaction request, Callback<Result<ProducerIdentity>> done) {
@@ -259,7 +267,9 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
   switch (question.kind) {
     case TransactionQuestion::Kind::kAdd:
       // Only open transactions take a shard that far, and they end.
-      if (!CheckRoom(options_.max_bytes + options_.max_bytes / 2).ok()) {
+      if (const KeptId* known = table_.Find(id);
+          known != nullptr &&
+          !CheckRoom(known->owner, options_.max_bytes + options_.max_bytes / 2).ok()) {
         return done(Error{ErrorCode::kThrottled,
                           "the coordinator has no room until open transactions end; try again"});
       }

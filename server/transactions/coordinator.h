@@ -49,7 +49,7 @@ struct CoordinatorOptions {
   int64_t max_timeout_ms = 900'000;
   int64_t id_retention_ms = int64_t{7} * 24 * 3600 * 1000;
   /// Beyond, no id is taken. With half as much again for what is open, a checkpoint must travel in
-  /// one message.
+  /// one message. Users share it as server/quotas/user_shares.h says.
   size_t max_bytes = 16 << 20;
   int64_t housekeeping_us = 10'000'000;  // how often a leader looks which ids to forget
 };
@@ -83,6 +83,10 @@ class Coordinator final : public ReplicatedLog {
               Callback<Result<Admission>> done);
   void Abort(AbortTransaction request, Callback<Status> done);
 
+  /// Forgets the owner's ids that have no open transaction: coordinator_upkeep.cc
+  void RemoveUnused(const std::string& owner, bool validate_only,
+                    Callback<Result<quotas::Removal>> done);
+
   // ---- after logs went back in time: coordinator_fencing.cc ----
   /// Aborts the ongoing transactions in which one of these groups takes part, because it may have
   /// lost their records. Answers how many there were.
@@ -106,7 +110,7 @@ class Coordinator final : public ReplicatedLog {
   void OnLeaderReady(raft::Term term);
   void OnLeadershipLost();
   Status CheckServing(std::string_view transactional_id) const;
-  Status CheckRoom(size_t max_bytes) const;
+  Status CheckRoom(std::string_view owner, size_t max_bytes) const;
   Subject SubjectOf(std::string transactional_id) const;
   /// Proposes the command, with a spare producer id if it may need one.
   template <class Raising>

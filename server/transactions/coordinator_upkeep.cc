@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/printable.h"
 #include "server/cluster/feature_level.h"
 #include "server/groups/coordinator.h"
 #include "server/transactions/coordinator.h"
@@ -114,12 +115,17 @@ void Coordinator::ExpireIds() {
                             std::min(groups::kTimeToReturnMs, options_.id_retention_ms);
   const bool nearly_full = table_.bytes() >= options_.max_bytes - options_.max_bytes / 4;
   if (!could_return && !nearly_full) return;
-  const int64_t retention_ms = nearly_full ? std::min(kShortRetentionMs, options_.id_retention_ms)
-                                           : options_.id_retention_ms;
-  const int64_t before_ms = context_.executor.WallNowMs() - retention_ms;
+  const int64_t now_ms = context_.executor.WallNowMs();
   std::vector<std::pair<int64_t, std::string_view>> idle;
   for (const auto& [id, kept] : table_.ids()) {
-    if (!kept.IsOpen() && kept.used_ms <= before_ms) idle.emplace_back(kept.used_ms, id);
+    if (kept.IsOpen()) continue;
+    // A user that fills the table does not shorten the retention of the others.
+    const bool makes_room =
+        nearly_full && table_.shares().HoldsMuch(kept.owner) &&
+        kept.used_ms <= now_ms - std::min(kShortRetentionMs, options_.id_retention_ms);
+    if (makes_room || (could_return && kept.used_ms <= now_ms - options_.id_retention_ms)) {
+      idle.emplace_back(kept.used_ms, id);
+    }
   }
   if (idle.empty()) return;
   // Those that are idle longest; for room, no more than a quarter of all.
@@ -137,6 +143,31 @@ void Coordinator::ExpireIds() {
     if (command.ids.size() < kIdsInCommand && i + 1 < idle.size()) continue;
     Propose(std::exchange(command, {}), [](const Result<const KeptId*>&) {});
   }
+}
+
+void Coordinator::RemoveUnused(const std::string& owner, bool validate_only,
+                               Callback<Result<quotas::Removal>> done) {
+  if (const Status ready = replica_.CheckReadyLeader(); !ready.ok()) return done(ready.error());
+  quotas::Removal removal;
+  ExpireCommand command;
+  for (const auto& [id, kept] : table_.ids()) {
+    if (kept.owner != owner) continue;
+    if (kept.IsOpen()) {
+      ++removal.in_use;
+    } else if (!validate_only && removal.removed == kIdsInCommand) {
+      removal.has_more = true;
+    } else {
+      ++removal.removed;
+      if (!validate_only) command.ids.push_back({id, kept.used_ms});
+    }
+  }
+  if (command.ids.empty()) return done(removal);
+  log::Info("removing the unused transactional ids of a user group={} user=\"{}\" count={}",
+            options_.replica.group.value(), Printable(owner), removal.removed);
+  Propose(std::move(command),
+          [removal, done = std::move(done)](const Result<const KeptId*>& applied) mutable {
+            done(applied.ok() ? Result(removal) : applied.error());
+          });
 }
 
 }  // namespace jangada::server::transactions

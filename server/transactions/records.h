@@ -40,6 +40,13 @@ struct InitCommand {
   friend bool operator==(const InitCommand&, const InitCommand&) = default;
 };
 
+/// The same, and the id takes that user's share from now on. From kOwnersFeatureLevel on.
+struct OwnedInitCommand : InitCommand {
+  std::string owner;
+  static void Fields(auto& m, auto& v) { InitCommand::Fields(m, v), v(m.owner); }
+  friend bool operator==(const OwnedInitCommand&, const OwnedInitCommand&) = default;
+};
+
 /// Opens a transaction if none is ongoing.
 struct AddCommand {
   Subject subject;
@@ -122,8 +129,8 @@ struct FenceCommand {
 
 /// Never reorder: the place is the kind on disk.
 using Command = std::variant<InitCommand, AddCommand, EndCommand, AbortCommand, CompleteCommand,
-                             ExpireCommand, DeferCommand, FenceCommand>;
-static_assert(std::variant_size_v<Command> == 8,
+                             ExpireCommand, DeferCommand, FenceCommand, OwnedInitCommand>;
+static_assert(std::variant_size_v<Command> == 9,
               "programs without a new kind of command stop at it: give it a feature level");
 
 Bytes EncodeCommand(const Command& command);

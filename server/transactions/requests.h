@@ -22,6 +22,8 @@ struct InitTransactions {
   int64_t timeout_ms = 0;
   /// Of a producer that wants a new epoch, and must not take the id from a newer producer.
   std::optional<ProducerIdentity> current = {};
+  /// The principal whose share the id takes; empty: the client is anonymous.
+  std::string owner = {};
 };
 
 /// Only producers of the older protocol ask for this themselves.

@@ -12,9 +12,10 @@ namespace {
 
 constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateVersionWithDeferred = 2;
-constexpr uint8_t kRestoredStateVersion = 3;  // version 2, and the id of the restored cluster
+constexpr uint8_t kRestoredStateVersion = 3;    // version 2, and the id of the restored cluster
+constexpr uint8_t kStateVersionWithOwners = 4;  // version 3, and the owners
 // In memory, about.
-constexpr size_t kIdBytes = sizeof(KeptId) + 64;  // with its node of the map
+constexpr size_t kIdBytes = sizeof(KeptId) + 32;  // with its node of the map
 constexpr size_t kDecidedBytes = sizeof(Decided) + 16;
 
 size_t SizeOf(std::string_view id, const std::vector<Decided>& decisions) {
@@ -137,11 +138,11 @@ Status TransactionTable::Change(const Subject& subject,
   const auto found = ids_.find(subject.transactional_id);
   if (found == ids_.end()) return Unknown();
   KeptId& kept = found->second;
-  bytes_ -= SizeOf(found->first, kept);
+  shares_.Remove(kept.owner, SizeOf(found->first, kept));
   Complete(kept, subject.completed);
   Status changed = change(kept);
   if (changed.ok()) kept.used_ms = std::max(kept.used_ms, subject.at_ms);
-  bytes_ += SizeOf(found->first, kept);
+  shares_.Add(kept.owner, SizeOf(found->first, kept));
   return changed;
 }
 
@@ -155,7 +156,7 @@ Status TransactionTable::Do(const InitCommand& command, TransactionNumber) {
     kept.producer = {subject.spare_producer_id, 0};
     kept.timeout_ms = command.timeout_ms;
     kept.used_ms = subject.at_ms;
-    bytes_ += SizeOf(subject.transactional_id, kept);
+    shares_.Add(kept.owner, SizeOf(subject.transactional_id, kept));
     return {};
   }
   return Change(subject, [&](KeptId& kept) -> Status {
@@ -168,6 +169,14 @@ Status TransactionTable::Do(const InitCommand& command, TransactionNumber) {
     kept.timeout_ms = command.timeout_ms;
     return {};
   });
+}
+
+Status TransactionTable::Do(const OwnedInitCommand& command, TransactionNumber place) {
+  TRY(Do(static_cast<const InitCommand&>(command), place));
+  auto& [id, kept] = *ids_.find(command.subject.transactional_id);
+  shares_.Remove(std::exchange(kept.owner, command.owner), SizeOf(id, kept));
+  shares_.Add(kept.owner, SizeOf(id, kept));
+  return {};
 }
 
 Status TransactionTable::Do(const AddCommand& command, TransactionNumber place) {
@@ -234,9 +243,9 @@ Status TransactionTable::Do(const CompleteCommand& command, TransactionNumber) {
   for (const CompleteCommand::Completed& completed : command.ids) {
     const auto found = ids_.find(completed.transactional_id);
     if (found == ids_.end()) continue;
-    bytes_ -= SizeOf(found->first, found->second);
+    shares_.Remove(found->second.owner, SizeOf(found->first, found->second));
     Complete(found->second, completed.through);
-    bytes_ += SizeOf(found->first, found->second);
+    shares_.Add(found->second.owner, SizeOf(found->first, found->second));
   }
   return {};
 }
@@ -246,7 +255,7 @@ Status TransactionTable::Do(const ExpireCommand& command, TransactionNumber) {
     const auto found = ids_.find(idle.transactional_id);
     if (found == ids_.end() || found->second.IsOpen()) continue;
     if (found->second.used_ms != idle.used_ms) continue;
-    bytes_ -= SizeOf(found->first, found->second);
+    shares_.Remove(found->second.owner, SizeOf(found->first, found->second));
     ids_.erase(found);
   }
   return {};
@@ -263,7 +272,7 @@ Status TransactionTable::Do(const DeferCommand& command, TransactionNumber place
 
     const auto [entry, is_new] = deferred_.try_emplace(id);
     std::vector<Decided>& decisions = entry->second;
-    if (!is_new) bytes_ -= SizeOf(id, decisions);
+    if (!is_new) shares_.Remove({}, SizeOf(id, decisions));
     const auto number_of = [](const Decided& one) { return one.transaction.number; };
     std::erase_if(decisions,
                   [&](const Decided& one) { return number_of(one) == remaining.number; });
@@ -272,7 +281,7 @@ Status TransactionTable::Do(const DeferCommand& command, TransactionNumber place
     if (decisions.empty()) {
       deferred_.erase(entry);
     } else {
-      bytes_ += SizeOf(id, decisions);
+      shares_.Add({}, SizeOf(id, decisions));
     }
   }
   return {};
@@ -285,13 +294,13 @@ Status TransactionTable::Do(const FenceCommand& command, TransactionNumber) {
     restored_cluster_ = command.restored_cluster;
   }
   for (auto& [id, kept] : ids_) {
-    bytes_ -= SizeOf(id, kept);
+    shares_.Remove(kept.owner, SizeOf(id, kept));
     Decide(kept, WithNextEpoch(kept.producer), /*commit=*/false);
     kept.previous = kept.producer;
     kept.previous_ended = Ending::kReplaced;
     kept.producer.epoch = kFencedEpoch;
     kept.ended_in_epoch = Ending::kNone;
-    bytes_ += SizeOf(id, kept);
+    shares_.Add(kept.owner, SizeOf(id, kept));
   }
   return {};
 }
@@ -303,6 +312,8 @@ Bytes TransactionTable::Encode() const {
   // The oldest version that holds the state, so that older programs can read it where possible.
   uint8_t version = deferred_.empty() ? kStateVersion : kStateVersionWithDeferred;
   if (!restored_cluster_.IsZero()) version = kRestoredStateVersion;
+  const quotas::OwnerList owners = quotas::OwnerList::Of(ids_);
+  if (owners.NamesAnyUser()) version = kStateVersionWithOwners;
   writer(version), writer(ids_.size());
   for (const auto& [id, kept] : ids_) writer(id), writer(kept);
   if (version >= kStateVersionWithDeferred) {
@@ -310,6 +321,7 @@ Bytes TransactionTable::Encode() const {
     for (const auto& [id, decisions] : deferred_) writer(id), writer(decisions);
   }
   if (version >= kRestoredStateVersion) writer(restored_cluster_);
+  if (version >= kStateVersionWithOwners) writer(owners);
   return Bytes(std::move(writer.out));
 }
 
@@ -321,7 +333,7 @@ Status TransactionTable::Restore(std::string_view state) {
     fields::Reader reader(state);
     int64_t version = 0;
     reader(version);
-    if (version < kStateVersion || version > kRestoredStateVersion) {
+    if (version < kStateVersion || version > kStateVersionWithOwners) {
       return Error{ErrorCode::kUnsupportedVersion,
                    "a checkpoint of transactions has format version " + std::to_string(version) +
                        ", which this program does not know; run the version that wrote it"};
@@ -329,6 +341,11 @@ Status TransactionTable::Restore(std::string_view state) {
     reader(ids);
     if (version >= kStateVersionWithDeferred) reader(deferred);
     if (version >= kRestoredStateVersion) reader(restored_cluster);
+    if (version >= kStateVersionWithOwners) {
+      quotas::OwnerList owners;
+      reader(owners);
+      if (!owners.NamesAnyUser() || !owners.AssignTo(ids)) reader.Fail();
+    }
     if (!reader.AtEnd()) {
       return Error{ErrorCode::kDataCorrupt,
                    "a checkpoint of transactions is damaged; the replica must be repaired from its "
@@ -339,8 +356,8 @@ Status TransactionTable::Restore(std::string_view state) {
   ids_.merge(ids);
   deferred_.merge(deferred);
   restored_cluster_ = restored_cluster;
-  for (const auto& [id, kept] : ids_) bytes_ += SizeOf(id, kept);
-  for (const auto& [id, decisions] : deferred_) bytes_ += SizeOf(id, decisions);
+  for (const auto& [id, kept] : ids_) shares_.Add(kept.owner, SizeOf(id, kept));
+  for (const auto& [id, decisions] : deferred_) shares_.Add({}, SizeOf(id, decisions));
   return {};
 }
 

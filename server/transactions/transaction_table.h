@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/quotas/user_shares.h"
 #include "server/transactions/records.h"
 
 namespace jangada::server::transactions {
@@ -62,6 +63,7 @@ struct KeptId {
   Ending previous_ended = Ending::kNone;
   /// Of the last transaction that ended under `producer` and left its epoch as it was.
   Ending ended_in_epoch = Ending::kNone;
+  std::string owner = {};  // see OwnedInitCommand; a checkpoint holds it apart
 
   bool IsOpen() const { return ongoing.has_value() || !decided.empty(); }
   static void Fields(auto& m, auto& v) {
@@ -95,7 +97,9 @@ class TransactionTable {
   /// Deferred or not; nullptr if the transaction is ongoing, or has ended everywhere.
   const Decided* FindDecided(std::string_view transactional_id, TransactionNumber number) const;
   /// What the table takes in memory, about; a checkpoint takes less.
-  size_t bytes() const { return bytes_; }
+  size_t bytes() const { return shares_.total(); }
+  /// The same by owner.
+  const quotas::UserShares& shares() const { return shares_; }
   /// The last restored cluster whose producers were fenced; zero: none.
   const Uuid& restored_cluster() const { return restored_cluster_; }
 
@@ -108,6 +112,7 @@ class TransactionTable {
 
  private:
   Status Do(const InitCommand& command, TransactionNumber place);
+  Status Do(const OwnedInitCommand& command, TransactionNumber place);
   Status Do(const AddCommand& command, TransactionNumber place);
   Status Do(const EndCommand& command, TransactionNumber place);
   Status Do(const AbortCommand& command, TransactionNumber place);
@@ -118,11 +123,11 @@ class TransactionTable {
   /// Runs `change` on the id, once what `subject` calls completed is gone.
   Status Change(const Subject& subject, const std::function<Status(KeptId&)>& change);
 
-  // 1. bytes_ is the sum of the sizes of all ids and deferred decisions.
+  // 1. shares_ holds the size of each id under its owner, and deferred decisions under none.
   // 2. The numbers of an id's decided transactions ascend, and are below that of its ongoing one.
   Ids ids_;
   Deferred deferred_;
-  size_t bytes_ = 0;
+  quotas::UserShares shares_;
   Uuid restored_cluster_;
 };
 

@@ -6,3 +6,4 @@ jangada_test(typed_text_test SOURCES host_port_test.cc hosts_file_test.cc printa
 jangada_test(shard_test SOURCES shard_test.cc thread_executor_test.cc LIBS jangada_threads)
 jangada_test(log_rate_limiter_test SOURCES descriptors_test.cc exit_guard_test.cc log_rate_limiter_test.cc LIBS jangada_log)
 jangada_test(containers_test SOURCES containers_test.cc LIBS jangada_base)
+jangada_test(workers_test SOURCES workers_test.cc LIBS jangada_threads jangada_workers jangada_log)

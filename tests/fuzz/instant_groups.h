@@ -34,7 +34,7 @@ class InstantGroups final : public server::GroupBroker {
   }
   void Reconcile(server::ConsumerHeartbeat request,
                  Callback<server::ConsumerAnswer> done) override {
-    if (request.pattern && (!request.may_see || request.may_see("t"))) {
+    if (request.pattern && (!request.viewer.may_see || request.viewer.may_see("t"))) {
       request.owned = {{{{}, "t", {0}}}};
     }
     done({.error = error_, .member_id = "m", .epoch = 3, .assignment = std::move(request.owned)});

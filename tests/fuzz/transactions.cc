@@ -53,6 +53,7 @@ std::vector<std::string> Seeds() {
       transactions::CompleteCommand{{{"x", {1, 2}}}},
       transactions::DeferCommand{{{"x", {1, 4}, {GroupId(3)}}}},
       transactions::FenceCommand{Uuid::FromRaw(std::string(16, 'r')).value_or(Uuid())},
+      transactions::OwnedInitCommand{{subject, 1000, {}}, "User:alice"},
       transactions::ExpireCommand{{{"x", 0}}}};
   std::string all;
   for (const transactions::Command& command : commands) {

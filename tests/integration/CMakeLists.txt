@@ -107,3 +107,6 @@ endforeach()
 
 # The data folders of each release. With JANGADA_RELEASED=FOLDER in its environment also upgrades from that release's programs.
 jangada_python_test(upgrade_test TIMEOUT 400 LABELS integration)
+
+# Nodes and groups that are slow or stuck, not down.
+jangada_python_test(grey_failures_test TIMEOUT 400 LABELS integration)

@@ -54,8 +54,7 @@ WALLS = {
                     "server/controller/barrier_call.cc", "server/controller/security_records", "server/controller/quota_records", "client/"],
     "boost/": ["base/shard", "server/kafka/", "server/monitoring/http_server", "client/"],
     "boost/beast": ["server/monitoring/http_server"],
-    "re2/": ["server/groups/topic_pattern.cc", "server/kafka/handlers/66_list_transactions.cc",
-             "server/security/principal_mapper.cc"],
+    "re2/": ["server/groups/client_pattern.cc", "server/security/principal_mapper.cc"],
     "openssl/": ["base/x509", "storage/cleaner/key_hasher.cc", "server/net/tls_", "server/net/listener_probe.cc", "server/kafka/net/tls_stream", "server/monitoring/http_server_stream", "client/cli/cert/",
                  "server/security/crypto.cc", "server/console/access.cc", "client/rpc/port_probe.cc", "client/cli/settings/password.cc"],
     "absl/": ["server/node/process/monotonic_waits", "client/cli/main.cc"],
@@ -83,7 +82,7 @@ BELOW_LISTENERS = ["base/", "raft/", "server/replication/", "server/partition/",
                    "server/transactions/", "storage/"]
 # The places where threads meet.
 CROSS_THREAD = ["base/troubles.cc", "server/partition/refusing_topics.cc",
-                "base/exit_guard", "storage/data_folder",
+                "base/exit_guard", "storage/data_folder", "base/post_window", "base/turn_clock", "base/workers",
                 "base/shard", "base/thread_executor", "base/memory_budget", "base/cancellation_token",
                 "base/log_rate_limiter", "storage/rocks/", "storage/disk/disk_space", "storage/damage_table", "storage/segments/segment_files.cc",
                 "storage/segments/direct_read_buffer"]
@@ -120,7 +119,7 @@ BANS = [
     (r"\bstd::chrono::(system|steady|high_resolution)_clock\b|\b(clock_gettime|ClockUs)\(",
      "Executor::NowUs or WallNowMs",
      ["raft/", "server/replication/", "server/partition/", "server/controller/", "server/groups/", "server/transactions/", "base/"],
-     ["base/clock.h", "base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc"]),
+     ["base/clock.h", "base/shard", "base/thread_executor", "base/log_rate_limiter", "base/troubles.cc", "base/turn_clock.cc"]),
     (r"\bsystem_clock\b", "steady_clock: the wall clock jumps; it dates records and log lines and nothing else", OURS,
      ["base/shard.cc", "client/cli/output/output.cc", "server/grpc/call/timer.h", "server/grpc/call/call_scope.cc",
       "server/peer/peer_transport.cc", "base/thread_executor.cc"]),

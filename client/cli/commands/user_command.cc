@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/commands/user_clean_command.h"
 #include "client/cli/context.h"
 #include "client/cli/output/security_json.h"
 #include "client/cli/output/table.h"
@@ -180,7 +181,8 @@ Command UserCommands() {
           .about = "Manage the users that log in with a password",
           .examples = {{"A new user", "jangada user create alice"}},
           .also = {"users"},
-          .commands = {UserCreateRow(), SetPasswordRow(), UserDeleteRow(), UserListRow()}};
+          .commands = {UserCreateRow(), SetPasswordRow(), UserDeleteRow(), UserListRow(),
+                       UserCleanRow()}};
 }
 
 }  // namespace jangada::client

@@ -22,6 +22,17 @@ std::string ChangedUser(const std::string& name) {
   return Json{{"name", name}, {"principal", "User:" + name}}.dump(2) + "\n";
 }
 
+std::string CleanedUser(const std::string& principal, bool dry_run,
+                        const MaintenanceCalls::Unused& unused) {
+  const Json document = {{"principal", principal},
+                         {"dry_run", dry_run},
+                         {"groups", unused.groups},
+                         {"transactional_ids", unused.transactional_ids},
+                         {"groups_in_use", unused.groups_in_use},
+                         {"transactional_ids_in_use", unused.transactional_ids_in_use}};
+  return document.dump(2) + "\n";
+}
+
 std::string Acls(const std::vector<AclView>& acls, std::optional<bool> enforced) {
   Json document = {{"acls", Json::array()}};
   for (const AclView& acl : acls) {

@@ -47,6 +47,12 @@ int CountOf(const google::protobuf::Message& message, const char* name) {
              : 0;
 }
 
+/// False also if the message has no such field.
+bool IsTrue(const google::protobuf::Message& message, const std::string& name) {
+  const auto* field = message.GetDescriptor()->FindFieldByName(name);
+  return field != nullptr && message.GetReflection()->GetBool(message, field);
+}
+
 Error Denied(const security::Caller& caller, Operation operation, const std::string& what) {
   return {ErrorCode::kPermissionDenied,
           caller.principal + " is not allowed the operation '" + std::string(NameOf(operation)) +
@@ -70,6 +76,8 @@ Admission Gate::Admit(const grpc::CallbackServerContext& context, const RpcRule&
   Admission admission(*this, rule);
   if (security() != nullptr) admission.refusal_ = Identify(context, &admission);
   admission.client_id_ = Header(context, kClientIdKey).value_or("");
+  admission.owner_ = admission.forwarded_by_node_ ? Header(context, kOwnerKey).value_or("")
+                                                  : admission.caller_.owner();
   admission.charged_elsewhere_ = IsChargedElsewhere(context, admission);
   if (admission.ok() && !rule.before_login) Prove(context);
   if (!admission.ok() || !enforces_acls()) return admission;
@@ -248,8 +256,9 @@ void Admission::Conclude(const Message& request, const Status& outcome, Message*
   if (gate_->security() == nullptr) return;
   if (outcome.ok() && !rule_->filters.empty()) Hide(request.GetDescriptor(), response);
   if (rule_->audit.resource_type.empty() || forwarded_by_node_) return;
-  const auto* validate_only = request.GetDescriptor()->FindFieldByName("validate_only");
-  if (validate_only != nullptr && request.GetReflection()->GetBool(request, validate_only)) return;
+  if (!rule_->audit.only_with.empty() && !IsTrue(request, rule_->audit.only_with)) return;
+  if (!rule_->audit.unless.empty() && !rule_->audit.unless.ValueIn(request).empty()) return;
+  if (IsTrue(request, "validate_only")) return;
   std::string detail = CutText(request.ShortDebugString(), kMaxAuditDetailBytes);
   if (const int failed = outcome.ok() ? CountOf(*response, "failed") : 0; failed > 0) {
     if (failed == CountOf(request, "offsets")) return;

@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/workers.h"
 #include "server/grpc/grpc_server.h"
 #include "server/security/caller.h"
 
@@ -55,6 +56,11 @@ class Admission {
   bool anonymous() const { return authenticated_by_ == "none"; }
   /// What the client calls itself; empty: nothing.
   const std::string& client_id() const { return client_id_; }
+  /// The user whose share of a table the call takes, also where another node has passed it on;
+  /// empty for an anonymous client.
+  const std::string& owner() const { return owner_; }
+  /// The caller's turn at the workers.
+  CallerKey turn() const { return CallerKeyOf(owner_.empty() ? caller_.host : owner_); }
   /// Another node has passed the call on, and has applied its client's quota.
   bool charged_elsewhere() const { return charged_elsewhere_; }
 
@@ -85,6 +91,7 @@ class Admission {
   std::string_view authenticated_by_ = "none";
   std::string token_;
   std::string client_id_;
+  std::string owner_;
   bool forwarded_by_node_ = false;  // which audits the call
   bool charged_elsewhere_ = false;
 };

@@ -101,7 +101,8 @@ const RpcRule kRules[] = {
 
   {"Transactions/Init", kNotOffered, {Id(kWrite)}},
   {"Transactions/CommitOffsets", kNotOffered,
-      {Id(kWrite), Group(kRead), Topic(kRead, "offsets.topic")}},
+      {Id(kWrite), Group(kRead), Topic(kRead, "offsets.topic")}, {},
+      {.resource_type = "group", .field = "group", .routine = true, .unless = "member_id"}},
   {"Transactions/End", kNotOffered, {Id(kWrite)}},
   {"Transactions/List", kOffered, {},
       {Ids("transactions.transactional_id"), Topics("transactions.partitions.topic")}},
@@ -130,14 +131,18 @@ const RpcRule kRules[] = {
       {Groups("groups.group"), Topics("partitions.topic", kMaskTopic),
        Topics("losses.topic", kMaskTopic), Ids("transactions.transactional_id", kClearId),
        Topics("transactions.partitions.topic"), Topics("cleanings.topic", kMaskTopic),
-       Topics("awaiting_compaction.topic")}},
+       Ids("cleanings.transactional_id", kClearId), Topics("awaiting_compaction.topic"),
+       Groups("group_stalls.group"), Topics("group_stalls.topic", kMaskTopic)}},
 
   {"Maintenance/SetDrained", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}, {}, {"node"}},
   {"Maintenance/CheckStop", kNotOffered, {Cluster(kDescribe), EveryTopic(kDescribe)}},
   {"Maintenance/DescribeReplicas", kOfOneNode, {Cluster(kDescribe)}, {Topics("replicas.topic")}},
   {"Maintenance/LimitCopyRate", kNotOffered, {Cluster(kAlter), Topic(kDescribe, "topic")}},
-  {"Maintenance/Scrub", kNotOffered, {Cluster(kAlter)}},
-  {"Maintenance/Erase", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}},
+  {"Maintenance/Scrub", kNotOffered, {Cluster(kAlter)}, {},
+      {.resource_type = "node", .only_with = "start"}},
+  {"Maintenance/Erase", kNotOffered, {Cluster(kAlter), EveryTopic(kDescribe)}, {},
+      {.resource_type = "node", .only_with = "start"}},
+  {"Maintenance/RemoveUnused", kNotOffered, {Cluster(kAlter)}, {}, {"user", "principal"}},
 
   {"Recovery/Survey", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)}},
   {"Recovery/ContinueAlone", kNotOffered, {Cluster(kClusterAction), EveryTopic(kDescribe)},
@@ -173,6 +178,7 @@ void ResolveNames(RpcRule& rule) {
   }
   for (Filter& filter : rule.filters) filter.field.Resolve(rule.method->output_type());
   rule.audit.field.Resolve(rule.method->input_type());
+  rule.audit.unless.Resolve(rule.method->input_type());
 }
 
 struct RuleTable {

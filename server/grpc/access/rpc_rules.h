@@ -61,7 +61,9 @@ struct RpcRule {
   struct Audited {
     std::string_view resource_type = {};  // empty: only refusals are audited
     FieldPath field = {};
-    bool routine = false;  // see AuditEvent
+    bool routine = false;        // see AuditEvent
+    std::string only_with = {};  // a flag of the request without which it changes nothing
+    FieldPath unless = {};       // a request with this field is not audited
   };
 
   std::string_view rpc;  // "Admin/CreateTopic"
@@ -75,6 +77,9 @@ struct RpcRule {
   const google::protobuf::MethodDescriptor* method = nullptr;
   size_t index = 0;  // in AllRules()
 
+  /// A short request may have a long answer, so the workers serve it. Status must not wait for
+  /// them, since they wait for a shard that hangs.
+  bool lists() const { return !filters.empty() && !rpc.starts_with("ClusterStatus/"); }
   /// As gRPC names the method: "/jangada.v1.Admin/CreateTopic".
   std::string Path() const { return "/" + method->service()->full_name() + "/" + method->name(); }
 };

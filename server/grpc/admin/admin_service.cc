@@ -7,6 +7,7 @@
 
 #include "jangada/v1/admin.grpc.pb.h"
 #include "server/broker/config_admin.h"
+#include "server/broker/partition_share.h"
 #include "server/cluster/topic_config.h"
 #include "server/config/log_level.h"
 #include "server/grpc/call/arguments.h"
@@ -36,11 +37,19 @@ Error NoTopic(const std::string& name) {
   return {ErrorCode::kUnknownTopic, "There is no topic \"" + name + "\"."};
 }
 
+Status TakeShare(UnaryCall* call, const std::string& topic, int32_t partitions) {
+  PartitionShare share(call->options().security, call->admission().caller(),
+                       call->broker().metadata());
+  return share.Take(topic, partitions);
+}
+
 void ServeCreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,
                       v1::CreateTopicResponse* response) {
   call->SetTimeLimit(kMaxCallUs);
   auto create = CreateTopicFrom(*request);
   if (!create.ok()) return call->Fail(create.error());
+  const auto assigned = static_cast<int32_t>(create->assignment.size());
+  if (!call->Passes(TakeShare(call, create->name, std::max(create->partitions, assigned)))) return;
   create->timeout_us = std::clamp<int64_t>(call->scope().MicrosLeft(), 1, create->timeout_us);
   call->broker().CreateTopic(std::move(*create), [call, response](Result<Uuid> id) {
     if (!id.ok()) return call->Fail(id.error());
@@ -73,9 +82,11 @@ void ServeDescribeTopics(UnaryCall* call, const v1::DescribeTopicsRequest* reque
   const auto describe =
       [call, request](const ClusterMetadata& metadata) -> Result<v1::DescribeTopicsResponse> {
     v1::DescribeTopicsResponse described;
+    size_t partitions = 0;
     for (const std::string& name : request->names()) {
       const auto topic = metadata.FindTopic(name);
       if (topic == nullptr) return NoTopic(name);
+      TRY(CheckRepeats(partitions += topic->partitions.size()));
       ToProto(*topic, call->broker(), described.add_topics());
     }
     if (request->names().empty()) {
@@ -110,6 +121,7 @@ void ServeCreatePartitions(UnaryCall* call, const v1::CreatePartitionsRequest* r
                            ": it is the number of partitions afterwards, from 1 to " +
                            std::to_string(kMaxPartitionsOfTopic) + "."});
   }
+  if (!call->Passes(TakeShare(call, request->topic(), request->total()))) return;
   call->broker().CreatePartitions(
       {.topic = request->topic(), .total = request->total(), .assignment = {}}, AnswerTo(call));
 }

@@ -39,6 +39,7 @@ Result<std::vector<TopicPartition>> PartitionsAskedFor(const v1::DescribePartiti
     if (topic == nullptr)
       return Error{ErrorCode::kUnknownTopic, "There is no topic \"" + name + "\"."};
     add_topic(*topic);
+    TRY(CheckRepeats(wanted.size()));
   }
   if (request.partitions().empty() && request.topics().empty()) {
     for (const auto& [name, topic] : metadata.topics) add_topic(*topic);

@@ -1,5 +1,5 @@
-// The service Maintenance: drains, scrubs and erases this node, and reports and limits what
-// balancing copies. Its calls are never forwarded.
+// The service Maintenance: drains, scrubs and erases this node, reports and limits what balancing
+// copies, and removes what a user has left in its coordinators. Its calls are never forwarded.
 #include <algorithm>
 #include <string>
 
@@ -100,6 +100,32 @@ void ServeErase(UnaryCall* call, const v1::EraseRequest* request, v1::EraseRespo
   });
 }
 
+void ServeRemoveUnused(UnaryCall* call, const v1::RemoveUnusedRequest* request,
+                       v1::RemoveUnusedResponse* response) {
+  if (!request->principal().starts_with("User:")) {
+    return call->Fail({ErrorCode::kInvalidArgument, "principal must be like User:alice."});
+  }
+  int32_t all = 0;
+  for (const char* name : {kGroupsTopic, kTransactionsTopic}) {
+    const auto topic = call->broker().metadata()->FindTopic(name);
+    if (topic == nullptr || topic->kind == TopicKind::kRecords) continue;
+    all += static_cast<int32_t>(topic->partitions.size());
+  }
+  response->set_all_coordinators(all);
+  call->options().maintenance->RemoveUnused(
+      request->principal(), request->validate_only(),
+      [call, response](const Result<UnusedRemoved>& unused) {
+        if (!unused.ok()) return call->Fail(unused.error());
+        response->set_groups(unused->groups.removed);
+        response->set_transactional_ids(unused->transactional_ids.removed);
+        response->set_groups_in_use(unused->groups.in_use);
+        response->set_transactional_ids_in_use(unused->transactional_ids.in_use);
+        response->set_has_more(unused->groups.has_more || unused->transactional_ids.has_more);
+        response->set_coordinators(unused->coordinators);
+        call->Answer();
+      });
+}
+
 }  // namespace
 
 void AddMaintenanceService(Router& router) {
@@ -110,6 +136,7 @@ void AddMaintenanceService(Router& router) {
   router.AddUnary(ServeLimitCopyRate);
   router.AddUnary(ServeScrub);
   router.AddUnary(ServeErase);
+  router.AddUnary(ServeRemoveUnused);
 }
 
 }  // namespace jangada::server::grpc_api

@@ -100,12 +100,12 @@ void Record(const grpc::Status& status, Inquiry::Call& call, diagnosis::Probe& p
 
 class StatusService {
  public:
-  StatusService(ServiceContext& shared, std::function<std::vector<GroupLagStats>()> group_lags)
+  StatusService(ServiceContext& shared, std::function<WatchedGroups()> groups)
       : broker_(shared.broker),
         tls_(shared.options.tls),
         throttle_(shared.options.throttle),
         reporter_(*shared.options.reporter),
-        group_lags_(std::move(group_lags)),
+        groups_(std::move(groups)),
         listener_checks_(shared.options.certificate, tls_) {}
 
   void ServeGetNodeReport(UnaryCall* call, const v1::GetNodeReportRequest* request,
@@ -147,7 +147,9 @@ class StatusService {
                   Callback<> done) {
     *report = reporter_.Report();
     if (throttle_ != nullptr) AddThrottled(throttle_->Stats(QuotaNowUs()), *report);
-    for (const GroupLagStats& stats : group_lags_()) {
+    const WatchedGroups groups = groups_();
+    report->mutable_group_stalls()->Add(groups.stalls.begin(), groups.stalls.end());
+    for (const GroupLagStats& stats : groups.lags) {
       // A group with offsets outside the log is a cause, whether groups were asked for or not.
       if (!request.with_groups() && stats.missed_records + stats.beyond_end_records == 0) continue;
       v1::GroupLag& group = *report->add_groups();
@@ -171,9 +173,9 @@ class StatusService {
       std::vector<TransactionDescription> transactions;
       std::vector<PartitionView> compacted;
     };
-    const auto add = [report](Led all) {
+    const auto add = [report, now_ms = broker_.DateMs()](Led all) {
       AddLongTransactions(std::move(all.transactions), *report);
-      AddTroubledCleanings(all.compacted, *report);
+      AddTroubledCleanings(all.compacted, now_ms, *report);
     };
     const auto led = std::make_shared<Led>();
     const auto latch = std::make_shared<Latch>(
@@ -266,7 +268,7 @@ class StatusService {
   const GrpcTls* const tls_;
   const quotas::Throttle* const throttle_;
   NodeReporter& reporter_;
-  const std::function<std::vector<GroupLagStats>()> group_lags_;
+  const std::function<WatchedGroups()> groups_;
 
   std::mutex mutex_;
   std::map<NodeId, Connection> connections_;  // under mutex_
@@ -276,8 +278,8 @@ class StatusService {
 }  // namespace
 
 void AddStatusService(Router& router, ServiceContext& shared,
-                      std::function<std::vector<GroupLagStats>()> group_lags) {
-  const auto service = std::make_shared<StatusService>(shared, std::move(group_lags));
+                      std::function<WatchedGroups()> groups) {
+  const auto service = std::make_shared<StatusService>(shared, std::move(groups));
   router.AddService<v1::ClusterStatus>();
   router.AddUnary(service, &StatusService::ServeGetStatus);
   router.AddUnary(service, &StatusService::ServeGetNodeReport);

@@ -117,6 +117,13 @@ Status CheckWhere(std::string_view topic, int32_t partition) {
   return {};
 }
 
+Status CheckRepeats(size_t partitions) {
+  constexpr size_t kMostPartitions = 100'000;  // twice what a cluster can have
+  if (partitions <= kMostPartitions) return {};
+  return Invalid("The request asks for more than " + std::to_string(kMostPartitions) +
+                 " partitions: name each topic once.");
+}
+
 Status CheckNodeId(std::string_view field, int32_t node_id) {
   if (node_id < 1) return Invalid(Field(field, node_id) + "node ids are 1 or more.");
   return {};

@@ -21,6 +21,8 @@ std::string Quoted(std::string_view text);
 Status CheckTopicName(std::string_view name);
 /// Name and a partition of 0 or more.
 Status CheckWhere(std::string_view topic, int32_t partition);
+/// Of the topics that a request names, each as often as it is named.
+Status CheckRepeats(size_t partitions);
 /// The field `topic_id`; zero where it is empty.
 Result<Uuid> TopicIdFrom(std::string_view topic_id);
 Status CheckNodeId(std::string_view field, int32_t node_id);

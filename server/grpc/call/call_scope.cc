@@ -16,11 +16,14 @@ bool IsSet(const grpc::CallbackServerContext& context, const char* key) {
 
 void CallScope::SetCaller(const Admission& admission) {
   if (admission.anonymous()) anonymous_client = admission.caller().host;
+  owner = admission.owner();
+  turn = admission.turn();
 }
 
 void CallScope::MarkForwarded(grpc::ClientContext* context) const {
   context->AddMetadata(kForwardedKey, "1");
   if (anonymous_client) context->AddMetadata(kClientKey, *anonymous_client);
+  if (!owner.empty()) context->AddMetadata(kOwnerKey, owner);
 }
 
 TimePoint DeadlineOf(const grpc::CallbackServerContext& context, int64_t limit_us) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/cancellation_token.h"
+#include "base/workers.h"
 #include "server/grpc/call/timer.h"
 
 namespace jangada::server::grpc_api {
@@ -18,6 +19,8 @@ inline constexpr char kNoForwardKey[] = "jangada-no-forward";
 inline constexpr char kAuthorizationKey[] = "authorization";
 /// From a node: the address of the client for which it calls. See access/gate.h.
 inline constexpr char kClientKey[] = "jangada-client";
+/// From a node: the user for whom it calls, who owns the groups and ids that the call creates.
+inline constexpr char kOwnerKey[] = "jangada-owner-bin";
 /// From a client: the name by which quotas know it.
 inline constexpr char kClientIdKey[] = "jangada-client-id";
 
@@ -30,6 +33,8 @@ struct CallScope {
   std::shared_ptr<CancellationToken> cancellation;
   /// The host of a client without a name: another node applies its own rules to such a call.
   std::optional<std::string> anonymous_client = std::nullopt;
+  std::string owner = {};  // see Admission::owner
+  CallerKey turn = 0;      // at the workers
 
   void SetCaller(const Admission& admission);
   /// Marks a call to another node as made for this one.

@@ -9,6 +9,7 @@
 #include "base/cancellation_token.h"
 #include "base/memory_budget.h"
 #include "base/troubles.h"
+#include "base/workers.h"
 #include "server/broker/answer_budget.h"
 #include "server/broker/broker.h"
 #include "server/grpc/access/gate.h"
@@ -27,6 +28,11 @@ struct ServiceContext {
         forwarding(its_broker, its_options.max_message_bytes, its_options.tls),
         produce_bytes(its_options.max_produce_bytes_in_flight),
         consume_bytes(its_options.max_consume_bytes_in_flight) {}
+
+  /// Runs `task` on the workers if it is costly, and else at once.
+  void RunByCost(bool is_costly, CallerKey caller, Callback<> task) const {
+    RunOnWorkers(is_costly ? options.workers : nullptr, caller, std::move(task));
+  }
 
   Broker& broker;
   const GrpcServerOptions options;

@@ -4,6 +4,8 @@
 
 #include <memory>
 
+#include "base/turn_clock.h"
+
 namespace jangada::server::grpc_api {
 namespace {
 
@@ -17,6 +19,7 @@ struct PendingTask {
 void RunAfter(int64_t delay_us, Callback<> task) {
   auto* pending = new PendingTask{{}, std::move(task)};
   pending->alarm.Set(ToGrpc(AfterNow(delay_us)), [pending](bool) {
+    const TurnClock::GrpcTurn turn;
     // The alarm may go in its own callback: the library holds on to what still runs.
     const std::unique_ptr<PendingTask> owned(pending);
     Callback<> due = std::move(owned->task);

@@ -1,5 +1,6 @@
 #include "server/grpc/call/unary_call.h"
 
+#include "base/turn_clock.h"
 #include "server/broker/limits.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/wire_message.h"
@@ -19,7 +20,14 @@ UnaryCall::UnaryCall(ServiceContext& shared, const grpc::CallbackServerContext& 
 
 void UnaryCall::OnReadDone(bool ok) {
   if (!ok) return Finish(intake_.NoRequest());
-  admission_ = intake_.AdmitRequest(wire_, request_.get());
+  const TurnClock::GrpcTurn turn;
+  intake_.AdmitRequest(wire_, request_.get(),
+                       [this](Admission admission) { OnAdmission(std::move(admission)); });
+}
+
+void UnaryCall::OnAdmission(Admission admission) {
+  admission_ = std::move(admission);
+  is_costly_ = Workers::IsCurrent();
   began_ = Now();
   shared_.meter.Began(admission_.rule());
   if (!admission_.ok()) return End(admission_.refusal());
@@ -33,8 +41,12 @@ void UnaryCall::FailLogin(const Error& error) {
 }
 
 void UnaryCall::Conclude(const Status& outcome, const TopicPartition* where) {
-  admission_.Conclude(*request_, outcome, response_.get());
-  End(outcome.ok() ? grpc::Status::OK : StatusOf(outcome.error(), where, shared_.broker));
+  Continue([this, outcome,
+            status = outcome.ok() ? grpc::Status::OK
+                                  : StatusOf(outcome.error(), where, shared_.broker)] {
+    admission_.Conclude(*request_, outcome, response_.get());
+    End(status);
+  });
 }
 
 void UnaryCall::End(const grpc::Status& status) {

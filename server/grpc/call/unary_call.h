@@ -55,6 +55,18 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   /// Keeps the share until the answer has left.
   void Hold(AnswerBudget::Share share) { share_ = std::move(share); }
 
+  /// Runs `task` on the workers if they began this call, and else at once. The broker answers on a
+  /// shard, where a handler must not build a long response.
+  void Continue(Callback<> task) { shared_.RunByCost(is_costly_, scope_.turn, std::move(task)); }
+  /// A callback that passes its value to `then` through Continue.
+  template <class Value, class Then>
+  Callback<Value> ContinueWith(Then then) {
+    return [this, then = std::move(then)](Value value) mutable {
+      Continue(
+          [then = std::move(then), value = std::move(value)]() mutable { then(std::move(value)); });
+    };
+  }
+
   // One of these ends the call, and this object with it.
   void Answer() { Conclude(Status(), nullptr); }
   void Fail(const Error& error) { Conclude(error, nullptr); }
@@ -75,6 +87,7 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   void OnCancel() override { scope_.cancellation->Cancel(); }
   void OnDone() override { delete this; }
 
+  void OnAdmission(Admission admission);
   void Conclude(const Status& outcome, const TopicPartition* where);
   void End(const grpc::Status& status);
 
@@ -91,6 +104,7 @@ class UnaryCall final : public grpc::ServerGenericBidiReactor {
   CallScope scope_;
   Admission admission_;
   TimePoint began_;
+  bool is_costly_ = false;
 };
 
 /// A callback that ends `call`, for a change that reports only whether it was done.

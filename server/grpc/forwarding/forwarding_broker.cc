@@ -163,6 +163,7 @@ void ForwardingBroker::ProduceAt(std::optional<NodeId> node, ProduceRequest requ
                            std::move(done));
   }
   request.timeout_us = std::max<int64_t>(scope.MicrosLeft(), 1);
+  request.caller = scope.turn;
   broker_.Produce(std::move(request),
                   [done = std::move(done)](Result<ProduceResult> result) mutable {
                     if (!result.ok()) return done(ProduceErrorForClient(result.error()));

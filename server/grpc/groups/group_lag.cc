@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
 
+#include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
 
@@ -18,12 +20,14 @@ constexpr size_t kSecondFetchBytes = 4 << 10;
 class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
  public:
   LagQuestion(ServiceContext& shared, const CallScope& scope,
-              v1::DescribeGroupResponse::Partition* partition, Callback<> done)
+              v1::DescribeGroupResponse::Partition* partition, Callback<> done,
+              int64_t* last_stable_offset)
       : shared_(shared),
         scope_(scope),
         partition_(partition),
         where_{partition->topic(), partition->partition()},
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        told_stable_offset_(last_stable_offset) {}
 
   void AskStart() {
     partition_->set_lag_records(-1);
@@ -45,6 +49,9 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
                                     if (!end.ok()) return self->Fail(end.error());
                                     self->partition_->set_log_end_offset(end->offset);
                                     self->last_stable_offset_ = end->last_stable_offset;
+                                    if (self->told_stable_offset_ != nullptr) {
+                                      *self->told_stable_offset_ = end->last_stable_offset;
+                                    }
                                     self->Count(end->records_end_offset);
                                   });
   }
@@ -71,8 +78,16 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
         committed ? v1::ISOLATION_READ_COMMITTED : v1::ISOLATION_READ_UNCOMMITTED, scope_,
         [self = shared_from_this(), offset, tries](const Result<FetchResult>& fetched) {
           if (fetched.ok() && !fetched->batches.empty()) {
-            self->Date(fetched->batches.front(), offset);
-          } else if (fetched.ok() && fetched->next_offset > offset && tries + 1 < kMaxLagTries) {
+            // The batch may expand to many megabytes.
+            return self->shared_.RunByCost(IsCostlyToServe(std::span(fetched->batches).first(1),
+                                                           v1::RECORD_FORMAT_UNSPECIFIED),
+                                           self->scope_.turn,
+                                           [self, batch = fetched->batches.front(), offset] {
+                                             self->Date(batch, offset);
+                                             self->done_();
+                                           });
+          }
+          if (fetched.ok() && fetched->next_offset > offset && tries + 1 < kMaxLagTries) {
             return self->AskFirstUnread(fetched->next_offset, tries + 1);
           }
           self->done_();
@@ -99,6 +114,7 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
   v1::DescribeGroupResponse::Partition* const partition_;
   const TopicPartition where_;
   Callback<> done_;
+  int64_t* const told_stable_offset_;  // may be null
   int64_t log_start_offset_ = 0;
   int64_t last_stable_offset_ = 0;
 };
@@ -106,8 +122,10 @@ class LagQuestion : public std::enable_shared_from_this<LagQuestion> {
 }  // namespace
 
 void FillLag(ServiceContext& shared, const CallScope& scope,
-             v1::DescribeGroupResponse::Partition* partition, Callback<> done) {
-  std::make_shared<LagQuestion>(shared, scope, partition, std::move(done))->AskStart();
+             v1::DescribeGroupResponse::Partition* partition, Callback<> done,
+             int64_t* last_stable_offset) {
+  std::make_shared<LagQuestion>(shared, scope, partition, std::move(done), last_stable_offset)
+      ->AskStart();
 }
 
 }  // namespace jangada::server::grpc_api

@@ -11,6 +11,7 @@ namespace jangada::server::grpc_api {
 /// Fills offsets of the log and lags of `partition`, whose topic, number and committed offset are
 /// there, with what its leader answers.
 void FillLag(ServiceContext& shared, const CallScope& scope,
-             v1::DescribeGroupResponse::Partition* partition, Callback<> done);
+             v1::DescribeGroupResponse::Partition* partition, Callback<> done,
+             int64_t* last_stable_offset = nullptr);
 
 }  // namespace jangada::server::grpc_api

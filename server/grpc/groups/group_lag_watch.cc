@@ -3,21 +3,93 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/printable.h"
+#include "base/utf8.h"
 #include "server/broker/group_broker.h"
+#include "server/diagnosis/group_trends.h"
+#include "server/groups/consumer_protocol.h"
 #include "server/grpc/call/service_context.h"
 #include "server/grpc/groups/group_lag.h"
+#include "server/grpc/log/quota_pacer.h"
 
 namespace jangada::server::grpc_api {
 namespace {
 
 /// How long the leaders of one group's partitions may take.
 constexpr int64_t kGroupUs = 3'000'000;
+
+constexpr size_t kMaxStalls = 100;
+/// The watch takes its turn at the workers like one more caller.
+constexpr CallerKey kWatchTurn = 0;
+
+/// What is known of one group while its partitions are asked.
+struct GroupUnderWatch {
+  std::string id;
+  GroupDescription description;
+  v1::DescribeGroupResponse lags;
+  std::vector<int64_t> last_stable_offsets;  // beside the partitions of `lags`
+};
+
+/// Sorted by name.
+std::vector<std::string> GroupsToWatch(std::vector<ListedGroup> groups) {
+  const auto order = [](const ListedGroup& group) {
+    return std::pair<bool, std::string_view>(group.state == GroupState::kEmpty, group.id);
+  };
+  if (groups.size() > kMaxWatchedGroups) {
+    std::ranges::nth_element(groups, groups.begin() + kMaxWatchedGroups, {}, order);
+    groups.resize(kMaxWatchedGroups);
+  }
+  std::vector<std::string> ids;
+  for (ListedGroup& group : groups) ids.push_back(std::move(group.id));
+  std::ranges::sort(ids);
+  return ids;
+}
+
+std::set<TopicPartition> AssignedIn(const GroupDescription& description) {
+  std::set<TopicPartition> assigned;
+  for (const GroupDescription::Member& member : description.members) {
+    for (const PartitionsOfTopic& topic : member.assigned) {
+      for (const int32_t partition : topic.partitions) assigned.insert({topic.name, partition});
+    }
+    if (description.type != GroupType::kClassic) continue;
+    if (const auto classic = groups::DecodeAssignment(member.assignment)) {
+      assigned.insert(classic->begin(), classic->end());
+    }
+  }
+  return assigned;
+}
+
+diagnosis::GroupLook LookOf(const GroupUnderWatch& group) {
+  const GroupDescription& description = group.description;
+  const bool has_members = !description.members.empty();
+  diagnosis::GroupLook look{
+      .group = ToUtf8(group.id),
+      .has_members = has_members,
+      .is_rebalancing = has_members && description.state != GroupState::kStable,
+      .epoch = description.epoch};
+  const std::set<TopicPartition> assigned = AssignedIn(description);
+  for (const auto& one : group.lags.partitions()) {
+    const int64_t last_stable_offset = group.last_stable_offsets.at(look.partitions.size());
+    look.partitions.push_back(
+        {.topic = one.topic(),
+         .partition = one.partition(),
+         .committed_offset = one.committed_offset(),
+         .lag_records = one.lag_records(),
+         .lag_ms = one.lag_ms(),
+         .is_assigned = assigned.contains({one.topic(), one.partition()}),
+         // A marker may lie between the two.
+         .waits_for_transaction = last_stable_offset >= 0 &&
+                                  last_stable_offset < one.log_end_offset() &&
+                                  one.committed_offset() + 1 >= last_stable_offset});
+  }
+  return look;
+}
 
 /// The sum of the records, the greatest of the ages.
 GroupLagStats SumOf(const std::string& group, const v1::DescribeGroupResponse& described) {
@@ -69,9 +141,9 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
     ended_.wait(lock, [this] { return !running_; });
   }
 
-  std::vector<GroupLagStats> stats() const {
+  WatchedGroups groups() const {
     const std::lock_guard lock(mutex_);
-    return stats_;
+    return groups_;
   }
 
  private:
@@ -81,49 +153,69 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
       if (stopped_) return;
       running_ = true;
     }
-    shared_.broker.groups().List([self = shared_from_this()](const GroupList& list) {
-      std::vector<std::string> groups;
-      for (const ListedGroup& group : list.groups) groups.push_back(group.id);
-      std::sort(groups.begin(), groups.end());
-      groups.resize(std::min(groups.size(), kMaxWatchedGroups));
-      self->left_ = std::move(groups);
+    shared_.broker.groups().List(OnWorkers<GroupList>([self = shared_from_this()](GroupList list) {
+      self->left_ = GroupsToWatch(std::move(list.groups));
       std::reverse(self->left_.begin(), self->left_.end());
       self->Next();
-    });
+    }));
+  }
+
+  /// The broker answers on a shard, and a group may have very many partitions.
+  template <class Value, class Then>
+  Callback<Value> OnWorkers(Then then) {
+    return [&shared = shared_, then](Value value) {
+      shared.RunByCost(/*is_costly=*/true, kWatchTurn,
+                       [then, value = std::move(value)]() mutable { then(std::move(value)); });
+    };
   }
 
   /// Each group's answers come on other threads, one after the other.
   void Next() {
     if (left_.empty() || cancellation_->cancelled()) return End();
-    std::string group = std::move(left_.back());
+    const auto group = std::make_shared<GroupUnderWatch>();
+    group->id = std::move(left_.back());
     left_.pop_back();
-    shared_.broker.groups().Fetch(
-        {.group = group, .where = std::nullopt},
-        [self = shared_from_this(), group](const FetchedOffsets& fetched) {
-          if (fetched.error != GroupError::kNone || fetched.offsets.empty()) return self->GoOn();
-          self->Ask(group, fetched);
-        });
+    const auto self = shared_from_this();
+    shared_.broker.groups().Describe(group->id, [self, group](GroupDescription description) {
+      group->description = std::move(description);
+      self->shared_.broker.groups().Fetch(
+          {.group = group->id, .where = std::nullopt},
+          self->OnWorkers<FetchedOffsets>([self, group](const FetchedOffsets& fetched) {
+            fetched.error == GroupError::kNone ? self->Ask(group, fetched) : self->GoOn();
+          }));
+    });
   }
 
-  void Ask(const std::string& group, const FetchedOffsets& fetched) {
-    auto described = std::make_shared<v1::DescribeGroupResponse>();
+  void Ask(const std::shared_ptr<GroupUnderWatch>& group, const FetchedOffsets& fetched) {
     for (const CommittedOffset& offset : fetched.offsets) {
-      auto* partition = described->add_partitions();
+      auto* partition = group->lags.add_partitions();
       partition->set_topic(offset.where.topic);
       partition->set_partition(offset.where.partition);
       partition->set_committed_offset(offset.offset);
     }
+    group->last_stable_offsets.resize(fetched.offsets.size(), -1);
     CallScope scope;
     scope.deadline = AfterNow(kGroupUs);
     scope.cancellation = cancellation_;
-    auto latch = std::make_shared<Latch>(described->partitions_size(),
-                                         [self = shared_from_this(), group, described] {
-                                           self->found_.push_back(SumOf(group, *described));
-                                           self->GoOn();
-                                         });
-    for (auto& partition : *described->mutable_partitions()) {
-      FillLag(shared_, scope, &partition, [latch] { latch->Done(); });
+    const auto latch = std::make_shared<Latch>(
+        group->lags.partitions_size() + 1, [self = shared_from_this(), group] {
+          self->shared_.RunByCost(/*is_costly=*/true, kWatchTurn,
+                                  [self, group] { self->Judge(*group); });
+        });
+    int64_t* last_stable_offset = group->last_stable_offsets.data();
+    for (auto& partition : *group->lags.mutable_partitions()) {
+      FillLag(shared_, scope, &partition, [latch] { latch->Done(); }, last_stable_offset++);
     }
+    latch->Done();
+  }
+
+  void Judge(const GroupUnderWatch& group) {
+    if (!group.lags.partitions().empty()) found_.lags.push_back(SumOf(group.id, group.lags));
+    if (group.description.error == GroupError::kNone) {
+      auto stall = trends_.Add(LookOf(group), QuotaNowUs() / 1000);
+      if (stall && found_.stalls.size() < kMaxStalls) found_.stalls.push_back(*std::move(stall));
+    }
+    GoOn();
   }
 
   /// Not from within the answer: a thousand groups would be a deep stack.
@@ -133,8 +225,9 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   void End() {
     const std::lock_guard lock(mutex_);
-    LogNewlyMissed(stats_, found_);
-    stats_ = std::exchange(found_, {});
+    LogNewlyMissed(groups_.lags, found_.lags);
+    trends_.EndRound();
+    groups_ = std::exchange(found_, {});
     running_ = false;
     if (!stopped_) WaitForNext();
     ended_.notify_all();
@@ -146,12 +239,13 @@ class GroupLagWatch::Rounds : public std::enable_shared_from_this<Rounds> {
 
   // The round's that is under way.
   std::vector<std::string> left_;  // the next is the last
-  std::vector<GroupLagStats> found_;
+  WatchedGroups found_;
+  diagnosis::GroupTrends trends_;
 
   mutable std::mutex mutex_;
   std::condition_variable ended_;
   // Under mutex_.
-  std::vector<GroupLagStats> stats_;
+  WatchedGroups groups_;
   bool running_ = false;
   bool stopped_ = false;
 };
@@ -163,6 +257,6 @@ GroupLagWatch::GroupLagWatch(ServiceContext& shared, int64_t every_us)
 
 GroupLagWatch::~GroupLagWatch() { rounds_->Stop(); }
 
-std::vector<GroupLagStats> GroupLagWatch::stats() const { return rounds_->stats(); }
+WatchedGroups GroupLagWatch::groups() const { return rounds_->groups(); }
 
 }  // namespace jangada::server::grpc_api

@@ -1,6 +1,6 @@
-// GroupLagWatch: how far the groups that this node coordinates are behind, for whoever watches the
-// node: looked at from time to time, one group after the other, so that it never is much work at
-// once. Any thread.
+// GroupLagWatch: how far the groups that this node coordinates are behind, and which of them do not
+// get on, for whoever watches the node: looked at from time to time, one group after the other, so
+// that it never is much work at once. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -8,14 +8,20 @@
 #include <memory>
 #include <vector>
 
+#include "jangada/v1/status.pb.h"
 #include "server/grpc/grpc_stats.h"
 
 namespace jangada::server::grpc_api {
 
 struct ServiceContext;
 
-/// Groups that are looked at in one round; of those beyond it nothing is told.
+/// Groups that are looked at in one round, those with members first; of the rest nothing is told.
 inline constexpr size_t kMaxWatchedGroups = 1'000;
+
+struct WatchedGroups {
+  std::vector<GroupLagStats> lags;  // by name
+  std::vector<v1::NodeReport::GroupStall> stalls;
+};
 
 class GroupLagWatch {
  public:
@@ -26,8 +32,8 @@ class GroupLagWatch {
   GroupLagWatch(const GroupLagWatch&) = delete;
   GroupLagWatch& operator=(const GroupLagWatch&) = delete;
 
-  /// As of the last round; by name.
-  std::vector<GroupLagStats> stats() const;
+  /// As of the last round.
+  WatchedGroups groups() const;
 
  private:
   class Rounds;

@@ -31,9 +31,11 @@ Error Refusal(std::string message) { return {ErrorCode::kInvalidArgument, std::m
 
 }  // namespace
 
-GroupMember::GroupMember(Broker& broker, std::string client_host, MemberVoice voice, After after)
+GroupMember::GroupMember(Broker& broker, std::string client_host, MemberVoice voice, After after,
+                         std::string owner)
     : broker_(broker),
       client_host_(std::move(client_host)),
+      owner_(std::move(owner)),
       voice_(std::move(voice)),
       after_(std::move(after)) {}
 
@@ -203,7 +205,8 @@ void GroupMember::Join() {
                  .protocol_type = groups::kGrpcProtocolType,
                  .protocols = {},
                  .must_know_its_id = true,
-                 .understands_skipping = true};
+                 .understands_skipping = true,
+                 .owner = owner_};
   // With its counts, so that its coordinator's successor still knows what was divided.
   join.protocols.push_back({.name = kSticky,
                             .metadata = groups::EncodeSubscription(

@@ -42,7 +42,9 @@ class GroupMember final : public MemberEnd, public std::enable_shared_from_this<
   using After = std::function<void(int64_t delay_us, Callback<> task)>;
 
   /// `broker` outlives it. `after` runs a task later, on any thread.
-  GroupMember(Broker& broker, std::string client_host, MemberVoice voice, After after);
+  /// `owner`: see JoinGroup.
+  GroupMember(Broker& broker, std::string client_host, MemberVoice voice, After after,
+              std::string owner = {});
 
   void Take(v1::GroupMemberRequest request) override;
   void Abandon() override;
@@ -81,6 +83,7 @@ class GroupMember final : public MemberEnd, public std::enable_shared_from_this<
 
   Broker& broker_;
   const std::string client_host_;
+  const std::string owner_;
   const MemberVoice voice_;
   const After after_;
   Strand strand_;

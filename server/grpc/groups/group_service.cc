@@ -36,8 +36,9 @@ struct Listing {
   }
 };
 
-void ListHere(ServiceContext& shared, Callback<Result<v1::ListGroupsResponse>> done) {
-  shared.broker.groups().List([&shared, done = std::move(done)](const GroupList& list) mutable {
+void ListHere(UnaryCall* call, Callback<Result<v1::ListGroupsResponse>> done) {
+  ServiceContext& shared = call->shared();
+  auto convert = [&shared, done = std::move(done)](const GroupList& list) mutable {
     if (list.error != GroupError::kNone) {
       return done(Error{ErrorCode::kUnavailable,
                         "This node is taking consumer groups over: try again shortly."});
@@ -52,13 +53,15 @@ void ListHere(ServiceContext& shared, Callback<Result<v1::ListGroupsResponse>> d
       entry->set_coordinator_node_id(shared.broker.self().value());
     }
     done(std::move(response));
-  });
+  };
+  shared.broker.groups().List(call->ContinueWith<GroupList>(std::move(convert)));
 }
 
-void ListAt(ServiceContext& shared, NodeId node, const CallScope& scope,
-            Callback<Result<v1::ListGroupsResponse>> done) {
-  if (node == shared.broker.self()) return ListHere(shared, std::move(done));
-  shared.forwarding.ListGroupsAt(node, scope.WithDeadline(AfterNow(kPartUs)), std::move(done));
+void ListAt(UnaryCall* call, NodeId node, Callback<Result<v1::ListGroupsResponse>> done) {
+  if (node == call->broker().self()) return ListHere(call, std::move(done));
+  call->forwarding().ListGroupsAt(
+      node, call->scope().WithDeadline(AfterNow(kPartUs)),
+      call->ContinueWith<Result<v1::ListGroupsResponse>>(std::move(done)));
 }
 
 /// Answers `call` with what the group's coordinator says; `here` says it if that is this node.
@@ -114,11 +117,11 @@ void FillLags(ServiceContext& shared, const CallScope& scope, v1::DescribeGroupR
   }
 }
 
-void DescribeHere(ServiceContext& shared, const CallScope& scope, const std::string& group,
-                  v1::DescribeGroupResponse* response, Callback<Status> done) {
+void DescribeHere(UnaryCall* call, const std::string& group, v1::DescribeGroupResponse* response,
+                  Callback<Status> done) {
   response->Clear();
-  response->set_coordinator_node_id(shared.broker.self().value());
-  auto described = [&shared, scope, group, response,
+  response->set_coordinator_node_id(call->broker().self().value());
+  auto described = [call, group, response,
                     done = std::move(done)](const GroupDescription& description) mutable {
     GroupError error = description.error;
     if (error == GroupError::kNone && description.state == GroupState::kDead) {
@@ -126,17 +129,18 @@ void DescribeHere(ServiceContext& shared, const CallScope& scope, const std::str
     }
     if (error != GroupError::kNone) return done(ErrorOf(error, group));
     ToProto(description, response);
-    shared.broker.groups().Fetch({.group = group, .where = std::nullopt},
-                                 [&shared, scope, group, response,
-                                  done = std::move(done)](const FetchedOffsets& fetched) mutable {
-                                   if (fetched.error != GroupError::kNone)
-                                     return done(ErrorOf(fetched.error, group));
-                                   AddPartitions(fetched, response);
-                                   FillLags(shared, scope, response,
-                                            [done = std::move(done)]() mutable { done(Status()); });
-                                 });
+    auto add = [call, group, response,
+                done = std::move(done)](const FetchedOffsets& fetched) mutable {
+      if (fetched.error != GroupError::kNone) return done(ErrorOf(fetched.error, group));
+      AddPartitions(fetched, response);
+      FillLags(call->shared(), call->scope(), response,
+               [done = std::move(done)]() mutable { done(Status()); });
+    };
+    call->broker().groups().Fetch({.group = group, .where = std::nullopt},
+                                  call->ContinueWith<FetchedOffsets>(std::move(add)));
   };
-  shared.broker.groups().Describe(group, std::move(described));
+  call->broker().groups().Describe(group,
+                                   call->ContinueWith<GroupDescription>(std::move(described)));
 }
 
 void ServeFindCoordinator(UnaryCall* call, const v1::FindCoordinatorRequest* request,
@@ -158,7 +162,7 @@ void ServeFindCoordinator(UnaryCall* call, const v1::FindCoordinatorRequest* req
 void ServeListGroups(UnaryCall* call, const v1::ListGroupsRequest*,
                      v1::ListGroupsResponse* response) {
   if (call->scope().local_only()) {
-    ListHere(call->shared(), [call, response](Result<v1::ListGroupsResponse> here) {
+    ListHere(call, [call, response](Result<v1::ListGroupsResponse> here) {
       if (!here.ok()) return call->Fail(here.error());
       *response = std::move(*here);
       call->Answer();
@@ -177,11 +181,10 @@ void ServeListGroups(UnaryCall* call, const v1::ListGroupsRequest*,
     call->Answer();
   });
   for (const auto& [id, node] : metadata->nodes) {
-    ListAt(call->shared(), id, call->scope(),
-           [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
-             listing->Add(node, part);
-             latch->Done();
-           });
+    ListAt(call, id, [listing, latch, node = id](const Result<v1::ListGroupsResponse>& part) {
+      listing->Add(node, part);
+      latch->Done();
+    });
   }
 }
 
@@ -190,8 +193,8 @@ void ServeDescribeGroup(UnaryCall* call, const v1::DescribeGroupRequest* request
   if (!call->Passes(CheckGroup(request->group()))) return;
   AtCoordinator<v1::DescribeGroupRequest, v1::DescribeGroupResponse>(
       call, {.request = request, .response = response, .method = &GroupAsync::DescribeGroup},
-      [call, scope = call->scope(), request, response](Callback<Status> done) {
-        DescribeHere(call->shared(), scope, request->group(), response, std::move(done));
+      [call, request, response](Callback<Status> done) {
+        DescribeHere(call, request->group(), response, std::move(done));
       });
 }
 
@@ -226,7 +229,8 @@ void ServeCommitOffsets(UnaryCall* call, const v1::CommitOffsetsRequest* request
                                                 .generation = -1,
                                                 .member_id = {},
                                                 .instance_id = std::nullopt},
-                                     .offsets = offsets};
+                                     .offsets = offsets,
+                                     .owner = call->scope().owner};
         std::vector<TopicPartition> where;
         for (const OffsetToCommit& offset : offsets) where.push_back(offset.where);
         call->broker().groups().Commit(

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/turn_clock.h"
 #include "server/groups/partition_of_group.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
@@ -60,6 +61,7 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
     self_.reset();
   }
 
+  void ReadRequest();
   grpc::Status CheckAccess();
   void Refuse(const grpc::Status& status);
   void FindEnd();
@@ -105,8 +107,15 @@ class GroupStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, g
 };
 
 void GroupStreamCall::OnReadDone(bool ok) {
-  const std::shared_ptr<MemberEnd> to = end();
   if (!ok) return GiveUp({});  // it says no more, or its connection broke: who knows
+  const TurnClock::GrpcTurn turn;
+  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn,
+                    [self = shared_from_this()] { self->ReadRequest(); });
+}
+
+void GroupStreamCall::ReadRequest() {
+  if (const std::lock_guard lock(mutex_); finished_) return;  // while it waited for the workers
+  const std::shared_ptr<MemberEnd> to = end();
   const grpc::Status expanded = Expand(arrived_, shared_.options.max_message_bytes);
   if (!expanded.ok()) return Refuse(expanded);
   const Result<size_t> weight = ParseRequest(arrived_, &read_);
@@ -176,9 +185,11 @@ void GroupStreamCall::OnFound(const Result<NodeId>& node) {
   const bool here = *node == shared_.broker.self();
   std::shared_ptr<MemberEnd> found;
   if (here && read_.subscribe().incremental()) {
-    found = std::make_shared<IncrementalMember>(shared_.broker, client_host_, Voice(), RunAfter);
+    found = std::make_shared<IncrementalMember>(shared_.broker, client_host_, Voice(), RunAfter,
+                                                scope_.owner);
   } else if (here) {
-    found = std::make_shared<GroupMember>(shared_.broker, client_host_, Voice(), RunAfter);
+    found = std::make_shared<GroupMember>(shared_.broker, client_host_, Voice(), RunAfter,
+                                          scope_.owner);
   } else {
     found = shared_.forwarding.JoinAt(*node, scope_, Voice());
   }

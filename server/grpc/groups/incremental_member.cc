@@ -40,9 +40,10 @@ bool IsTransient(GroupError error) {
 }  // namespace
 
 IncrementalMember::IncrementalMember(Broker& broker, std::string client_host, MemberVoice voice,
-                                     GroupMember::After after)
+                                     GroupMember::After after, std::string owner)
     : broker_(broker), voice_(std::move(voice)), after_(std::move(after)) {
   whole_.client_host = std::move(client_host);
+  whole_.owner = std::move(owner);
 }
 
 template <class... Args, class F>

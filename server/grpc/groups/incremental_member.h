@@ -19,8 +19,9 @@ class IncrementalMember final : public MemberEnd,
                                 public std::enable_shared_from_this<IncrementalMember> {
  public:
   /// `broker` outlives it. Its first message is a Subscribe that has passed CheckSubscribe.
+  /// `owner`: see JoinGroup.
   IncrementalMember(Broker& broker, std::string client_host, MemberVoice voice,
-                    GroupMember::After after);
+                    GroupMember::After after, std::string owner = {});
 
   void Take(v1::GroupMemberRequest request) override;
   void Abandon() override;

@@ -41,6 +41,10 @@ grpc::ByteBuffer BufferOf(std::string bytes) {
 
 }  // namespace
 
+bool IsCostlyToRead(grpc::ByteBuffer& wire) {
+  return wire.Length() > kCheapRequestBytes || FramingOf(wire) != Framing::kNone;
+}
+
 grpc::Status Expand(grpc::ByteBuffer& wire, size_t max_bytes) {
   const Framing framing = FramingOf(wire);
   grpc::Slice flat;

@@ -10,6 +10,12 @@
 
 namespace jangada::server::grpc_api {
 
+/// A thread of gRPC handles a plain request of this size in about a millisecond.
+inline constexpr size_t kCheapRequestBytes = 64 << 10;
+
+/// Whether the workers must expand and parse the message.
+bool IsCostlyToRead(grpc::ByteBuffer& wire);
+
 /// Replaces a compressed message by what it stands for, and leaves any other as it is.
 /// RESOURCE_EXHAUSTED, which gRPC answers to a plain one of that size: it expands to more than
 /// `max_bytes`. INVALID_ARGUMENT: it is damaged.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/troubles.h"
+#include "base/turn_clock.h"
 #include "server/grpc/access/rpc_rules.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/expand.h"
@@ -31,17 +32,31 @@ void AuthorizeFields(const google::protobuf::Message& request, Admission& admiss
 
 }  // namespace
 
-Admission Intake::AdmitRequest(grpc::ByteBuffer& wire, Message* request) {
+void Intake::AdmitRequest(grpc::ByteBuffer& wire, Message* request, Callback<Admission> done) {
   Admission admission = AdmitCaller(*request);
+  TurnClock::NoteRequest(admission.rule().method->name().c_str());
   if (admission.ok()) {
-    if (const grpc::Status parsed = Parse(admission, wire, request); !parsed.ok()) {
-      admission.Refuse(parsed);
-      request->Clear();
-    }
+    const Status room = TakeRoom(admission, wire.Length());
+    if (!room.ok()) admission.Refuse(room.error());
   }
-  wire.Clear();
-  AuthorizeFields(*request, admission);
-  return admission;
+  const bool is_costly = admission.ok() && (admission.rule().lists() || IsCostlyToRead(wire));
+  const CallerKey turn = admission.turn();
+  shared_.RunByCost(is_costly, turn,
+                    [this, &wire, request, is_costly, admission = std::move(admission),
+                     done = std::move(done)]() mutable {
+                      if (is_costly && context_.IsCancelled()) {
+                        admission.Refuse(grpc::Status::CANCELLED);
+                      }
+                      const grpc::Status parsed =
+                          admission.ok() ? Parse(admission, wire, request) : grpc::Status::OK;
+                      if (!parsed.ok()) {
+                        admission.Refuse(parsed);
+                        request->Clear();
+                      }
+                      wire.Clear();
+                      AuthorizeFields(*request, admission);
+                      done(std::move(admission));
+                    });
 }
 
 Admission Intake::AdmitStream(const Message& empty) {
@@ -68,24 +83,29 @@ Admission Intake::AdmitCaller(const Message& request) {
   return admission;
 }
 
+Status Intake::TakeRoom(const Admission& admission, size_t wire_bytes) {
+  if (admission.rule().before_login && wire_bytes > kMaxBytesBeforeLogin) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "The request is too long for a user name and a password."};
+  }
+  std::optional room = shared_.request_bytes.TryTake(admission.caller().host, wire_bytes);
+  if (!room) return Throttled(shared_, admission.caller().host);
+  request_share_ = *std::move(room);
+  return {};
+}
+
 grpc::Status Intake::Parse(const Admission& admission, grpc::ByteBuffer& wire, Message* request) {
   const auto refusal = [this](const Error& error) {
     return StatusOf(error, nullptr, shared_.broker);
   };
   const bool before_login = admission.rule().before_login;
-  if (before_login && wire.Length() > kMaxBytesBeforeLogin) {
-    return refusal(
-        {ErrorCode::kInvalidArgument, "The request is too long for a user name and a password."});
-  }
   const std::string& host = admission.caller().host;
-  std::optional room = shared_.request_bytes.TryTake(host, wire.Length());
-  if (!room) return refusal(Throttled(shared_, host));
   const size_t max_bytes = before_login ? kMaxBytesBeforeLogin : shared_.options.max_message_bytes;
   if (grpc::Status expanded = Expand(wire, max_bytes); !expanded.ok()) return expanded;
   const Result<size_t> weight = ParseRequest(wire, request);
   if (!weight.ok()) return refusal(weight.error());
-  room.reset();
-  room = shared_.request_bytes.TryTake(host, *weight);
+  request_share_ = {};
+  std::optional room = shared_.request_bytes.TryTake(host, *weight);
   if (!room) return refusal(Throttled(shared_, host));
   request_share_ = *std::move(room);
   return grpc::Status::OK;

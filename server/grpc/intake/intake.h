@@ -1,7 +1,7 @@
 // Intake: what happens to a call before its handler runs. The gate identifies the caller and checks
 // the rights that no field decides; the call takes its shares of the node's bounds; only then its
 // request is expanded and parsed, and the other rights are checked. One intake belongs to one call,
-// and holds that call's shares. On gRPC's threads.
+// and holds that call's shares. On gRPC's threads, and for a costly request on the workers.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -22,7 +22,8 @@ class Intake {
       : shared_(shared), context_(context) {}
 
   /// For a call with one request. Empties `wire`, and fills `request` if the call is admitted.
-  Admission AdmitRequest(grpc::ByteBuffer& wire, Message* request);
+  /// `done` may destroy the intake. It runs at once, or on a worker if the request is costly.
+  void AdmitRequest(grpc::ByteBuffer& wire, Message* request, Callback<Admission> done);
   /// For a stream of requests like `empty`. The stream parses and authorizes each itself.
   Admission AdmitStream(const Message& empty);
 
@@ -38,6 +39,8 @@ class Intake {
 
  private:
   Admission AdmitCaller(const Message& request);
+  /// For the request as it has arrived, which may wait for the workers.
+  Status TakeRoom(const Admission& admission, size_t wire_bytes);
   grpc::Status Parse(const Admission& admission, grpc::ByteBuffer& wire, Message* request);
 
   ServiceContext& shared_;

@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/turn_clock.h"
+#include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/status_map.h"
@@ -17,6 +19,9 @@
 
 namespace jangada::server::grpc_api {
 namespace {
+
+/// For a longer pause a call gives back the records that it has fetched.
+constexpr int64_t kShortPauseUs = 100'000;
 
 class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                           public std::enable_shared_from_this<ConsumeCall> {
@@ -45,6 +50,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
   // A cursor belongs to one of: its one question to the forwarding broker (FindStart, FindEnd,
   // Fetch), the queue of ready ones, or the pump that cuts a response from it. So its fields need
   // no lock.
+  void OnAdmission(Admission admission);
   void OnCursors(Result<std::deque<Cursor>> cursors);
   void Advance(size_t i);
   void AdvanceAfter(int64_t pause_us, size_t i);
@@ -59,8 +65,12 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
   }
 
   void Pump();
+  bool WriteNext(size_t i);
   bool CutNext(size_t i);
+  void Pause();
   void OnPauseOver();
+  bool Park(size_t i);
+  void UnparkOne();
 
   void BeginWork();
   void EndWork();
@@ -87,9 +97,12 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
 
   // Under mutex_.
   std::mutex mutex_;
-  std::deque<size_t> ready_;  // cursors with something to write, first come first served
-  size_t open_ = 0;           // cursors that have not ended
-  size_t working_ = 0;        // the read, questions and timers under way
+  std::deque<size_t> ready_;   // cursors with something to write, first come first served
+  std::deque<size_t> parked_;  // cursors that must fetch again what they gave back for a pause
+  bool parks_ = false;         // a long pause is under way
+  bool unparking_ = false;     // a parked cursor has just begun to fetch
+  size_t open_ = 0;            // cursors that have not ended
+  size_t working_ = 0;         // the read, questions and timers under way
   bool started_ = false;
   bool writing_ = false;  // the pump is at work, or a write is
   bool finished_ = false;
@@ -98,7 +111,14 @@ class ConsumeCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc:
 
 void ConsumeCall::OnReadDone(bool ok) {
   if (!ok) return Finish(intake_.NoRequest());
-  admission_ = intake_.AdmitRequest(arrived_, &request_);
+  const TurnClock::GrpcTurn turn;
+  intake_.AdmitRequest(arrived_, &request_, [call = self_](Admission admission) {
+    call->OnAdmission(std::move(admission));
+  });
+}
+
+void ConsumeCall::OnAdmission(Admission admission) {
+  admission_ = std::move(admission);
   shared_.meter.Began(admission_.rule());
   if (!admission_.ok()) {
     Fail(admission_.refusal());
@@ -260,7 +280,8 @@ void ConsumeCall::AdvanceAfter(int64_t pause_us, size_t i) {
 void ConsumeCall::Enqueue(size_t i) {
   {
     const std::lock_guard lock(mutex_);
-    ready_.push_back(i);
+    if (!parks_ || !Park(i)) ready_.push_back(i);
+    unparking_ = false;
     if (writing_) return;  // its end looks here again
   }
   // Cutting decodes and copies: not on the thread that answers for a shard.
@@ -270,33 +291,94 @@ void ConsumeCall::Enqueue(size_t i) {
 /// Writes one response, of the cursor that has waited longest.
 void ConsumeCall::Pump() {
   while (true) {
-    size_t i = 0;
+    std::optional<size_t> next;
     bool pauses = false;
     {
       const std::lock_guard lock(mutex_);
-      if (writing_ || finished_ || failure_ || ready_.empty()) return;
-      writing_ = true;
-      i = ready_.front();
+      if (writing_ || finished_ || failure_ || (ready_.empty() && parked_.empty())) return;
       pauses = pacer_.LeftOf(pause_) > 0;
-      if (!pauses) ready_.pop_front();
+      if (!pauses && !ready_.empty()) {
+        next = ready_.front();
+        ready_.pop_front();
+      }
+      writing_ = pauses || next;
     }
-    if (pauses) return pacer_.Await(pause_, [self = shared_from_this()] { self->OnPauseOver(); });
-    if (CutNext(i)) {
-      pause_ = pacer_.PauseFor(pacer_.Charge(response_.Length()).debt_us);
-      return StartWrite(&response_);
+    if (pauses) return Pause();
+    if (!next) return UnparkOne();
+    if (IsCostlyToServe(cursors_[*next].fetched, request_.format()) && shared_.options.workers) {
+      return shared_.options.workers->Submit(scope_.turn, [self = shared_from_this(), i = *next] {
+        if (!self->WriteNext(i)) self->Pump();
+      });
     }
-    {
-      const std::lock_guard lock(mutex_);
-      writing_ = false;
-    }
-    FinishIfOver();
+    if (WriteNext(*next)) return;
   }
+}
+
+/// False: nothing is being written, and the pump is free again.
+bool ConsumeCall::WriteNext(size_t i) {
+  cursors_[i].was_parked = false;
+  if (!scope_.cancellation->cancelled() && CutNext(i)) {
+    pause_ = pacer_.PauseFor(pacer_.Charge(response_.Length()).debt_us);
+    if (pacer_.LeftOf(pause_) <= kShortPauseUs) UnparkOne();
+    StartWrite(&response_);
+    return true;
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    writing_ = false;
+  }
+  FinishIfOver();
+  return false;
+}
+
+void ConsumeCall::Pause() {
+  if (pacer_.LeftOf(pause_) > kShortPauseUs) {
+    const std::lock_guard lock(mutex_);
+    parks_ = true;
+    std::erase_if(ready_, [this](size_t i) { return Park(i); });
+  }
+  pacer_.Await(pause_, [self = shared_from_this()] { self->OnPauseOver(); });
+}
+
+/// Gives back the cursor's records, so that other readers have their room during a pause. A cursor
+/// does that once before each response, or a slow one would never have its turn.
+/// REQUIRES: mutex_ is held.
+bool ConsumeCall::Park(size_t i) {
+  Cursor& cursor = cursors_[i];
+  if (cursor.fetched.empty() || std::exchange(cursor.was_parked, true)) return false;
+  cursor.fetched.clear();
+  cursor.fetched_end = 0;
+  cursor.share.ShrinkTo(0);
+  parked_.push_back(i);
+  return true;
+}
+
+/// One at a time, since the next pause may come after one response. The next follows after a while
+/// in any case, since this one's leader may be away.
+void ConsumeCall::UnparkOne() {
+  size_t i = 0;
+  {
+    const std::lock_guard lock(mutex_);
+    if (finished_ || parked_.empty() || std::exchange(unparking_, true)) return;
+    i = parked_.front();
+    parked_.pop_front();
+    ++working_;
+  }
+  Advance(i);
+  RunAfter(kMaxBackoffUs, [self = shared_from_this()] {
+    {
+      const std::lock_guard lock(self->mutex_);
+      self->unparking_ = false;
+    }
+    self->Pump();
+    self->EndWork();
+  });
 }
 
 void ConsumeCall::OnPauseOver() {
   {
     const std::lock_guard lock(mutex_);
-    writing_ = false;
+    writing_ = parks_ = false;
   }
   Pump();
   FinishIfOver();
@@ -334,6 +416,7 @@ bool ConsumeCall::CutNext(size_t i) {
 }
 
 void ConsumeCall::OnWriteDone(bool ok) {
+  const TurnClock::GrpcTurn turn;
   response_.Clear();
   written_ = {};
   {

@@ -34,6 +34,8 @@ struct Cursor {
   size_t replay_bytes = 0;  // of the plain records in the last response, which may be many more
   bool ended = false;       // end_reached was put into a response
 
+  bool was_parked = false;  // since its last response; see ConsumeCall::Park
+
   bool AtEnd() const { return end_offset && next_offset >= *end_offset; }
 };
 

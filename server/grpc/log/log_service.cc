@@ -6,6 +6,7 @@
 
 #include "base/latch.h"
 #include "jangada/v1/log.grpc.pb.h"
+#include "server/grpc/call/answer_cost.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/convert.h"
 #include "server/grpc/call/status_map.h"
@@ -80,6 +81,7 @@ struct FetchCall {
   UnaryCall* call;
   const v1::FetchRequest* request;
   v1::FetchResponse* response;
+  int64_t paused_us = 0;  // for its quota, before it read
 
   TopicPartition where() const { return {request->topic(), request->partition()}; }
   AnswerBudget::Share NewShare() const {
@@ -88,6 +90,22 @@ struct FetchCall {
 
   QuotaPacer Pacer() const {
     return {call->shared(), call->admission(), call->scope(), quotas::Direction::kFetch};
+  }
+
+  /// As much of the debt as the call's deadline allows.
+  int64_t PauseUsFor(int64_t debt_us) const {
+    return std::min(debt_us, std::clamp<int64_t>(call->scope().MicrosLeft() / 4 * 3, 0,
+                                                 quotas::kMaxFetchPauseUs));
+  }
+
+  /// The call waits for the debt of those before it while it holds no records yet. A higher debt
+  /// lets only a small answer pass, so that is tried at once.
+  void ReadWithinQuota(int64_t wait_us) {
+    const QuotaPacer pacer = Pacer();
+    const int64_t debt_us = pacer.DebtUs();
+    if (debt_us <= quotas::kMaxFetchDebtUs) paused_us = PauseUsFor(debt_us);
+    pacer.Await(pacer.PauseFor(paused_us),
+                [*this, wait_us] { Read(std::max<int64_t>(wait_us - paused_us, 0)); });
   }
 
   void Read(int64_t wait_us) const {
@@ -110,9 +128,14 @@ struct FetchCall {
     AnswerBudget::Share share = NewShare();
     if (!CutToRoom(share, &result)) return AwaitRoom();
     // Decoding and copying megabytes is not for the thread that answers for a shard.
-    RunAfter(0, [*this, result = std::move(result), share = std::move(share)]() mutable {
+    const bool is_costly = IsCostlyToServe(result.batches, request->format());
+    Callback<> answer = [*this, result = std::move(result), share = std::move(share)]() mutable {
       Answer(result, std::move(share));
-    });
+    };
+    Workers* const workers = call->options().workers;
+    if (is_costly && workers != nullptr)
+      return workers->Submit(call->scope().turn, std::move(answer));
+    RunAfter(0, std::move(answer));
   }
 
   void Answer(const FetchResult& result, AnswerBudget::Share share) const {
@@ -128,20 +151,17 @@ struct FetchCall {
     AnswerWithinQuota(bytes, std::move(share));
   }
 
-  /// The answer waits for the debt of those before it, as far as its deadline allows.
   void AnswerWithinQuota(size_t bytes, AnswerBudget::Share share) const {
     const QuotaPacer pacer = Pacer();
     const quotas::Receipt receipt = pacer.Charge(bytes, quotas::kMaxFetchDebtUs);
+    int64_t pause_us = 0;
     if (receipt.charged) {
       call->Hold(std::move(share));
     } else {
       DropRecords(request->offset(), response);
+      pause_us = PauseUsFor(receipt.earlier_debt_us);
     }
-    if (receipt.earlier_debt_us == 0) return call->Answer();
-    const int64_t most_us =
-        std::clamp<int64_t>(call->scope().MicrosLeft() / 4 * 3, 0, quotas::kMaxFetchPauseUs);
-    const int64_t pause_us = std::min(receipt.earlier_debt_us, most_us);
-    response->set_throttle_time_ms(quotas::ToMillis(pause_us));
+    response->set_throttle_time_ms(quotas::ToMillis(paused_us + pause_us));
     pacer.Await(pacer.PauseFor(pause_us), [call = call] { call->Answer(); });
   }
 
@@ -242,7 +262,7 @@ void ProduceWithinQuota(UnaryCall* call, const v1::ProduceRequest* request,
     if (call->scope().cancellation->cancelled()) {
       return call->Fail({ErrorCode::kUnavailable, "The call was cancelled: nothing was appended."});
     }
-    ProduceNow(call, request, bytes, response);
+    call->Continue([=] { ProduceNow(call, request, bytes, response); });
   });
 }
 
@@ -269,7 +289,7 @@ void ServeFetch(UnaryCall* call, const v1::FetchRequest* request, v1::FetchRespo
   const int64_t wait_us = int64_t{std::max(request->max_wait_ms(), 0)} * 1000;
   call->SetTimeLimit(kDefaultCallUs + wait_us);
   if (!call->Passes(CheckFetch(*request))) return;
-  FetchCall{call, request, response}.Read(wait_us);
+  FetchCall{call, request, response}.ReadWithinQuota(wait_us);
 }
 
 void ServeListOffsets(UnaryCall* call, const v1::ListOffsetsRequest* request,

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 
+#include "base/turn_clock.h"
 #include "server/grpc/call/arguments.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/convert.h"
@@ -75,6 +76,7 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     self_.reset();
   }
 
+  void ReadRequest();
   void TakeRoom(Ticket ticket);
   void Take(Ticket ticket);
   void Append(Ticket ticket);
@@ -130,6 +132,13 @@ void ProduceStreamCall::OnReadDone(bool ok) {
     }
     return FinishIfOver();
   }
+  const TurnClock::GrpcTurn turn;
+  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn,
+                    [self = shared_from_this()] { self->ReadRequest(); });
+}
+
+void ProduceStreamCall::ReadRequest() {
+  if (const std::lock_guard lock(mutex_); finished_) return;  // while it waited for the workers
   if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Refuse(known);
   const grpc::Status expanded = Expand(arrived_, shared_.options.max_message_bytes);
   if (!expanded.ok()) return Refuse(expanded);
@@ -172,10 +181,13 @@ void ProduceStreamCall::TakeRoom(Ticket ticket) {
   }
   if (!waiting_) waiting_ = shared_.waiting_bytes.TryTake(client, read_weight_);
   if (waits && waiting_) {
-    return RunAfter(kMaxBackoffUs / 4,
-                    [self = shared_from_this(), ticket = std::move(ticket)]() mutable {
-                      self->TakeRoom(std::move(ticket));
-                    });
+    return RunAfter(
+        kMaxBackoffUs / 4, [self = shared_from_this(), ticket = std::move(ticket)]() mutable {
+          const bool is_costly = ticket.bytes > kCheapRequestBytes;
+          self->shared_.RunByCost(
+              is_costly, self->scope_.turn,
+              [self, ticket = std::move(ticket)]() mutable { self->TakeRoom(std::move(ticket)); });
+        });
   }
   Answer(std::move(ticket), Throttled(shared_, client));
   Taken();

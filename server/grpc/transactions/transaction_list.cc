@@ -58,21 +58,20 @@ void Merge(std::map<NodeId, std::optional<TransactionListing>>& parts, int32_t l
   }
 }
 
-void ListHere(Broker& broker, bool include_ended, Callback<Result<TransactionListing>> done) {
-  broker.transactions().List(
+void ListHere(UnaryCall* call, bool include_ended, Callback<Result<TransactionListing>> done) {
+  using Listed = Result<std::vector<TransactionDescription>>;
+  auto convert = [self = call->broker().self(),
+                  done = std::move(done)](const Listed& listed) mutable {
+    if (!listed.ok()) return done(listed.error());
+    TransactionListing listing;
+    for (const TransactionDescription& description : *listed) {
+      ToProto(description, self, listing.add_transactions());
+    }
+    done(std::move(listing));
+  };
+  call->broker().transactions().List(
       {.include_ended = include_ended, .max_participants = kMaxListedPartitions},
-      [self = broker.self(),
-       done = std::move(done)](Result<std::vector<TransactionDescription>> listed) mutable {
-        if (!listed.ok()) return done(listed.error());
-        // Copying and sorting many ids is not for the thread that answers for a shard.
-        RunAfter(0, [self, descriptions = *std::move(listed), done = std::move(done)]() mutable {
-          TransactionListing listing;
-          for (const TransactionDescription& description : descriptions) {
-            ToProto(description, self, listing.add_transactions());
-          }
-          done(std::move(listing));
-        });
-      });
+      call->ContinueWith<Listed>(std::move(convert)));
 }
 
 }  // namespace
@@ -111,9 +110,10 @@ void ServeListTransactions(UnaryCall* call, const v1::ListTransactionsRequest* r
       latch->Done();
     };
     if (node == shared.broker.self()) {
-      ListHere(shared.broker, passed_on.include_ended(), take);
+      ListHere(call, passed_on.include_ended(), take);
     } else {
-      shared.forwarding.ListTransactionsAt(node, passed_on, scope, take);
+      shared.forwarding.ListTransactionsAt(node, passed_on, scope,
+                                           call->ContinueWith<Result<TransactionListing>>(take));
     }
   }
 }

@@ -71,8 +71,9 @@ void StageHere(Broker& broker, const StageOffsets& stage, v1::CommitOffsetsRespo
 
 void ServeInitTransactions(UnaryCall* call, const v1::InitTransactionsRequest* request,
                            v1::InitTransactionsResponse* response) {
-  const Result<InitTransactions> init = InitFrom(*request);
+  Result<InitTransactions> init = InitFrom(*request);
   if (!init.ok()) return call->Fail(init.error());
+  init->owner = call->scope().owner;
   // An epoch that no client learns is never used, so asking again is safe.
   AtCoordinator<v1::InitTransactionsRequest, v1::InitTransactionsResponse>(
       call, {.request = request, .response = response, .method = &TransactionAsync::Init},
@@ -86,6 +87,7 @@ void ServeCommitTransactionOffsets(UnaryCall* call,
                                    v1::CommitOffsetsResponse* response) {
   Result<StageOffsets> stage = StageFrom(*request);
   if (!stage.ok()) return call->Fail(stage.error());
+  stage->commit.owner = call->scope().owner;
   AtCoordinator<v1::CommitTransactionOffsetsRequest, v1::CommitOffsetsResponse>(
       call, {.request = request, .response = response, .method = &TransactionAsync::CommitOffsets},
       [call, stage = std::make_shared<const StageOffsets>(*std::move(stage)), response](

@@ -44,6 +44,26 @@ bool Guard(Call<InitProducerIdRequest>& call, Gate& gate) {
          Refuse(call, {.error_code = kClusterDenied});
 }
 
+bool Guard(Call<AlterReplicaLogDirsRequest>& call, Gate& gate) {
+  if (gate.AllowsCluster()) return true;
+  AlterReplicaLogDirsResponse response;
+  for (const AlterReplicaLogDirsRequest::Dir& dir : call.request.dirs) {
+    response = RefuseAll(std::move(response), dir.topics, kClusterDenied);
+  }
+  return Refuse(call, response);
+}
+
+bool Guard(Call<ListConfigResourcesRequest>& call, Gate& gate) {
+  if (!gate.AllowsCluster()) return Refuse(call, {.error_code = kClusterDenied});
+  call.BeforeAnswer([gate](const auto&, ListConfigResourcesResponse& response) {
+    std::erase_if(response.resources, [&gate](const auto& resource) {
+      return resource.type == ListConfigResourcesResponse::kTopic &&
+             !gate.Shows(security::Resource::Topic(resource.name));
+    });
+  });
+  return true;
+}
+
 bool Guard(Call<DescribeLogDirsRequest>& call, Gate& gate) {
   if (!gate.AllowsCluster()) return Refuse(call, {.error_code = kClusterDenied});
   call.BeforeAnswer([gate](const auto&, DescribeLogDirsResponse& response) {

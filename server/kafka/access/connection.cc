@@ -16,6 +16,7 @@ Connection::Connection(HandlerContext& shared, std::shared_ptr<const ListenerPol
       listener_(std::move(listener)),
       post_(std::move(post)),
       opened_us_(shared.NowUs()),
+      number_(post_ ? ++shared.connections : 0),
       caller_(std::make_shared<security::Caller>(
           security::Caller{.host = security::CanonicalHost(address), .api = "kafka"})) {}
 
@@ -142,6 +143,18 @@ SaslOutcome Connection::Fail(Code code, std::string why) {
   state_ = State::kFailed;
   if (shared_.options.security != nullptr) shared_.options.security->NoteFailedLogin(*caller_, why);
   return {.code = code, .text = std::move(why)};
+}
+
+void Connection::HandToWorkers(Callback<> serve) {
+  is_with_workers_ = true;
+  shared_.options.workers->Submit(turn(),
+                                  [self = shared_from_this(), serve = std::move(serve)]() mutable {
+                                    std::exchange(serve, nullptr)();
+                                    self->post_([self] {
+                                      self->is_with_workers_ = false;
+                                      if (self->resume_) self->resume_();
+                                    });
+                                  });
 }
 
 void Connection::Mute(int64_t for_us) {

@@ -36,7 +36,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Takes a task from any thread to the connection's.
   using Post = std::function<void(Callback<>)>;
 
-  /// `address`: the client's, without its port. `post` may be null if the listener has no SASL.
+  /// `address`: the client's, without its port. `post` may be null without SASL and workers.
   Connection(HandlerContext& shared, std::shared_ptr<const ListenerPolicy> listener,
              const std::string& address, Post post);
 
@@ -65,6 +65,19 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// A SASL message is being checked, and the next frame must wait for the outcome.
   bool verifying() const { return state_ == State::kVerifying; }
 
+  /// The user whose share its groups and transactional ids take.
+  std::string owner() const { return std::string(caller_->owner()); }
+  /// Its caller's turn at the workers.
+  CallerKey turn() const { return CallerKeyOf(caller_->turn_name()); }
+  /// Has the workers start a request. The next frame must wait until they have, so that requests
+  /// reach the broker in order. REQUIRES: the node has workers, and the connection a `post`.
+  void HandToWorkers(Callback<> serve);
+  bool is_with_workers() const { return is_with_workers_; }
+  /// `resume` runs when the workers have started a request.
+  void OnResume(std::function<void()> resume) { resume_ = std::move(resume); }
+  /// Differs between the connections of sockets; 0 without a `post`.
+  uint64_t number() const { return number_; }
+
   /// The client is over a quota: no further request is read for so long, or until quotas change.
   /// REQUIRES: the node has a Throttle.
   void Mute(int64_t for_us);
@@ -84,7 +97,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const std::shared_ptr<const ListenerPolicy> listener_;
   const Post post_;
   const int64_t opened_us_;
+  const uint64_t number_;
 
+  std::function<void()> resume_;
+  bool is_with_workers_ = false;
   std::shared_ptr<const security::Caller> caller_;
   Proof proof_ = Proof::kNone;
   std::string unnamed_certificate_;  // why the client's certificate gave it no name

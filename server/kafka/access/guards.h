@@ -48,6 +48,8 @@ bool Guard(Call<ListTransactionsRequest>& call, Gate& gate);
 
 // cluster_guards.cc
 bool Guard(Call<InitProducerIdRequest>& call, Gate& gate);
+bool Guard(Call<AlterReplicaLogDirsRequest>& call, Gate& gate);
+bool Guard(Call<ListConfigResourcesRequest>& call, Gate& gate);
 bool Guard(Call<DescribeLogDirsRequest>& call, Gate& gate);
 bool Guard(Call<ElectLeadersRequest>& call, Gate& gate);
 bool Guard(Call<AlterPartitionReassignmentsRequest>& call, Gate& gate);

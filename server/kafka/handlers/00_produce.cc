@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/throttling.h"
@@ -151,7 +152,8 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
          .abandoned = part.place.abandoned(),
          .mistimed = std::shared_ptr<std::vector<int32_t>>(self, &part.mistimed),
          .transaction = TransactionOf(part),
-         .keyless = std::shared_ptr<std::vector<int32_t>>(self, &part.keyless)},
+         .keyless = std::shared_ptr<std::vector<int32_t>>(self, &part.keyless),
+         .caller = caller_},
         [self, &part](const Result<ProduceResult>& result) { self->OnProduced(part, result); });
   }
 
@@ -250,7 +252,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
   }
 
   void DoneOne() {
-    if (left_.fetch_sub(1) == 1) End();
+    if (left_.fetch_sub(1) == 1) call_.Continue([self = shared_from_this()] { self->End(); });
   }
 
   void End() {
@@ -280,6 +282,7 @@ class ProduceWork : public std::enable_shared_from_this<ProduceWork> {
   }
 
   Call<ProduceRequest> call_;
+  const CallerKey caller_ = call_.connection().turn();
   ProduceResponse response_;  // each partition's part is written by its own completion
   std::vector<Part> parts_;   // likewise
   std::atomic<bool> failed_ = false;

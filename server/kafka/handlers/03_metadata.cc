@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "base/latch.h"
+#include "server/broker/partition_share.h"
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/access/gate.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/handlers.h"
@@ -64,7 +66,8 @@ MetadataResponse::Topic Find(MetadataWork& work, const ClusterView& view,
       (!asked.name || !asked.id.IsZero())) {
     return Missing(Code::kInvalidRequest, {.id = asked.id, .name = asked.name.value_or("")});
   }
-  if (!asked.name) {
+  // Java's clients send an empty name beside an id.
+  if (!asked.name || (asked.name->empty() && !asked.id.IsZero())) {
     const TopicInfo* topic = view.FindTopic(asked.id);
     if (topic == nullptr) return Missing(Code::kUnknownTopicId, asked);
     if (!work.gate.AllowsTopic(topic->name)) return Missing(Code::kTopicAuthorizationFailed, asked);
@@ -139,16 +142,21 @@ void HandleMetadata(Call<MetadataRequest> call) {
   }
   auto work = std::make_shared<MetadataWork>(std::move(call));
   work->created = ToCreate(work->call);
+  const auto answer = [work] { work->call.Continue([work] { AnswerMetadata(*work); }); };
   HandlerContext& shared = work->call.shared();
   const int32_t replicas = DefaultReplicas(shared, *shared.broker.metadata());
   if (work->created.empty() || static_cast<int32_t>(shared.broker.LiveNodes().size()) < replicas) {
-    return shared.broker.AwaitHandovers([work] { AnswerMetadata(*work); });
+    return shared.broker.AwaitHandovers(answer);
   }
   const bool is_default = shared.default_replicas <= 0;
-  auto left = std::make_shared<Latch>(static_cast<int>(work->created.size()),
-                                      [work] { AnswerMetadata(*work); });
-  for (const auto& [name, code] : work->created) {
-    if (code == Code::kTopicAuthorizationFailed) {
+  auto left = std::make_shared<Latch>(static_cast<int>(work->created.size()), answer);
+  PartitionShare share(work->call.shared().options.security, *work->call.connection().caller(),
+                       work->call.broker().metadata());
+  for (auto& [name, code] : work->created) {
+    if (code == Code::kLeaderNotAvailable && !share.Take(name, shared.default_partitions).ok()) {
+      code = Code::kPolicyViolation;
+    }
+    if (code != Code::kLeaderNotAvailable) {
       left->Done();
       continue;
     }

@@ -20,7 +20,8 @@ void HandleOffsetCommit(Call<OffsetCommitRequest> call) {
                                   .member_id = asked.member_id,
                                   .instance_id = asked.group_instance_id},
                        .offsets = {},
-                       .connected_us = call.connection().opened_us()};
+                       .connected_us = call.connection().opened_us(),
+                       .owner = call.connection().owner()};
   for (OffsetCommitRequest::Topic& topic : asked.topics) {
     for (OffsetCommitRequest::Partition& partition : topic.partitions) {
       commit.offsets.push_back({.where = {topic.name, partition.index},

@@ -92,8 +92,9 @@ void HandleOffsetFetch(Call<OffsetFetchRequest> call) {
   }
   OnceEach(work->asked, [](const Asked& asked) { return asked.group_id; });
   work->answers.resize(work->asked.size());
-  const auto left =
-      std::make_shared<Latch>(static_cast<int>(work->asked.size()) + 1, [work] { work->Finish(); });
+  const auto left = std::make_shared<Latch>(static_cast<int>(work->asked.size()) + 1, [work] {
+    work->call.Continue([work] { work->Finish(); });
+  });
   for (size_t i = 0; i < work->asked.size(); ++i) {
     work->answers[i].group_id = work->asked[i].group_id;
     work->call.broker().groups().Fetch(QuestionOf(work->asked[i], request.require_stable),

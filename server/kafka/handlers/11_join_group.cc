@@ -50,7 +50,8 @@ void HandleJoinGroup(Call<JoinGroupRequest> call) {
                  .protocol_type = std::move(asked.protocol_type),
                  .protocols = {},
                  .must_know_its_id = call.version() >= 4,
-                 .understands_skipping = call.version() >= 9};
+                 .understands_skipping = call.version() >= 9,
+                 .owner = call.connection().owner()};
   for (JoinGroupRequest::Protocol& protocol : asked.protocols) {
     join.protocols.push_back({std::move(protocol.name), protocol.metadata.ToString()});
   }

@@ -23,9 +23,7 @@ void Take(GroupDescription description, int16_t version, DescribeGroupsResponse:
     group->error_code = Code::kGroupIdNotFound;
     group->error_message = "there is no such group";
   }
-  group->protocol_type = description.type == GroupType::kConsumer
-                             ? groups::kConsumerProtocolType
-                             : std::move(description.protocol_type);
+  group->protocol_type = groups::ShownProtocolType(description.type, description.protocol_type);
   group->protocol_data = std::move(description.protocol);
   for (GroupDescription::Member& member : description.members) {
     group->members.push_back({.member_id = std::move(member.member_id),
@@ -51,8 +49,7 @@ void HandleDescribeGroups(Call<DescribeGroupsRequest> call) {
   const auto work = std::make_shared<DescribeGroupsWork>(std::move(call));
   const std::vector<std::string>& names = work->call.request.groups;
   work->response.groups.resize(names.size());
-  const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1,
-                                            [work] { work->call.Answer(work->response); });
+  const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1, AnswerOf(work));
   for (size_t i = 0; i < names.size(); ++i) {
     DescribeGroupsResponse::Group* group = &work->response.groups[i];
     group->group_id = names[i];

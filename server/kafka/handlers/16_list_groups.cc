@@ -36,21 +36,22 @@ class Filter {
 
 void HandleListGroups(Call<ListGroupsRequest> call) {
   GroupBroker& groups = call.broker().groups();
-  groups.List([call = std::move(call)](GroupList list) mutable {
+  const auto answer = [](Call<ListGroupsRequest>& asked, GroupList list) {
     ListGroupsResponse response{.error_code = CodeOf(list.error), .groups = {}};
-    const Filter states(call.request.states_filter);
-    const Filter types(call.request.types_filter);
+    const Filter states(asked.request.states_filter);
+    const Filter types(asked.request.types_filter);
     for (ListedGroup& group : list.groups) {
       const char* type = group.type == GroupType::kClassic ? "classic" : "consumer";
       if (!states.Passes(NameOf(group.state)) || !types.Passes(type)) continue;
-      if (group.type == GroupType::kConsumer) group.protocol_type = groups::kConsumerProtocolType;
-      response.groups.push_back({.group_id = std::move(group.id),
-                                 .protocol_type = std::move(group.protocol_type),
-                                 .group_state = NameOf(group.state),
-                                 .group_type = type});
+      response.groups.push_back(
+          {.group_id = std::move(group.id),
+           .protocol_type = groups::ShownProtocolType(group.type, group.protocol_type),
+           .group_state = NameOf(group.state),
+           .group_type = type});
     }
-    call.Answer(response);
-  });
+    asked.Answer(response);
+  };
+  groups.List(ContinueWith<GroupList>(std::move(call), answer));
 }
 
 }  // namespace jangada::server::kafka

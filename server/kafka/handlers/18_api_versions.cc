@@ -1,8 +1,8 @@
 // ApiVersions, key 18, v0 to v5: the table of apis.cc. (What another version gets: dispatcher.cc.)
 // From v3 on a client names its software, in a form that Kafka insists on, and is told the
-// features `transaction.version` and `group.version`, once the cluster has them. In v5 a client
-// that expects another node or cluster at this address is told to bootstrap again. A probe of
-// `jangada status` is also told who answers.
+// features `transaction.version`, `group.version` and `metadata.version`, once the cluster has
+// them. In v5 a client that expects another node or cluster at this address is told to bootstrap
+// again. A probe of `jangada status` is also told who answers.
 #include <algorithm>
 
 #include "server/kafka/access/connection.h"
@@ -16,6 +16,9 @@ namespace {
 constexpr int16_t kFirstWithSoftware = 3;
 constexpr const char* kTransactionFeature = "transaction.version";
 constexpr int16_t kTransactionVersion = 2;
+/// Tools judge by it which requests a cluster serves. 25 is Kafka's 4.0-IV3.
+constexpr const char* kMetadataFeature = "metadata.version";
+constexpr int16_t kMetadataVersion = 25;
 constexpr const char* kGroupFeature = "group.version";
 
 bool IsLetterOrDigit(char c) {
@@ -39,6 +42,8 @@ void AddFeatures(uint32_t feature_level, ApiVersionsResponse* response) {
   if (feature_level < kConsumerProtocolFeatureLevel) return;
   response->supported_features.push_back({kGroupFeature, 1, 1});
   response->finalized_features.push_back({kGroupFeature, 1, 1});
+  response->supported_features.push_back({kMetadataFeature, kMetadataVersion, kMetadataVersion});
+  response->finalized_features.push_back({kMetadataFeature, kMetadataVersion, kMetadataVersion});
 }
 
 /// KIP-1242.

@@ -5,7 +5,9 @@
 #include <memory>
 
 #include "base/latch.h"
+#include "server/broker/partition_share.h"
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/config_resources.h"
 #include "server/kafka/handlers/handlers.h"
@@ -138,8 +140,9 @@ void HandleCreateTopics(Call<CreateTopicsRequest> call) {
   work->response.topics.resize(topics.size());
   std::map<std::string, int> times_named;
   for (const TopicToCreate& topic : topics) ++times_named[topic.name];
-  auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1,
-                                      [work] { work->call.Answer(work->response); });
+  auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1, AnswerOf(work));
+  PartitionShare share(work->call.shared().options.security, *work->call.connection().caller(),
+                       work->call.broker().metadata());
   for (size_t i = 0; i < topics.size(); ++i) {
     CreatedTopic* answer = &work->response.topics[i];
     answer->name = topics[i].name;
@@ -147,6 +150,10 @@ void HandleCreateTopics(Call<CreateTopicsRequest> call) {
         times_named[topics[i].name] > 1
             ? ConfigRefusal{Code::kInvalidRequest, "the request names this topic twice"}
             : PlanFor(work->call, topics[i]);
+    if (const auto* create = std::get_if<server::CreateTopic>(&plan)) {
+      const Status taken = share.Take(create->name, create->partitions);
+      if (!taken.ok()) plan = ConfigRefusal{Code::kPolicyViolation, taken.error().message};
+    }
     if (auto* refusal = std::get_if<ConfigRefusal>(&plan)) {
       answer->error_code = refusal->code;
       answer->error_message = std::move(refusal->message);

@@ -48,8 +48,7 @@ void HandleDeleteTopics(Call<DeleteTopicsRequest> call) {
   auto work = std::make_shared<DeleteTopicsWork>(std::move(call));
   work->response.topics = Resolve(work->call);
   std::vector<DeleteTopicsResponse::Topic>& topics = work->response.topics;
-  auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1,
-                                      [work] { work->call.Answer(work->response); });
+  auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1, AnswerOf(work));
   for (DeleteTopicsResponse::Topic& topic : topics) {
     if (topic.error_code != Code::kNone) {
       left->Done();

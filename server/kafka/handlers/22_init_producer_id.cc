@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/broker/transaction_broker.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/transaction_codes.h"
 
@@ -14,7 +15,8 @@ namespace {
 void InitTransactional(Call<InitProducerIdRequest> call) {
   const InitProducerIdRequest& asked = call.request;
   InitTransactions init{.transactional_id = asked.transactional_id.value_or(""),
-                        .timeout_ms = asked.transaction_timeout_ms};
+                        .timeout_ms = asked.transaction_timeout_ms,
+                        .owner = call.connection().owner()};
   const bool half_identity = (asked.producer_id < 0) != (asked.producer_epoch < 0);
   if (half_identity || init.transactional_id.empty() ||
       init.transactional_id.size() > kMaxTransactionalIdBytes) {

@@ -41,8 +41,7 @@ int Prepare(WriteMarkersWork& work) {
 
 void HandleWriteTxnMarkers(Call<WriteTxnMarkersRequest> call) {
   const auto work = std::make_shared<WriteMarkersWork>(std::move(call));
-  const auto left =
-      std::make_shared<Latch>(Prepare(*work) + 1, [work] { work->call.Answer(work->response); });
+  const auto left = std::make_shared<Latch>(Prepare(*work) + 1, AnswerOf(work));
   for (size_t i = 0; i < work->response.markers.size(); ++i) {
     const WriteTxnMarkersRequest::Marker& asked = work->call.request.markers[i];
     if (asked.commit) continue;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/broker/group_broker.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
 #include "server/kafka/handlers/transaction_codes.h"
@@ -65,6 +66,7 @@ void HandleTxnOffsetCommit(Call<TxnOffsetCommitRequest> call) {
     return call.Answer({});  // none of their ids is known
   }
   StageOffsets stage = QuestionOf(call.request, call.version());
+  stage.commit.owner = call.connection().owner();
   GroupBroker& groups = call.broker().groups();
   groups.Stage(
       std::move(stage), [call = std::move(call)](const Result<OffsetErrors>& staged) mutable {

@@ -3,7 +3,9 @@
 #include <memory>
 
 #include "base/latch.h"
+#include "server/broker/partition_share.h"
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/handlers.h"
 
 namespace jangada::server::kafka {
@@ -50,12 +52,17 @@ void HandleCreatePartitions(Call<CreatePartitionsRequest> call) {
   auto work = std::make_shared<CreatePartitionsWork>(std::move(call));
   const std::vector<TopicToGrow>& topics = work->call.request.topics;
   work->response.results.resize(topics.size());
-  auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1,
-                                      [work] { work->call.Answer(work->response); });
+  auto left = std::make_shared<Latch>(static_cast<int>(topics.size()) + 1, AnswerOf(work));
+  PartitionShare share(work->call.shared().options.security, *work->call.connection().caller(),
+                       work->call.broker().metadata());
   for (size_t i = 0; i < topics.size(); ++i) {
     GrownTopic* answer = &work->response.results[i];
     answer->name = topics[i].name;
     Check(work->call.broker(), topics[i], answer);
+    if (answer->error_code == Code::kNone) {
+      const Status taken = share.Take(topics[i].name, topics[i].count);
+      if (!taken.ok()) Refuse(answer, Code::kPolicyViolation, taken.error().message);
+    }
     if (answer->error_code != Code::kNone || work->call.request.validate_only) {
       left->Done();
       continue;

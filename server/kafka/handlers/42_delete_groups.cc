@@ -21,8 +21,7 @@ void HandleDeleteGroups(Call<DeleteGroupsRequest> call) {
   const auto work = std::make_shared<DeleteGroupsWork>(std::move(call));
   const std::vector<std::string>& names = work->call.request.groups_names;
   work->response.results.resize(names.size());
-  const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1,
-                                            [work] { work->call.Answer(work->response); });
+  const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1, AnswerOf(work));
   for (size_t i = 0; i < names.size(); ++i) {
     DeleteGroupsResponse::Result* result = &work->response.results[i];
     result->group_id = names[i];

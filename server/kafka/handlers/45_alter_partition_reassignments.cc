@@ -99,8 +99,7 @@ void HandleAlterPartitionReassignments(Call<AlterPartitionReassignmentsRequest> 
     work->response.topics[t].partitions.resize(topics[t].partitions.size());
     partitions += static_cast<int>(topics[t].partitions.size());
   }
-  auto left =
-      std::make_shared<Latch>(partitions + 1, [work] { work->call.Answer(work->response); });
+  auto left = std::make_shared<Latch>(partitions + 1, AnswerOf(work));
   for (size_t t = 0; t < topics.size(); ++t) {
     for (size_t p = 0; p < topics[t].partitions.size(); ++p) {
       const auto& asked = topics[t].partitions[p];

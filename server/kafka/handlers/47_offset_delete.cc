@@ -16,27 +16,29 @@ void HandleOffsetDelete(Call<OffsetDeleteRequest> call) {
     }
   }
   GroupBroker& groups = call.broker().groups();
-  groups.Delete(std::move(asked), [call = std::move(call)](const OffsetErrors& errors) mutable {
-    OffsetDeleteResponse response;
-    response.error_code = CodeOf(errors.error);
-    if (errors.error != GroupError::kNone) return call.Answer(response);
-    auto each = errors.each.begin();
-    const ClusterMetadataPtr metadata = call.broker().metadata();
-    for (const OffsetDeleteRequest::Topic& topic : call.request.topics) {
-      OffsetDeleteResponse::Topic& line = response.topics.emplace_back();
-      line.name = topic.name;
-      const auto known = metadata->FindTopic(topic.name);
-      for (const OffsetDeleteRequest::Partition& partition : topic.partitions) {
-        const GroupError error = each == errors.each.end() ? errors.error : *each++;
-        const bool exists = known != nullptr && partition.index >= 0 &&
-                            static_cast<size_t>(partition.index) < known->partitions.size();
-        const bool unknown = error == GroupError::kNone && !exists;
-        line.partitions.push_back(
-            {partition.index, unknown ? Code::kUnknownTopicOrPartition : CodeOf(error)});
-      }
-    }
-    call.Answer(response);
-  });
+  groups.Delete(
+      std::move(asked),
+      ContinueWith<OffsetErrors>(std::move(call), [](auto& call, const OffsetErrors& errors) {
+        OffsetDeleteResponse response;
+        response.error_code = CodeOf(errors.error);
+        if (errors.error != GroupError::kNone) return call.Answer(response);
+        auto each = errors.each.begin();
+        const ClusterMetadataPtr metadata = call.broker().metadata();
+        for (const OffsetDeleteRequest::Topic& topic : call.request.topics) {
+          OffsetDeleteResponse::Topic& line = response.topics.emplace_back();
+          line.name = topic.name;
+          const auto known = metadata->FindTopic(topic.name);
+          for (const OffsetDeleteRequest::Partition& partition : topic.partitions) {
+            const GroupError error = each == errors.each.end() ? errors.error : *each++;
+            const bool exists = known != nullptr && partition.index >= 0 &&
+                                static_cast<size_t>(partition.index) < known->partitions.size();
+            const bool unknown = error == GroupError::kNone && !exists;
+            line.partitions.push_back(
+                {partition.index, unknown ? Code::kUnknownTopicOrPartition : CodeOf(error)});
+          }
+        }
+        call.Answer(response);
+      }));
 }
 
 }  // namespace jangada::server::kafka

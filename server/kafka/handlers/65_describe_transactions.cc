@@ -47,9 +47,8 @@ void HandleDescribeTransactions(Call<DescribeTransactionsRequest> call) {
   for (std::string& id : work->call.request.transactional_ids) {
     work->response.transactions.push_back({.transactional_id = std::move(id)});
   }
-  const auto left =
-      std::make_shared<Latch>(static_cast<int>(work->response.transactions.size()) + 1,
-                              [work] { work->call.Answer(work->response); });
+  const auto left = std::make_shared<Latch>(
+      static_cast<int>(work->response.transactions.size()) + 1, AnswerOf(work));
   for (DescribedTransaction& answer : work->response.transactions) {
     work->call.broker().transactions().Describe(
         answer.transactional_id,

@@ -28,7 +28,8 @@ ConsumerHeartbeat HeartbeatOf(Call<ConsumerGroupHeartbeatRequest>& call) {
                               .client_host = "/" + call.connection().address(),
                               .topics = std::move(asked.subscribed_topic_names),
                               .pattern = std::move(asked.subscribed_topic_regex),
-                              .assignor = std::move(asked.server_assignor)};
+                              .assignor = std::move(asked.server_assignor),
+                              .owner = call.connection().owner()};
   if (asked.rebalance_timeout_ms >= 0) heartbeat.rebalance_timeout_ms = asked.rebalance_timeout_ms;
   if (asked.topic_partitions) {
     std::vector<PartitionsOfTopic>& owned = heartbeat.owned.emplace();
@@ -38,7 +39,8 @@ ConsumerHeartbeat HeartbeatOf(Call<ConsumerGroupHeartbeatRequest>& call) {
   }
   const security::Security* security = call.shared().options.security;
   if (security != nullptr && security->enforces_acls()) {
-    heartbeat.may_see = [gate = Gate(call)](const std::string& topic) {
+    heartbeat.viewer.name = call.connection().caller()->principal + heartbeat.client_host;
+    heartbeat.viewer.may_see = [gate = Gate(call)](const std::string& topic) {
       return gate.Shows(security::Resource::Topic(topic));
     };
   }

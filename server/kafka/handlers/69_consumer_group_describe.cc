@@ -76,8 +76,7 @@ void HandleConsumerGroupDescribe(Call<ConsumerGroupDescribeRequest> call) {
   const auto work = std::make_shared<ConsumerGroupDescribeWork>(std::move(call));
   const std::vector<std::string>& names = work->call.request.group_ids;
   work->response.groups.resize(names.size());
-  const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1,
-                                            [work] { work->call.Answer(work->response); });
+  const auto left = std::make_shared<Latch>(static_cast<int>(names.size()) + 1, AnswerOf(work));
   for (size_t i = 0; i < names.size(); ++i) {
     DescribedGroups::Group* group = &work->response.groups[i];
     group->group_id = names[i];

@@ -46,8 +46,7 @@ void AnswerEachPartition(Call<Request> call, const Ask& ask) {
     partitions += static_cast<int>(topics[t].partitions.size());
   }
   // One more than there are, so that it does not end before all are asked.
-  const auto left =
-      std::make_shared<Latch>(partitions + 1, [work] { work->call.Answer(work->response); });
+  const auto left = std::make_shared<Latch>(partitions + 1, AnswerOf(work));
   for (size_t t = 0; t < topics.size(); ++t) {
     for (size_t p = 0; p < topics[t].partitions.size(); ++p) {
       const auto& asked = topics[t].partitions[p];

@@ -173,7 +173,7 @@ void FetchWork::OnRead(size_t index, Result<FetchResult> result) {
     Take(&parts_[index], std::move(result));
     if (--unanswered_ > 0) return;
   }
-  ReadMore();
+  call_.Continue([work = shared_from_this()] { work->ReadMore(); });
 }
 
 void FetchWork::AfterReading() {
@@ -226,6 +226,7 @@ void FetchWork::WaitForNothing(const TopicPartition& internal, int64_t left_us) 
 }
 
 void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result) {
+  if (wait != wait_) return;  // a worker may hold the lock for long, to build the answer
   const int64_t left_us = deadline_us_ - call_.shared().NowUs();
   bool done = false;
   {
@@ -239,7 +240,8 @@ void FetchWork::OnWaited(uint64_t wait, size_t index, Result<FetchResult> result
     const bool waits_no_more = part.bytes < part.awaited || left_us <= 0;
     done = urgent_ || bytes_ >= min_bytes_ || waits_no_more || call_.gone()->cancelled();
   }
-  done ? Finish() : Wait(left_us);
+  call_.Continue(
+      [work = shared_from_this(), done, left_us] { done ? work->Finish() : work->Wait(left_us); });
 }
 
 // ---- the answer ----

@@ -5,6 +5,7 @@
 // The broker's answers come on any thread; a lock orders them.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -75,7 +76,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   size_t next_ = 0;        // the first part that was not given any bytes yet
   size_t unanswered_ = 0;  // reads of this round, and one while ReadMore hands them over
   bool first_round_ = true;
-  uint64_t wait_ = 0;  // the number of the wait under way
+  std::atomic<uint64_t> wait_ = 0;  // the number of the wait under way
   std::shared_ptr<CancellationToken> waiters_;
 };
 

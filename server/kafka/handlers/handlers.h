@@ -33,6 +33,7 @@
 #include "server/kafka/protocol/messages/31_delete_acls.h"
 #include "server/kafka/protocol/messages/32_describe_configs.h"
 #include "server/kafka/protocol/messages/33_alter_configs.h"
+#include "server/kafka/protocol/messages/34_alter_replica_log_dirs.h"
 #include "server/kafka/protocol/messages/35_describe_log_dirs.h"
 #include "server/kafka/protocol/messages/36_sasl_authenticate.h"
 #include "server/kafka/protocol/messages/37_create_partitions.h"
@@ -53,6 +54,7 @@
 #include "server/kafka/protocol/messages/66_list_transactions.h"
 #include "server/kafka/protocol/messages/68_consumer_group_heartbeat.h"
 #include "server/kafka/protocol/messages/69_consumer_group_describe.h"
+#include "server/kafka/protocol/messages/74_list_config_resources.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 #include "server/kafka/protocol/messages/76_share_group_heartbeat.h"
 
@@ -88,6 +90,7 @@ void HandleCreateAcls(Call<CreateAclsRequest> call);
 void HandleDeleteAcls(Call<DeleteAclsRequest> call);
 void HandleDescribeConfigs(Call<DescribeConfigsRequest> call);
 void HandleAlterConfigs(Call<AlterConfigsRequest> call);
+void HandleAlterReplicaLogDirs(Call<AlterReplicaLogDirsRequest> call);
 void HandleDescribeLogDirs(Call<DescribeLogDirsRequest> call);
 void HandleSaslAuthenticate(Call<SaslAuthenticateRequest> call);
 void HandleCreatePartitions(Call<CreatePartitionsRequest> call);
@@ -108,6 +111,7 @@ void HandleDescribeTransactions(Call<DescribeTransactionsRequest> call);
 void HandleListTransactions(Call<ListTransactionsRequest> call);
 void HandleConsumerGroupHeartbeat(Call<ConsumerGroupHeartbeatRequest> call);
 void HandleConsumerGroupDescribe(Call<ConsumerGroupDescribeRequest> call);
+void HandleListConfigResources(Call<ListConfigResourcesRequest> call);
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call);
 void HandleShareGroupHeartbeat(Call<ShareGroupHeartbeatRequest> call);
 

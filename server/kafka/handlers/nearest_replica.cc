@@ -15,9 +15,11 @@ bool Has(const std::vector<NodeId>& nodes, NodeId node) {
 
 uint64_t ReaderOf(const Call<FetchRequest>& call) {
   constexpr int kCrcBits = 32;
-  // Consumers behind one address often have their library's client id.
+  // Consumers behind one address often have their library's client id. A client keeps its
+  // connection to the leader while it reads elsewhere, so that tells them apart.
   const uint32_t name = ExtendCrc32c(Crc32c(call.client_id()), call.request.rack_id);
-  return uint64_t{Crc32c(call.connection().address())} << kCrcBits | name;
+  const Connection& connection = call.connection();
+  return (uint64_t{Crc32c(connection.address())} << kCrcBits | name) + connection.number();
 }
 
 }  // namespace

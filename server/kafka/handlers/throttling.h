@@ -12,7 +12,7 @@ namespace jangada::server::kafka {
 /// Charges the whole request, which is served in any case.
 void ApplyQuota(Call<ProduceRequest>& call);
 /// Lowers max_bytes, and charges the records of the response. A client that is deep in debt gets
-/// none.
+/// none, unless they are few.
 void ApplyQuota(Call<FetchRequest>& call);
 
 }  // namespace jangada::server::kafka

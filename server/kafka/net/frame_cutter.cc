@@ -96,8 +96,13 @@ void FrameCutter::OnHead() {
   filled_ = 0;
 }
 
-void FrameCutter::Grow() {
-  const size_t capacity = std::min(length_, capacity_ * 2);
+void FrameCutter::ShrinkToFit() {
+  if (filled_ < capacity_) Resize(filled_);
+}
+
+void FrameCutter::Grow() { Resize(std::min(length_, std::max(capacity_ * 2, kFirstPiece))); }
+
+void FrameCutter::Resize(size_t capacity) {
   auto buffer = std::make_shared_for_overwrite<char[]>(capacity);
   std::memcpy(buffer.get(), buffer_.get(), filled_);
   buffer_ = std::move(buffer);

@@ -45,10 +45,13 @@ class FrameCutter {
   size_t read_ahead() const;
   /// Memory taken for the frame under way.
   size_t held_bytes() const { return capacity_; }
+  /// Gives back the memory that the frame under way has not filled yet.
+  void ShrinkToFit();
 
  private:
   void OnHead();
   void Grow();
+  void Resize(size_t capacity);
   void EndIfWhole();
 
   const size_t max_frame_bytes_;

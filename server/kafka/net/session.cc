@@ -34,6 +34,8 @@ constexpr int kReadsInARow = 4;
 constexpr int kFramesInARow = 4;
 /// Replies above this count as memory of their address, where nothing else bounds them.
 constexpr size_t kSmallReply = 4 << 10;
+/// One read brings no more. So much belongs to the memory of each connection, not to its address.
+constexpr size_t kReadAheadBytes = 128 << 10;
 /// A muted connection looks so often whether the quotas have changed.
 constexpr int64_t kMutedCheckUs = 1'000'000;
 
@@ -88,6 +90,12 @@ void Session::Start() {
   socket_.non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
   AskWhoIsSilent(socket_.native_handle());
+  connection_->OnResume([self = weak_from_this()] {
+    const auto session = self.lock();
+    if (session == nullptr) return;
+    session->OnStarted();
+    session->reader_wake_.cancel();
+  });
   running_loops_ = 2;
   const auto on_end = [self = shared_from_this()](const std::exception_ptr& thrown) {
     CHECK(thrown == nullptr);
@@ -115,6 +123,10 @@ void Session::Close(const std::string& why) {
   socket_.close(ignored);
   reader_wake_.cancel();
   writer_wake_.cancel();
+  for (Slot& slot : slots_) {
+    if (slot.produce_since_us && !slot.reply)
+      left_behind_->shares.push_back(std::move(slot.request));
+  }
   slots_.clear();
   queued_.reset();
   frame_share_ = {};
@@ -220,6 +232,9 @@ asio::awaitable<void> Session::ReadLoop() {
   if (connection_->listener().tls != TlsMode::kOff) co_await Negotiate();
   while (!closed_ && !(draining_ && !HasFrame())) {
     if (const int64_t muted_us = MutedUs(); muted_us > 0) {
+      // The clients at its address must not wait for a buffer that it will not fill for long.
+      cutter_.ShrinkToFit();
+      CountFrame(cutter_.held_bytes() > kReadAheadBytes ? cutter_.held_bytes() : 0);
       reader_wake_.expires_after(std::chrono::microseconds(std::min(muted_us, kMutedCheckUs)));
       co_await reader_wake_.async_wait(kAwait);
       reader_wake_.expires_at(asio::steady_timer::time_point::max());
@@ -299,11 +314,14 @@ void Session::AfterBytes() {
   HandOn();
   if (cutter_.failure()) return Refuse(*cutter_.failure());
   if (closed_ || RefusesBeforeLogin(cutter_.frame_bytes())) return;
-  if (cutter_.held_bytes() != frame_share_.bytes()) {
-    frame_share_ = {};
-    request_bytes_->Take(cutter_.held_bytes());
-    frame_share_ = BudgetShare(*request_bytes_, cutter_.held_bytes());
-  }
+  CountFrame(cutter_.held_bytes());
+}
+
+void Session::CountFrame(size_t bytes) {
+  if (bytes == frame_share_.bytes()) return;
+  frame_share_ = {};
+  request_bytes_->Take(bytes);
+  frame_share_ = BudgetShare(*request_bytes_, bytes);
 }
 
 /// The first one in any case: it may be large, and counts as memory only from here on.
@@ -317,6 +335,7 @@ void Session::HandOn() {
 }
 
 std::optional<Bytes> Session::TakeFrame() {
+  if (connection_->is_with_workers()) return std::nullopt;
   if (queued_) {
     if (!QueuedMayStart()) return std::nullopt;
     Bytes frame = std::move(queued_->frame);
@@ -347,19 +366,23 @@ void Session::OnFrame(Bytes frame) {
   if (frame.view().starts_with(kProduceKey)) slots_.back().produce_since_us = group_.NowUs();
   bytes_ += frame.size();
   const bool was_served = connection_->was_served();
-  const bool parks = group_.dispatcher().Dispatch(
+  newest_parks_ = group_.dispatcher().Dispatch(
       std::move(frame), gone_,
-      [mailbox = group_.mailbox(), self = weak_from_this(), budget = request_bytes_,
+      [mailbox = group_.mailbox(), self = weak_from_this(), left = left_behind_,
        slot](Reply reply) mutable {
-        CountIn(budget, &reply);
+        CountIn(left->budget, &reply);
         mailbox->RunOrPost([self = std::move(self), slot, reply = std::move(reply)]() mutable {
           if (const auto session = self.lock()) session->OnReply(slot, std::move(reply));
         });
       },
       connection_, order_);
   if (!was_served && connection_->was_served()) group_.Prove(socket_.native_handle());
-  Slot& waiting = slots_[slot - first_slot_];
-  if (!parks || waiting.reply) return;
+  if (!connection_->is_with_workers()) OnStarted();
+}
+
+void Session::OnStarted() {
+  if (!newest_parks_ || slots_.empty() || slots_.back().reply) return;
+  Slot& waiting = slots_.back();
   // A large request that is parked must not keep those of other connections from being read.
   bytes_ -= waiting.bytes();
   waiting.request = {};
@@ -367,7 +390,7 @@ void Session::OnFrame(Bytes frame) {
 }
 
 bool Session::HasEnough() const {
-  if (queued_ || connection_->verifying()) return true;
+  if (queued_ || connection_->verifying() || connection_->is_with_workers()) return true;
   if (connection_->must_log_in()) return bytes_ >= kMaxLoginFrameBytes;
   return slots_.size() >= kMaxKafkaRequestsInFlight || bytes_ >= kMaxKafkaConnectionBytes;
 }

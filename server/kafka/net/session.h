@@ -60,6 +60,12 @@ class Session : public std::enable_shared_from_this<Session> {
     std::optional<int64_t> produce_since_us = {};  // when it was read, if it is a produce
     size_t bytes() const;
   };
+  /// The bytes of the produces that a closed connection has left at the partitions. They count
+  /// until the last is answered, or a client could pile up any amount by connecting again.
+  struct LeftBehind {
+    std::shared_ptr<MemoryBudget> budget;
+    std::vector<BudgetShare> shares = {};
+  };
   /// A request that waits for the answers to earlier ones.
   struct Queued {
     Bytes frame;
@@ -92,9 +98,15 @@ class Session : public std::enable_shared_from_this<Session> {
   /// The next request if it may start. If it may not, it is queued.
   std::optional<Bytes> TakeFrame();
   void OnFrame(Bytes frame);
+  /// The newest request has been started.
+  void OnStarted();
+  /// Makes `frame_share_` so large.
+  void CountFrame(size_t bytes);
   /// A whole request was read, and is not handed on yet.
   bool HasFrame() const { return queued_.has_value() || cutter_.has_whole(); }
-  bool QueuedMayStart() const { return queued_ && request_order_.MayStart(queued_->ordering); }
+  bool QueuedMayStart() const {
+    return queued_ && !connection_->is_with_workers() && request_order_.MayStart(queued_->ordering);
+  }
   /// Everything that was read is answered.
   bool IsThrough() const { return slots_.empty() && !HasFrame(); }
   /// As much is under way as one connection may have, or a request is queued: its socket is not
@@ -136,6 +148,8 @@ class Session : public std::enable_shared_from_this<Session> {
   // Constant after construction.
   const std::string address_;
   const std::shared_ptr<MemoryBudget> request_bytes_;
+  const std::shared_ptr<LeftBehind> left_behind_ =
+      std::make_shared<LeftBehind>(LeftBehind{request_bytes_});
   SessionGroup& group_;
   const std::shared_ptr<Connection> connection_;
   const int64_t accepted_us_;
@@ -166,6 +180,7 @@ class Session : public std::enable_shared_from_this<Session> {
   int64_t held_since_us_ = 0;
   size_t bytes_ = 0;  // of all slots, and of what is being written
   int running_loops_ = 0;
+  bool newest_parks_ = false;  // until OnStarted
   bool closed_ = false;
   bool draining_ = false;
   size_t writing_bytes_ = 0;  // of the replies that are being written; 0: none

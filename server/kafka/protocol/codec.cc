@@ -65,8 +65,15 @@ std::optional<size_t> Reader::CheckLength(int64_t length, bool nullable) {
   return static_cast<size_t>(length);
 }
 
+/// A handler copies the name before a list for each element, as a topic's for each partition.
+void Reader::CountCopies(size_t elements) {
+  constexpr size_t kBytesForEachElement = 512;  // twice the longest name of a topic
+  copied_bytes_ += std::exchange(last_text_bytes_, 0) * elements;
+  if (copied_bytes_ > max_elements_ * kBytesForEachElement) Fail("long names before long lists");
+}
+
 bool Reader::CountElement() {
-  if (++elements_ > kMaxElements) Fail("more elements than one request may have");
+  if (++elements_ > max_elements_) Fail("more elements than one request may have");
   return ok();
 }
 

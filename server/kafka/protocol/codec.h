@@ -105,6 +105,9 @@ class Reader {
     flexible_ = flexible;
   }
 
+  /// Fails earlier than at kMaxElements.
+  void LimitElements(size_t most) { max_elements_ = most; }
+
   bool ok() const { return why_ == nullptr; }
   /// What was wrong, for a log line. REQUIRES: !ok().
   std::string Why() const;
@@ -203,7 +206,10 @@ class Reader {
     }
   }
 
-  void ReadSized(std::string& text, size_t length) { text = ToUtf8(Take(length)); }
+  void ReadSized(std::string& text, size_t length) {
+    text = ToUtf8(Take(length));
+    last_text_bytes_ = length;
+  }
   void ReadSized(Bytes& bytes, size_t length) { bytes = Slice(length); }
   void ReadSized(Records& records, size_t length) {
     if (length > 0) records.parts.push_back(Slice(length));
@@ -216,6 +222,7 @@ class Reader {
   template <class T>
   void ReadElements(std::vector<T>& values, size_t count) {
     values.clear();
+    CountCopies(count);
     for (; count > 0 && ok(); --count) {
       if (!CountElement()) return;
       Read(values.emplace_back(), false);
@@ -241,6 +248,7 @@ class Reader {
   std::string_view Take(uint64_t length);
   Bytes Slice(size_t length);
   bool CountElement();
+  void CountCopies(size_t elements);
   void Fail(const char* why);
 
   // Constant after construction.
@@ -250,6 +258,9 @@ class Reader {
   bool flexible_ = false;
   std::string_view in_;  // what is left, of the frame or of a tagged field
   size_t elements_ = 0;
+  size_t last_text_bytes_ = 0;
+  size_t copied_bytes_ = 0;
+  size_t max_elements_ = kMaxElements;
   const char* why_ = nullptr;
   size_t failed_at_ = 0;
 };

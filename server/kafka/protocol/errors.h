@@ -18,6 +18,7 @@ enum class Code : int16_t {
   kLeaderNotAvailable = 5,
   kNotLeaderOrFollower = 6,  // librdkafka takes it as "surely not written"
   kRequestTimedOut = 7,      // fate unknown
+  kReplicaNotAvailable = 9,
   kMessageTooLarge = 10,
   kOffsetMetadataTooLarge = 12,
   kCoordinatorLoadInProgress = 14,
@@ -60,6 +61,7 @@ enum class Code : int16_t {
   kSecurityDisabled = 54,
   kOperationNotAttempted = 55,
   kKafkaStorageError = 56,
+  kLogDirNotFound = 57,
   kSaslAuthenticationFailed = 58,
   kUnknownProducerId = 59,
   kReassignmentInProgress = 60,

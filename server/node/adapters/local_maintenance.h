@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/broker/maintenance.h"
+#include "server/node/adapters/unused_removal.h"
 #include "server/node/node_services.h"
 
 namespace jangada::server {
@@ -55,6 +56,11 @@ class LocalMaintenance final : public Maintenance {
       if (start) services_.upkeep().eraser.EraseNow();
       done(services_.upkeep().eraser.state());
     });
+  }
+
+  void RemoveUnused(const std::string& principal, bool validate_only,
+                    Callback<Result<UnusedRemoved>> done) override {
+    RemoveUnusedOf(principal, validate_only, services_.replicas(), std::move(done));
   }
 
  private:

@@ -1,6 +1,9 @@
 #include "server/node/adapters/local_sampler.h"
 
+#include <ctime>
 #include <utility>
+
+#include "server/monitoring/process_stats.h"
 
 namespace jangada::server {
 namespace {
@@ -45,6 +48,32 @@ NodeSampler::Sample LocalSampler::Take() const {
     sample.tls_files_refused = tls.files_refused;
   }
   return sample;
+}
+
+VitalSigns::Counters LocalSampler::CountVitals() const {
+  const storage::StoreStats store = context_.store.stats();
+  const TcpSegments segments = ReadTcpSegments();
+  static_assert(CLOCKS_PER_SEC == 1'000'000);
+  VitalSigns::Counters counters{
+      .process_cpu_us = std::clock() / static_cast<int64_t>(context_.processors),
+      .syncs = store.writer.sync,
+      .reads = store.cold_read,
+      .synced_bytes = store.writer.written_bytes,
+      .tcp_segments = segments.sent,
+      .tcp_resent = segments.resent};
+  for (const auto& shard : context_.shards) counters.shards.push_back(shard->stats());
+  return counters;
+}
+
+void LocalSampler::SendEcho(const VitalSigns::Echo& echo, Callback<int64_t, int64_t> done) const {
+  context_.transport.Echo(
+      echo.peer, echo.is_large, VitalSigns::kEchoTimeoutUs,
+      [this, sent_us = NowUs(), done = std::move(done)](const Result<Bytes>& answer) mutable {
+        if (!answer.ok() && answer.error().code != ErrorCode::kTimeout) return;
+        const int64_t now_us = NowUs();
+        done((now_us - began_us_) / 1000,
+             answer.ok() ? now_us - sent_us : VitalSigns::kEchoTimeoutUs);
+      });
 }
 
 void LocalSampler::CountTraffic(Callback<Traffic> done) const {

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "base/shard.h"
 #include "server/broker/replica_manager.h"
 #include "server/net/tls_context.h"
 #include "server/node/checks/self_check.h"
@@ -19,18 +20,22 @@ class LocalSampler final : public NodeSampler {
   struct Context {  // all outlive the sampler
     const SavedIdentity& identity;
     const storage::RocksLogStore& store;
-    const PeerTransport& transport;
+    PeerTransport& transport;
+    const std::vector<std::unique_ptr<Shard>>& shards;
     ReplicaManager& replicas;
     const storage::DamageTable& damage;
     const Upkeep& upkeep;
     const TlsContext* tls;  // null without TLS
     const SelfCheck& self_check;
+    size_t processors = 1;
   };
 
   /// REQUIRES: the node has not begun to look for its cluster.
   explicit LocalSampler(const Context& context);
 
   Sample Take() const override;
+  VitalSigns::Counters CountVitals() const override;
+  void SendEcho(const VitalSigns::Echo& echo, Callback<int64_t, int64_t> done) const override;
   void CountTraffic(Callback<Traffic> done) const override;
 
  private:

@@ -4,6 +4,7 @@
 
 #include "server/broker/partition_calls.h"
 #include "server/controller/lost_disk.h"
+#include "server/peer/echo.h"
 
 namespace jangada::server {
 
@@ -93,6 +94,7 @@ void PeerDispatcher::OnPeerCall(NodeId from, PeerCall call, Callback<Result<Byte
     reply(AnswerBootstrapProbe(call));
     return;
   }
+  if (call.method == kEchoMethod) return reply(std::move(call.payload));
   if (IsRepairCall(call)) return AnswerRepairCall(call, std::move(reply));
   if (IsCleaningCall(call)) return AnswerCleaningCall(call, std::move(reply));
   if (CopyChecker::IsCall(call)) return copy_checker_->Answer(call, std::move(reply));

@@ -1,1 +1,2 @@
-jangada_test(diagnose_test SOURCES diagnose_test.cc LIBS jangada_diagnosis PRECOMPILED jangada_grpc_test_headers)
+jangada_test(diagnose_test SOURCES diagnose_test.cc slowness_test.cc LIBS jangada_diagnosis jangada_reports
+  PRECOMPILED jangada_grpc_test_headers)

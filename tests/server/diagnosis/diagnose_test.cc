@@ -136,6 +136,15 @@ TEST_F(DiagnoseTest, ACleaningThatIsSlowHeldBackOrFailedIsNamed) {
             "stay there (?id??no space); it is tried again; read its log");
 }
 
+TEST_F(DiagnoseTest, ACleaningThatWaitsNamesItsTransaction) {
+  v1::NodeReport::Cleaning& cleaning = *Report(2).add_cleanings();
+  cleaning.set_topic("state");
+  cleaning.set_transaction_for_ms(2 * kMinuteMs);
+  cleaning.set_transactional_id("payments");
+  EXPECT_EQ(Causes(), "NOTICE compaction_waits");
+  EXPECT_THAT(FirstLine(), HasSubstr("of state/0 has waited for transaction payments"));
+}
+
 TEST_F(DiagnoseTest, TopicsThatAwaitCompactionAreMentioned) {
   Report(1).add_awaiting_compaction()->set_topic("state");
   Report(1).set_topics_awaiting_compaction(1);

@@ -165,7 +165,7 @@ class ConsumerBench : public ::testing::Test {
     const ConsumerHeartbeat& says = consumer.says;
     ConsumerHeartbeat request =
         consumer.says_all ? says : ConsumerHeartbeat{"g", says.member_id, says.epoch};
-    request.may_see = says.may_see;
+    request.viewer = says.viewer;
     if (consumer.says_all || consumer.reports) {
       std::vector<PartitionsOfTopic> owned;
       for (const TopicPartition& where : consumer.owned) {

@@ -276,7 +276,8 @@ TEST_F(ConsumerGroupTest, APatternIsMatchedWithEachMembersOwnRightsAndCanBeDropp
     one->says.pattern = "log\\..*";
   }
   bool may_see_all = false;
-  second_.says.may_see = [&may_see_all](const std::string& topic) {
+  second_.says.viewer.name = "second";
+  second_.says.viewer.may_see = [&may_see_all](const std::string& topic) {
     return may_see_all || topic != "log.secret";
   };
   ASSERT_TRUE(Settles());
@@ -297,6 +298,23 @@ TEST_F(ConsumerGroupTest, APatternIsMatchedWithEachMembersOwnRightsAndCanBeDropp
   may_see_all = true;
   cluster_.ChangeAcls();
   EXPECT_TRUE(Settles(5));
+}
+
+TEST_F(ConsumerGroupTest, WhatAPatternMatchesIsCountedOnceHoweverManyMembersShareIt) {
+  const auto add_topics = [this](int first, int last) {
+    for (int i = first; i < last; ++i)
+      cluster_.AddTopic(std::string(240, 'x') + std::to_string(i), 1);
+  };
+  add_topics(0, 150);
+  for (int i = 0; i < 98; ++i) Add("m" + std::to_string(i));
+  for (Consumer& one : consumers_) {
+    one.says.topics = std::vector<std::string>();
+    one.says.pattern = "x+[0-9]+";
+  }
+  ASSERT_TRUE(Settles(150));
+  add_topics(150, 200);  // a hundred copies of these names would exceed the group's 4 MiB
+  EXPECT_TRUE(Settles(200));
+  for (const Consumer& one : consumers_) EXPECT_EQ(one.last.error, kNone);
 }
 
 TEST_F(ConsumerGroupTest, TopicsThatComeAndGoAreFollowedButNotByANodeThatIsBehind) {

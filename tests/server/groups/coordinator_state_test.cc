@@ -128,6 +128,7 @@ std::vector<Command> OneOfEach() {
           Commits("g", "t", 7, 1234567890123),
           DeleteOffsetsCommand{.group = "g", .topics = {{"t", {1, 2}}}},
           DeleteGroupCommand{"g"},
+          SetOwner{"g", 12, "User:alice"},
           ExpireGroups{{{"g", 5}, {"h", 6}}},
           DropTopics{{IdOf(1), IdOf(2)}}};
 }
@@ -196,7 +197,7 @@ Command AnyCommand(Random& random) {
   };
   const std::string group = name("group-", 6);
   const auto at_ms = static_cast<int64_t>(random.Below(20));
-  switch (random.Below(8)) {
+  switch (random.Below(9)) {
     case 0: {
       std::vector<std::string> members;
       for (uint64_t left = random.Below(4); left > 0; --left)
@@ -208,6 +209,7 @@ Command AnyCommand(Random& random) {
     case 1: return DeleteGroupCommand{group};
     case 2: return DropTopics{{IdOf(random.Below(4))}};
     case 3: return ExpireGroups{{{group, at_ms}, {name("group-", 6), at_ms}}};
+    case 5: return SetOwner{group, at_ms, name("User:", 3)};
     case 4:
       return DeleteOffsetsCommand{
           .group = group, .topics = {{name("topic-", 3), {static_cast<int32_t>(random.Below(4))}}}};

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "base/troubles.h"
+#include "server/cluster/feature_level.h"
 #include "server/groups/consumer_protocol.h"
 #include "tests/server/groups/groups_cluster.h"
 
@@ -302,6 +303,41 @@ TEST(Coordinator, AFullShardTakesNoNewcomersAndServesThoseThatAreThere) {
   EXPECT_EQ(cluster.Fetch(leader, "filler-0", "wide", 0), 2);
   EXPECT_EQ(cluster.CommitSimply(leader, "filler-0", "t", 0, 1), GroupError::kTooLarge);
   EXPECT_EQ(cluster.JoinAlone(leader, "filler-0").error, GroupError::kNone) << "it was restarted";
+}
+
+TEST(Coordinator, BeforeOwnersAreLoggedAFullShardRefusesEveryUser) {
+  GroupsCluster cluster;
+  cluster.SetFeatureLevel(kOwnersFeatureLevel - 1);
+  const int leader = cluster.AwaitLeader();
+  cluster.AddTopic("wide", 300);
+  for (int i = 0; i < 20; ++i) {
+    CommitOffsets commit{.member = {.group = "filler-" + std::to_string(i)}, .owner = "User:alice"};
+    for (int32_t p = 0; p < 300; ++p) {
+      commit.offsets.push_back({.where = {"wide", p}, .metadata = std::string(4096, 'm')});
+    }
+    cluster.Await<OffsetErrors>([&](Callback<OffsetErrors> done) {
+      cluster.at(leader).Commit(std::move(commit), std::move(done));
+    });
+  }
+  EXPECT_LT(cluster.at(leader).state().bytes(), kMaxShardBytes + (2 << 20));
+}
+
+TEST(Coordinator, AUserWhoseJoinIsRefusedDoesNotTakeTheGroupOver) {
+  GroupsCluster cluster;
+  cluster.SetFeatureLevel(kOwnersFeatureLevel);
+  const int leader = cluster.AwaitLeader();
+  const auto join = [&](const std::string& owner, const std::string& protocol_type) {
+    JoinGroup asks = GroupsCluster::Asks("g");
+    asks.owner = owner;
+    asks.protocol_type = protocol_type;
+    return cluster.Await<JoinedGroup>(
+        [&](Callback<JoinedGroup> done) { cluster.at(leader).Join(asks, std::move(done)); });
+  };
+  cluster.CommitSimply(leader, "g", "t", 0, 1);
+  ASSERT_EQ(join("User:alice", "consumer").error, GroupError::kNone);
+  ASSERT_EQ(join("User:bob", "connect").error, GroupError::kInconsistentProtocol);
+  cluster.RunFor(60 * kSecond);
+  EXPECT_EQ(cluster.at(leader).state().Find("g")->owner, "User:alice");
 }
 
 TEST(Coordinator, BeyondAllGroupsThatMayLiveNoneBeginsAndThoseThatAreThereGoOn) {

@@ -70,6 +70,7 @@ NEEDS: dict[str, tuple[str, dict[str, Any]]] = {
     "Maintenance/DescribeReplicas": ("describe", {}),
     "Maintenance/LimitCopyRate": ("alter describe:t", T),
     "Maintenance/Scrub": ("alter", {}),
+    "Maintenance/RemoveUnused": ("alter", {"principal": "User:gone"}),
     "Maintenance/Erase": ("alter describe:*", {}),
     "Recovery/AbortTransactions": ("cluster_action describe:*", {}),
     "Recovery/CheckReplica": ("cluster_action describe:*", {}),

@@ -51,7 +51,8 @@ class DispatchFixture : public ::testing::Test {
     std::future<Reply> reply = promise->get_future();
     dispatcher_.Dispatch(
         Bytes::Copy(std::string_view(frame).substr(4)), gone_,
-        [promise](Reply got) { promise->set_value(std::move(got)); }, {}, std::move(order));
+        [promise](Reply got) { promise->set_value(std::move(got)); }, connection_,
+        std::move(order));
     return reply;
   }
 
@@ -85,6 +86,7 @@ class DispatchFixture : public ::testing::Test {
   BrokerInterceptor broker_{cluster_.broker(NodeId(1))};
   std::shared_ptr<CancellationToken> gone_ = std::make_shared<CancellationToken>();
   Dispatcher dispatcher_;
+  std::shared_ptr<Connection> connection_;  // null: each request has a new one
 };
 
 }  // namespace jangada::server::kafka::testing

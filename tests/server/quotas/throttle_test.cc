@@ -123,7 +123,7 @@ TEST_F(ThrottleTest, TheLargestRateIsNoLimit) {
   EXPECT_GT(FetchBalance().fetch_bytes, size_t{64} << 20);
 }
 
-TEST_F(ThrottleTest, AFetchShrinksWithTheCreditAndGetsNothingDeepInDebt) {
+TEST_F(ThrottleTest, AFetchShrinksWithTheCreditAndOnlyASmallOnePassesDeepInDebt) {
   const auto fetch = [this](size_t bytes) {
     return throttle_.Charge(Direction::kFetch, kAlice, bytes, now_us_, kMaxFetchDebtUs);
   };
@@ -131,10 +131,14 @@ TEST_F(ThrottleTest, AFetchShrinksWithTheCreditAndGetsNothingDeepInDebt) {
   EXPECT_TRUE(fetch(2 * kRate).charged);
   EXPECT_EQ(FetchBalance().fetch_bytes, size_t{kRate / 4});
   EXPECT_EQ(fetch(2 * kRate).earlier_debt_us, kSecondUs);
-  EXPECT_EQ(FetchBalance().fetch_bytes, 0u);
+  EXPECT_EQ(FetchBalance().fetch_bytes, size_t{kRate / 20});
   const Receipt refused = fetch(kRate);
   EXPECT_FALSE(refused.charged);
   EXPECT_EQ(refused.debt_us, 3 * kSecondUs);
+  int passed = 0;
+  for (Receipt small; (small = fetch(kRate / 100)).charged; ++passed) ASSERT_EQ(small.debt_us, 0);
+  EXPECT_EQ(passed, 25) << "small answers have a quarter of the quota";
+  EXPECT_EQ(FetchBalance().debt_us, 3'250'000) << "and are charged";
 }
 
 TEST_F(ThrottleTest, BeyondTheTableNewClientIdsShareOneAccountUntilOthersRest) {
@@ -143,6 +147,7 @@ TEST_F(ThrottleTest, BeyondTheTableNewClientIdsShareOneAccountUntilOthersRest) {
   for (size_t i = 0; i < kMaxAccounts; ++i) ASSERT_EQ(as(std::to_string(i)), 0);
   EXPECT_EQ(as("a"), 0);
   EXPECT_EQ(as("b"), kSecondUs);
+  EXPECT_EQ(Produce(kRate, {"User:bob", "c"}), 0) << "another user does not share it";
   EXPECT_EQ(as("named"), 0);
   EXPECT_EQ(as("0"), kSecondUs);
   now_us_ += kSecondUs;

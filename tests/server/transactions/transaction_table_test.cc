@@ -223,6 +223,15 @@ TEST_F(TableTest, AFenceEndsEveryEpochThatASurvivingProducerMayHave) {
   expect_fenced();
 }
 
+TEST_F(TableTest, AnIdCountsForTheUserThatTookItLast) {
+  ASSERT_EQ(Apply(OwnedInitCommand{{About(), 1000, {}}, "User:alice"}), kOk);
+  Open();
+  EXPECT_EQ(table_.shares().HeldBy("User:alice"), table_.bytes());
+  ASSERT_EQ(Apply(OwnedInitCommand{{About(), 1000, {}}, "User:bob"}), kOk);
+  EXPECT_EQ(table_.shares().HeldBy("User:alice"), 0U);
+  EXPECT_EQ(table_.shares().HeldBy("User:bob"), table_.bytes());
+}
+
 TEST_F(TableTest, EachRestoreFencesOnce) {
   Random random(1);
   for (int restores = 0; restores < 2; ++restores) {

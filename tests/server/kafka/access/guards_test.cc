@@ -163,7 +163,9 @@ TEST_F(KafkaGuards, EveryRequestNeedsWhatItNeedsInKafka) {
 
   Expect(InitProducerIdRequest(), {Cluster(Op::kIdempotentWrite)});
   Expect(DescribeLogDirsRequest(), {Cluster(Op::kDescribe)}, 3);  // has no error code before
-  Expect(ElectLeadersRequest(), {Cluster(Op::kAlter)}, 1);        // likewise
+  Expect(AlterReplicaLogDirsRequest{{{"/data", {{"t", {0}}}}}}, {Cluster(Op::kAlter)});
+  Expect(ListConfigResourcesRequest(), {Cluster(Op::kDescribeConfigs)});
+  Expect(ElectLeadersRequest(), {Cluster(Op::kAlter)}, 1);  // likewise
   Expect(About<AlterPartitionReassignmentsRequest>("t"), {Cluster(Op::kAlter)});
   Expect(ListPartitionReassignmentsRequest(), {Cluster(Op::kDescribe)});
   Expect(DescribeQuorumRequest(), {Cluster(Op::kDescribe)});

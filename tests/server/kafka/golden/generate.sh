@@ -30,6 +30,7 @@ messages=(
   "65 65_describe_transactions 0 0" "66 66_list_transactions 0 2"
   "55 55_describe_quorum 0 2" "76 76_share_group_heartbeat 1 1"
   "68 68_consumer_group_heartbeat 0 1" "69 69_consumer_group_describe 0 1"
+  "34 34_alter_replica_log_dirs 0 2" "74 74_list_config_resources 0 1"
   "heads heads 0 2"
 )
 releases=(3.9.1 4.1.0 4.4.0)

@@ -148,6 +148,29 @@ TEST_F(KafkaAdmin, TheDataFolderIsTheOneLogDirectoryInEveryVersion) {
   }
 }
 
+TEST_F(KafkaAdmin, AReplicaMayBeMovedToTheLogDirectoryInWhichItIs) {
+  broker_.SetLogDir({.path = "/data"});
+  const AlterReplicaLogDirsRequest request{
+      .dirs = {{"/data", {{"t", {0, 99}}}}, {"/other", {{"t", {0}}}}}};
+  const auto topics = Ask(request, 2).topics;
+  ASSERT_EQ(topics.size(), 2u);
+  EXPECT_EQ(topics[0].partitions.at(0).error_code, Code::kNone);
+  EXPECT_EQ(topics[0].partitions.at(1).error_code, Code::kReplicaNotAvailable);
+  EXPECT_EQ(topics[1].partitions.at(0).error_code, Code::kLogDirNotFound);
+}
+
+TEST_F(KafkaAdmin, TopicsAndNodesAreTheResourcesWithSettings) {
+  using Response = ListConfigResourcesResponse;
+  const auto list = [this](std::vector<int8_t> types) {
+    return Ask(ListConfigResourcesRequest{std::move(types)}, 1);
+  };
+  EXPECT_EQ(list({Response::kTopic}).resources.at(0).name, "t");
+  EXPECT_EQ(list({Response::kBroker}).resources.size(), 3u);
+  EXPECT_THAT(list({Response::kGroup, Response::kClientMetrics}).resources, IsEmpty());
+  EXPECT_EQ(list({3}).error_code, Code::kUnsupportedVersion);
+  EXPECT_THAT(Ask(ListConfigResourcesRequest(), 0).resources, IsEmpty());
+}
+
 TEST_F(KafkaAdmin, OnlyThePartitionsAskedForAreMeasured) {
   broker_.SetLogDir({.path = "/data", .replicas = {{{"s", 0}, 5}, {{"t", 0}, 70}, {{"t", 2}, 90}}});
   const DescribeLogDirsRequest request{

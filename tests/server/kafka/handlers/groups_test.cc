@@ -86,6 +86,15 @@ TEST_F(GroupApiTest, BothKeysDescribeSuchAGroupAndOnlyTheOlderOneAClassicGroup) 
   EXPECT_EQ(listed[0].group_id, "new");
 }
 
+TEST_F(GroupApiTest, AClassicGroupOfGrpcClientsIsShownAsOneOfConsumers) {
+  groups().describe.answer = {.state = GroupState::kStable, .protocol_type = "jangada"};
+  EXPECT_EQ(Ask(DescribeGroupsRequest{{"g"}}, 5).groups.at(0).protocol_type, "consumer");
+  groups().list.answer.groups = {{"g", "jangada"}, {"h", "connect"}};
+  const auto listed = Ask(ListGroupsRequest(), 5).groups;
+  EXPECT_EQ(listed.at(0).protocol_type, "consumer");
+  EXPECT_EQ(listed.at(1).protocol_type, "connect");
+}
+
 TEST_F(GroupApiTest, OffsetsAreGivenToAMemberWhateverEpochItNames) {
   groups().fetch.answer.offsets = {{.where = {"t", 0}, .offset = 42}};
   const OffsetFetchRequest request{.groups = {{"g", "m", 1}}};

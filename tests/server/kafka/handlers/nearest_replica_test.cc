@@ -58,6 +58,20 @@ TEST_F(KafkaRacks, ALeaderSendsAReaderToItsRackAndKeepsOneThatComesBack) {
   EXPECT_TRUE(Eventually([&] { return Fetch("r3", 1).preferred_read_replica == 3; }));
 }
 
+TEST_F(KafkaRacks, ReadersWithOneAddressAndClientIdAreEachSentOnAtOnce) {
+  LeadAt(NodeId(1));
+  ASSERT_TRUE(Eventually([&] { return Fetch("r3").preferred_read_replica == 3; }));
+  const FetchRequest request{.topics = {{.name = "t", .partitions = {{.max_bytes = 1 << 20}}}},
+                             .rack_id = "r3"};
+  for (int reader = 0; reader < 3; ++reader) {
+    connection_ =
+        std::make_shared<Connection>(dispatcher_.shared(), std::make_shared<ListenerPolicy>(), "",
+                                     [](Callback<> task) { task(); });
+    EXPECT_EQ(Ask(request, 12).topics.at(0).partitions.at(0).preferred_read_replica, 3) << reader;
+  }
+  connection_ = nullptr;
+}
+
 TEST_F(KafkaRacks, NoReaderIsSentToANodeThatIsGoneOrRunsAnOlderProgram) {
   LeadAt(NodeId(1));
   broker_.SetDead(NodeId(2));

@@ -183,6 +183,8 @@ TEST_F(KafkaTopics, TopicsAreFoundByIdFromVersion12On) {
   EXPECT_EQ(response.topics[0].name, "t");
   EXPECT_EQ(response.topics[1].error_code, Code::kUnknownTopicId);
   EXPECT_EQ(Ask(request, 11).topics[0].error_code, Code::kInvalidRequest);
+  request.topics = {{.id = id, .name = ""}};
+  EXPECT_EQ(Ask(request, 12).topics[0].name, "t") << "Java's clients send an empty name";
 }
 
 class KafkaTopicsByHand : public testing::DispatchFixture {

@@ -182,6 +182,28 @@ TEST(KafkaCodec, ARequestThatListsMoreThanAClusterHoldsIsRefused) {
   EXPECT_THAT(read(kMaxElements / 2 + 1, &message), ::testing::HasSubstr("more elements"));
 }
 
+struct NamedList {
+  std::string name;
+  std::vector<int8_t> numbers;
+  static void Fields(auto& m, auto& v) { v(m.name), v(m.numbers); }
+};
+
+TEST(KafkaCodec, ALongNameBeforeALongListIsRefused) {
+  const auto is_read = [](int16_t name_bytes) {
+    std::string bytes;
+    AppendBig(&bytes, name_bytes);
+    bytes.append(static_cast<size_t>(name_bytes), 'x');
+    AppendBig(&bytes, static_cast<int32_t>(kMaxElements));
+    bytes.append(kMaxElements, '\0');
+    Reader reader{Bytes(std::move(bytes))};
+    NamedList message;
+    reader.ReadMessage(message);
+    return reader.ok();
+  };
+  EXPECT_TRUE(is_read(249));
+  EXPECT_FALSE(is_read(30'000));
+}
+
 TEST(KafkaCodec, TextLongerThanTheProtocolHasIsRefusedWhenReadAndCutWhenWritten) {
   const std::string longest(32'767, 'x');
   for (const bool flexible : {false, true}) {

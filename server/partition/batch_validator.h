@@ -1,0 +1,59 @@
+// BatchValidator: checks the records of the batches that producers send to one partition. A few
+// kilobytes can expand to many megabytes, so the shard checks only what is cheap, and only while
+// its turn is short. The workers check the rest, and later batches of the same caller wait behind
+// those. On the partition's shard.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "base/workers.h"
+#include "server/partition/partition_core.h"
+#include "server/partition/produce_call.h"
+#include "server/partition/requests.h"
+#include "storage/record_batch/record_batch.h"
+
+namespace jangada::server {
+
+class BatchValidator {
+ public:
+  /// The outcome of a check.
+  struct Checked {
+    Bytes bytes;  // the batch, with the true max timestamp in its header
+    Result<storage::BatchHeader> header = storage::BatchHeader();
+    storage::StampCheck stamps = {};
+  };
+  /// Gets the batches of each caller in the order of Validate. The request's own batch is empty.
+  using Next = std::function<void(ProduceRequest, std::shared_ptr<ProduceCall>, Checked)>;
+
+  BatchValidator(const PartitionCore& core, Next next) : core_(core), next_(std::move(next)) {}
+  /// Answers the calls that wait.
+  ~BatchValidator();
+  BatchValidator(const BatchValidator&) = delete;
+  BatchValidator& operator=(const BatchValidator&) = delete;
+
+  /// A batch whose time runs out before it is checked is answered as not written.
+  void Validate(ProduceRequest request, std::shared_ptr<ProduceCall> call);
+
+ private:
+  struct Queued {
+    ProduceRequest request;
+    std::shared_ptr<ProduceCall> call;
+  };
+
+  Checked Unchecked(Bytes batch) const;
+  /// nullopt: the batch is for the workers.
+  std::optional<Checked> CheckIfCheap(const Bytes& batch) const;
+  void CheckFirstOf(CallerKey caller);
+  void OnChecked(CallerKey caller, Checked checked);
+
+  const PartitionCore& core_;
+  const Next next_;
+  /// The workers have the first of each queue. The APIs bound the bytes that are not answered.
+  std::map<CallerKey, std::deque<Queued>> queues_;
+};
+
+}  // namespace jangada::server
