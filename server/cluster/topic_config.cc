@@ -5,6 +5,7 @@
 #include <charconv>
 #include <limits>
 
+#include "base/utf8.h"
 #include "server/cluster/feature_level.h"
 
 namespace jangada::server {
@@ -286,7 +287,7 @@ Status CheckTopicName(std::string_view name) {
   if (name.empty() || name.size() > kMaxTopicNameBytes || name == "." || name == ".." ||
       !std::all_of(name.begin(), name.end(), is_legal)) {
     return Error{ErrorCode::kInvalidArgument,
-                 "'" + std::string(name.substr(0, kMaxTopicNameBytes)) +
+                 "'" + ToUtf8(name.substr(0, kMaxTopicNameBytes)) +
                      "' is not a valid topic name: use 1 to 249 of the letters a-z and A-Z, "
                      "digits, '.', '_' and '-', but not '.' or '..' alone"};
   }

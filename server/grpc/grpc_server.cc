@@ -83,10 +83,7 @@ void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
   constexpr int kMinClientPingMs = 5'000;
   const auto max_message_bytes = static_cast<int>(options.max_message_bytes);
   builder.SetMaxReceiveMessageSize(max_message_bytes);
-  // What a smaller limit for requests must not forbid is a response: those have bounds of their
-  // own.
-  builder.SetMaxSendMessageSize(
-      std::max(max_message_bytes, static_cast<int>(kMaxGrpcMessageBytes)));
+  builder.SetMaxSendMessageSize(-1);  // responses have bounds of their own
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              kMinClientPingMs);

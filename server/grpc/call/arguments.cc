@@ -180,6 +180,7 @@ Status CheckFetch(const v1::FetchRequest& request) {
   }
   TRY(FetchBytesOf("max_bytes", request.max_bytes()));
   TRY(FetchBytesOf("min_bytes", request.min_bytes()));
+  TRY(FetchBytesOf("max_record_bytes", request.max_record_bytes()));
   TRY(WaitOf("max_wait_ms", request.max_wait_ms(), 0, kMaxFetchWaitUs));
   TRY(CheckIsolation(request.isolation()));
   return CheckFormat(request.format());
@@ -211,6 +212,7 @@ Status CheckConsume(const v1::ConsumeRequest& request) {
                    "it must be 1 (fail), 2 (earliest) or 3 (latest).");
   }
   TRY(FetchBytesOf("max_response_bytes", request.max_response_bytes()));
+  TRY(FetchBytesOf("max_record_bytes", request.max_record_bytes()));
   TRY(CheckIsolation(request.isolation()));
   return CheckFormat(request.format());
 }

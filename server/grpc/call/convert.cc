@@ -3,13 +3,19 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/crc32c.h"
 #include "base/murmur2.h"
 #include "base/utf8.h"
 #include "server/broker/limits.h"
 #include "server/grpc/intake/wire_message.h"
+#include "storage/record_batch/layout.h"
+#include "storage/record_batch/records.h"
 
 namespace jangada::server::grpc_api {
 namespace {
+
+/// A header may take 2 bytes in a batch, and takes 150 in memory while it is converted.
+constexpr int32_t kMaxPlainHeaders = 8 << 20;
 
 storage::Record RecordFrom(const v1::Record& record, int64_t now_ms) {
   storage::Record out;
@@ -18,22 +24,41 @@ storage::Record RecordFrom(const v1::Record& record, int64_t now_ms) {
   if (record.has_value()) out.value = record.value();
   out.headers.reserve(static_cast<size_t>(record.headers_size()));
   for (const auto& header : record.headers()) {
-    out.headers.push_back(
-        {header.key(), header.has_value() ? std::optional(header.value()) : std::nullopt});
+    out.headers.push_back({header.raw_key().empty() ? header.key() : header.raw_key(),
+                           header.has_value() ? std::optional(header.value()) : std::nullopt});
   }
   return out;
 }
 
-void ToProto(storage::Record record, v1::Record* out) {
-  out->set_offset(record.offset);
-  out->set_timestamp_ms(record.timestamp_ms);
-  if (record.key) out->set_key(std::move(*record.key));
-  if (record.value) out->set_value(std::move(*record.value));
-  for (auto& header : record.headers) {
+void ToProto(const storage::RecordView& record, v1::Record* out) {
+  if (record.key) out->set_key(record.key->data(), record.key->size());
+  if (record.value) out->set_value(record.value->data(), record.value->size());
+  for (auto& header : storage::DecodeHeaders(record)) {
     auto* to = out->add_headers();
-    to->set_key(std::move(header.key));
+    if (IsUtf8(header.key)) {
+      to->set_key(std::move(header.key));
+    } else {
+      to->set_key(ToUtf8(header.key));
+      to->set_raw_key(std::move(header.key));
+    }
     if (header.value) to->set_value(std::move(*header.value));
   }
+}
+
+/// Its message has at least so many bytes.
+size_t LeastBytesOf(const storage::RecordView& record) {
+  return record.key.value_or("").size() + record.value.value_or("").size();
+}
+
+Error TooLarge(int64_t offset, size_t bytes, int32_t headers) {
+  const std::string record = "The record at offset " + std::to_string(offset) + " has ";
+  if (headers > kMaxPlainHeaders) {
+    return {ErrorCode::kRecordTooLarge,
+            record + std::to_string(headers) + " headers, too many: read it as BATCHES."};
+  }
+  return {ErrorCode::kRecordTooLarge,
+          record + std::to_string(bytes) +
+              " bytes, more than this call takes: raise max_record_bytes, or read it as BATCHES."};
 }
 
 Error Unknown(const std::string& topic) {
@@ -181,33 +206,54 @@ Result<int64_t> EndOffsetOf(const FetchedBatch& batch) {
   return batch.base_offset + count;
 }
 
+size_t RecordLimitOf(int32_t max_record_bytes) {
+  return max_record_bytes > 0 ? static_cast<size_t>(max_record_bytes) : kMaxPlainRecordBytes;
+}
+
 Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t to,
                                size_t max_bytes,
-                               google::protobuf::RepeatedPtrField<v1::Record>* out) {
-  TRY_ASSIGN(std::vector<storage::Record> records,
-             storage::DecodeRecords(batch.bytes.view(), batch.base_offset, kMaxExpandedBatchBytes));
+                               google::protobuf::RepeatedPtrField<v1::Record>* out,
+                               size_t max_record_bytes) {
   TRY_ASSIGN(const int64_t end, EndOffsetOf(batch));
-  Appended appended{.bytes = 0, .next_offset = std::min(end, to)};
-  for (auto& record : records) {
-    if (record.offset < from || record.offset >= to) continue;
-    const int64_t offset = record.offset;
-    ToProto(std::move(record), out->Add());
-    const size_t bytes = out->rbegin()->ByteSizeLong();
-    if (appended.bytes + bytes > max_bytes && out->size() > 1) {
-      out->RemoveLast();
-      appended.next_offset = offset;
-      break;
-    }
-    if (bytes > kMaxPlainRecordBytes) {
-      out->RemoveLast();
-      return Error{ErrorCode::kRecordTooLarge,
-                   "The record at offset " + std::to_string(offset) + " has " +
-                       std::to_string(bytes) +
-                       " bytes, too many for one message: read it as BATCHES."};
-    }
-    appended.bytes += bytes;
+  const std::string_view stored = batch.bytes.view();
+  TRY_ASSIGN(const storage::BatchHeader header, storage::ReadBatchHeader(stored));
+  if (Crc32c(stored.substr(storage::kCrcCoversFrom)) != header.crc) {
+    return Error{ErrorCode::kCorruptRecord, "The batch at offset " +
+                                                std::to_string(batch.base_offset) +
+                                                " is damaged: its CRC32C does not match."};
   }
-  return appended;
+  Appended appended{.bytes = 0, .next_offset = std::min(end, to)};
+  if (header.record_count == 0 && stored.size() == storage::kBatchHeaderSize) return appended;
+  // The records are walked in place, so only those that are answered take memory of their own.
+  std::string expanded;
+  TRY_ASSIGN(const std::string_view plain, storage::UnpackStored(stored, header, &expanded));
+  storage::RecordWalker walker(plain, header);
+  for (;;) {
+    TRY_ASSIGN(const std::optional<storage::RecordView> view, walker.Next());
+    if (!view || batch.base_offset + view->offset_delta >= to) return appended;
+    const int64_t offset = batch.base_offset + view->offset_delta;
+    if (offset < from) continue;
+    const size_t room =
+        out->empty() ? max_record_bytes
+                     : std::min(max_record_bytes, max_bytes - std::min(max_bytes, appended.bytes));
+    size_t bytes = LeastBytesOf(*view);
+    if (bytes <= room && view->header_count <= kMaxPlainHeaders) {
+      v1::Record* record = out->Add();
+      record->set_offset(offset);
+      record->set_timestamp_ms(header.log_append_time() ? header.max_timestamp_ms
+                                                        : storage::StampOf(header, *view));
+      ToProto(*view, record);
+      bytes = record->ByteSizeLong();
+      if (bytes <= room) {
+        appended.bytes += bytes;
+        continue;
+      }
+      out->DeleteSubrange(out->size() - 1, 1);
+    }
+    if (out->empty()) return TooLarge(offset, bytes, view->header_count);
+    appended.next_offset = offset;
+    return appended;
+  }
 }
 
 size_t StoredBytes(const FetchResult& result) {

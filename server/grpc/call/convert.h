@@ -40,11 +40,14 @@ struct Appended {
   int64_t next_offset =
       0;  // the first offset not looked at: the batch's end, unless max_bytes came first
 };
+/// The field `max_record_bytes` of a checked request, with its default.
+size_t RecordLimitOf(int32_t max_record_bytes);
 /// Appends the batch's records with offsets in [from, to), as many as have `max_bytes`; but one in
-/// any case, if `out` is empty. kRecordTooLarge: that one fits into no message.
+/// any case, if `out` is empty. kRecordTooLarge: that one has more than `max_record_bytes`.
 Result<Appended> AppendRecords(const FetchedBatch& batch, int64_t from, int64_t to,
                                size_t max_bytes,
-                               google::protobuf::RepeatedPtrField<v1::Record>* out);
+                               google::protobuf::RepeatedPtrField<v1::Record>* out,
+                               size_t max_record_bytes = RecordLimitOf(0));
 
 /// Of all its batches together.
 size_t StoredBytes(const FetchResult& result);

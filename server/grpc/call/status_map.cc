@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/cut_text.h"
 #include "base/unsent_call.h"
+#include "base/utf8.h"
 #include "server/broker/limits.h"
 #include "server/cluster/topic_config.h"
 
@@ -88,11 +89,11 @@ v1::ErrorDetail DetailOf(const Error& error, const TopicPartition* where, const 
   const Presentation presentation = PresentationOf(told.code);
   v1::ErrorDetail detail;
   detail.set_code(ErrorCodeName(told.code));
-  detail.set_message(CutText(told.message, kMaxMessageBytes));
+  detail.set_message(CutText(ToUtf8(told.message), kMaxMessageBytes));
   detail.set_fate(presentation.fate);
   detail.set_retriable(presentation.retriable);
   if (where != nullptr) {
-    detail.set_topic(CutText(where->topic, kMaxTopicNameBytes));
+    detail.set_topic(CutText(ToUtf8(where->topic), kMaxTopicNameBytes));
     detail.set_partition(where->partition);
     if (told.code == ErrorCode::kNotLeader) NameLeader(&detail, *where, broker);
   }

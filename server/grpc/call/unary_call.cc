@@ -1,6 +1,7 @@
 #include "server/grpc/call/unary_call.h"
 
 #include "server/broker/limits.h"
+#include "server/grpc/call/repair_strings.h"
 #include "server/grpc/call/status_map.h"
 #include "server/grpc/intake/wire_message.h"
 
@@ -41,6 +42,7 @@ void UnaryCall::End(const grpc::Status& status) {
   shared_.meter.Answered(admission_.rule(), -MicrosUntil(began_));
   shared_.meter.Ended(admission_.rule(), status.error_code());
   if (!status.ok()) return Finish(status);
+  RepairStrings(response_.get());
   wire_ = ToWire(*response_);
   StartWriteAndFinish(&wire_, {}, status);
 }

@@ -1,8 +1,5 @@
 #include "server/grpc/forwarding/peers.h"
 
-#include <algorithm>
-
-#include "server/broker/limits.h"
 #include "server/net/grpc_channel.h"
 #include "server/net/grpc_tls.h"
 
@@ -14,8 +11,8 @@ grpc::ChannelArguments ChannelSettings(size_t max_message_bytes) {
   constexpr int kKeepaliveMs = 10'000;
   constexpr int kKeepaliveTimeoutMs = 5'000;
   grpc::ChannelArguments settings;
-  settings.SetMaxReceiveMessageSize(
-      static_cast<int>(std::max(max_message_bytes, kMaxGrpcMessageBytes)));
+  // The node that answers bounds its responses: a batch or a record may fill more than a request.
+  settings.SetMaxReceiveMessageSize(-1);
   settings.SetMaxSendMessageSize(static_cast<int>(max_message_bytes));
   settings.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kMinReconnectMs);
   settings.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kMaxReconnectMs);

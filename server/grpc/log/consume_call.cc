@@ -306,7 +306,7 @@ void ConsumeCall::OnPauseOver() {
 bool ConsumeCall::CutNext(size_t i) {
   Cursor* cursor = &cursors_[i];
   const int64_t from = cursor->next_offset;
-  auto response = CutResponse(cursor, request_.format());
+  auto response = CutResponse(cursor, request_);
   if (!response.ok()) {
     Fail(response.error(), &cursor->where);
     return false;

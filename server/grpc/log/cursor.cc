@@ -27,9 +27,19 @@ Cursor CursorFor(const v1::ConsumePartition& asked, int32_t partition, bool stop
   return cursor;
 }
 
+/// What was fetched had room as it is stored, but a record may be thousands of times as large.
+bool HasRoomFor(size_t plain_bytes, AnswerBudget::Share& share) {
+  if (plain_bytes <= kMaxFetchBytes) return true;
+  const size_t held = share.bytes();
+  if (!share.TryResize(held + plain_bytes)) return false;
+  share.ShrinkTo(held);  // the response is counted while it is written
+  return true;
+}
+
 }  // namespace
 
-Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format) {
+Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest& request) {
+  const int64_t from = cursor->next_offset;
   v1::ConsumeResponse response;
   response.set_topic(cursor->where.topic);
   response.set_partition(cursor->where.partition);
@@ -42,13 +52,13 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
     if (batch.base_offset >= limit) {
       cursor->next_offset = limit;
     } else if (end > cursor->next_offset) {
-      if (format == v1::RECORD_FORMAT_BATCHES) {
+      if (request.format() == v1::RECORD_FORMAT_BATCHES) {
         response.add_batches(ServedBytes(batch));
         cursor->next_offset = std::min(end, limit);
       } else {
         const Result<Appended> appended =
             AppendRecords(batch, cursor->next_offset, limit, kPlainResponseBytes - plain_bytes,
-                          response.mutable_records());
+                          response.mutable_records(), RecordLimitOf(request.max_record_bytes()));
         if (!appended.ok() && response.records_size() > 0) break;  // those before it can be read
         if (!appended.ok()) return appended.error();
         plain_bytes += appended->bytes;
@@ -58,6 +68,13 @@ Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format)
       }
     }
     cursor->fetched.pop_front();
+  }
+  if (!HasRoomFor(plain_bytes, cursor->share)) {
+    response.clear_records();
+    plain_bytes = 0;
+    cursor->fetched.clear();
+    cursor->fetched_end = 0;
+    cursor->next_offset = from;
   }
   if (cursor->fetched.empty()) {
     const int64_t passed = std::min(std::exchange(cursor->fetched_end, 0), limit);

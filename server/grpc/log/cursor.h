@@ -38,8 +38,9 @@ struct Cursor {
 };
 
 /// Cuts the next response from what the cursor has fetched, and moves it on. Plain records end at
-/// about kPlainResponseBytes; batches at the fetch's end. kDataCorrupt, kCorruptRecord.
-Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, v1::RecordFormat format);
+/// about kPlainResponseBytes; batches at the fetch's end. kDataCorrupt, kCorruptRecord,
+/// kRecordTooLarge. A large record for which the address has no room is left to be fetched again.
+Result<v1::ConsumeResponse> CutResponse(Cursor* cursor, const v1::ConsumeRequest& request);
 
 /// The cursors of a checked request, with whole topics expanded. kUnknownTopic, kInvalidArgument
 /// for too many or for one named twice.

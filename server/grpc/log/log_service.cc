@@ -34,9 +34,10 @@ Status FillFetch(const v1::FetchRequest& request, const FetchResult& result,
       next = end;
       continue;
     }
-    TRY_ASSIGN(const Appended appended,
-               AppendRecords(batch, request.offset(), end, kPlainResponseBytes - plain_bytes,
-                             response->mutable_records()));
+    TRY_ASSIGN(
+        const Appended appended,
+        AppendRecords(batch, request.offset(), end, kPlainResponseBytes - plain_bytes,
+                      response->mutable_records(), RecordLimitOf(request.max_record_bytes())));
     plain_bytes += appended.bytes;
     next = appended.next_offset;
     is_whole = next == end;
