@@ -30,6 +30,7 @@ packages=(
   librocksdb-dev libsnappy-dev libzstd-dev liblz4-dev zlib1g-dev          # storage, compression
   'libboost1.83-dev|libboost1.81-dev'
   libfmt-dev libspdlog-dev libyaml-cpp-dev libssl-dev libre2-dev nlohmann-json3-dev libcli11-dev
+  libavro-dev libprotoc-dev                                               # the console decodes records
   libgoogle-perftools-dev                                                 # tcmalloc
   libsystemd-dev                                                          # the watchdog
   libgtest-dev libgmock-dev python3 python3-grpcio python3-protobuf       # tests

@@ -29,6 +29,6 @@ find_package(CLI11 REQUIRED)
 add_executable(jangada-server main.cc)
 target_link_libraries(jangada-server PRIVATE
   jangada_options jangada_commit jangada_node jangada_log_level jangada_service_manager jangada_async_logger
-  jangada_monotonic_waits jangada_log CLI11::CLI11 spdlog::spdlog)
+  jangada_console_decoder jangada_monotonic_waits jangada_log CLI11::CLI11 spdlog::spdlog)
 target_link_libraries(jangada-server PRIVATE ${JANGADA_ALLOCATOR})
 jangada_cold(jangada-server jangada_std_headers)

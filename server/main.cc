@@ -33,6 +33,7 @@
 #include "server/config/config.h"
 #include "server/config/environment.h"
 #include "server/config/log_level.h"
+#include "server/console/decoder/decoder_main.h"
 #include "server/node/identity/restore.h"
 #include "server/node/node.h"
 #include "server/node/process/async_logger.h"
@@ -268,6 +269,8 @@ int MarkAsRestored(const Config& config, const std::string& name) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  namespace console = jangada::server::console;
+  if (argc == 2 && argv[1] == console::kDecoderArgument) return console::RunDecoder();
   // Otherwise gRPC reads in pieces of 64 KiB whatever it is told, and followers must copy every
   // large batch together (server/peer/frame_buffer.h).
   setenv("GRPC_EXPERIMENTS", "-tcp_read_chunks", /*replace=*/0);

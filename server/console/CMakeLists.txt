@@ -9,8 +9,19 @@ add_custom_command(
 
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 jangada_library(jangada_console_access SOURCES access.cc PUBLIC jangada_base PRIVATE OpenSSL::Crypto jangada_log)
+
+# What runs in the decoder process.
+find_package(PkgConfig REQUIRED)
+find_package(Protobuf REQUIRED)
+find_package(nlohmann_json REQUIRED)
+pkg_check_modules(JANGADA_AVRO REQUIRED IMPORTED_TARGET GLOBAL avro-c)
+jangada_library(jangada_console_decoder COLD
+  SOURCES decoder/avro_logical_types.cc decoder/avro_reader.cc decoder/avro_schema.cc decoder/decoder_main.cc
+    decoder/json_writer.cc decoder/protobuf_numbers.cc decoder/protobuf_reader.cc
+  PRIVATE jangada_base fmt::fmt nlohmann_json::nlohmann_json protobuf::libprotobuf PkgConfig::JANGADA_AVRO)
+
 jangada_library(jangada_console COLD
-  SOURCES console.cc json_api.cc ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
+  SOURCES console.cc decode_api.cc decoder_process.cc json_api.cc ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
   PUBLIC jangada_config
   PRIVATE jangada_console_access jangada_grpc jangada_grpc_tls jangada_proto jangada_thread_executor jangada_log
   PRECOMPILED jangada_grpc_headers)

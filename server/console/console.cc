@@ -7,6 +7,7 @@
 
 #include "server/config/console_password.h"
 #include "server/console/access.h"
+#include "server/console/decode_api.h"
 #include "server/console/json_api.h"
 #include "server/console/page_files.h"
 
@@ -19,6 +20,8 @@ constexpr char kPolicy[] =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
+
+constexpr char kDecodePath[] = "/api/decode";
 
 bool IsApi(const HttpRequest& request) { return request.path.starts_with("/api/"); }
 
@@ -77,23 +80,36 @@ class Console final : public HttpHandler {
 
   void Handle(HttpRequest request, Callback<HttpAnswer> done) override {
     const bool logs_in = access_.uses_cluster_users();
-    if (!IsApi(request) && !logs_in) return done(ServeFile(request.path));
+    const bool decodes = request.path == kDecodePath;
+    const bool is_rpc = IsApi(request) && !decodes;
+    if (decodes && !decode_api_) decode_api_ = std::make_unique<DecodeApi>();
+    if (!is_rpc && !logs_in) return Serve(std::move(request), std::move(done));
     if (!api_) api_.emplace(grpc_address_, tls_, logs_in);
-    if (IsApi(request)) return api_->Call(std::move(request), std::move(done));
+    if (is_rpc) return api_->Call(std::move(request), std::move(done));
     // A browser asks for the password again if the page itself is refused.
-    std::string path = std::exchange(request.path, "/api/v1/Auth/WhoAmI");
-    request.body.clear();
-    api_->Call(std::move(request),
-               [path = std::move(path), done = std::move(done)](HttpAnswer login) mutable {
-                 done(login.status == 200 ? ServeFile(path) : std::move(login));
-               });
+    std::string body = std::exchange(request.body, {});
+    HttpRequest who_am_i = request;
+    who_am_i.path = "/api/v1/Auth/WhoAmI";
+    request.body = std::move(body);
+    api_->Call(std::move(who_am_i), [this, request = std::move(request),
+                                     done = std::move(done)](HttpAnswer login) mutable {
+      login.status == 200 ? Serve(std::move(request), std::move(done)) : done(std::move(login));
+    });
   }
 
  private:
+  /// Serves a viewer who is let in, with anything but an RPC. Any thread.
+  void Serve(HttpRequest request, Callback<HttpAnswer> done) {
+    if (request.path != kDecodePath) return done(ServeFile(request.path));
+    decode_api_->Call(std::move(request), std::move(done));
+  }
+
   Access access_;
   const std::string grpc_address_;
   const GrpcTls* const tls_;
-  std::optional<JsonApi> api_;  // made by the first call: an unused console costs no thread
+  // Each is made by its first call: an unused console costs no thread.
+  std::unique_ptr<DecodeApi> decode_api_;  // outlives `api_`, whose logins end in it
+  std::optional<JsonApi> api_;
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 // The web console (docs/console.md): the static files of page/ and the JSON API that they call
-// (json_api.h), both behind the rules of access.h. It runs on the HTTP server's thread.
+// (json_api.h, decode_api.h), all behind the rules of access.h. It runs on the HTTP server's
+// thread.
 #pragma once
 
 #include <memory>

@@ -48,7 +48,9 @@ HIDDEN = {
 WALLS = {
     "rocksdb/": ["storage/rocks/"],
     "grpc": ["server/net/grpc_", "server/grpc/", "server/console/json_api.cc", "server/peer/", "client/"],
-    "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
+    "avro": ["server/console/decoder/"],
+    "google/protobuf": ["server/grpc/", "server/console/json_api.cc", "server/console/decoder/",
+                        "server/peer/", "server/controller/records.cc", "server/controller/records_envelope.cc",
                         "client/"],
     "jangada/v1/": [DIAGNOSIS, "server/reports/", "server/grpc/", "server/console/json_api.cc", "server/peer/", "server/controller/records.cc",
                     "server/controller/barrier_call.cc", "server/controller/security_records", "server/controller/quota_records", "client/"],

@@ -1,6 +1,6 @@
 // Calls of the JSON API (docs/console.md). Its 64-bit numbers are strings, and its bytes are base64.
 
-const MAX_BODY_BYTES = 2 << 20;
+export const MAX_BODY_BYTES = 2 << 20;
 const TIMEOUT_MS = 40_000; // longer than the node's own limit
 
 export const COMMITTED = "ISOLATION_READ_COMMITTED";
@@ -16,15 +16,18 @@ export function endCalls() {
 /** Relative to the page, for a proxy that adds a prefix; without user:password@, which fetch refuses. */
 export const urlOf = (path) => new URL(path, location.origin + location.pathname);
 
+/** Calls a method of the gRPC API, as post() does. */
+export const call = (method, request, options) => post(`api/v1/${method}`, request, options);
+
 /**
  * Resolves to the response, or rejects with an Error whose message is meant for the user. `node`: the id of the node
  * to ask, for the methods that concern one node.
  */
-export async function call(method, request = {}, { timeoutMs = TIMEOUT_MS, node } = {}) {
+export async function post(path, request = {}, { timeoutMs = TIMEOUT_MS, node } = {}) {
   if (isClosed) throw new Error("You have signed out.");
   const body = JSON.stringify(request);
   if (body.length > MAX_BODY_BYTES) throw new Error("This is too large for the console; use the command line.");
-  const url = urlOf(`api/v1/${method}`);
+  const url = urlOf(path);
   let response, text;
   try {
     const headers = { "Content-Type": "application/json", ...(node && { "Jangada-Node": node }) };

@@ -2,6 +2,7 @@
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const lenientUtf8 = new TextDecoder("utf-8");
+const MAX_ARGUMENTS = 8192; // of one call
 const CONTROL_CHARACTER = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
 export function fromBase64(base64) {
@@ -11,7 +12,12 @@ export function fromBase64(base64) {
   return bytes;
 }
 
-export const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+export function toBase64(bytes) {
+  let binary = "";
+  for (let at = 0; at < bytes.length; at += MAX_ARGUMENTS)
+    binary += String.fromCharCode.apply(null, bytes.subarray(at, at + MAX_ARGUMENTS));
+  return btoa(binary);
+}
 
 export const fromText = (text) => new TextEncoder().encode(text);
 

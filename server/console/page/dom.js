@@ -1,8 +1,27 @@
-// Building and updating elements. Strings always become text nodes: nothing in the console parses markup.
+// Building and updating elements. Strings always become text nodes: nothing in the console parses markup. Characters
+// that change the direction of text are shown by their code points, so that no name or value passes for another.
 
 const SVG_TAGS = new Set(["svg", "polyline", "polygon"]);
 
+const DIRECTION_CONTROLS = /\p{Bidi_Control}+/gu;
+const MAX_MARKED_CONTROLS = 1000; // runs in one text; later ones are spelled out without an element
+
 const isPresent = (value) => value !== undefined && value !== null && value !== false;
+const codePoint = (character) => `<U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, "0")}>`;
+const spelledOut = (text) => text.replace(DIRECTION_CONTROLS, (run) => Array.from(run, codePoint).join(""));
+
+function withVisibleControls(child) {
+  if (typeof child !== "string") return child;
+  const pieces = [];
+  let end = 0;
+  for (const { 0: run, index } of child.matchAll(DIRECTION_CONTROLS)) {
+    if (pieces.length === 2 * MAX_MARKED_CONTROLS) break;
+    const title = "An invisible character that changes the direction of text";
+    pieces.push(child.slice(end, index), h("span", { class: "control", title }, spelledOut(run)));
+    end = index + run.length;
+  }
+  return end === 0 ? child : h("span", {}, pieces, spelledOut(child.slice(end)));
+}
 
 /** An element. Attributes that are functions become handlers; undefined, null and false are left out. */
 export function h(tag, attributes = {}, ...children) {
@@ -13,7 +32,7 @@ export function h(tag, attributes = {}, ...children) {
     if (typeof value === "function") element[name] = value;
     else if (isPresent(value)) element.setAttribute(name, value);
   }
-  element.append(...children.flat(Infinity).filter(isPresent));
+  element.append(...children.flat(Infinity).filter(isPresent).map(withVisibleControls));
   return element;
 }
 

@@ -23,7 +23,11 @@ function field(name, base64) {
 /** As a line of `jangada consume -o json`, which `jangada produce --json` reads. */
 export function downloadRecord(record) {
   const { topic, partition, offset, timestamp_ms } = record;
-  const headers = record.headers.map(({ key, value }) => ({ name: key, ...field("value", value) }));
+  const headers = record.headers.map(({ key, raw_key, value }) => ({
+    name: key,
+    ...(raw_key && { name_base64: raw_key }),
+    ...field("value", value),
+  }));
   const rest = JSON.stringify({ ...field("key", record.key), ...field("value", record.value), headers });
   // The 64-bit numbers are written from their digits, which Number would round.
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset}`;

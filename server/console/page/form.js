@@ -1,6 +1,6 @@
 // Form fields, and the dialog through which every change is made.
 
-import { button, h } from "./dom.js";
+import { button, h, show } from "./dom.js";
 import { dateTime } from "./format.js";
 import { refreshNow } from "./refresh.js";
 
@@ -62,7 +62,7 @@ let toastTimer;
 
 function toast(text) {
   const element = document.getElementById("toast");
-  element.textContent = text;
+  show(element, text);
   clearTimeout(toastTimer);
   toastTimer = setTimeout(() => element.replaceChildren(), TOAST_MS);
 }
@@ -83,7 +83,7 @@ export function openDialog({ title, text, fields, action, danger, submit }) {
       toast(await submit(valuesOf(event.target)));
       dialog.close();
     } catch (failure) {
-      if (dialog.open) error.textContent = failure.message;
+      if (dialog.open) show(error, failure.message);
       else toast(failure.message);
     }
     confirm.removeAttribute("aria-disabled");

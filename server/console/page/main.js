@@ -91,7 +91,7 @@ function healthBadge() {
 
 async function showUser() {
   const [name, signedIn] = await Promise.all([userName(), isSignedIn()]);
-  Object.assign(document.getElementById("user"), { hidden: !name, textContent: name ?? "" });
+  show(Object.assign(document.getElementById("user"), { hidden: !name }), name);
   Object.assign(document.getElementById("sign-out"), { hidden: !signedIn, onclick: leave });
 }
 

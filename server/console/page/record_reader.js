@@ -12,6 +12,7 @@ const MAX_SCANNED_BYTES = 64 << 20;
 // Fetches begin small, for a quick first page, and grow for a search.
 const FIRST_FETCH = { records: 16, bytes: 16 << 10 };
 const LARGEST_FETCH = { records: 8192, bytes: 512 << 10 };
+const MAX_DECODED_TOGETHER = 2000;
 const MAX_BUFFERED_BYTES = 2 << 20; // of one partition; one record may be larger
 
 const partsOf = (record) => [record.key, record.value, ...record.headers.map((header) => header.value)].filter(Boolean);
@@ -86,36 +87,65 @@ class Cursor {
 export class RecordReader {
   /** How many records it has looked at. */
   scanned = 0;
+  /** Of the values that name a schema and were not decoded: {count, note}, with the note of the first. */
+  undecoded = { count: 0 };
 
+  #ahead = []; // taken from the cursors, in their order
   #cursors;
   #options;
 
-  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, isolation, search, signal}. */
+  /** `ranges`: [{topic, partition, start, end}]. `options`: {backwards, isolation, search, signal, decoder?}. */
   constructor(ranges, options) {
     this.#cursors = ranges.map((range) => new Cursor(range, options.isolation));
     this.#options = options;
   }
 
   get done() {
-    return this.#cursors.every((cursor) => cursor.buffer.length === 0 && !cursor.needsFetch);
+    return (
+      this.#ahead.length === 0 && this.#cursors.every((cursor) => cursor.buffer.length === 0 && !cursor.needsFetch)
+    );
   }
 
   /** Yields the next records that match the search, up to `limit`, each with its `partition`. */
   async *read(limit) {
+    const { search, decoder } = this.#options;
     const scanEnd = this.scanned + MAX_SCANNED_RECORDS;
     let found = 0;
     let bytes = 0;
     while (found < limit && this.scanned < scanEnd && bytes < MAX_SCANNED_BYTES) {
-      while (this.#cursors.some((cursor) => cursor.needsFetch)) await this.#fetch();
-      const cursor = this.#nextCursor();
-      if (!cursor) return;
-      const record = cursor.buffer.pop();
+      if (this.#ahead.length === 0) await this.#takeAhead(search.isEmpty ? limit - found : Infinity);
+      const record = this.#ahead.shift();
+      if (!record) return;
       this.scanned++;
-      bytes += bytesOf(record);
-      if (!this.#options.search.matches(record)) continue;
+      bytes += bytesOf(record) + (decoder ? await this.#decode(record) : 0);
+      if (!search.matches(record)) continue;
       found++;
-      yield { ...record, topic: cursor.topic, partition: cursor.partition };
+      yield record;
     }
+  }
+
+  /** Takes up to `limit` records, as far as their order is known without a further fetch. */
+  async #takeAhead(limit) {
+    while (this.#cursors.some((cursor) => cursor.needsFetch)) await this.#fetch();
+    const records = [];
+    let cursor;
+    while (records.length < Math.min(limit, MAX_DECODED_TOGETHER) && !cursor?.needsFetch) {
+      cursor = this.#nextCursor();
+      if (!cursor) break;
+      records.push({ ...cursor.buffer.pop(), topic: cursor.topic, partition: cursor.partition });
+    }
+    await this.#options.decoder?.prepare(records);
+    this.#ahead = records;
+  }
+
+  /** Resolves to the length of the text that this has added, to this record and to those ahead. */
+  async #decode(record) {
+    const { decoder } = this.#options;
+    const before = decoder.characters;
+    await decoder.finish(record, this.#ahead);
+    const { json, note } = record.readings.value ?? {};
+    if (note && json === undefined) this.undecoded = { note, ...this.undecoded, count: this.undecoded.count + 1 };
+    return decoder.characters - before;
   }
 
   async #fetch() {

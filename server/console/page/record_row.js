@@ -1,5 +1,5 @@
 // One record as a line that unfolds into its key, value and headers, each as JSON, text or hex. The line shows the
-// text around what was searched for.
+// text around what was searched for. A `reading` is what RecordDecoder has made of a key or value.
 
 import { fromBase64, hexDump, printableText, toHex, toText } from "./bytes.js";
 import { button, h, muted, show } from "./dom.js";
@@ -13,22 +13,25 @@ const BEFORE_IN_KEY = 4;
 const BEFORE_IN_VALUE = 30;
 const MAX_SHOWN_BYTES = 256 << 10;
 const MAX_SHOWN_HEADERS = 100;
+const MAX_SHOWN_NAME_BYTES = 64;
 
-function preview(base64, absent) {
+function preview(base64, absent, reading) {
   if (!base64) return h("i", { class: "muted" }, base64 === undefined ? absent : "empty");
+  if (reading?.json)
+    return h("code", {}, reading.isGuess && muted("protobuf? "), reading.json.slice(0, PREVIEW_CHARACTERS));
   const bytes = fromBase64(base64);
   const text = printableText(bytes)?.slice(0, PREVIEW_CHARACTERS);
   return h("code", {}, text ?? [muted("hex "), toHex(bytes.subarray(0, PREVIEW_CHARACTERS / 3))]);
 }
 
-function excerpt(base64, search, before) {
-  const text = search.matchingText(base64);
+function excerpt(base64, search, before, reading) {
+  const text = search.matchingText(base64, reading);
   return text && h("code", {}, search.excerpt(text, before, PREVIEW_CHARACTERS));
 }
 
 /** Of a match that is in a header only; it takes the place of the value. */
 function headerExcerpt(record, search) {
-  const header = !search.matchingText(record.key) && search.matchingHeader(record);
+  const header = !search.matchingText(record.key, record.readings.key) && search.matchingHeader(record);
   if (!header) return undefined;
   const name = search.isIn(header.key)
     ? search.excerpt(header.key, BEFORE_IN_VALUE, PREVIEW_CHARACTERS)
@@ -37,7 +40,18 @@ function headerExcerpt(record, search) {
   return h("code", {}, muted("header "), name, ": ", value);
 }
 
-function part(title, base64, absent, search) {
+function decodedView(json, search) {
+  if (json.length <= MAX_SHOWN_BYTES && isJsonTree(json)) return jsonTree(json, search);
+  const omitted = json.length - MAX_SHOWN_BYTES;
+  return h(
+    "pre",
+    {},
+    search.marked(json.slice(0, MAX_SHOWN_BYTES)),
+    omitted > 0 && muted(` and ${count(omitted)} more characters`),
+  );
+}
+
+function part(title, base64, absent, search, reading = {}) {
   if (!base64) return h("div", { class: "part" }, h("div", {}, title), preview(base64, absent));
   const whole = fromBase64(base64);
   const bytes = whole.subarray(0, MAX_SHOWN_BYTES);
@@ -45,6 +59,7 @@ function part(title, base64, absent, search) {
   const text = printableText(whole);
   const formats = {
     ...(!isCut && text !== null && isJsonTree(text) && { JSON: () => jsonTree(text, search) }),
+    ...(reading.json && { JSON: () => decodedView(reading.json, search) }),
     Text: () => h("pre", {}, search.marked(toText(bytes))),
     Hex: () => h("pre", {}, hexDump(bytes)),
   };
@@ -57,9 +72,18 @@ function part(title, base64, absent, search) {
       Object.keys(formats).map((name) => button(name, () => choose(name), { "aria-pressed": String(name === chosen) })),
     );
   }
-  choose(text === null && !search.matchingText(base64) ? "Hex" : Object.keys(formats)[0]);
+  choose(text === null && !reading.json && !search.matchingText(base64) ? "Hex" : Object.keys(formats)[0]);
   const length = h("small", {}, isCut && `the first ${size(bytes.length)} of `, size(whole.length));
-  return h("div", { class: "part" }, h("div", {}, title, length), body, buttons);
+  const remarks = [h("p", { class: "muted" }, reading.label), h("p", { class: "warning" }, reading.note)];
+  return h("div", { class: "part" }, h("div", {}, title, length), h("div", {}, body, remarks), buttons);
+}
+
+/** In a name that is not UTF-8 the node has replaced bytes, and sends the exact ones beside it. */
+function headerTitle({ key, raw_key }, search) {
+  const bytes = raw_key && fromBase64(raw_key);
+  const hex =
+    bytes && toHex(bytes.subarray(0, MAX_SHOWN_NAME_BYTES)) + (bytes.length > MAX_SHOWN_NAME_BYTES ? " …" : "");
+  return ["Header ", h("code", {}, search.marked(key)), hex ? h("small", {}, `name in hex: ${hex}`) : undefined];
 }
 
 function downloads(record) {
@@ -72,10 +96,13 @@ function downloads(record) {
 }
 
 function partsOf(record, search) {
-  const { key, value, headers } = record;
-  const parts = [part("Key", key, "none", search), part("Value", value, "tombstone", search)];
+  const { key, value, headers, readings } = record;
+  const parts = [
+    part("Key", key, "none", search, readings.key),
+    part("Value", value, "tombstone", search, readings.value),
+  ];
   for (const header of headers.slice(0, MAX_SHOWN_HEADERS)) {
-    parts.push(part(["Header ", h("code", {}, search.marked(header.key))], header.value, "none", search));
+    parts.push(part(headerTitle(header, search), header.value, "none", search));
   }
   const omitted = headers.length - MAX_SHOWN_HEADERS;
   if (omitted > 0) parts.push(h("div", { class: "part muted" }, `${count(omitted)} more headers`));
@@ -96,6 +123,7 @@ export function recordHeading() {
 
 /** `search`: the Search that found it. */
 export function recordRow(record, search) {
+  const { key, value, readings } = record;
   const row = h(
     "details",
     { class: "record" },
@@ -105,10 +133,10 @@ export function recordRow(record, search) {
       number(record.partition),
       number(record.offset),
       h("code", { class: "muted" }, dateTime(record.timestamp_ms)),
-      excerpt(record.key, search, BEFORE_IN_KEY) ?? preview(record.key, "none"),
-      excerpt(record.value, search, BEFORE_IN_VALUE) ??
+      excerpt(key, search, BEFORE_IN_KEY, readings.key) ?? preview(key, "none", readings.key),
+      excerpt(value, search, BEFORE_IN_VALUE, readings.value) ??
         headerExcerpt(record, search) ??
-        preview(record.value, "tombstone"),
+        preview(value, "tombstone", readings.value),
     ),
   );
   row.addEventListener("toggle", () => row.append(...partsOf(record, search)), { once: true });

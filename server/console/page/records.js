@@ -4,8 +4,10 @@ import { COMMITTED, UNCOMMITTED, describePartitions, listOffsets } from "./api.j
 import { button, h, route, show } from "./dom.js";
 import { input, numberInput, onlyFor, select, timeInput, valuesOf } from "./form.js";
 import { count, plural } from "./format.js";
+import { RecordDecoder } from "./record_decoder.js";
 import { RecordReader } from "./record_reader.js";
 import { recordHeading, recordRow } from "./record_row.js";
+import { SchemaRegistry } from "./schema_registry.js";
 import { Search } from "./search.js";
 import { heldBack } from "./transactions.js";
 
@@ -43,11 +45,13 @@ class Results {
   #rows = h("div");
   #error = h("p", { class: "error", role: "alert" });
   #held = h("p", { class: "warning" });
+  #undecoded = h("p", { class: "warning" });
   #summary = h("span", { class: "muted grow", role: "status" });
   #more = button("More", () => this.#run(() => this.#readPage()), { hidden: true });
   #abort = new AbortController();
   #query;
   #search;
+  #decoder;
   #isPartial = false; // some partitions are left out
   #reader;
   #ends; // by partition: the offset at which records are newer than the list
@@ -58,13 +62,15 @@ class Results {
     {},
     this.#error,
     this.#held,
+    this.#undecoded,
     h("div", { class: "card" }, recordHeading(), this.#rows),
     h("div", { class: "bar below" }, this.#summary, this.#more),
   );
 
-  constructor(topic, query) {
+  constructor(topic, query, registry) {
     this.#query = query;
     this.#search = new Search(query.search);
+    this.#decoder = new RecordDecoder(topic, registry, this.#abort.signal);
     this.#run(async () => {
       const ranges = await this.#rangesIn(await describePartitions([topic], LEADER_WAIT_MS));
       this.#ends = new Map(ranges.map(({ partition, end }) => [partition, end]));
@@ -112,7 +118,8 @@ class Results {
   #readerOf(ranges) {
     const backwards = this.#query.from === "end";
     const isolation = isolationOf(this.#query);
-    return new RecordReader(ranges, { backwards, isolation, search: this.#search, signal: this.#abort.signal });
+    const { signal } = this.#abort;
+    return new RecordReader(ranges, { backwards, isolation, search: this.#search, decoder: this.#decoder, signal });
   }
 
   async #readPage() {
@@ -120,6 +127,8 @@ class Results {
     this.#summary.textContent = search ? "Searching…" : "Reading…";
     for await (const record of this.#reader.read(PAGE_RECORDS)) this.#rows.append(recordRow(record, this.#search));
     while (this.#rows.childElementCount > MAX_ROWS) this.#rows.firstChild.remove();
+    const { count: undecoded, note } = this.#reader.undecoded;
+    show(this.#undecoded, undecoded > 0 && `${plural(undecoded, "value")} could not be decoded. ${note}`);
     const shown = this.#rows.childElementCount;
     const none = this.#isPartial ? "What the partitions without a leader hold is not known." : "No records found.";
     this.#summary.textContent = [
@@ -179,6 +188,7 @@ export function recordsTab(name, address) {
   const form = h("form", { class: "bar" });
   const output = h("div");
   const follow = button("Follow", toggleFollowing, { title: "Show new records as they arrive" });
+  const registry = new SchemaRegistry();
   let following = false;
   let results;
 
@@ -204,7 +214,7 @@ export function recordsTab(name, address) {
     const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
     if (results) history.replaceState(null, "", `${route("topics", name, "records")}?${parameters}`);
     results?.close();
-    results = new Results(name, query);
+    results = new Results(name, query, registry);
     output.replaceChildren(results.element);
   }
 

@@ -1,5 +1,5 @@
 // Search: finds a text in records, ignoring case, and marks it. JSON is searched as it is written and as it reads, so
-// José is found in "Jos\u00e9".
+// José is found in "Jos\u00e9". A key or value that was decoded is searched as its JSON, and as its bytes.
 
 import { fromBase64, toText } from "./bytes.js";
 import { h } from "./dom.js";
@@ -22,10 +22,17 @@ export class Search {
     return Boolean(this.#pattern) && text.search(this.#pattern) >= 0;
   }
 
-  /** The reading of these bytes that holds the match, or undefined. */
-  matchingText(base64) {
+  get isEmpty() {
+    return !this.#pattern;
+  }
+
+  /** The text of these bytes that holds the match, or undefined. `reading`: from RecordDecoder. */
+  matchingText(base64, reading) {
     if (!this.#pattern || !base64) return undefined;
-    const text = toText(fromBase64(base64));
+    return this.#matchingForm(reading?.json ?? "") ?? this.#matchingForm(toText(fromBase64(base64)));
+  }
+
+  #matchingForm(text) {
     if (this.isIn(text)) return text;
     if (!text.includes("\\") || !text.includes('"')) return undefined;
     return [unescaped(text)].find((decoded) => this.isIn(decoded));
@@ -36,9 +43,8 @@ export class Search {
   }
 
   matches(record) {
-    return Boolean(
-      !this.#pattern || this.matchingText(record.key) || this.matchingText(record.value) || this.matchingHeader(record),
-    );
+    const isInPart = (part) => this.matchingText(record[part], record.readings?.[part]);
+    return Boolean(!this.#pattern || isInPart("key") || isInPart("value") || this.matchingHeader(record));
   }
 
   /** The text, with each match in a <mark>. */
