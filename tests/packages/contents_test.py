@@ -48,6 +48,8 @@ class ContentsTest(unittest.TestCase):
             jangada = ["env", f"PATH={links}", "jangada", "-b", f"localhost:{cluster.port('grpc')}", "--timeout", "60s"]
             run(*jangada, "produce", "events", "--create", "--value", "two words")
             self.assertEqual(run(*jangada, "consume", "events"), "two words\n")
+            decoded = Client(cluster.port("http")).send("/api/decode", '{"format": "FIELD_NUMBERS", "values": ["CAE="]}')
+            self.assertIn(r'{\"1\":1}', decoded.text)  # the node finds its own program for the decoder
             process = pathlib.Path("/proc", str(cluster.pid(1)))
             self.assertEqual((process / "comm").read_text(), "jangada-server\n")
             mapped = re.findall(r"(?m)^\S+ ..x. \S+ \S+ \S+ +(/.*)$", (process / "maps").read_text())

@@ -174,7 +174,9 @@ Status AvroReader::PrintMembers(const avro_value_t& value, const Type& type,
   size_t size = 0;
   TRY(Checked(avro_value_get_size(&value, &size)));
   Type member_type;
-  if (kind != AVRO_RECORD) {
+  if (kind == AVRO_RECORD) {
+    size = type.json->at("fields").size();  // the layout may have one more
+  } else {
     member_type = schema_.Resolve(type.Inner(type.json->at(kind == AVRO_MAP ? "values" : "items")));
   }
   TRY(out.Open(kind == AVRO_ARRAY ? '[' : '{'));

@@ -122,6 +122,8 @@ Result<json> AvroSchema::LayoutOf(const Type& unresolved, int depth) {
     entry["name"] = "f" + std::to_string(fields.size());
     TRY_ASSIGN(entry["type"], LayoutOf(type.Inner(field.at("type")), depth + 1));
   }
+  // The library cannot make an array of records that have no field. A null takes no byte.
+  if (fields.empty()) fields.push_back({{"name", "none"}, {"type", "null"}});
   return layout;
 }
 

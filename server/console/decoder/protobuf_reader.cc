@@ -56,6 +56,17 @@ Result<protobuf::FileDescriptorProto> ParseFile(const std::string& text) {
   return file;
 }
 
+/// A map field declares a nested type for its entries, which an index may or may not count. No
+/// value is such an entry, so an index that leads to one did not count them.
+const protobuf::Descriptor* NestedType(const protobuf::Descriptor& parent, int index) {
+  const protobuf::Descriptor* const counted = parent.nested_type(index);
+  if (!counted->options().map_entry()) return counted;
+  for (int i = 0; i < parent.nested_type_count(); ++i) {
+    if (!parent.nested_type(i)->options().map_entry() && index-- == 0) return parent.nested_type(i);
+  }
+  return counted;
+}
+
 class ProtobufReader final : public ValueReader {
  public:
   Status Parse(std::span<const SchemaSource> sources, std::span<const int> message);
@@ -96,7 +107,7 @@ Status ProtobufReader::Parse(std::span<const SchemaSource> sources, std::span<co
   for (const int index : message) {
     const int count = type_ ? type_->nested_type_count() : last->message_type_count();
     if (index < 0 || index >= count) return BadValue("they name a message that it lacks");
-    type_ = type_ ? type_->nested_type(index) : last->message_type(index);
+    type_ = type_ ? NestedType(*type_, index) : last->message_type(index);
   }
   if (type_ == nullptr) return BadValue("they name no message");
   return {};

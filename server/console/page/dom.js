@@ -30,7 +30,7 @@ export function h(tag, attributes = {}, ...children) {
     : document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element[name] = value;
-    else if (isPresent(value)) element.setAttribute(name, value);
+    else if (isPresent(value)) element.setAttribute(name, name === "title" ? spelledOut(String(value)) : value);
   }
   element.append(...children.flat(Infinity).filter(isPresent).map(withVisibleControls));
   return element;

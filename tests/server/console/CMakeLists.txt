@@ -6,8 +6,10 @@ function(console_test name)
 endfunction()
 
 console_test(api_test)
+console_test(decode_api_test)
 if(NOT JANGADA_ASAN AND NOT JANGADA_TSAN)  # sanitizers see nothing of the page
   console_test(browser_test)
   console_test(closed_browser_test)
   console_test(compaction_browser_test)
+  console_test(decoding_browser_test)
 endif()
