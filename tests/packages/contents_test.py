@@ -13,6 +13,7 @@ import unittest
 
 from tests.packages import dockerfile
 from tests.packages.support import BIN, ROOT, Cluster, run, write_fetching_project
+from tests.server.console.console_client import Client
 
 
 def files_of(folder: pathlib.Path) -> dict[pathlib.Path, tuple[int, int, bytes]]:
@@ -48,7 +49,8 @@ class ContentsTest(unittest.TestCase):
             jangada = ["env", f"PATH={links}", "jangada", "-b", f"localhost:{cluster.port('grpc')}", "--timeout", "60s"]
             run(*jangada, "produce", "events", "--create", "--value", "two words")
             self.assertEqual(run(*jangada, "consume", "events"), "two words\n")
-            decoded = Client(cluster.port("http")).send("/api/decode", '{"format": "FIELD_NUMBERS", "values": ["CAE="]}')
+            request = '{"format": "FIELD_NUMBERS", "values": ["CAE="]}'
+            decoded = Client(cluster.port("http")).send("/api/decode", request)
             self.assertIn(r'{\"1\":1}', decoded.text)  # the node finds its own program for the decoder
             process = pathlib.Path("/proc", str(cluster.pid(1)))
             self.assertEqual((process / "comm").read_text(), "jangada-server\n")

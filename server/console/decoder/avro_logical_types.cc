@@ -69,7 +69,8 @@ std::optional<std::string> AvroDecimalText(std::string_view bytes, int64_t scale
   for (const unsigned char byte : bytes) multiply_and_add(256, is_negative ? 255 - byte : byte);
   if (is_negative) multiply_and_add(1, 1);
   std::string text = is_negative ? "-" : "";
-  for (auto digit = digits.rbegin(); digit != digits.rend(); ++digit) text += '0' + *digit;
+  for (auto digit = digits.rbegin(); digit != digits.rend(); ++digit)
+    text += std::to_string(*digit);
   if (scale > 0) text.insert(text.size() - scale, ".");
   return text;
 }

@@ -1,5 +1,6 @@
 """The console's decoder on a real node: what it makes of Avro and Protobuf, and that no input harms the node."""
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ from tests.server.console.console_client import Client, encoded
 from tests.server.console.registry_records import avro_long, varint
 
 SANITIZED = os.environ.get("JANGADA_SANITIZED") == "1"
+CALLS_OF_ONE_ADDRESS = 8
 DAMAGED_VALUES = int(os.environ.get("JANGADA_DAMAGED_VALUES", "300"))  # of each format
 
 
@@ -100,11 +102,13 @@ class DecodeApiTest(unittest.TestCase):
         text = """syntax = "proto3"; import "google/protobuf/any.proto"; import "confluent/meta.proto";
             import "google/type/date.proto"; import "money.proto";
             message M { map<int32, string> names = 1; message Inner { bytes raw = 1; } google.protobuf.Any any = 2;
-              google.type.Date day = 3 [(confluent.field_meta).doc = "x"]; uint64 zero = 4; optional bool absent = 5; }"""
+              google.type.Date day = 3 [(confluent.field_meta).doc = "x"];
+              uint64 zero = 4; optional bool absent = 5; }"""
         packed = sized(1, b"x/shop.common.Money") + sized(2, b"\x10\x03")
         value = sized(1, b"\x08\x07\x12\x01a") + sized(2, packed) + sized(3, b"\x08\x05") + b"\x48\x01"
         self.assertEqual(self.protobuf(text, value, sized(2, sized(1, b"x/Other") + sized(2, b"\x01"))), [
-            '{"names":{"7":"a"},"any":{"@type":"shop.common.Money","currency":"","cents":-2},"day":{"1":5},"zero":0,"9":1}',
+            '{"names":{"7":"a"},"any":{"@type":"shop.common.Money","currency":"","cents":-2},'
+            '"day":{"1":5},"zero":0,"9":1}',
             '{"names":{},"any":{"type_url":"x/Other","value":"hex 01"},"zero":0}'])
         for index in (0, 1):  # without and with the map's entries
             self.assertEqual(self.protobuf(text, b"\x0a\x01\xff", message=(0, index)), ['{"raw":"hex ff"}'])
@@ -122,7 +126,8 @@ class DecodeApiTest(unittest.TestCase):
         value = (b"\x08" + varint(2**64 - 5) + sized(2, b"hi") + sized(2, b"\xff") + sized(3, sized(1, b"x" * 36))
                  + b"\x21" + struct.pack("<d", 2.5) + b"\x2d" + struct.pack("<i", 9))
         self.assertEqual(self.by_numbers(value, value[:-1], b"\x08\x80\0", b"\x0b\x0c"), [
-            f'{{"1":-5,"2":["hi","hex ff"],"3":{{"1":"{"x" * 36}"}},"4":2.5,"5":9}}', *["error: it is no Protobuf"] * 3])
+            f'{{"1":-5,"2":["hi","hex ff"],"3":{{"1":"{"x" * 36}"}},"4":2.5,"5":9}}',
+            *["error: it is no Protobuf"] * 3])
 
     def test_a_wrong_schema_value_or_request_gets_its_reason(self) -> None:
         color = {"type": "enum", "name": "Color", "symbols": ["RED"]}
@@ -174,9 +179,24 @@ class DecodeApiTest(unittest.TestCase):
             self.assertEqual({text[0] for text in texts}, {"{", "e"})
             self.assertEqual([text for text in texts if "than the decoder has" in text], [])
 
-    def test_a_decoder_that_was_killed_is_started_again(self) -> None:
+    def started_decoder(self) -> int:
         self.assertEqual(self.avro("int", b"\x02"), ["1"])
-        pid = int(subprocess.check_output(["pgrep", "--parent", str(self.cluster.pid(1))], timeout=60))
+        return int(subprocess.check_output(["pgrep", "--parent", str(self.cluster.pid(1))], timeout=60))
+
+    def test_a_decoder_that_hangs_holds_up_nothing_else_and_an_address_has_its_share_of_calls(self) -> None:
+        pid = self.started_decoder()
+        os.kill(pid, signal.SIGSTOP)
+        body = '{"format": "FIELD_NUMBERS", "values": []}'
+        with concurrent.futures.ThreadPoolExecutor(CALLS_OF_ONE_ADDRESS + 1) as pool:
+            calls = [pool.submit(self.client.send, "/api/decode", body) for _ in range(CALLS_OF_ONE_ADDRESS + 1)]
+            self.assertEqual(next(concurrent.futures.as_completed(calls)).result().status, 429)
+            self.assertEqual(self.client.send("/healthz").status, 200)
+            self.assertEqual(self.client.topics(), [])
+            os.kill(pid, signal.SIGCONT)
+        self.assertEqual([call.result().status for call in calls].count(200), CALLS_OF_ONE_ADDRESS)
+
+    def test_a_decoder_that_was_killed_is_started_again(self) -> None:
+        pid = self.started_decoder()
         os.kill(pid, signal.SIGKILL)
         wait_until(lambda: ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text(), 60, "the decoder's end")
         self.assertEqual(self.avro("int", b"\x04"), ["2"])

@@ -34,7 +34,8 @@ class DecodingConsoleTest(unittest.TestCase):
         cls.cluster.allow(cls.operator, "--topic", "*", "--operation", "all")
         cls.api = Client(cls.cluster.port("http"), cls.operator.password_file.read_text(), "operator")
         cls.api.call("Admin/CreateTopic", name="_schemas", partitions=1)
-        noise = [{"key": encoded('{"keytype":"NOOP","magic":0}')}, {"key": encoded("null"), "value": encoded(b"\xff")}, {}]
+        noise = [{"key": encoded('{"keytype":"NOOP","magic":0}')},
+                 {"key": encoded("null"), "value": encoded(b"\xff")}, {}]
         cls.register(*noise, *registry.SCHEMAS)
         cls.page = cls.enterClassContext(contextlib.closing(Browser()))
 
@@ -104,7 +105,8 @@ class DecodingConsoleTest(unittest.TestCase):
         self.register(schema_record("endless", 30, endless), removed, {"key": removed["key"]},
                       schema_record("orphan", 31, '"Gone"', references=[reference("Gone", "gone")]),
                       schema_record("marked", 32, '"int"', deleted=True),
-                      schema_record(":.other:mixed-value", 32, '"boolean"'), schema_record("kept", 35, '"int"', deleted=True))
+                      schema_record(":.other:mixed-value", 32, '"boolean"'),
+                      schema_record("kept", 35, '"int"', deleted=True))
         self.topic("mixed", *[framed(30, b"")] * 4, framed(31, b""), framed(33, b"\x02"), framed(34, b"\x02"),
                    registry.AVRO_KEY + b"!", framed(32, b"\x01"), framed(35, b"\x02"))
         self.open("mixed")
@@ -136,7 +138,8 @@ class DecodingConsoleTest(unittest.TestCase):
         self.page.expect("p.warning", "1 value could not be decoded. Schema 2: you may not read the topic _schemas.")
         request = json.dumps({"format": "FIELD_NUMBERS", "values": ["CAE="]})
         for password in ("", "a wrong password"):
-            self.assertEqual(Client(self.cluster.port("http"), password, "guest").send("/api/decode", request).status, 401)
+            stranger = Client(self.cluster.port("http"), password, "guest")
+            self.assertEqual(stranger.send("/api/decode", request).status, 401)
 
     def test_characters_that_reverse_text_are_spelled_out(self) -> None:
         page = self.page
