@@ -133,7 +133,7 @@ class ExamplesTest(unittest.TestCase):
                 self.assertEqual(numbers(), list(range(COUNT)))
 
     def test_the_python_package_puts_keys_where_kafkas_clients_do(self):
-        hashes = workshop.run(self.python, "-c", "import jangada._producer as j; "
+        hashes = workshop.run(self.python, "-c", "import jangada._partitioners as j; "
                               "print([j.murmur2(k) for k in (b'21', b'foobar', b'a-little-bit-longer-string', b'abc')])")
         signed = [value - 2**32 if value >= 2**31 else value for value in json.loads(hashes)]
         self.assertEqual(signed, [-973932308, -790332482, -1486304829, 479470107])

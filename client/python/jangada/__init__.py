@@ -10,7 +10,7 @@ from . import aio
 from ._client import Client, Consumer, Producer
 from ._delivery import Delivery
 from ._errors import JangadaError
-from ._records import Message, Position, Record, TopicPartition
+from ._records import HeaderName, Message, Position, Record, TopicPartition
 
-__all__ = ["Client", "Consumer", "Delivery", "JangadaError", "Message", "Position", "Producer", "Record",
-           "TopicPartition", "aio"]
+__all__ = ["Client", "Consumer", "Delivery", "HeaderName", "JangadaError", "Message", "Position", "Producer",
+           "Record", "TopicPartition", "aio"]

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 
 from ._errors import JangadaError, from_failures
 from ._nodes import Nodes
-from ._reading import Isolation, ReadOptions, list_offsets
+from ._offsets import Isolation, list_offsets
+from ._reading import ReadOptions
 from ._records import TopicPartition
 from .v1 import admin_pb2, auth_pb2, group_pb2
 
@@ -67,3 +68,11 @@ def committed(nodes: Nodes, group: str, topic: str) -> dict[int, int]:
     request = group_pb2.FetchOffsetsRequest(group=group)
     answer = nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds))
     return {one.partition: one.offset for one in answer.offsets if one.topic == topic and one.offset >= 0}
+
+
+def lag(nodes: Nodes, group: str) -> dict[TopicPartition, int]:
+    request = group_pb2.DescribeGroupRequest(group=group)
+    answer = nodes.call(lambda node, seconds: node.groups.DescribeGroup(request, timeout=seconds))
+    return {TopicPartition(one.topic, one.partition):
+            one.lag_records if one.lag_records >= 0 else one.log_end_offset - one.log_start_offset
+            for one in answer.partitions if not one.HasField("error")}

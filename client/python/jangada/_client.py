@@ -3,15 +3,16 @@
 import contextlib
 import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from . import _admin
 from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._delivery import Delivery, in_callback
 from ._errors import JangadaError
 from ._nodes import StreamHandle
-from ._reading import Isolation, OutOfRange, Reading, ReadOptions, Start, read_topic
-from ._records import Data, Headers, Message, Position, Record, TopicPartition
+from ._offsets import Isolation
+from ._reading import OutOfRange, Reading, ReadOptions, Start, read_topic
+from ._records import Data, Headers, Key, Message, Position, Record, SentKey, SentValue, TopicPartition, Value
 from ._waiting import BLOCKING, run
 
 Self = TypeVar("Self")
@@ -107,22 +108,30 @@ class Client(BaseClient):
         """What the group has committed, in the form of `start`."""
         return _admin.committed(self._nodes, group, topic)
 
+    def lag(self, group: str) -> dict[TopicPartition, int]:
+        """How many records lie behind the group's committed offsets. Partitions that are down are left out."""
+        return _admin.lag(self._nodes, group)
 
-class Consumer(BaseConsumer):
+
+class Consumer(BaseConsumer[Key, Value]):
     """A member of a consumer group. One thread polls; any may commit or close."""
 
-    def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record]:
+    def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record[Key, Value]]:
         """Waits up to `timeout` seconds for records. The poll that notices a close returns none; later ones raise."""
-        return run(self._subscription.poll(BLOCKING, timeout, max_records))
+        return run(self._own().poll(BLOCKING, BLOCKING.caller(), timeout, max_records))
 
-    def __iter__(self) -> Iterator[Record]:
+    def __iter__(self) -> Iterator[Record[Key, Value]]:
         """Record by record, until the consumer is closed."""
         while not self.closed:
             yield from self.poll(max_records=1)
 
+    def lag(self) -> dict[TopicPartition, int]:
+        """How many records of its partitions no poll has returned yet. Partitions that are down are left out."""
+        return self._own().lag()
+
     def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
         """Stores the offsets to read next: these, or those after all records that polls have returned."""
-        run(self._subscription.commit(BLOCKING, offsets))
+        run(self._own().commit(BLOCKING, offsets))
 
     def close(self, timeout: float | None = None) -> None:
         """Leaves the group. `auto_commit` commits all but the last poll's records, which may be at work."""
@@ -136,18 +145,22 @@ class Consumer(BaseConsumer):
         run(self._close(BLOCKING, None, has_finished_work=kind is None))
 
 
-class Producer(BaseProducer):
+class Producer(BaseProducer[SentKey, SentValue]):
     """Sends batches in the background: each record once, and in order within its partition. Threads may share it."""
 
     def _on_made(self) -> None:
         if self._transactions:
             run(self._transactions.prepare(BLOCKING))
 
-    def send(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
+    def send(self, topic: str, value: SentValue | None, *, key: SentKey | None = None, headers: Headers = (),
              timestamp_ms: int | None = None, partition: int | None = None) -> Delivery:
         """Queues a record; see Message. It waits only to look a topic up, and while the buffer is full."""
-        if headers or timestamp_ms is not None or not (placed := self._writer.join(topic, value, key, partition)):
-            message = Message(value, key=key, headers=headers, timestamp_ms=timestamp_ms, partition=partition)
+        plain_key: Any = key
+        plain_value: Any = value
+        if self._serializers:
+            plain_key, plain_value = self._serialize(key, value)
+        if not (placed := self._writer.join(topic, plain_value, plain_key, headers, timestamp_ms, partition)):
+            message = Message(plain_value, plain_key, headers, timestamp_ms, partition)
             placed = run(self._writer.send(BLOCKING, topic, message))
         return Delivery(placed)
 
@@ -156,7 +169,7 @@ class Producer(BaseProducer):
         run(self._flush(BLOCKING, timeout))
 
     @contextlib.contextmanager
-    def transaction(self, consumer: Consumer | None = None) -> Iterator[None]:
+    def transaction(self, consumer: Consumer[Any, Any] | None = None) -> Iterator[None]:
         """Commits at the end of the block, and aborts at an exception."""
         self.begin_transaction(consumer)
         try:
@@ -166,7 +179,7 @@ class Producer(BaseProducer):
             raise
         self.commit_transaction()
 
-    def begin_transaction(self, consumer: Consumer | None = None) -> None:
+    def begin_transaction(self, consumer: Consumer[Any, Any] | None = None) -> None:
         """The consumer's positions are committed with the transaction. If that fails, it reads the records again."""
         run(self._begin(BLOCKING, consumer))
 

@@ -1,138 +1,41 @@
 """A consumer in a group: it follows its member's leases, reads their partitions, and keeps and commits its positions.
 
 Assignments change only within `poll`, so a program never loses a partition in the middle of its work, unless the group
-has given the member up.
+has given the member up. Following the group, with its callbacks, is a job that outlives a cancelled poll; a callback
+that fails stays due, and no record is returned before it has succeeded.
 """
 
-import functools
+import asyncio
+import contextvars
 import threading
 import time
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from typing import NamedTuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from ._errors import LOG, JangadaError, closed
+from ._fetcher import Fetcher
+from ._group_reading import committed_offsets, fix_ends
+from ._holding import GroupOptions, Holding, Listener, Progress, not_assigned
+from ._lag import lag_behind
 from ._member import Commit, Lease, Member, Request
-from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
-from ._read_ahead import ReadAhead
-from ._reading import MAX_PARTITIONS, Piece, Place, Reading, ReadOptions, TopicReplaced, describe_same, list_offsets
+from ._nodes import PAUSE_SECONDS, Nodes
 from ._records import Record, TopicPartition
-from ._waiting import Deadline, Signal, Waiter
-from .v1 import common_pb2, group_pb2
+from ._topic_watch import TopicWatch
+from ._waiting import Deadline, Job, Signal, Waiter
 
-Listener = Callable[[list[TopicPartition]], object]
 AUTO_COMMIT_SECONDS = 1.0
 LEAVE_SECONDS = 5.0
 
-
-@dataclass(frozen=True)
-class GroupOptions:
-    subscribe: Request.Subscribe
-    start: Place
-    reading: ReadOptions
-    auto_commit: bool
-    on_assign: Listener | None
-    on_revoke: Listener | None
-    on_lost: Listener | None
+# The jobs within which the present code runs: a close that a callback or a signal handler calls must not wait for them.
+_WITHIN: contextvars.ContextVar[tuple[Job, ...]] = contextvars.ContextVar("jobs", default=())
 
 
-class Progress(NamedTuple):
-    """Offsets to commit."""
-
-    group: str
-    lease: Lease
-    generation: int  # in which the consumer held these partitions
-    offsets: dict[TopicPartition, int]
-    topic_ids: dict[str, str]  # of the topics in which they were read
-
-    def messages(self) -> list[group_pb2.GroupOffset]:
-        return [group_pb2.GroupOffset(topic=topic, partition=partition, offset=offset,
-                                      topic_id=self.topic_ids.get(topic, ""))
-                for (topic, partition), offset in self.offsets.items()]
-
-
-class _Holding:
-    """How far the consumer is in the partitions of one lease."""
-
-    def __init__(self, member: Member, lease: Lease) -> None:
-        self.member = member
-        self.lease = lease
-        self.positions: dict[TopicPartition, int] = {}  # of the next record; absent: where the group is
-        self.starts: dict[TopicPartition, int] = {}  # where the group had no offset; a rewind comes back to these
-        self.committed: dict[TopicPartition, int] = {}
-        self.returned: dict[TopicPartition, int] = {}  # the last record that a poll returned
-        self.in_hand: dict[TopicPartition, int] = {}  # the first record that the last poll returned
-        self.paused: set[TopicPartition] = set()
-        self.topic_ids: dict[str, str] = {}  # of the topics that all these offsets belong to
-        self.replaced: set[str] = set()  # they keep their ids until the next poll, so that late commits are refused
-
-    def progress(self, group: str, offsets: dict[TopicPartition, int]) -> Progress:
-        return Progress(group, self.lease, self.lease.generation, offsets, dict(self.topic_ids))
-
-    def has_uncommitted(self, partitions: list[TopicPartition]) -> bool:
-        return any(self.returned.get(where, -1) >= self.committed.get(where, 0) for where in partitions)
-
-    def forget_offsets(self, partitions: list[TopicPartition]) -> None:
-        for where in partitions:
-            for offsets in (self.positions, self.starts, self.committed, self.returned, self.in_hand):
-                offsets.pop(where, None)
-
-    def forget_former_topics(self) -> None:
-        """Those that were replaced, and those of which it holds no partition."""
-        current = {where.topic for where in self.lease.partitions} - self.replaced
-        for topic in set(self.topic_ids) - current:
-            del self.topic_ids[topic]
-        self.replaced.clear()
-
-    def forget(self, partitions: list[TopicPartition]) -> None:
-        self.forget_offsets(partitions)
-        self.paused.difference_update(partitions)
-        self.lease.partitions = sorted(set(self.lease.partitions).difference(partitions))
-        self.forget_former_topics()
-
-    def check(self, partitions: Iterable[tuple[str, int]]) -> list[TopicPartition]:
-        named = [TopicPartition(*one) for one in partitions]
-        if foreign := set(named).difference(self.lease.partitions):
-            raise _not_assigned(min(foreign))
-        return named
-
-
-def _not_assigned(where: tuple[str, int]) -> JangadaError:
-    return JangadaError(f"partition {where[1]} of {where[0]} is not assigned to this consumer", "FAILED_PRECONDITION")
-
-
-def _committed(nodes: Nodes, group: str, partitions: list[TopicPartition],
-               topic_ids: dict[str, str]) -> dict[TopicPartition, int]:
-    """The group's offsets in the topics of these ids. The answer waits for transactions that hold offsets."""
-    request = group_pb2.FetchOffsetsRequest(group=group, partitions=[
-        common_pb2.PartitionId(topic=topic, partition=partition) for topic, partition in partitions])
-    describe_same(nodes, {where.topic for where in partitions}, topic_ids)
-    offsets = nodes.call(lambda node, seconds: node.groups.FetchOffsets(request, timeout=seconds)).offsets
-    for one in offsets:
-        if one.topic_id not in ("", topic_ids.get(one.topic)):
-            raise JangadaError(f"not all nodes know yet which topic has the name {one.topic}", "UNAVAILABLE", True)
-    return {TopicPartition(one.topic, one.partition): one.offset for one in offsets if one.offset >= 0}
-
-
-def _read(nodes: Nodes, options: GroupOptions, positions: dict[TopicPartition, int | None], holding: _Holding,
-          handle: StreamHandle) -> Generator[Piece, None, None]:
-    """Asks the group for the positions that are None."""
-    if unknown := [where for where, offset in positions.items() if offset is None]:
-        found = _committed(nodes, options.subscribe.group, unknown, holding.topic_ids)
-        if options.start != "beginning":
-            new = [where for where in unknown if where not in found and where not in holding.starts]
-            starts = list_offsets(nodes, new, options.start, options.reading.isolation)
-            if handle.is_cancelled:
-                return
-            for where, offset in starts.items():
-                holding.starts.setdefault(where, offset)
-        for where in unknown:
-            positions[where] = position = found.get(where, holding.starts.get(where))
-            if position is not None:
-                yield Piece(where, [], position)
-    reading = Reading(nodes, positions, options.reading)
-    reading.topic_ids = holding.topic_ids
-    yield from reading.pieces(handle)
+def _start(waiter: Waiter, job: Job, work: Any) -> None:
+    token = _WITHIN.set((*_WITHIN.get(), job))
+    try:
+        waiter.start(job, work)
+    finally:
+        _WITHIN.reset(token)
 
 
 class Subscription:
@@ -141,27 +44,38 @@ class Subscription:
     def __init__(self, nodes: Nodes, options: GroupOptions) -> None:
         self.options = options
         self.is_closed = False
-        self.has_lost_records = False  # it gave up partitions with records that were returned and not committed
+        self.has_polled = False
+        self.closing = Job()
         self._nodes = nodes
         self._polling = threading.Lock()
         self._poller: object = None
         self._has_told_of_close = False
         self._news = Signal()
-        self._finished = Signal()
         self._lock = threading.RLock()  # guards all below
+        self._fetcher = Fetcher(nodes, options, self._tell)
+        self._watch: TopicWatch | None = None
+        self._topics: list[str] = []  # as the member knows them
         self._member: Member | None = None
-        self._holding: _Holding | None = None
-        self._ahead: ReadAhead | None = None
-        self._carried: list[Piece] = []  # from the last one to the next
+        self._holding: Holding | None = None
+        self._has_lost_records = False  # of former holdings
+        self._following: Job | None = None
         self._auto_commit: Commit | None = None
         self._auto_commit_at = 0.0
 
     def _tell(self) -> None:
         self._news.set()
 
+    @property
+    def has_lost_records(self) -> bool:
+        """It gave up partitions with records that were returned and not committed."""
+        with self._lock:
+            return self._has_lost_records or (self._holding is not None and self._holding.has_lost_records)
+
     # ---- polling ----
 
-    async def poll(self, waiter: Waiter, timeout: float | None, max_records: int) -> list[Record]:
+    async def poll(self, waiter: Waiter, poller: object, timeout: float | None,
+                   max_records: int) -> list[Record[Any, Any]]:
+        """`poller` is the thread or task that gets the records."""
         if max_records < 1:
             raise ValueError(f"max_records is at least 1, not {max_records!r}")
         if self._has_told_of_close:
@@ -169,14 +83,14 @@ class Subscription:
         if not self._polling.acquire(blocking=False):
             raise RuntimeError("a poll is under way already; give each thread or task a consumer of its own")
         try:
-            self._poller = waiter.caller()
+            self._poller, self.has_polled = poller, True
             return await self._poll(waiter, Deadline(timeout), max_records)
         finally:
             if member := self._member:
                 member.polled_at = time.monotonic()
             self._polling.release()
 
-    async def _poll(self, waiter: Waiter, deadline: Deadline, max_records: int) -> list[Record]:
+    async def _poll(self, waiter: Waiter, deadline: Deadline, max_records: int) -> list[Record[Any, Any]]:
         with self._lock:
             if self._holding and not self.is_closed:
                 self._holding.in_hand.clear()
@@ -186,149 +100,158 @@ class Subscription:
             if self.is_closed:
                 self._has_told_of_close = True
                 return []
-            await self._follow_group(waiter)
-            with self._lock:
-                self._commit_in_background()
-                records = self._take(max_records)
+            records, wake_in = [], AUTO_COMMIT_SECONDS
+            if await self._keep_up(waiter):
+                with self._lock:
+                    self._commit_in_background()
+                    if (holding := self._holding) and not self.is_closed and not holding.lease.is_lost:
+                        records = self._fetcher.take(holding, max_records)
+                        wake_in = min(wake_in, self._fetcher.start_at - time.monotonic())
             if records or deadline.has_passed():
                 return records
             left = deadline.left()
-            await waiter.wait(self._news, AUTO_COMMIT_SECONDS if left is None else min(left, AUTO_COMMIT_SECONDS))
+            await waiter.wait(self._news, wake_in if left is None else min(left, wake_in))
+
+    async def _keep_up(self, waiter: Waiter) -> bool:
+        """Does what the group asks for, or waits for the job of a poll that was cancelled. False: a callback is due."""
+        with self._lock:
+            if self._member:
+                self._member.polled_at = None
+            job = self._following
+            if is_new := job is None:
+                if self.is_closed or not self._has_to_follow():
+                    return True
+                job = self._following = Job()
+        assert job
+        if is_new:
+            _start(waiter, job, self._follow_group(waiter))
+        if not job.done.is_set:
+            await waiter.wait(job.done)
+        self._following = None
+        if isinstance(job.error, asyncio.CancelledError) and job.task:
+            LOG.warning("a callback of group %s was cancelled, and runs again", self.options.subscribe.group)
+            return False
+        if job.error:
+            raise job.error
+        self._tell()  # the group may have gone on meanwhile
+        return True
+
+    # ---- following the group ----
+
+    def _has_to_follow(self) -> bool:
+        if self._watch and self._member and self._watch.topics is not self._topics:
+            self._topics = self._watch.topics
+            self._member.resubscribe(self._topics)
+        if (holding := self._holding) is None:
+            return self._next_lease() is not None
+        lease = holding.lease
+        if lease.is_revoked or lease.is_lost or holding.unannounced:
+            return True
+        if not self.options.subscribe.incremental:
+            return False
+        revoking, wanted = holding.member.changes(lease)
+        return bool(revoking) or not wanted.issubset(lease.partitions)
 
     async def _follow_group(self, waiter: Waiter) -> None:
-        if member := self._member:
-            member.polled_at = None
         if (holding := self._holding) and (holding.lease.is_revoked or holding.lease.is_lost):
-            await self._give_up(waiter, holding, notifies=True)
-        await self._take_lease(waiter)
-        if self.options.subscribe.incremental and (holding := self._holding):
+            await self._hand_over(waiter, holding, list(holding.lease.partitions))
+            self._release(holding)
+        is_new = not self._holding and await self._take_lease(waiter)
+        if (holding := self._holding) is None or self.is_closed:
+            return
+        if self.options.subscribe.incremental:
             await self._follow_changes(waiter, holding)
+        if holding.unannounced or (is_new and not self.options.subscribe.incremental):
+            if self.options.on_assign:
+                await waiter.notify(self.options.on_assign, list(holding.unannounced))
+            holding.unannounced = []
 
-    async def _take_lease(self, waiter: Waiter) -> None:
+    def _next_lease(self) -> Lease | None:
+        if (member := self._join()) is None:
+            return None
+        member.skip_revoked()
+        return None if (lease := member.lease) is None or lease.is_released or lease.is_lost else lease
+
+    async def _take_lease(self, waiter: Waiter) -> bool:
         with self._lock:
-            if self._holding or self.is_closed:
-                return
-            member = self._join()
-            member.skip_revoked()
-            if (lease := member.lease) is None or lease.is_released or lease.is_lost:
-                return
-            self._holding = _Holding(member, lease)
-        self._tell()  # it may be revoked already
-        if self.options.on_assign and not self.options.subscribe.incremental:
-            await waiter.notify(self.options.on_assign, list(lease.partitions))
+            if self.is_closed or (lease := self._next_lease()) is None:
+                return False
+            assert self._member
+            holding = Holding(self._member, lease)
+        await self._fix_ends(waiter, holding, lease.partitions)
+        with self._lock:
+            if self.is_closed:
+                return False
+            self._holding, holding.unannounced = holding, list(lease.partitions)
+        return True
 
-    async def _follow_changes(self, waiter: Waiter, holding: _Holding) -> None:
+    async def _fix_ends(self, waiter: Waiter, holding: Holding, coming: list[TopicPartition]) -> None:
+        if self.options.start == "end" and (new := [where for where in coming if where not in holding.lease.offsets]):
+            await waiter.call(lambda: fix_ends(self._nodes, self.options, holding, new))
+
+    async def _follow_changes(self, waiter: Waiter, holding: Holding) -> None:
         lease = holding.lease
         revoking, wanted = holding.member.changes(lease)
         if revoking:
-            try:
-                if going := [where for where in lease.partitions if where in revoking]:
-                    await self._hand_over(waiter, holding, going, notifies=True)
-            finally:
-                holding.member.release_some(lease, revoking)
-        with self._lock:
-            if self.is_closed or not (coming := sorted(wanted.difference(lease.partitions))):
-                return
-            self._stop_reading(keep=lease.partitions)
-            lease.partitions = sorted(lease.partitions + coming)
-        if self.options.on_assign:
-            await waiter.notify(self.options.on_assign, coming)
+            if going := [where for where in lease.partitions if where in revoking]:
+                await self._hand_over(waiter, holding, going)
+            holding.member.release_some(lease, revoking)
+        if coming := sorted(wanted.difference(lease.partitions)):
+            await self._fix_ends(waiter, holding, coming)
+            with self._lock:
+                if not self.is_closed:
+                    self._fetcher.stop(keep=lease.partitions)
+                    lease.partitions = sorted(lease.partitions + coming)
+                    holding.unannounced = sorted(holding.unannounced + coming)
 
-    def _join(self) -> Member:
+    def _join(self) -> Member | None:
+        """None: its pattern matches no topic yet."""
+        options = self.options
         if self._member and self._member.ended.is_set:
             error = self._member.error
             if error is None or error.retriable:  # else it stays: two static members would push each other out
                 self._member = None
             if error:
                 raise error.copy()
-        if self._member is None:
+        if self._watch is None:
+            self._watch = TopicWatch(self._nodes, options.subscribe.group, options.pattern or options.subscribe.topics,
+                                     self._tell)
+        if self._member is None and self._watch.topics:
             subscribe = Request.Subscribe()
-            subscribe.CopyFrom(self.options.subscribe)
+            subscribe.CopyFrom(options.subscribe)
+            subscribe.topics[:] = self._topics = self._watch.topics
             self._member = Member(self._nodes, subscribe, self._tell)
+        if self._member is None and self._watch.error:
+            raise self._watch.error.copy()
         return self._member
 
-    async def _give_up(self, waiter: Waiter, holding: _Holding, notifies: bool, timeout: float | None = None) -> None:
-        try:
-            await self._hand_over(waiter, holding, list(holding.lease.partitions), notifies, timeout)
-        finally:
-            with self._lock:
-                self._holding = None
-            holding.member.release(holding.lease)
-
-    async def _hand_over(self, waiter: Waiter, holding: _Holding, partitions: list[TopicPartition], notifies: bool,
-                         timeout: float | None = None) -> None:
+    async def _hand_over(self, waiter: Waiter, holding: Holding, partitions: list[TopicPartition],
+                         notifies: bool = True, timeout: float | None = None) -> None:
+        """If the callback raises, nothing is committed and the consumer keeps the partitions."""
         if set(partitions).issuperset(holding.lease.partitions):  # else those that stay are read meanwhile
             self._stop_reading()
-        try:
-            listener = self.options.on_lost if holding.lease.is_lost else self.options.on_revoke
-            if listener and notifies:
-                await waiter.notify(listener, list(partitions))
-            if self.options.auto_commit and not holding.lease.is_lost and (progress := self.progress()):
-                try:
-                    await self._commit(waiter, holding.member, progress, timeout)
-                except JangadaError as error:
-                    LOG.warning("group %s will read some records again: %s", progress.group, error)
-        finally:
-            with self._lock:
-                self.has_lost_records |= holding.has_uncommitted(partitions)
-                holding.forget(partitions)
-                self._stop_reading(keep=holding.lease.partitions)
+        listener: Listener | None = self.options.on_lost if holding.lease.is_lost else self.options.on_revoke
+        if listener and notifies:
+            await waiter.notify(listener, list(partitions))
+        if self.options.auto_commit and not holding.lease.is_lost and (progress := self.progress()):
+            try:
+                await self._commit(waiter, holding.member, progress, timeout)
+            except JangadaError as error:
+                LOG.warning("group %s will read some records again: %s", progress.group, error)
+        with self._lock:
+            holding.forget(partitions)
+            self._fetcher.stop(keep=holding.lease.partitions)
 
-    def _take(self, max_records: int) -> list[Record]:
-        if (holding := self._holding) is None or self.is_closed or holding.lease.is_lost:
-            return []
-        self._ahead = self._ahead or self._start_reading(holding)
-        try:
-            pieces = self._ahead.take(max_records)
-        except JangadaError as error:
-            self._stop_reading()
-            if isinstance(error, TopicReplaced):
-                self._forget_replaced(holding, error.topic or "")
-            if not error.retriable:
-                raise
-            LOG.warning("the consumer of group %s goes on trying: %s", self.options.subscribe.group, error)
-            return []
-        records: list[Record] = []
-        for where, more, next_offset, _ in pieces:
-            if more:
-                holding.in_hand.setdefault(where, more[0].offset)
-                holding.returned[where] = more[-1].offset
-                records += more
-            holding.positions[where] = next_offset
-        if pieces and not records:
-            self._tell()  # an error may be next
-        return records
-
-    def _forget_replaced(self, holding: _Holding, topic: str) -> None:
-        """The next poll reads the new topic of that name as if it had just been assigned."""
-        partitions = [where for where in holding.lease.partitions if where.topic == topic]
-        self.has_lost_records |= holding.has_uncommitted(partitions)
-        holding.forget_offsets(partitions)
-        holding.replaced.add(topic)
-
-    def _start_reading(self, holding: _Holding) -> ReadAhead:
-        holding.forget_former_topics()
-        carried, self._carried = self._carried, []
-        positions = holding.positions | {piece.where: piece.next_offset for piece in carried}
-        wanted = [(where, positions.get(where)) for where in holding.lease.partitions
-                  if where not in holding.paused]
-        # Partitions whose position is known do not wait for a transaction that holds the offsets of others.
-        kinds = [one for one in wanted if one[1] is not None], [one for one in wanted if one[1] is None]
-        shares = [dict(some[first:first + MAX_PARTITIONS]) for some in kinds
-                  for first in range(0, len(some), MAX_PARTITIONS)]
-        sources = [functools.partial(_read, self._nodes, self.options, share, holding) for share in shares]
-        return ReadAhead(self._nodes, sources, self._tell, carried)
+    def _release(self, holding: Holding) -> None:
+        with self._lock:
+            holding.forget(list(holding.lease.partitions))
+            self._has_lost_records |= holding.has_lost_records
+            self._holding = None
+        holding.member.release(holding.lease)
 
     def _stop_reading(self, keep: Iterable[TopicPartition] = ()) -> None:
-        """What was read ahead of other partitions is dropped; the next poll begins at their positions."""
         with self._lock:
-            if self._ahead:
-                self._ahead.cancel()
-                self._carried = self._ahead.untaken()
-            kept = set(keep)
-            self._carried = [piece for piece in self._carried if piece.where in kept]
-            self._ahead = None
-        self._tell()
+            self._fetcher.stop(keep)
 
     # ---- positions ----
 
@@ -340,9 +263,21 @@ class Subscription:
         with self._lock:
             return dict(self._holding.positions) if self._holding else {}
 
-    def _holder_of(self, partitions: Sequence[tuple[str, int]]) -> _Holding:
+    def lag(self) -> dict[TopicPartition, int]:
+        """Blocks."""
+        with self._lock:
+            if (holding := self._holding) is None:
+                return {}
+            positions: dict[TopicPartition, int | None] = {
+                where: holding.positions.get(where) for where in holding.lease.partitions}
+        unknown = [where for where, offset in positions.items() if offset is None]
+        found = committed_offsets(self._nodes, self.options.subscribe.group, unknown, {})
+        positions.update((where, holding.resumes_at(where, found.get(where))) for where in unknown)
+        return lag_behind(self._nodes, positions, self.options.reading.isolation)
+
+    def _holder_of(self, partitions: Sequence[tuple[str, int]]) -> Holding:
         if self._holding is None:
-            raise closed("consumer") if self.is_closed else _not_assigned(partitions[0])
+            raise closed("consumer") if self.is_closed else not_assigned(partitions[0])
         return self._holding
 
     def seek(self, where: tuple[str, int], offset: int) -> None:
@@ -353,6 +288,8 @@ class Subscription:
             (checked,) = holding.check([where])
             holding.positions[checked] = offset
             holding.in_hand.pop(checked, None)
+            if checked in holding.unannounced:
+                holding.sought[checked] = offset
             self._stop_reading()
 
     def set_paused(self, partitions: Sequence[tuple[str, int]], is_paused: bool) -> None:
@@ -366,10 +303,11 @@ class Subscription:
                 self._stop_reading()
 
     def rewind(self) -> None:
-        """Back to the group's committed offsets."""
+        """Back to the group's committed offsets, or to where on_assign has sought if nothing was committed since."""
         with self._lock:
-            self.has_lost_records = False
+            self._has_lost_records = False
             if holding := self._holding:
+                holding.has_lost_records = False
                 for offsets in (holding.positions, holding.committed, holding.returned, holding.in_hand):
                     offsets.clear()
             self._stop_reading()
@@ -386,10 +324,13 @@ class Subscription:
     def note_committed(self, progress: Progress) -> None:
         with self._lock:
             if (holding := self._holding) and holding.lease is progress.lease:
-                holding.committed.update(
-                    (where, offset) for where, offset in progress.offsets.items()
-                    if where.topic not in holding.replaced
-                    and progress.topic_ids.get(where.topic) in (None, holding.topic_ids.get(where.topic)))
+                offsets = [(where, offset) for where, offset in progress.offsets.items()
+                           if where.topic not in holding.replaced
+                           and progress.topic_ids.get(where.topic) in (None, holding.topic_ids.get(where.topic))]
+                holding.committed.update(offsets)
+                for where, _ in offsets:
+                    holding.sought.pop(where, None)
+                self._fetcher.note_committed(offsets, holding)
 
     async def commit(self, waiter: Waiter, offsets: Mapping[TopicPartition, int] | None) -> None:
         with self._lock:
@@ -398,10 +339,16 @@ class Subscription:
             holding = self._holder_of(list(offsets or ()))
             progress = self.progress() if offsets is None else holding.progress(
                 self.options.subscribe.group, dict(zip(holding.check(offsets), offsets.values(), strict=True)))
-        if progress and progress.offsets:
-            await self._commit(waiter, holding.member, progress, None)
+        if not progress or not progress.offsets:
+            return
+        await self._commit(waiter, holding.member, progress, None, spares_deleted=offsets is None)
+        with self._lock:  # so that a close does not take the commit back
+            for where in holding.in_hand.keys() & progress.offsets.keys():
+                done = min(progress.offsets[where], holding.positions.get(where, 0))
+                holding.in_hand[where] = max(holding.in_hand[where], done)
 
-    async def _commit(self, waiter: Waiter, member: Member, progress: Progress, timeout: float | None) -> None:
+    async def _commit(self, waiter: Waiter, member: Member, progress: Progress, timeout: float | None,
+                      spares_deleted: bool = True) -> None:
         deadline = Deadline(self._nodes.timeout if timeout is None else timeout)
         maybe_done = False
         while True:
@@ -409,7 +356,9 @@ class Subscription:
             await waiter.wait(commit.done, deadline.left())
             error = commit.error if commit.done.is_set else JangadaError(
                 "the group's coordinator did not answer the commit in time", "TIMEOUT", True, True)
-            if error is None:
+            if error is None or (commit.lacks_only_topics and spares_deleted):
+                if error:
+                    LOG.warning("group %s keeps no offsets of a deleted topic: %s", progress.group, error)
                 self.note_committed(progress)
                 return
             maybe_done |= error.maybe_done
@@ -433,33 +382,41 @@ class Subscription:
     # ---- the end ----
 
     async def close(self, waiter: Waiter, timeout: float | None, has_finished_work: bool = False) -> None:
-        """The last poll's records count as done only if the poller itself says so."""
-        is_poller = waiter.caller() is self._poller
+        """The last poll's records count as done only if its thread or task cannot be at work on them, or have failed."""
         with self._lock:
             was_closed, self.is_closed = self.is_closed, True
-            holding, member = self._holding, self._member
-            if holding and not was_closed and not (has_finished_work and is_poller):
+            if (holding := self._holding) and not was_closed and holding.in_hand and not (
+                    has_finished_work and (waiter.caller() is self._poller or waiter.has_succeeded(self._poller))):
                 holding.positions.update(holding.in_hand)
+            self._fetcher.stop()
         if was_closed:
-            # The other close may be the caller of the callback that this one comes from.
-            if not is_poller:
-                await waiter.wait(self._finished, timeout)
+            if not {self.closing, self._following}.intersection(_WITHIN.get()):
+                await waiter.wait(self.closing.done, timeout)
             return
+        _start(waiter, self.closing, self._wind_up(waiter, timeout))
+        if not self.closing.done.is_set:
+            await waiter.wait(self.closing.done)
+        if self.closing.error:
+            raise self.closing.error
+
+    async def _wind_up(self, waiter: Waiter, timeout: float | None) -> None:
         deadline = Deadline(timeout)
         try:
-            self._stop_reading()
-            if holding:
-                await self._give_up(waiter, holding, is_poller and not self._polling.locked(), timeout)
+            if self._watch:
+                self._watch.stop()
+            if (job := self._following) and job not in _WITHIN.get():
+                await waiter.wait(job.done, self._nodes.timeout if timeout is None else timeout)
+            if holding := self._holding:
+                try:
+                    await self._hand_over(waiter, holding, list(holding.lease.partitions),
+                                          notifies=job is None or job.done.is_set, timeout=timeout)
+                finally:
+                    self._release(holding)
         finally:
-            await self._leave(waiter, member, deadline)
-
-    async def _leave(self, waiter: Waiter, member: Member | None, deadline: Deadline) -> None:
-        try:
-            if member:
+            if member := self._member:
                 member.leave()
                 left = deadline.left()
-                await waiter.wait(member.ended, LEAVE_SECONDS if left is None else min(left, LEAVE_SECONDS))
-        finally:
-            if member:
-                member.cancel()
-            self._finished.set()
+                try:
+                    await waiter.wait(member.ended, LEAVE_SECONDS if left is None else min(left, LEAVE_SECONDS))
+                finally:
+                    member.cancel()

@@ -1,10 +1,14 @@
 """What became of records that were sent: one Receipt for each batch, and a small future for each record."""
 
+import asyncio
 import bisect
+import concurrent.futures
+import contextlib
 import threading
 from collections.abc import Callable, Generator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from . import _fork
 from ._errors import LOG, JangadaError
 from ._records import Position
 from ._waiting import ASYNCIO, BLOCKING, Deadline, Signal, Waiter, run
@@ -13,14 +17,14 @@ Outcome = int | JangadaError  # the offset of the first record, -1 where the log
 
 
 class _Thread(threading.local):
-    reports = False
+    reports_in: _fork.Process | None = None  # a child that is forked in a callback is in none
 
 
 _thread = _Thread()
 
 
 def in_callback() -> bool:
-    return _thread.reports
+    return _thread.reports_in is _fork.current
 
 
 async def wait_for_producer(waiter: Waiter, signal: Signal, deadline: Deadline) -> None:
@@ -41,6 +45,8 @@ class Receipt:
         self.done = Signal()
         self.reported = Signal()  # the callbacks have run too
         self.watched: set[int] = set()  # the records whose outcome the program has asked for
+        self.futures: list[Callable[[], None]] = []  # each settles a Delivery that concurrent.futures waits for
+        self.lock = threading.RLock()  # guards them
         self._firsts: list[int] = []
         self._outcomes: list[Outcome] = []
 
@@ -49,12 +55,21 @@ class Receipt:
         self._outcomes.append(outcome)
 
     def report(self) -> None:
-        _thread.reports = True
+        _thread.reports_in = _fork.current
         try:
             self.done.set()
         finally:
-            _thread.reports = False
+            _thread.reports_in = None
             self.reported.set()
+
+    def disown(self, error: JangadaError) -> None:
+        """In the child of a fork, where the parent's callbacks must not run."""
+        self.lock = threading.RLock()
+        if not self.done.is_set:
+            self._firsts, self._outcomes, self.done = [0], [error], Signal()
+            self.done.set()
+        for settle in self.futures:
+            settle()
 
     def outcome(self, index: int) -> Position | JangadaError:
         part = bisect.bisect_right(self._firsts, index) - 1
@@ -69,13 +84,21 @@ class Receipt:
 
 
 class BaseDelivery:
-    __slots__ = ("_index", "_receipt")
-
     def __init__(self, placed: tuple[Receipt, int]) -> None:
         self._receipt, self._index = placed
 
     def done(self) -> bool:
         return self._receipt.done.is_set
+
+    def running(self) -> bool:
+        return not self.done()
+
+    def cancel(self, msg: object = None) -> bool:
+        """A record that is queued cannot be taken back."""
+        return False
+
+    def cancelled(self) -> bool:
+        return False
 
     async def _outcome(self, waiter: Waiter, timeout: float | None) -> Position | JangadaError:
         self._receipt.watched.add(self._index)
@@ -92,10 +115,31 @@ class BaseDelivery:
         return outcome
 
 
-class Delivery(BaseDelivery):
+class Delivery(BaseDelivery, concurrent.futures.Future[Position]):
     """The future of one record. Waiting for it raises TimeoutError after `timeout` seconds; the record stays queued."""
 
-    __slots__ = ()
+    if not TYPE_CHECKING:
+        def __getattr__(self, name):
+            """A Future costs more than `send`, so it is initialized only when concurrent.futures asks for its state."""
+            if name.startswith("__") or name in ("_receipt", "_index"):
+                raise AttributeError(name)
+            self._become_future()
+            return object.__getattribute__(self, name)
+
+    def _become_future(self) -> None:
+        with self._receipt.lock:
+            if "_is_settled" in vars(self):
+                return
+            self._is_settled = False
+            concurrent.futures.Future.__init__(self)
+            self._receipt.futures.append(self._settle)
+        self._receipt.done.listen(self._settle)
+
+    def _settle(self) -> None:
+        if not self._is_settled:
+            self._is_settled = True
+            outcome = self._receipt.outcome(self._index)
+            self.set_exception(outcome) if isinstance(outcome, JangadaError) else self.set_result(outcome)
 
     def result(self, timeout: float | None = None) -> Position:
         return run(self._position(BLOCKING, timeout))
@@ -115,10 +159,45 @@ class Delivery(BaseDelivery):
         self._receipt.done.listen(call)
 
 
-class AsyncDelivery(BaseDelivery):
-    """The future of one record: await it. To cancel the waiting does not take the record back."""
+if TYPE_CHECKING:  # asyncio.wait is declared for futures, and takes whatever has their methods
+    _AsyncFuture = asyncio.Future[Position]
+else:
+    _AsyncFuture = object
 
-    __slots__ = ()
+
+class AsyncDelivery(BaseDelivery, _AsyncFuture):
+    """The future of one record: await it, or give it to asyncio.wait. To cancel the waiting does not take it back."""
+
+    _wakers: list[tuple[object, Callable[[], None]]] | None = None
 
     def __await__(self) -> Generator[Any, None, Position]:
         return self._position(ASYNCIO, None).__await__()
+
+    def exception(self) -> JangadaError | None:
+        if not self.done():
+            raise asyncio.InvalidStateError("the record is still under way; await its delivery")
+        outcome = run(self._outcome(BLOCKING, None))
+        return outcome if isinstance(outcome, JangadaError) else None
+
+    def result(self) -> Position:
+        if error := self.exception():
+            raise error
+        return run(self._position(BLOCKING, None))
+
+    def add_done_callback(self, callback: Callable[["AsyncDelivery"], object], *, context: Any = None) -> None:
+        """It runs in the event loop that calls this."""
+        loop = asyncio.get_running_loop()
+
+        def wake() -> None:
+            with contextlib.suppress(RuntimeError):  # the loop has ended meanwhile
+                loop.call_soon_threadsafe(callback, self, context=context)
+
+        self._wakers = [*(self._wakers or ()), (callback, wake)]
+        self._receipt.done.listen(wake)
+
+    def remove_done_callback(self, callback: Callable[["AsyncDelivery"], object]) -> int:
+        removed = [wake for one, wake in self._wakers or () if one == callback]
+        self._wakers = [(one, wake) for one, wake in self._wakers or () if one != callback]
+        for wake in removed:
+            self._receipt.done.forget(wake)
+        return len(removed)

@@ -24,12 +24,13 @@ class JangadaError(Exception):
         self.maybe_done = maybe_done  # the call may have taken effect, or a part of it
         self.topic: str | None = None  # the partition concerned, where the node named one
         self.partition: int | None = None
+        self.offset: int | None = None  # of a record that could not be deserialized
 
     def copy(self, maybe_done: bool | None = None) -> "JangadaError":
         """An error is raised as a copy wherever several callers may get it."""
         maybe_done = self.maybe_done if maybe_done is None else maybe_done
         error = JangadaError(str(self), self.code, self.retriable, maybe_done)
-        error.topic, error.partition = self.topic, self.partition
+        error.topic, error.partition, error.offset = self.topic, self.partition, self.offset
         return error
 
 

@@ -2,7 +2,6 @@
 
 import threading
 import time
-from typing import Any
 
 import grpc
 
@@ -10,7 +9,7 @@ from ._errors import JangadaError, from_rpc
 from .v1 import auth_pb2, auth_pb2_grpc
 
 
-class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor, grpc.StreamStreamClientInterceptor):
+class Login:
     """Safe to share between threads."""
 
     def __init__(self, address: str, channel: grpc.Channel, user: str, password: str) -> None:
@@ -18,7 +17,7 @@ class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor,
         self._auth = auth_pb2_grpc.AuthStub(channel)
         self._request = auth_pb2.LoginRequest(user=user, password=password)
         self._lock = threading.Lock()
-        self._token = "none"  # is refused, whereas a call without a token could pass under another name
+        self.token = "none"  # is refused, whereas a call without a token could pass under another name
         self._renew_at = self._expires_at = 0.0
 
     def forget(self) -> None:
@@ -33,7 +32,7 @@ class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor,
             if now >= self._renew_at:
                 answer = self._auth.Login(self._request, timeout=seconds)
                 lifetime = answer.lifetime_ms / 1000
-                self._token, self._renew_at, self._expires_at = answer.token, now + lifetime / 2, now + lifetime
+                self.token, self._renew_at, self._expires_at = answer.token, now + lifetime / 2, now + lifetime
         except grpc.RpcError as failure:
             error = from_rpc(failure, self._address)
             error.maybe_done = False  # the call that waits was never sent
@@ -42,12 +41,3 @@ class Login(grpc.UnaryUnaryClientInterceptor, grpc.UnaryStreamClientInterceptor,
             self._renew_at = time.monotonic() + 1  # the old token still serves
         finally:
             self._lock.release()
-
-    def intercept_unary_unary(self, continuation: Any, client_call_details: Any, request: Any) -> Any:
-        return continuation(client_call_details._replace(metadata=[("authorization", f"Bearer {self._token}")]),
-                            request)
-
-    intercept_unary_stream = intercept_unary_unary
-
-    def intercept_stream_stream(self, continuation: Any, client_call_details: Any, request_iterator: Any) -> Any:
-        return self.intercept_unary_unary(continuation, client_call_details, request_iterator)

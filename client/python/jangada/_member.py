@@ -2,6 +2,7 @@
 
 import atexit
 import itertools
+import math
 import queue
 import threading
 import time
@@ -11,8 +12,10 @@ from dataclasses import dataclass, field
 
 import grpc
 
-from ._errors import LOG, JangadaError, from_detail, from_failures
-from ._nodes import Node, Nodes, StreamHandle
+from . import _fork
+from ._errors import LOG, JangadaError, closed, from_detail, from_failures
+from ._node import Node
+from ._nodes import PAUSE_SECONDS, Nodes, StreamHandle
 from ._records import TopicPartition
 from ._waiting import BLOCKING, Signal, run, start_thread
 from .v1 import common_pb2, group_pb2
@@ -20,6 +23,7 @@ from .v1 import common_pb2, group_pb2
 Request = group_pb2.GroupMemberRequest
 HEARTBEAT_SECONDS = 0.5  # their acks tell of a rebalance
 LEAVE_AT_EXIT_SECONDS = 1.0
+WARN_SECONDS = 30.0
 
 
 @dataclass(eq=False)
@@ -38,6 +42,7 @@ class Lease:
     is_lost: bool = False
     granted: frozenset[TopicPartition] = frozenset()
     revoking: frozenset[TopicPartition] = frozenset()  # of those
+    offsets: dict[TopicPartition, int] = field(default_factory=dict)  # the group's, when each partition came
 
 
 @dataclass
@@ -45,6 +50,7 @@ class Commit:
     offsets: int
     done: Signal = field(default_factory=Signal)
     error: JangadaError | None = None
+    lacks_only_topics: bool = False  # all that failed are offsets of topics that are deleted
 
     def finish(self, error: JangadaError | None) -> "Commit":
         self.error = error
@@ -56,12 +62,17 @@ def _partitions_in(named: Iterable[common_pb2.PartitionId | group_pb2.GroupOffse
     return frozenset(TopicPartition(one.topic, one.partition) for one in named)
 
 
+def _offsets_in(assignment: group_pb2.GroupMemberResponse.Assignment) -> dict[TopicPartition, int]:
+    return {TopicPartition(one.topic, one.partition): one.offset for one in assignment.partitions if one.offset >= 0}
+
+
 class _Stream:
     def __init__(self) -> None:
         self.outbox: queue.SimpleQueue[Request | None] = queue.SimpleQueue()
         self.heard_at = time.monotonic()
         self.is_settled = False  # the node has said what the member holds
         self.owes_release = False
+        self.is_outdated = False  # it subscribed to other topics than the member reads now
         self.commits: dict[int, Commit] = {}
 
 
@@ -81,7 +92,10 @@ class Member:
         self._held: list[Lease] = []
         self._stream: _Stream | None = None
         self._is_leaving = False
+        self._next_topics: list[str] | None = None
         self._numbers = itertools.count()
+        self._warned_at = -math.inf
+        self.process = _fork.current
         _ALL.add(self)
         start_thread("member", self._run)
 
@@ -103,7 +117,27 @@ class Member:
         with self._lock:
             lease.is_released = True
             self._held = [one for one in self._held if one is not lease]
+            self._change_topics()
             self._answer_revoke()
+
+    def resubscribe(self, topics: list[str]) -> None:
+        with self._lock:
+            self._next_topics = topics
+
+    def _change_topics(self) -> None:
+        """A new stream names them. A classic member first gives up all that it reads, as for any rebalance."""
+        if (topics := self._next_topics) is None or not (stream := self._stream) or not stream.is_settled:
+            return
+        if not self._subscribe.incremental:
+            for lease in self._held:
+                lease.is_revoked = True
+                self._on_news()
+            if self._held:
+                return
+            self._subscribe.generation = 0
+        self._subscribe.topics[:], self._next_topics = topics, None
+        stream.is_outdated, stream.is_settled, stream.owes_release = True, False, False
+        self._handle.interrupt()
 
     def changes(self, lease: Lease) -> tuple[frozenset[TopicPartition], frozenset[TopicPartition]]:
         """What an incremental member is to release, and what it is to read."""
@@ -148,25 +182,33 @@ class Member:
         try:
             while not self._handle.is_cancelled:
                 try:
-                    node = self._nodes.reach()
+                    node = self._nodes.reach(self._on_trouble)
                 except JangadaError as error:
-                    if not (error.retriable and self._nodes.reached_a_node) or self._is_leaving:
+                    if not error.retriable or self._is_leaving:
                         raise
-                    LOG.warning("the member of group %s goes on trying: %s", self._subscribe.group, error)
+                    self._on_trouble(error)
+                    time.sleep(PAUSE_SECONDS)
                     continue
-                if self._talk(node):
+                if self._talk(node, stream := _Stream()):
                     break
-                self._nodes.pass_over(node)
+                if not stream.is_outdated:
+                    self._nodes.pass_over(node)
         except Exception as failure:
-            self.error = self._nodes.explain(failure)
+            self.error = None if self._is_leaving else self._nodes.explain(failure)
         with self._lock:
             self._lose()
         self.ended.set()
         self._on_news()
 
-    def _talk(self, node: Node) -> bool:
+    def _on_trouble(self, error: JangadaError) -> None:
+        if self._handle.is_cancelled:
+            raise closed("consumer")
+        if (now := time.monotonic()) - self._warned_at > WARN_SECONDS:
+            self._warned_at = now
+            LOG.warning("the member of group %s goes on trying: %s", self._subscribe.group, error)
+
+    def _talk(self, node: Node, stream: _Stream) -> bool:
         """One stream. True: the member has left."""
-        stream = _Stream()
         with self._lock:
             first = Request(subscribe=self._subscribe)
             first.subscribe.owned.extend(common_pb2.PartitionId(topic=topic, partition=partition)
@@ -214,6 +256,8 @@ class Member:
         with self._lock:
             if stream is self._stream and now - stream.heard_at > max(patience, 4 * HEARTBEAT_SECONDS):
                 self._handle.interrupt()
+            if stream is self._stream and not self._is_leaving:
+                self._change_topics()
         limit = self._subscribe.rebalance_timeout_ms / 1000
         if (polled_at := self.polled_at) is not None and now - polled_at > limit and not self._is_leaving:
             LOG.warning("the consumer leaves group %s, since it has not polled for %g s (max_poll_interval)",
@@ -226,10 +270,13 @@ class Member:
             ack = response.commit_ack
             with self._lock:
                 commit = stream.commits.pop(ack.number)
+            commit.lacks_only_topics = {one.error.code for one in ack.failed} == {"UNKNOWN_TOPIC"}
             commit.finish(from_detail(ack.error) if ack.HasField("error") else
                           from_failures(ack.failed, commit.offsets) if ack.failed else None)
             return
         with self._lock:
+            if stream.is_outdated:
+                return
             if kind == "joined":
                 if response.joined.member_id != self._subscribe.member_id:
                     self._lose()
@@ -258,7 +305,7 @@ class Member:
             return  # a new stream has taken the place of a broken one
         self._subscribe.generation = assignment.generation
         self.lease = Lease(self._subscribe.member_id, assignment.generation,
-                           sorted(TopicPartition(one.topic, one.partition) for one in assignment.partitions))
+                           sorted(_partitions_in(assignment.partitions)), offsets=_offsets_in(assignment))
         self._held.append(self.lease)
 
     def _grant(self, assignment: group_pb2.GroupMemberResponse.Assignment) -> None:
@@ -270,7 +317,10 @@ class Member:
             self._held.append(self.lease)
         lease = self._held[-1]
         lease.generation = self._subscribe.generation = assignment.generation
-        lease.granted |= _partitions_in(assignment.partitions)
+        new = _partitions_in(assignment.partitions) - lease.granted
+        lease.offsets = {where: offset for where, offset in lease.offsets.items() if where in lease.granted} | {
+            where: offset for where, offset in _offsets_in(assignment).items() if where in new}
+        lease.granted |= new
 
     def skip_revoked(self) -> None:
         """For a consumer that holds no lease: releases those that were revoked before it saw them."""
@@ -284,7 +334,7 @@ _ALL: weakref.WeakSet[Member] = weakref.WeakSet()
 
 @atexit.register
 def _leave_all() -> None:
-    members = list(_ALL)
+    members = [member for member in _ALL if member.process is _fork.current]
     for member in members:
         member.leave()
     for member in members:

@@ -2,6 +2,7 @@
 
 Calls go to the nodes that the user named. When a node fails, the cluster's other nodes are probed in the background,
 and those that answer are used too. So addresses that this client cannot reach delay a call only after a hang.
+The watchdog breaks the calls to a node that hangs.
 """
 
 import atexit
@@ -15,62 +16,21 @@ from typing import Any, TypeVar
 
 import grpc
 
-from ._client_id import ClientId
-from ._errors import LOG, JangadaError, closed, from_rpc
-from ._login import Login
+from . import _fork
+from ._errors import LOG, JangadaError, closed
+from ._node import Node
 from ._security import Security
 from ._tls import diagnose
 from ._waiting import start_thread
-from .v1 import admin_pb2, admin_pb2_grpc, auth_pb2, auth_pb2_grpc, group_pb2_grpc, log_pb2_grpc, transaction_pb2_grpc
+from ._watchdog import Watchdog
+from .v1 import admin_pb2, auth_pb2
 
-ATTEMPT_SECONDS = 10.0  # a node that hangs is passed over after this long, or after a third of a shorter timeout
+ATTEMPT_SECONDS = 10.0  # a call without an answer is given up after this long, or after a third of a shorter timeout
 PAUSE_SECONDS = 0.1  # between attempts: a new leader is elected in well under a second
 PROBE_SECONDS = 2.0  # how long a call whose node hung waits for the probes, before it tries that node again
 REFRESH_SECONDS = 10.0  # an older list of the nodes is asked for again, before the next call
-_CHANNEL_OPTIONS = [
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 1000),
-    ("grpc.dns_min_time_between_resolutions_ms", 500),  # a container returns with another address
-    ("grpc.max_receive_message_length", 16 << 20),  # what a node sends at most
-    ("grpc.enable_http_proxy", 0),  # $http_proxy is meant for the web
-]
-# gRPC asks the name servers for a host's other addresses even if /etc/hosts has one, and waits for them to answer.
-_LISTED_HOST_OPTIONS = [("grpc.dns_ares_query_timeout", 100)]
 
 T = TypeVar("T")
-
-
-def _is_in_hosts_file(address: str) -> bool:
-    host = address.rpartition(":")[0].lower()
-    try:
-        with open("/etc/hosts", encoding="ascii", errors="replace") as lines:
-            return any(host in line.partition("#")[0].lower().split()[1:] for line in lines)
-    except OSError:
-        return False
-
-
-class Node:
-    def __init__(self, address: str, security: Security, client_id: ClientId | None = None) -> None:
-        self.address = address
-        self.confirmed_at = -math.inf  # when it last showed that it serves the client's cluster
-        options = [*_CHANNEL_OPTIONS, *(_LISTED_HOST_OPTIONS if _is_in_hosts_file(address) else [])]
-        if tls := security.tls:
-            override = [("grpc.ssl_target_name_override", tls.server_name)] if tls.server_name else []
-            self.channel = grpc.secure_channel(address, tls.credentials, [*options, *override])
-        else:
-            self.channel = grpc.insecure_channel(address, options)
-        self.login = Login(address, self.channel, security.user, security.password) if security.user else None
-        channel = grpc.intercept_channel(self.channel, *(one for one in (self.login, client_id) if one))
-        self.log = log_pb2_grpc.LogStub(channel)
-        self.admin = admin_pb2_grpc.AdminStub(channel)
-        self.auth = auth_pb2_grpc.AuthStub(channel)
-        self.groups = group_pb2_grpc.ConsumerGroupStub(channel)
-        self.transactions = transaction_pb2_grpc.TransactionsStub(channel)
-
-    def error_of(self, failure: grpc.RpcError) -> JangadaError:
-        if self.login and failure.code() == grpc.StatusCode.UNAUTHENTICATED:
-            self.login.forget()
-        return from_rpc(failure, self.address)
 
 
 class StreamHandle:
@@ -100,16 +60,18 @@ class Nodes:
     """Safe to share between threads."""
 
     def __init__(self, addresses: Sequence[str], timeout: float, security: Security,
-                 client_id: ClientId | None = None) -> None:
+                 client_id: str | None = None) -> None:
         self._tls = security.tls
+        self._process = _fork.current
         self.reached_a_node = False
         self.is_closed = False
-        self._connect = functools.partial(Node, security=security, client_id=client_id)
+        self._connect = functools.partial(Node, security=security, client_id=client_id, on_wait=Watchdog(self).wake)
         self._named = {address: self._connect(address) for address in addresses}
         self._cluster_id = ""
         self._advertised: set[str] = set()
         self._lock = threading.RLock()  # for changes of the nodes below
         self._learnt: dict[str, Node] = {}  # connected at the first failure
+        self._greeted: set[Node] = set()  # those of them that have answered
         self._probing: set[Node] = set()
         self._probe_ended = threading.Condition(self._lock)
         self._all = list(self._named.values())  # in turn: the named nodes, and the learnt ones until they fail
@@ -118,11 +80,17 @@ class Nodes:
         self.attempt_seconds = min(ATTEMPT_SECONDS, timeout / 3)
         _ALL.add(self)
 
+    def check_process(self) -> None:
+        if self._process is not _fork.current:
+            raise _fork.forked("this reading")
+
     def close(self) -> None:
+        if self._process is not _fork.current:
+            return
         with self._lock:
             self.is_closed = True
         for node in [*self._named.values(), *self._learnt.values()]:
-            node.channel.close()
+            node.connection.close()
 
     def explain(self, failure: Exception) -> JangadaError:
         """For threads in the background, whose failures must reach whoever waits for them."""
@@ -130,32 +98,70 @@ class Nodes:
             return failure
         return closed("client") if self.is_closed else JangadaError(f"the client failed: {failure!r}", maybe_done=True)
 
+    def in_use(self) -> list[Node]:
+        with self._lock:
+            return [*self._named.values(), *self._greeted]
+
+    def others(self, node: Node) -> list[Node]:
+        """All that might serve in its place."""
+        with self._lock:
+            return [] if self.is_closed else [one for one in (*self._named.values(), *self._learn()) if one is not node]
+
+    def _learn(self) -> list[Node]:
+        """The advertised nodes that the user did not name."""
+        addresses = self._advertised - self._named.keys()
+        for address in addresses - self._learnt.keys():
+            self._learnt[address] = self._connect(address)
+        return [self._learnt[address] for address in addresses]
+
     def leave(self, node: Node) -> None:
         node.confirmed_at = -math.inf
         with self._lock:
             if self.current is not node or self.is_closed:
                 return
-            self.current = self._all[(self._all.index(node) + 1) % len(self._all)]
-            if node.address not in self._named:
+            after = self._all.index(node) + 1
+            turns = self._all[after:] + self._all[:after]
+            recently = time.monotonic() - self.attempt_seconds
+            self.current = next((one for one in turns if one.hung_at < recently), turns[0])
+            if node.address not in self._named and self.current is not node:
                 self._all.remove(node)
-            for address in self._advertised - self._named.keys():
-                other = self._learnt[address] = self._learnt.get(address) or self._connect(address)
+            for other in self._learn():
                 if other not in self._all and other not in self._probing:
                     self._probing.add(other)
                     start_thread("probe", functools.partial(self._probe, other, node))
 
-    def _probe(self, node: Node, failed: Node) -> None:
-        """Takes a learnt node into use if it answers."""
+    def abandon(self, node: Node, successor: Node) -> None:
+        """Breaks the calls that wait for a node that hangs; they go on at the successor."""
+        node.confirmed_at, node.hung_at = -math.inf, time.monotonic()
+        self._prefer(successor, node)
+        node.connection.reset()
+
+    def _prefer(self, node: Node, failed: Node) -> None:
+        with self._lock:
+            if node not in self._all:
+                self._all.append(node)
+            if self.current is failed:
+                self.current = node
+
+    def greet(self, node: Node) -> bool:
+        """Whether the node answers, and serves the client's cluster."""
         try:
             if node.login:
                 node.login.refresh(self.attempt_seconds)
             self._confirm(node, self.attempt_seconds)
-            with self._lock:
-                self._all.append(node)
-                if self.current is failed:
-                    self.current = node
-        except (JangadaError, ValueError) as error:  # gRPC raises the latter on a closed channel
+        except JangadaError as error:
             LOG.debug("%s is not used: %s", node.address, error)
+            return False
+        if node.address not in self._named:
+            with self._lock:
+                self._greeted.add(node)
+        return True
+
+    def _probe(self, node: Node, failed: Node) -> None:
+        """Takes a learnt node into use if it answers."""
+        try:
+            if self.greet(node):
+                self._prefer(node, failed)
         finally:
             with self._lock:
                 self._probing.discard(node)
@@ -183,9 +189,11 @@ class Nodes:
             self._probe_ended.wait_for(lambda: self.current is not node or not self._probing, probe_seconds)
         time.sleep(PAUSE_SECONDS)
 
-    def call(self, attempt: Callable[[Node, float], T], on_retry: Callable[[JangadaError], None] | None = None) -> T:
+    def call(self, attempt: Callable[[Node, float], T], on_retry: Callable[[JangadaError], None] | None = None,
+             timeout: float | None = None) -> T:
         """Repeats attempt(node, seconds) until it succeeds, is refused for good, or the timeout is over."""
-        deadline = time.monotonic() + self.timeout
+        self.check_process()
+        deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
         maybe_done = False
         faults: dict[Node, str | None] = {}  # of TLS, by the nodes to which no connection was made
         while True:
@@ -202,10 +210,6 @@ class Nodes:
                 error = node.error_of(failure)
             except JangadaError as failure:
                 error = failure
-            except ValueError:  # as which gRPC refuses calls on a closed channel
-                if not self.is_closed:
-                    raise
-                raise closed("client").copy(maybe_done) from None
             if self.is_closed:
                 raise closed("client").copy(maybe_done or error.maybe_done)
             if error.code == "UNAVAILABLE" and "(failed to connect" in str(error):
@@ -235,9 +239,19 @@ class Nodes:
     def describe(self, topic: str) -> admin_pb2.Topic:
         return self.describe_all([topic])[0]
 
-    def describe_all(self, topics: Iterable[str]) -> Sequence[admin_pb2.Topic]:
+    def describe_all(self, topics: Iterable[str], timeout: float | None = None) -> Sequence[admin_pb2.Topic]:
         request = admin_pb2.DescribeTopicsRequest(names=topics)
-        return self.call(lambda node, seconds: node.admin.DescribeTopics(request, timeout=seconds)).topics
+        try:
+            return self.call(lambda node, seconds: node.admin.DescribeTopics(request, timeout=seconds),
+                             timeout=timeout).topics
+        except JangadaError as error:
+            if error.topic or not request.names or error.code not in ("UNKNOWN_TOPIC", "PERMISSION_DENIED"):
+                raise
+            if len(request.names) == 1:
+                error.topic = request.names[0]
+                raise
+        half = len(request.names) // 2  # to find the topic that the error is about
+        return [*self.describe_all(request.names[:half], timeout), *self.describe_all(request.names[half:], timeout)]
 
 
 _ALL: weakref.WeakSet[Nodes] = weakref.WeakSet()

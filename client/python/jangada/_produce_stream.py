@@ -7,7 +7,8 @@ import grpc
 
 from . import _record_batch
 from ._errors import JangadaError
-from ._nodes import Node, Nodes, StreamHandle
+from ._node import Node
+from ._nodes import Nodes, StreamHandle
 from ._partition_queue import Batch, Identity, PartitionQueue
 from ._waiting import start_thread
 from .v1 import log_pb2

@@ -1,51 +1,50 @@
 """The front of a producer: it checks records, chooses their partitions, and waits for the sender."""
 
 import contextlib
-import functools
 import operator
 import random
-from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ._delivery import Receipt, wait_for_producer
-from ._errors import JangadaError, closed
+from ._errors import LOG, JangadaError, closed
 from ._nodes import Nodes
-from ._records import Data, Headers, Message, Position
+from ._partitioners import Choose
+from ._records import Data, HeaderName, Headers, Message, Position
 from ._sender import Sender, SenderOptions
 from ._topics import PartitionCounts
 from ._waiting import Deadline, Signal, Waiter
 from .v1 import common_pb2
 
 RECORD_OVERHEAD_BYTES = 16  # in a stored batch
+HEADER_OVERHEAD_BYTES = 8
 MAX_RECORD_BYTES = (16 << 20) - (64 << 10)  # a larger one would break the stream that all records share
-MAX_REMEMBERED_KEY_BYTES = 128
 _INT31 = 0x7FFFFFFF
 
 
-def murmur2(data: bytes) -> int:
-    """The hash of Kafka's default partitioner."""
-    mask, multiplier = 0xFFFFFFFF, 0x5BD1E995
-    hashed = 0x9747B28C ^ len(data)
-    whole = len(data) // 4 * 4
-    for i in range(0, whole, 4):
-        word = int.from_bytes(data[i:i + 4], "little") * multiplier & mask
-        word = (word ^ word >> 24) * multiplier & mask
-        hashed = hashed * multiplier & mask ^ word
-    if whole < len(data):
-        hashed = (hashed ^ int.from_bytes(data[whole:], "little")) * multiplier & mask
-    hashed = (hashed ^ hashed >> 13) * multiplier & mask
-    return hashed ^ hashed >> 15
-
-
 def _bytes(data: Data) -> bytes | None:
+    """A copy of what is mutable, since the program may change it after `send`."""
     if data is None or isinstance(data, bytes):
         return data
     if isinstance(data, str):
         return data.encode()
-    raise TypeError(f"keys, values and headers are bytes, str or None, not {type(data).__name__}; serialize it first")
+    try:
+        with memoryview(data) as view:
+            return view.tobytes()
+    except TypeError:
+        raise TypeError(f"keys, values and headers are bytes-like, str or None, not {type(data).__name__}; serialize "
+                        "it first, or give the Producer a serializer") from None
 
 
-_remembered_murmur2 = functools.lru_cache(maxsize=1 << 14)(murmur2)
+def _header(name: str | bytes, value: Data) -> common_pb2.RecordHeader:
+    if isinstance(name, HeaderName):
+        name = name.raw
+    if isinstance(name, str):
+        return common_pb2.RecordHeader(key=name, value=_bytes(value))
+    if not isinstance(name, bytes):
+        raise TypeError(f"the name of a header is str or bytes, not {type(name).__name__}")
+    text = name.decode(errors="replace")
+    return common_pb2.RecordHeader(key=text, raw_key=b"" if text.encode() == name else name, value=_bytes(value))
 
 
 class Checked(NamedTuple):
@@ -62,9 +61,9 @@ def check(value: Data, key: Data, headers: Headers, timestamp_ms: int | None, pa
     key, value, whole = _bytes(key), _bytes(value), None
     size = RECORD_OVERHEAD_BYTES + len(key or b"") + len(value or b"")
     if headers or timestamp_ms is not None:
-        pairs = headers.items() if isinstance(headers, Mapping) else headers
+        pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
         whole = common_pb2.Record(key=key, value=value, timestamp_ms=timestamp_ms,
-                                  headers=[common_pb2.RecordHeader(key=name, value=_bytes(one)) for name, one in pairs])
+                                  headers=[_header(name, one) for name, one in pairs])
         size = RECORD_OVERHEAD_BYTES + whole.ByteSize()
     if size > MAX_RECORD_BYTES:
         raise JangadaError(f"a record has {size} bytes; split it into records of at most {MAX_RECORD_BYTES}",
@@ -77,8 +76,9 @@ def check(value: Data, key: Data, headers: Headers, timestamp_ms: int | None, pa
 class Writer:
     """Safe to share between threads."""
 
-    def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions) -> None:
+    def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions, choose: Choose) -> None:
         self.sender = Sender(nodes, counts, options)
+        self._choose = choose
         self._counts = counts
         self._counts_in_use: dict[str, int] = {}  # as they were when the topic's last batch was begun
         self._turns: dict[str, int] = {}  # where each topic's records without a key go
@@ -90,32 +90,46 @@ class Writer:
         self._turns[topic] = turn
         return turn
 
-    def _partition_of(self, topic: str, count: int, record: Checked) -> int:
-        key, _, _, size, partition = record
-        if partition is not None:
-            return partition
-        if key is not None:
-            return ((_remembered_murmur2 if len(key) <= MAX_REMEMBERED_KEY_BYTES else murmur2)(key) & _INT31) % count
-        turn = self._turns.get(topic, count)
-        return turn if turn < count and self.sender.fills(topic, turn, size) else self._next_turn(topic, count)
+    def _fixed_partition(self, count: int, record: Checked) -> int | None:
+        """None: any will do."""
+        if record.partition is not None or record.key is None:
+            return record.partition
+        return self._choose(record.key, count)
 
-    def join(self, topic: str, value: Data, key: Data, partition: int | None) -> tuple[Receipt, int] | None:
-        """The usual case of `send`, at half its cost: a plain record joins a batch that is there. None: it did not."""
+    def _partition_of(self, topic: str, count: int, record: Checked) -> int:
+        if (partition := self._fixed_partition(count, record)) is not None:
+            return partition
+        turn = self._turns.get(topic, count)
+        return turn if turn < count and self.sender.fills(topic, turn, record.size) else self._next_turn(topic, count)
+
+    def join(self, topic: str, value: Any, key: Any, headers: Any, timestamp_ms: int | None,
+             partition: int | None) -> tuple[Receipt, int] | None:
+        """The usual case of `send`, at a third of its cost: a record joins a batch that is there. None: it did not."""
         if (count := self._counts_in_use.get(topic)) is None:
             return None
-        if type(value) is not bytes and (value := _bytes(value)) is None:
-            return None
-        size = RECORD_OVERHEAD_BYTES + len(value)
-        if key is not None:
-            key = key if type(key) is bytes else _bytes(key) or b""
-            size += len(key)
-        if partition is None:
-            if key is None:
+        try:
+            if type(value) is not bytes and (value := _bytes(value)) is None:
+                return None
+            size = RECORD_OVERHEAD_BYTES + len(value)
+            if key is not None:
+                key = key if type(key) is bytes else _bytes(key) or b""
+                size += len(key)
+            pairs: Sequence[tuple[str, bytes | None]] = ()
+            if headers:
+                if (kind := type(headers)) is not dict and kind is not list and kind is not tuple:
+                    return None
+                pairs = []
+                for name, one in headers.items() if kind is dict else headers:
+                    if type(name) is not str or not name.isascii():
+                        return None
+                    pairs.append((name, one := one if type(one) is bytes else _bytes(one)))
+                    size += HEADER_OVERHEAD_BYTES + len(name) + len(one or b"")
+            if partition is None and (key is None or (partition := self._choose(key, count)) is None):
                 partition = self._turns.get(topic, count)
-            else:
-                hashed = _remembered_murmur2(key) if len(key) <= MAX_REMEMBERED_KEY_BYTES else murmur2(key)
-                partition = (hashed & _INT31) % count
-        return self.sender.join(topic, partition, key, value, size)
+            return self.sender.join(topic, partition, key, value, pairs, timestamp_ms, size)
+        except BaseException as error:
+            self.sender.note_unqueued(error)
+            raise
 
     async def send(self, waiter: Waiter, topic: str, message: Message) -> tuple[Receipt, int]:
         try:
@@ -135,14 +149,13 @@ class Writer:
         """Sends and waits. The records without a key stay together, in their order."""
         records = [check(one.value, one.key, one.headers, one.timestamp_ms, one.partition) for one in messages]
         count = await self._counts.count(waiter, topic)
+        partitions = [self._fixed_partition(count, record) for record in records]
         turn = self._next_turn(topic, count)
         placed: list[tuple[Receipt, int]] = []
         errors: list[JangadaError] = []
         try:
-            for record in records:
-                is_free = record.key is None and record.partition is None
-                partition = turn if is_free else self._partition_of(topic, count, record)
-                placed.append(await self._place(waiter, topic, partition, record))
+            for record, partition in zip(records, partitions, strict=True):
+                placed.append(await self._place(waiter, topic, turn if partition is None else partition, record))
         except JangadaError as error:
             errors.append(error)
         for receipt in {receipt for receipt, _ in placed}:
@@ -164,4 +177,6 @@ class Writer:
             with contextlib.suppress(TimeoutError):
                 await self.drain(waiter, timeout)
         finally:
-            self.sender.fail_all(JangadaError("the producer was closed before the record was acknowledged", "CLOSED"))
+            why = JangadaError("the producer was closed before the record was acknowledged", "CLOSED")
+            if given_up := self.sender.fail_all(why):
+                LOG.warning("a close gives up %d records that were not acknowledged", given_up)

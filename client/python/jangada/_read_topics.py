@@ -12,6 +12,12 @@ class ReadTopics:
         self._lock = threading.Lock()
         self._ids: dict[str, str] = {}
 
+    def copy_after_fork(self) -> "ReadTopics":
+        """Takes no lock, which a thread of the parent may hold."""
+        copy = ReadTopics()
+        copy._ids = dict(self._ids)
+        return copy
+
     def note(self, name: str, topic_id: str) -> None:
         with self._lock:
             self._ids.pop(name, None)

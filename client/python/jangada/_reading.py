@@ -1,26 +1,28 @@
 """Reads partitions over one stream after the other, each from where the last broke: no record is missed or doubled."""
 
+import contextlib
 import time
-from collections.abc import Generator, Iterable, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import grpc
 
-from ._errors import LOG, JangadaError, from_detail
-from ._nodes import Node, Nodes, StreamHandle
-from ._records import Record, TopicPartition
+from ._errors import LOG, JangadaError
+from ._node import Node
+from ._nodes import Nodes, StreamHandle
+from ._offsets import ISOLATIONS, Isolation, Place, ask_once, list_offsets
+from ._records import HeaderName, Record, TopicPartition
+from ._trail import ANY_RECORD_BYTES
 from .v1 import admin_pb2, common_pb2, log_pb2
 
-Place = Literal["beginning", "end"] | datetime
 Start = Place | Mapping[int, int]
 OutOfRange = Literal["error", "beginning", "end"]
-Isolation = Literal["read_committed", "read_uncommitted"]
 
 MAX_PARTITIONS = 1024  # of one stream
-_ISOLATIONS = {"read_committed": common_pb2.ISOLATION_READ_COMMITTED,
-               "read_uncommitted": common_pb2.ISOLATION_READ_UNCOMMITTED}
+MAX_STRETCH = 32  # a stream gets up to so many times its usual time, for a large record on a slow link
+BACKLOG_SECONDS = 0.5  # for the question whether a silent stream had records to bring
 _WAYS_ON = "to go on at the oldest record that is left, give out_of_range='beginning', or else out_of_range='end'"
 
 
@@ -32,7 +34,7 @@ class ReadOptions:
     def __post_init__(self) -> None:
         if self.out_of_range not in ("error", "beginning", "end"):
             raise ValueError(f"out_of_range is 'error', 'beginning' or 'end', not {self.out_of_range!r}")
-        if self.isolation not in _ISOLATIONS:
+        if self.isolation not in ISOLATIONS:
             raise ValueError(f"isolation is 'read_committed' or 'read_uncommitted', not {self.isolation!r}")
 
 
@@ -44,9 +46,10 @@ class TopicReplaced(JangadaError):
         self.topic = name
 
 
-def describe_same(nodes: Nodes, names: Iterable[str], topic_ids: dict[str, str]) -> Sequence[admin_pb2.Topic]:
+def describe_same(nodes: Nodes, names: Iterable[str], topic_ids: dict[str, str],
+                  timeout: float | None = None) -> Sequence[admin_pb2.Topic]:
     """Adds the ids that `topic_ids` lacks, and raises if one of the others has changed."""
-    topics = nodes.describe_all(names)
+    topics = nodes.describe_all(names, timeout)
     for topic in topics:
         if topic_ids.setdefault(topic.name, topic.topic_id) != topic.topic_id:
             raise TopicReplaced(topic.name)
@@ -57,35 +60,25 @@ class Piece(NamedTuple):
     """Records of one partition, perhaps none, and where it goes on after them."""
 
     where: TopicPartition
-    records: list[Record]
+    records: list[Record[Any, Any]]
     next_offset: int
     size: int = 0
+    goes_back: bool = False  # because the partition has lost records that were read
 
 
-def list_offsets(nodes: Nodes, partitions: Iterable[TopicPartition], at: Place,
-                 isolation: Isolation) -> dict[TopicPartition, int]:
-    """A time after the last record is at the end."""
-    partitions = list(partitions)
-    if not partitions:
-        return {}
-    # The end is asked for first. Afterwards it would lie beyond records that came in between.
-    ends = list_offsets(nodes, partitions, "end", isolation) if isinstance(at, datetime) else {}
-    request = log_pb2.ListOffsetsRequest(isolation=_ISOLATIONS[isolation])
-    for topic, partition in partitions:
-        query = request.queries.add(topic=topic, partition=partition)
-        if isinstance(at, datetime):
-            query.timestamp_ms = round(at.timestamp() * 1000)
-        else:
-            query.at = log_pb2.OFFSET_AT_LATEST if at == "end" else log_pb2.OFFSET_AT_EARLIEST
+class Setback(NamedTuple):
+    """A consumer's reading hands partitions back, after all that it has read of them."""
 
-    def attempt(node: Node, seconds: float) -> dict[TopicPartition, int]:
-        answers = node.log.ListOffsets(request, timeout=seconds).answers
-        for answer in answers:
-            if answer.HasField("error"):
-                raise from_detail(answer.error)
-        return {TopicPartition(one.topic, one.partition): one.offset for one in answers if one.offset >= 0}
+    error: JangadaError
+    culprits: list[TopicPartition]
+    released: list[TopicPartition]  # with the culprits
+    patience: float  # how many seconds the culprits get at their next try
 
-    return ends | nodes.call(attempt)
+
+def _raw_name(header: common_pb2.RecordHeader) -> HeaderName:
+    name = HeaderName(header.key)
+    name.raw = header.raw_key
+    return name
 
 
 def _decode(response: log_pb2.ConsumeResponse) -> Piece:
@@ -93,7 +86,8 @@ def _decode(response: log_pb2.ConsumeResponse) -> Piece:
     records = [
         Record(partition, record.offset, record.key if record.HasField("key") else None,
                record.value if record.HasField("value") else None,
-               tuple((one.key, one.value if one.HasField("value") else None) for one in record.headers)
+               tuple((_raw_name(one) if one.raw_key else one.key, one.value if one.HasField("value") else None)
+                     for one in record.headers)
                if record.headers else (), record.timestamp_ms, topic)
         for record in response.records]
     return Piece(TopicPartition(topic, partition), records, response.next_offset, response.ByteSize())
@@ -112,31 +106,55 @@ class Reading:
         self._ends = ends
         self._takes_new_partitions = takes_new_partitions
         self._last_progress = 0.0
+        self._stretch = 1
 
     def pieces(self, handle: StreamHandle) -> Generator[Piece, None, None]:
-        self._last_progress = time.monotonic()
+        with contextlib.closing(self._items(handle)) as items:
+            yield from (item for item in items if isinstance(item, Piece))
+
+    def _prepare(self, handle: StreamHandle, was_broken: bool) -> Iterator[Piece | Setback]:
+        """Before each stream."""
+        self._refresh_topics()
+        return iter(())
+
+    def _items(self, handle: StreamHandle) -> Generator[Piece | Setback, None, None]:
+        self._last_progress, was_broken = time.monotonic(), False
         while self._positions and not handle.is_cancelled:
-            self._refresh_topics()
-            node = self._nodes.current
+            yield from self._prepare(handle, was_broken)
+            if not self._positions or handle.is_cancelled:
+                return
+            node, began = self._nodes.current, time.monotonic()
             try:
                 yield from self._stream(node, handle)
                 continue
             except grpc.RpcError as failure:
                 error = node.error_of(failure)
-            except ValueError as failure:
-                raise self._nodes.explain(failure) from None
+            was_broken = error.code != "TIMEOUT" or error.topic is not None  # else the stream's time was over
             if handle.is_cancelled or self._nodes.is_closed:
                 continue
             if error.code in ("UNKNOWN_TOPIC", "OFFSET_OUT_OF_RANGE"):
-                self._refresh_topics()  # raises if the cause is another topic of that name
+                before = dict(self._positions)
+                yield from self._prepare(handle, True)  # the cause may be another topic of that name, or a recovery
+                if self._positions != before:
+                    continue
             if error.code == "OFFSET_OUT_OF_RANGE":
                 yield self._reset(error)
                 continue
             is_stuck = self._ends is not None and time.monotonic() - self._last_progress > self._nodes.timeout
             if not error.retriable or is_stuck:
                 raise error
-            if self._ends is not None or error.code != "TIMEOUT":  # which is how a stream without an end ends
+            needs_longer = not was_broken and self._last_progress < began and self._has_backlog()
+            self._stretch = min(2 * self._stretch, MAX_STRETCH) if needs_longer else 1
+            if self._ends is not None or error.code != "TIMEOUT":
                 self._nodes.pass_over(node)
+
+    def _has_backlog(self) -> bool:
+        isolation = self._options.isolation
+        unread: dict[TopicPartition, Place] = {where: "beginning" for where, at in self._positions.items() if at is None}
+        firsts = ask_once(self._nodes, unread, isolation, BACKLOG_SECONDS).found
+        ends = ask_once(self._nodes, dict.fromkeys(self._positions, "end"), isolation, BACKLOG_SECONDS).found
+        return any(end.offset > (firsts[where].offset if where in firsts else self._positions[where] or 0)
+                   for where, end in ends.items())
 
     def _reset(self, error: JangadaError) -> Piece:
         where, policy = TopicPartition(error.topic or "", error.partition or 0), self._options.out_of_range
@@ -151,15 +169,17 @@ class Reading:
             del self._positions[where]
         return Piece(where, [], offset)
 
-    def _refresh_topics(self) -> None:
-        """Also leaves a node that hangs, and raises when no node answers."""
-        for topic in describe_same(self._nodes, {where.topic for where in self._positions}, self.topic_ids):
-            if self._takes_new_partitions:
-                for partition in range(len(topic.partitions)):
-                    self._positions.setdefault(TopicPartition(topic.name, partition), None)
+    def _refresh_topics(self) -> Sequence[admin_pb2.Topic]:
+        """Also leaves a node that is down, and raises when no node answers."""
+        topics = describe_same(self._nodes, {where.topic for where in self._positions}, self.topic_ids)
+        for topic in topics if self._takes_new_partitions else ():
+            for partition in range(len(topic.partitions)):
+                self._positions.setdefault(TopicPartition(topic.name, partition), None)
+        return topics
 
     def _stream(self, node: Node, handle: StreamHandle) -> Generator[Piece, None, None]:
-        request = log_pb2.ConsumeRequest(isolation=_ISOLATIONS[self._options.isolation])
+        request = log_pb2.ConsumeRequest(isolation=ISOLATIONS[self._options.isolation],
+                                         max_record_bytes=ANY_RECORD_BYTES)
         for where, offset in self._positions.items():
             wanted = request.partitions.add(topic=where.topic, partition=where.partition,
                                             topic_id=self.topic_ids.get(where.topic, ""))
@@ -168,12 +188,12 @@ class Reading:
             if self._ends is not None:
                 wanted.end_offset = self._ends[where]
         try:
-            for response in handle.hold(node.log.Consume(request, timeout=self._nodes.attempt_seconds)):
+            for response in handle.hold(node.log.Consume(request, timeout=self._nodes.attempt_seconds * self._stretch)):
                 piece = _decode(response)
                 yield piece
-                self._last_progress = time.monotonic()
                 # To the back, so that the next stream of a slow reader begins with the other partitions.
-                del self._positions[piece.where]
+                if self._positions.pop(piece.where) != response.next_offset or response.end_reached:
+                    self._last_progress = time.monotonic()
                 if not response.end_reached:
                     self._positions[piece.where] = response.next_offset
         finally:

@@ -62,7 +62,7 @@ def _record(record: common_pb2.Record, offset_delta: int, timestamp_delta: int) 
     parts = [b"\0", _varint(timestamp_delta), _varint(offset_delta), _sized(record.key, record.HasField("key")),
              _sized(record.value, record.HasField("value")), _varint(len(record.headers))]
     for header in record.headers:
-        parts += (_sized(header.key.encode(), True), _sized(header.value, header.HasField("value")))
+        parts += (_sized(header.raw_key or header.key.encode(), True), _sized(header.value, header.HasField("value")))
     return _sized(b"".join(parts), True)
 
 

@@ -2,10 +2,29 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias
 
-Data = bytes | str | None
-Headers = Mapping[str, Data] | Sequence[tuple[str, Data]]
+if TYPE_CHECKING:  # both are in the standard library only from Python 3.13 on
+    from typing_extensions import Buffer, TypeVar
+
+    Data: TypeAlias = Buffer | str | None
+    Key = TypeVar("Key", default=bytes)
+    Value = TypeVar("Value", default=bytes)
+    SentKey = TypeVar("SentKey", default=Data)
+    SentValue = TypeVar("SentValue", default=Data)
+else:
+    from typing import TypeVar
+
+    Data = bytes | bytearray | memoryview | str | None
+    Key, Value, SentKey, SentValue = map(TypeVar, ("Key", "Value", "SentKey", "SentValue"))
+
+Headers: TypeAlias = Mapping[str, Data] | Sequence[tuple[str | bytes, Data]]
+
+
+class HeaderName(str):
+    """The name of a header that is not UTF-8. Its text has U+FFFD for each bad byte; a producer writes `raw`."""
+
+    raw: bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,7 +35,7 @@ class Message:
     key: Data = None
     headers: Headers = ()
     timestamp_ms: int | None = None  # since 1970; None: the node's clock, or with compression this machine's
-    partition: int | None = None  # None: where Kafka's clients put the key; without a key, the partitions in turn
+    partition: int | None = None  # None: where the partitioner puts the key; without a key, the partitions in turn
 
 
 class Position(NamedTuple):
@@ -32,13 +51,13 @@ class TopicPartition(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class Record(Generic[Key, Value]):
     """A record that was read."""
 
     partition: int
     offset: int
-    key: bytes | None
-    value: bytes | None
+    key: Key | None
+    value: Value | None
     headers: tuple[tuple[str, bytes | None], ...]
     timestamp_ms: int
     topic: str = field(default="", compare=False)

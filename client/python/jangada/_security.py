@@ -1,11 +1,10 @@
 """A client's credentials, from its arguments and from the variables that the command line reads too."""
 
-import codecs
 import os
 import pathlib
 from dataclasses import dataclass, field
 
-from ._tls import Tls
+from ._tls import Tls, without_mark
 
 File = str | os.PathLike[str] | None
 
@@ -33,7 +32,7 @@ def _read_password(file: str | os.PathLike[str]) -> str:
     try:
         with open(file, "rb") as opened:
             data = opened.read(4096)
-        text = data.decode("utf-16" if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig")
+        text = without_mark(data).decode()
     except (OSError, UnicodeError) as error:
         # Without the path, which may be the password itself, given by mistake.
         raise ValueError(f"password_file must name a readable text file ({type(error).__name__})") from None

@@ -9,8 +9,10 @@ import math
 import threading
 import time
 import weakref
+from collections.abc import Sequence
 from dataclasses import dataclass
 
+from . import _fork
 from ._accumulator import Accumulator, aborted
 from ._delivery import Receipt, in_callback
 from ._errors import LOG, JangadaError, closed, from_detail
@@ -42,6 +44,7 @@ class Sender:
 
     def __init__(self, nodes: Nodes, counts: PartitionCounts, options: SenderOptions) -> None:
         self._nodes = nodes
+        self._process = _fork.current
         self._options = options
         self._timeout = nodes.timeout + options.linger
         self._lock = threading.RLock()  # guards all below
@@ -86,6 +89,7 @@ class Sender:
             return batch.receipt, index
 
     def join(self, topic: str, partition: int, key: bytes | None, value: bytes,
+             headers: Sequence[tuple[str, bytes | None]], timestamp_ms: int | None,
              size: int) -> tuple[Receipt, int] | None:
         """`offer` for a batch that is there and has room. There is none while records are refused."""
         held = self._held
@@ -93,10 +97,19 @@ class Sender:
             queue = held.queues.get((topic, partition))
             if queue is None or (batch := queue.open) is None or batch.size + size > queue.batch_bytes:
                 return None
-            batch.records.add(key=key, value=value)
+            index = len(records := batch.records)
+            try:
+                record = records.add(key=key, value=value)
+                for name, one in headers:
+                    record.headers.add(key=name, value=one)
+                if timestamp_ms is not None:
+                    record.timestamp_ms = timestamp_ms
+            except BaseException:
+                del records[index:]  # `send` raises, so no part of the record may be written
+                raise
             batch.size += size
             held.size += size
-            return batch.receipt, len(batch.records) - 1
+            return batch.receipt, index
 
     def fills(self, topic: str, partition: int, size: int) -> bool:
         """Whether a record would join a batch that is there. Like `is_troubled`, a hint that needs no lock."""
@@ -143,8 +156,11 @@ class Sender:
             self._held.queues.clear()
             self._held.take_unknown_failure()
 
-    def fail_all(self, error: JangadaError) -> None:
+    def fail_all(self, error: JangadaError) -> int:
+        """How many records had no outcome yet."""
         with self._lock:
+            failed = sum(len(batch.records) for queue in self._held.active for batch in queue.batches
+                         if batch.outcome is None)
             self._flights.clear()
             self._flight_bytes = 0
             for queue in list(self._held.active):
@@ -153,6 +169,7 @@ class Sender:
             if self._is_closed:
                 self._drop_stream()
             self._reportable.notify()
+            return failed
 
     # ---- its own thread ----
 
@@ -317,12 +334,21 @@ class Sender:
                 self._asks_for_identity = False
                 self._sendable.notify_all()
 
+    # ---- the end ----
+
+    def disown(self) -> None:
+        """In the child of a fork: the parent sends these records, and only it learns what became of them."""
+        _fork.keep(self)
+        for receipt in self._held.unreported:
+            receipt.disown(_fork.forked("this delivery").copy(maybe_done=True))
+
     def abandon(self) -> None:
+        if self._process is not _fork.current:
+            return
         with self._lock:
-            if lost := sum(len(batch.records) for queue in self._held.active for batch in queue.batches):
-                LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", lost)
             self.refuse(closed("producer"), closes=True)
-            self.fail_all(closed("producer"))
+            if lost := self.fail_all(closed("producer")):
+                LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", lost)
 
 
 _ALL: weakref.WeakSet[Sender] = weakref.WeakSet()

@@ -1,9 +1,13 @@
 """TLS: a client's files, and why a handshake fails. gRPC tells little of either, so Python's ssl module is asked."""
 
+import codecs
 import contextlib
+import os
 import pathlib
 import socket
 import ssl
+import tempfile
+from collections.abc import Iterator
 
 import grpc
 
@@ -17,6 +21,32 @@ _UNKNOWN_AUTHORITY = {2, 7, 18, 19, 20}
 _WRONG_NAME = {62, 64}
 
 
+def without_mark(data: bytes) -> bytes:
+    """A text file as UTF-8 without byte-order marks, which editors on Windows write; joined files have several."""
+    if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
+        data = data.decode("utf-16").encode()
+    return data.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
+
+
+def _read(path: str) -> bytes:
+    return without_mark(pathlib.Path(path).read_bytes())
+
+
+@contextlib.contextmanager
+def _unmarked(path: str) -> Iterator[str]:
+    """The ssl module takes only paths. Where the system allows it, the copy of a key stays in memory."""
+    if (data := _read(path)) == pathlib.Path(path).read_bytes():
+        yield path
+    elif hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd"):
+        with open(os.memfd_create("pem"), "wb", buffering=0) as memory:
+            memory.write(data)
+            yield f"/proc/self/fd/{memory.fileno()}"
+    else:
+        with tempfile.TemporaryDirectory() as folder:
+            (copy := pathlib.Path(folder, "pem")).write_bytes(data)
+            yield str(copy)
+
+
 class Tls:
     """Immutable. Raises ValueError for a file that is unusable, and JangadaError for an expired certificate."""
 
@@ -25,22 +55,24 @@ class Tls:
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.context.set_alpn_protocols(["h2"])
         try:
-            self.context.load_verify_locations(ca) if ca else self.context.load_default_certs()
-        except OSError as error:
+            if ca:
+                with _unmarked(ca) as authorities:
+                    self.context.load_verify_locations(authorities)
+            else:
+                self.context.load_default_certs()
+        except (OSError, UnicodeError) as error:
             raise ValueError(f"tls_ca must name a file of PEM certificates; {ca}: {error}") from None
         if cert:
             try:
-                if not key:
-                    path = pathlib.Path(cert)
-                    key = cert if b"PRIVATE KEY" in path.read_bytes() else str(path.with_suffix(".key"))
-                self.context.load_cert_chain(cert, key, password=lambda: b"")
-            except OSError as error:
+                key = key or (cert if b"PRIVATE KEY" in _read(cert) else str(pathlib.Path(cert).with_suffix(".key")))
+                with _unmarked(cert) as chain, _unmarked(key) as secret:
+                    self.context.load_cert_chain(chain, secret, password=lambda: b"")
+                    _check_dates(cert, chain, secret)
+            except (OSError, UnicodeError) as error:
                 raise ValueError("tls_cert and tls_key must name a PEM certificate and its key without a passphrase; "
                                  f"{cert}, {key}: {error}") from None
-            _check_dates(cert, key)
         files = (ca or ssl.get_default_verify_paths().cafile, key, cert)
-        self.credentials = grpc.ssl_channel_credentials(*(pathlib.Path(one).read_bytes() if one else None
-                                                          for one in files))
+        self.credentials = grpc.ssl_channel_credentials(*(_read(one) if one else None for one in files))
 
 
 def _trusting(protocol: int) -> ssl.SSLContext:
@@ -52,7 +84,7 @@ def _trusting(protocol: int) -> ssl.SSLContext:
     return context
 
 
-def _check_dates(cert: str, key: str) -> None:
+def _check_dates(name: str, cert: str, key: str) -> None:
     """The ssl module reads dates only in a handshake, so the certificate is shown to a server in memory."""
     client, server = _trusting(ssl.PROTOCOL_TLS_CLIENT), _trusting(ssl.PROTOCOL_TLS_SERVER)
     for context in (client, server):
@@ -66,7 +98,7 @@ def _check_dates(cert: str, key: str) -> None:
             side.do_handshake()
         except ssl.SSLError as error:  # mostly: it waits for the other side
             if isinstance(error, ssl.SSLCertVerificationError) and error.verify_code in _OUTSIDE_DATES:
-                raise JangadaError(f"the certificate {cert} {_OUTSIDE_DATES[error.verify_code]}",
+                raise JangadaError(f"the certificate {name} {_OUTSIDE_DATES[error.verify_code]}",
                                    "PERMISSION_DENIED") from None
 
 

@@ -1,18 +1,24 @@
 """The transactions of one transactional id: their calls, and what follows from each way in which they can fail."""
 
 import threading
+import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import TypeVar
 
 from ._accumulator import aborted
-from ._consumer import Progress, Subscription
+from ._consumer import Subscription
 from ._delivery import wait_for_producer
-from ._errors import JangadaError, from_failures
-from ._nodes import Node, Nodes
+from ._errors import LOG, JangadaError, from_failures
+from ._holding import Progress
+from ._node import Node
+from ._nodes import PAUSE_SECONDS, Nodes
 from ._partition_queue import Identity
 from ._sender import Sender
-from ._waiting import Deadline, Waiter
+from ._waiting import Deadline, Signal, Waiter, start_thread
 from .v1 import transaction_pb2
+
+ABORT_SECONDS = 1.0  # a close waits at least so long for its abort, which readers need
 
 T = TypeVar("T")
 
@@ -21,8 +27,17 @@ def _none_is_open() -> JangadaError:
     return JangadaError("no transaction is open; use `with producer.transaction():`", "INVALID_TRANSACTION_STATE")
 
 
+@dataclass(eq=False)
+class _Decision:
+    """How one transaction is to end. A commit becomes an abort as soon as it is known not to have happened."""
+
+    commit: bool
+    maybe_done: bool = False  # a request for it may have arrived
+    why_not: JangadaError | None = None  # why a commit became an abort
+
+
 class _Coordinator:
-    """The blocking calls. A decision whose answer was lost stays owed, and is repeated before anything else."""
+    """The blocking calls. A decision that was not answered stays owed, and is repeated before anything else."""
 
     def __init__(self, nodes: Nodes, transactional_id: str, timeout: float) -> None:
         self._nodes = nodes
@@ -30,7 +45,7 @@ class _Coordinator:
         self._timeout_ms = round(timeout * 1000)
         self._lock = threading.Lock()  # a call may outlive the task that was cancelled while it waited
         self._identity: transaction_pb2.ProducerIdentity | None = None
-        self._owed: bool | None = None  # whether to commit
+        self._owed: _Decision | None = None
 
     def _call(self, attempt: Callable[[Node, float], T]) -> T:
         try:
@@ -62,33 +77,61 @@ class _Coordinator:
                 raise aborted(error) from None
             raise
         if answer.failed:
-            raise from_failures(answer.failed, 0)
+            refusal = from_failures(answer.failed, 0)
+            raise aborted(refusal) if refusal.code == "UNKNOWN_TOPIC" else refusal
 
-    def decide(self, commit: bool) -> None:
-        self._owed = commit
+    def decide(self, commit: bool) -> _Decision:
+        self._owed = decision = _Decision(commit)
+        return decision
 
-    def end(self) -> None:
+    def end(self, decision: _Decision) -> None:
         """Raises unless the transaction has ended as decided."""
-        with self._lock:
-            if why_not := self._pay():
-                raise why_not
+        try:
+            with self._lock:
+                if self._owed is decision:
+                    self._pay()
+        except JangadaError:
+            if decision.why_not is None:
+                raise
+        finally:
+            if self._owed is decision:
+                start_thread("transaction", lambda: self._insist(decision))
+        if decision.why_not:
+            raise decision.why_not
 
-    def _pay(self) -> JangadaError | None:
-        """Answers why a commit became an abort."""
-        why_not = None
-        while self._owed is not None:
+    def _insist(self, decision: _Decision) -> None:
+        """Readers wait for an open transaction, and so does the consumer whose offsets it holds."""
+        deadline = Deadline(self._timeout_ms / 1000)  # then the cluster has aborted it
+        while not deadline.has_passed():
+            time.sleep(PAUSE_SECONDS)
+            try:
+                with self._lock:
+                    if self._owed is decision:
+                        self._pay()
+                return
+            except JangadaError as error:
+                if not error.retriable:
+                    return
+
+    def _pay(self) -> None:
+        while decision := self._owed:
             request = transaction_pb2.EndTransactionRequest(transactional_id=self._id, producer=self._identity,
-                                                            commit=self._owed)
+                                                            commit=decision.commit)
+            was_maybe_done, decision.maybe_done = decision.maybe_done, True  # stays if the call is interrupted
             try:
                 self._identity, self._owed = self._end(request), None
             except JangadaError as error:
+                error.maybe_done = decision.maybe_done = was_maybe_done or error.maybe_done
                 if error.code == "UNKNOWN_PRODUCER":
+                    if decision.commit:
+                        decision.why_not = aborted(error).copy(maybe_done=error.maybe_done)
                     self._identity = self._owed = None
-                    return aborted(error).copy(maybe_done=error.maybe_done) if request.commit else why_not
-                if not request.commit or error.code not in ("TRANSACTION_ABORTED", "INVALID_TRANSACTION_STATE"):
+                elif decision.commit and error.code in ("TRANSACTION_ABORTED", "INVALID_TRANSACTION_STATE"):
+                    decision.commit, decision.why_not = False, aborted(error)
+                else:
+                    if decision.commit and not error.maybe_done:
+                        decision.commit, decision.why_not = False, error.copy()
                     raise
-                self._owed, why_not = False, aborted(error)
-        return why_not
 
     def _end(self, request: transaction_pb2.EndTransactionRequest) -> transaction_pb2.ProducerIdentity:
         return self._call(lambda node, seconds: node.transactions.End(request, timeout=seconds)).producer
@@ -99,6 +142,7 @@ class Transactions:
 
     def __init__(self, nodes: Nodes, sender: Sender, transactional_id: str, timeout: float) -> None:
         self._coordinator = _Coordinator(nodes, transactional_id, timeout)
+        self._id = transactional_id
         self._sender = sender
         self._busy = threading.Lock()  # held from the beginning of a transaction to its end
         self._open: list[tuple[Identity, Subscription | None]] = []  # whoever pops its one element ends it
@@ -141,8 +185,8 @@ class Transactions:
             except BaseException:
                 await self._abort(waiter)
                 raise
-            self._coordinator.decide(commit=True)
-            await waiter.call(self._coordinator.end)
+            decision = self._coordinator.decide(commit=True)
+            await waiter.call(lambda: self._coordinator.end(decision))
             if consumer and progress:
                 consumer.note_committed(progress)
         except BaseException:
@@ -176,12 +220,39 @@ class Transactions:
                 consumer.rewind()
             self._busy.release()
 
+    async def close(self, waiter: Waiter, timeout: float | None) -> None:
+        """Aborts an open transaction, and waits for that up to `timeout` seconds."""
+        if (taken := self._take_open()) is None:
+            return
+        LOG.warning("a close aborts the open transaction of %s, with all its records", self._id)
+        self._sender.fail_all(aborted("the producer was closed"))
+        decision, over = self._coordinator.decide(commit=False), Signal()
+        errors: list[JangadaError] = []
+
+        def end() -> None:
+            try:
+                self._coordinator.end(decision)
+            except JangadaError as error:
+                errors.append(error)
+            finally:
+                over.set()
+
+        start_thread("transaction", end)
+        try:
+            await waiter.wait(over, None if timeout is None else max(timeout, ABORT_SECONDS))
+        finally:
+            if consumer := taken[1]:
+                consumer.rewind()
+            self._busy.release()
+        if errors and not errors[0].retriable and errors[0].code != "CLOSED":
+            raise errors[0]
+
     async def _abort(self, waiter: Waiter) -> None:
         self._sender.fail_all(aborted("it was given up"))
-        self._coordinator.decide(commit=False)
+        decision = self._coordinator.decide(commit=False)
         try:
-            await waiter.call(self._coordinator.end)
+            await waiter.call(lambda: self._coordinator.end(decision))
         except JangadaError as error:
-            # Nobody commits it, so the next transaction or its time-out ends it.
+            # Nobody commits it, so a later try or its time-out ends it.
             if not error.retriable and error.code != "CLOSED":
                 raise

@@ -12,6 +12,8 @@ import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Protocol, TypeVar
 
+from ._errors import LOG
+
 T = TypeVar("T")
 
 
@@ -32,15 +34,29 @@ class Signal:
 
     def listen(self, listener: Callable[[], object]) -> None:
         """It is called by the thread that sets the signal, or here if that has happened."""
-        with self._lock:
-            if not self.is_set:
-                self._listeners[listener] = None
-                return
+        if not self.is_set:
+            with self._lock:
+                if not self.is_set:
+                    self._listeners[listener] = None
+                    return
         listener()
 
     def forget(self, listener: Callable[[], object]) -> None:
         with self._lock:
             self._listeners.pop(listener, None)
+
+
+class Job:
+    """Work that goes on when the task that waits for it is cancelled."""
+
+    def __init__(self) -> None:
+        self.done = Signal()
+        self.error: BaseException | None = None
+        self.task: object = None  # an event loop keeps its tasks only weakly
+
+    def finish(self, error: BaseException | None) -> None:
+        self.error = error
+        self.done.set()
 
 
 class Waiter(Protocol):
@@ -53,8 +69,14 @@ class Waiter(Protocol):
     async def notify(self, callback: Callable[[T], object], argument: T) -> None:
         """Runs a callback of the program."""
 
+    def start(self, job: Job, work: Coroutine[Any, Any, None]) -> None:
+        """In a task of its own; without asyncio it runs here, to its end."""
+
     def caller(self) -> object:
         """The thread or task that runs now."""
+
+    def has_succeeded(self, caller: object) -> bool:
+        """Whether that thread or task is known to have ended without an exception."""
 
 
 class _Blocking:
@@ -75,8 +97,19 @@ class _Blocking:
             result.close()
             raise TypeError("a callback that is a coroutine needs jangada.aio")
 
+    def start(self, job: Job, work: Coroutine[Any, Any, None]) -> None:
+        try:
+            run(work)
+        except BaseException as error:
+            job.finish(error)
+        else:
+            job.finish(None)
+
     def caller(self) -> object:
         return threading.current_thread()
+
+    def has_succeeded(self, caller: object) -> bool:
+        return False  # a thread does not tell how it ended
 
 
 class _Asyncio:
@@ -98,14 +131,44 @@ class _Asyncio:
                 timer.cancel()
 
     async def call(self, blocking: Callable[[], T]) -> T:
-        return await asyncio.to_thread(blocking)
+        """Not in the loop's executor: during an outage its few threads would all be taken, from the program too."""
+        job, results = Job(), []
+
+        def work() -> None:
+            try:
+                results.append(blocking())
+            except BaseException as error:
+                job.finish(error)
+            else:
+                job.finish(None)
+
+        start_thread("call", work)
+        await self.wait(job.done)
+        if job.error:
+            raise job.error
+        return results[0]
 
     async def notify(self, callback: Callable[[T], object], argument: T) -> None:
         if inspect.isawaitable(result := callback(argument)):
             await result
 
+    def start(self, job: Job, work: Coroutine[Any, Any, None]) -> None:
+        job.task = task = asyncio.create_task(work)
+        task.add_done_callback(lambda _: job.finish(asyncio.CancelledError() if task.cancelled() else task.exception()))
+
     def caller(self) -> object:
-        return asyncio.current_task()
+        try:
+            return asyncio.current_task()
+        except RuntimeError:  # no loop runs in this thread
+            return None
+
+    def has_succeeded(self, caller: object) -> bool:
+        if not isinstance(caller, asyncio.Task) or not caller.done() or caller.cancelled():
+            return False
+        if error := caller.exception():  # asyncio does not log it any more once it was asked for
+            LOG.warning("the task that polled has failed: %r", error)
+            return False
+        return not getattr(caller, "cancelling", int)()  # it may have caught its cancellation; 3.10 does not tell
 
 
 BLOCKING: Waiter = _Blocking()

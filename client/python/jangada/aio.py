@@ -6,16 +6,17 @@
 
 import asyncio
 import contextlib
-from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping, Sequence
-from typing import TypeVar
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterable, Mapping, Sequence
+from typing import Any, TypeVar
 
 from . import _admin
 from ._base import BaseClient, BaseConsumer, BaseProducer
 from ._delivery import AsyncDelivery as Delivery
 from ._errors import JangadaError
+from ._offsets import Isolation
 from ._read_ahead import ReadAhead
-from ._reading import Isolation, OutOfRange, ReadOptions, Start, read_topic
-from ._records import Data, Headers, Message, Position, Record, TopicPartition
+from ._reading import OutOfRange, Piece, ReadOptions, Start, read_topic
+from ._records import Data, Headers, Key, Message, Position, Record, SentKey, SentValue, TopicPartition, Value
 from ._waiting import ASYNCIO, Signal
 
 __all__ = ["Client", "Consumer", "Delivery", "Producer"]
@@ -62,17 +63,19 @@ class Client(BaseClient):
                       follow: bool = False, out_of_range: OutOfRange = "error",
                       isolation: Isolation = "read_committed") -> AsyncGenerator[Record, None]:
         """Start and end are fixed when the iteration begins."""
-        options = ReadOptions(out_of_range, isolation)
-        reading = await asyncio.to_thread(read_topic, self._nodes, topic, start, partitions, follow, options)
+        nodes, options = self._nodes, ReadOptions(out_of_range, isolation)
+        reading = await asyncio.to_thread(read_topic, nodes, topic, start, partitions, follow, options)
         self._read.note(topic, reading.topic_ids[topic])
         news = Signal()
-        ahead = ReadAhead(self._nodes, [reading.pieces], lambda: news.set())
+        ahead = ReadAhead(nodes, lambda: news.set())
+        ahead.add(reading.pieces)
         try:
             while True:
+                nodes.check_process()
                 news = Signal()
                 pieces = ahead.take(_RECORDS_PER_TURN)
                 for piece in pieces:
-                    for record in piece.records:
+                    for record in piece.records if isinstance(piece, Piece) else ():
                         yield record
                 if ahead.has_ended():
                     return
@@ -92,21 +95,32 @@ class Client(BaseClient):
     async def committed(self, group: str, topic: str) -> dict[int, int]:
         return await asyncio.to_thread(_admin.committed, self._nodes, group, topic)
 
+    async def lag(self, group: str) -> dict[TopicPartition, int]:
+        return await asyncio.to_thread(_admin.lag, self._nodes, group)
 
-class Consumer(BaseConsumer):
+
+class Consumer(BaseConsumer[Key, Value]):
     """A member of a consumer group. Its callbacks may be coroutines. A poll that is cancelled loses no record."""
 
-    async def poll(self, timeout: float | None = None, max_records: int = 500) -> list[Record]:
-        await asyncio.sleep(0)  # other tasks run even while records never run out
-        return await self._subscription.poll(ASYNCIO, timeout, max_records)
+    def poll(self, timeout: float | None = None,
+             max_records: int = 500) -> Coroutine[Any, Any, list[Record[Key, Value]]]:
+        """The records belong to the task that calls this, also if `wait_for` awaits it in another."""
+        return self._poll(ASYNCIO.caller(), timeout, max_records)
 
-    async def __aiter__(self) -> AsyncIterator[Record]:
+    async def _poll(self, poller: object, timeout: float | None, max_records: int) -> list[Record[Key, Value]]:
+        await asyncio.sleep(0)  # other tasks run even while records never run out
+        return await self._own().poll(ASYNCIO, poller, timeout, max_records)
+
+    async def lag(self) -> dict[TopicPartition, int]:
+        return await asyncio.to_thread(self._own().lag)
+
+    async def __aiter__(self) -> AsyncIterator[Record[Key, Value]]:
         while not self.closed:
             for record in await self.poll(max_records=1):
                 yield record
 
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
-        await self._subscription.commit(ASYNCIO, offsets)
+        await self._own().commit(ASYNCIO, offsets)
 
     async def close(self, timeout: float | None = None) -> None:
         await self._close(ASYNCIO, timeout)
@@ -118,14 +132,18 @@ class Consumer(BaseConsumer):
         await self._close(ASYNCIO, None, has_finished_work=kind is None)
 
 
-class Producer(BaseProducer):
+class Producer(BaseProducer[SentKey, SentValue]):
     """It takes its transactional id over in `async with`, or at its first transaction."""
 
-    async def send(self, topic: str, value: Data, *, key: Data = None, headers: Headers = (),
+    async def send(self, topic: str, value: SentValue | None, *, key: SentKey | None = None, headers: Headers = (),
                    timestamp_ms: int | None = None, partition: int | None = None) -> Delivery:
         """Returns once the record is queued. Await the delivery for its position."""
-        if headers or timestamp_ms is not None or not (placed := self._writer.join(topic, value, key, partition)):
-            message = Message(value, key=key, headers=headers, timestamp_ms=timestamp_ms, partition=partition)
+        plain_key: Any = key
+        plain_value: Any = value
+        if self._serializers:
+            plain_key, plain_value = self._serialize(key, value)
+        if not (placed := self._writer.join(topic, plain_value, plain_key, headers, timestamp_ms, partition)):
+            message = Message(plain_value, plain_key, headers, timestamp_ms, partition)
             placed = await self._writer.send(ASYNCIO, topic, message)
         return Delivery(placed)
 
@@ -133,7 +151,7 @@ class Producer(BaseProducer):
         await self._flush(ASYNCIO, timeout)
 
     @contextlib.asynccontextmanager
-    async def transaction(self, consumer: Consumer | None = None) -> AsyncIterator[None]:
+    async def transaction(self, consumer: Consumer[Any, Any] | None = None) -> AsyncIterator[None]:
         await self.begin_transaction(consumer)
         try:
             yield
@@ -142,7 +160,7 @@ class Producer(BaseProducer):
             raise
         await self.commit_transaction()
 
-    async def begin_transaction(self, consumer: Consumer | None = None) -> None:
+    async def begin_transaction(self, consumer: Consumer[Any, Any] | None = None) -> None:
         await self._begin(ASYNCIO, consumer)
 
     async def commit_transaction(self) -> None:
@@ -154,7 +172,7 @@ class Producer(BaseProducer):
     async def close(self, timeout: float | None = None) -> None:
         await self._close(ASYNCIO, timeout)
 
-    async def __aenter__(self) -> "Producer":
+    async def __aenter__(self) -> "Producer[SentKey, SentValue]":
         if self._transactions:
             await self._transactions.prepare(ASYNCIO)
         return self

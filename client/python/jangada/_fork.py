@@ -1,0 +1,132 @@
+"""What happens at a fork: no thread is within gRPC, no connection is open, and the child's clients begin anew.
+
+gRPC survives a fork only while it is idle. So the parent closes its connections first, and opens them again afterwards;
+its streams go on as after any broken connection. `subprocess` and `spawn` cause none of this.
+"""
+
+import os
+import threading
+import time
+import weakref
+from typing import Protocol
+
+from ._errors import JangadaError
+
+FINISH_SECONDS = 0.5  # for single calls to get their answers, since not all of them can be repeated
+LEAVE_SECONDS = 3.0  # for threads to leave gRPC once their calls are cancelled
+
+
+class Connected(Protocol):
+    def reset(self) -> None:
+        """Cancels all calls; the next one connects again."""
+
+
+class Inherited(Protocol):
+    def _after_fork(self) -> None:
+        """Runs in the child, which has no other thread. It must take no lock that existed before."""
+
+
+class Gate:
+    """Counts the threads within its `with` blocks, and holds others back while it is shut."""
+
+    def __init__(self) -> None:
+        self._changed = threading.Condition()
+        self._inside = 0
+        self._is_shut = False
+
+    def __enter__(self) -> None:
+        with self._changed:
+            while self._is_shut:
+                self._changed.wait()
+            self._inside += 1
+
+    def __exit__(self, *_: object) -> None:
+        with self._changed:
+            self._inside -= 1
+            if self._is_shut:
+                self._changed.notify_all()
+
+    def enter_at_once(self) -> None:
+        with self._changed:
+            self._inside += 1
+
+    def set_shut(self, is_shut: bool) -> None:
+        with self._changed:
+            self._is_shut = is_shut
+            self._changed.notify_all()
+
+    def empties_within(self, seconds: float) -> bool:
+        with self._changed:
+            return self._changed.wait_for(lambda: not self._inside, seconds)
+
+
+class Process:
+    """The state of this module. A child gets a new one, by which objects notice that they are inherited."""
+
+    def __init__(self, may_connect: bool) -> None:
+        self.may_connect = may_connect
+        self.calls = Gate()
+        self.streams = Gate()
+        self._forking = threading.RLock()
+        self._was_idle = True
+        self._lock = threading.RLock()  # guards the two sets
+        self._connections: weakref.WeakSet[Connected] = weakref.WeakSet()
+        self._clients: weakref.WeakSet[Inherited] = weakref.WeakSet()
+
+    def add_connection(self, connection: Connected) -> None:
+        with self._lock:
+            self._connections.add(connection)
+
+    def add_client(self, client: Inherited) -> None:
+        with self._lock:
+            self._clients.add(client)
+
+    def _reset_connections(self) -> None:
+        with self._lock:
+            connections = list(self._connections)
+        for connection in connections:
+            connection.reset()
+
+    def pause(self) -> None:
+        self._forking.acquire()
+        self._was_idle = False
+        self.calls.set_shut(True)
+        self.calls.empties_within(FINISH_SECONDS)
+        self.streams.set_shut(True)
+        deadline = time.monotonic() + LEAVE_SECONDS
+        while not self._was_idle and time.monotonic() < deadline:
+            # A thread that is inside may still connect, so the last reset comes after all have left.
+            were_out = self.calls.empties_within(0) and self.streams.empties_within(0)
+            self._reset_connections()
+            self._was_idle = self.calls.empties_within(0.05) and self.streams.empties_within(0.05) and were_out
+
+    def resume(self) -> None:
+        self.calls.set_shut(False)
+        self.streams.set_shut(False)
+        self._forking.release()
+
+    def become_child(self) -> None:
+        global current
+        current = Process(self.may_connect and self._was_idle)
+        for client in list(self._clients):
+            current.add_client(client)
+            client._after_fork()
+
+
+current = Process(may_connect=True)
+_parents: list[object] = []
+
+
+def keep(*inherited: object) -> None:
+    """The parent's objects are never finalized in the child, where their locks may be held for good."""
+    _parents.extend(inherited)
+
+
+def forked(what: str) -> JangadaError:
+    return JangadaError(f"{what} belongs to the process from which this one was forked; make one after the fork",
+                        "FORKED")
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=lambda: current.pause(), after_in_parent=lambda: current.resume(),
+                        after_in_child=lambda: current.become_child())

@@ -1,0 +1,91 @@
+"""Where partitions begin and end, and where a time lies in them."""
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Literal, NamedTuple
+
+import grpc
+
+from ._errors import JangadaError, from_detail
+from ._node import Node
+from ._nodes import Nodes
+from ._records import TopicPartition
+from .v1 import common_pb2, log_pb2
+
+Place = Literal["beginning", "end"] | datetime
+Isolation = Literal["read_committed", "read_uncommitted"]
+Answer = log_pb2.ListOffsetsResponse.Answer
+
+ISOLATIONS = {"read_committed": common_pb2.ISOLATION_READ_COMMITTED,
+              "read_uncommitted": common_pb2.ISOLATION_READ_UNCOMMITTED}
+MAX_QUERIES = 10_000  # of one call
+
+
+class Answers(NamedTuple):
+    found: dict[TopicPartition, Answer]
+    failed: dict[TopicPartition, JangadaError]
+
+
+def _requests(places: Mapping[TopicPartition, Place], isolation: Isolation) -> list[log_pb2.ListOffsetsRequest]:
+    requests: list[log_pb2.ListOffsetsRequest] = []
+    for number, ((topic, partition), at) in enumerate(places.items()):
+        if number % MAX_QUERIES == 0:
+            requests.append(log_pb2.ListOffsetsRequest(isolation=ISOLATIONS[isolation]))
+        query = requests[-1].queries.add(topic=topic, partition=partition)
+        if isinstance(at, datetime):
+            query.timestamp_ms = round(at.timestamp() * 1000)
+        else:
+            query.at = log_pb2.OFFSET_AT_LATEST if at == "end" else log_pb2.OFFSET_AT_EARLIEST
+    return requests
+
+
+def ask_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers:
+    """A partition that is down fails after `patience` seconds, and the others are answered all the same."""
+    def attempt(node: Node, seconds: float) -> Answers:
+        answers = Answers({}, {})
+        for request in _requests(places, isolation):
+            try:
+                listed = node.log.ListOffsets(request, timeout=min(seconds, patience)).answers
+            except grpc.RpcError as failure:
+                if failure.code() != grpc.StatusCode.DEADLINE_EXCEEDED:
+                    raise
+                answers.failed.update((TopicPartition(one.topic, one.partition), node.error_of(failure))
+                                      for one in request.queries)
+                continue
+            for one in listed:
+                if one.HasField("error"):
+                    answers.failed[TopicPartition(one.topic, one.partition)] = from_detail(one.error)
+                else:
+                    answers.found[TopicPartition(one.topic, one.partition)] = one
+        return answers
+
+    return nodes.call(attempt) if places else Answers({}, {})
+
+
+def locate_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers:
+    """Like `ask_once`, but a time after the last record is at the end."""
+    # The end is asked for first. Afterwards it would lie beyond records that came in between.
+    first: dict[TopicPartition, Place] = {where: "end" if isinstance(at, datetime) else at for where, at in places.items()}
+    found, failed = ask_once(nodes, first, isolation, patience)
+    timed = ask_once(nodes, {where: at for where in found if isinstance(at := places[where], datetime)}, isolation,
+                     patience)
+    found.update((where, one) for where, one in timed.found.items() if one.offset >= 0)
+    return Answers({where: one for where, one in found.items() if where not in timed.failed}, failed | timed.failed)
+
+
+def list_offsets(nodes: Nodes, partitions: list[TopicPartition], at: Place,
+                 isolation: Isolation) -> dict[TopicPartition, int]:
+    """Of all these partitions, or it raises. A time after the last record is at the end."""
+    if not partitions:
+        return {}
+    ends = list_offsets(nodes, partitions, "end", isolation) if isinstance(at, datetime) else {}
+    requests = _requests(dict.fromkeys(partitions, at), isolation)
+
+    def attempt(node: Node, seconds: float) -> dict[TopicPartition, int]:
+        answers = [one for request in requests for one in node.log.ListOffsets(request, timeout=seconds).answers]
+        for answer in answers:
+            if answer.HasField("error"):
+                raise from_detail(answer.error)
+        return {TopicPartition(one.topic, one.partition): one.offset for one in answers if one.offset >= 0}
+
+    return ends | nodes.call(attempt)
