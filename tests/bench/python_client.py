@@ -1,8 +1,9 @@
 """The Python package beside confluent-kafka, against the same three nodes, in turns: records a second.
 
-  JANGADA_BIN=FOLDER PYTHON -m tests.bench.python_client [--rounds N]
+  JANGADA_BIN=FOLDER PYTHON -m tests.bench.python_client [--rounds N] [--load NAME]
 
 PYTHON has both packages. Records have a key and 100 bytes, and go to six partitions. Both producers are idempotent.
+The load `header` is `bulk` with one header in each record.
 """
 
 import argparse
@@ -19,6 +20,8 @@ from tests.fixture.local_cluster import Cluster
 
 VALUE = b"v" * 100
 KEYS = [b"account-%d" % number for number in range(1000)]
+HEADERS = {"trace": b"0123456789abcdef"}
+LOADS = ("waiting", "bulk", "header")
 THREADS, PER_THREAD, BULK = 32, 200, 500_000
 
 
@@ -41,10 +44,13 @@ class Ours:
     def waiting(self) -> int:
         return in_threads(lambda key: self.client.produce(self.topic, VALUE, key=key))
 
-    def bulk(self) -> int:
+    def header(self) -> int:
+        return self.bulk(HEADERS)
+
+    def bulk(self, headers: dict[str, bytes] | tuple[()] = ()) -> int:
         with jangada.Producer(self.client) as producer:
             for number in range(BULK):
-                producer.send(self.topic, VALUE, key=KEYS[number % 1000])
+                producer.send(self.topic, VALUE, key=KEYS[number % 1000], headers=headers)
         return BULK
 
 
@@ -77,11 +83,14 @@ class Theirs:
         finally:
             over.set()
 
-    def bulk(self) -> int:
+    def header(self) -> int:
+        return self.bulk(HEADERS)
+
+    def bulk(self, headers: dict[str, bytes] | None = None) -> int:
         for number in range(BULK):
             while True:
                 try:
-                    self.batching.produce(self.topic, VALUE, KEYS[number % 1000])
+                    self.batching.produce(self.topic, VALUE, KEYS[number % 1000], headers=headers)
                     break
                 except BufferError:
                     self.batching.poll(0.01)
@@ -92,20 +101,25 @@ class Theirs:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
-    rounds = parser.parse_args().rounds
+    parser.add_argument("--load", action="append", choices=LOADS, help="only this one; may be repeated")
+    options = parser.parse_args()
     with Cluster(settings=["shards=1"]) as cluster, jangada.Client(cluster.addresses()) as admin:
         admin.create_topic("bench", partitions=6)
         clients = {"jangada": Ours(cluster, "bench"), "confluent-kafka": Theirs(cluster, "bench")}
-        for load in ("waiting", "bulk"):
+        for load in options.load or LOADS:
             rates: dict[str, list[int]] = {name: [] for name in clients}
-            for name in rounds * list(clients):
+            costs: dict[str, list[float]] = {name: [] for name in clients}
+            for name in options.rounds * list(clients):
                 before, began = sum(admin.end_offsets("bench").values()), time.monotonic()
+                used = time.process_time()
                 count = getattr(clients[name], load)()
+                costs[name].append((time.process_time() - used) / count * 1e6)
                 rates[name].append(round(count / (time.monotonic() - began)))
                 if sum(admin.end_offsets("bench").values()) - before != count:
                     raise SystemExit(f"{name} did not write each record once")
             for name, found in rates.items():
-                print(f"{load:8} {name:16} median {statistics.median(found):9,.0f} of {found}", flush=True)
+                print(f"{load:8} {name:16} median {statistics.median(found):9,.0f} of {found}; "
+                      f"{statistics.median(costs[name]):.1f} µs of the client's processor time a record", flush=True)
 
 
 if __name__ == "__main__":

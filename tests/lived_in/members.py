@@ -5,6 +5,7 @@ A commit may fail while the group rebalances or its coordinator is away; the nex
 
 import contextlib
 import functools
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -86,8 +87,8 @@ class KafkaMember:
 
 
 class PythonMember:
-    def __init__(self, receipts: Receipts, connection: Connection, name: str, group: str, topics: list[str],
-                 settings: dict[str, Any]) -> None:
+    def __init__(self, receipts: Receipts, connection: Connection, name: str, group: str,
+                 topics: list[str] | re.Pattern[str], settings: dict[str, Any]) -> None:
         self._receipts = receipts
         self._name = name
         self._client = connection.python()

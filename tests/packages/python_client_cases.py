@@ -6,14 +6,12 @@ import io
 import itertools
 import os
 import re
-import time
 import unittest
 from collections.abc import Callable
 from unittest import mock
 
 import jangada
 from jangada import JangadaError, Message, Record
-from jangada._nodes import Nodes
 
 from tests.fixture import silent_dns
 from tests.packages.python_support import WAIT, ClusterCase
@@ -90,18 +88,20 @@ class ClientTest(ClusterCase):
         for client, call in zip(clients, calls, strict=True):
             call(client)
 
-    def test_the_only_named_node_is_tried_once_when_it_hangs_and_the_others_are_slow_to_greet(self) -> None:
-        client = self.enterContext(jangada.Client(self.cluster.address(1), timeout=12))
+    def test_a_node_that_hangs_is_left_long_before_a_call_gives_it_up(self) -> None:
+        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 10 * WAIT))
+        self.cluster.run("topic", "create", "far", "--assignment", "2")
+        client = self.enterContext(jangada.Client(self.cluster.address(1), timeout=30 * WAIT))
+        new = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=30 * WAIT))
         self.cluster.run("wait", "--ready")
-        client.whoami()
-        probe = Nodes._probe
-        self.enterContext(mock.patch.object(Nodes, "_probe", lambda *given: (time.sleep(0.3), probe(*given))))
-        left = self.enterContext(mock.patch.object(Nodes, "leave", autospec=True, side_effect=Nodes.leave))
+        client.produce("far", "before")
+        records = client.consume("far", follow=True)
+        next(records)
         self.cluster.pause(1)
         self.addCleanup(self.cluster.resume, 1)
         os.waitid(os.P_PID, self.cluster.pid(1), os.WSTOPPED | os.WNOWAIT)
-        client.whoami()
-        self.assertEqual(left.call_count, 1)
+        calls = [self.threads.submit(*call) for call in ([client.produce, "far", "after"], [next, records], [new.topics])]
+        self.assertEqual([call.result(WAIT) for call in calls][1].value, b"after")
 
     def test_an_advertised_address_of_another_cluster_is_not_used(self) -> None:
         with (Cluster(nodes=1, settings=[f"grpc.advertised={self.cluster.address(2)}"]) as tunnelled,

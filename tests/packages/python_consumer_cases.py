@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 import itertools
-import time
+import threading
 import unittest
 from typing import Any
 
@@ -143,16 +143,9 @@ class ConsumerTest(ClusterCase):
         self.client.create_topic(self.topic, partitions=3)
         self.write(8)
         for consumer in consumers:
-            with contextlib.suppress(JangadaError):
+            with contextlib.suppress(JangadaError):  # the group may have given the member up
                 consumer.commit()
-            offsets: list[int] = []
-            deadline = time.monotonic() + WAIT
-            while 7 not in offsets and time.monotonic() < deadline:
-                try:
-                    offsets += [record.offset for record in consumer.poll(1)]
-                except JangadaError as error:
-                    self.assertEqual(error.code, "UNKNOWN_TOPIC")
-            self.assertEqual(offsets[:8], list(range(8)))
+            self.assertEqual([record.offset for record in self.read(consumer, 8)], list(range(8)))
 
     def test_a_transaction_commits_no_offset_of_a_former_topic(self) -> None:
         self.write(5)
@@ -215,9 +208,16 @@ class ConsumerTest(ClusterCase):
         self.refused("CLOSED", self.client.topics)
         self.assertRegex(self.cluster.run("group", "list"), rf"(?i){self.topic} .*empty")
 
-    def test_a_wrong_address_is_an_error(self) -> None:
-        with jangada.Client(self.proxy(lambda call: True), timeout=0.5) as client:
-            self.assertRaisesRegex(JangadaError, "does not answer", Consumer(client, "group", "topic").poll, WAIT)
+    def test_a_cluster_that_does_not_answer_yet_is_waited_for(self) -> None:
+        self.write(1)
+        is_up = threading.Event()
+        client = self.enterContext(jangada.Client(self.proxy(lambda call: not is_up.is_set()), timeout=3))
+        consumer = Consumer(client, self.topic, self.topic)
+        with self.assertLogs("jangada") as logged:
+            self.assertEqual(consumer.poll(3.5), [])  # longer than the client's timeout
+        self.assertRegex(logged.output[0], "goes on trying: .*does not answer")
+        is_up.set()
+        self.read(consumer, 1)
 
     def test_asyncio_awaits_callbacks_and_survives_cancelled_polls(self) -> None:
         async def work() -> None:

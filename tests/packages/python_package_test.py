@@ -46,6 +46,9 @@ class PythonPackageTest(unittest.TestCase):
                      "admin = admin_pb2_grpc.AdminStub(grpc.insecure_channel('127.0.0.1:7092'))")
         # An ignored error that is none is an error, so these lines prove that the types are more than Any.
         wrong = ["client.produce('events', 1)  # type: ignore[arg-type]",
+                 "jangada.Producer(client).send('events', 1)  # type: ignore[arg-type]",
+                 "jangada.Producer(client, value_serializer=hex).send('events', b'')  # type: ignore[arg-type]",
+                 "text: str | None = jangada.Consumer(client, 'g', 't').poll()[0].value  # type: ignore[assignment]",
                  "admin.ListTopics(admin_pb2.DeleteTopicRequest())  # type: ignore[arg-type]"]
         (self.folder / "page.py").write_text("\n".join([*shown, *wrong]))
         run(TOOLS / "bin" / "mypy", "--strict", "--follow-imports=silent", "--cache-dir", TOOLS / "cache",
@@ -70,6 +73,15 @@ class PythonPackageTest(unittest.TestCase):
 
     def test_transactions_and_the_payments_service_work(self) -> None:
         self.play("transaction")
+
+    def test_what_a_service_needs_works(self) -> None:
+        self.play("service")
+
+    def test_a_failure_stops_only_what_it_concerns(self) -> None:
+        self.play("failure")
+
+    def test_all_that_it_reports_under_faults_is_true(self) -> None:
+        self.play("model")
 
 
 if __name__ == "__main__":

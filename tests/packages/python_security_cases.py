@@ -53,6 +53,15 @@ class SecurityTest(unittest.TestCase):
             self.assertEqual(self.client(user="alice", password=self.alice.password_file.read_text()).whoami(),
                              "User:alice")
 
+    def test_files_with_a_byte_order_mark_mean_the_same(self) -> None:
+        for encoding in ("utf-8-sig", "utf-16"):
+            (folder := self.cluster.folder / encoding).mkdir()
+            for file in (self.alice.password_file, *self.cluster.admin.tls_dir.iterdir()):
+                (folder / file.name).write_text(file.read_text(), encoding, newline="\r\n")
+            self.assertEqual(self.client(tls_dir=folder).whoami(), ADMIN)
+            self.assertEqual(self.client(tls_ca=folder / "ca.crt", user="alice",
+                                         password_file=folder / self.alice.password_file.name).whoami(), "User:alice")
+
     def test_each_refusal_says_what_to_do(self) -> None:
         ca = self.cluster.ca_file
         other = ClosedCluster(self.cluster.folder / "other", nodes=1)  # only its certificates are used

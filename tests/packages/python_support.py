@@ -7,6 +7,7 @@ from typing import Any
 
 import grpc
 import jangada
+from jangada.v1 import common_pb2
 
 from tests.packages.support import Cluster
 
@@ -41,10 +42,14 @@ class ClusterCase(unittest.TestCase):
         self.assertEqual(raised.exception.code, code, raised.exception)
         return raised.exception
 
-    def proxy(self, loses: Callable[[str], bool]) -> str:
-        """The address of a way to node 1 that breaks in place of each answer to a call for whose name `loses` holds."""
+    def proxy(self, loses: Callable[[str], bool] = lambda call: False,
+              refuses: Callable[[str], bool] = lambda call: False) -> str:
+        """The address of a way to node 1 that breaks in place of each answer to a call for whose name `loses` holds.
+
+        Where `refuses` holds, it answers as a node does that could not pass the call on.
+        """
         channel = self.enterContext(grpc.insecure_channel(self.cluster.address(1), [("grpc.enable_http_proxy", 0)]))
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(16), [_PassesOn(channel, loses)])
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(16), [_PassesOn(channel, loses, refuses)])
         port = server.add_insecure_port("127.0.0.1:0")
         server.start()
         self.addCleanup(lambda: server.stop(None).wait())
@@ -52,15 +57,22 @@ class ClusterCase(unittest.TestCase):
 
 
 class _PassesOn(grpc.GenericRpcHandler):
-    def __init__(self, channel: grpc.Channel, loses: Callable[[str], bool]) -> None:
+    def __init__(self, channel: grpc.Channel, loses: Callable[[str], bool], refuses: Callable[[str], bool]) -> None:
         self.channel = channel
         self.loses = loses
+        self.refuses = refuses
 
     def service(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler:
         def handle(requests: Iterator[bytes], context: grpc.ServicerContext) -> Iterator[bytes]:
             if details.method.endswith("/DescribeCluster"):
                 yield b""  # names no nodes, so the client finds no way around the proxy
                 return
+            if self.refuses(details.method.rpartition("/")[2]):
+                status = common_pb2.RpcStatus()
+                status.details.add().Pack(common_pb2.ErrorDetail(code="UNAVAILABLE", fate=common_pb2.FATE_NOT_DONE,
+                                                                 retriable=True))
+                context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
+                context.abort(grpc.StatusCode.UNAVAILABLE, "try again")
             call = self.channel.stream_stream(details.method)(requests)
             context.add_callback(call.cancel)
             try:

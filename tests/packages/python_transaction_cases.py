@@ -139,6 +139,33 @@ class TransactionTest(ClusterCase):
             producer.send(self.topic, consumer.poll(WAIT)[0].value)
         self.expect(b"in", b"more")
 
+    def test_a_commit_that_was_reported_as_not_done_is_never_sent_later(self) -> None:
+        is_down = threading.Event()
+        producer = self.producer(self.enterContext(jangada.Client(
+            self.proxy(refuses=lambda call: call == "End" and is_down.is_set()), timeout=6)))
+        producer.begin_transaction()
+        producer.send(self.topic, "payment").result(WAIT)
+        is_down.set()
+        self.assertFalse(self.refused("UNAVAILABLE", producer.commit_transaction).maybe_done)
+        is_down.clear()
+        self.expect()  # the abort needs no further call of the program
+        with producer.transaction():
+            producer.send(self.topic, "payment")
+        self.expect(b"payment")
+
+    def test_an_abort_goes_back_to_where_on_assign_has_sought(self) -> None:
+        self.client.produce_many(self.topic, [Message("", partition=0)] * 3)
+        producer = self.producer()
+        consumer = Consumer(self.client, self.topic, self.topic, auto_commit=False, start="end",
+                            on_assign=lambda _: consumer.seek((self.topic, 0), 1))
+        offsets = []
+        for end in (producer.abort_transaction, producer.commit_transaction, producer.abort_transaction,
+                    producer.commit_transaction):
+            offsets += [record.offset for record in consumer.poll(WAIT, 1)]
+            producer.begin_transaction(consumer)
+            end()
+        self.assertEqual(offsets, [1, 1, 2, 2])
+
     def test_a_task_that_is_cancelled_aborts(self) -> None:
         async def work() -> None:
             async def stall() -> None:

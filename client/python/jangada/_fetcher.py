@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
 from ._errors import LOG, JangadaError
-from ._group_reading import GroupReading
+from ._group_reading import PATIENCE_SECONDS, GroupReading
 from ._holding import GroupOptions, Holding
 from ._nodes import Nodes
 from ._read_ahead import ReadAhead
@@ -17,7 +17,6 @@ from ._reading import MAX_PARTITIONS, Piece, Setback, TopicReplaced
 from ._records import Record, TopicPartition
 from ._trail import Trail
 
-PATIENCE_SECONDS = 0.5  # how long healthy partitions wait for one that is down; it doubles for that one
 RETRY_SECONDS = 0.1  # after an error that passes by itself
 REST_SECONDS = 1.0  # after any other
 WARN_SECONDS = 30.0  # between warnings of the same cause
@@ -93,13 +92,13 @@ class Fetcher:
             self.stop(keep=[where for where in holding.lease.partitions if where.topic != error.topic])
             return
         rest = _Rest(now + (RETRY_SECONDS if error.retriable else REST_SECONDS),
-                     min(setback.patience, max(self._nodes.attempt_seconds, PATIENCE_SECONDS)))
+                     min(setback.patience, max(self._nodes.attempt_seconds, 2 * PATIENCE_SECONDS)))
         self._rests.update(dict.fromkeys(setback.culprits, rest))
         if not error.retriable and error.code != "UNKNOWN_TOPIC":
             self._error = self._error or error
             return
         self._warned_at = {cause: at for cause, at in self._warned_at.items() if now - at < WARN_SECONDS}
-        if (error.code, error.topic) not in self._warned_at:
+        if (error.code, error.topic) not in self._warned_at and not setback.is_first_miss:
             self._warned_at[error.code, error.topic] = now
             LOG.warning("the consumer of group %s goes on trying: %s", self._options.subscribe.group, error)
 

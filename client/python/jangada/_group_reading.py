@@ -13,6 +13,7 @@ from ._records import TopicPartition
 from ._trail import Log, Trail
 from .v1 import admin_pb2, common_pb2, group_pb2
 
+PATIENCE_SECONDS = 0.5  # how long healthy partitions wait for one that is down; it doubles for that one
 START_SECONDS = 1.0  # how long an assignment waits for the end of a partition that is down
 LOOK_SECONDS = 2.0  # at least, for reading one record again
 _ABOUT_TOPICS = ("UNKNOWN_TOPIC", "PERMISSION_DENIED")
@@ -131,4 +132,6 @@ class GroupReading(Reading):
             by_code.setdefault(error.code, []).append(where)
             del self._positions[where]
         for partitions in by_code.values():
-            yield Setback(answers.failed[partitions[0]], partitions, partitions, 2 * self._patience)
+            error = answers.failed[partitions[0]]
+            yield Setback(error, partitions, partitions, 2 * self._patience,
+                          is_first_miss=error.retriable and self._patience == PATIENCE_SECONDS)

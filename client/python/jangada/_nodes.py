@@ -196,6 +196,7 @@ class Nodes:
         deadline = time.monotonic() + (self.timeout if timeout is None else timeout)
         maybe_done = False
         faults: dict[Node, str | None] = {}  # of TLS, by the nodes to which no connection was made
+        diagnosed_at = 0.0
         while True:
             node, began = self.current, time.monotonic()
             try:
@@ -213,8 +214,9 @@ class Nodes:
             if self.is_closed:
                 raise closed("client").copy(maybe_done or error.maybe_done)
             if error.code == "UNAVAILABLE" and "(failed to connect" in str(error):
-                if node not in faults:
-                    faults[node] = diagnose(node.address, self._tls)
+                if node not in faults or (not faults[node] and began - diagnosed_at > PROBE_SECONDS):
+                    faults[node] = diagnose(node.address, self._tls)  # on a busy machine it may find nothing at first
+                    diagnosed_at = time.monotonic()
                 if fault := faults[node]:
                     # One node's bad certificate must not stop a client.
                     may_pass = self.reached_a_node or len(faults) < len(self._all)

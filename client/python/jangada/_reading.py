@@ -73,6 +73,7 @@ class Setback(NamedTuple):
     culprits: list[TopicPartition]
     released: list[TopicPartition]  # with the culprits
     patience: float  # how many seconds the culprits get at their next try
+    is_first_miss: bool = False  # as in any election, which is worth no warning
 
 
 def _raw_name(header: common_pb2.RecordHeader) -> HeaderName:

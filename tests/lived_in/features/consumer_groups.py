@@ -1,6 +1,7 @@
 """Groups of every kind keep reading plain and transactional records. Each procedure meets a member that restarts."""
 
 import functools
+import re
 
 from tests.fixture.local_cluster import wait_until
 from tests.lived_in.client_thread import PATIENCE, ClientThread
@@ -19,7 +20,7 @@ NEW_PROTOCOL = {"group.protocol": "consumer"}
 GROUPS = {
     "shop.classic": [(KafkaMember, TOPICS, {}), (KafkaMember, PATTERN, {"client.rack": "rack-3"})],
     "shop.static": [(KafkaMember, TOPICS, {**COOPERATIVE, "group.instance.id": "only"})],
-    "shop.grpc": [(PythonMember, TOPICS, {})],
+    "shop.grpc": [(PythonMember, re.compile(PATTERN[0]), {})],
     "shop.mixed": [(KafkaMember, PATTERN, NEW_PROTOCOL), (PythonMember, TOPICS, {"incremental": True}),
                    (KafkaMember, TOPICS, COOPERATIVE)],
 }
