@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import jangada
 from jangada import Consumer, Message
+from jangada.v1 import log_pb2
 
 from tests.packages.python_support import SMALL, WAIT
 from tests.packages.support import Cluster, wait_until
@@ -34,6 +35,15 @@ class FailureTest(unittest.TestCase):
         for partition in (0, 1):
             self.write("before", partition=partition)
         self.cluster.kill(3)
+        log = self.client._nodes.current.log
+        ask = log.ListOffsets
+
+        def from_afar(request: log_pb2.ListOffsetsRequest, timeout: float) -> log_pb2.ListOffsetsResponse:
+            """A node answers for a partition that is down just before the deadline, which is too late."""
+            answer = ask(request, timeout=timeout)
+            return ask(request, timeout=0) if any(one.HasField("error") for one in answer.answers) else answer
+
+        log.ListOffsets = from_afar
         consumer = Consumer(self.client, "readers", "events", start="end")
         self.poll_until(consumer, consumer.assignment)
         self.write("during")

@@ -264,3 +264,5 @@ def _close_all() -> None:
     """gRPC's threads must not be in a stream while the interpreter ends."""
     for nodes in list(_ALL):
         nodes.close()
+    _fork.current.pause()  # returns once all threads have left gRPC
+    _fork.current.resume()

@@ -1,5 +1,6 @@
 """Where partitions begin and end, and where a time lies in them."""
 
+import functools
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Literal, NamedTuple
@@ -10,6 +11,7 @@ from ._errors import JangadaError, from_detail
 from ._node import Node
 from ._nodes import Nodes
 from ._records import TopicPartition
+from ._waiting import BLOCKING, Signal, run, start_thread
 from .v1 import common_pb2, log_pb2
 
 Place = Literal["beginning", "end"] | datetime
@@ -39,27 +41,55 @@ def _requests(places: Mapping[TopicPartition, Place], isolation: Isolation) -> l
     return requests
 
 
-def ask_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers:
-    """A partition that is down fails after `patience` seconds, and the others are answered all the same."""
-    def attempt(node: Node, seconds: float) -> Answers:
-        answers = Answers({}, {})
-        for request in _requests(places, isolation):
-            try:
-                listed = node.log.ListOffsets(request, timeout=min(seconds, patience)).answers
-            except grpc.RpcError as failure:
-                if failure.code() != grpc.StatusCode.DEADLINE_EXCEEDED:
-                    raise
-                answers.failed.update((TopicPartition(one.topic, one.partition), node.error_of(failure))
-                                      for one in request.queries)
-                continue
-            for one in listed:
-                if one.HasField("error"):
-                    answers.failed[TopicPartition(one.topic, one.partition)] = from_detail(one.error)
-                else:
-                    answers.found[TopicPartition(one.topic, one.partition)] = one
-        return answers
+def _ask(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers | None:
+    """None: the answer was late."""
+    def attempt(node: Node, seconds: float) -> Answers | None:
+        try:
+            listed = [one for request in _requests(places, isolation)
+                      for one in node.log.ListOffsets(request, timeout=min(seconds, patience)).answers]
+        except grpc.RpcError as failure:
+            if failure.code() != grpc.StatusCode.DEADLINE_EXCEEDED:
+                raise
+            return None
+        named = [(TopicPartition(one.topic, one.partition), one) for one in listed]
+        return Answers({where: one for where, one in named if not one.HasField("error")},
+                       {where: from_detail(one.error) for where, one in named if one.HasField("error")})
 
     return nodes.call(attempt) if places else Answers({}, {})
+
+
+def _ask_by_leader(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation,
+                   patience: float) -> Answers:
+    """One call for the partitions of each leader, all at the same time."""
+    leaders = {(topic.name, one.partition): one.leader_node_id
+               for topic in nodes.describe_all({where.topic for where in places}) for one in topic.partitions}
+    shares: dict[int, dict[TopicPartition, Place]] = {}
+    for where, at in places.items():
+        shares.setdefault(leaders.get(where, 0), {})[where] = at
+    answers, ends = Answers({}, {}), [Signal() for _ in shares]
+
+    def ask(share: dict[TopicPartition, Place], end: Signal) -> None:
+        try:
+            if (some := _ask(nodes, share, isolation, patience)) is None:
+                topic, partition = next(iter(share))
+                raise JangadaError(f"partition {partition} of {topic} does not answer in time", "TIMEOUT", retriable=True)
+            answers.found.update(some.found)
+            answers.failed.update(some.failed)
+        except Exception as failure:
+            answers.failed.update(dict.fromkeys(share, nodes.explain(failure)))
+        end.set()
+
+    for share, end in zip(shares.values(), ends, strict=True):
+        start_thread("offsets", functools.partial(ask, share, end))
+    for end in ends:
+        run(BLOCKING.wait(end))
+    return answers
+
+
+def ask_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers:
+    """A partition that is down fails after about `patience` seconds, and the others are answered all the same."""
+    # A node waits for such a partition almost to the deadline, so on a slow link the whole answer is late.
+    return _ask(nodes, places, isolation, patience) or _ask_by_leader(nodes, places, isolation, 2 * patience)
 
 
 def locate_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers:

@@ -20,7 +20,7 @@ IDLE_SECONDS = 5.0  # then its thread ends
 SILENCE_SECONDS = 0.55  # a little more than lies between a member's heartbeats
 PING_SECONDS = 0.25  # doubles while the node proves to be merely slow
 MAX_PING_SECONDS = 4.0
-GRACE_SECONDS = 0.15  # for the node to answer after another one has
+GRACE_SECONDS = 0.15  # for the node to answer after another one has; more if that one was slow too
 
 
 class Cluster(Protocol):
@@ -86,7 +86,7 @@ class Watchdog:
             start_thread("probe", functools.partial(greet, other))
         run(BLOCKING.wait(news, self._cluster.attempt_seconds))
         if answered:
-            run(BLOCKING.wait(lives, max(GRACE_SECONDS, time.monotonic() - began)))
+            run(BLOCKING.wait(lives, min(max(GRACE_SECONDS, 3 * (time.monotonic() - began)), MAX_PING_SECONDS)))
         if lives.is_set or node.connection.heard_at > began:
             node.connection.heard_at = time.monotonic()
             self._ping_seconds = min(2 * self._ping_seconds, MAX_PING_SECONDS)
