@@ -100,7 +100,8 @@ class ClientTest(ClusterCase):
         self.cluster.pause(1)
         self.addCleanup(self.cluster.resume, 1)
         os.waitid(os.P_PID, self.cluster.pid(1), os.WSTOPPED | os.WNOWAIT)
-        calls = [self.threads.submit(*call) for call in ([client.produce, "far", "after"], [next, records], [new.topics])]
+        calls = [self.threads.submit(client.produce, "far", "after"), self.threads.submit(next, records),
+                 self.threads.submit(new.topics)]
         self.assertEqual([call.result(WAIT) for call in calls][1].value, b"after")
 
     def test_an_advertised_address_of_another_cluster_is_not_used(self) -> None:

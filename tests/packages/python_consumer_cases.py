@@ -3,9 +3,11 @@
 import asyncio
 import contextlib
 import itertools
+import json
 import threading
 import unittest
 from typing import Any
+from unittest import mock
 
 import jangada
 from jangada import Consumer, JangadaError, Message, Record
@@ -176,6 +178,21 @@ class ConsumerTest(ClusterCase):
             finally:
                 self.cluster.start(node)
         self.assertEqual((self.committed(), len(events)), ({0: 4}, 2))
+
+    def test_a_coordinator_that_hangs_behind_another_node_is_left_long_before_a_call_gives_it_up(self) -> None:
+        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 10 * WAIT))
+        self.write(1)
+        self.committed()
+        self.cluster.run("wait", "--caught-up")
+        coordinator = json.loads(self.cluster.run("partition", "list", "__consumer_offsets", "-o", "json"))[
+            "partitions"][0]["leader_node_id"]
+        client = self.enterContext(jangada.Client(self.cluster.address(coordinator % 3 + 1), timeout=30 * WAIT))
+        self.read(consumer := Consumer(client, self.topic, self.topic, auto_commit=False, session_timeout=10 * WAIT), 1)
+        wait_until(lambda: consumer._subscription._member._stream.coordinator, WAIT, "the member's first heartbeat")
+        self.cluster.pause(coordinator)
+        self.addCleanup(self.cluster.resume, coordinator)
+        self.threads.submit(consumer.commit).result(WAIT)
+        self.assertEqual(client.committed(self.topic, self.topic), {0: 1})
 
     def test_a_member_that_stops_polling_loses_its_partitions_and_cannot_commit(self) -> None:
         self.write(3)

@@ -1,4 +1,4 @@
-"""A seeded program drives the Python package, blocking and asyncio, through faults, and a model judges what it was told.
+"""A seeded program drives the Python package, blocking and asyncio, through faults, and a model judges the outcome.
 
   python3 -m tests.fixture.python_clients tests/packages/python_model_cases.py [--seed N] [--seeds N] [--steps N]
 
@@ -122,7 +122,8 @@ class Program:
         self.client = api.Client(cluster.bootstrap, timeout=TIMEOUT)
         self._producer = api.Producer(self.client, batch_bytes=100, buffer_bytes=200)
         self._readers = [Reader(self, incremental=(seed + (api is jangada)) % 2 == 0) for _ in range(2)]
-        self._copier = api.Consumer(self.client, f"{self.name}-copier", self.plain, auto_commit=False, session_timeout=6)
+        self._copier = api.Consumer(self.client, f"{self.name}-copier", self.plain, auto_commit=False,
+                                    session_timeout=6)
         self._transactional: Any = None
 
     async def call(self, kind: str, call: Callable[[], Any]) -> Any:

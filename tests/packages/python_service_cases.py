@@ -178,8 +178,8 @@ class ConsumerTest(OneNodeCase):
     def test_a_missing_topic_and_a_deleted_one_stop_no_other(self) -> None:
         self.client.create_topic("doomed")
         self.write("first", topic="doomed")
-        consumers = [Consumer(self.client, f"{self.topic}-{kind}", [self.topic, "doomed", "mistyped"], auto_commit=False,
-                              incremental=kind) for kind in (False, True)]
+        consumers = [Consumer(self.client, f"{self.topic}-{kind}", [self.topic, "doomed", "mistyped"],
+                              auto_commit=False, incremental=kind) for kind in (False, True)]
         with self.assertLogs("jangada") as logged:
             for consumer in consumers:
                 self.read(consumer, 1)
@@ -191,7 +191,8 @@ class ConsumerTest(OneNodeCase):
                 self.assertEqual(self.read(consumer, 1), [b"second"])
 
     def test_a_record_that_expands_beyond_a_message_is_read(self) -> None:
-        with mock.patch("jangada._producer.MAX_RECORD_BYTES", 1 << 30), Producer(self.client, compression="zstd") as packer:
+        self.enterContext(mock.patch("jangada._producer.MAX_RECORD_BYTES", 1 << 30))  # as Kafka's clients allow
+        with Producer(self.client, compression="zstd") as packer:
             packer.send(self.topic, bytes(20_000_000))
         self.assertEqual(len(self.read(Consumer(self.client, self.topic, self.topic), 1)[0]), 20_000_000)
 
@@ -293,7 +294,8 @@ class ForkTest(OneNodeCase):
         self.addCleanup(over.set)
         for number in range(5):
             self.write(f"before-{number}")
-            self.in_child(lambda n=number: (self.write(f"child-{n}"), producer.send(self.topic, f"sent-{n}", partition=0)))
+            self.in_child(lambda n=number: (self.write(f"child-{n}"),
+                                            producer.send(self.topic, f"sent-{n}", partition=0)))
         over.set()
         writing.result(WAIT)
         written += [f"{kind}-{number}" for kind in ("before", "child", "sent") for number in range(5)]
@@ -303,7 +305,8 @@ class ForkTest(OneNodeCase):
         self.write("first")
         events: list[object] = []
         member = Consumer(self.client, self.topic, self.topic, on_revoke=events.append, on_lost=events.append)
-        unused, records = Consumer(self.client, f"{self.topic}-2", self.topic), self.client.consume(self.topic, follow=True)
+        unused = Consumer(self.client, f"{self.topic}-2", self.topic)
+        records = self.client.consume(self.topic, follow=True)
         self.assertEqual((self.read(member, 1), next(records).value), ([b"first"], b"first"))
         transactional = Producer(self.client, transactional_id=self.topic, linger=WAIT)
         transactional.begin_transaction()

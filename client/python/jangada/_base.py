@@ -152,7 +152,8 @@ class BaseProducer(Generic[SentKey, SentValue]):
         _check_functions(key_serializer=key_serializer, value_serializer=value_serializer)
         self._client = client
         self._serializers = (key_serializer, value_serializer) if key_serializer or value_serializer else None
-        self._options = SenderOptions(linger, batch_bytes, buffer_bytes, codec_named(compression), transactional_id or "")
+        self._options = SenderOptions(linger, batch_bytes, buffer_bytes, codec_named(compression),
+                                      transactional_id or "")
         self._choose = client._choose if partitioner is None else chooser(partitioner)
         self._writer = Writer(client._nodes, client._counts, self._options, self._choose)
         self._transactions = None if transactional_id is None else Transactions(

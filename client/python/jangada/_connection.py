@@ -101,7 +101,10 @@ class Connection:
             finally:
                 gate.__exit__()
 
-        start_thread("disconnect", close)
+        try:
+            start_thread("disconnect", close)
+        except RuntimeError:  # the interpreter is ending
+            close()
 
     def close(self) -> None:
         if self.is_inherited:

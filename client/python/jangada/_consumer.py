@@ -188,6 +188,8 @@ class Subscription:
     async def _fix_ends(self, waiter: Waiter, holding: Holding, coming: list[TopicPartition]) -> None:
         if self.options.start == "end" and (new := [where for where in coming if where not in holding.lease.offsets]):
             await waiter.call(lambda: fix_ends(self._nodes, self.options, holding, new))
+            with self._lock:  # so that auto_commit keeps them through a rebalance that follows at once
+                holding.positions.update((where, holding.starts[where]) for where in new if where in holding.starts)
 
     async def _follow_changes(self, waiter: Waiter, holding: Holding) -> None:
         lease = holding.lease
@@ -382,7 +384,7 @@ class Subscription:
     # ---- the end ----
 
     async def close(self, waiter: Waiter, timeout: float | None, has_finished_work: bool = False) -> None:
-        """The last poll's records count as done only if its thread or task cannot be at work on them, or have failed."""
+        """The last poll's records count as done only if the poller itself says so, or has ended normally."""
         with self._lock:
             was_closed, self.is_closed = self.is_closed, True
             if (holding := self._holding) and not was_closed and holding.in_hand and not (
@@ -394,10 +396,18 @@ class Subscription:
                 await waiter.wait(self.closing.done, timeout)
             return
         _start(waiter, self.closing, self._wind_up(waiter, timeout))
-        if not self.closing.done.is_set:
-            await waiter.wait(self.closing.done)
+        try:
+            if not self.closing.done.is_set:
+                await waiter.wait(self.closing.done)
+        except asyncio.CancelledError:
+            self.closing.done.listen(self._log_failed_close)
+            raise
         if self.closing.error:
             raise self.closing.error
+
+    def _log_failed_close(self) -> None:
+        if error := self.closing.error:
+            LOG.warning("the close of a consumer of group %s failed: %r", self.options.subscribe.group, error)
 
     async def _wind_up(self, waiter: Waiter, timeout: float | None) -> None:
         deadline = Deadline(timeout)

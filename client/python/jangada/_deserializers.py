@@ -33,7 +33,8 @@ class Deserializers:
             (topic, partition), offset = piece.where, piece.records[len(records)].offset
             yield piece._replace(records=records, next_offset=offset)
             error = JangadaError(f"the record at offset {offset} of partition {partition} of {topic} cannot be "
-                                 f"deserialized ({cause!r}); to skip it, seek to {offset + 1}", "DESERIALIZATION_FAILED")
+                                 f"deserialized ({cause!r}); to skip it, seek to {offset + 1}",
+                                 "DESERIALIZATION_FAILED")
             error.topic, error.partition, error.offset = topic, partition, offset
             raise error from cause
         yield piece._replace(records=records)

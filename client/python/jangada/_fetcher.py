@@ -77,7 +77,8 @@ class Fetcher:
 
     def note_committed(self, offsets: Iterable[tuple[TopicPartition, int]], holding: Holding) -> None:
         for where, offset in offsets:
-            if (trail := self._trails.get(where)) and trail.has_gone_back and offset <= holding.positions.get(where, -1):
+            trail = self._trails.get(where)
+            if trail and trail.has_gone_back and offset <= holding.positions.get(where, -1):
                 trail.lost_from, trail.has_gone_back = None, False
 
     def _on_setback(self, holding: Holding, setback: Setback) -> None:
@@ -108,8 +109,8 @@ class Fetcher:
         positions = dict(holding.positions)
         if self._ahead is None:
             holding.forget_former_topics()
-            if holding.lease.partitions:
-                self._trails = {where: self._trails[where] for where in holding.lease.partitions if where in self._trails}
+            if held := holding.lease.partitions:
+                self._trails = {where: self._trails[where] for where in held if where in self._trails}
             carried, self._carried = self._carried, []
             positions.update((piece.where, piece.next_offset) for piece in carried)
             self._ahead = ReadAhead(self._nodes, self._on_news, carried)

@@ -118,7 +118,9 @@ class GroupReading(Reading):
                 ends.failed[where] = error
                 continue
             is_due = is_cut or (self._is_new and (where in from_group or not trail.has_gone_back))
-            if is_due and trail.lost_from is not None and (position := self._positions[where]) is not None:
+            if (position := self._positions[where]) is None:
+                trail.lost_from = None  # it reads from the beginning anyway
+            elif is_due and trail.lost_from is not None:
                 if trail.lost_from < position:
                     LOG.warning("partition %d of %s has lost records that were read; reading goes back from offset %d "
                                 "to %d", where.partition, where.topic, position, trail.lost_from)

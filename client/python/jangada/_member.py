@@ -1,6 +1,7 @@
 """A membership in a consumer group: Join streams, heartbeats and commits. A broken stream moves no partitions."""
 
 import atexit
+import contextlib
 import itertools
 import math
 import queue
@@ -22,6 +23,7 @@ from .v1 import common_pb2, group_pb2
 
 Request = group_pb2.GroupMemberRequest
 HEARTBEAT_SECONDS = 0.5  # their acks tell of a rebalance
+SILENCE_SECONDS = 0.9  # then it asks whether the coordinator has moved
 LEAVE_AT_EXIT_SECONDS = 1.0
 WARN_SECONDS = 30.0
 
@@ -67,7 +69,10 @@ def _offsets_in(assignment: group_pb2.GroupMemberResponse.Assignment) -> dict[To
 
 
 class _Stream:
-    def __init__(self) -> None:
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.coordinator = 0  # the node to which it was passed on; 0: not known
+        self.asks_for_coordinator = False
         self.outbox: queue.SimpleQueue[Request | None] = queue.SimpleQueue()
         self.heard_at = time.monotonic()
         self.is_settled = False  # the node has said what the member holds
@@ -189,7 +194,7 @@ class Member:
                     self._on_trouble(error)
                     time.sleep(PAUSE_SECONDS)
                     continue
-                if self._talk(node, stream := _Stream()):
+                if self._talk(stream := _Stream(node)):
                     break
                 if not stream.is_outdated:
                     self._nodes.pass_over(node)
@@ -207,7 +212,7 @@ class Member:
             self._warned_at = now
             LOG.warning("the member of group %s goes on trying: %s", self._subscribe.group, error)
 
-    def _talk(self, node: Node, stream: _Stream) -> bool:
+    def _talk(self, stream: _Stream) -> bool:
         """One stream. True: the member has left."""
         with self._lock:
             first = Request(subscribe=self._subscribe)
@@ -218,12 +223,12 @@ class Member:
                 stream.outbox.put(Request(leave=Request.Leave()))
             self._stream = stream
         try:
-            for response in self._handle.hold(node.groups.Join(self._requests(stream))):
+            for response in self._handle.hold(stream.node.groups.Join(self._requests(stream))):
                 stream.heard_at = time.monotonic()
                 self._hear(stream, response)
             return self._is_leaving
         except grpc.RpcError as failure:
-            if not (error := node.error_of(failure)).retriable:
+            if not (error := stream.node.error_of(failure)).retriable:
                 raise error from None
             return self._handle.is_cancelled
         finally:
@@ -258,11 +263,25 @@ class Member:
                 self._handle.interrupt()
             if stream is self._stream and not self._is_leaving:
                 self._change_topics()
+        if not stream.asks_for_coordinator and (not stream.coordinator or now - stream.heard_at > SILENCE_SECONDS):
+            stream.asks_for_coordinator = True
+            start_thread("coordinator", lambda: self._follow_coordinator(stream))
         limit = self._subscribe.rebalance_timeout_ms / 1000
         if (polled_at := self.polled_at) is not None and now - polled_at > limit and not self._is_leaving:
             LOG.warning("the consumer leaves group %s, since it has not polled for %g s (max_poll_interval)",
                         self._subscribe.group, limit)
             self.leave()
+
+    def _follow_coordinator(self, stream: _Stream) -> None:
+        """A stream that was passed on to a coordinator that hangs does not end when another node takes over."""
+        request = group_pb2.FindCoordinatorRequest(group=self._subscribe.group)
+        with contextlib.suppress(grpc.RpcError, JangadaError):
+            found = stream.node.groups.FindCoordinator(request, timeout=self._nodes.attempt_seconds).node_id
+            with self._lock:
+                if stream is self._stream and stream.coordinator not in (0, found):
+                    self._handle.interrupt()
+            stream.coordinator = found
+        stream.asks_for_coordinator = False
 
     def _hear(self, stream: _Stream, response: group_pb2.GroupMemberResponse) -> None:
         kind = response.WhichOneof("message")

@@ -82,7 +82,7 @@ class Nodes:
 
     def check_process(self) -> None:
         if self._process is not _fork.current:
-            raise _fork.forked("this reading")
+            raise _fork.forked("this call")
 
     def close(self) -> None:
         if self._process is not _fork.current:

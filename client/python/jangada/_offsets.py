@@ -72,7 +72,7 @@ def _ask_by_leader(nodes: Nodes, places: Mapping[TopicPartition, Place], isolati
         try:
             if (some := _ask(nodes, share, isolation, patience)) is None:
                 topic, partition = next(iter(share))
-                raise JangadaError(f"partition {partition} of {topic} does not answer in time", "TIMEOUT", retriable=True)
+                raise JangadaError(f"partition {partition} of {topic} does not answer in time", "TIMEOUT", True)
             answers.found.update(some.found)
             answers.failed.update(some.failed)
         except Exception as failure:
@@ -95,7 +95,8 @@ def ask_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Is
 def locate_once(nodes: Nodes, places: Mapping[TopicPartition, Place], isolation: Isolation, patience: float) -> Answers:
     """Like `ask_once`, but a time after the last record is at the end."""
     # The end is asked for first. Afterwards it would lie beyond records that came in between.
-    first: dict[TopicPartition, Place] = {where: "end" if isinstance(at, datetime) else at for where, at in places.items()}
+    first: dict[TopicPartition, Place] = {
+        where: "end" if isinstance(at, datetime) else at for where, at in places.items()}
     found, failed = ask_once(nodes, first, isolation, patience)
     timed = ask_once(nodes, {where: at for where in found if isinstance(at := places[where], datetime)}, isolation,
                      patience)

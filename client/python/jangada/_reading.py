@@ -151,7 +151,8 @@ class Reading:
 
     def _has_backlog(self) -> bool:
         isolation = self._options.isolation
-        unread: dict[TopicPartition, Place] = {where: "beginning" for where, at in self._positions.items() if at is None}
+        unread: dict[TopicPartition, Place] = {
+            where: "beginning" for where, at in self._positions.items() if at is None}
         firsts = ask_once(self._nodes, unread, isolation, BACKLOG_SECONDS).found
         ends = ask_once(self._nodes, dict.fromkeys(self._positions, "end"), isolation, BACKLOG_SECONDS).found
         return any(end.offset > (firsts[where].offset if where in firsts else self._positions[where] or 0)

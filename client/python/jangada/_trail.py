@@ -5,7 +5,6 @@ partition has had another leader, two records that were read are therefore read 
 reading goes back to the first record that a later leader wrote.
 """
 
-import struct
 import time
 from typing import NamedTuple
 
@@ -17,6 +16,10 @@ from .v1 import common_pb2, log_pb2
 
 _EPOCH_AT = 12  # in a RecordBatch, after base offset and length
 ANY_RECORD_BYTES = 0x7FFFFFFF
+
+
+def _epoch_of(batch: bytes) -> int:
+    return int.from_bytes(batch[_EPOCH_AT:_EPOCH_AT + 4], "big", signed=True)
 
 
 class _Mark(NamedTuple):
@@ -38,7 +41,8 @@ class Log:
         """None: the offset is out of range."""
         request = log_pb2.FetchRequest(
             topic=self._where.topic, partition=self._where.partition, topic_id=self._topic_id, offset=offset,
-            max_bytes=1, format=form, isolation=common_pb2.ISOLATION_READ_UNCOMMITTED, max_record_bytes=ANY_RECORD_BYTES)
+            max_bytes=1, format=form, isolation=common_pb2.ISOLATION_READ_UNCOMMITTED,
+            max_record_bytes=ANY_RECORD_BYTES)
         try:
             return self._nodes.call(lambda node, seconds: node.log.Fetch(request, timeout=seconds),
                                     timeout=self._seconds)
@@ -63,7 +67,7 @@ class Log:
         while low < high:
             middle = (low + high) // 2
             answer = self._fetch(middle, common_pb2.RECORD_FORMAT_BATCHES)
-            if answer is None or (answer.batches and struct.unpack_from(">i", answer.batches[0], _EPOCH_AT)[0] <= epoch):
+            if answer is None or (answer.batches and _epoch_of(answer.batches[0]) <= epoch):
                 low = middle + 1
             else:
                 high = middle

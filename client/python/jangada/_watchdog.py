@@ -46,7 +46,10 @@ class Watchdog:
 
     def wake(self) -> None:
         if not self._running.locked() and self._running.acquire(blocking=False):
-            start_thread("watchdog", self._run)
+            try:
+                start_thread("watchdog", self._run)
+            except RuntimeError:  # the interpreter is ending; the call has its deadline
+                self._running.release()
 
     def _is_needed(self) -> bool:
         return not self._cluster.is_closed and any(node.connection.is_awaited for node in self._cluster.in_use())
