@@ -15,7 +15,7 @@ from jangada import JangadaError, Message, Record
 
 from tests.fixture import silent_dns
 from tests.packages.python_support import WAIT, ClusterCase
-from tests.packages.support import ROOT, Cluster
+from tests.packages.support import ROOT, Cluster, wait_until
 
 
 class ClientTest(ClusterCase):
@@ -93,7 +93,7 @@ class ClientTest(ClusterCase):
         self.cluster.run("topic", "create", "far", "--assignment", "2")
         client = self.enterContext(jangada.Client(self.cluster.address(1), timeout=30 * WAIT))
         new = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=30 * WAIT))
-        self.cluster.run("wait", "--ready")
+        wait_until(lambda: client.whoami() and client._nodes.others(client._nodes.current), WAIT, "the other nodes")
         client.produce("far", "before")
         records = client.consume("far", follow=True)
         next(records)

@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import itertools
-import json
 import threading
 import unittest
 from typing import Any
@@ -11,6 +10,7 @@ from unittest import mock
 
 import jangada
 from jangada import Consumer, JangadaError, Message, Record
+from jangada.v1 import group_pb2
 
 from tests.packages.python_support import WAIT, ClusterCase
 from tests.packages.support import wait_until
@@ -182,10 +182,8 @@ class ConsumerTest(ClusterCase):
     def test_a_coordinator_that_hangs_behind_another_node_is_left_long_before_a_call_gives_it_up(self) -> None:
         self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 10 * WAIT))
         self.write(1)
-        self.committed()
-        self.cluster.run("wait", "--caught-up")
-        coordinator = json.loads(self.cluster.run("partition", "list", "__consumer_offsets", "-o", "json"))[
-            "partitions"][0]["leader_node_id"]
+        request = group_pb2.FindCoordinatorRequest(group=self.topic)
+        coordinator = self.client._nodes.call(lambda node, left: node.groups.FindCoordinator(request, left)).node_id
         client = self.enterContext(jangada.Client(self.cluster.address(coordinator % 3 + 1), timeout=30 * WAIT))
         self.read(consumer := Consumer(client, self.topic, self.topic, auto_commit=False, session_timeout=10 * WAIT), 1)
         wait_until(lambda: consumer._subscription._member._stream.coordinator, WAIT, "the member's first heartbeat")
@@ -228,11 +226,12 @@ class ConsumerTest(ClusterCase):
     def test_a_cluster_that_does_not_answer_yet_is_waited_for(self) -> None:
         self.write(1)
         is_up = threading.Event()
-        client = self.enterContext(jangada.Client(self.proxy(lambda call: not is_up.is_set()), timeout=3))
+        client = self.enterContext(jangada.Client(self.proxy(lambda call: not is_up.is_set()), timeout=0.5))
         consumer = Consumer(client, self.topic, self.topic)
         with self.assertLogs("jangada") as logged:
-            self.assertEqual(consumer.poll(3.5), [])  # longer than the client's timeout
+            self.assertEqual(consumer.poll(1.5), [])  # longer than the client's timeout
         self.assertRegex(logged.output[0], "goes on trying: .*does not answer")
+        client._nodes.timeout = client._nodes.attempt_seconds = WAIT  # for a busy machine
         is_up.set()
         self.read(consumer, 1)
 

@@ -30,7 +30,7 @@ def create_topic(nodes: Nodes, name: str, partitions: int, replicas: int | None,
     request = admin_pb2.CreateTopicRequest(name=name, partitions=partitions, replication_factor=replicas or 0,
                                            configs={key: _text(key, value) for key, value in (configs or {}).items()})
     try:
-        nodes.call(lambda node, seconds: node.admin.CreateTopic(request, timeout=seconds))
+        nodes.change(lambda node, seconds: node.admin.CreateTopic(request, timeout=seconds))
     except JangadaError as error:
         if not (exist_ok and error.code == "ALREADY_EXISTS"):
             raise
@@ -38,7 +38,7 @@ def create_topic(nodes: Nodes, name: str, partitions: int, replicas: int | None,
 
 def delete_topic(nodes: Nodes, name: str) -> None:
     request = admin_pb2.DeleteTopicRequest(name=name)
-    nodes.call(lambda node, seconds: node.admin.DeleteTopic(request, timeout=seconds))
+    nodes.change(lambda node, seconds: node.admin.DeleteTopic(request, timeout=seconds))
 
 
 def topics(nodes: Nodes) -> dict[str, int]:

@@ -134,7 +134,8 @@ class Nodes:
         """Breaks the calls that wait for a node that hangs; they go on at the successor."""
         node.confirmed_at, node.hung_at = -math.inf, time.monotonic()
         self._prefer(successor, node)
-        node.connection.reset()
+        if not node.changes:  # the node may be merely slow, and their answers are worth the wait
+            node.connection.reset()
 
     def _prefer(self, node: Node, failed: Node) -> None:
         with self._lock:
@@ -229,6 +230,19 @@ class Nodes:
             now = time.monotonic()
             # A node that refuses at once costs nothing to try again; one that hangs costs another attempt.
             self.pass_over(node, min(PROBE_SECONDS, now - began, deadline - now - 2 * PAUSE_SECONDS))
+
+    def change(self, attempt: Callable[[Node, float], T]) -> T:
+        """`call` for what is done only once, as a topic is created. It goes to a node that has just answered."""
+        def carefully(node: Node, seconds: float) -> T:
+            began = time.monotonic()
+            self._confirm(node, seconds)
+            node.changes.add(token := object())
+            try:
+                return attempt(node, seconds - (time.monotonic() - began))
+            finally:
+                node.changes.discard(token)
+
+        return self.call(carefully)
 
     def reach(self, on_retry: Callable[[JangadaError], None] | None = None) -> Node:
         """A node that answers, and at which the user is logged in: where to begin a stream."""
