@@ -222,6 +222,8 @@ class Member:
             if self._is_leaving:
                 stream.outbox.put(Request(leave=Request.Leave()))
             self._stream = stream
+            if not self._subscribe.member_id:  # a first join that breaks leaves a member that the group waits for
+                stream.node.changes.add(stream)
         try:
             for response in self._handle.hold(stream.node.groups.Join(self._requests(stream))):
                 stream.heard_at = time.monotonic()
@@ -234,6 +236,7 @@ class Member:
         finally:
             with self._lock:
                 self._stream = None
+            stream.node.changes.discard(stream)
             stream.outbox.put(None)
             for commit in stream.commits.values():
                 commit.finish(JangadaError("the stream to the group's coordinator broke", "UNAVAILABLE", True, True))
@@ -300,6 +303,7 @@ class Member:
                 if response.joined.member_id != self._subscribe.member_id:
                     self._lose()
                 self._subscribe.member_id = response.joined.member_id
+                stream.node.changes.discard(stream)
             elif kind == "assignment" and not self._is_leaving:
                 stream.is_settled = True
                 (self._grant if self._subscribe.incremental else self._assign)(response.assignment)

@@ -19,7 +19,7 @@ class Node:
         self.address = address
         self.confirmed_at = -math.inf  # when it last showed that it serves the client's cluster
         self.hung_at = -math.inf
-        self.changes: set[object] = set()  # calls under way that a repetition would get an error for
+        self.changes: set[object] = set()  # calls under way that are costly to repeat
         self.connection = Connection(address, security.tls, on_wait)
         self.login = None
         if security.user:
