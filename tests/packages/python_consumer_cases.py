@@ -3,12 +3,14 @@
 import asyncio
 import contextlib
 import itertools
-import time
+import threading
 import unittest
 from typing import Any
+from unittest import mock
 
 import jangada
 from jangada import Consumer, JangadaError, Message, Record
+from jangada.v1 import group_pb2
 
 from tests.packages.python_support import WAIT, ClusterCase
 from tests.packages.support import wait_until
@@ -143,16 +145,9 @@ class ConsumerTest(ClusterCase):
         self.client.create_topic(self.topic, partitions=3)
         self.write(8)
         for consumer in consumers:
-            with contextlib.suppress(JangadaError):
+            with contextlib.suppress(JangadaError):  # the group may have given the member up
                 consumer.commit()
-            offsets: list[int] = []
-            deadline = time.monotonic() + WAIT
-            while 7 not in offsets and time.monotonic() < deadline:
-                try:
-                    offsets += [record.offset for record in consumer.poll(1)]
-                except JangadaError as error:
-                    self.assertEqual(error.code, "UNKNOWN_TOPIC")
-            self.assertEqual(offsets[:8], list(range(8)))
+            self.assertEqual([record.offset for record in self.read(consumer, 8)], list(range(8)))
 
     def test_a_transaction_commits_no_offset_of_a_former_topic(self) -> None:
         self.write(5)
@@ -183,6 +178,19 @@ class ConsumerTest(ClusterCase):
             finally:
                 self.cluster.start(node)
         self.assertEqual((self.committed(), len(events)), ({0: 4}, 2))
+
+    def test_a_coordinator_that_hangs_behind_another_node_is_left_long_before_a_call_gives_it_up(self) -> None:
+        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 10 * WAIT))
+        self.write(1)
+        request = group_pb2.FindCoordinatorRequest(group=self.topic)
+        coordinator = self.client._nodes.call(lambda node, left: node.groups.FindCoordinator(request, left)).node_id
+        client = self.enterContext(jangada.Client(self.cluster.address(coordinator % 3 + 1), timeout=30 * WAIT))
+        self.read(consumer := Consumer(client, self.topic, self.topic, auto_commit=False, session_timeout=10 * WAIT), 1)
+        wait_until(lambda: consumer._subscription._member._stream.coordinator, WAIT, "the member's first heartbeat")
+        self.cluster.pause(coordinator)
+        self.addCleanup(self.cluster.resume, coordinator)
+        self.threads.submit(consumer.commit).result(WAIT)
+        self.assertEqual(client.committed(self.topic, self.topic), {0: 1})
 
     def test_a_member_that_stops_polling_loses_its_partitions_and_cannot_commit(self) -> None:
         self.write(3)
@@ -215,9 +223,17 @@ class ConsumerTest(ClusterCase):
         self.refused("CLOSED", self.client.topics)
         self.assertRegex(self.cluster.run("group", "list"), rf"(?i){self.topic} .*empty")
 
-    def test_a_wrong_address_is_an_error(self) -> None:
-        with jangada.Client(self.proxy(lambda call: True), timeout=0.5) as client:
-            self.assertRaisesRegex(JangadaError, "does not answer", Consumer(client, "group", "topic").poll, WAIT)
+    def test_a_cluster_that_does_not_answer_yet_is_waited_for(self) -> None:
+        self.write(1)
+        is_up = threading.Event()
+        client = self.enterContext(jangada.Client(self.proxy(lambda call: not is_up.is_set()), timeout=0.5))
+        consumer = Consumer(client, self.topic, self.topic)
+        with self.assertLogs("jangada") as logged:
+            self.assertEqual(consumer.poll(1.5), [])  # longer than the client's timeout
+        self.assertRegex(logged.output[0], "goes on trying: .*does not answer")
+        client._nodes.timeout = client._nodes.attempt_seconds = WAIT  # for a busy machine
+        is_up.set()
+        self.read(consumer, 1)
 
     def test_asyncio_awaits_callbacks_and_survives_cancelled_polls(self) -> None:
         async def work() -> None:
