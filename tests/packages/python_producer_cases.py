@@ -1,6 +1,7 @@
 """The installed Python producer: its rules alone, and against three nodes. python_package_test.py runs this file."""
 
 import asyncio
+import concurrent.futures
 import math
 import subprocess
 import sys
@@ -186,6 +187,18 @@ class ProducerTest(ClusterCase):
                     await client.produce("nowhere", "")
 
         asyncio.run(work())
+
+    def test_a_throttled_producer_sends_little_ahead_and_gives_up_nothing_meanwhile(self) -> None:
+        quota = ("--for-client", "bulk")
+        self.cluster.run("quota", "set", *quota, "--produce", "20KB", node=1)
+        self.addCleanup(self.cluster.run, "quota", "delete", *quota, node=1, check=False)
+        client = self.enterContext(jangada.Client(self.cluster.address(1), client_id="bulk", timeout=WAIT))
+        with Producer(client) as producer:
+            deliveries = [producer.send(self.topic, bytes(100_000), key=str(number)) for number in range(60)]
+            next(concurrent.futures.as_completed(deliveries, WAIT))
+            self.assertLess(producer._writer.sender._flight_bytes, 1_000_000)
+            self.cluster.run("quota", "delete", *quota, node=1)
+        self.assertEqual([delivery.exception(0) for delivery in deliveries], [None] * 60)
 
     def test_a_producer_outwaits_a_pause_for_its_quota_at_the_same_node(self) -> None:
         quota = ("--for-client", "greedy")

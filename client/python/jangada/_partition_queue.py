@@ -147,6 +147,11 @@ class PartitionQueue:
     def waits_since(self, batch: Batch) -> float:
         return max(batch.opened_at, self._acknowledged_at)
 
+    def excuse(self, until: float) -> None:
+        """The node pauses for a quota, which is no fault of a partition that has no trouble."""
+        if self.trouble is None:
+            self._acknowledged_at = max(self._acknowledged_at, until)
+
     def expire(self, now: float, timeout: float, trouble: JangadaError | None) -> None:
         """Gives up the batches that have waited for `timeout` seconds in which the partition took nothing."""
         for batch in self.batches:

@@ -20,6 +20,7 @@ from ._nodes import PAUSE_SECONDS, Nodes
 from ._partition_queue import Identity, PartitionQueue
 from ._produce_stream import ProduceStream, Try
 from ._record_batch import Codec
+from ._send_window import SendWindow
 from ._topics import PartitionCounts
 from ._waiting import Signal, start_thread
 from .v1 import common_pb2, log_pb2
@@ -60,6 +61,7 @@ class Sender:
         self._stream: ProduceStream | None = None
         self._flights: dict[int, Try] = {}
         self._flight_bytes = 0
+        self._window = SendWindow()
         self._numbers = itertools.count()
         self._reopen_at = self._heard_at = self._succeeded_at = 0.0
         _ALL.add(self)
@@ -227,7 +229,7 @@ class Sender:
     def _drop_stream(self) -> None:
         if self._stream:
             self._stream.cancel()
-        self._stream, self._heard_at = None, 0.0
+        self._stream, self._heard_at, self._window = None, 0.0, SendWindow()
         self._sendable.notify_all()
 
     def _leave_node(self, error: JangadaError) -> None:
@@ -252,7 +254,8 @@ class Sender:
                 now, due = time.monotonic(), math.inf
                 for queue in self._held.active:
                     if identity := queue.identity or self._identify(queue):
-                        due = min(due, queue.ready_at(self._options.linger, self._flight_bytes < PIPELINE_BYTES))
+                        ready_at = queue.ready_at(self._options.linger, self._flight_bytes < PIPELINE_BYTES)
+                        due = min(due, max(ready_at, self._window.opens_at()))
                         if due <= now:
                             return self._take(queue, identity, now)
                 self._sendable.wait(None if due == math.inf else due - now)
@@ -268,6 +271,7 @@ class Sender:
         attempt = Try(next(self._numbers), queue, batch, identity, sequence, timeout_ms)
         self._flights[attempt.number] = attempt
         self._flight_bytes += batch.size
+        self._window.on_sent(attempt.number, batch.size, now)
         return attempt
 
     def on_trouble(self, error: JangadaError) -> None:
@@ -278,9 +282,13 @@ class Sender:
             if stream is not self._stream or (flight := self._flights.pop(answer.number, None)) is None:
                 return
             now = time.monotonic()
-            self._heard_at = now + answer.ack.throttle_time_ms / 1000  # a node that throttles is silent, and alive
-            if self._flight_bytes >= PIPELINE_BYTES:
+            pause = answer.ack.throttle_time_ms / 1000
+            self._heard_at = now + pause  # a node that throttles is silent, and alive
+            if self._flight_bytes >= PIPELINE_BYTES or self._window.is_full:
                 self._sendable.notify_all()
+            self._window.on_answer(answer.number, pause, now)
+            for queue in self._held.active if pause else ():
+                queue.excuse(now + pause)
             self._flight_bytes -= flight.batch.size
             if answer.HasField("ack"):
                 self._succeeded_at, self._trouble = now, None
