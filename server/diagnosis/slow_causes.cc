@@ -117,10 +117,11 @@ constexpr Wording kLosingLarge = {"large_packets_lost",
                                   "let ICMP pass; ping -M do -s SIZE "
                                   "finds it",
                                   Percent};
-constexpr Wording kDelayed = {
-    "link_slow", "the network {where} has been slow", "a round trip takes {value}",
-    "check the route and the load of the link; if ping is quick, check the nodes' processors",
-    Millis};
+constexpr Wording kDelayed = {"link_slow", "the network {where} has been slow",
+                              "a round trip takes {value}",
+                              "check the route, the load and the losses of the link; if ping is "
+                              "quick, check the nodes' processors",
+                              Millis};
 constexpr Wording kNarrow = {"link_narrow", "the network {where} has been slow for large messages",
                              "10 KiB there and back take {value}",
                              "look for a limit of the bandwidth, other traffic or lost packets",

@@ -12,7 +12,7 @@ using Ends = std::pair<int32_t, int32_t>;
 
 constexpr Tolerance kLatePermille = {.harmless = 100, .doubtful = 400, .harmful = 600};
 constexpr Tolerance kSyncUs = {.harmless = 20'000, .doubtful = 100'000, .harmful = 250'000};
-constexpr Tolerance kReadUs = {.harmless = 100'000, .doubtful = 400'000, .harmful = 900'000};
+constexpr Tolerance kReadUs = {.harmless = 250'000, .doubtful = 400'000, .harmful = 900'000};
 constexpr Tolerance kResentPermille = {.harmless = 20, .doubtful = 50, .harmful = INT64_MAX};
 constexpr Tolerance kRoundTripUs = {.harmless = 20'000, .doubtful = 80'000, .harmful = 200'000};
 constexpr Tolerance kLargeTripUs = {.harmless = 50'000, .doubtful = 200'000, .harmful = 1'000'000};
@@ -51,13 +51,6 @@ void FindSlowNodes(const ReportsByNode& reports, Slowness& slow) {
     const int32_t pauses = report->vitals().pauses();
     if (pauses >= kManyPauses && !slow.late.contains(id)) slow.pausing[id] = OfPauses(pauses);
   }
-  // A node's neighbours send again what they send to it, so their rate is about half of its own.
-  slow.resending =
-      SlowNodes(reports, &Vitals::has_resent_permille, &Vitals::resent_permille, kResentPermille);
-  int64_t worst = 0;
-  for (const auto& [id, resent] : slow.resending) worst = std::max(worst, resent.recent);
-  std::erase_if(slow.resending,
-                [worst](const auto& one) { return 4 * one.second.recent < 3 * worst; });
 }
 
 void FindSlowDisks(const ReportsByNode& reports, Slowness& slow) {
@@ -120,10 +113,29 @@ void FindSlowLinks(const ReportsByNode& reports, Slowness& slow) {
     for (const auto& [ends, deviation] : *cause) {
       slow.narrow.erase(ends);
       if (cause != &slow.erratic) slow.erratic.erase(ends);
-      slow.resending.erase(ends.first);
-      slow.resending.erase(ends.second);
     }
   }
+}
+
+/// A node's neighbours send again what they send to it. The loss is that node's where the slow
+/// links meet, or else where the rate is highest.
+void FindLostPackets(const ReportsByNode& reports, Slowness& slow) {
+  if (!slow.losing_large.empty()) return;
+  slow.resending =
+      SlowNodes(reports, &Vitals::has_resent_permille, &Vitals::resent_permille, kResentPermille);
+  std::map<int32_t, int64_t> guilt;
+  for (const Slowness::OfLinks* cause : {&slow.delayed, &slow.erratic, &slow.narrow}) {
+    for (const auto& [ends, deviation] : *cause) {
+      ++guilt[ends.first];
+      ++guilt[ends.second];
+    }
+  }
+  if (guilt.empty()) {
+    for (const auto& [id, resent] : slow.resending) guilt[id] = resent.recent;
+  }
+  int64_t most = 0;
+  for (const auto& [id, amount] : guilt) most = std::max(most, amount);
+  std::erase_if(slow.resending, [&](const auto& one) { return 4 * guilt[one.first] < 3 * most; });
 }
 
 }  // namespace
@@ -142,6 +154,7 @@ Slowness FindSlowness(const ReportsByNode& reports) {
   FindSlowNodes(reports, slow);
   FindSlowDisks(reports, slow);
   FindSlowLinks(reports, slow);
+  FindLostPackets(reports, slow);
   return slow;
 }
 

@@ -131,6 +131,10 @@ TEST_F(SlownessTest, LostPacketsAreThoseOfTheNodeThatLosesMost) {
   machines_[2].resent = 200;
   Run(30);
   EXPECT_EQ(Causes(), "NOTICE packets_lost 2");
+  machines_[2].resent = 100;
+  node_3_us_ = [](bool) { return 300'000; };
+  Run(30);
+  EXPECT_THAT(Causes(), ::testing::EndsWith("NOTICE packets_lost 3"));
 }
 
 TEST_F(SlownessTest, SlowLinksThatMeetAtANodeAreThatNodesAndEndWithTheirCause) {
