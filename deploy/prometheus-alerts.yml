@@ -1,12 +1,16 @@
-# Alert rules for Prometheus: name this file under rule_files. They take one job for one cluster, with a name that begins
-# with "jangada". critical: clients are refused. warning: they are served, with less safety or speed.
+# Alert rules for Prometheus: name this file under rule_files. The job's name must begin with "jangada". Targets that
+# agree in the labels cluster, job, namespace and service, as far as they have them, are one cluster.
+# critical: clients are refused. warning: they are served, with less safety or speed.
 #
 # Every node counts the partitions of the whole cluster. One that knows no controller may be cut off, and is left out.
 groups:
   - name: jangada
     rules:
+      # A pod without an address is no target, and has no series `up`. So a cluster is expected for a day after its last one.
       - alert: JangadaClusterDown
-        expr: max by (job) (up{job=~"jangada.*"}) == 0
+        expr: >-
+          max by (cluster, job, namespace, service) (max_over_time(up{job=~"jangada.*"}[1d]))
+          unless max by (cluster, job, namespace, service) (up{job=~"jangada.*"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -14,7 +18,7 @@ groups:
           description: "Run `jangada status` for the cause."
 
       - alert: JangadaNoController
-        expr: max by (job) (jangada_controller_known) == 0
+        expr: max by (cluster, job, namespace, service) (jangada_controller_known) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -22,7 +26,9 @@ groups:
           description: "Most nodes are down or cannot reach each other. Run `jangada status` for the cause."
 
       - alert: JangadaPartitionsWithoutLeader
-        expr: max by (job) (jangada_partitions_without_leader and jangada_controller_known == 1) > 0
+        expr: >-
+          max by (cluster, job, namespace, service)
+          (jangada_partitions_without_leader and jangada_controller_known == 1) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -30,7 +36,9 @@ groups:
           description: "Run `jangada status` for the cause."
 
       - alert: JangadaPartitionsReadOnly
-        expr: max by (job) (jangada_partitions_read_only and jangada_controller_known == 1) > 0
+        expr: >-
+          max by (cluster, job, namespace, service)
+          (jangada_partitions_read_only and jangada_controller_known == 1) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -38,19 +46,26 @@ groups:
           description: "Disks are full. Add space, lower a retention or delete a topic."
 
       - alert: JangadaPartitionsShortOfReplicas
-        expr: max by (job) (jangada_partitions_short_of_replicas and jangada_controller_known == 1) > 0
+        expr: >-
+          max by (cluster, job, namespace, service)
+          (jangada_partitions_short_of_replicas and jangada_controller_known == 1) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are short of replicas."
           description: "Stop no further node. Run `jangada status` for the cause."
 
+      # The second part finds nodes that are no target: all nodes that answer miss more nodes than Prometheus does.
       - alert: JangadaNodeDown
-        expr: up{job=~"jangada.*"} == 0
+        expr: >-
+          up{job=~"jangada.*"} == 0
+          or min by (cluster, job, namespace, service) (jangada_nodes{state="dead"})
+          > sum by (cluster, job, namespace, service) (1 - up{job=~"jangada.*"})
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
+          summary: >-
+            {{ with $labels.instance }}{{ . }} does not answer Prometheus.{{ else }}The cluster misses {{ $value }} of its nodes.{{ end }}
           description: "Run `jangada status` for the cause."
 
       - alert: JangadaNodeNotReady
@@ -67,6 +82,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} restarted {{ $value }} times in 30 minutes."
           description: "The last line of its log before each start says why it ended."
+
+      - alert: JangadaUpgradeUnfinished
+        expr: >-
+          count by (cluster, job, namespace, service)
+          (count by (cluster, job, namespace, service, version) (jangada_build_info)) > 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes run {{ $value }} different versions."
+          description: "`jangada cluster nodes` shows them. Finish the upgrade; on Kubernetes, repeat `helm upgrade`."
 
       - alert: JangadaDiskFull
         expr: jangada_disk_accepts_records == 0
@@ -150,7 +175,7 @@ groups:
           description: "It keeps the old certificate, but would not start again. Its log names the file and the reason."
 
       - alert: JangadaGroupLagging
-        expr: max by (job, group) (jangada_group_lag_seconds) > 900
+        expr: max by (cluster, job, namespace, service, group) (jangada_group_lag_seconds) > 900
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -158,14 +183,14 @@ groups:
           description: "Its consumers are slow or have stopped; `jangada group describe` shows where."
 
       - alert: JangadaGroupMissedRecords
-        expr: max by (job) (jangada_groups_missed_records) > 0
+        expr: max by (cluster, job, namespace, service) (jangada_groups_missed_records) > 0
         labels: {severity: warning}
         annotations:
           summary: "Records were deleted before a consumer group read them."
           description: "`jangada status` names the group. Keep records for longer, or read faster."
 
       - alert: JangadaTransactionOpen
-        expr: max by (job) (jangada_oldest_transaction_seconds) > 300
+        expr: max by (cluster, job, namespace, service) (jangada_oldest_transaction_seconds) > 300
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -6,17 +6,21 @@ import json
 import os
 import pathlib
 import re
+import string
 import subprocess
 import tempfile
 import unittest
+from collections.abc import Sequence
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TOOLS = pathlib.Path(os.environ.get("JANGADA_BIN", ROOT / "build" / "release" / "bin")).parent / "tools"
 RULES = ROOT / "deploy" / "prometheus-alerts.yml"
 DASHBOARD = ROOT / "deploy" / "grafana-dashboard.json"
+Series = list[dict[str, str]]
 
 # Half an hour of one node, a value a minute, in promtool's notation.
 ZERO, ONE = "0x30", "1x30"
+DEAD, LIVE = 'jangada_nodes{state="dead"}', 'jangada_nodes{state="live"}'
 HEALTHY = {
     "up": ONE, "jangada_ready": ONE, "jangada_controller_known": ONE, "jangada_uptime_seconds": "9000+60x30",
     "jangada_partitions_without_leader": ZERO, "jangada_partitions_read_only": ZERO,
@@ -28,12 +32,25 @@ HEALTHY = {
     "jangada_tls_certificate_days_left": "31x30", "jangada_tls_files_refused": ZERO, "jangada_store_lost_entries": ZERO,
     "jangada_oldest_transaction_seconds": "59x30",
     "jangada_compaction_failed_replicas": ZERO, "jangada_compaction_pending_seconds": "0+60x30",
+    DEAD: ZERO, LIVE: "3x30",
 }
+# A pod without an address is no target, so all its series end.
+GONE = {name: re.split("[-+x]", values)[0] + "x5 stale" for name, values in HEALTHY.items()}
+SILENT = GONE | {"up": "1x5 0x24"}
+MISSES_ONE = {DEAD: "0x5 1x24", LIVE: "3x5 2x24"}
+# Prometheus' labels of a cluster on Kubernetes, and of others that differ from it in one label each.
+OURS = {"job": "jangada", "namespace": "logs", "service": "jangada-nodes"}
+NEIGHBOURS = [OURS | {label: "jangada-other"} for label in ("cluster", "job", "namespace", "service")]
 # On how many of three nodes which series differ, and the alerts that fire at the end.
 INCIDENTS: list[tuple[int, dict[str, str], list[str]]] = [
     (0, {}, []),
     (1, {"up": ZERO}, ["NodeDown"]),
     (3, {"up": ZERO}, ["NodeDown", "ClusterDown"]),
+    (3, SILENT, ["NodeDown", "ClusterDown"]),
+    (3, GONE, ["ClusterDown"]),
+    (1, GONE, []),  # it was removed, so the others do not miss it
+    (1, {DEAD: "2x30"}, []),  # the word of one node is not enough
+    (3, {DEAD: "0x28 1x1"}, []),  # a restart
     (3, {"jangada_controller_known": ZERO}, ["NoController"]),
     (3, {"jangada_partitions_without_leader": ONE}, ["PartitionsWithoutLeader"]),
     (3, {"jangada_partitions_without_leader": "0x29 8"}, []),  # an election
@@ -71,12 +88,38 @@ def dashboard_queries() -> list[str]:
     return [target["expr"].replace("$__rate_interval", "1m") for panel in panels for target in panel.get("targets", [])]
 
 
-def unit_test(nodes: int, changes: dict[str, str], alerts: list[str]) -> dict[str, object]:
-    series = [{"series": f'{name}{{job="jangada", instance="node{node}"}}', "values": values}
-              for node in (1, 2, 3) for name, values in (HEALTHY | (changes if node <= nodes else {})).items()]
-    firing = {"expr": 'max by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "30m",
-              "exp_samples": [{"labels": f'{{alertname="Jangada{alert}"}}', "value": 1} for alert in alerts]}
-    return {"name": str(changes), "interval": "1m", "input_series": series, "promql_expr_test": [firing]}
+def series_of(labels: dict[str, str], nodes: list[dict[str, str]]) -> Series:
+    """A cluster whose nodes are healthy but for the given series."""
+    common = "".join(f'{label}="{value}", ' for label, value in labels.items())
+    return [{"series": f'{name}{{{common}instance="node{node}"}}'.replace("}{", ", "), "values": values}
+            for node, changes in enumerate(nodes, 1) for name, values in (HEALTHY | changes).items()]
+
+
+def unit_test(series: Series, expression: str, expected: dict[str, int], time: str = "30m") -> dict[str, object]:
+    samples = [{"labels": labels, "value": value} for labels, value in expected.items()]
+    return {"interval": "1m", "input_series": series,
+            "promql_expr_test": [{"expr": expression, "eval_time": time, "exp_samples": samples}]}
+
+
+def fire(series: Series, alerts: list[tuple[str, dict[str, str]]], time: str = "30m") -> dict[str, object]:
+    """Just these alerts fire, and each names its cluster by these labels."""
+    expected = [",".join(f'{label}="{value}"' for label, value in ({"alertname": f"Jangada{alert}"} | labels).items())
+                for alert, labels in alerts]
+    return unit_test(series, 'max by (alertname, cluster, job, namespace, service) (ALERTS{alertstate="firing"})',
+                     {f"{{{labels}}}": 1 for labels in expected}, time)
+
+
+def side_by_side(common: dict[str, str], label: str) -> dict[str, object]:
+    """Each incident strikes a cluster of its own, and the clusters differ in this label alone."""
+    cases = [([changes] * nodes + [{}] * (3 - nodes), alerts) for nodes, changes, alerts in INCIDENTS]
+    cases.append(([GONE, MISSES_ONE, MISSES_ONE], ["NodeDown"]))
+    series: Series = []
+    expected = []
+    for number, (nodes, alerts) in enumerate(cases):
+        labels = common | {label: f"jangada-{number}"}
+        series += series_of(labels, nodes)
+        expected += [(alert, labels) for alert in alerts]
+    return fire(series, expected)
 
 
 class AlertsTest(unittest.TestCase):
@@ -90,14 +133,45 @@ class AlertsTest(unittest.TestCase):
         done = subprocess.run([TOOLS / "promtool", *words, path], capture_output=True, text=True, timeout=120)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def passes(self, tests: list[dict[str, object]], rules: Sequence[pathlib.Path] = (RULES,)) -> None:
+        self.promtool("test", "rules", text=json.dumps({"rule_files": [str(file) for file in rules], "tests": tests}))
+
     def test_the_rules_are_valid(self) -> None:
         self.promtool("check", "rules", "--lint-fatal", text=RULES.read_text())
 
     def test_each_alert_fires_in_its_incident_and_in_no_other(self) -> None:
-        self.assertEqual({alert for _, _, alerts in INCIDENTS for alert in alerts},
+        self.assertEqual({alert for _, _, alerts in INCIDENTS for alert in alerts} | {"UpgradeUnfinished"},
                          set(re.findall(r"- alert: Jangada(\w+)", RULES.read_text())))
-        tests = {"rule_files": [str(RULES)], "tests": [unit_test(*incident) for incident in INCIDENTS]}
-        self.promtool("test", "rules", text=json.dumps(tests))
+        self.passes([side_by_side({}, "job")])
+
+    def test_clusters_of_one_job_hide_no_incident_and_share_no_alert(self) -> None:
+        self.passes([side_by_side(OURS, label) for label in ("cluster", "namespace", "service")])
+
+    def test_two_versions_in_one_cluster_are_reported_after_hours(self) -> None:
+        series = [{"series": f'jangada_build_info{{job="{job}", version="{version}"}}', "values": "1x400"}
+                  for job, version in [("jangada", "1"), ("jangada", "2"), ("jangada-other", "3")]]
+        self.passes([fire(series, [], "1h"), fire(series, [("UpgradeUnfinished", {"job": "jangada"})], "370m")])
+
+    def test_the_chart_has_the_same_rules(self) -> None:
+        copy = ROOT / "deploy" / "helm" / "files" / RULES.name
+        self.assertEqual(copy.read_text(), RULES.read_text(), f"copy {RULES} to {copy}")
+
+    def test_the_dashboard_counts_nodes_that_are_silent_or_no_target(self) -> None:
+        (panel,) = (one for one in json.loads(DASHBOARD.read_text())["panels"] if one["title"] == "Nodes down")
+        cases = [([{}, {}, {}], 0), ([SILENT, MISSES_ONE, MISSES_ONE], 1), ([GONE, MISSES_ONE, MISSES_ONE], 1),
+                 ([GONE, SILENT, {DEAD: "2x30", LIVE: ONE}], 2), ([GONE, GONE, SILENT], 3), ([GONE] * 3, 3)]
+        neighbours = [one for labels in NEIGHBOURS for one in series_of(labels, [{}, SILENT])]
+        query = string.Template(panel["targets"][0]["expr"]).substitute(OURS, cluster="")
+        self.passes([unit_test(series_of(OURS, nodes) + neighbours, query, {"{}": down}) for nodes, down in cases],
+                    rules=[])
+
+    def test_each_query_of_the_dashboard_reads_one_cluster(self) -> None:
+        variables = [one["name"] for one in json.loads(DASHBOARD.read_text())["templating"]["list"]]
+        self.assertEqual(variables, ["datasource", "job", "cluster", "namespace", "service"])
+        scope = "{" + ", ".join(f'{name}="${name}"' for name in variables[1:])
+        for query in dashboard_queries():
+            for metric in re.finditer(r"\b(up|(jangada|process)_\w+)\b", query):
+                self.assertTrue(query.startswith(scope, metric.end()), query)
 
     def test_the_queries_of_the_dashboard_are_valid(self) -> None:
         rules = [{"record": f"query{number}", "expr": query} for number, query in enumerate(dashboard_queries())]
