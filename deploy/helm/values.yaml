@@ -1,11 +1,19 @@
 # The values of the chart; docs/kubernetes.md says how they are used. Choose either allowAnonymous or tls.
 
+# For the `condition` of a chart that depends on this one. This chart does not read it.
+enabled: true
+
+# The name of the StatefulSet and the Services; by default the release's, with "-jangada" unless that is part of it.
+# Choose it when you install: another name is another cluster, with empty volumes.
+fullnameOverride: ""
+
 # The number of nodes. Raise it to grow. Remove the nodes from the cluster before you lower it.
 replicas: 3
 
 image:
   repository: localhost/jangada
   tag: ""  # by default the chart's appVersion
+  digest: ""  # sha256:...; it decides which image runs, whatever the tag
   pullPolicy: IfNotPresent
   pullSecrets: []  # names of Secrets
 
@@ -30,8 +38,20 @@ console:
 admitNewNodes: true
 replaceLostDisks: true
 
-# Further options of the server, with dots: {kafka.auto_create_topics: false}. A change restarts the pods one by one.
+# Further options of the server, nested or with dots: {kafka.auto_create_topics: false}. A change restarts the pods.
 config: {}
+
+# Further variables of the nodes' containers: {name, value} or {name, valueFrom}.
+extraEnv: []
+
+rollout:
+  # auto: pods restart one by one, but `helm upgrade` restarts none while a pod is down.
+  # RollingUpdate: they restart even then. OnDelete: a pod changes only when you delete it.
+  strategy: auto
+  # The API server refuses a change that would restart pods while one is down, also from Argo CD, kubectl and
+  # `helm rollback`, and pauses a rollout during which a pod fails. Needs Kubernetes 1.30, and the right to create a
+  # ValidatingAdmissionPolicy.
+  admissionPolicy: false
 
 # Kubernetes cannot change these two once the StatefulSet exists.
 storage:
@@ -55,7 +75,7 @@ rack:
 # Access from outside Kubernetes: a Service for each pod, and one for the first connection and for gRPC.
 external:
   type: ""  # NodePort or LoadBalancer
-  host: ""  # where clients find a pod's Service; {pod} stands for the pod's name
+  host: ""  # where clients find a pod's Service; {pod} or __pod__ stands for the pod's name
   firstNodePort: 30092  # of pod 0; each further pod has the next
   annotations: {}  # of each pod's Service, also with {pod}
   bootstrapAnnotations: {}
@@ -66,6 +86,21 @@ serviceMonitor:
   enabled: false
   interval: 30s
   labels: {}
+  clientCertificateSecret: ""  # holds tls.crt and tls.key, for tls.http_client_certificates: required
+
+# The alert rules, for this cluster alone. They need serviceMonitor.
+prometheusRule:
+  enabled: false
+  labels: {}  # of the object, by which Prometheus selects it
+  alertLabels: {}  # of each alert, by which Alertmanager routes it
+  disabled: []  # names of alerts
+
+# Only the nodes reach the peer port. Each list has entries as in a NetworkPolicy's `from`; an empty one admits everyone.
+networkPolicy:
+  enabled: false
+  clients: []  # Kafka and gRPC
+  http: []  # metrics and the console
+  external: []  # with external.type: the external Kafka listener, and gRPC
 
 podSecurityContext:
   runAsUser: 10001
@@ -76,5 +111,6 @@ clusterDomain: cluster.local
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
+affinity: {}  # the chart adds the term of spread.machines
 tolerations: []
 priorityClassName: ""

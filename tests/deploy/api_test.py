@@ -1,96 +1,14 @@
 """The chart in a real API server with Kubernetes' own controllers. There is no kubelet, so every pod stays pending."""
 
-import json
 import os
-import pathlib
-import subprocess
-import tempfile
-import unittest
 
 from tests.deploy import support
-from tests.deploy.support import CHART, EVERYTHING, OPEN, wait_for
+from tests.deploy.control_plane import ZONE, ControlPlaneCase, kubectl, write_kubeconfig
+from tests.deploy.support import EVERYTHING, OPEN, RELEASED_CHART, RELEASED_VALUES, wait_for
 from tests.packages.support import run
 
-SERVER = "https://127.0.0.1:6443"
-TOKEN = "token-of-the-test"
-ZONE = "topology.kubernetes.io/zone"
 
-
-def kubectl(*words: object, manifest: support.Manifest | None = None) -> str:
-    return run("kubectl", *words, *(["--filename", "-"] if manifest else []), input=json.dumps(manifest))
-
-
-def write_kubeconfig(file: pathlib.Path, authority: pathlib.Path, token: str) -> None:
-    file.touch(0o600)
-    file.write_text(json.dumps({
-        "apiVersion": "v1", "kind": "Config", "current-context": "test",
-        "clusters": [{"name": "test", "cluster": {"server": SERVER, "certificate-authority": str(authority)}}],
-        "users": [{"name": "test", "user": {"token": token}}],
-        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
-
-
-def any_fields(group: str, kind: str) -> support.Manifest:
-    """In place of an operator's definition of a kind."""
-    plural = kind.lower() + "s"
-    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-    return {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-            "metadata": {"name": f"{plural}.{group}"},
-            "spec": {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
-                     "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}}
-
-
-class ApiTest(unittest.TestCase):
-    @classmethod
-    def start(cls, *words: str) -> None:
-        log = cls.enterClassContext((cls.folder / f"{words[0]}.log").open("w"))
-        process = cls.enterClassContext(subprocess.Popen(words, cwd=cls.folder, stdout=log, stderr=log))
-        cls.addClassCleanup(process.kill)
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-keyout", "key", "-out", "crt",
-            "-subj", "/CN=api", "-addext", "subjectAltName=IP:127.0.0.1", cwd=cls.folder)
-        (cls.folder / "tokens").write_text(f"{TOKEN},admin,1,system:masters\n")
-        os.environ["KUBECONFIG"] = str(cls.folder / "admin")
-        write_kubeconfig(cls.folder / "admin", cls.folder / "crt", TOKEN)
-        cls.start("etcd", "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://127.0.0.1:2379",
-                  "--listen-peer-urls=http://127.0.0.1:2380")
-        cls.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=127.0.0.1",
-                  "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--tls-cert-file=crt",
-                  "--tls-private-key-file=key", "--token-auth-file=tokens", "--authorization-mode=RBAC",
-                  f"--service-account-issuer={SERVER}", "--service-account-key-file=crt",
-                  "--service-account-signing-key-file=key", "--service-cluster-ip-range=10.96.0.0/16",
-                  "--feature-gates=PodTopologyLabelsAdmission=true")
-        wait_for(lambda: subprocess.run(["kubectl", "get", "--raw=/readyz"], capture_output=True).returncode == 0,
-                 "the API server is ready", 300)
-        cls.start("kube-controller-manager", "--kubeconfig=admin", "--leader-elect=false", "--secure-port=0",
-                  "--controllers=statefulset,serviceaccount,job,disruption,garbagecollector,pvc-protection")
-        for group, kind in [("cert-manager.io", "Certificate"), ("monitoring.coreos.com", "ServiceMonitor")]:
-            kubectl("create", manifest=any_fields(group, kind))
-        kubectl("wait", "--for=condition=established", "customresourcedefinitions", "--all", "--timeout=120s")
-        kubectl("create", manifest={"apiVersion": "v1", "kind": "Node",
-                                    "metadata": {"name": "machine", "labels": {ZONE: "zone-b"}}})
-
-    def use_namespace(self, name: str) -> None:
-        """Its pods must meet the strictest of Kubernetes' security standards."""
-        self.namespace = f"--namespace={name}"
-        kubectl("create", manifest={"apiVersion": "v1", "kind": "Namespace", "metadata": {
-            "name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
-
-    def install(self, values: dict) -> None:
-        run("helm", "upgrade", "--install", "jangada", CHART, self.namespace, "--values", "-", input=json.dumps(values))
-
-    def get(self, *what: str) -> dict[str, support.Manifest]:
-        items = json.loads(kubectl("get", *what, self.namespace, "--output=json"))["items"]
-        return {one["metadata"]["name"]: one for one in items}
-
-    def await_pods(self, count: int) -> dict[str, support.Manifest]:
-        def all_there() -> dict[str, support.Manifest]:
-            pods = self.get("pods", "--selector=app.kubernetes.io/component=node")
-            return pods if set(pods) == {f"jangada-{ordinal}" for ordinal in range(count)} else {}
-        return wait_for(all_there, f"there are {count} pods")
-
+class ApiTest(ControlPlaneCase):
     def test_pods_come_in_parallel_and_no_volume_goes_with_them(self) -> None:
         self.use_namespace("open")
         self.install(OPEN)
@@ -132,6 +50,25 @@ class ApiTest(unittest.TestCase):
         run(*init["command"], env={**os.environ, "KUBECONFIG": str(self.folder / "pod"), "MACHINE": "machine",
                                    "ZONE_FILE": str(self.folder / "zone")})
         self.assertEqual((self.folder / "zone").read_text(), "zone-b")
+
+    def test_the_released_chart_upgrades_with_its_own_values_and_its_pods_stay(self) -> None:
+        for number, flag in enumerate(["--reuse-values", "--reset-then-reuse-values"]):
+            self.use_namespace(f"released-{number}")
+            self.install({**RELEASED_VALUES, "image": {"tag": "same"}}, chart=RELEASED_CHART)
+            self.await_pods(3)
+            before = self.get("statefulsets")["jangada"]["spec"]["template"]
+            self.install({}, flag)
+            self.assertEqual(self.get("statefulsets")["jangada"]["spec"]["template"], before)
+            self.install({"networkPolicy": {"enabled": True}, "prometheusRule": {"enabled": True},
+                          "rollout": {"admissionPolicy": True}}, flag)
+            self.assertEqual(len(self.get("networkpolicies")), 1)
+            run("helm", "uninstall", "jangada", self.namespace)
+
+    def test_growing_from_one_node_tells_how_to_get_three_replicas(self) -> None:
+        self.use_namespace("growing")
+        advice = "kubectl -n growing exec jangada-0 -- jangada topic alter --all --replicas 3"
+        self.assertEqual([advice in self.install({**OPEN, "replicas": count}) for count in (1, 3, 5)],
+                         [True, True, False])
 
 
 if __name__ == "__main__":

@@ -98,6 +98,29 @@ class ChartTest(unittest.TestCase):
         self.pods.await_ready()
         self.pods.running[0].exec("jangada", "produce", "events", "--create", "--value", "one")
 
+    def test_options_as_people_write_them_reach_the_server_and_its_probes(self) -> None:
+        self.make_certificates()
+        self.pods.apply({"replicas": 1, "tls": {"secret": "tls"}, "firstUser": {"passwordSecret": "password"},
+                         "config": {"tls": {"http_mode": False}, "http.listen": "0.0.0.0:8080",
+                                    "security": {"super_users": ["User:ops"]}},
+                         "extraEnv": [{"name": "JANGADA_SET_KAFKA_DEFAULT_PARTITIONS", "value": 7}]})
+        self.pods.await_ready()
+        options = self.pods.running[0].exec("jangada", "cluster", "config")
+        self.assertRegex(options, r"super_users +User:admin;User:ops")
+        self.assertRegex(options, r"default_partitions +7")
+
+    def test_one_node_grows_to_three_replicas_that_survive_its_loss(self) -> None:
+        self.pods.apply({**OPEN, "replicas": 1})
+        self.pods.await_ready()
+        self.clients = Clients(["-b", f"{SERVICE}:7092"], ["-b", SERVICE])
+        self.clients.jangada("produce", "events", "--create", *(f"--value={record}" for record in RECORDS))
+        self.pods.apply({**OPEN, "replicas": 3})
+        self.pods.await_ready()
+        self.pods.running[0].exec("jangada", "topic", "alter", "--all", "--replicas", "3")
+        self.clients.jangada("wait", "--caught-up")
+        self.pods.delete(0, gracefully=False)
+        self.assertEqual(self.clients.read("events"), RECORDS)
+
     def test_three_nodes_grow_to_five_and_shrink_again_under_load(self) -> None:
         self.install_open()
         with self.clients.load("events") as load:

@@ -13,7 +13,7 @@ from tests.packages.support import ROOT, run
 
 VARIANTS = [OPEN, EVERYTHING, {"tls": {"secret": "tls"}, "external": {"type": "NodePort", "host": "192.0.2.1"}},
             {**OPEN, "replicas": 1, "console": {"passwordSecret": "console"}, "podSecurityContext": None}]
-OF_OPERATORS = {"Certificate", "ServiceMonitor"}  # Kubernetes has no schema of them
+OF_OPERATORS = {"Certificate", "ServiceMonitor", "PrometheusRule"}  # Kubernetes has no schema of them
 
 
 def pod_template(values: dict) -> support.Manifest:
@@ -29,7 +29,8 @@ class RenderTest(unittest.TestCase):
         versions = sorted(kubernetes_validate.utils.all_versions(), key=lambda text: [int(n) for n in text.split(".")])
         for values in VARIANTS:
             for (kind, name), manifest in render(values).items():
-                for version in (versions[0], versions[-1]) if kind not in OF_OPERATORS else ():
+                oldest = "1.30" if kind.startswith("ValidatingAdmissionPolicy") else versions[0]
+                for version in (oldest, versions[-1]) if kind not in OF_OPERATORS else ():
                     with self.subTest(kind=kind, name=name, version=version):
                         kubernetes_validate.validate(manifest, version, strict=True)
 
@@ -42,7 +43,18 @@ class RenderTest(unittest.TestCase):
                 ({}, "allowAnonymous=true"),
                 ({**OPEN, "replica": 5}, "replica"),
                 ({**OPEN, "replicas": 0}, "replicas"),
-                ({**OPEN, "config": {"kafka": {"default_partitions": 3}}}, "config"),
+                ({**OPEN, "config": {"kafka": {"default": {"partitions": 3}}}}, "kafka.default needs a value"),
+                ({**OPEN, "config": {"log": {"level": "warn"}, "log.level": "info"}}, "has log.level twice"),
+                ({**OPEN, "config": {"node": {"id": 1}}}, "sets node.id itself"),
+                ({**OPEN, "config": {"tls.http_mode": True}}, "Write required"),
+                ({**OPEN, "config": {"kafka.listen": 9092}}, "kafka.listen as host:port"),
+                ({**OPEN, "image": {"tag": 1.10}}, "put it in quotes"),
+                ({**OPEN, "image": {"digest": "abc"}}, "digest"),
+                ({**OPEN, "extraEnv": [{"name": "JANGADA_SET_NODE_ID", "value": "1"}]}, "sets node.id itself"),
+                ({**OPEN, "extraEnv": [{"name": "JANGADA_SET_TLS_MODE", "value": "off"}]}, "set it in config"),
+                ({**OPEN, "networkPolicy": {"clients": [{"matchLabels": {}}]}}, "matchLabels"),
+                ({**OPEN, "prometheusRule": {"enabled": True}}, "serviceMonitor.enabled=true"),
+                ({**EVERYTHING, "prometheusRule": {"enabled": True, "disabled": ["Typo"]}}, "no alert Typo"),
                 ({**OPEN, "config": {"cluster.seed_nodes": "1@a:1"}}, "sets cluster.seed_nodes itself"),
                 ({**OPEN, "firstUser": {"passwordSecret": "admin"}}, "needs a closed cluster"),
                 ({**OPEN, "external": {"type": "NodePort"}}, "Set external.host"),
@@ -61,7 +73,7 @@ class RenderTest(unittest.TestCase):
 
     def test_the_longest_release_name_makes_valid_names(self) -> None:
         objects = render({**EVERYTHING, "replicas": 99}, "r" * 53)
-        names = [name for kind, name in objects if not kind.startswith("Cluster")]
+        names = [name for kind, name in objects if not kind.startswith(("Cluster", "Validating"))]
         self.assertLessEqual(max(map(len, names)), 63)
 
     def test_the_monitor_selects_one_service_with_all_pods(self) -> None:

@@ -19,7 +19,8 @@ CHART = ROOT / "deploy" / "helm"
 RELEASE = "jangada"
 NAMESPACE = "logs"
 OPEN = {"allowAnonymous": True}
-EVERYTHING = {
+RELEASED_CHART = ROOT / "tests" / "deploy" / "released" / "jangada-0.2.0.tgz"
+RELEASED_VALUES: dict[str, Any] = {
     "tls": {"issuerRef": {"name": "company", "kind": "ClusterIssuer"}},
     "firstUser": {"passwordSecret": "admin"},
     "external": {"type": "LoadBalancer", "host": "{pod}.example.com", "annotations": {"example.com/name": "{pod}"},
@@ -34,6 +35,19 @@ EVERYTHING = {
     "tolerations": [{"key": "logs", "operator": "Exists"}],
     "podLabels": {"team": "logs"},
     "podAnnotations": {"example.com/owner": "logs"},
+}
+DIGEST = "sha256:" + "0123456789abcdef" * 4
+APPLICATIONS = [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]
+FAST_MACHINES = {"requiredDuringSchedulingIgnoredDuringExecution": {
+    "nodeSelectorTerms": [{"matchExpressions": [{"key": "nvme", "operator": "Exists"}]}]}}
+EVERYTHING = RELEASED_VALUES | {
+    "image": {"pullSecrets": ["registry"], "digest": DIGEST},
+    "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}, "clientCertificateSecret": "scraper"},
+    "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},
+    "networkPolicy": {"enabled": True, "clients": APPLICATIONS},
+    "rollout": {"admissionPolicy": True},
+    "extraEnv": [{"name": "TZ", "value": "UTC"}],
+    "affinity": {"nodeAffinity": FAST_MACHINES},
 }
 
 Manifest = dict[str, Any]
@@ -66,9 +80,11 @@ def new_folder(test: unittest.TestCase) -> pathlib.Path:
     return pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
 
 
-def render(values: dict[str, Any], release: str = RELEASE) -> dict[tuple[str, str], Manifest]:
-    """The chart's objects, by kind and name."""
-    text = run("helm", "template", release, CHART, "--namespace", NAMESPACE, "--values", "-", input=json.dumps(values))
+def render(values: dict[str, Any] | str, release: str = RELEASE, *flags: str,
+           chart: pathlib.Path = CHART) -> dict[tuple[str, str], Manifest]:
+    """The chart's objects, by kind and name. Values that are text are a file of YAML."""
+    text = run("helm", "template", release, chart, "--namespace", NAMESPACE, "--values", "-", *flags,
+               input=values if isinstance(values, str) else json.dumps(values))
     return {(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(text) if one}
 
 

@@ -1,11 +1,22 @@
+{{/*
+Names, labels and pod settings that several templates share.
+
+`helm upgrade --reuse-values` brings the defaults of the installed chart, not of this one. So any template must expect
+that a value which an earlier chart lacked is nil, as in (.Values.rollout).strategy.
+*/}}
+
 {{/* Short enough for the longest suffix, and for the labels that a StatefulSet derives from it. */}}
-{{- define "jangada.name" -}}
+{{- define "jangada.defaultName" -}}
 {{- $name := contains "jangada" .Release.Name | ternary .Release.Name (printf "%s-jangada" .Release.Name) -}}
 {{- if gt (len $name) 40 -}}
 {{- printf "%s-%s" (trunc 33 $name | trimSuffix "-") (sha256sum $name | trunc 6) -}}
 {{- else -}}
 {{- $name -}}
 {{- end -}}
+{{- end }}
+
+{{- define "jangada.name" -}}
+{{ .Values.fullnameOverride | default (include "jangada.defaultName" .) }}
 {{- end }}
 
 {{/* The domain in which each pod has its name. */}}
@@ -18,7 +29,17 @@
 {{- end }}
 
 {{- define "jangada.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- $image := .Values.image -}}
+{{- if $image.digest -}}
+{{ $image.repository }}{{ with $image.tag }}:{{ . }}{{ end }}@{{ $image.digest }}
+{{- else -}}
+{{ $image.repository }}:{{ $image.tag | default .Chart.AppVersion }}
+{{- end -}}
+{{- end }}
+
+{{/* The values of `external` as YAML, with {pod} for __pod__. The latter exists because --set takes braces for a list. */}}
+{{- define "jangada.external" -}}
+{{ toJson .Values.external | replace "__pod__" "{pod}" | fromJson | toYaml }}
 {{- end }}
 
 {{/* Empty without TLS. */}}
@@ -30,47 +51,16 @@
 {{- end -}}
 {{- end }}
 
+{{/* With a name of its own a cluster selects its pods by that, because one release may hold several clusters. */}}
 {{- define "jangada.labels" -}}
+{{- $name := include "jangada.name" . -}}
 app.kubernetes.io/name: jangada
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/instance: {{ eq $name (include "jangada.defaultName" .) | ternary .Release.Name $name | quote }}
 {{- end }}
 
 {{- define "jangada.nodeLabels" -}}
 {{ include "jangada.labels" . }}
 app.kubernetes.io/component: node
-{{- end }}
-
-{{/* The options that all nodes share, but for the list of seed nodes. */}}
-{{- define "jangada.options" -}}
-{{- $options := dict
-  "data_dir" "/var/lib/jangada"
-  "peer.listen" "0.0.0.0:6092"
-  "grpc.listen" "0.0.0.0:7092"
-  "http.listen" "0.0.0.0:8092"
-  "kafka.listen" "0.0.0.0:9092"
-  "allow_anonymous" .Values.allowAnonymous
-  "cluster.admit_new_nodes" .Values.admitNewNodes
-  "cluster.replace_lost_disks" .Values.replaceLostDisks -}}
-{{- if include "jangada.tlsSecret" . -}}
-{{- $_ := set $options "tls.dir" "/etc/jangada-tls" -}}
-{{- end -}}
-{{- if not .Values.allowAnonymous -}}
-{{- $_ := set $options "security.authentication" true -}}
-{{- $_ := set $options "security.acls" true -}}
-{{- end -}}
-{{- if .Values.firstUser.passwordSecret -}}
-{{- $_ := set $options "security.super_users" (printf "User:%s" .Values.firstUser.name) -}}
-{{- end -}}
-{{- if .Values.console.passwordSecret -}}
-{{- $_ := set $options "console.password_file" "/etc/jangada-console/password" -}}
-{{- end -}}
-{{- if .Values.external.type -}}
-{{- $_ := set $options "status.external_listeners" "EXTERNAL" -}}
-{{- end -}}
-{{- range $key, $value := .Values.config -}}
-{{- $_ := set $options $key $value -}}
-{{- end -}}
-{{ toYaml $options }}
 {{- end }}
 
 {{/* What the pods of the nodes and of the Job share. */}}

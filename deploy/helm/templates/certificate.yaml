@@ -1,11 +1,12 @@
 {{- if .Values.tls.issuerRef }}
 {{- $name := include "jangada.name" . }}
-{{- $external := .Values.external }}
+{{- $external := include "jangada.external" . | fromYaml }}
 {{- $isAddress := regexMatch "^[0-9.]+$" $external.host }}
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
 spec:

@@ -9,13 +9,35 @@
 {{- if and .Values.external.type (not .Values.external.host) -}}
 {{- fail "Set external.host to the name by which clients outside reach a pod's Service." -}}
 {{- end -}}
-{{- if and (eq .Values.external.type "LoadBalancer") (not (contains "{pod}" .Values.external.host)) -}}
-{{- fail "Each pod has a load balancer of its own: put {pod} into external.host, as in {pod}.log.example.com." -}}
+{{- if and (eq .Values.external.type "LoadBalancer") (not (contains "{pod}" (include "jangada.external" . | fromYaml).host)) -}}
+{{- fail "Each pod has a load balancer of its own: put {pod} into external.host, or __pod__ with --set, as in __pod__.log.example.com." -}}
 {{- end -}}
 {{- $owned := list "data_dir" "node.id" "node.pod_name" "node.rack" "cluster.seed_nodes" "cluster.founders" "cluster.join"
   "peer.advertised" "grpc.advertised" "http.advertised" -}}
-{{- range $key, $_ := .Values.config -}}
+{{- range $key, $_ := include "jangada.config" . | fromYaml -}}
 {{- if or (has $key $owned) (and $.Values.external.type (eq $key "kafka.listeners")) -}}
 {{- fail (printf "The chart sets %s itself: remove it from config." $key) -}}
 {{- end -}}
+{{- end -}}
+{{- /* A variable overrides the file, so the probes and the Services would not follow it. */ -}}
+{{- $followed := list "peer.listen" "grpc.listen" "http.listen" "kafka.listen" "kafka.listeners" "tls.mode" "tls.grpc_mode"
+  "tls.http_mode" "tls.http_client_certificates" "security.super_users" -}}
+{{- range $variable := .Values.extraEnv -}}
+{{- if has $variable.name (list "POD_NAME" "JANGADA_BOOTSTRAP") -}}
+{{- fail (printf "The chart sets %s itself: remove it from extraEnv." $variable.name) -}}
+{{- end -}}
+{{- range $key := concat $owned $followed -}}
+{{- if eq (trimSuffix "_FILE" $variable.name) (printf "JANGADA_SET_%s" (replace "." "_" $key | upper)) -}}
+{{- if has $key $owned -}}
+{{- fail (printf "The chart sets %s itself: remove %s from extraEnv." $key $variable.name) -}}
+{{- end -}}
+{{- fail (printf "The chart must know %s: set it in config, and remove %s from extraEnv." $key $variable.name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if not (or (kindIs "string" .Values.image.tag) (kindIs "invalid" .Values.image.tag)) -}}
+{{- fail "image.tag was read as a number, which may drop digits: put it in quotes, or use --set-string." -}}
+{{- end -}}
+{{- if and (.Values.prometheusRule).enabled (not .Values.serviceMonitor.enabled) -}}
+{{- fail "The rules of prometheusRule ask for the labels that the chart's ServiceMonitor gives: set serviceMonitor.enabled=true." -}}
 {{- end -}}

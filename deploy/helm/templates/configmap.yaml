@@ -1,8 +1,11 @@
 {{- $name := include "jangada.name" . -}}
+{{- $external := include "jangada.external" . | fromYaml -}}
+{{- $ports := include "jangada.ports" . | fromYaml -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
 data:
@@ -12,16 +15,16 @@ data:
     {{- include "jangada.options" . | nindent 4 }}
     cluster.seed_nodes:
       {{- range until (int .Values.replicas) }}
-      - {id: {{ add1 . }}, address: "{{ $name }}-{{ . }}.{{ include "jangada.podDomain" $ }}:6092"}
+      - {id: {{ add1 . }}, address: "{{ $name }}-{{ . }}.{{ include "jangada.podDomain" $ }}:{{ $ports.peer }}"}
       {{- end }}
-  {{- if .Values.external.type }}
+  {{- if $external.type }}
   {{- $protocol := "PLAINTEXT" }}
   {{- if include "jangada.tlsSecret" . }}
   {{- $protocol = .Values.allowAnonymous | ternary "SSL" "SASL_SSL" }}
   {{- end }}
   {{- range until (int .Values.replicas) }}
   {{- $pod := printf "%s-%d" $name . }}
-  {{- $port := eq $.Values.external.type "NodePort" | ternary (add $.Values.external.firstNodePort .) 9094 }}
-  {{ $pod }}.listeners: EXTERNAL={{ $protocol }}://0.0.0.0:9094/{{ replace "{pod}" $pod $.Values.external.host }}:{{ $port }}
+  {{- $port := eq $external.type "NodePort" | ternary (add $external.firstNodePort .) 9094 }}
+  {{ $pod }}.listeners: EXTERNAL={{ $protocol }}://0.0.0.0:9094/{{ replace "{pod}" $pod $external.host }}:{{ $port }}
   {{- end }}
   {{- end }}

@@ -2,6 +2,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "jangada.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
 spec:

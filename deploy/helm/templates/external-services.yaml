@@ -1,10 +1,11 @@
 {{- $name := include "jangada.name" . -}}
-{{- $external := .Values.external -}}
+{{- $external := include "jangada.external" . | fromYaml -}}
 {{- if $external.type }}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-external
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
   annotations: {{ toJson $external.bootstrapAnnotations }}
@@ -26,6 +27,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $pod }}-external
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" $ | nindent 4 }}
   annotations: {{ toJson $external.annotations | replace "{pod}" $pod }}

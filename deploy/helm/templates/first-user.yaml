@@ -5,6 +5,9 @@ metadata:
     app.kubernetes.io/component: first-user
 spec:
   {{- include "jangada.podSettings" . | nindent 2 }}
+  {{- with (.Values.affinity).nodeAffinity }}
+  affinity: {nodeAffinity: {{ toJson . }}}
+  {{- end }}
   restartPolicy: OnFailure
   containers:
     - name: first-user
@@ -40,6 +43,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ include "jangada.name" . }}-first-user-{{ sha256sum $pod | trunc 8 }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
 spec:

@@ -3,6 +3,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
 automountServiceAccountToken: false

@@ -4,13 +4,14 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "jangada.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
     {{- with .Values.serviceMonitor.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  jobLabel: app.kubernetes.io/name  # the alert rules expect job="jangada"
+  jobLabel: app.kubernetes.io/name  # job="jangada"; the labels namespace and service tell clusters apart
   selector:
     matchLabels:
       {{- include "jangada.nodeLabels" . | nindent 6 }}
@@ -18,11 +19,16 @@ spec:
     - port: http
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
-      {{- if and $tls (ne (get .Values.config "tls.http_mode" | toString) "off") }}
+      {{- if include "jangada.usesTls" (list . "http") }}
       scheme: https
       tlsConfig:
         serverName: {{ include "jangada.serviceHost" . }}
         ca:
           secret: {name: {{ quote $tls }}, key: ca.crt}
+        {{- with .Values.serviceMonitor.clientCertificateSecret }}
+        cert:
+          secret: {name: {{ quote . }}, key: tls.crt}
+        keySecret: {name: {{ quote . }}, key: tls.key}
+        {{- end }}
       {{- end }}
 {{- end }}

@@ -1,9 +1,11 @@
 {{- $name := include "jangada.name" . -}}
+{{- $ports := include "jangada.ports" . | fromYaml -}}
 # Clients make their first connection here, to a pod that is ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.labels" . | nindent 4 }}
 spec:
@@ -19,6 +21,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "jangada.nodeLabels" . | nindent 4 }}
 spec:
@@ -27,7 +30,6 @@ spec:
   selector:
     {{- include "jangada.nodeLabels" . | nindent 4 }}
   ports:
-    - {name: peer, port: 6092, targetPort: peer}
-    - {name: grpc, port: 7092, targetPort: grpc}
-    - {name: http, port: 8092, targetPort: http}
-    - {name: kafka, port: 9092, targetPort: kafka}
+    {{- range list "peer" "grpc" "http" "kafka" }}
+    - {name: {{ . }}, port: {{ get $ports . }}, targetPort: {{ . }}}
+    {{- end }}
