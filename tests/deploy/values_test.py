@@ -58,7 +58,7 @@ class ValuesTest(unittest.TestCase):
             self.assertEqual(options(objects)["security.super_users"], expected)
 
     def test_the_external_listener_stays_external(self) -> None:
-        objects = render({**EVERYTHING, "config": {"status.external_listeners": "http"}})
+        objects = render({**support.RELEASED_VALUES, "config": {"status.external_listeners": "http"}})
         self.assertEqual(options(objects)["status.external_listeners"], "EXTERNAL;http")
 
     def test_ports_follow_the_options(self) -> None:
@@ -69,13 +69,14 @@ class ValuesTest(unittest.TestCase):
             self.assertNotRegex(json.dumps(part), r"\b[6-9]092\b")
 
     def test_each_object_names_its_namespace(self) -> None:
-        for (kind, name), one in render(EVERYTHING, RELEASE, "--namespace=2024").items():
-            self.assertEqual(one["metadata"].get("namespace"),
-                             None if kind.startswith(("Cluster", "Validating")) else "2024", f"{kind} {name}")
+        for values in (OPEN, EVERYTHING):
+            for (kind, name), one in render(values, RELEASE, "--namespace=2024").items():
+                self.assertEqual(one["metadata"].get("namespace"),
+                                 None if kind.startswith(("Cluster", "Validating")) else "2024", f"{kind} {name}")
 
     def test_a_host_for_each_pod_can_be_given_with_set(self) -> None:
-        self.assertEqual(render(EVERYTHING), render(EVERYTHING, RELEASE, "--set=external.host=__pod__.example.com",
-                                                    r"--set=external.annotations.example\.com/name=__pod__"))
+        flags = ["--set=external.host=__pod__.example.com", r"--set=external.annotations.example\.com/name=__pod__"]
+        self.assertEqual(render(support.RELEASED_VALUES, RELEASE, *flags), render(support.RELEASED_VALUES))
 
     def test_a_chart_may_depend_on_it_twice_and_switch_it_off(self) -> None:
         parent = support.new_folder(self)
