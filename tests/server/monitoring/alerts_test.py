@@ -109,10 +109,12 @@ def fire(series: Series, alerts: list[tuple[str, dict[str, str]]], time: str = "
                      {f"{{{labels}}}": 1 for labels in expected}, time)
 
 
-def side_by_side(common: dict[str, str], label: str) -> dict[str, object]:
-    """Each incident strikes a cluster of its own, and the clusters differ in this label alone."""
+def side_by_side(common: dict[str, str], label: str, only: set[str] | None = None) -> dict[str, object]:
+    """Each incident, or each with one of these alerts, strikes a cluster of its own. They differ in this label."""
     cases = [([changes] * nodes + [{}] * (3 - nodes), alerts) for nodes, changes, alerts in INCIDENTS]
     cases.append(([GONE, MISSES_ONE, MISSES_ONE], ["NodeDown"]))
+    if only:
+        cases = [([{}], []), *(case for case in cases if only & set(case[1]))]
     series: Series = []
     expected = []
     for number, (nodes, alerts) in enumerate(cases):
@@ -145,7 +147,10 @@ class AlertsTest(unittest.TestCase):
         self.passes([side_by_side({}, "job")])
 
     def test_clusters_of_one_job_hide_no_incident_and_share_no_alert(self) -> None:
-        self.passes([side_by_side(OURS, label) for label in ("cluster", "namespace", "service")])
+        of_clusters = {rule.split()[0] for rule in RULES.read_text().split("- alert: Jangada")[1:] if " by (" in rule}
+        self.assertIn("NoController", of_clusters)
+        for label in ("cluster", "namespace", "service"):
+            self.passes([side_by_side(OURS, label, of_clusters)])
 
     def test_two_versions_in_one_cluster_are_reported_after_hours(self) -> None:
         series = [{"series": f'jangada_build_info{{job="{job}", version="{version}"}}', "values": "1x400"}
