@@ -163,8 +163,9 @@ class AlertsTest(unittest.TestCase):
 
     def test_the_dashboard_counts_nodes_that_are_silent_or_no_target(self) -> None:
         (panel,) = (one for one in json.loads(DASHBOARD.read_text())["panels"] if one["title"] == "Nodes down")
-        cases = [([{}, {}, {}], 0), ([SILENT, MISSES_ONE, MISSES_ONE], 1), ([GONE, MISSES_ONE, MISSES_ONE], 1),
-                 ([GONE, SILENT, {DEAD: "2x30", LIVE: ONE}], 2), ([GONE, GONE, SILENT], 3), ([GONE] * 3, 3)]
+        cases: list[tuple[list[dict[str, str]], int]] = [
+            ([{}, {}, {}], 0), ([SILENT, MISSES_ONE, MISSES_ONE], 1), ([GONE, MISSES_ONE, MISSES_ONE], 1),
+            ([GONE, SILENT, {DEAD: "2x30", LIVE: ONE}], 2), ([GONE, GONE, SILENT], 3), ([GONE] * 3, 3)]
         neighbours = [one for labels in NEIGHBOURS for one in series_of(labels, [{}, SILENT])]
         query = string.Template(panel["targets"][0]["expr"]).substitute(OURS, cluster="")
         self.passes([unit_test(series_of(OURS, nodes) + neighbours, query, {"{}": down}) for nodes, down in cases],
