@@ -16,14 +16,14 @@ class SendWindow {
  public:
   static constexpr size_t kLeastBytes = 256 << 10;
   /// A node that is silent for so long outside a pause waits for some partition, and reads on.
-  static constexpr int64_t kPatienceUs = 250'000;
+  static constexpr int64_t kPatienceUs = 500'000;
 
   /// When the next request may leave, unless an answer comes first.
   int64_t OpensAtUs() const { return unread_bytes_ < limit_ ? 0 : quiet_until_us_ + kPatienceUs; }
 
   /// REQUIRES: the numbers ascend.
   void OnSent(int64_t number, size_t bytes, int64_t now_us) {
-    if (unread_bytes_ >= limit_) limit_ += ReadUpTo(number);
+    if (unread_bytes_ >= limit_) ReadUpTo(number);
     unread_.emplace_back(number, bytes);
     unread_bytes_ += bytes;
     quiet_until_us_ = std::max(quiet_until_us_, now_us);

@@ -7,7 +7,7 @@ window begins small, grows with each answer that names no pause, and shrinks at 
 from collections import deque
 
 LEAST_BYTES = 256 << 10
-PATIENCE_SECONDS = 0.25  # a node that is silent for so long outside a pause waits for some partition, and reads on
+PATIENCE_SECONDS = 0.5  # a node that is silent for so long outside a pause waits for some partition, and reads on
 
 
 class SendWindow:
@@ -28,7 +28,7 @@ class SendWindow:
     def on_sent(self, number: int, size: int, now: float) -> None:
         """REQUIRES: the numbers ascend."""
         if self.is_full:
-            self._limit += self._read_up_to(number)
+            self._read_up_to(number)
         self._unread.append((number, size))
         self._unread_bytes += size
         self._quiet_until = max(self._quiet_until, now)

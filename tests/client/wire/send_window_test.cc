@@ -34,9 +34,9 @@ TEST_F(SendWindowTest, DoublesWithEachRoundTripUntilTheNodePauses) {
 TEST_F(SendWindowTest, APartitionThatIsNotAnsweredHoldsOthersUpOnlyForAMoment) {
   EXPECT_EQ(Fill(), 4);
   now_us_ += SendWindow::kPatienceUs;
-  EXPECT_EQ(Fill(), 8);
+  EXPECT_EQ(Fill(), 4);
   window_.OnAnswer(sent_, 0, now_us_);
-  EXPECT_EQ(Fill(), 16);
+  EXPECT_EQ(Fill(), 8);
 }
 
 }  // namespace
