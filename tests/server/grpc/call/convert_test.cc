@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "server/broker/limits.h"
+#include "server/grpc/call/repair_strings.h"
 
 namespace jangada::server::grpc_api {
 namespace {
@@ -61,6 +62,25 @@ TEST(Convert, ARecordThatFitsIntoNoMessageIsNamed) {
   ASSERT_FALSE(appended.ok());
   EXPECT_EQ(appended.error().code, ErrorCode::kRecordTooLarge);
   EXPECT_NE(appended.error().message.find("offset 5"), std::string::npos);
+}
+
+TEST(Convert, EveryStringOfAResponseIsMadeUtf8) {
+  v1::DescribeTopicsResponse topics;
+  v1::Topic& topic = *topics.add_topics();
+  topic.set_name("caf\xe9");
+  (*topic.mutable_configs())["k\xff"] = "\xc3";
+  topics.add_nodes()->set_rack("th\u00e9");
+  RepairStrings(&topics);
+  v1::DescribeTopicsResponse parsed;
+  ASSERT_TRUE(parsed.ParseFromString(topics.SerializeAsString()));
+  EXPECT_EQ(parsed.topics(0).name(), "caf\ufffd");
+  EXPECT_EQ(parsed.topics(0).configs().at("k\ufffd"), "\ufffd");
+  EXPECT_EQ(parsed.nodes(0).rack(), "th\u00e9");
+
+  v1::DescribeTopicsRequest list;
+  list.add_names("\x80");
+  RepairStrings(&list);
+  EXPECT_EQ(list.names(0), "\ufffd");
 }
 
 }  // namespace
