@@ -2,21 +2,22 @@
 add_library(jangada_client_grpc OBJECT
   admin/auth.cc admin/cluster.cc admin/cluster_config.cc admin/groups.cc admin/maintenance.cc admin/quotas.cc admin/recovery.cc
   admin/security.cc admin/topics.cc admin/transactions.cc admin/trash.cc
-  consumer/group_member.cc consumer/join_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc transactions/transaction_wire.cc
-  wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc wire/wire.cc)
+  consumer/group_member.cc consumer/join_stream.cc routing/ask.cc rpc/calls.cc rpc/channels.cc rpc/fork_guard.cc
+  transactions/transaction_wire.cc wire/conversions.cc wire/produce_request.cc wire/produce_stream.cc wire/wire.cc)
 target_link_libraries(jangada_client_grpc PRIVATE jangada_options jangada_proto)
 
 find_package(OpenSSL REQUIRED)
 jangada_library(jangada_client
   SOURCES client.cc options.cc
-    consumer/consumer.cc consumer/consumer_impl.cc consumer/read_ahead.cc
+    consumer/consumer.cc consumer/consumer_impl.cc consumer/decode_piece.cc consumer/group_consumer.cc
+    consumer/group_consumer_impl.cc consumer/group_news.cc consumer/held_partitions.cc consumer/read_ahead.cc
     producer/batch_fit.cc producer/identity_source.cc producer/intake.cc producer/node_streams.cc producer/partition_queue.cc
-    producer/producer.cc producer/producer_impl.cc
+    producer/partitioner.cc producer/producer.cc producer/producer_impl.cc
     routing/metadata.cc routing/node_ring.cc rpc/port_probe.cc rpc/tls_settings.cc rpc/token_cache.cc
     transactions/open_transaction.cc transactions/transactional_producer.cc
     $<TARGET_OBJECTS:jangada_client_grpc>
   PUBLIC jangada_base jangada_record_batch
-  PRIVATE jangada_proto jangada_thread_executor jangada_x509 OpenSSL::SSL)
+  PRIVATE jangada_proto jangada_thread_executor jangada_x509 OpenSSL::SSL PkgConfig::JANGADA_CODECS)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()  # another project takes the client library only
@@ -41,7 +42,8 @@ jangada_library(jangada_cli COLD
   SOURCES
     cli/balance/balance_plan.cc cli/balance/moves.cc cli/bench/bench_options.cc cli/command_line.cc cli/commands/acl_command.cc
     cli/commands/balance_command.cc cli/commands/cluster_command.cc cli/commands/cluster_status_command.cc
-    cli/commands/compact_command.cc cli/commands/config_command.cc cli/commands/erase_command.cc cli/commands/erasing_changes.cc
+    cli/commands/compact_command.cc cli/commands/config_command.cc cli/commands/consume_row.cc cli/commands/erase_command.cc
+    cli/commands/erasing_changes.cc
     cli/commands/group_command.cc cli/commands/join_command.cc cli/commands/listen_command.cc cli/commands/node_command.cc
     cli/commands/offsets_command.cc cli/commands/partition_command.cc cli/commands/profile_command.cc
     cli/commands/quota_command.cc cli/commands/recover_command.cc cli/commands/scrub_command.cc

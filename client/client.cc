@@ -1,9 +1,11 @@
 // A client's beginning and end, and the health check. Its other calls are in admin/.
 #include "jangada/client.h"
 
+#include <cstdio>
 #include <utility>
 
 #include "base/host_port.h"
+#include "base/printable.h"
 #include "client/core.h"
 #include "client/waits.h"
 
@@ -21,11 +23,25 @@ Status CheckAddress(const std::string& address) {
 
 }  // namespace
 
+Status Core::RunOnLoop(Callback<> task) {
+  TRY(fork_guard.Check());
+  if (loop.RunAndWait(std::move(task))) return {};
+  return Error{ErrorCode::kShuttingDown, "the client is closed"};
+}
+
+void Core::Warn(const std::string& sentence) const {
+  if (options.on_warning) return options.on_warning(sentence);
+  std::fputs(("jangada: warning: " + Printable(sentence) + "\n").c_str(), stderr);
+}
+
 Client::Client(std::unique_ptr<Core> core) : core_(std::move(core)) {}
 
-Client::~Client() = default;
+Client::~Client() {
+  if (core_->fork_guard.inherited()) Leak(std::move(core_));
+}
 
 Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
+  TRY(ForkGuard::CheckProcess());
   if (options.bootstrap.empty()) {
     return Error{ErrorCode::kInvalidArgument, "no node is named; give one as host:port"};
   }
@@ -39,6 +55,7 @@ Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
 }
 
 Result<bool> Client::IsServing(const std::string& address, int64_t timeout_ms) {
+  TRY(core_->fork_guard.Check());
   TRY(CheckAddress(address));
   return core_->channels.CheckHealth(address, BoundedMs(timeout_ms));
 }

@@ -4,12 +4,14 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "base/thread_executor.h"
 #include "client/routing/metadata.h"
 #include "client/routing/node_ring.h"
 #include "client/rpc/channels.h"
+#include "client/rpc/fork_guard.h"
 #include "client/transactions/transaction_wire.h"
 #include "client/wire/wire.h"
 #include "jangada/options.h"
@@ -23,6 +25,12 @@ struct Core {
   /// First the loop: then no task can meet what is being destroyed.
   ~Core() { loop.Stop(); }
 
+  /// Runs `task` on the loop and waits for it. Not on the loop.
+  Status RunOnLoop(Callback<> task);
+  /// To ClientOptions::on_warning. Any thread.
+  void Warn(const std::string& sentence) const;
+
+  const ForkGuard fork_guard;
   const ClientOptions options;
   ThreadExecutor loop{"jangada-client"};
   Channels channels;

@@ -71,6 +71,9 @@ Status Check(const ProducerOptions& options) {
   if (options.compression == Compression::kSnappy || options.compression > Compression::kZstd) {
     return Error{ErrorCode::kInvalidArgument, "compression must be kNone, kGzip, kLz4 or kZstd"};
   }
+  if (options.partitioner > Partitioner::kFnv1a) {
+    return Error{ErrorCode::kInvalidArgument, "partitioner must be kMurmur2, kCrc32 or kFnv1a"};
+  }
   TRY(CheckWait("linger_ms", options.linger_ms, 0));
   if (options.max_in_flight < 1 || options.max_in_flight > kMostInFlightPerPartition) {
     return Bad("max_in_flight", options.max_in_flight,

@@ -1,5 +1,6 @@
 // The calls of Client about topics and their partitions (admin.proto).
 #include <algorithm>
+#include <numeric>
 
 #include "client/routing/ask.h"
 #include "client/wire/conversions.h"
@@ -27,15 +28,36 @@ Request RequestAbout(const TopicPartition& where) {
   return request;
 }
 
-/// One partition without a leader fails the whole try, which is then repeated.
+/// Only the queries that failed are repeated: a partition without a leader must not make the others
+/// name a later end.
 Reply<std::vector<OffsetAnswer>> AskOffsets(Core& core, const std::vector<OffsetQuery>& queries,
                                             int64_t timeout_ms) {
   using Answers = std::vector<OffsetAnswer>;
-  const v1::ListOffsetsRequest request = ToRequest(queries, Isolation::kReadUncommitted);
-  return AskWith<Answers>(core, CallKind::kQuick, timeout_ms, [&](const CallTarget& target) {
-    const auto reply = core.channels.Call<v1::ListOffsetsResponse>(target, request);
-    return reply.ok() ? ToOffsets(reply.value(), queries.size()) : reply.failure();
-  });
+  Answers answers(queries.size());
+  std::vector<size_t> open(queries.size());
+  std::iota(open.begin(), open.end(), 0);
+  return AskWith<Answers>(
+      core, CallKind::kQuick, timeout_ms, [&](const CallTarget& target) -> Reply<Answers> {
+        std::vector<OffsetQuery> asked;
+        for (const size_t i : open) asked.push_back(queries[i]);
+        const auto reply = core.channels.Call<v1::ListOffsetsResponse>(
+            target, ToRequest(asked, Isolation::kReadUncommitted));
+        const auto each = reply.ok() ? ToOffsets(reply.value(), asked.size()) : reply.failure();
+        if (!each.ok()) return each.failure();
+        std::optional<Failure> failure;
+        auto answer = each.value().begin();
+        for (const size_t i : std::exchange(open, {})) {
+          if (answer->ok()) {
+            answers[i] = answer->value();
+          } else {
+            open.push_back(i);
+            if (!failure) failure = answer->failure();
+          }
+          ++answer;
+        }
+        if (failure) return *failure;
+        return answers;
+      });
 }
 
 /// Completes a change whose answer was lost: returns the topic's id once every partition is led.

@@ -20,6 +20,8 @@ volatile std::sig_atomic_t signal_pipe = -1;
 std::atomic<bool> asked = false;  // by a signal, or by the program; cheap to look at
 volatile std::sig_atomic_t signal_caught = 0;
 
+struct sigaction earlier_hangup{};
+
 void OnSignal(int signal) {
   const int saved = errno;
   signal_caught = signal;
@@ -41,6 +43,11 @@ StopSignal::StopSignal() {
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
+  // A terminal that closes sends it twice, through the kernel and through the shell. Under nohup it
+  // stays ignored.
+  action.sa_flags = 0;
+  sigaction(SIGHUP, nullptr, &earlier_hangup);
+  if (earlier_hangup.sa_handler != SIG_IGN) sigaction(SIGHUP, &action, nullptr);
 }
 
 StopSignal::~StopSignal() {
@@ -48,6 +55,7 @@ StopSignal::~StopSignal() {
   action.sa_handler = SIG_DFL;
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
+  sigaction(SIGHUP, &earlier_hangup, nullptr);
   signal_pipe = -1;
   close(pipe_[0]);
   close(pipe_[1]);

@@ -1,6 +1,6 @@
-// StopSignal: SIGINT and SIGTERM ask a command to end in order; waiting for input, or for the next
-// record's time, ends at once. Whoever asks a second time does not want to wait: the process ends.
-// One at a time per process.
+// StopSignal: SIGINT, SIGTERM and SIGHUP ask a command to end in order; waiting for input, or for
+// the next record's time, ends at once. A second SIGINT or SIGTERM ends the process. One at a time
+// per process.
 #pragma once
 
 #include <cstdint>

@@ -6,16 +6,17 @@
 namespace jangada::client {
 
 Consumer::Consumer(Client& client, ConsumerOptions options)
-    : loop_(client.core().loop), impl_(std::make_shared<Impl>(client.core(), options)) {
-  loop_.RunAndWait([this] { impl_->Open(); });
+    : impl_(std::make_shared<Impl>(client.core(), options)), core_(client.core()) {
+  (void)core_.RunOnLoop([this] { impl_->Open(); });
 }
 
 Consumer::~Consumer() {
-  loop_.RunAndWait([this] { impl_->Close(); });
+  if (core_.fork_guard.inherited()) Leak(std::move(impl_));
+  (void)core_.RunOnLoop([this] { impl_->Close(); });
 }
 
 void Consumer::Assign(const TopicPartition& where, Start start) {
-  loop_.RunAndWait([&] { impl_->Assign(where, start); });
+  (void)core_.RunOnLoop([&] { impl_->Assign(where, start); });
 }
 
 void Consumer::Assign(const TopicPartition& where, int64_t offset) {
@@ -23,43 +24,57 @@ void Consumer::Assign(const TopicPartition& where, int64_t offset) {
 }
 
 void Consumer::AssignTopic(const std::string& topic, Start start) {
-  loop_.RunAndWait([&] { impl_->AssignTopic(topic, start); });
+  (void)core_.RunOnLoop([&] { impl_->AssignTopic(topic, start); });
 }
 
 void Consumer::Unassign(const TopicPartition& where) {
-  loop_.RunAndWait([&] { impl_->Unassign(where); });
+  (void)core_.RunOnLoop([&] { impl_->Unassign(where); });
 }
 
 void Consumer::UnassignTopic(const std::string& topic) {
-  loop_.RunAndWait([&] { impl_->UnassignTopic(topic); });
+  (void)core_.RunOnLoop([&] { impl_->UnassignTopic(topic); });
 }
 
 Status Consumer::Seek(const TopicPartition& where, Start start) {
-  Status found = Error{ErrorCode::kShuttingDown, "the client is closed"};
-  loop_.RunAndWait([&] { found = impl_->Seek(where, start); });
+  Status found;
+  TRY(core_.RunOnLoop([&] { found = impl_->Seek(where, start); }));
   return found;
 }
 
 Status Consumer::Pause(const TopicPartition& where) {
-  Status found = Error{ErrorCode::kShuttingDown, "the client is closed"};
-  loop_.RunAndWait([&] { found = impl_->Pause(where, true); });
+  Status found;
+  TRY(core_.RunOnLoop([&] { found = impl_->Pause(where, true); }));
   return found;
 }
 
 Status Consumer::Resume(const TopicPartition& where) {
-  Status found = Error{ErrorCode::kShuttingDown, "the client is closed"};
-  loop_.RunAndWait([&] { found = impl_->Pause(where, false); });
+  Status found;
+  TRY(core_.RunOnLoop([&] { found = impl_->Pause(where, false); }));
   return found;
 }
 
-std::vector<TopicPartition> Consumer::assignment() const { return impl_->ahead().assignment(); }
+std::vector<TopicPartition> Consumer::assignment() const {
+  if (core_.fork_guard.inherited()) return {};
+  return impl_->ahead().assignment();
+}
 
 std::optional<int64_t> Consumer::Position(const TopicPartition& where) const {
+  if (core_.fork_guard.inherited()) return std::nullopt;
   return impl_->ahead().position(where);
 }
 
-Result<ConsumedRecords> Consumer::Poll(int64_t timeout_ms) { return impl_->Poll(timeout_ms); }
+Result<ConsumedRecords> Consumer::Poll(int64_t timeout_ms) {
+  TRY(core_.fork_guard.Check());
+  return impl_->Poll(timeout_ms);
+}
 
-std::string Consumer::trouble() const { return impl_->ahead().trouble(); }
+void Consumer::Wakeup() {
+  if (!core_.fork_guard.inherited()) impl_->Wakeup();
+}
+
+std::string Consumer::trouble() const {
+  const Status usable = core_.fork_guard.Check();
+  return usable.ok() ? impl_->ahead().trouble() : usable.error().message;
+}
 
 }  // namespace jangada::client

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/consumer/decode_piece.h"
 #include "client/waits.h"
 #include "storage/record_batch/record_batch.h"
 
@@ -14,55 +15,17 @@ constexpr size_t kLeastFetchBytes = 64 << 10;
 /// A piece counts as so many bytes at least, so that pieces without batches have a bound too.
 constexpr size_t kLeastPieceBytes = 64;
 
-Error Missing(const TopicPartition& where, int64_t offset, int64_t instead) {
-  return {ErrorCode::kDataCorrupt, "the record at offset " + std::to_string(offset) + " of '" +
-                                       where.topic + "' partition " +
-                                       std::to_string(where.partition) +
-                                       " is missing: the node answered " + std::to_string(instead)};
-}
-
 /// Where reading goes on after an answer. A hole in that of a node without transactions means that
 /// records were lost on the way.
 Result<int64_t> EndOf(const TopicPartition& where, const Fetched& fetched, int64_t next_offset) {
   if (fetched.may_have_holes) return std::max(next_offset, fetched.next_offset);
   for (const Bytes& batch : fetched.batches) {
     TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch.view()));
-    if (header.base_offset > next_offset) return Missing(where, next_offset, header.base_offset);
+    if (header.base_offset > next_offset)
+      return MissingRecord(where, next_offset, header.base_offset);
     next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
   }
   return next_offset;
-}
-
-/// The records of a piece, every batch checked.
-Result<std::vector<Record>> Decode(const ReadAhead::Piece& piece) {
-  std::vector<Record> records;
-  int64_t next_offset = piece.from;
-  for (const Bytes& batch : piece.batches) {
-    TRY_ASSIGN(const auto header, storage::ReadBatchHeader(batch.view()));
-    auto decoded = storage::DecodeRecords(batch.view(), header.base_offset);
-    if (!decoded.ok()) {
-      return Error{ErrorCode::kDataCorrupt,
-                   "the batch at offset " + std::to_string(header.base_offset) + " of '" +
-                       piece.where.topic + "' partition " + std::to_string(piece.where.partition) +
-                       " is damaged: " + decoded.error().message};
-    }
-    if (piece.may_have_holes) next_offset = std::max(next_offset, header.base_offset);
-    if (decoded->empty()) {  // its records were lost, and an operator has given them up
-      next_offset = std::max(next_offset, header.base_offset + header.last_offset_delta + 1);
-    }
-    for (Record& record : *decoded) {
-      if (record.offset < next_offset) continue;  // the batch begins before what was asked for
-      if (record.offset > next_offset && !piece.may_have_holes) {
-        return Missing(piece.where, next_offset, record.offset);
-      }
-      next_offset = record.offset + 1;
-      records.push_back(std::move(record));
-    }
-  }
-  if (next_offset > piece.end || (next_offset < piece.end && !piece.may_have_holes)) {
-    return Missing(piece.where, next_offset, piece.end);
-  }
-  return records;
 }
 
 size_t BytesOf(const std::vector<Bytes>& batches) {
@@ -86,7 +49,7 @@ Result<ConsumedRecords> Consumer::Impl::Poll(int64_t timeout_ms) {
     std::optional<ReadAhead::Piece> piece = ahead_.Take(left_ms);
     if (!piece.has_value()) return ConsumedRecords{};
     if (piece->error.has_value()) return *std::move(piece->error);
-    auto records = Decode(*piece);
+    auto records = DecodePiece(&*piece, ahead_);
     if (!records.ok()) {
       if (!ahead_.End(piece->where, piece->generation)) continue;
       core_.loop.Post([self = shared_from_this(), where = piece->where] {

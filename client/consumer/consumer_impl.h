@@ -23,6 +23,7 @@ class Consumer::Impl : public std::enable_shared_from_this<Consumer::Impl> {
 
   // ---- any thread ----
   Result<ConsumedRecords> Poll(int64_t timeout_ms);
+  void Wakeup() { ahead_.Wakeup(); }
   const ReadAhead& ahead() const { return ahead_; }
 
   // ---- the loop ----

@@ -47,10 +47,9 @@ void ReadAhead::Push(Piece piece) {
 
 std::optional<ReadAhead::Piece> ReadAhead::Take(int64_t timeout_ms) {
   std::unique_lock lock(mutex_);
-  if (!filled_.wait_for(lock, std::chrono::milliseconds(timeout_ms),
-                        [this] { return !pieces_.empty(); })) {
-    return std::nullopt;
-  }
+  filled_.wait_for(lock, std::chrono::milliseconds(timeout_ms),
+                   [this] { return woken_ || !pieces_.empty(); });
+  if (std::exchange(woken_, false) || pieces_.empty()) return std::nullopt;
   Piece piece = std::move(pieces_.front());
   pieces_.pop_front();
   if (piece.error.has_value()) {
@@ -60,6 +59,23 @@ std::optional<ReadAhead::Piece> ReadAhead::Take(int64_t timeout_ms) {
     it->second.position = piece.end;
   }
   return piece;
+}
+
+void ReadAhead::Wakeup() {
+  const std::lock_guard lock(mutex_);
+  woken_ = true;
+  filled_.notify_all();
+}
+
+bool ReadAhead::PutBack(Piece rest) {
+  const std::lock_guard lock(mutex_);
+  const auto it = entries_.find(rest.where);
+  if (it == entries_.end() || it->second.generation > rest.generation) return false;
+  if (it->second.position != rest.end) return false;
+  it->second.position = rest.from;
+  pieces_.push_front(std::move(rest));
+  filled_.notify_one();
+  return true;
 }
 
 bool ReadAhead::IsShown(const TopicPartition& where, uint64_t generation) const {

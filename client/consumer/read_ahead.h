@@ -48,8 +48,12 @@ class ReadAhead {
   void Push(Piece piece);
 
   // ---- any thread ----
-  /// The oldest piece; nothing when the timeout passed. An error's partition is forgotten with it.
+  /// The oldest piece; nothing when the timeout passed, or after Wakeup. An error's partition is
+  /// forgotten with it.
   std::optional<Piece> Take(int64_t timeout_ms);
+  void Wakeup();
+  /// Takes back the rest of a piece that was taken. False: the partition has moved on since.
+  bool PutBack(Piece rest);
   /// False: the partition was assigned anew since a piece of `generation` was taken, which must not
   /// be shown.
   bool IsShown(const TopicPartition& where, uint64_t generation) const;
@@ -76,6 +80,7 @@ class ReadAhead {
   // Under mutex_.
   mutable std::mutex mutex_;
   std::condition_variable filled_;
+  bool woken_ = false;
   std::deque<Piece> pieces_;  // invariant: each of its partition's present generation, or of 0
   std::map<TopicPartition, Entry> entries_;
   std::map<TopicPartition, std::string> troubles_;  // none is empty

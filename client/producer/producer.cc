@@ -10,26 +10,37 @@ namespace {
 
 constexpr int kLastRounds = 1'000;
 
+/// On the caller's thread, since the client's does not exist here.
+void RefuseInChild(const Core& core, Callback<Result<Delivery>> done) {
+  const Error why = core.fork_guard.Check().error();
+  done ? done(why) : core.Warn("a record was not sent: " + why.message);
+}
+
 }  // namespace
 
 Producer::Producer(Client& client, ProducerOptions options)
-    : Producer(std::make_shared<Impl>(client.core(), options), client.core().loop) {}
+    : Producer(std::make_shared<Impl>(client.core(), options), client.core()) {}
 
-Producer::Producer(std::shared_ptr<Impl> impl, ThreadExecutor& loop)
-    : loop_(loop), impl_(std::move(impl)) {
-  loop_.RunAndWait([this] { impl_->Open(); });
+Producer::Producer(std::shared_ptr<Impl> impl, Core& core) : core_(core), impl_(std::move(impl)) {
+  (void)core_.RunOnLoop([this] { impl_->Open(); });
 }
 
 Producer::~Producer() {
+  if (core_.fork_guard.inherited()) {
+    Leak(std::move(impl_));
+    return;
+  }
+  ThreadExecutor& loop = core_.loop;
   impl_->Shut();
-  loop_.RunAndWait([this] { impl_->Close(); });
+  loop.RunAndWait([this] { impl_->Close(); });
   // A callback that sends again is called again, in vain; one that never gives up is left alone.
-  for (int i = 0; i < kLastRounds && impl_->under_way() > 0; ++i) loop_.RunAndWait([] {});
-  loop_.RunAndWait([this] { impl_.reset(); });  // its streams and timers belong to the loop
+  for (int i = 0; i < kLastRounds && impl_->under_way() > 0; ++i) loop.RunAndWait([] {});
+  loop.RunAndWait([this] { impl_.reset(); });  // its streams and timers belong to the loop
 }
 
 void Producer::Send(const std::string& topic, Record record, Callback<Result<Delivery>> done,
                     std::optional<int32_t> partition) {
+  if (core_.fork_guard.inherited()) return RefuseInChild(core_, std::move(done));
   impl_->Submit(impl_->MakePending(topic, std::move(record), std::move(done), partition));
 }
 
@@ -48,6 +59,10 @@ std::future<Result<Delivery>> Producer::Send(const std::string& topic, Record re
 
 bool Producer::TrySend(const std::string& topic, Record&& record, Callback<Result<Delivery>>&& done,
                        std::optional<int32_t> partition) {
+  if (core_.fork_guard.inherited()) {
+    RefuseInChild(core_, std::move(done));
+    return true;
+  }
   auto pending = impl_->MakePending(topic, std::move(record), std::move(done), partition);
   if (impl_->TrySubmit(&pending)) return true;
   record = std::move(pending.record);
@@ -55,16 +70,21 @@ bool Producer::TrySend(const std::string& topic, Record&& record, Callback<Resul
   return false;
 }
 
-bool Producer::Flush(int64_t timeout_ms) { return impl_->Flush(timeout_ms); }
+bool Producer::Flush(int64_t timeout_ms) {
+  return !core_.fork_guard.inherited() && impl_->Flush(timeout_ms);
+}
 
 bool Producer::Close(int64_t timeout_ms) {
+  if (core_.fork_guard.inherited()) return false;
   impl_->Shut();
   const bool through = impl_->Flush(timeout_ms);
-  loop_.RunAndWait([this] { impl_->Close(); });
+  core_.loop.RunAndWait([this] { impl_->Close(); });
   return through;
 }
 
-int64_t Producer::under_way() const { return impl_->under_way(); }
+int64_t Producer::under_way() const {
+  return core_.fork_guard.inherited() ? 0 : impl_->under_way();
+}
 
 int64_t Producer::acknowledged_requests() const { return impl_->acknowledged_requests(); }
 

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/murmur2.h"
+#include "client/producer/partitioner.h"
 #include "client/waits.h"
 
 namespace jangada::client {
@@ -20,7 +20,10 @@ Intake::Pending Producer::Impl::MakePending(const std::string& topic, Record rec
                                             Callback<Result<Delivery>> done,
                                             std::optional<int32_t> partition) {
   if (record.timestamp_ms <= 0) record.timestamp_ms = core_.loop.WallNowMs();
-  if (!done) done = [](const Result<Delivery>&) {};
+  if (!done) {
+    has_records_without_callback_.store(true, std::memory_order_relaxed);
+    done = [](const Result<Delivery>&) {};
+  }
   const size_t charged_bytes = Intake::ChargeFor(record);
   return {.topic = topic,
           .record = std::move(record),
@@ -113,6 +116,10 @@ void Producer::Impl::Close() {
   closed_ = true;
   core_.metadata.StopListening(listener_);
   for (const auto& [name, topic] : topics_) core_.metadata.Unfollow(name);
+  if (const int64_t left = under_way(); left > 0 && has_records_without_callback_) {
+    core_.Warn("a producer was closed before " + std::to_string(left) +
+               " of its records were acknowledged, and they may be lost; call Flush first");
+  }
   FailAll({ErrorCode::kShuttingDown, "the producer was closed before the record was acknowledged"});
 }
 
@@ -245,8 +252,8 @@ Producer::Impl::Partition* Producer::Impl::Choose(Topic* topic, const Intake::Pe
     if (*pending.partition < 0 || *pending.partition >= count) return nullptr;
     return topic->partitions[static_cast<size_t>(*pending.partition)].get();
   }
-  if (pending.record.key.has_value()) {
-    return topic->partitions[static_cast<size_t>(PartitionOfKey(*pending.record.key, count))].get();
+  if (const auto by_key = PartitionByKey(options_.partitioner, pending.record.key, count)) {
+    return topic->partitions[static_cast<size_t>(*by_key)].get();
   }
   if (topic->sticky >= topic->count ||
       !topic->partitions[topic->sticky]->queue.HasRoomFor(pending.charged_bytes)) {

@@ -112,6 +112,7 @@ class Producer::Impl : public std::enable_shared_from_this<Producer::Impl> {
 
   Intake intake_;
   std::atomic<int64_t> acknowledged_requests_ = 0;
+  std::atomic<bool> has_records_without_callback_ = false;
 
   // The loop's.
   std::map<std::string, Topic> topics_;

@@ -96,6 +96,7 @@ Reply<Freshness> ConfirmNode(Core& core, const CallTarget& target) {
 
 Reply<Nothing> TryNodes(Core& core, CallKind kind, int64_t timeout_ms,
                         const std::function<Reply<Freshness>(const CallTarget&)>& try_at) {
+  if (const Status usable = core.fork_guard.Check(); !usable.ok()) return Failure{usable.error()};
   const TimeLeft left(core, timeout_ms);
   const int64_t longest_try_ms =
       kind == CallKind::kQuick ? core.options.try_timeout_ms : std::max<int64_t>(1, timeout_ms / 2);

@@ -54,10 +54,12 @@ class TransactionalProducer::Impl {
         options_(std::move(options)),
         producer_(
             std::make_shared<Producer::Impl>(core, options_.producer, options_.transactional_id),
-            core.loop),
+            core),
         records_(*producer_.impl_) {
     BeginNext(identity);
   }
+
+  const ForkGuard& fork_guard() const { return core_.fork_guard; }
 
   void Close() {
     // Readers would wait for the transaction until its time-out.
@@ -68,6 +70,7 @@ class TransactionalProducer::Impl {
 
   void Send(const std::string& topic, Record record, Callback<Result<Delivery>> done,
             std::optional<int32_t> partition) {
+    if (fork_guard().inherited()) return producer_.Send(topic, {}, std::move(done));  // it refuses
     if (const Status admitted = transaction_.AdmitRecord(); !admitted.ok()) {
       return records_.Refuse(records_.MakePending(topic, {}, std::move(done), partition),
                              admitted.error());
@@ -81,11 +84,12 @@ class TransactionalProducer::Impl {
   }
 
   void AddOffsets(const GroupMembership& group, const std::vector<GroupOffset>& offsets) {
-    transaction_.AddOffsets(group, offsets);
+    if (!fork_guard().inherited()) transaction_.AddOffsets(group, offsets);
   }
 
   Status Commit(int64_t timeout_ms) {
     using Kind = OpenTransaction::CommitStep::Kind;
+    TRY(fork_guard().Check());
     const TimeLeft left(core_, timeout_ms);
     const std::lock_guard lock(ending_);
     for (;;) {
@@ -99,6 +103,7 @@ class TransactionalProducer::Impl {
   }
 
   Status Abort(int64_t timeout_ms) {
+    TRY(fork_guard().Check());
     const TimeLeft left(core_, timeout_ms);
     const std::lock_guard lock(ending_);
     TRY(transaction_.BeginAbort());
@@ -231,7 +236,13 @@ Result<std::unique_ptr<TransactionalProducer>> TransactionalProducer::Make(
 
 TransactionalProducer::TransactionalProducer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-TransactionalProducer::~TransactionalProducer() { impl_->Close(); }
+TransactionalProducer::~TransactionalProducer() {
+  if (impl_->fork_guard().inherited()) {
+    Leak(std::move(impl_));
+  } else {
+    impl_->Close();
+  }
+}
 
 void TransactionalProducer::Send(const std::string& topic, Record record,
                                  Callback<Result<Delivery>> done,

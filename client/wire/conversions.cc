@@ -124,6 +124,11 @@ v1::GroupOffset ToProto(const GroupOffset& offset) {
   return out;
 }
 
+GroupOffset FromProto(const v1::GroupOffset& offset) {
+  return {
+      {offset.topic(), offset.partition()}, offset.offset(), offset.metadata(), offset.topic_id()};
+}
+
 v1::ListOffsetsRequest ToRequest(const std::vector<OffsetQuery>& queries, Isolation isolation) {
   v1::ListOffsetsRequest request;
   request.set_isolation(ToProto(isolation));
@@ -141,23 +146,25 @@ v1::ListOffsetsRequest ToRequest(const std::vector<OffsetQuery>& queries, Isolat
   return request;
 }
 
-Reply<std::vector<OffsetAnswer>> ToOffsets(const v1::ListOffsetsResponse& response,
-                                           size_t queries) {
-  std::vector<OffsetAnswer> offsets;
-  for (const v1::ListOffsetsResponse::Answer& answer : response.answers()) {
-    if (answer.has_error()) return FailureOf(answer.error());
-    offsets.push_back(
-        {.offset = answer.offset(),
-         .timestamp_ms = answer.timestamp_ms(),
-         .leader_epoch = answer.leader_epoch(),
-         .last_stable_offset =
-             answer.has_last_stable_offset() ? answer.last_stable_offset() : answer.offset(),
-         .records_end_offset =
-             answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset(),
-         .deleted_records_end_offset = answer.has_deleted_records_end_offset()
-                                           ? answer.deleted_records_end_offset()
-                                           : answer.offset()});
-  }
+static Reply<OffsetAnswer> ToOffset(const v1::ListOffsetsResponse::Answer& answer) {
+  if (answer.has_error()) return FailureOf(answer.error());
+  return OffsetAnswer{
+      .offset = answer.offset(),
+      .timestamp_ms = answer.timestamp_ms(),
+      .leader_epoch = answer.leader_epoch(),
+      .last_stable_offset =
+          answer.has_last_stable_offset() ? answer.last_stable_offset() : answer.offset(),
+      .records_end_offset =
+          answer.has_records_end_offset() ? answer.records_end_offset() : answer.offset(),
+      .deleted_records_end_offset = answer.has_deleted_records_end_offset()
+                                        ? answer.deleted_records_end_offset()
+                                        : answer.offset()};
+}
+
+Reply<std::vector<Reply<OffsetAnswer>>> ToOffsets(const v1::ListOffsetsResponse& response,
+                                                  size_t queries) {
+  std::vector<Reply<OffsetAnswer>> offsets;
+  for (const auto& answer : response.answers()) offsets.push_back(ToOffset(answer));
   if (offsets.size() == queries) return offsets;
   return Failure{.error = {ErrorCode::kInternal, "a node answered the wrong number of offsets"}};
 }

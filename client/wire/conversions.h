@@ -16,8 +16,10 @@ v1::Isolation ToProto(Isolation isolation);
 v1::GroupOffset ToProto(const GroupOffset& offset);
 v1::ListOffsetsRequest ToRequest(const std::vector<OffsetQuery>& queries, Isolation isolation);
 
-// In these two, the failure of one partition counts as that of the whole.
-Reply<std::vector<OffsetAnswer>> ToOffsets(const v1::ListOffsetsResponse& response, size_t queries);
+GroupOffset FromProto(const v1::GroupOffset& offset);
+Reply<std::vector<Reply<OffsetAnswer>>> ToOffsets(const v1::ListOffsetsResponse& response,
+                                                  size_t queries);
+/// The failure of one partition counts as that of the whole.
 Reply<Nothing> FirstFailure(const Reply<v1::CommitOffsetsResponse>& reply);
 
 ClusterView ToView(const v1::DescribeClusterResponse& response);

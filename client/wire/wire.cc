@@ -46,6 +46,25 @@ void Wire::ListOffset(const std::string& node, const OffsetQuery& query, Isolati
                                            convert, std::move(done));
 }
 
+void Wire::FetchOffsets(const std::string& node, const std::string& group,
+                        const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+                        Done<std::vector<GroupOffset>> done) {
+  v1::FetchOffsetsRequest request;
+  request.set_group(group);
+  for (const TopicPartition& where : partitions) {
+    v1::PartitionId& asked = *request.add_partitions();
+    asked.set_topic(where.topic);
+    asked.set_partition(where.partition);
+  }
+  const auto convert = [](const v1::FetchOffsetsResponse& response) {
+    std::vector<GroupOffset> offsets;
+    for (const v1::GroupOffset& one : response.offsets()) offsets.push_back(FromProto(one));
+    return offsets;
+  };
+  channels_.Start<v1::FetchOffsetsResponse>({node, timeout_ms}, std::move(request), convert,
+                                            std::move(done));
+}
+
 void Wire::DescribeTopic(const std::string& node, const std::string& name, int64_t timeout_ms,
                          Done<TopicsView> done) {
   v1::DescribeTopicsRequest request;

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "client/rpc/reply.h"
 #include "jangada/cluster.h"
+#include "jangada/group.h"
 #include "jangada/options.h"
 
 namespace jangada::client {
@@ -81,6 +82,9 @@ class Wire {
              Done<Fetched> done);
   void ListOffset(const std::string& node, const OffsetQuery& query, Isolation isolation,
                   int64_t timeout_ms, Done<OffsetAnswer> done);
+  void FetchOffsets(const std::string& node, const std::string& group,
+                    const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+                    Done<std::vector<GroupOffset>> done);
   void DescribeTopic(const std::string& node, const std::string& name, int64_t timeout_ms,
                      Done<TopicsView> done);
 

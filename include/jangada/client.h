@@ -5,12 +5,14 @@
 // Threads: safe to share. A client has one thread of its own, on which the callbacks of its
 // producers run; no call of this header may be made from there (it would wait for itself, and ends
 // the process).
-// Blocking: every call with a timeout blocks until it is answered, refused permanently, or out of
-// time. A node that is dead or does not answer is passed over for the next one.
-// Errors, beside those named at the calls: kInvalidArgument (the message says what to fix),
-// kUnavailable (no node could be reached, or no leader was found in time; not applied), kTimeout
-// (a change may have been done), kShuttingDown, kPermissionDenied (a certificate, the password or
-// an ACL is wrong or missing; not retried).
+// Fork: a client, and all that was made from it, works only in the process that made it. In a child
+// its calls fail at once with kFailedPrecondition, and its destructors leave the parent's work
+// alone. Blocking: every call with a timeout blocks until it is answered, refused permanently, or
+// out of time. A node that is dead or does not answer is passed over for the next one. Errors,
+// beside those named at the calls: kInvalidArgument (the message says what to fix), kUnavailable
+// (no node could be reached, or no leader was found in time; not applied), kTimeout (a change may
+// have been done), kShuttingDown, kPermissionDenied (a certificate, the password or an ACL is wrong
+// or missing; not retried).
 #pragma once
 
 #include <cstdint>
@@ -34,6 +36,7 @@ class Client {
  public:
   /// Connects to nothing yet, does not block. kInvalidArgument: an address is not host:port, an
   /// option is invalid, or a certificate is unusable. kPermissionDenied: it has expired.
+  /// kFailedPrecondition: the process was forked while its parent used gRPC.
   static Result<std::unique_ptr<Client>> Make(ClientOptions options);
   /// Ends the connections, and waits for the client's thread. Not while another thread is in a
   /// call: it would never be answered.

@@ -2,7 +2,7 @@
 // ahead of Poll. It continues across changes of leaders; it checks every batch's CRC and its
 // offsets: of each partition Poll returns every record once, in order. Offsets have holes where
 // transactions wrote, since their markers and aborted records are left out, and where compaction
-// removed records.
+// removed records. To share partitions in a consumer group, see group_consumer.h.
 //
 // Threads: safe to share; pieces of one partition that several threads poll at once go to them in
 // order. No call may be made from a producer's callback.
@@ -20,20 +20,17 @@
 #include "jangada/record.h"
 #include "jangada/result.h"
 
-namespace jangada {
-class ThreadExecutor;
-}  // namespace jangada
-
 namespace jangada::client {
 
 class Client;
+struct Core;
 
 /// Where reading begins.
 class Start {
  public:
   /// The log start offset.
   static Start Earliest() { return Start(OffsetQuery::At::kEarliest, 0); }
-  /// The end: what is produced from now on.
+  /// The end. Each partition's leader is asked for it at once; Position has the answer.
   static Start Latest() { return Start(OffsetQuery::At::kLatest, 0); }
   /// The first record whose timestamp is this or later, in ms since 1970 UTC; the end if none is.
   static Start Time(int64_t timestamp_ms) {
@@ -119,13 +116,17 @@ class Consumer {
   /// Transient errors (no leader, a broken connection) are retried.
   Result<ConsumedRecords> Poll(int64_t timeout_ms);
 
+  /// Ends a Poll that waits, or else the next one: it returns no records. Not from a signal
+  /// handler.
+  void Wakeup();
+
   /// What reading waits for at present, for display; empty: nothing is wrong.
   std::string trouble() const;
 
  private:
   class Impl;
-  ThreadExecutor& loop_;
   std::shared_ptr<Impl> impl_;
+  Core& core_;
 };
 
 }  // namespace jangada::client

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,6 +45,18 @@ struct ClientOptions {
   /// The name by which quotas know this client, beside its user: up to 255 visible characters of
   /// ASCII. Empty: it has none.
   std::string client_id = {};
+  /// Gets a sentence about what no call can return: a group's topic that does not exist, records
+  /// without a callback that a producer gives up at its end. It runs on any thread, also on several
+  /// at once, and must neither block nor call the client. Unset: the sentence goes to stderr.
+  std::function<void(const std::string&)> on_warning = nullptr;
+};
+
+/// Which partition a key belongs to. All producers of a topic must agree, or the records of one key
+/// lose their order, and compaction keeps several of them.
+enum class Partitioner : uint8_t {
+  kMurmur2,  // as Kafka's Java client, kafka-python, franz-go and the nodes themselves
+  kCrc32,    // as librdkafka, confluent-kafka and kcat; an empty key counts as none
+  kFnv1a,    // as sarama
 };
 
 struct ProducerOptions {
@@ -79,6 +92,7 @@ struct ProducerOptions {
   size_t max_batch_bytes = 0;
   /// Once a batch has failed, all later records of its partition fail unsent: none overtakes it.
   bool stop_at_failure = false;
+  Partitioner partitioner = Partitioner::kMurmur2;
 };
 
 /// What to do when the offset to read from was deleted, or does not exist yet.

@@ -1,4 +1,4 @@
-// Producer: sends records to topics. It batches, partitions as Kafka does by default, routes to the
+// Producer: sends records to topics. It batches, partitions by key, routes to the
 // leaders, and retries under the same sequences, so that a record is written once though leaders
 // die. Records of one partition are written in the order of Send. For transactions, see
 // transactional_producer.h.
@@ -18,13 +18,10 @@
 #include "jangada/record.h"
 #include "jangada/result.h"
 
-namespace jangada {
-class ThreadExecutor;
-}  // namespace jangada
-
 namespace jangada::client {
 
 class Client;
+struct Core;
 
 /// Where a record now stands.
 struct Delivery {
@@ -36,14 +33,15 @@ class Producer {
  public:
   /// `client` outlives it. Connects to nothing yet.
   Producer(Client& client, ProducerOptions options);
-  /// What is not acknowledged by now fails with kShuttingDown: call Flush or Close before. Not
-  /// while another thread is in a call.
+  /// What is not acknowledged by now fails with kShuttingDown: call Flush or Close before. If
+  /// records were sent without a callback, ClientOptions::on_warning hears of it. Not while another
+  /// thread is in a call.
   ~Producer();
   Producer(const Producer&) = delete;
   Producer& operator=(const Producer&) = delete;
 
-  /// Takes one record (its offset is ignored). Without `partition` the key decides, (murmur2(key) &
-  /// 0x7fffffff) % partitions; records without a key fill a batch of one partition, then of
+  /// Takes one record (its offset is ignored). Without `partition` the key decides, by the
+  /// options' partitioner; records without a key fill a batch of one partition, then of
   /// another. Blocks while buffer_bytes are in flight, up to max_block_ms.
   ///
   /// `done` is called once, on the client's thread (nullptr: no callback); callbacks of
@@ -82,9 +80,9 @@ class Producer {
  private:
   friend class TransactionalProducer;
   class Impl;
-  Producer(std::shared_ptr<Impl> impl, ThreadExecutor& loop);
+  Producer(std::shared_ptr<Impl> impl, Core& core);
 
-  ThreadExecutor& loop_;
+  Core& core_;
   std::shared_ptr<Impl> impl_;
 };
 

@@ -40,7 +40,8 @@ struct TransactionOptions {
 struct GroupMembership {
   std::string group = {};
   /// A member gives its id, and the generation in which it read the records: the commit fails if
-  /// the group has rebalanced since. Empty and 0: the program chooses its partitions itself.
+  /// the group has rebalanced since. GroupConsumer::membership has both. Empty and 0: the program
+  /// chooses its partitions itself.
   std::string member_id = {};
   int32_t generation = 0;
 };

@@ -15,11 +15,15 @@ jangada_test(bootstrap_node_test SOURCES bootstrap_node_test.cc LIBS jangada_int
 target_compile_definitions(bootstrap_node_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 jangada_test(grpc_groups_test SOURCES grpc_groups_test.cc LIBS jangada_integration jangada_proto
   PRECOMPILED jangada_grpc_test_headers TIMEOUT 240 LABELS integration)
+jangada_test(library_test SOURCES group_consumer_test.cc library_test.cc LIBS jangada_integration TIMEOUT 240 LABELS integration)
 target_compile_definitions(watch_test PRIVATE JANGADA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # The command line as people and scripts use it, and what the cluster answers to mistakes.
 jangada_python_test(cli_integration_test FILE cli_test.py TIMEOUT 300 LABELS integration)
 jangada_python_test(consume_group_test TIMEOUT 300 LABELS integration)
+jangada_python_test(typed_options_test TIMEOUT 300 LABELS integration)
+jangada_python_test(odd_records_test FILE ../fixture/python_clients.py ARGS ${CMAKE_CURRENT_SOURCE_DIR}/odd_records_test.py
+  TIMEOUT 400 LABELS integration)
 jangada_python_test(mistakes_test TIMEOUT 300 LABELS integration)
 if(NOT JANGADA_ASAN)  # whose allocator keeps what is freed
   jangada_python_test(garbage_test LABELS integration)

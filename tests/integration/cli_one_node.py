@@ -139,7 +139,7 @@ class OneNodeTest(CliTest):
     def test_groups_are_listed_described_set_back_and_deleted(self):
         name = self.topic(partitions=1, records=10)
         self.assertRegex(self.table("group reset-offsets", "readers", name, "--to", "-3", "--dry-run"),
-                         rf"TOPIC +PARTITION +OFFSET\n{name} +0 +7\n")
+                         rf"TOPIC +PARTITION +OFFSET +PREVIOUS +CHANGE\n{name} +0 +7 +- +-\n")
         self.refused(3, 'no consumer group "readers"', "group", "describe", "readers")
         reset = self.json("group reset-offsets", "readers", name, "--to", "beginning")[0]
         self.assertEqual(reset, {"group": "readers", "changed": True,

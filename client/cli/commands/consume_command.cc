@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <iostream>
-#include <memory>
+#include <set>
 #include <utility>
 
-#include "client/cli/commands/commands.h"
 #include "client/cli/commands/consume_in_group.h"
 #include "client/cli/commands/consume_latest.h"
 #include "client/cli/input/start_position.h"
@@ -29,6 +28,11 @@ constexpr int64_t kLookForDeletedUs = 500'000;
 constexpr int64_t kLookForNewUs = 5'000'000;
 
 using Kind = StartPosition::Kind;
+
+/// What follows a partition's number where that alone does not name it.
+std::string OfTopic(const ConsumeOptions& options, const std::string& topic) {
+  return options.topics.size() > 1 ? " of " + topic : "";
+}
 
 /// How a position is asked for, beside the two ends.
 OffsetQuery QueryOf(const TopicPartition& where, const StartPosition& position) {
@@ -79,29 +83,32 @@ Result<ReadRanges> FindRanges(const Context& context, const std::vector<TopicPar
   TRY_ASSIGN(const auto known, context.client.ListOffsets(both_ends, context.timeout_ms));
   TRY_ASSIGN(const auto found, context.client.ListOffsets(positions, context.timeout_ms));
   ReadRanges ranges;
-  std::vector<int32_t> held_back;
+  std::map<std::string, std::vector<int32_t>> held_back;
   for (size_t i = 0; i < partitions.size(); ++i) {
     const Ends ends = EndsOf(known[2 * i], known[2 * i + 1], IsolationOf(options));
     const ReadRange range{.start = OffsetOf(from, ends, found[2 * i]),
                           .end = OffsetOf(until, ends, found[2 * i + 1])};
     // An offset behind the transaction is waited for. Every other place is cut short by it.
     if (ends.end < ends.high_watermark && range.end >= ends.end && until.kind != Kind::kOffset) {
-      held_back.push_back(partitions[i].partition);
+      held_back[partitions[i].topic].push_back(partitions[i].partition);
     }
     const bool is_found =
         from.kind == Kind::kTime;  // perhaps behind an end that was asked for before
     if (!is_found && (range.start < ends.first || range.start > ends.high_watermark)) {
       return Error{ErrorCode::kOffsetOutOfRange,
-                   "partition " + std::to_string(partitions[i].partition) + " holds offsets " +
+                   "partition " + std::to_string(partitions[i].partition) +
+                       OfTopic(options, partitions[i].topic) + " holds offsets " +
                        std::to_string(ends.first) + " to " + std::to_string(ends.high_watermark) +
                        "; " + std::to_string(range.start) +
                        " is not among them; begin at one of them, or with --from beginning or end"};
     }
     ranges[partitions[i]] = range;
   }
-  if (!held_back.empty() && !options.follow && options.count == 0) {
+  if (options.follow || options.count > 0) return ranges;
+  for (const auto& [topic, numbers] : held_back) {
     std::cerr << "jangada: warning: open transactions hold back the last records of partition "
-              << JoinNumbers(held_back) << "; `jangada transaction list` shows them\n";
+              << JoinNumbers(numbers) << OfTopic(options, topic)
+              << "; `jangada transaction list` shows them\n";
   }
   return ranges;
 }
@@ -116,6 +123,7 @@ class Printer {
         options_(options),
         format_(std::move(format)),
         take_(std::move(take)),
+        unresolved_(from_beginning ? Start::Earliest() : Start::Latest()),
         consumer_(context.client, {.out_of_range = from_beginning ? OutOfRangePolicy::kEarliest
                                                                   : OutOfRangePolicy::kFail,
                                    .isolation = IsolationOf(options)}),
@@ -125,6 +133,10 @@ class Printer {
     for (const auto& [where, range] : ranges) {
       if (StopsAtEnd() && range.start >= range.end) continue;
       ends_[where] = range.end;
+      if (range.start == ReadRange::kUnresolved) {
+        consumer_.Assign(where, unresolved_);
+        continue;
+      }
       offsets_left_ += std::max<int64_t>(0, range.end - range.start);
       unread_[where] = range;
       consumer_.Assign(where, range.start);
@@ -132,7 +144,7 @@ class Printer {
     const int64_t patience_us = context_.timeout_ms * 1000;
     int64_t give_up_us = NowUs() + patience_us;
     while (!Done() && !stop_.requested()) {
-      TRY_ASSIGN(const ConsumedRecords polled, consumer_.Poll(kPollMs));
+      TRY_ASSIGN(const ConsumedRecords polled, Poll());
       if (EndsOnlyByStop()) TellTrouble();
       if (options_.follow && options_.partitions.empty()) LookForNewPartitions();
       if (!polled.records.empty()) {
@@ -154,8 +166,9 @@ class Printer {
       return Error{ErrorCode::kInternal,
                    "stopped after " + Counted(printed_, "record") + ", before the end"};
     }
-    if (StopsAtEnd()) WarnOfDeletedEnds();
-    return {};
+    if (!StopsAtEnd()) return {};
+    WarnOfDeletedEnds();
+    return unfinished_;
   }
 
  private:
@@ -164,6 +177,26 @@ class Printer {
   bool EndsOnlyByStop() const { return options_.follow && options_.count == 0; }
   bool Done() const {
     return options_.count > 0 ? printed_ >= options_.count : StopsAtEnd() && ends_.empty();
+  }
+
+  /// A topic that is deleted does not stop the others.
+  Result<ConsumedRecords> Poll() {
+    Result<ConsumedRecords> polled = consumer_.Poll(kPollMs);
+    if (polled.ok() || !OutlastsError(options_, polled.error())) return polled;
+    const std::vector<TopicPartition> read = consumer_.assignment();
+    std::set<std::string> gone;
+    for (const auto& [where, end] : ends_) {
+      if (!std::ranges::binary_search(read, where)) gone.insert(where.topic);
+    }
+    const auto is_gone = [&gone](const auto& entry) { return gone.contains(entry.first.topic); };
+    std::erase_if(ends_, is_gone);
+    std::erase_if(unread_, is_gone);
+    progress_.Wipe();
+    for (const std::string& topic : gone) {
+      consumer_.UnassignTopic(topic);
+      unfinished_ = WarnOfDeletedTopic(topic);
+    }
+    return ConsumedRecords();
   }
 
   /// Written before the command began.
@@ -175,10 +208,10 @@ class Printer {
   Status Print(const ConsumedRecords& polled) {
     const auto end = ends_.find(polled.where);
     if (end == ends_.end()) return {};  // read ahead of an end that is behind us
-    if (const auto unread = unread_.find(polled.where); unread != unread_.end()) {
-      WarnOfDeleted(polled.where, std::min(polled.log_start_offset, polled.records.front().offset));
-      unread->second.start = polled.next_offset;
-    }
+    const int64_t first = polled.records.front().offset;
+    ReadRange& unread = unread_.try_emplace(polled.where, ReadRange{.start = first}).first->second;
+    WarnOfDeleted(polled.where, std::min(polled.log_start_offset, first));
+    unread.start = polled.next_offset;
     std::string out;
     for (const Record& record : polled.records) {
       if (StopsAtEnd() && record.offset >= end->second) break;
@@ -188,7 +221,7 @@ class Printer {
       } else if (context_.output.json) {
         out += json::Record(polled.where, record);
       } else {
-        format_.Append(&out, polled.where.partition, record);
+        format_.Append(&out, polled.where, record);
       }
       ++printed_;
     }
@@ -204,7 +237,8 @@ class Printer {
     if (end <= unread.start) return;
     progress_.Wipe();
     std::cerr << "jangada: warning: offsets " << unread.start << " to " << end - 1
-              << " of partition " << where.partition << " were deleted before they were read\n";
+              << " of partition " << where.partition << OfTopic(options_, where.topic)
+              << " were deleted before they were read\n";
   }
 
   /// The same where no record came after the deleted ones.
@@ -268,11 +302,15 @@ class Printer {
   void LookForNewPartitions() {
     if (NowUs() - looked_for_new_us_ < kLookForNewUs) return;
     looked_for_new_us_ = NowUs();
-    const auto view = context_.client.DescribeTopics({options_.topic}, kPollMs * 10);
-    if (!view.ok() || view->topics.empty()) return;  // the consumer says what is wrong
-    for (size_t i = 0; i < view->topics.front().partitions.size(); ++i) {
-      const TopicPartition where{options_.topic, static_cast<int32_t>(i)};
-      if (ends_.emplace(where, 0).second) consumer_.Assign(where, Start::Earliest());
+    for (const std::string& topic : options_.topics) {
+      const auto view = context_.client.DescribeTopics({topic}, kPollMs * 10);
+      if (!view.ok() && view.error().code != ErrorCode::kUnknownTopic)
+        return;  // the consumer says why
+      if (!view.ok() || view->topics.empty()) continue;
+      for (size_t i = 0; i < view->topics.front().partitions.size(); ++i) {
+        const TopicPartition where{topic, static_cast<int32_t>(i)};
+        if (ends_.emplace(where, 0).second) consumer_.Assign(where, Start::Earliest());
+      }
     }
   }
 
@@ -307,11 +345,13 @@ class Printer {
   const ConsumeOptions& options_;
   const RecordFormat format_;
   const TakeRecord take_;
+  const Start unresolved_;
   const StopSignal stop_;
   Consumer consumer_;
   Progress progress_;
   std::map<TopicPartition, int64_t> ends_;  // partitions that are still read
   ReadRanges unread_;                       // what follows the last record that came
+  Status unfinished_;                       // a topic was deleted before its end was read
   int64_t printed_ = 0;
   int64_t offsets_left_ = 0;          // before those ends, when no record came the last time
   int64_t quiet_since_us_ = NowUs();  // no record since; or when we looked last
@@ -333,63 +373,23 @@ Status CheckOptions(const Context& context, const ConsumeOptions& options) {
   if (options.latest && options.isolation != kReadCommitted) {
     return refuse("--latest reads committed records only; leave --isolation out");
   }
+  if (options.incremental && options.group.empty()) return refuse("--incremental needs --group");
   if (!options.format.empty() && context.output.json) {
     return refuse("--format excludes -o json; give one of them");
   }
   return {};
 }
 
-std::vector<Option> OptionRows(ConsumeOptions* options) {
-  return {{.names = "--from",
-           .value = "PLACE",
-           .target = &options->from,
-           .help = "beginning, end, an offset, -N (the last N offsets of each partition), "
-                   "@milliseconds "
-                   "since 1970, or a time such as 2026-11-22T04:00:00Z"},
-          {.names = "--until",
-           .value = "PLACE",
-           .target = &options->until,
-           .help = "Where to stop, before that record; the same places",
-           .default_text = "the end, as it is at the start"},
-          PartitionOption(&options->partitions),
-          {.names = "--group",
-           .value = "GROUP",
-           .target = &options->group,
-           .help = "Join this consumer group: share the partitions with its members, begin at its "
-                   "offsets (at --from where it has none), and commit what was printed"},
-          {.names = "--incremental",
-           .target = &options->incremental,
-           .help = "With --group: give up only the partitions that move, as Kafka's consumers do "
-                   "with group.protocol=consumer; such a member may join beside Kafka's"},
-          {.names = "--count",
-           .value = "N",
-           .target = &options->count,
-           .help = "Stop after N records; waits for them, and fails if they do not come within "
-                   "--timeout",
-           .at_least = 1},
-          {.names = "--follow",
-           .target = &options->follow,
-           .help = "Print new records until interrupted"},
-          {.names = "--latest",
-           .target = &options->latest,
-           .help = "Print only the present value of each key, as key, tab and value, once all is "
-                   "read. Deleted keys and records without a key are left out. Each partition "
-                   "counts by itself"},
-          {.names = "--max-memory",
-           .value = "SIZE",
-           .target = &options->max_memory,
-           .help = "What --latest holds at most; a topic with more is read several times"},
-          {.names = "--isolation",
-           .value = "LEVEL",
-           .target = &options->isolation,
-           .help = "Whether records of open and aborted transactions are left out, or printed",
-           .one_of = {kReadCommitted, "read-uncommitted"}},
-          {.names = "--format",
-           .value = "FORMAT",
-           .target = &options->format,
-           .help = "%k key, %v value, %o offset, %p partition, %t timestamp in ms, %T the same as "
-                   "a time, %h headers, %% percent; \\n \\t \\r \\0 \\\\",
-           .default_text = "%v\\n"}};
+/// Waits for a cluster that starts after the command. False: a stop was asked for.
+bool AwaitCluster(const Context& context, const ConsumeOptions& options) {
+  const StopSignal stop;
+  for (bool told = false; !stop.requested(); told = true) {
+    const auto view = context.client.DescribeTopics(options.topics, kTellTroubleUs / 1000);
+    const ErrorCode code = view.ok() ? ErrorCode::kInternal : view.error().code;
+    if (code != ErrorCode::kUnavailable && code != ErrorCode::kTimeout) break;
+    if (!told) std::cerr << "jangada: waiting: " << Sentence(view.error().message) << "\n";
+  }
+  return !stop.requested();
 }
 
 }  // namespace
@@ -411,54 +411,42 @@ Status ReadRecords(const Context& context, const ConsumeOptions& options, const 
   return Printer(context, options, RecordFormat(), from_beginning, std::move(take)).Run(ranges);
 }
 
-Status ConsumeCommand(const Context& context, const ConsumeOptions& options) {
+bool OutlastsError(const ConsumeOptions& options, const Error& error) {
+  return options.topics.size() > 1 && error.code == ErrorCode::kUnknownTopic;
+}
+
+Error WarnOfDeletedTopic(const std::string& topic) {
+  std::cerr << "jangada: warning: topic " << topic << " was deleted; the others are read on\n";
+  return {ErrorCode::kUnknownTopic, "topic " + topic + " was deleted before its end was read"};
+}
+
+Status ConsumeCommand(const Context& context, ConsumeOptions options) {
+  std::set<std::string> named;
+  std::erase_if(options.topics,
+                [&named](const std::string& topic) { return !named.insert(topic).second; });
   TRY(CheckOptions(context, options));
-  if (options.incremental && options.group.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "--incremental needs --group"};
-  }
   TRY(RecordFormat::Parse(options.format));
   TRY_ASSIGN(const StartPosition from, ParseStartPosition(options.from));
   TRY_ASSIGN(const StartPosition until,
              ParseStartPosition(options.until.empty() ? "end" : options.until));
-  TRY_ASSIGN(const auto numbers, PartitionsOf(context, options.topic, options.partitions));
+  const bool is_endless = options.follow && options.count == 0;
+  if (is_endless && !context.timeout_given && !AwaitCluster(context, options)) return {};
   std::vector<TopicPartition> partitions;
-  for (const int32_t number : numbers) partitions.push_back({options.topic, number});
-  TRY_ASSIGN(const ReadRanges ranges, FindRanges(context, partitions, from, until, options));
-  if (options.latest) return PrintLatest(context, options, ranges, from.kind == Kind::kBeginning);
+  for (const std::string& topic : options.topics) {
+    TRY_ASSIGN(const auto numbers, PartitionsOf(context, topic, options.partitions));
+    for (const int32_t number : numbers) partitions.push_back({topic, number});
+  }
+  const bool from_beginning = from.kind == Kind::kBeginning;
+  ReadRanges ranges;
+  if (is_endless && options.group.empty() && (from_beginning || from.kind == Kind::kEnd)) {
+    // Each by itself, so that a partition without a leader holds up no other.
+    for (const TopicPartition& where : partitions) ranges[where].start = ReadRange::kUnresolved;
+  } else {
+    TRY_ASSIGN(ranges, FindRanges(context, partitions, from, until, options));
+  }
+  if (options.latest) return PrintLatest(context, options, ranges, from_beginning);
   if (!options.group.empty()) return PrintInGroup(context, options, ranges);
-  return PrintRanges(context, options, ranges, from.kind == Kind::kBeginning);
-}
-
-Command ConsumeRow() {
-  const auto options = std::make_shared<ConsumeOptions>();
-  return {
-      .name = "consume",
-      .about = "Print records; stops at the end that the topic had at the start, by default",
-      .more =
-          "Records of one partition come in the order of their offsets, partitions in any order. "
-          "It continues when leaders change, and gives up when nothing comes for --timeout before "
-          "the end is reached. --follow ends only by an interrupt, with 0, and reports on stderr "
-          "what it waits for when no node can be reached.",
-      .arguments = {TopicArgument(&options->topic)},
-      .options = OptionRows(options.get()),
-      .examples = {{"All records", "jangada consume events"},
-                   {"The last five of each partition, then every new one",
-                    "jangada consume events --from -5 --follow"},
-                   {"With everything that belongs to a record, as `produce --json` reads it",
-                    "jangada consume events -o json"},
-                   {"What is new since the last time", "jangada consume events --group audit"},
-                   {"The present value of each key", "jangada consume customers --latest"},
-                   {"One hour",
-                    "jangada consume events --from 2026-11-22T04:00:00Z --until "
-                    "2026-11-22T05:00:00Z"}},
-      .json = R"({"topic": "string", "partition": "integer", "offset": "integer",
- "timestamp_ms": "integer",
- "key?": "string|null", "key_base64?": "string",
- "value?": "string|null", "value_base64?": "string",
- "headers": [{"name": "string", "name_base64?": "string",
-              "value?": "string|null", "value_base64?": "string"}]})",
-      .also = {"read", "subscribe", "sub", "tail", "fetch", "cat"},
-      .run = [options](const Context& context) { return ConsumeCommand(context, *options); }};
+  return PrintRanges(context, options, ranges, from_beginning);
 }
 
 }  // namespace jangada::client

@@ -16,7 +16,7 @@ namespace jangada::client {
 inline constexpr const char* kReadCommitted = "read-committed";
 
 struct ConsumeOptions {
-  std::string topic;
+  std::vector<std::string> topics;
   std::string group;  // empty: none
   bool incremental = false;
   std::string from = "beginning";
@@ -32,10 +32,18 @@ struct ConsumeOptions {
 
 Isolation IsolationOf(const ConsumeOptions& options);
 
-Status ConsumeCommand(const Context& context, const ConsumeOptions& options);
+Status ConsumeCommand(const Context& context, ConsumeOptions options);
+
+/// The error says that one of several topics was deleted.
+bool OutlastsError(const ConsumeOptions& options, const Error& error);
+/// Returns the error of a command that was to read it to its end.
+Error WarnOfDeletedTopic(const std::string& topic);
 
 /// Where a partition is read from and to.
 struct ReadRange {
+  /// Without an end: the consumer asks the partition for its beginning or its end.
+  static constexpr int64_t kUnresolved = -1;
+
   int64_t start = 0;
   int64_t end = 0;  // before this offset
 };

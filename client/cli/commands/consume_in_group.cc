@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -27,17 +28,26 @@ constexpr int64_t kCommitEveryUs = 1'000'000;
 /// How long a trouble lasts before it is told while there is no end to give up at.
 constexpr int64_t kTellGroupTroubleUs = 3'000'000;
 
+/// Short, because the next member waits so long for the partitions of one that was killed.
+constexpr int64_t kSessionMs = 10'000;
+
+/// The topics as they were when the command began.
+struct Beginning {
+  ReadRanges ranges;
+  std::map<std::string, std::string> topic_ids;
+  Status unfinished;  // a topic was deleted before its end was read
+};
+
 void Tell(const std::string& text) { std::cerr << "jangada: " << Sentence(text) << "\n"; }
 
 /// How far a member has come in its partitions: those of one assignment, unless it is incremental.
 class Share {
  public:
-  Share(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
-        std::string topic_id, int32_t generation)
+  Share(const Context& context, const ConsumeOptions& options, Beginning& beginning,
+        int32_t generation)
       : context_(context),
         options_(options),
-        ranges_(ranges),
-        topic_id_(std::move(topic_id)),
+        beginning_(beginning),
         generation_(generation),
         consumer_(context.client, {.out_of_range = OutOfRangePolicy::kEarliest,
                                    .isolation = IsolationOf(options)}) {}
@@ -45,10 +55,12 @@ class Share {
   void Assign(const GroupOffset& committed) {
     const ReadRange range = RangeOf(committed.where);
     const int64_t start = committed.offset < 0 ? range.start : committed.offset;
-    offsets_[committed.where] = {.committed = committed.offset, .printed = start};
+    const std::string& topic_id = beginning_.topic_ids[committed.where.topic];
+    offsets_[committed.where] = {
+        .committed = committed.offset, .printed = start, .topic_id = topic_id};
     if (StopsAtEnd() && start >= range.end) return;
     unfinished_.insert(committed.where);
-    consumer_.Assign(committed.where, Start::Offset(start, topic_id_));
+    consumer_.Assign(committed.where, Start::Offset(start, topic_id));
   }
 
   bool Has(const TopicPartition& where) const { return offsets_.contains(where); }
@@ -63,7 +75,7 @@ class Share {
 
   /// Prints the next records, at most `limit`, and answers how many.
   Result<int64_t> PrintNext(const RecordFormat& format, int64_t limit) {
-    TRY_ASSIGN(const ConsumedRecords polled, consumer_.Poll(kGroupPollMs));
+    TRY_ASSIGN(const ConsumedRecords polled, Poll());
     if (!unfinished_.contains(polled.where)) {
       for (const TopicPartition& where : std::set(unfinished_)) Advance(where, std::nullopt);
       return 0;
@@ -81,7 +93,7 @@ class Share {
       if (context_.output.json) {
         out += json::Record(polled.where, record);
       } else {
-        format.Append(&out, polled.where.partition, record);
+        format.Append(&out, polled.where, record);
       }
       ++count;
     }
@@ -93,11 +105,12 @@ class Share {
   Status Commit(GroupMember& member) {
     std::vector<GroupOffset> due;
     for (const auto& [where, offsets] : offsets_) {
-      if (offsets.printed == offsets.committed) continue;
-      due.push_back({.where = where, .offset = offsets.printed, .topic_id = topic_id_});
+      if (offsets.printed == offsets.committed || offsets.is_deleted) continue;
+      due.push_back({.where = where, .offset = offsets.printed, .topic_id = offsets.topic_id});
     }
     if (due.empty()) return {};
-    TRY(member.Commit(generation_, due, context_.timeout_ms));
+    Status committed = member.Commit(generation_, due, context_.timeout_ms);
+    if (!committed.ok() && !OutlastsError(options_, committed.error())) return committed;
     for (const GroupOffset& one : due) offsets_[one.where].committed = one.offset;
     return {};
   }
@@ -111,14 +124,35 @@ class Share {
   struct Offsets {
     int64_t committed = -1;
     int64_t printed = 0;  // of the next record to print
+    std::string topic_id = {};
+    bool is_deleted = false;  // the group has yet to take it away
   };
+
+  /// A topic that is deleted does not stop the others.
+  Result<ConsumedRecords> Poll() {
+    Result<ConsumedRecords> polled = consumer_.Poll(kGroupPollMs);
+    if (polled.ok() || !OutlastsError(options_, polled.error())) return polled;
+    const std::vector<TopicPartition> read = consumer_.assignment();
+    std::set<std::string> gone;
+    for (const TopicPartition& where : unfinished_) {
+      if (!std::ranges::binary_search(read, where)) gone.insert(where.topic);
+    }
+    for (auto& [where, offsets] : offsets_) {
+      if (!gone.contains(where.topic)) continue;
+      offsets.is_deleted = true;
+      unfinished_.erase(where);
+      consumer_.Unassign(where);
+    }
+    for (const std::string& topic : gone) beginning_.unfinished = WarnOfDeletedTopic(topic);
+    return ConsumedRecords();
+  }
 
   bool StopsAtEnd() const { return !options_.follow && options_.count == 0; }
 
   /// A partition that was added after the command began was empty then.
   ReadRange RangeOf(const TopicPartition& where) const {
-    const auto found = ranges_.find(where);
-    return found == ranges_.end() ? ReadRange() : found->second;
+    const auto found = beginning_.ranges.find(where);
+    return found == beginning_.ranges.end() ? ReadRange() : found->second;
   }
 
   /// Where all that was polled is printed, the position counts: offsets may hold no record.
@@ -147,8 +181,7 @@ class Share {
 
   const Context& context_;
   const ConsumeOptions& options_;
-  const ReadRanges& ranges_;
-  const std::string topic_id_;
+  Beginning& beginning_;
   const int32_t generation_;
   Consumer consumer_;
   std::map<TopicPartition, Offsets> offsets_;
@@ -159,14 +192,17 @@ class Share {
 /// The loop of the command: follows the group, and knows when it is done.
 class GroupPrinter {
  public:
-  GroupPrinter(const Context& context, const ConsumeOptions& options, const ReadRanges& ranges,
-               std::string topic_id, RecordFormat format)
+  GroupPrinter(const Context& context, const ConsumeOptions& options, Beginning beginning,
+               RecordFormat format)
       : context_(context),
         options_(options),
-        ranges_(ranges),
-        topic_id_(std::move(topic_id)),
+        beginning_(std::move(beginning)),
         format_(std::move(format)),
-        member_(context.client, options.group, options.topic, options.incremental) {}
+        member_(context.client, {.group = options.group,
+                                 .topics = options.topics,
+                                 .client_id = "jangada-consume",
+                                 .incremental = options.incremental,
+                                 .session_timeout_ms = kSessionMs}) {}
 
   Status Run() {
     Status read;
@@ -174,6 +210,7 @@ class GroupPrinter {
     const Status committed = share_ ? share_->Commit(member_) : Status();
     if (!read.ok()) return read;
     if (!committed.ok()) return Uncommitted(committed.error());
+    if (Done() && options_.count == 0) return beginning_.unfinished;
     if (Done() || EndsOnlyByStop()) return {};
     return Error{ErrorCode::kInternal,
                  "stopped after " + Counted(printed_, "record") + ", before the end"};
@@ -187,8 +224,10 @@ class GroupPrinter {
   }
 
   static Error Uncommitted(const Error& why) {
-    return {why.code, "the last records are not committed, so the group may print them again: " +
-                          Sentence(why.message)};
+    const std::string are = why.code == ErrorCode::kTimeout ? "may not be" : "are not";
+    return {why.code,
+            "the last records " + are +
+                " committed, so the group may print them again: " + Sentence(why.message)};
   }
 
   Status Step() {
@@ -209,12 +248,13 @@ class GroupPrinter {
 
   Status Follow(const Membership& membership) {
     version_ = membership.version;
+    if (options_.topics.size() > 1 && !membership.partitions.empty()) NoteNewTopics();
     if (options_.incremental) return FollowIncrementally(membership);
     TRY(CommitMeanwhile());
     share_.reset();
     waits_since_us_ = NowUs();
     if (membership.phase == Phase::kReading) {
-      Share& share = share_.emplace(context_, options_, ranges_, topic_id_, membership.generation);
+      Share& share = share_.emplace(context_, options_, beginning_, membership.generation);
       for (const GroupOffset& committed : membership.partitions) share.Assign(committed);
     } else if (membership.phase != Phase::kJoining) {
       member_.Release(version_);
@@ -222,10 +262,20 @@ class GroupPrinter {
     return {};
   }
 
+  /// One that was deleted and created again is read from its beginning.
+  void NoteNewTopics() {
+    for (auto& [topic, id] : beginning_.topic_ids) {
+      const Result<std::string> now = TopicIdOf(context_, topic);
+      if (!now.ok() || std::exchange(id, *now) == *now) continue;
+      std::erase_if(beginning_.ranges,
+                    [&name = topic](const auto& entry) { return entry.first.topic == name; });
+    }
+  }
+
   Status FollowIncrementally(const Membership& membership) {
     if (std::exchange(losses_, membership.losses) != membership.losses) share_.reset();
     if (membership.phase == Phase::kRevoking) TRY(CommitMeanwhile());
-    Share& share = share_ ? *share_ : share_.emplace(context_, options_, ranges_, topic_id_, 0);
+    Share& share = share_ ? *share_ : share_.emplace(context_, options_, beginning_, 0);
     std::set<TopicPartition> kept;
     for (const GroupOffset& held : membership.partitions) {
       if (membership.revoked.contains(held.where)) continue;
@@ -245,7 +295,8 @@ class GroupPrinter {
     commit_at_us_ = NowUs() + kCommitEveryUs;
     if (committed.ok()) return {};
     const Error error = Uncommitted(committed.error());
-    if (error.code != ErrorCode::kUnavailable && error.code != ErrorCode::kFailedPrecondition) {
+    if (error.code != ErrorCode::kUnavailable && error.code != ErrorCode::kTimeout &&
+        error.code != ErrorCode::kFailedPrecondition) {
       share_.reset();
       return error;
     }
@@ -276,8 +327,7 @@ class GroupPrinter {
 
   const Context& context_;
   const ConsumeOptions& options_;
-  const ReadRanges& ranges_;
-  const std::string topic_id_;  // of the topic that `ranges_` were found in
+  Beginning beginning_;
   const RecordFormat format_;
   const StopSignal stop_;
   GroupMember member_;
@@ -301,8 +351,11 @@ Status PrintInGroup(const Context& context, const ConsumeOptions& options,
   }
   TRY_ASSIGN(RecordFormat format,
              RecordFormat::Parse(options.format.empty() ? "%v\\n" : options.format));
-  TRY_ASSIGN(std::string topic_id, TopicIdOf(context, options.topic));
-  return GroupPrinter(context, options, ranges, std::move(topic_id), std::move(format)).Run();
+  Beginning beginning{.ranges = ranges, .topic_ids = {}, .unfinished = {}};
+  for (const std::string& topic : options.topics) {
+    TRY_ASSIGN(beginning.topic_ids[topic], TopicIdOf(context, topic));
+  }
+  return GroupPrinter(context, options, std::move(beginning), std::move(format)).Run();
 }
 
 }  // namespace jangada::client

@@ -43,11 +43,32 @@ Status PrintValues(const Context& context, const std::string& topic, const Recor
     if (context.output.json) {
       out += json::Record({topic, latest->partition}, latest->record);
     } else {
-      format.Append(&out, latest->partition, latest->record);
+      format.Append(&out, {topic, latest->partition}, latest->record);
     }
     if (out.size() >= kPrintBytes) TRY(context.output.PrintRaw(std::exchange(out, {})));
   }
   return context.output.PrintRaw(out);
+}
+
+/// REQUIRES: the options name one topic.
+Status PrintTopic(const Context& context, const ConsumeOptions& options, ReadRanges all,
+                  bool from_beginning, const RecordFormat& format, size_t max_bytes) {
+  const std::string& topic = options.topics.front();
+  for (std::vector<KeyShare> shares(1); !shares.empty();) {
+    LatestValues values(shares.back(), max_bytes);
+    shares.pop_back();
+    const auto take = [&values](const TopicPartition& where, const Record& record) {
+      values.Add(where.partition, record);
+    };
+    for (ReadRanges unread = all; !unread.empty();) {
+      TRY(ReadRecords(context, options, unread, from_beginning, take));
+      if (!options.until.empty()) break;
+      TRY_ASSIGN(unread, ExtendToCleanPoints(context, topic, all));
+    }
+    TRY(PrintValues(context, topic, format, values));
+    shares.insert(shares.end(), values.left_out().begin(), values.left_out().end());
+  }
+  return {};
 }
 
 }  // namespace
@@ -61,20 +82,13 @@ Status PrintLatest(const Context& context, const ConsumeOptions& options, const 
   }
   TRY_ASSIGN(const RecordFormat format,
              RecordFormat::Parse(options.format.empty() ? "%k\\t%v\\n" : options.format));
-  ReadRanges all = ranges;
-  for (std::vector<KeyShare> shares(1); !shares.empty();) {
-    LatestValues values(shares.back(), static_cast<size_t>(*max_bytes));
-    shares.pop_back();
-    const auto take = [&values](const TopicPartition& where, const Record& record) {
-      values.Add(where.partition, record);
-    };
-    for (ReadRanges unread = all; !unread.empty();) {
-      TRY(ReadRecords(context, options, unread, from_beginning, take));
-      if (!options.until.empty()) break;
-      TRY_ASSIGN(unread, ExtendToCleanPoints(context, options.topic, all));
-    }
-    TRY(PrintValues(context, options.topic, format, values));
-    shares.insert(shares.end(), values.left_out().begin(), values.left_out().end());
+  for (const std::string& topic : options.topics) {
+    ConsumeOptions of_topic = options;
+    of_topic.topics = {topic};
+    ReadRanges own = ranges;
+    std::erase_if(own, [&topic](const auto& entry) { return entry.first.topic != topic; });
+    TRY(PrintTopic(context, of_topic, std::move(own), from_beginning, format,
+                   static_cast<size_t>(*max_bytes)));
   }
   return {};
 }

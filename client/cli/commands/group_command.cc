@@ -295,6 +295,31 @@ Result<int64_t> OffsetAt(const StartPosition& to, const OffsetPlace& place,
                    std::to_string(place.end) + ", not " + std::to_string(to.offset)};
 }
 
+using PreviousOffsets = std::optional<std::map<TopicPartition, int64_t>>;
+
+/// An open transaction holds the answer back, and must not hold up the preview.
+PreviousOffsets FindPrevious(const Context& context, const std::string& group) {
+  constexpr int64_t kPatienceMs = 5'000;
+  auto found = context.client.CommittedOffsets(group, std::min(context.timeout_ms, kPatienceMs));
+  if (found.ok()) return *std::move(found);
+  std::cerr << "jangada: warning: the group's present offsets are not known: "
+            << Sentence(found.error().message) << "\n";
+  return std::nullopt;
+}
+
+std::string ResetTable(const std::vector<GroupOffset>& offsets, const PreviousOffsets& previous,
+                       bool color) {
+  Table table({"TOPIC", "PARTITION", "OFFSET", "PREVIOUS", "CHANGE"});
+  for (const GroupOffset& offset : offsets) {
+    const int64_t before =
+        previous && previous->contains(offset.where) ? previous->at(offset.where) : -1;
+    const int64_t change = offset.offset - before;
+    table.Add({offset.where.topic, offset.where.partition, offset.offset, NumberOrNothing(before),
+               before < 0 ? "" : (change > 0 ? "+" : "") + std::to_string(change)});
+  }
+  return table.ToString(color);
+}
+
 Status ResetOffsets(const Context& context, const ResetOptions& options) {
   TRY_ASSIGN(const StartPosition to, ParseStartPosition(options.to));
   TRY_ASSIGN(const std::vector<int32_t> partitions,
@@ -308,6 +333,8 @@ Status ResetOffsets(const Context& context, const ResetOptions& options) {
     TRY_ASSIGN(const int64_t offset, OffsetAt(to, places[i], where));
     offsets.push_back({.where = where, .offset = offset, .topic_id = topic_id});
   }
+  const PreviousOffsets previous =
+      options.dry_run ? FindPrevious(context, options.group) : std::nullopt;
   if (!options.dry_run) {
     TRY(Confirm(context, "let " + options.group + " go on at " + options.to + " in " +
                              Counted(static_cast<int64_t>(offsets.size()), "partition") + " of " +
@@ -315,8 +342,11 @@ Status ResetOffsets(const Context& context, const ResetOptions& options) {
     TRY(context.client.CommitOffsets(options.group, offsets, context.timeout_ms));
   }
   if (context.output.json) {
-    return context.output.Print(json::ResetOffsets(options.group, offsets, options.dry_run));
+    return context.output.Print(
+        json::ResetOffsets(options.group, offsets, previous, options.dry_run));
   }
+  if (options.dry_run)
+    return context.output.Print(ResetTable(offsets, previous, context.output.color));
   Table table({"TOPIC", "PARTITION", "OFFSET"});
   for (const GroupOffset& offset : offsets) {
     table.Add({offset.where.topic, offset.where.partition, offset.offset});
@@ -338,12 +368,13 @@ Command ResetRow() {
                    .target = &options->to,
                    .help =
                        "beginning, end, an offset, -N (the last N offsets), @milliseconds since "
-                       "1970, or a time such as 2026-11-22T04:00:00Z",
+                       "1970, an age such as 5m, or a time such as 2026-11-22 (local) or "
+                       "2026-11-22T04:00:00Z",
                    .required = true},
                   PartitionOption(&options->partitions),
                   {.names = "--dry-run",
                    .target = &options->dry_run,
-                   .help = "Show the new offsets, and change nothing"}},
+                   .help = "Show the new offsets beside the previous ones, and change nothing"}},
       .examples = {{"Read all again", "jangada group reset-offsets payments orders --to beginning"},
                    {"Preview a reset to this morning",
                     "jangada group reset-offsets payments orders --to 2026-11-22T06:00:00Z "
@@ -351,7 +382,8 @@ Command ResetRow() {
                    {"Skip one record that can't be processed",
                     "jangada group reset-offsets payments orders --partition 3 --to 1042 --yes"}},
       .json = R"({"group": "string", "changed": "boolean",
- "partitions": [{"topic": "string", "partition": "integer", "offset": "integer"}]})",
+ "partitions": [{"topic": "string", "partition": "integer", "offset": "integer",
+                 "previous_offset?": "integer|null"}]})",
       .also = {"reset", "seek", "set-offsets", "rewind"},
       .run = [options](const Context& context) { return ResetOffsets(context, *options); }};
 }

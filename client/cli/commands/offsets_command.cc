@@ -108,7 +108,8 @@ Command OffsetsRow() {
                    .value = "WHEN",
                    .target = &options->at,
                    .help = "earliest, latest, max-timestamp (the record with the greatest "
-                           "timestamp), @milliseconds since 1970, or a time such as "
+                           "timestamp), @milliseconds since 1970, an age such as 5m, or a time "
+                           "such as 2026-11-22 (local) or "
                            "2026-11-22T04:00:00Z: the first record then or later"},
                   PartitionOption(&options->partitions)},
       .examples = {{"Both ends", "jangada offsets events"},

@@ -215,6 +215,21 @@ Error AfterProducing(int64_t records, const Error& error) {
                                               " before it, and nothing after)")};
 }
 
+Option PartitionerOption(std::string* name) {
+  return {.names = "--partitioner",
+          .value = "NAME",
+          .target = name,
+          .help =
+              "Where keys go: as by default in Kafka's Java client, in librdkafka (kcat, "
+              "confluent-kafka) or in sarama",
+          .one_of = {"murmur2_random", "consistent_random", "fnv1a_random"}};
+}
+
+Partitioner PartitionerByName(const std::string& name) {
+  if (name == "consistent_random") return Partitioner::kCrc32;
+  return name == "fnv1a_random" ? Partitioner::kFnv1a : Partitioner::kMurmur2;
+}
+
 Status CheckOptions(const ProduceOptions& options) {
   const int keys = (options.has_key ? 1 : 0) + (options.key_separator.empty() ? 0 : 1) +
                    (options.key_field > 0 ? 1 : 0);
@@ -294,12 +309,13 @@ std::vector<Option> OptionRows(ProduceOptions* options, std::vector<std::string>
           {.names = "--null-values",
            .target = &options->null_values,
            .help = "An empty value becomes null: a tombstone"},
-          {.names = "--partition",
+          {.names = "-p,--partition",
            .value = "N",
            .target = &options->partition,
            .help = "Where every record goes",
            .at_least = 0,
            .default_text = "by key; without one, all partitions in turn"},
+          PartitionerOption(&options->partitioner),
           {.names = "--compression",
            .value = "NAME",
            .target = &options->compression,
@@ -348,7 +364,8 @@ Status ProduceCommand(const Context& context, const ProduceOptions& options) {
   const StopSignal stop;
   Outcome outcome(stop, options, context.output);
   RecordSource records(options, topic, HeadersOf(header_map), input.fd(), stop);
-  const ProducerOptions producer_options = ProducerOptionsFor(context, topic, compression);
+  ProducerOptions producer_options = ProducerOptionsFor(context, topic, compression);
+  producer_options.partitioner = PartitionerByName(options.partitioner);
   if (options.transaction) {
     return ProduceInTransaction(context, options, producer_options, {records, input.fd(), stop});
   }
@@ -403,8 +420,8 @@ Command ProduceRow() {
       .about = "Append records, one a line; exits with 0 only if all were acknowledged",
       .more =
           "An acknowledged record is synced to the disks of a majority of its partition's "
-          "replicas. Records with one key go to one partition, where Kafka's clients would put "
-          "them, and keep their order. Batches fit the topic's max.message.bytes; a record that is "
+          "replicas. Records with one key go to one partition, by --partitioner, and "
+          "keep their order. Batches fit the topic's max.message.bytes; a record that is "
           "larger is compressed. The first record that is refused, or not acknowledged within "
           "--timeout, ends "
           "the command, which names its line.",

@@ -29,6 +29,7 @@ struct ProduceOptions {
   bool create = false;       // the topic, if there is none
   bool print_offsets = false;
   std::string compression = "none";
+  std::string partitioner = "murmur2_random";
   bool transaction = false;
   std::string transactional_id;  // empty: one of its own
   Duration transaction_timeout;  // 0: by the input

@@ -188,8 +188,8 @@ class InputTransaction {
 std::vector<Option> TransactionOptionRows(ProduceOptions* options) {
   return {{.names = "--transaction",
            .target = &options->transaction,
-           .help = "Commit all records or none, also after a bad line or an interrupt. Readers of "
-                   "the partitions wait meanwhile"},
+           .help = "Commit all records or none, also after a bad line, an interrupt or a hangup. "
+                   "Readers of the partitions wait meanwhile"},
           {.names = "--transactional-id",
            .value = "ID",
            .target = &options->transactional_id,

@@ -133,7 +133,7 @@ Command AlterTopicRow() {
                    .value = "KEY",
                    .target = &options->reset,
                    .help = "A setting that goes back to its default; may be repeated"},
-                  {.names = "--partitions",
+                  {.names = "-p,--partitions",
                    .value = "N",
                    .target = &options->partitions,
                    .help = "How many partitions there are afterwards",

@@ -85,7 +85,7 @@ Command TopicCreateRow() {
                      .target = &options->name,
                      .help = "Letters, digits, '.', '_' and '-'; at most 249",
                      .required = true}},
-      .options = {{.names = "--partitions",
+      .options = {{.names = "-p,--partitions",
                    .value = "N",
                    .target = &options->partitions,
                    .help = "How many partitions",
@@ -304,7 +304,8 @@ Command TrimRow() {
                    .value = "PLACE",
                    .target = &options->before,
                    .help = "The first record that stays: an offset, 'end' (none stays), "
-                           "@milliseconds since 1970, or a time such as 2026-11-22T04:00:00Z",
+                           "@milliseconds since 1970, an age such as 7d, or a time such as "
+                           "2026-11-22 (local) or 2026-11-22T04:00:00Z",
                    .required = true},
                   PartitionOption(&options->partitions)},
       .examples = {{"What is older than the morning, in all partitions",

@@ -1,5 +1,6 @@
 #include "client/cli/input/start_position.h"
 
+#include <algorithm>
 #include <ctime>
 #include <optional>
 #include <string>
@@ -59,7 +60,7 @@ std::optional<int> TakeZone(std::string_view* text) {
   return sign * (*hours * 3600 + *minutes * 60);
 }
 
-/// RFC 3339, section 5.6.
+/// RFC 3339, section 5.6, where what follows the date or the minutes may be left out.
 std::optional<int64_t> ParseTime(std::string_view text) {
   std::tm when{};
   const auto take = [&](int* field, size_t digits, int low, int high) {
@@ -69,24 +70,47 @@ std::optional<int64_t> ParseTime(std::string_view text) {
     return true;
   };
   if (!take(&when.tm_year, 4, 1970, 9999) || !TakeOneOf(&text, "-") ||
-      !take(&when.tm_mon, 2, 1, 12) || !TakeOneOf(&text, "-") || !take(&when.tm_mday, 2, 1, 31) ||
-      !TakeOneOf(&text, "Tt ") || !take(&when.tm_hour, 2, 0, 23) || !TakeOneOf(&text, ":") ||
-      !take(&when.tm_min, 2, 0, 59) || !TakeOneOf(&text, ":") || !take(&when.tm_sec, 2, 0, 60)) {
+      !take(&when.tm_mon, 2, 1, 12) || !TakeOneOf(&text, "-") || !take(&when.tm_mday, 2, 1, 31)) {
     return std::nullopt;
   }
-  const auto fraction_ms = TakeFraction(&text);
-  const auto zone_s = TakeZone(&text);
-  if (!fraction_ms || !zone_s || !text.empty()) return std::nullopt;
   when.tm_year -= 1900;
   when.tm_mon -= 1;
-  std::tm midnight{};
-  midnight.tm_year = when.tm_year;
-  midnight.tm_mon = when.tm_mon;
-  midnight.tm_mday = when.tm_mday;
+  std::tm midnight = when;
   timegm(&midnight);
   if (midnight.tm_mon != when.tm_mon) return std::nullopt;  // 30 February
-  const int64_t seconds = timegm(&when);
-  return (seconds - *zone_s) * 1000 + *fraction_ms;
+  if (!text.empty() && (!TakeOneOf(&text, "Tt ") || !take(&when.tm_hour, 2, 0, 23) ||
+                        !TakeOneOf(&text, ":") || !take(&when.tm_min, 2, 0, 59))) {
+    return std::nullopt;
+  }
+  const bool has_seconds = TakeOneOf(&text, ":");
+  if (has_seconds && !take(&when.tm_sec, 2, 0, 60)) return std::nullopt;
+  const std::optional<int> fraction_ms = has_seconds ? TakeFraction(&text) : 0;
+  if (!fraction_ms) return std::nullopt;
+  when.tm_isdst = -1;
+  if (text.empty()) return int64_t{std::mktime(&when)} * 1000 + *fraction_ms;
+  const auto zone_s = TakeZone(&text);
+  if (!zone_s || !text.empty()) return std::nullopt;
+  return (int64_t{timegm(&when)} - *zone_s) * 1000 + *fraction_ms;
+}
+
+/// The time so long ago: "5m", "1h30m", "-5m". Each number needs its unit, or it is an offset.
+std::optional<int64_t> ParseAge(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789.";
+  TakeOneOf(&text, "-");
+  if (text.empty()) return std::nullopt;
+  std::timespec now{};
+  std::timespec_get(&now, TIME_UTC);
+  int64_t time_ms = int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+  while (!text.empty()) {
+    const size_t unit = text.find_first_not_of(kDigits);
+    if (unit == std::string_view::npos) return std::nullopt;
+    const std::string_view part = text.substr(0, text.find_first_of(kDigits, unit));
+    const std::optional<int64_t> ms = ParseDuration(part);
+    if (!ms) return std::nullopt;
+    time_ms = std::max<int64_t>(0, time_ms - *ms);
+    text.remove_prefix(part.size());
+  }
+  return time_ms;
 }
 
 /// 1973 to 5138. Before it lie seconds since 1970, behind it micro- and nanoseconds, and both would
@@ -121,18 +145,21 @@ Result<StartPosition> ParseStartPosition(std::string_view text) {
   if (text == "end" || text == "latest") return StartPosition{.kind = Kind::kEnd};
   if (text.starts_with('@')) {
     if (const auto ms = ParseCount(text.substr(1))) return TimeFromMs(*ms);
+  } else if (const auto then_ms = ParseAge(text)) {
+    return StartPosition{.kind = Kind::kTime, .time_ms = *then_ms};
   } else if (text.starts_with('-')) {
     const auto count = ParseCount(text.substr(1));
     if (count && *count > 0) return StartPosition{.kind = Kind::kLast, .offset = *count};
   } else if (const auto offset = ParseCount(text)) {
     return StartPosition{.kind = Kind::kOffset, .offset = *offset};
   } else if (const auto ms = ParseTime(text)) {
-    return StartPosition{.kind = Kind::kTime, .time_ms = *ms};
+    return StartPosition{.kind = Kind::kTime, .time_ms = std::max<int64_t>(0, *ms)};
   }
   return Error{ErrorCode::kInvalidArgument,
                "'" + trimmed +
                    "' is not a position in a topic; use beginning, end, an offset, -N (the last N "
-                   "records), @milliseconds, or a time such as 2026-11-22T04:00:00Z"};
+                   "records), @milliseconds, an age such as 5m, or a time such as 2026-11-22 or "
+                   "2026-11-22T04:00:00Z"};
 }
 
 }  // namespace jangada::client

@@ -1,4 +1,5 @@
-// A place in a partition, as `jangada consume --from` and its kin take it. Pure.
+// A place in a partition, as `jangada consume --from` and its kin take it. Reads the clock and
+// the time zone.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +17,8 @@ struct StartPosition {
 };
 
 /// beginning | end (earliest and latest are the same) | OFFSET | -N, the last N records | @MILLIS |
-/// an RFC 3339 time such as 2026-11-22T04:00:00Z.
-/// kInvalidArgument.
+/// 5m or 1h30m, so long ago | an RFC 3339 time such as 2026-11-22T04:00:00Z. Without its zone a
+/// time is local, and may end after its date or its minutes. kInvalidArgument.
 Result<StartPosition> ParseStartPosition(std::string_view text);
 
 }  // namespace jangada::client

@@ -198,12 +198,16 @@ std::string Transferred(const TopicPartition& where, int32_t leader) {
 }
 
 std::string ResetOffsets(const std::string& group, const std::vector<GroupOffset>& offsets,
+                         const std::optional<std::map<TopicPartition, int64_t>>& previous,
                          bool dry_run) {
   Json list = Json::array();
   for (const GroupOffset& offset : offsets) {
     list.push_back({{"topic", offset.where.topic},
                     {"partition", offset.where.partition},
                     {"offset", offset.offset}});
+    if (!previous) continue;
+    const auto found = previous->find(offset.where);
+    list.back()["previous_offset"] = found == previous->end() ? Json() : Json(found->second);
   }
   return Document({{"group", group}, {"changed", !dry_run}, {"partitions", std::move(list)}});
 }

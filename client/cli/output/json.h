@@ -46,7 +46,9 @@ std::string Transferred(const TopicPartition& where, int32_t leader);
 /// `lags`: one for each group.
 std::string Groups(const GroupListView& view, const std::vector<GroupLag>& lags);
 std::string Group(const GroupView& group);
+/// `previous`: the group's offsets before; nullopt: they are not known.
 std::string ResetOffsets(const std::string& group, const std::vector<GroupOffset>& offsets,
+                         const std::optional<std::map<TopicPartition, int64_t>>& previous,
                          bool dry_run);
 std::string DeletedGroup(const std::string& group);
 

@@ -44,7 +44,7 @@ Tone ToneOf(Standing standing) {
 }
 
 Option PartitionOption(std::vector<int32_t>* partitions) {
-  return {.names = "--partition",
+  return {.names = "-p,--partition",
           .value = "N",
           .target = partitions,
           .help = "Only this partition; may be repeated, or a list: 0,3,5",

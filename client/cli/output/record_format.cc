@@ -7,7 +7,7 @@
 namespace jangada::client {
 namespace {
 
-constexpr std::string_view kFields = "kvoptTh";
+constexpr std::string_view kFields = "kvonptTh";
 
 /// The character that `\` and `escape` stand for; false if none.
 bool Unescape(char escape, char* out) {
@@ -39,7 +39,7 @@ Result<RecordFormat> RecordFormat::Parse(std::string_view format) {
     return Error{
         ErrorCode::kInvalidArgument,
         "'" + std::string(what) +
-            "' is not valid in a format; use %k %v %o %p %t %T %h %% \\n \\t \\r \\0 \\\\"};
+            "' is not valid in a format; use %k %v %o %n %p %t %T %h %% \\n \\t \\r \\0 \\\\"};
   };
   for (size_t i = 0; i < format.size(); ++i) {
     if (format[i] != '%' && format[i] != '\\') {
@@ -66,7 +66,8 @@ Result<RecordFormat> RecordFormat::Parse(std::string_view format) {
   return parsed;
 }
 
-void RecordFormat::Append(std::string* out, int32_t partition, const Record& record) const {
+void RecordFormat::Append(std::string* out, const TopicPartition& where,
+                          const Record& record) const {
   for (const Piece& piece : pieces_) {
     switch (piece.field) {
       case 'k': out->append(record.key.value_or("")); break;
@@ -74,7 +75,8 @@ void RecordFormat::Append(std::string* out, int32_t partition, const Record& rec
         if (record.value.has_value()) out->append(*record.value);
         break;
       case 'o': out->append(std::to_string(record.offset)); break;
-      case 'p': out->append(std::to_string(partition)); break;
+      case 'n': out->append(where.topic); break;
+      case 'p': out->append(std::to_string(where.partition)); break;
       case 't': out->append(std::to_string(record.timestamp_ms)); break;
       case 'T': out->append(TimeText(record.timestamp_ms)); break;
       case 'h': AppendHeaders(out, record.headers); break;

@@ -24,7 +24,7 @@ std::string Format(std::string_view format, const Record& record) {
   const auto parsed = RecordFormat::Parse(format);
   EXPECT_TRUE(parsed.ok()) << format;
   std::string out;
-  if (parsed.ok()) parsed->Append(&out, 3, record);
+  if (parsed.ok()) parsed->Append(&out, {"events", 3}, record);
   return out;
 }
 
@@ -34,8 +34,8 @@ TEST(RecordFormat, EveryFieldIsPrinted) {
                       .key = "k",
                       .value = "v",
                       .headers = {{"a", "1"}, {"b", std::nullopt}}};
-  EXPECT_EQ(Format("%k|%v|%o|%p|%t|%T|%h|%%\\n\\t\\r\\\\", record),
-            "k|v|12|3|1700000000000|2023-11-14T22:13:20.000Z|a=1,b=|%\n\t\r\\");
+  EXPECT_EQ(Format("%k|%v|%o|%n|%p|%t|%T|%h|%%\\n\\t\\r\\\\", record),
+            "k|v|12|events|3|1700000000000|2023-11-14T22:13:20.000Z|a=1,b=|%\n\t\r\\");
 }
 
 TEST(RecordFormat, BytesGoOutAsTheyAre) {
@@ -106,10 +106,26 @@ TEST(StartPosition, SecondsAndNanosecondsAreNotTakenForMilliseconds) {
 }
 
 TEST(StartPosition, NonsenseIsRefused) {
-  for (const char* bad :
-       {"", "-0", "--1", "-", "1x", "@", "@-5", "start", "2023-11-14", "2023-11-14T22:13:20",
-        "2023-13-01T00:00:00Z", "2023-02-30T00:00:00Z", "2023-11-14T25:00:00Z",
-        "2023-11-14T22:13:20Zx", "2023-11-14T22:13:20.Z", "99999999999999999999"}) {
+  for (const char* bad : {"",
+                          "-0",
+                          "--1",
+                          "-",
+                          "1x",
+                          "@",
+                          "@-5",
+                          "start",
+                          "2023-11-14T22",
+                          "2023-11-14Z",
+                          "2023-02-30",
+                          "5m3",
+                          "5w",
+                          "m",
+                          "2023-13-01T00:00:00Z",
+                          "2023-02-30T00:00:00Z",
+                          "2023-11-14T25:00:00Z",
+                          "2023-11-14T22:13:20Zx",
+                          "2023-11-14T22:13:20.Z",
+                          "99999999999999999999"}) {
     EXPECT_FALSE(ParseStartPosition(bad).ok()) << bad;
   }
 }

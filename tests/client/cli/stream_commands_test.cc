@@ -100,7 +100,7 @@ TEST_F(StreamCommandsTest, OffsetsThatCannotBePrintedAreAFailure) {
 TEST_F(StreamCommandsTest, ACountThatIsInterruptedIsUnmet) {
   CreateTopic("t", 1, NodeId(1));
   ConsumeOptions options;
-  options.topic = "t";
+  options.topics = {"t"};
   options.count = 5;
   std::thread interrupter([&] {
     EXPECT_TRUE(Eventually([&] { return nodes_[1]->broker.fetches > 0; }));
@@ -116,7 +116,7 @@ TEST_F(StreamCommandsTest, ACountThatIsInterruptedIsUnmet) {
 TEST_F(StreamCommandsTest, AnInterruptIsRemembered) {
   CreateTopic("t", 1, NodeId(1));
   ConsumeOptions options;
-  options.topic = "t";
+  options.topics = {"t"};
   options.follow = true;
   std::thread interrupter([&] {
     EXPECT_TRUE(Eventually([&] { return nodes_[1]->broker.fetches > 0; }));
@@ -175,7 +175,7 @@ TEST_F(StreamCommandsTest, ARangeWhoseRecordsWereDeletedMeanwhileIsThrough) {
   // Retention empties the partition after the command has read where it ends.
   cluster_.DeleteRecords(At("t", 0), 10);
   ConsumeOptions options;
-  options.topic = "t";
+  options.topics = {"t"};
   const auto started = std::chrono::steady_clock::now();
   const Status status =
       PrintRanges(context(), options, {{{"t", 0}, {.start = 0, .end = 10}}}, true);
