@@ -4,18 +4,23 @@ a node is killed while they run.
 
 import collections
 import json
+import os
 import pathlib
+import random
 import shutil
+import signal
 import subprocess
 import tempfile
+import time
 import unittest
 
 from tests.docs import workshop
-from tests.docs.workshop import harness
+from tests.docs.workshop import harness, python_clients
 
 EXAMPLES = workshop.ROOT / "docs" / "examples"
 COUNT, PER_SECOND = 1500, 400
 KILL_AFTER = 300  # payments that were read
+KILL_ROUNDS = int(os.environ.get("KILL_ROUNDS", "1"))  # more make a long run of the mixed group
 
 
 class Reader:
@@ -131,6 +136,74 @@ class ExamplesTest(unittest.TestCase):
                     return sorted(json.loads(line.removeprefix(prefix))["id"] for line in settled(topic))
                 harness.wait_until(lambda: len(set(numbers())) == COUNT, 60, f"every payment in {topic}")
                 self.assertEqual(numbers(), list(range(COUNT)))
+
+    def test_cpp_python_and_kafka_workers_in_one_group_book_each_payment_once_through_kills(self):
+        python = python_clients.with_clients()
+        settings = ["shards=1", "groups.partitions=1", "transactions.partitions=1", "groups.initial_rebalance_delay_ms=0",
+                    "groups.consumer_session_timeout_ms=6000"]
+        with harness.Cluster(self.folder / "nodes-mixed", settings=settings) as cluster:
+            commands = {"cpp": [*self.program("cpp", "payments_worker"), cluster.addresses()],
+                        "python": [python, EXAMPLES / "python" / "payments_worker.py", cluster.addresses()],
+                        "kafka": [python, pathlib.Path(__file__).with_name("kafka_worker.py"), cluster.addresses("kafka")]}
+            workers, paid = {}, []
+
+            def start(name):
+                workers[name] = Reader([*commands[name], name], self.folder, f"{name}-worker")
+                self.addCleanup(workers[name].end)
+
+            def ledger(*words):
+                for name, worker in workers.items():
+                    self.assertIsNone(worker.process.poll(), f"{name}: {worker.errors.read_text()}")
+                return [json.loads(line) for line in cluster.run("consume", "ledger", *words).splitlines()]
+
+            def pay():
+                numbers = range(len(paid), len(paid) + 20)
+                values = [f'--value={number}|{{"id": {number}, "cents": 100}}' for number in numbers]
+                cluster.run("produce", "payments", "--key-separator", "|", "--timeout", "60", *values)
+                paid.extend(numbers)
+
+            def await_work_of_all():
+                first = len(paid)
+                harness.wait_until(lambda: pay() or {one["worker"] for one in ledger() if one["id"] >= first} == set(commands),
+                                   120, "work of all three", 0.5)
+
+            def freezes_in_a_transaction():
+                """One with entries of the ledger; else the worker goes on."""
+                worker = workers["cpp"].process
+                worker.send_signal(signal.SIGSTOP)
+                pay()
+                worker.send_signal(signal.SIGCONT)
+                time.sleep(random.uniform(0, 0.02))
+                worker.send_signal(signal.SIGSTOP)
+                state = json.loads(cluster.run("transaction", "describe", "booking-cpp", "-o", "json"))
+                if state["state"] == "ongoing" and "ledger" in str(state["partitions"]):
+                    return True
+                worker.send_signal(signal.SIGCONT)
+                return False
+
+            for topic in ("payments", "ledger"):
+                cluster.run("topic", "create", topic, "--partitions", "3", "--timeout", "60")
+            for name in commands:
+                start(name)
+            for _ in range(KILL_ROUNDS):
+                await_work_of_all()
+                harness.wait_until(freezes_in_a_transaction, 120, "an open transaction of the C++ worker")
+                for name in ("cpp", random.choice(["python", "kafka"])):
+                    workers[name].end()
+                    start(name)
+                await_work_of_all()
+                node = json.loads(cluster.run("group", "describe", "booking", "-o", "json"))["coordinator"]
+                pay()
+                cluster.kill(node)
+                pay()
+                cluster.start(node)
+            await_work_of_all()
+            harness.wait_until(lambda: len({one["id"] for one in ledger()}) == len(paid), 120, "all payments", 0.5)
+            entries = ledger()
+            self.assertEqual(sorted(one["id"] for one in entries), paid)
+            self.assertEqual({one["fee_cents"] for one in entries if one["worker"] != "kafka"}, {2})
+            workers["cpp"].process.terminate()
+            self.assertEqual(workers["cpp"].finish(60), 0)
 
     def test_the_python_package_puts_keys_where_kafkas_clients_do(self):
         hashes = workshop.run(self.python, "-c", "import jangada._producer as j; "

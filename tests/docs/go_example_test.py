@@ -64,10 +64,25 @@ class GoExampleTest(unittest.TestCase):
             self.assertTrue(self.lines(f"{name}.out"))
         self.assertEqual(sorted(json.loads(line.split(" ", 3)[3])["id"] for line in printed()), list(range(COUNT)))
 
-        # The group goes on where they have stopped.
+        # Keys lie where the command line puts them.
+        self.cluster.run("topic", "create", "keys", "-p", "3", "--replicas", "1", node=2)
+        values = [f"--value=account-{number}" for number in range(10)]
+        self.cluster.run("produce", "keys", "--key-field", "1", *values, node=2)
+        places = self.cluster.run("consume", "keys", "--format", r"%p %k\n", node=2).splitlines()
+        self.assertEqual({" ".join(line.split()[0:3:2]) for line in printed()}, set(places))
+
+        # The group goes on where they have stopped, and behind what was deleted since.
+        first = next(line[0] for line in places if line.endswith("account-0"))
+        end = sum(line[0] == first for line in printed())
         self.finish("producer", self.start("producer", "producer", "1"))
         self.finish("c", self.start("c", "member", "1"))
-        self.assertEqual(self.lines("c.out")[0].split()[:2], ["0", str(sum(line[0] == "0" for line in printed()))])
+        self.assertEqual(self.lines("c.out")[0].split()[:2], [first, str(end)])
+        self.finish("producer", self.start("producer", "producer", "1"))
+        self.cluster.run("topic", "trim", "payments", "--before", "end", "--yes", node=2)
+        self.finish("producer", self.start("producer", "producer", "1"))
+        self.finish("d", self.start("d", "member", "1"))
+        self.assertEqual(self.lines("d.out")[0].split()[:2], [first, str(end + 2)])
+        self.assertIn(f"offsets {end + 1} to {end + 1} of partition {first} were deleted", self.lines("d.err")[-1])
 
 
 if __name__ == "__main__":

@@ -101,7 +101,8 @@ class TypedOptionsTest(ClusterCase):
         _, printed = self.start(*cluster.command(), "consume", "split", "--from", "end", "-f")
         healthy = str(next(partition for partition, node in leaders.items() if node != leaders[0]))
         write = ("produce", "split", "-p", healthy, "--value", "read", "--timeout", str(PATIENCE))
-        self.eventually(lambda: cluster.run(*write) and "read" in printed().splitlines(), "a record of a healthy partition")
+        self.eventually(lambda: cluster.run(*write) and "read" in printed().splitlines(),
+                        "a record of a healthy partition")
 
     def test_a_dry_run_shows_the_previous_offsets_beside_the_new_ones(self):
         self.do("topic", "create", "reset", "-p", "2")

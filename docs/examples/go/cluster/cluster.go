@@ -3,6 +3,7 @@ package cluster
 
 import (
 	"context"
+	"math"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -35,7 +36,7 @@ func Connect(addresses string) (*Cluster, error) {
 	c := &Cluster{}
 	for _, address := range strings.Split(addresses, ",") {
 		node, err := grpc.Dial(address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(16<<20)))
+			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 		if err != nil {
 			return nil, err
 		}
@@ -49,6 +50,18 @@ func Connect(addresses string) (*Cluster, error) {
 		err = nil
 	}
 	return c, err
+}
+
+// PartitionCount asks for the topic's number of partitions: it may have been created with more, or have grown.
+func (c *Cluster) PartitionCount(ctx context.Context) (count int32, err error) {
+	err = c.Call(ctx, func(ctx context.Context, node *grpc.ClientConn) error {
+		answer, err := pb.NewAdminClient(node).DescribeTopics(ctx, &pb.DescribeTopicsRequest{Names: []string{Topic}})
+		if err == nil {
+			count = int32(len(answer.Topics[0].Partitions))
+		}
+		return err
+	})
+	return count, err
 }
 
 // Retriable tells whether the same call may succeed later. An error without a detail is gRPC's own.

@@ -51,16 +51,46 @@ type member struct {
 	left      int                              // payments to print
 }
 
-// fetch reads one partition until ctx is done.
+// logStart asks where a partition begins now: retention and trims move that.
+func logStart(ctx context.Context, c *cluster.Cluster, partition int32) (offset int64, err error) {
+	request := &pb.ListOffsetsRequest{Queries: []*pb.ListOffsetsRequest_Query{{Topic: cluster.Topic, Partition: partition,
+		Position: &pb.ListOffsetsRequest_Query_At{At: pb.OffsetAt_OFFSET_AT_EARLIEST}}}}
+	err = c.Call(ctx, func(ctx context.Context, node *grpc.ClientConn) error {
+		response, err := pb.NewLogClient(node).ListOffsets(ctx, request)
+		if err != nil {
+			return err
+		}
+		answer := response.Answers[0]
+		if answer.Error != nil && answer.Error.Retriable {
+			return status.Error(codes.Unavailable, answer.Error.Message)
+		} else if answer.Error != nil {
+			return errors.New(answer.Error.Message)
+		}
+		offset = answer.Offset
+		return nil
+	})
+	return offset, err
+}
+
+// fetch reads one partition until ctx is done. It goes on behind records that were deleted.
 func fetch(ctx context.Context, c *cluster.Cluster, partition int32, offset int64, pieces chan<- piece) {
 	for {
 		next := piece{partition: partition}
 		next.err = c.Call(ctx, func(ctx context.Context, node *grpc.ClientConn) (err error) {
 			next.answer, err = pb.NewLogClient(node).Fetch(ctx, &pb.FetchRequest{
 				Topic: cluster.Topic, Partition: partition, Offset: offset, MinBytes: 1, MaxWaitMs: 1000,
-				Isolation: pb.Isolation_ISOLATION_READ_COMMITTED})
+				Isolation: pb.Isolation_ISOLATION_READ_COMMITTED, MaxRecordBytes: math.MaxInt32})
 			return err
 		})
+		if status.Code(next.err) == codes.OutOfRange {
+			start, err := logStart(ctx, c, partition)
+			if err != nil {
+				next.err = err
+			} else if start > offset { // else the offset lies beyond the end, which is a mistake
+				log.Printf("offsets %d to %d of partition %d were deleted", offset, start-1, partition)
+				next.answer, next.err = &pb.FetchResponse{NextOffset: start}, nil
+			}
+		}
 		select {
 		case pieces <- next:
 		case <-ctx.Done():

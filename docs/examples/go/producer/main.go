@@ -3,7 +3,7 @@
 //	producer NODE[,NODE...] COUNT
 //
 // Each batch has a sequence number, so a retry after a lost answer is not written again. The payments of an account go
-// to one partition, and so stay in order.
+// to the partition of its hash, as with Jangada's other clients, and so stay in order.
 package main
 
 import (
@@ -62,10 +62,14 @@ func run(addresses string, count int) error {
 	if err != nil {
 		return err
 	}
+	partitions, err := c.PartitionCount(ctx)
+	if err != nil {
+		return err
+	}
 	for id := 0; id < count; id++ {
 		account := fmt.Sprintf("account-%d", id%10)
 		payment := fmt.Sprintf(`{"id": %d, "account": %q, "cents": %d}`, id, account, 100+id%900)
-		partition := int32(id % 10 % cluster.Partitions)
+		partition := partitionOf([]byte(account), partitions)
 		if err := p.send(ctx, partition, &pb.Record{Key: []byte(account), Value: []byte(payment)}); err != nil {
 			return err
 		}
