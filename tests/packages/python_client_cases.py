@@ -89,7 +89,7 @@ class ClientTest(ClusterCase):
             call(client)
 
     def test_a_node_that_hangs_is_left_long_before_a_call_gives_it_up(self) -> None:
-        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 10 * WAIT))
+        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 2 * WAIT))
         self.cluster.run("topic", "create", "far", "--assignment", "2")
         client = self.enterContext(jangada.Client(self.cluster.address(1), timeout=30 * WAIT))
         new = self.enterContext(jangada.Client(self.cluster.addresses(), timeout=30 * WAIT))

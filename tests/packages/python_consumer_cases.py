@@ -180,7 +180,7 @@ class ConsumerTest(ClusterCase):
         self.assertEqual((self.committed(), len(events)), ({0: 4}, 2))
 
     def test_a_coordinator_that_hangs_behind_another_node_is_left_long_before_a_call_gives_it_up(self) -> None:
-        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 10 * WAIT))
+        self.enterContext(mock.patch("jangada._nodes.ATTEMPT_SECONDS", 2 * WAIT))
         self.write(1)
         request = group_pb2.FindCoordinatorRequest(group=self.topic)
         coordinator = self.client._nodes.call(lambda node, left: node.groups.FindCoordinator(request, left)).node_id
