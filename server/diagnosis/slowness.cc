@@ -104,9 +104,10 @@ void FindSlowLinks(const ReportsByNode& reports, Slowness& slow) {
   }
   slow.delayed = FindDeviations(small, kRoundTripUs);
   slow.narrow = FindDeviations(large, kLargeTripUs);
-  // Where small messages take long too, the size of the packets is not the cause.
+  // Where small messages are late too, the size of the packets is not the cause.
   std::erase_if(slow.losing_large, [&](const auto& one) {
-    return small.at(one.first)->recent() >= kRoundTripUs.harmful;
+    return small.at(one.first)->recent() >= kRoundTripUs.doubtful ||
+           slow.erratic.contains(one.first);
   });
   for (const auto& [ends, deviation] : slow.losing_large) slow.delayed.erase(ends);
   for (const Slowness::OfLinks* cause : {&slow.losing_large, &slow.delayed, &slow.erratic}) {
