@@ -314,8 +314,10 @@ std::vector<std::string> PathWarnings(const Config& config) {
     const bool is_odd = path.starts_with('~') || path.find_first_of("$,\t\r\n") != path.npos ||
                         path.starts_with(' ') || path.ends_with(' ') || IsInQuotes(path);
     if (!is_odd) continue;
-    warnings.push_back(std::string(key) + ": '" + path +
-                       "' is taken literally; nothing in it is replaced or split.");
+    warnings.push_back(
+        std::string(key) + ": '" + path +
+        "' is taken literally; nothing in it is replaced or split." +
+        (IsInQuotes(path) ? " The quotes are part of it; an env file keeps them." : ""));
   }
   if (IsInQuotes(config.node.rack)) {
     warnings.push_back("node.rack: the quotes are part of the name " + config.node.rack + ".");

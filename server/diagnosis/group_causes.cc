@@ -80,9 +80,9 @@ void FindStalledGroups(const Assessment& all, CauseList& causes) {
              causes);
   FindStalls(all, GroupStall::STUCK,
              {.kind = "group_stuck",
-              .what = "had a member that is alive and has not advanced",
-              .next = "read the log of the member that jangada group describe names; it may fail "
-                      "at that record"},
+              .what = "had a member that has not advanced",
+              .next = "read the log of the member that jangada group describe names: it may fail "
+                      "at that record, have died, or commit seldom"},
              causes);
   FindStalls(all, GroupStall::FALLING_BEHIND,
              {.kind = "group_falling_behind",

@@ -7,8 +7,11 @@ namespace {
 
 using Stall = GroupTrends::Stall;
 
-/// A group that falls behind is not reported while its oldest unread record is younger.
+/// A group that falls behind or rebalances is not reported while its oldest unread record is
+/// younger.
 constexpr int64_t kHarmlessLagMs = 15'000;
+/// A group that took longer had nothing to read.
+constexpr int64_t kSlowestFirstCommitMs = 130'000;
 
 /// For how long the condition has held at every look.
 int64_t HeldForMs(bool holds, int64_t now_ms, std::optional<int64_t>& since_ms) {
@@ -40,14 +43,25 @@ std::optional<Stall> GroupTrends::Add(const GroupLook& look, int64_t now_ms) {
 
 std::optional<Stall> GroupTrends::Rebalancing(const GroupLook& look, int64_t now_ms, Past& past) {
   const bool has_rebalanced = std::exchange(past.epoch, look.epoch) != look.epoch;
-  const int64_t for_ms =
-      HeldForMs(has_rebalanced || look.is_rebalancing, now_ms, past.unsettled_since_ms);
+  // Members come and go during a rolling restart too, and the group keeps up.
+  const bool keeps_up =
+      !look.partitions.empty() && std::ranges::all_of(look.partitions, [](const auto& one) {
+        return one.lag_records >= 0 && one.lag_ms < kHarmlessLagMs;
+      });
+  const int64_t for_ms = HeldForMs(look.is_rebalancing || (has_rebalanced && !keeps_up), now_ms,
+                                   past.unsettled_since_ms);
   if (for_ms < kPatienceMs) return std::nullopt;
   return StallOf(look, Stall::REBALANCING, for_ms);
 }
 
 std::optional<Stall> GroupTrends::Stuck(const GroupLook& look, int64_t now_ms, Past& past) {
   if (now_ms - past.longest_gap_at_ms > kRememberedMs) past.longest_gap_ms = 0;
+  if (std::exchange(past.lacked_offsets, look.partitions.empty()) && !look.partitions.empty()) {
+    // The wait for its first commit is all that is known of its pace.
+    past.longest_gap_ms =
+        std::min(now_ms - past.members_since_ms.value_or(now_ms), kSlowestFirstCommitMs);
+    past.longest_gap_at_ms = now_ms;
+  }
   const int64_t patience_ms = std::max(kPatienceMs, 3 * past.longest_gap_ms);
   std::optional<Stall> stall;
   int32_t stuck = 0;

@@ -54,6 +54,7 @@ class GroupTrends {
   };
   struct Past {
     int32_t epoch = 0;
+    bool lacked_offsets = false;
     std::optional<int64_t> unsettled_since_ms;
     std::map<std::pair<std::string, int32_t>, Offset> lagging;
     int64_t longest_gap_ms = 0;  // after which a lagging offset moved

@@ -9,11 +9,12 @@ inline constexpr troubles::Trouble kGroupsFull{
     .kind = "groups_full",
     .what = "had no room for more consumer groups and offsets",
     .impact =
-        "a partition of __consumer_offsets is full, and refuses new groups and first commits to "
+        "a partition of __consumer_offsets was full, and refused new groups and first commits to "
         "the user that holds most of it",
     .next =
         "find unused groups with jangada group list and delete them, or all of one user with "
-        "jangada user clean NAME, or lower groups.offsets_retention_minutes"};
+        "jangada user clean NAME (ANONYMOUS on an open cluster), or lower "
+        "groups.offsets_retention_minutes"};
 
 inline constexpr troubles::Trouble kMembersRefused{
     .kind = "group_members_refused",

@@ -8,12 +8,16 @@ namespace jangada::server {
 inline constexpr troubles::Trouble kTransactionsFull{
     .kind = "transactions_full",
     .what = "had no room for more transactions",
-    .impact =
-        "a partition has 5,000 open transactions, a transaction 10,000 partitions, or a partition "
-        "of __transaction_state no room beside ids that were used within the hour",
+    .impact = "a partition has 5,000 open transactions, or a transaction 10,000 partitions",
+    .next = "find the producers with jangada transaction list"};
+
+inline constexpr troubles::Trouble kIdsFull{
+    .kind = "transactions_full",
+    .what = "refused new transactional ids",
+    .impact = "a partition of __transaction_state was full of ids that were used within the hour",
     .next =
-        "find the producers with jangada transaction list; let them reuse their ids, and "
-        "remove those of one user with jangada user clean NAME"};
+        "find them with jangada transaction list --all, let producers reuse theirs, and remove a "
+        "user's with jangada user clean NAME (ANONYMOUS on an open cluster)"};
 
 inline constexpr troubles::Trouble kOrphanTransactions{
     .kind = "orphan_transactions",

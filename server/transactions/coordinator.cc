@@ -134,11 +134,17 @@ Status Coordinator::CheckServing(std::string_view transactional_id) const {
   return Error{ErrorCode::kNotLeader, "this node does not coordinate the transactional id"};
 }
 
+/// The table shrinks with the node's memory only once users have shares of it.
+size_t Coordinator::MaxBytes() const {
+  const bool may_shrink = options_.host->metadata()->feature_level >= kOwnersFeatureLevel;
+  return may_shrink ? options_.max_bytes : CoordinatorOptions().max_bytes;
+}
+
 Status Coordinator::CheckRoom(std::string_view owner, size_t max_bytes) const {
   if (table_.shares().RoomOf(owner, max_bytes) > 0) return {};
   const std::string where = "partition " + std::to_string(options_.where.partition);
-  troubles::Note(kTransactionsFull, where + ", with " + std::to_string(table_.ids().size()) +
-                                        " ids" + table_.shares().LargestHolder());
+  troubles::Note(kIdsFull, where + ", with " + std::to_string(table_.ids().size()) + " ids" +
+                               table_.shares().LargestHolder());
   return Error{ErrorCode::kFailedPrecondition,
                where + " of " + options_.where.topic + " is full with " +
                    std::to_string(table_.ids().size()) +
@@ -208,7 +214,7 @@ void Coordinator::Init(InitTransactions request, Callback<Result<ProducerIdentit
   if (options_.host->metadata()->feature_level < kOwnersFeatureLevel) request.owner.clear();
   const KeptId* known = table_.Find(id);
   if (known == nullptr) {
-    const Status room = CheckRoom(request.owner, options_.max_bytes);
+    const Status room = CheckRoom(request.owner, MaxBytes());
     if (!room.ok()) return done(room.error());
   } else if (!known->ongoing) {
     // There is nothing to abort, and each try would spend an epoch.
@@ -268,8 +274,7 @@ void Coordinator::Answer(const TransactionQuestion& question, std::vector<GroupI
     case TransactionQuestion::Kind::kAdd:
       // Only open transactions take a shard that far, and they end.
       if (const KeptId* known = table_.Find(id);
-          known != nullptr &&
-          !CheckRoom(known->owner, options_.max_bytes + options_.max_bytes / 2).ok()) {
+          known != nullptr && !CheckRoom(known->owner, MaxBytes() + MaxBytes() / 2).ok()) {
         return done(Error{ErrorCode::kThrottled,
                           "the coordinator has no room until open transactions end; try again"});
       }

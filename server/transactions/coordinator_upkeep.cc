@@ -113,7 +113,7 @@ void Coordinator::ArmHousekeeping() {
 void Coordinator::ExpireIds() {
   const bool could_return = in_service_.Ms(context_.executor.NowUs()) >=
                             std::min(groups::kTimeToReturnMs, options_.id_retention_ms);
-  const bool nearly_full = table_.bytes() >= options_.max_bytes - options_.max_bytes / 4;
+  const bool nearly_full = table_.bytes() >= MaxBytes() - MaxBytes() / 4;
   if (!could_return && !nearly_full) return;
   const int64_t now_ms = context_.executor.WallNowMs();
   std::vector<std::pair<int64_t, std::string_view>> idle;

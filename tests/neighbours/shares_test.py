@@ -90,6 +90,13 @@ class SharesTest(unittest.TestCase):
         self.assertEqual([one["group"] for one in listed], ["greedy-0", "modest-1", "modest-2", "modest-3"])
         self.assertTrue(self.commits(greedy[1], "greedy-again"))
 
+    def test_what_anonymous_clients_left_can_be_removed(self) -> None:
+        self.cluster = self.enterContext(ClosedCluster(nodes=1, settings=["groups.partitions=1"], security=None))
+        self.cluster.run("topic", "create", "orders", "--partitions", "1", "--timeout", str(PATIENCE))
+        self.cluster.run("produce", "orders", "--value", "v", "--transaction", "--timeout", str(PATIENCE))
+        self.cluster.run("group", "reset-offsets", "left", "orders", "--to", "end", "--yes", "--timeout", str(PATIENCE))
+        self.assertIn("removed 1 group and 1 transactional id", self.cluster.run("user", "clean", "ANONYMOUS", "--yes"))
+
     def test_resets_in_transactions_scrubs_and_erasures_are_audited(self) -> None:
         self.start(nodes=1)
         modest = self.client(self.modest)

@@ -70,6 +70,8 @@ Status CleanUser(const Context& context, const CleanArguments& given) {
   if (unused.groups_in_use + unused.transactional_ids_in_use > 0) {
     text += "; " + GroupsAndIds(unused.groups_in_use, unused.transactional_ids_in_use) +
             " are in use and stay";
+  } else if (unused.groups + unused.transactional_ids == 0) {
+    text += "; it holds none, so check the name against `jangada status`";
   }
   return Answer(context, json::CleanedUser(principal, given.dry_run, unused), text);
 }
@@ -78,25 +80,26 @@ Status CleanUser(const Context& context, const CleanArguments& given) {
 
 Command UserCleanRow() {
   const auto given = std::make_shared<CleanArguments>();
-  return {
-      .name = "clean",
-      .about = "Remove the unused groups and transactional ids of a user",
-      .more =
-          "A group belongs to the user that joined it last, and a transactional id to the user "
-          "that initialized it last. Groups with members and ids with an open transaction stay. "
-          "Stop the user's applications first: a removed group has lost its offsets, and a "
-          "producer whose id is removed must start again.",
-      .arguments = {{.names = "NAME",
-                     .target = &given->name,
-                     .help = "The user's name, or its certificate's subject",
-                     .required = true}},
-      .options = {{.names = "--dry-run",
-                   .target = &given->dry_run,
-                   .help = "Count them, and remove nothing"}},
-      .examples = {{"What would go", "jangada user clean alice --dry-run"}},
-      .json = R"({"principal": "string", "dry_run": "boolean", "groups": "integer",
+  return {.name = "clean",
+          .about = "Remove the unused groups and transactional ids of a user",
+          .more =
+              "A group belongs to the user that joined it last, and a transactional id to the user "
+              "that initialized it last. ANONYMOUS stands for all clients without a name, and "
+              "holds what was made before feature level 11. Groups with members and ids with an "
+              "open transaction stay. "
+              "Stop the user's applications first: a removed group has lost its offsets, and a "
+              "producer whose id is removed must start again.",
+          .arguments = {{.names = "NAME",
+                         .target = &given->name,
+                         .help = "The user's name, or its certificate's subject",
+                         .required = true}},
+          .options = {{.names = "--dry-run",
+                       .target = &given->dry_run,
+                       .help = "Count them, and remove nothing"}},
+          .examples = {{"What would go", "jangada user clean alice --dry-run"}},
+          .json = R"({"principal": "string", "dry_run": "boolean", "groups": "integer",
  "transactional_ids": "integer", "groups_in_use": "integer", "transactional_ids_in_use": "integer"})",
-      .run = [given](const Context& context) { return CleanUser(context, *given); }};
+          .run = [given](const Context& context) { return CleanUser(context, *given); }};
 }
 
 }  // namespace jangada::client

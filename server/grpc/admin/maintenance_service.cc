@@ -113,8 +113,8 @@ void ServeRemoveUnused(UnaryCall* call, const v1::RemoveUnusedRequest* request,
   }
   response->set_all_coordinators(all);
   call->options().maintenance->RemoveUnused(
-      request->principal(), request->validate_only(),
-      [call, response](const Result<UnusedRemoved>& unused) {
+      std::string(security::Caller{.principal = request->principal()}.owner()),
+      request->validate_only(), [call, response](const Result<UnusedRemoved>& unused) {
         if (!unused.ok()) return call->Fail(unused.error());
         response->set_groups(unused->groups.removed);
         response->set_transactional_ids(unused->transactional_ids.removed);

@@ -239,10 +239,20 @@ TEST_F(GroupTrendsTest, AGroupThatCommitsSeldomIsJudgedByItsOwnPast) {
   EXPECT_EQ(After(100, [] {}), Stall::STUCK);
 }
 
+TEST_F(GroupTrendsTest, TheWaitForAFirstCommitCountsAsItsPace) {
+  const auto committed = std::exchange(look_.partitions, {});
+  After(60, [] {});
+  look_.partitions = committed;
+  EXPECT_EQ(After(120, [] {}), Stall::KIND_UNSPECIFIED);
+  EXPECT_EQ(After(120, [] {}), Stall::STUCK);
+}
+
 TEST_F(GroupTrendsTest, OneRebalanceIsOrdinaryAndOneAtEveryLookIsNot) {
   partition_.lag_records = 0;
   ++look_.epoch;
   EXPECT_EQ(After(60, [] {}), Stall::KIND_UNSPECIFIED);
+  EXPECT_EQ(After(50, [this] { ++look_.epoch; }), Stall::KIND_UNSPECIFIED) << "it keeps up";
+  partition_.lag_ms = 20'000;
   EXPECT_EQ(After(50, [this] { ++look_.epoch; }), Stall::REBALANCING);
 }
 

@@ -356,6 +356,12 @@ TEST(Transactions, ACoordinatorThatIsFullOfOpenTransactionsAsksToTryAgain) {
   EXPECT_EQ(CodeOf(cluster.Produce(small, kFirst, {"a"})), ErrorCode::kThrottled);
 }
 
+TEST(Transactions, TheTableKeepsItsSizeUntilUsersHaveShares) {
+  Cluster cluster({.max_bytes = 2'000, .feature_level = kOwnersFeatureLevel - 1});
+  for (char letter = 'a'; letter < 'f'; ++letter) cluster.Init(std::string(1'000, letter));
+  EXPECT_EQ(cluster.coordinator().table().ids().size(), 5U);
+}
+
 TEST(Transactions, AnIdleIdIsForgottenAndAnOpenOneIsNot) {
   Cluster cluster({.id_retention_ms = 30'000});
   Producer idle = cluster.Init("idle");
