@@ -128,8 +128,9 @@ Status GroupConsumer::Impl::FollowGroup() {
     Follow(*news);
     return {};
   }
+  const bool has_idled = member_->has_idled();
   LoseAll();
-  if (!member_->has_idled()) return news.error();
+  if (!has_idled) return news.error();
   core_.Warn(news.error().message);
   member_.reset();
   return {};
