@@ -8,8 +8,7 @@
 
 namespace jangada::server {
 
-/// One gRPC message, both directions. Larger ones are refused with RESOURCE_EXHAUSTED by the
-/// library.
+/// One gRPC request. Larger ones are refused with RESOURCE_EXHAUSTED by the library.
 inline constexpr size_t kMaxGrpcMessageBytes = 16 << 20;
 
 /// Produce requests that one node holds for all its clients (received, not answered). Beyond:
@@ -51,10 +50,8 @@ static_assert(kMaxFetchBytes * 2 < kMaxGrpcMessageBytes, "a batch more and plain
 
 /// Plain records in one response: a new response begins once it holds this much.
 inline constexpr size_t kPlainResponseBytes = 1 << 20;
-/// One record that is answered plain, with what surrounds it in the message.
+/// One record that is answered plain, unless the request names another max_record_bytes.
 inline constexpr size_t kMaxPlainRecordBytes = kMaxGrpcMessageBytes - (64 << 10);
-/// A compressed batch may expand to this much when it is answered as plain records.
-inline constexpr size_t kMaxExpandedBatchBytes = 32 << 20;
 
 // ---- the Kafka API ----
 

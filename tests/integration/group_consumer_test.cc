@@ -260,7 +260,8 @@ TEST_F(GroupConsumerTest, CommitsThatANodeHasNotAnsweredAreNotReportedAsNotDone)
 TEST_F(GroupConsumerTest, ItWaitsForAClusterThatStartsLaterAndSaysSo) {
   const auto later = NewNode();
   client_ = ClientOf(*later);
-  const auto consumer = Join({});
+  // A first join that a slow node answers too late leaves a member behind, for one session.
+  const auto consumer = Join({.session_timeout_ms = 9'000});
   EXPECT_TRUE(Eventually([&] { return Poll(*consumer).empty() && !warnings().empty(); }));
   EXPECT_THAT(warnings(), HasSubstr("goes on trying"));
   ASSERT_TRUE(later->StartAndServe());
