@@ -8,6 +8,7 @@ from typing import Any
 from selenium.webdriver.common.keys import Keys
 
 from tests.fixture.closed_cluster import ClosedCluster, Identity
+from tests.fixture.local_cluster import wait_until
 from tests.server.console import registry_records as registry
 from tests.server.console.browser import Browser
 from tests.server.console.console_client import Client, encoded
@@ -33,6 +34,8 @@ class DecodingConsoleTest(unittest.TestCase):
         cls.operator = cls.cluster.user("operator")
         cls.cluster.allow(cls.operator, "--topic", "*", "--operation", "all")
         cls.api = Client(cls.cluster.port("http"), cls.operator.password_file.read_text(), "operator")
+        # On a busy machine the console's first connection to its node can time out.
+        wait_until(lambda: cls.api.send("/api/v1/Auth/WhoAmI", "{}").status == 200, 60, "the console", 0.1)
         cls.api.call("Admin/CreateTopic", name="_schemas", partitions=1)
         noise = [{"key": encoded('{"keytype":"NOOP","magic":0}')},
                  {"key": encoded("null"), "value": encoded(b"\xff")}, {}]
