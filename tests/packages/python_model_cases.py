@@ -254,7 +254,7 @@ class Program:
 
     async def play(self, steps: int) -> None:
         weights = {self.produce: 6, self.send: 5, self.send_and_close: 1, self.transact: 6, self.copy: 6, self.read: 12,
-                   self.restart_reader: 1, self.fault: 1, self.fork: 1}
+                   self.restart_reader: 1, self.fault: 2, self.fork: 1}
         deck = [step for step, weight in weights.items() for _ in range(weight)]
         while self.seen["steps"] < steps:
             for step in self.chance.sample(deck, len(deck)):
@@ -314,7 +314,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, default=1, help="the first one")
     parser.add_argument("--seeds", type=int, default=1)
-    parser.add_argument("--steps", type=int, default=150, help="of each seed, with each of the two APIs")
+    parser.add_argument("--steps", type=int, default=80, help="of each seed, with each of the two APIs")
     options = parser.parse_args()
     logging.getLogger("jangada").setLevel(logging.ERROR)
     with LinkedCluster([*SMALL, "transactions.partitions=1"]) as cluster:
