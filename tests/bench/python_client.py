@@ -1,6 +1,6 @@
 """The Python package beside confluent-kafka, against the same three nodes, in turns: records a second.
 
-  JANGADA_BIN=FOLDER PYTHON -m tests.bench.python_client [--rounds N] [--load NAME]
+  JANGADA_BIN=FOLDER PYTHON -m tests.bench.python_client [--rounds N] [--records N] [--load NAME]
 
 PYTHON has both packages. Records have a key and 100 bytes, and go to six partitions. Both producers are idempotent.
 The load `header` is `bulk` with one header in each record.
@@ -22,7 +22,7 @@ VALUE = b"v" * 100
 KEYS = [b"account-%d" % number for number in range(1000)]
 HEADERS = {"trace": b"0123456789abcdef"}
 LOADS = ("waiting", "bulk", "header")
-THREADS, PER_THREAD, BULK = 32, 200, 500_000
+THREADS, PER_THREAD = 32, 200
 
 
 def in_threads(write: Callable[[bytes], object]) -> int:
@@ -36,9 +36,10 @@ def in_threads(write: Callable[[bytes], object]) -> int:
 
 
 class Ours:
-    def __init__(self, cluster: Cluster, topic: str) -> None:
+    def __init__(self, cluster: Cluster, topic: str, records: int) -> None:
         self.client = jangada.Client(cluster.addresses())
         self.topic = topic
+        self.records = records
         self.client.produce(topic, VALUE)
 
     def waiting(self) -> int:
@@ -49,19 +50,20 @@ class Ours:
 
     def bulk(self, headers: dict[str, bytes] | tuple[()] = ()) -> int:
         with jangada.Producer(self.client) as producer:
-            for number in range(BULK):
+            for number in range(self.records):
                 producer.send(self.topic, VALUE, key=KEYS[number % 1000], headers=headers)
-        return BULK
+        return self.records
 
 
 class Theirs:
     """A waiting thread gets its delivery report from a thread that polls, without lingering: the fastest way."""
 
-    def __init__(self, cluster: Cluster, topic: str) -> None:
+    def __init__(self, cluster: Cluster, topic: str, records: int) -> None:
         common = {"bootstrap.servers": cluster.addresses("kafka"), "enable.idempotence": True}
         self.prompt = confluent_kafka.Producer({**common, "linger.ms": 0})
         self.batching = confluent_kafka.Producer(common)
         self.topic = topic
+        self.records = records
         for producer in (self.prompt, self.batching):
             producer.produce(topic, VALUE)
             producer.flush()
@@ -87,7 +89,7 @@ class Theirs:
         return self.bulk(HEADERS)
 
     def bulk(self, headers: dict[str, bytes] | None = None) -> int:
-        for number in range(BULK):
+        for number in range(self.records):
             while True:
                 try:
                     self.batching.produce(self.topic, VALUE, KEYS[number % 1000], headers=headers)
@@ -95,17 +97,19 @@ class Theirs:
                 except BufferError:
                     self.batching.poll(0.01)
         self.batching.flush()
-        return BULK
+        return self.records
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--load", action="append", choices=LOADS, help="only this one; may be repeated")
+    parser.add_argument("--records", type=int, default=500_000, help="of a round of bulk or header")
     options = parser.parse_args()
     with Cluster(settings=["shards=1"]) as cluster, jangada.Client(cluster.addresses()) as admin:
         admin.create_topic("bench", partitions=6)
-        clients = {"jangada": Ours(cluster, "bench"), "confluent-kafka": Theirs(cluster, "bench")}
+        clients = {"jangada": Ours(cluster, "bench", options.records),
+                   "confluent-kafka": Theirs(cluster, "bench", options.records)}
         for load in options.load or LOADS:
             rates: dict[str, list[int]] = {name: [] for name in clients}
             costs: dict[str, list[float]] = {name: [] for name in clients}

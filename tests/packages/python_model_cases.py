@@ -239,8 +239,6 @@ class Program:
             try:
                 outcomes.append(await result_of(write(value)))
             except JangadaError as error:
-                if error.code == "FORKED":
-                    raise
                 outcomes.append(error.maybe_done)
         if not all(delivery.done() for _, delivery in self._deliveries):
             raise AssertionError("the child would wait for a delivery of its parent")

@@ -13,7 +13,7 @@ from typing import Protocol
 from ._errors import JangadaError
 
 FINISH_SECONDS = 0.5  # for single calls to get their answers, since not all of them can be repeated
-LEAVE_SECONDS = 3.0  # for threads to leave gRPC once their calls are cancelled
+LEAVE_SECONDS = 10.0  # for threads to leave gRPC once their calls are cancelled; they usually need milliseconds
 
 
 class Connected(Protocol):
