@@ -18,6 +18,13 @@ const MAX_BUFFERED_BYTES = 2 << 20; // of one partition; one record may be large
 const partsOf = (record) => [record.key, record.value, ...record.headers.map((header) => header.value)].filter(Boolean);
 const bytesOf = (record) => sum(partsOf(record), (base64) => (base64.length * 3) / 4);
 
+/** A response with a record that has only its offset and `excess`, if the error is that it is too large. */
+function placeholderFor(error) {
+  const [, offset, excess] = /The record at offset (\d+) has (\d+ (?:bytes|headers))/.exec(error.message) ?? [];
+  if (!excess) throw error;
+  return { records: [{ offset, excess, headers: [] }], next_offset: Number(offset) + 1 };
+}
+
 /** The unread part of one partition: `buffer`, whose last record comes next, and then the offsets [start, end). */
 class Cursor {
   buffer = [];
@@ -68,7 +75,8 @@ class Cursor {
 
   async #fetch(offset) {
     const { topic, partition, isolation } = this;
-    const response = await call("Log/Fetch", { topic, partition, offset, isolation, max_bytes: this.#step.bytes });
+    const request = { topic, partition, offset, isolation, max_bytes: this.#step.bytes };
+    const response = await call("Log/Fetch", request).catch(placeholderFor);
     const next = Number(response.next_offset);
     if (next <= offset)
       throw new Error(`Partition ${partition} has no record at offset ${offset} now; press Show again.`);
@@ -118,7 +126,7 @@ export class RecordReader {
       if (!record) return;
       this.scanned++;
       bytes += bytesOf(record) + (decoder ? await this.#decode(record) : 0);
-      if (!search.matches(record)) continue;
+      if (!record.excess && !search.matches(record)) continue;
       found++;
       yield record;
     }
@@ -163,6 +171,7 @@ export class RecordReader {
     const sign = this.#options.backwards ? -1 : 1;
     let best;
     for (const cursor of this.#cursors) {
+      if (cursor.buffer.at(-1)?.excess) return cursor; // its time is not known
       if (cursor.buffer.length && (!best || sign * cursor.nextTime < sign * best.nextTime)) best = cursor;
     }
     return best;

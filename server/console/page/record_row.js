@@ -121,8 +121,15 @@ export function recordHeading() {
   );
 }
 
+function placeholderRow({ partition, offset, excess }) {
+  const why = h("i", { class: "muted" }, `${excess}: too large for the console; read it with jangada consume`);
+  const line = h("summary", { class: "record-row" }, number(partition), number(offset), h("span"), h("span"), why);
+  return h("details", { class: "record" }, line);
+}
+
 /** `search`: the Search that found it. */
 export function recordRow(record, search) {
+  if (record.excess) return placeholderRow(record);
   const { key, value, readings } = record;
   const row = h(
     "details",

@@ -144,6 +144,13 @@ class DecodingConsoleTest(unittest.TestCase):
             stranger = Client(self.cluster.port("http"), password, "guest")
             self.assertEqual(stranger.send("/api/decode", request).status, 401)
 
+    def test_a_record_that_is_too_large_for_the_page_stops_no_other(self) -> None:
+        lines = self.cluster.folder / "large"
+        lines.write_text(f"before\n{'x' * 20_000_000}\nafter\n")
+        self.cluster.run("produce", "large", str(lines), "--create", "--timeout", "60")
+        self.open("large")
+        self.page.expect_all(VALUES, ["before", "20000000 bytes: too large for the console; read it with jangada consume", "after"])
+
     def test_characters_that_reverse_text_are_spelled_out(self) -> None:
         page = self.page
         name, shown = "invoice\u202egpj.exe", "invoice<U+202E>gpj.exe"
