@@ -224,6 +224,7 @@ void GroupMember::OnJoined(JoinedGroup joined) {
     case GroupError::kMemberIdRequired: {
       member_id_ = joined.member_id;
       if (leaving_) return Leave();
+      TellId();  // if the stream breaks now, the group would wait for a member that cannot return
       return Join();
     }
     case GroupError::kUnknownMember:
@@ -240,13 +241,16 @@ void GroupMember::OnJoined(JoinedGroup joined) {
   member_id_ = joined.member_id;
   generation_ = joined.generation;
   if (leaving_) return Leave();
-  if (std::exchange(told_id_, member_id_) != member_id_) {
-    v1::GroupMemberResponse response;
-    response.mutable_joined()->set_member_id(member_id_);
-    voice_.send(std::move(response));
-  }
+  TellId();
   if (joined.leader != member_id_ || joined.skip_assignment) return Sync({});
   Divide(joined);
+}
+
+void GroupMember::TellId() {
+  if (std::exchange(told_id_, member_id_) == member_id_) return;
+  v1::GroupMemberResponse response;
+  response.mutable_joined()->set_member_id(member_id_);
+  voice_.send(std::move(response));
 }
 
 /// Thousands of partitions take a while to divide: not on the thread that answers for a shard.

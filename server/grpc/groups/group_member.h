@@ -65,6 +65,7 @@ class GroupMember final : public MemberEnd, public std::enable_shared_from_this<
 
   void Join();
   void OnJoined(JoinedGroup joined);
+  void TellId();
   void Divide(const JoinedGroup& joined);
   void Sync(std::vector<SyncGroup::Assignment> assignments);
   void OnSynced(const SyncedGroup& synced);

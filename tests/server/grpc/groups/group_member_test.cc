@@ -399,6 +399,15 @@ TEST_F(GroupMemberTest, LeavesOnceItsCommitsAreAnswered) {
   EXPECT_EQ(said_.back().commit_ack().number(), 1);
 }
 
+TEST_F(GroupMemberTest, TheClientLearnsItsIdBeforeTheGroupWaitsForIt) {
+  groups().join.hold = true;
+  groups().join.answer = IdNeeded("m1");
+  member_->Take(Subscribe());
+  groups().join.Release();
+  ASSERT_THAT(said_, SizeIs(1));
+  EXPECT_EQ(said_[0].joined().member_id(), "m1");
+}
+
 TEST_F(GroupMemberTest, LeavesAlsoWhileItJoins) {
   groups().join.hold = true;
   groups().join.answer = IdNeeded("m1");
