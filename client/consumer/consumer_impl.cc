@@ -357,7 +357,12 @@ void Consumer::Impl::ContinueLater(const TopicPartition& where, Partition* parti
 void Consumer::Impl::Fail(const TopicPartition& where, const Error& error) {
   const uint64_t generation = partitions_.at(where).generation;
   Drop(where);
-  ahead_.Push({.where = where, .generation = generation, .batches = {}, .error = error});
+  Error named = error;
+  if (error.code == ErrorCode::kOffsetOutOfRange) {
+    named.message = "partition " + std::to_string(where.partition) + " of '" + where.topic +
+                    "': " + error.message;
+  }
+  ahead_.Push({.where = where, .generation = generation, .batches = {}, .error = named});
 }
 
 void Consumer::Impl::Polled(const TopicPartition& where, uint64_t generation, size_t bytes) {

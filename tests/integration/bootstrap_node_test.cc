@@ -87,7 +87,7 @@ std::string CommitATransaction(Client& client) {
 }
 
 std::string JoinAGroup(Client& client) {
-  client::GroupMember member(client, "members", "t");
+  client::GroupMember member(client, {.group = "members", .topics = {"t"}});
   const auto membership = member.Await(0, kMs);
   if (!membership.ok()) return ErrorOf(membership);
   return membership->partitions.empty() ? "no partition: " + member.trouble() : "";

@@ -39,6 +39,15 @@ class TypedOptionsTest(ClusterCase):
         self.assertEqual(self.do("consume", "short", "-p", "1"), "b\nc\n")
         self.assertEqual(self.do("consume", "-fn", "1", "-p1", "short"), "b\n")
 
+    def test_a_member_whose_reader_goes_away_leaves_its_group(self):
+        self.do("produce", "long", "--create", data=b"line\n" * 100_000)
+        command = [*self.cluster.command(None), "consume", "long", "--group", "head"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as member:
+            member.stdout.readline()
+            member.stdout.close()
+            self.assertEqual((member.stderr.read(), member.wait(PATIENCE)), (b"", -signal.SIGPIPE))
+        self.do("group", "reset-offsets", "head", "long", "--to", "2020-01-01T10:00:00+0200", "--yes")
+
     def test_ages_and_local_dates(self):
         now_ms = round(time.time() * 1000)
         times = {"before midnight": 1_577_833_199_999, "midnight in Berlin": 1_577_833_200_000,

@@ -8,9 +8,10 @@ from typing import Any
 
 from jangada import Client, Consumer, JangadaError
 
-from tests.packages.support import ADMIN, ClosedCluster, Cluster
+from tests.packages.support import ADMIN, ClosedCluster, Cluster, wait_until
 
 SMALL = ["groups.partitions=1", "shards=1"]
+WAIT = 60
 
 
 class SecurityTest(unittest.TestCase):
@@ -46,6 +47,25 @@ class SecurityTest(unittest.TestCase):
         self.assertRaisesRegex(JangadaError, "group 'readers'", Consumer(client, "readers", "hers").poll, 60)
         self.cluster.allow(self.alice, "--group", "readers", "--operation", "read")
         self.assertEqual(Consumer(client, "readers", "hers").poll(60)[0].value, b"first")
+
+    def test_a_topic_that_may_not_be_read_stops_no_other(self) -> None:
+        bob = self.cluster.user("bob")
+        self.cluster.allow(bob, "--consumer", "--topic", "open", "--group", "readers")
+        self.cluster.allow(bob, "--topic", "closed", "--operation", "describe")
+        for topic in ("open", "closed"):
+            self.cluster.run("produce", topic, "--create", "--value", topic)
+        client = self.client(tls_ca=self.cluster.ca_file, user="bob", password_file=bob.password_file)
+        seen: set[object] = set()
+
+        def has_both(consumer: Consumer) -> bool:
+            try:
+                seen.update(record.value for record in consumer.poll(0.1))
+            except JangadaError as error:
+                seen.add((error.code, error.topic))
+            return seen == {b"open", ("PERMISSION_DENIED", "closed")}
+
+        with Consumer(client, "readers", ["closed", "open"], incremental=True) as consumer:
+            wait_until(lambda: has_both(consumer), WAIT, "a record and an error")
 
     def test_arguments_come_before_variables(self) -> None:
         with unittest.mock.patch.dict(os.environ, JANGADA_TLS_DIR=str(self.cluster.admin.tls_dir)):

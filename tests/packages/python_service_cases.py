@@ -5,6 +5,8 @@ import asyncio
 import concurrent.futures
 import contextlib
 import json
+import logging
+import multiprocessing
 import os
 import pickle
 import re
@@ -190,6 +192,18 @@ class ConsumerTest(OneNodeCase):
                 consumer.commit()
                 self.assertEqual(self.read(consumer, 1), [b"second"])
 
+    def test_a_topic_that_takes_the_name_of_another_is_told_of(self) -> None:
+        self.write("old")
+        with Consumer(self.client, self.topic, self.topic, incremental=True) as consumer:
+            self.read(consumer, 1)
+            consumer.commit()
+            with self.assertLogs("jangada") as logged:
+                self.client.delete_topic(self.topic)
+                self.client.create_topic(self.topic, partitions=3)
+                self.write("new")
+                self.assertEqual(self.read(consumer, 1), [b"new"])
+        self.assertEqual(sum("deleted and created again" in line for line in logged.output), 1)
+
     def test_a_record_that_expands_beyond_a_message_is_read(self) -> None:
         self.enterContext(mock.patch("jangada._producer.MAX_RECORD_BYTES", 1 << 30))  # as Kafka's clients allow
         with Producer(self.client, compression="zstd") as packer:
@@ -300,6 +314,20 @@ class ForkTest(OneNodeCase):
         writing.result(WAIT)
         written += [f"{kind}-{number}" for kind in ("before", "child", "sent") for number in range(5)]
         self.assertEqual(sorted(self.values()), sorted(value.encode() for value in written))
+
+    def test_a_child_of_multiprocessing_tells_of_the_records_that_it_leaves(self) -> None:
+        context = multiprocessing.get_context("fork")
+        producer, lines = Producer(self.client, linger=30), context.SimpleQueue()
+
+        def job() -> None:
+            logging.getLogger("jangada").addFilter(lambda line: lines.put(line.getMessage()))
+            producer.send(self.topic, "left", partition=0)
+
+        child = context.Process(target=job)
+        child.start()
+        child.join(WAIT)
+        self.assertFalse(lines.empty())
+        self.assertIn("ends with 1 records unacknowledged", lines.get())
 
     def test_what_a_child_cannot_share_raises_at_once_and_stays_the_parents(self) -> None:
         self.write("first")

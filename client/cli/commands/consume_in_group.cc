@@ -1,6 +1,7 @@
 #include "client/cli/commands/consume_in_group.h"
 
 #include <algorithm>
+#include <csignal>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -355,7 +356,14 @@ Status PrintInGroup(const Context& context, const ConsumeOptions& options,
   for (const std::string& topic : options.topics) {
     TRY_ASSIGN(beginning.topic_ids[topic], TopicIdOf(context, topic));
   }
-  return GroupPrinter(context, options, std::move(beginning), std::move(format)).Run();
+  // A reader such as `head` that goes away ends the command only once it has left the group.
+  sigset_t broken_pipe, before;
+  sigemptyset(&broken_pipe);
+  sigaddset(&broken_pipe, SIGPIPE);
+  pthread_sigmask(SIG_BLOCK, &broken_pipe, &before);
+  Status printed = GroupPrinter(context, options, std::move(beginning), std::move(format)).Run();
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return printed;
 }
 
 }  // namespace jangada::client

@@ -48,13 +48,14 @@ std::optional<int> TakeFraction(std::string_view* text) {
   return ms;
 }
 
-/// "Z" or "+02:00", in seconds east of UTC.
+/// "Z", "+02:00" or "+0200", in seconds east of UTC.
 std::optional<int> TakeZone(std::string_view* text) {
   if (TakeOneOf(text, "Zz")) return 0;
   const int sign = !text->empty() && text->front() == '-' ? -1 : 1;
   if (!TakeOneOf(text, "+-")) return std::nullopt;
   const auto hours = TakeDigits(text, 2);
-  if (!hours || *hours > 23 || !TakeOneOf(text, ":")) return std::nullopt;
+  if (!hours || *hours > 23) return std::nullopt;
+  TakeOneOf(text, ":");
   const auto minutes = TakeDigits(text, 2);
   if (!minutes || *minutes > 59) return std::nullopt;
   return sign * (*hours * 3600 + *minutes * 60);
@@ -143,6 +144,7 @@ Result<StartPosition> ParseStartPosition(std::string_view text) {
   using Kind = StartPosition::Kind;
   if (text == "beginning" || text == "earliest") return StartPosition{.kind = Kind::kBeginning};
   if (text == "end" || text == "latest") return StartPosition{.kind = Kind::kEnd};
+  if (text == "now") text = "0s";
   if (text.starts_with('@')) {
     if (const auto ms = ParseCount(text.substr(1))) return TimeFromMs(*ms);
   } else if (const auto then_ms = ParseAge(text)) {

@@ -242,6 +242,11 @@ class BaseConsumer(Generic[Key, Value]):
         names = [] if isinstance(topics, re.Pattern) else [topics] if isinstance(topics, str) else list(topics)
         if pattern and not isinstance(pattern.pattern, str):
             raise TypeError("the pattern of topics is compiled from str, not from bytes")
+        if not all(isinstance(name, str) for name in names):
+            raise TypeError("topics is a name, a list of names, or one compiled pattern, such as re.compile('a.*|b')")
+        if starred := [name for name in names if "*" in name]:
+            raise JangadaError(f"no topic can have the name {starred[0]!r}; for a pattern, give re.compile(...)",
+                               "INVALID_ARGUMENT")
         _check_functions(key_deserializer=key_deserializer, value_deserializer=value_deserializer)
         if not group or not (names or pattern):
             raise ValueError("a consumer needs the name of a group and at least one topic")

@@ -13,6 +13,7 @@ from ._group_reading import PATIENCE_SECONDS, GroupReading
 from ._holding import GroupOptions, Holding
 from ._nodes import Nodes
 from ._read_ahead import ReadAhead
+from ._read_topics import MAX_TOPICS
 from ._reading import MAX_PARTITIONS, Piece, Setback, TopicReplaced
 from ._records import Record, TopicPartition
 from ._trail import Trail
@@ -39,6 +40,7 @@ class Fetcher:
         self._read: set[TopicPartition] = set()
         self._rests: dict[TopicPartition, _Rest] = {}
         self._trails: dict[TopicPartition, Trail] = {}  # they outlast a rebalance that gives the partition back
+        self._topic_ids: dict[str, str] = {}  # of the topics that it has read, also under former leases
         self._error: JangadaError | None = None  # for a poll to raise
         self._has_raised = False
         self._warned_at: dict[tuple[str, str | None], float] = {}
@@ -57,6 +59,7 @@ class Fetcher:
             if isinstance(item, Setback):
                 self._on_setback(holding, item)
                 continue
+            self._note_topic(item.where.topic, holding.topic_ids.get(item.where.topic))
             if item.records:
                 holding.in_hand.setdefault(item.where, item.records[0].offset)
                 holding.returned[item.where] = item.records[-1].offset
@@ -67,6 +70,18 @@ class Fetcher:
         if not records and (items or self._error):
             self._on_news()
         return records
+
+    def _note_topic(self, name: str, topic_id: str | None) -> None:
+        if topic_id and self._topic_ids.setdefault(name, topic_id) != topic_id:
+            self._warn_of_replacement(name)
+            self._topic_ids[name] = topic_id
+        if len(self._topic_ids) > MAX_TOPICS:
+            del self._topic_ids[next(iter(self._topic_ids))]
+
+    def _warn_of_replacement(self, name: str) -> None:
+        self._topic_ids.pop(name, None)
+        LOG.warning("the topic %s was deleted and created again; group %s reads the new one from start=%r", name,
+                    self._options.subscribe.group, self._options.start)
 
     def _go_back(self, holding: Holding, where: TopicPartition, offset: int) -> None:
         holding.committed.pop(where, None)
@@ -86,8 +101,7 @@ class Fetcher:
         self._read.difference_update(setback.released)
         self.start_at = 0.0
         if isinstance(error, TopicReplaced):
-            LOG.warning("the topic %s was deleted and created again; group %s reads the new one from its start",
-                        error.topic, self._options.subscribe.group)
+            self._warn_of_replacement(error.topic or "")
             holding.forget_offsets([where for where in holding.lease.partitions if where.topic == error.topic])
             holding.replaced.add(error.topic or "")
             self.stop(keep=[where for where in holding.lease.partitions if where.topic != error.topic])

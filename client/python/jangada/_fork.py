@@ -4,10 +4,12 @@ gRPC survives a fork only while it is idle. So the parent closes its connections
 its streams go on as after any broken connection. `subprocess` and `spawn` cause none of this.
 """
 
+import multiprocessing.util
 import os
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from typing import Protocol
 
 from ._errors import JangadaError
@@ -65,6 +67,7 @@ class Process:
 
     def __init__(self, may_connect: bool) -> None:
         self.may_connect = may_connect
+        self.has_last_task = False
         self.calls = Gate()
         self.streams = Gate()
         self._forking = threading.RLock()
@@ -120,6 +123,13 @@ _parents: list[object] = []
 def keep(*inherited: object) -> None:
     """The parent's objects are never finalized in the child, where their locks may be held for good."""
     _parents.extend(inherited)
+
+
+def at_end_of_child(task: Callable[[], None]) -> None:
+    """A child of multiprocessing ends without atexit. Only the first call counts."""
+    if not current.has_last_task and multiprocessing.parent_process() is not None:
+        current.has_last_task = True
+        multiprocessing.util.Finalize(None, task, exitpriority=0)
 
 
 def forked(what: str) -> JangadaError:

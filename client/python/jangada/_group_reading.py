@@ -71,6 +71,9 @@ class GroupReading(Reading):
                     yield from deserializers.apply(item) if deserializers else [item]
         except Exception as failure:
             error = self._nodes.explain(failure)
+            if error.code == "PERMISSION_DENIED" and error.topic is None:  # a node names the topic only in its words
+                denied = (where for where in self._positions if f"topic '{where.topic}'" in str(error))
+                error.topic, error.partition = next(denied, (None, None))
             culprits = [where for where in self._positions if where.topic == error.topic
                         and (error.code in _ABOUT_TOPICS or error.partition in (None, where.partition))]
             yield Setback(error, culprits or list(self._positions), list(self._positions), self._patience)

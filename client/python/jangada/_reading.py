@@ -161,7 +161,7 @@ class Reading:
     def _reset(self, error: JangadaError) -> Piece:
         where, policy = TopicPartition(error.topic or "", error.partition or 0), self._options.out_of_range
         if policy == "error" or where not in self._positions:
-            error.args = (f"{str(error).rstrip('.')}; {_WAYS_ON}",)
+            error.args = (f"partition {where.partition} of {where.topic}: {str(error).rstrip('.')}; {_WAYS_ON}",)
             raise error
         offset = list_offsets(self._nodes, [where], policy, self._options.isolation)[where]
         LOG.warning("partition %d of %s has no offset %s; reading goes on at %d", where.partition, where.topic,

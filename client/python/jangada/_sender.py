@@ -158,11 +158,13 @@ class Sender:
             self._held.queues.clear()
             self._held.take_unknown_failure()
 
+    def _count_open(self) -> int:
+        return sum(len(batch.records) for queue in self._held.active for batch in queue.batches if batch.outcome is None)
+
     def fail_all(self, error: JangadaError) -> int:
         """How many records had no outcome yet."""
         with self._lock:
-            failed = sum(len(batch.records) for queue in self._held.active for batch in queue.batches
-                         if batch.outcome is None)
+            failed = self._count_open()
             self._flights.clear()
             self._flight_bytes = 0
             for queue in list(self._held.active):
@@ -177,6 +179,7 @@ class Sender:
 
     def _wake(self, queue: PartitionQueue) -> None:
         if not self._runs:
+            _fork.at_end_of_child(_warn_of_all)
             start_thread("producer", self._run)
             self._runs = True
         if self._stream is None:
@@ -350,16 +353,29 @@ class Sender:
         for receipt in self._held.unreported:
             receipt.disown(_fork.forked("this delivery").copy(maybe_done=True))
 
+    def warn_of_end(self) -> None:
+        if self._process is not _fork.current:
+            return
+        with self._lock:
+            if left := self._count_open():
+                LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", left)
+
     def abandon(self) -> None:
         if self._process is not _fork.current:
             return
         with self._lock:
             self.refuse(closed("producer"), closes=True)
-            if lost := self.fail_all(closed("producer")):
-                LOG.warning("the program ends with %d records unacknowledged; close or flush the producer first", lost)
+            self.warn_of_end()
+            self.fail_all(closed("producer"))
 
 
 _ALL: weakref.WeakSet[Sender] = weakref.WeakSet()
+
+
+def _warn_of_all() -> None:
+    """Other threads of a child may still be at work, so nothing is given up."""
+    for sender in list(_ALL):
+        sender.warn_of_end()
 
 
 @atexit.register

@@ -46,8 +46,9 @@ class AvroArena {
 };
 
 Status Checked(int avro_result) {
-  if (avro_result != 0) return BadValue(avro_strerror());
-  return {};
+  if (avro_result == 0) return {};
+  const std::string why = avro_strerror();
+  return BadValue(why.find("memory buffer") == std::string::npos ? why : "they end too early");
 }
 
 class AvroReader final : public ValueReader {

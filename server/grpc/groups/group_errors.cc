@@ -46,8 +46,8 @@ Error ErrorOf(GroupError error, const std::string& group) {
     case GroupError::kUnknownMember:
       return {ErrorCode::kFailedPrecondition,
               the_group +
-                  " has members, and the caller is not one of them (any more): join it, or wait "
-                  "until it is empty."};
+                  " has members, and the caller is not one of them (any more). A consumer joins "
+                  "again; to reset offsets, wait until the group is empty."};
     case GroupError::kFencedEpoch:
     case GroupError::kIllegalGeneration:
       return {ErrorCode::kFailedPrecondition,

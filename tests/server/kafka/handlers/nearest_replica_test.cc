@@ -1,5 +1,6 @@
 // Fetch by readers that name their rack, at node 1 of three in the racks r1, r2 and r3.
 #include "server/config/config.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/access/listener_policy.h"
 #include "tests/server/kafka/dispatch_fixture.h"
 
