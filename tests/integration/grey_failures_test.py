@@ -71,7 +71,8 @@ class GreyFailuresTest(unittest.TestCase):
         member = joined[:4] + leader
         assignment = topics + struct.pack(">ii", 1, 0) + sized(b"")
         self.assertIsNotNone(ask(SYNC_GROUP, 0, member + struct.pack(">i", 1) + leader + sized(assignment)))
-        ask(OFFSET_COMMIT, 2, member + struct.pack(">qi", -1, 1) + text("orders") + struct.pack(">iiq", 1, 0, 0) + text(""))
+        ask(OFFSET_COMMIT, 2,
+            member + struct.pack(">qi", -1, 1) + text("orders") + struct.pack(">iiq", 1, 0, 0) + text(""))
 
         stuck = self.cause("group_stuck")
         self.assertRegex(stuck["text"], "group billing .* 1 record waits from offset 0 of orders/0")

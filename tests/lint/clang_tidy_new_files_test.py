@@ -30,7 +30,8 @@ def included_by(sources: list[pathlib.Path]) -> set[pathlib.Path]:
     while unread:
         file = unread.pop()
         for name in re.findall(r'(?m)^#include "(.*)"', file.read_text()):
-            new = {folder / name for folder in (file.parent, ROOT, ROOT / "include") if (folder / name).is_file()} - found
+            places = (folder / name for folder in (file.parent, ROOT, ROOT / "include"))
+            new = {place for place in places if place.is_file()} - found
             found |= new
             unread += new
     return found

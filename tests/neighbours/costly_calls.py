@@ -31,7 +31,8 @@ def widened(message: Any, name: bytes, count: int, depth: int = 0) -> Iterator[t
         is_list = one.label == FieldDescriptor.LABEL_REPEATED
         if is_list and one.type == FieldDescriptor.TYPE_STRING:
             yield f"equal {one.name}", names + field(one.number, name) * count
-            yield f"different {one.name}", names + b"".join(field(one.number, b"%s-%d" % (name, n)) for n in range(count))
+            yield f"different {one.name}", names + b"".join(
+                field(one.number, b"%s-%d" % (name, n)) for n in range(count))
         elif is_list and one.message_type:
             yield f"equal {one.name}", names + field(one.number, element(one.message_type, name, 0)) * count
             yield f"different {one.name}", names + b"".join(
@@ -55,4 +56,5 @@ def costly_requests(method: Any, name: bytes, has_rights: bool) -> Iterator[tupl
     if method.name == "ProduceStream":
         yield "with millions of records", field(2, field(1, name) + field(3, b"") * 7_000_000)
     if method.name == "Consume":
-        yield "of whole partitions", b"".join(field(1, field(1, name) + number(2, n) + b"\x20\x01") for n in range(2)) + b"\x10\x01"
+        partitions = b"".join(field(1, field(1, name) + number(2, n) + b"\x20\x01") for n in range(2))
+        yield "of whole partitions", partitions + b"\x10\x01"

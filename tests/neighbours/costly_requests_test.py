@@ -55,7 +55,8 @@ class Neighbour(threading.Thread):
 
 class CostlyRequestsTest(unittest.TestCase):
     def setUp(self) -> None:
-        settings = ["shards=1", "groups.partitions=1", "transactions.partitions=1", "groups.initial_rebalance_delay_ms=0"]
+        settings = ["shards=1", "groups.partitions=1", "transactions.partitions=1",
+                    "groups.initial_rebalance_delay_ms=0"]
         self.cluster = self.enterContext(ClosedCluster(nodes=1, settings=settings))
         self.cluster.run("wait", "--ready", "--timeout", "60")
         self.cluster.run("topic", "create", "mine", "--partitions", "200", "--timeout", "60")

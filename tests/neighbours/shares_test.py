@@ -47,7 +47,8 @@ class SharesTest(unittest.TestCase):
         with contextlib.closing(KafkaWire(self.cluster.port("kafka"), self.greedy)) as wire:
             while True:
                 ids = [f"greedy-{made + n}-".ljust(1024, "x") for n in range(100)]
-                wire.socket.sendall(b"".join(frame(INIT_PRODUCER_ID, 1, text(one) + struct.pack(">i", 60_000)) for one in ids))
+                wire.socket.sendall(b"".join(frame(INIT_PRODUCER_ID, 1, text(one) + struct.pack(">i", 60_000))
+                                             for one in ids))
                 taken = sum((wire.answer() or b"")[4:6] == b"\0\0" for _ in ids)
                 made += taken
                 if taken < len(ids):
@@ -104,7 +105,8 @@ class SharesTest(unittest.TestCase):
         with contextlib.suppress(grpc.RpcError):
             modest.call("ConsumerGroup/FindCoordinator", group="modest-reset")
         modest.call("Transactions/CommitOffsets", transactional_id="modest-a", group="modest-reset",
-                    producer={"producer_id": producer.producer_id, "producer_epoch": producer.producer_epoch}, offsets=[{"topic": "orders", "offset": 7}])
+                    producer={"producer_id": producer.producer_id, "producer_epoch": producer.producer_epoch},
+                    offsets=[{"topic": "orders", "offset": 7}])
         self.cluster.run("node", "scrub", "1")
         self.cluster.run("node", "erase", "1")
         log = self.cluster.members[1].data / "audit.log"

@@ -66,7 +66,8 @@ class ThrottledTest(unittest.TestCase):
         whole_topic = field(1, field(1, b"bulk") + b"\x20\x01") + b"\x10\x01"
         answers = self.stream(client, "Consume", [whole_topic])
         read = len(next(answers))
-        wait_until(lambda: self.cluster.metric("jangada_consume_in_flight_bytes") == 0, PATIENCE, "the records to be given back")
+        wait_until(lambda: self.cluster.metric("jangada_consume_in_flight_bytes") == 0, PATIENCE,
+                   "the records to be given back")
         self.cluster.run("quota", "set", "--for-client", "bulk", "--fetch", "4MB")
         self.assertEqual((read + sum(map(len, answers))) // 900_000, 8)
 
@@ -81,8 +82,8 @@ class ThrottledTest(unittest.TestCase):
         words = ["produce", "wide", str(lines), "--key-field", "1", "--client-id", "bulk", "--timeout", "600"]
         for _ in range(producers):
             self.addCleanup(self.enterContext(subprocess.Popen([*self.cluster.command(None), *words])).kill)
-        wait_until(lambda: self.cluster.metric('jangada_grpc_open_calls{service="Log",method="ProduceStream"}') == producers,
-                   PATIENCE, "all streams")
+        streams = 'jangada_grpc_open_calls{service="Log",method="ProduceStream"}'
+        wait_until(lambda: self.cluster.metric(streams) == producers, PATIENCE, "all streams")
 
         def has_settled(sizes: list[int] = []) -> bool:  # noqa: B006
             sizes.append(self.resident_bytes() // MB)

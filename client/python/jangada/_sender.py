@@ -159,7 +159,8 @@ class Sender:
             self._held.take_unknown_failure()
 
     def _count_open(self) -> int:
-        return sum(len(batch.records) for queue in self._held.active for batch in queue.batches if batch.outcome is None)
+        return sum(len(batch.records) for queue in self._held.active for batch in queue.batches
+                   if batch.outcome is None)
 
     def fail_all(self, error: JangadaError) -> int:
         """How many records had no outcome yet."""

@@ -17,7 +17,8 @@ class Shares(Feature):
             return
         self.cluster.create_topic(TOPIC, 1)
         tenant = self.cluster.user("tenant")
-        self.cluster.allow(tenant, "--producer", "--consumer", "--topic", TOPIC, "--group", NAME, "--transactional-id", NAME)
+        self.cluster.allow(tenant, "--producer", "--consumer", "--topic", TOPIC, "--group", NAME,
+                           "--transactional-id", NAME)
         with self.cluster.connection(tenant).python() as client:
             client.commit(NAME, TOPIC, {0: 0})
             with jangada.Producer(client, transactional_id=NAME) as producer, producer.transaction():

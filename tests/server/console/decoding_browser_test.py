@@ -149,7 +149,8 @@ class DecodingConsoleTest(unittest.TestCase):
         lines.write_text(f"before\n{'x' * 20_000_000}\nafter\n")
         self.cluster.run("produce", "large", str(lines), "--create", "--timeout", "60")
         self.open("large")
-        self.page.expect_all(VALUES, ["before", "20000000 bytes: too large for the console; read it with jangada consume", "after"])
+        self.page.expect_all(VALUES,
+                             ["before", "20000000 bytes: too large for the console; read it with jangada consume", "after"])
 
     def test_characters_that_reverse_text_are_spelled_out(self) -> None:
         page = self.page

@@ -9,6 +9,6 @@ jangada_test(groups_coordinator_state_test
   SOURCES coordinator_state_test.cc
   LIBS jangada_groups)
 jangada_test(groups_coordinator_test
-  SOURCES consumer_group_test.cc coordinator_test.cc expiry_test.cc groups_cluster.cc
+  SOURCES consumer_group_test.cc consumer_log_test.cc coordinator_test.cc expiry_test.cc groups_cluster.cc
           late_commit_test.cc replaced_topic_test.cc
   LIBS jangada_groups jangada_test_cluster)
