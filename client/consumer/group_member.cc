@@ -275,7 +275,6 @@ class GroupMember::Impl {
     const uint64_t version = membership_.version;
     bool agrees = true;
     trouble_.clear();
-    heard_at_ = Clock::now();
     if (response.has_joined()) OnJoined(response.joined().member_id());
     if (response.has_commit_ack()) OnCommitAck(response.commit_ack());
     if (subscribe_.incremental()) {
@@ -288,6 +287,8 @@ class GroupMember::Impl {
       if (response.revoke().lost()) ++membership_.losses;
       Enter(response.revoke().lost() ? Phase::kLost : Phase::kRevoking);
     }
+    // A node also answers the heartbeats of a member that the group has given up, while it joins.
+    if (admitted_) heard_at_ = Clock::now();
     changed_.notify_all();
     if (membership_.version != version) options_.on_change();
     return agrees;

@@ -41,7 +41,7 @@ struct MemberOptions {
   std::string client_id;
   bool incremental = false;  // it gives up only the partitions that move
   std::string instance_id = {};
-  int64_t session_timeout_ms = 0;
+  int64_t session_timeout_ms = 45'000;
   /// It leaves if its owner calls neither Await nor HasNews for so long. 0: it never does.
   int64_t max_idle_ms = 0;
   /// Called when Await has something new, on any thread. It must not call the member.

@@ -54,7 +54,10 @@ std::vector<TopicPartition> HeldPartitions::all() const {
 
 void HeldPartitions::Place(const GroupOffset& committed) {
   Partition& partition = held_.at(committed.where);
-  partition.committed = committed.offset;
+  if (std::exchange(partition.committed, committed.offset) != committed.offset) {
+    partition.sought.reset();
+  }
+  if (partition.sought) return Read(committed.where, &partition, Start(*partition.sought));
   if (committed.offset >= 0) {
     partition.topic_id = committed.topic_id;
     return Read(committed.where, &partition, Start::Offset(committed.offset));
@@ -69,6 +72,7 @@ void HeldPartitions::Read(const TopicPartition& where, Partition* partition, con
   partition->state = State::kReading;
   partition->start = start;
   partition->position.reset();
+  if (start.at() == OffsetQuery::At::kLatest) partition->read_at_ms = core_.loop.WallNowMs();
   const std::optional<int64_t> offset = start.offset();
   Advance(partition, offset);
   reader_.Assign(where, offset ? Start::Offset(*offset, partition->topic_id) : start);
@@ -79,6 +83,8 @@ void HeldPartitions::Advance(Partition* partition, std::optional<int64_t> positi
   if (!position) return;
   partition->position = position;
   if (!partition->origin) partition->origin = position;
+  if (partition->sought && !partition->sought->offset())
+    partition->sought = Start::Offset(*position);
 }
 
 // ---- reading ----
@@ -90,7 +96,10 @@ Status HeldPartitions::Maintain() {
   for (auto& [where, partition] : held_) {
     if (partition.state != State::kFailed) continue;
     const std::optional<int64_t> position = partition.position;
-    Read(where, &partition, position ? Start::Offset(*position) : Start(partition.start));
+    // The end has moved on since.
+    const bool is_end = !position && partition.start.at() == OffsetQuery::At::kLatest;
+    const Start start = is_end ? Start::Time(partition.read_at_ms) : partition.start;
+    Read(where, &partition, position ? Start::Offset(*position) : start);
   }
   AskOffsets();
   return {};
@@ -123,6 +132,10 @@ Status HeldPartitions::TakeOffsets() {
 }
 
 Result<ConsumedRecords> HeldPartitions::Poll(int64_t timeout_ms) {
+  for (auto& [where, partition] : held_) {
+    if (partition.state == State::kReading && !partition.position)
+      Advance(&partition, reader_.Position(where));
+  }
   Result<ConsumedRecords> polled = reader_.Poll(timeout_ms);
   if (polled.ok()) {
     if (!polled->records.empty()) OnRecords(*polled);
@@ -189,6 +202,7 @@ void HeldPartitions::NoteCommitted(const std::vector<GroupOffset>& offsets) {
     if (found == held_.end()) continue;
     Partition& partition = found->second;
     partition.committed = offset.offset;
+    partition.sought.reset();
     if (offset.offset >= partition.position.value_or(0)) partition.has_uncommitted_records = false;
   }
 }
@@ -197,8 +211,11 @@ void HeldPartitions::Rewind() {
   for (auto& [where, partition] : held_) {
     if (partition.state == State::kReading) Advance(&partition, reader_.Position(where));
     reader_.Unassign(where);
-    partition = {
-        .origin = partition.origin, .topic_id = partition.topic_id, .paused = partition.paused};
+    partition = {.origin = partition.origin,
+                 .sought = partition.sought,
+                 .committed = partition.committed,
+                 .topic_id = partition.topic_id,
+                 .paused = partition.paused};
   }
   in_hand_.reset();
   has_lost_records_ = false;
@@ -214,6 +231,8 @@ Status HeldPartitions::Seek(const TopicPartition& where, const Start& start) {
     return Error{ErrorCode::kInvalidArgument, "an offset is 0 or more"};
   }
   if (in_hand_ && in_hand_->where == where) in_hand_.reset();
+  // Records before it that are not committed must come again after a rewind.
+  if (!found->second.has_uncommitted_records) found->second.sought = start;
   Read(where, &found->second, start);
   return {};
 }

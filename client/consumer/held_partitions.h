@@ -46,7 +46,7 @@ class HeldPartitions {
   /// Poll has returned records whose offsets can no longer be committed.
   bool has_lost_records() const { return has_lost_records_; }
   void ForgetLostRecords() { has_lost_records_ = false; }
-  /// Back to the group's offsets.
+  /// Back to the group's offsets, or to a Seek since which nothing was committed.
   void Rewind();
 
   Status Seek(const TopicPartition& where, const Start& start);
@@ -68,6 +68,8 @@ class HeldPartitions {
     Start start = Start::Earliest();       // of the reading, until `position` is known
     std::optional<int64_t> position = {};  // of the next record; the reader's is newer
     std::optional<int64_t> origin = {};    // where it began without a committed offset
+    std::optional<Start> sought = {};      // a rewind comes back to it, until the next commit
+    int64_t read_at_ms = 0;                // the date of the first reading from the end
     int64_t committed = -1;
     std::string topic_id = {};  // empty: not known yet
     bool paused = false;

@@ -1,7 +1,7 @@
 // SendWindow: how much a produce stream may send ahead of what its node has read. A node does not
 // read a stream that pauses for its quota, and gRPC would let that stream park megabytes there. So
-// the window begins small, grows with each answer that names no pause, and shrinks at one that
-// does. Pure.
+// the window is small at first and after an answer that names a pause. Any other answer opens it.
+// Pure.
 #pragma once
 
 #include <algorithm>
@@ -30,19 +30,16 @@ class SendWindow {
   }
 
   void OnAnswer(int64_t number, int64_t pause_us, int64_t now_us) {
-    const size_t read = ReadUpTo(number);
-    limit_ = pause_us > 0 ? kLeastBytes : limit_ + read;
+    ReadUpTo(number);
+    limit_ = pause_us > 0 ? kLeastBytes : SIZE_MAX;
     quiet_until_us_ = std::max(quiet_until_us_, now_us + pause_us);
   }
 
  private:
-  size_t ReadUpTo(int64_t number) {
-    size_t read = 0;
+  void ReadUpTo(int64_t number) {
     for (; !unread_.empty() && unread_.front().first <= number; unread_.pop_front()) {
-      read += unread_.front().second;
+      unread_bytes_ -= unread_.front().second;
     }
-    unread_bytes_ -= read;
-    return read;
   }
 
   std::deque<std::pair<int64_t, size_t>> unread_;  // the number and the bytes of each request

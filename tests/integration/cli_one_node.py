@@ -86,6 +86,7 @@ class OneNodeTest(CliTest):
             run("acl deny", "alice", "--cluster", "--operation", "all")
             self.assertRegex(str(run("acl list")), "not enforced|'enforced': False")
             self.assertIn("kafka-cluster", str(run("acl delete", "alice")))
+            self.assertIn("User:alice", str(run("user clean", "alice")))
             run("user delete", "alice")
 
     def test_topic_create_may_be_tried_out(self):

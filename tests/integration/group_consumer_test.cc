@@ -117,6 +117,8 @@ TEST_F(GroupConsumerTest, ACallbackThatThrowsIsCalledAgainAndItsSeekHolds) {
   EXPECT_THROW((void)consumer->Poll(kCallMs), std::runtime_error);
   EXPECT_THAT(Read(*consumer, 1), ElementsAre("wanted"));
   EXPECT_EQ(calls, 2);
+  consumer->Rewind();
+  EXPECT_THAT(Read(*consumer, 1), ElementsAre("wanted")) << "nothing was committed since";
 }
 
 TEST_F(GroupConsumerTest, TheEndIsTheEndAtTheTimeOfTheAssignment) {

@@ -96,7 +96,9 @@ class SharesTest(unittest.TestCase):
         self.cluster.run("topic", "create", "orders", "--partitions", "1", "--timeout", str(PATIENCE))
         self.cluster.run("produce", "orders", "--value", "v", "--transaction", "--timeout", str(PATIENCE))
         self.cluster.run("group", "reset-offsets", "left", "orders", "--to", "end", "--yes", "--timeout", str(PATIENCE))
-        self.assertIn("removed 1 group and 1 transactional id", self.cluster.run("user", "clean", "ANONYMOUS", "--yes"))
+        clean = ("user", "clean", "ANONYMOUS")
+        wait_until(lambda: "in use" not in self.cluster.run(*clean, "--dry-run"), PATIENCE, "the transaction's end")
+        self.assertIn("removed 1 group and 1 transactional id", self.cluster.run(*clean, "--yes"))
 
     def test_resets_in_transactions_scrubs_and_erasures_are_audited(self) -> None:
         self.start(nodes=1)

@@ -1,9 +1,10 @@
 """How much a produce stream may send ahead of what its node has read.
 
 A node does not read a stream that pauses for its quota, and gRPC would let that stream park megabytes there. So the
-window begins small, grows with each answer that names no pause, and shrinks at one that does.
+window is small at first and after an answer that names a pause. Any other answer opens it.
 """
 
+import sys
 from collections import deque
 
 LEAST_BYTES = 256 << 10
@@ -34,13 +35,10 @@ class SendWindow:
         self._quiet_until = max(self._quiet_until, now)
 
     def on_answer(self, number: int, pause_seconds: float, now: float) -> None:
-        read = self._read_up_to(number)
-        self._limit = LEAST_BYTES if pause_seconds > 0 else self._limit + read
+        self._read_up_to(number)
+        self._limit = LEAST_BYTES if pause_seconds > 0 else sys.maxsize
         self._quiet_until = max(self._quiet_until, now + pause_seconds)
 
-    def _read_up_to(self, number: int) -> int:
-        read = 0
+    def _read_up_to(self, number: int) -> None:
         while self._unread and self._unread[0][0] <= number:
-            read += self._unread.popleft()[1]
-        self._unread_bytes -= read
-        return read
+            self._unread_bytes -= self._unread.popleft()[1]

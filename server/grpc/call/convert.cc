@@ -15,7 +15,7 @@ namespace jangada::server::grpc_api {
 namespace {
 
 /// A header may take 2 bytes in a batch, and takes 150 in memory while it is converted.
-constexpr int32_t kMaxPlainHeaders = 8 << 20;
+constexpr int32_t kMaxPlainHeaders = 1 << 20;
 
 storage::Record RecordFrom(const v1::Record& record, int64_t now_ms) {
   storage::Record out;

@@ -7,10 +7,11 @@ namespace {
 
 class SendWindowTest : public ::testing::Test {
  protected:
-  /// How many requests of 64 KiB may leave now.
+  /// How many requests of 64 KiB may leave now, of 100.
   int Fill() {
     int count = 0;
-    for (; window_.OpensAtUs() <= now_us_; ++count) window_.OnSent(++sent_, 64 << 10, now_us_);
+    for (; count < 100 && window_.OpensAtUs() <= now_us_; ++count)
+      window_.OnSent(++sent_, 64 << 10, now_us_);
     return count;
   }
 
@@ -19,12 +20,10 @@ class SendWindowTest : public ::testing::Test {
   int64_t sent_ = 0;
 };
 
-TEST_F(SendWindowTest, DoublesWithEachRoundTripUntilTheNodePauses) {
-  for (const int requests : {4, 8, 16}) {
-    EXPECT_EQ(Fill(), requests);
-    window_.OnAnswer(sent_, 0, now_us_);
-  }
-  EXPECT_EQ(Fill(), 32);
+TEST_F(SendWindowTest, IsSmallUntilAnAnswerComesAndWhileTheNodePauses) {
+  EXPECT_EQ(Fill(), 4);
+  window_.OnAnswer(1, 0, now_us_);
+  EXPECT_EQ(Fill(), 100);
   window_.OnAnswer(sent_ - 3, 60'000'000, now_us_);
   EXPECT_EQ(Fill(), 1);
   now_us_ += 60'000'000;
@@ -36,7 +35,7 @@ TEST_F(SendWindowTest, APartitionThatIsNotAnsweredHoldsOthersUpOnlyForAMoment) {
   now_us_ += SendWindow::kPatienceUs;
   EXPECT_EQ(Fill(), 4);
   window_.OnAnswer(sent_, 0, now_us_);
-  EXPECT_EQ(Fill(), 8);
+  EXPECT_EQ(Fill(), 100);
 }
 
 }  // namespace

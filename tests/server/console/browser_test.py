@@ -205,7 +205,7 @@ class ConsoleTest(unittest.TestCase):
         page.expect_all(KEYS, ["ação"])
         [record] = self.api.call("Log/Fetch", topic="notes")["records"]
         self.assertEqual(record["value"], encoded(b"\xff\x00"))
-        self.assertEqual(record["headers"], [{"key": "a", "value": encoded("b=c")}])
+        self.assertEqual(record["headers"], [{"key": "a", "raw_key": "", "value": encoded("b=c")}])
         self.api.call("Log/Produce", topic="notes", records=[{"key": encoded("later")}])
         page.expect_all(KEYS, ["later", "ação"])
 

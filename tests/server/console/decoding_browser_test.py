@@ -147,10 +147,11 @@ class DecodingConsoleTest(unittest.TestCase):
     def test_a_record_that_is_too_large_for_the_page_stops_no_other(self) -> None:
         lines = self.cluster.folder / "large"
         lines.write_text(f"before\n{'x' * 20_000_000}\nafter\n")
-        self.cluster.run("produce", "large", str(lines), "--create", "--timeout", "60")
+        self.cluster.run("topic", "create", "large", "--partitions", "1", "--config", "max.message.bytes=4000000")
+        self.cluster.run("produce", "large", str(lines), "--timeout", "60")
         self.open("large")
-        self.page.expect_all(VALUES,
-                             ["before", "20000000 bytes: too large for the console; read it with jangada consume", "after"])
+        large = "20000000 bytes: too large for the console; read it with jangada consume"
+        self.page.expect_all(VALUES, ["before", large, "after"])
 
     def test_characters_that_reverse_text_are_spelled_out(self) -> None:
         page = self.page

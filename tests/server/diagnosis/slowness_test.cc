@@ -183,7 +183,7 @@ TEST_F(SlownessTest, LostPacketsANarrowLinkAndRepeatedPausesHaveTheirOwnWords) {
   node_3_us_ = [](bool is_large) { return is_large ? 160'000 : 300; };
   Run(30);
   EXPECT_EQ(Causes(), "WARNING link_narrow 3");
-  node_3_us_ = [this](bool) { return now_ms_ % 5'000 == 0 ? 210'000 : 300; };
+  node_3_us_ = [this](bool is_large) { return !is_large && now_ms_ % 5'000 == 0 ? 210'000 : 300; };
   Run(45);
   EXPECT_EQ(Causes(), "NOTICE link_erratic 3");
   for (int pause = 0; pause < 3; ++pause) {
