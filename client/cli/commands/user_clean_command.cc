@@ -10,6 +10,7 @@
 #include "client/cli/commands/choose_nodes.h"
 #include "client/cli/context.h"
 #include "client/cli/output/security_json.h"
+#include "client/cli/stop_signal.h"
 
 namespace jangada::client {
 namespace {
@@ -19,12 +20,11 @@ struct CleanArguments {
   bool dry_run = false;
 };
 
-/// Each node removes what its own coordinators keep, a part at a time.
-Result<MaintenanceCalls::Unused> RemoveEverywhere(const Context& context,
-                                                  const std::string& principal, bool dry_run) {
+/// Each node removes what its own coordinators keep, a part at a time. It adds to `sum`.
+Status AskEveryNode(const Context& context, const std::string& principal, bool dry_run,
+                    MaintenanceCalls::Unused& sum) {
   TRY_ASSIGN(const std::vector<NodeView> nodes, ChooseNodes(context, {}));
   MaintenanceCalls calls(context.client, context.timeout_ms);
-  MaintenanceCalls::Unused sum;
   Status failure;
   for (const NodeView& node : nodes) {
     Result<MaintenanceCalls::Unused> part = calls.RemoveUnused(node, principal, dry_run);
@@ -42,12 +42,30 @@ Result<MaintenanceCalls::Unused> RemoveEverywhere(const Context& context,
     sum.coordinators += part->coordinators;
     sum.all_coordinators = part->all_coordinators;
   }
-  if (sum.coordinators >= sum.all_coordinators && (failure.ok() || sum.coordinators > 0))
-    return sum;
+  if (sum.coordinators == sum.all_coordinators && (failure.ok() || sum.coordinators > 0)) return {};
   TRY(failure);
   return Error{
       ErrorCode::kUnavailable,
       "some coordinators have no leader just now: see `jangada status`, and run this again"};
+}
+
+/// It asks again while coordinators change their leaders.
+Result<MaintenanceCalls::Unused> RemoveEverywhere(const Context& context,
+                                                  const std::string& principal, bool dry_run) {
+  constexpr int64_t kPauseUs = 200'000;
+  const int64_t give_up_us = NowUs() + context.timeout_ms * 1000;
+  const StopSignal stop;
+  MaintenanceCalls::Unused sum;
+  for (;;) {
+    const Status asked = AskEveryNode(context, principal, dry_run, sum);
+    if (asked.ok()) return sum;
+    if (asked.error().code != ErrorCode::kUnavailable || NowUs() >= give_up_us ||
+        !stop.WaitFor(kPauseUs)) {
+      return asked.error();
+    }
+    sum = {.groups = dry_run ? 0 : sum.groups,
+           .transactional_ids = dry_run ? 0 : sum.transactional_ids};
+  }
 }
 
 std::string GroupsAndIds(uint64_t groups, uint64_t ids) {
@@ -85,7 +103,7 @@ Command UserCleanRow() {
           .more =
               "A group belongs to the user that joined it last, and a transactional id to the user "
               "that initialized it last. ANONYMOUS stands for all clients without a name, and "
-              "holds what was made before feature level 11. Groups with members and ids with an "
+              "holds what is older than the shares. Groups with members and ids with an "
               "open transaction stay. "
               "Stop the user's applications first: a removed group has lost its offsets, and a "
               "producer whose id is removed must start again.",
