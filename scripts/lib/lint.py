@@ -13,6 +13,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -55,7 +56,9 @@ def write_bundles(commands, files, folder):
         if len(parts) > 1:
             bundle = folder / f"{len(bundles)}.bundle.cc"
             bundle.write_text("".join(pathlib.Path(part).read_text() for part in parts))
-            bundles.append((command_for(str(bundle), command), parts))
+            joined = command_for(str(bundle), command)
+            joined["command"] += "".join(f" -iquote {shlex.quote(os.path.dirname(part))}" for part in parts)
+            bundles.append((joined, parts))
     return bundles
 
 

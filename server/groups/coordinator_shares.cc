@@ -13,6 +13,7 @@ namespace jangada::server::groups {
 const std::string& Coordinator::OwnerOf(const std::string& group, const std::string& caller) const {
   if (const auto live = live_.find(group); live != live_.end()) return live->second.owner;
   const KeptGroup* kept = state_.Find(group);
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no caller keeps it beyond `caller`
   return kept == nullptr ? caller : kept->owner;
 }
 

@@ -40,7 +40,7 @@ int64_t MeanUs(const LatencyCounts& before, const LatencyCounts& after) {
 int64_t Stalls(const LatencyCounts& counts) {
   const auto quick =
       std::ranges::upper_bound(kLatencyBoundsUs, kStallUs) - kLatencyBoundsUs.begin();
-  return std::accumulate(counts.buckets.begin() + quick, counts.buckets.end(), int64_t{0});
+  return static_cast<int64_t>(std::reduce(counts.buckets.begin() + quick, counts.buckets.end()));
 }
 
 int32_t LatePercent(const diagnosis::Trend& round_trips, int64_t now_ms) {
@@ -58,9 +58,9 @@ std::vector<VitalSigns::Echo> VitalSigns::Observe(int64_t now_ms, Counters count
   const std::lock_guard lock(mutex_);
   if (last_ && now_ms - last_at_ms_ < kLeastStepMs) return {};
   if (last_) {
-    ObserveShards(now_ms, counters);
-    ObserveDisk(now_ms, counters);
-    ObserveNetwork(now_ms, counters);
+    ObserveShards(now_ms, *last_, counters);
+    ObserveDisk(now_ms, *last_, counters);
+    ObserveNetwork(now_ms, *last_, counters);
   }
   last_ = std::move(counters);
   last_at_ms_ = now_ms;
@@ -88,13 +88,13 @@ std::vector<VitalSigns::Echo> VitalSigns::Observe(int64_t now_ms, Counters count
   return echoes;
 }
 
-void VitalSigns::ObserveShards(int64_t now_ms, const Counters& counters) {
+void VitalSigns::ObserveShards(int64_t now_ms, const Counters& last, const Counters& counters) {
   const std::vector<ShardStats>& shards = counters.shards;
   int64_t late_us = 0;
-  int64_t cpu_us = counters.process_cpu_us - last_->process_cpu_us;
+  int64_t cpu_us = counters.process_cpu_us - last.process_cpu_us;
   for (size_t i = 0; i < shards.size(); ++i) {
-    late_us = std::max(late_us, shards[i].late_us - last_->shards.at(i).late_us);
-    cpu_us = std::max(cpu_us, shards[i].cpu_us - last_->shards.at(i).cpu_us);
+    late_us = std::max(late_us, shards[i].late_us - last.shards.at(i).late_us);
+    cpu_us = std::max(cpu_us, shards[i].cpu_us - last.shards.at(i).cpu_us);
   }
   const int64_t step_ms = now_ms - last_at_ms_;
   late_permille_.Add(now_ms, std::min<int64_t>(late_us / step_ms, 1000));
@@ -102,19 +102,19 @@ void VitalSigns::ObserveShards(int64_t now_ms, const Counters& counters) {
   busy_percent_.Add(now_ms, cpu_us / step_ms / 10);
 }
 
-void VitalSigns::ObserveDisk(int64_t now_ms, const Counters& counters) {
-  const uint64_t syncs = counters.syncs.count() - last_->syncs.count();
-  if (syncs > 0 && (counters.synced_bytes - last_->synced_bytes) / syncs <= kSmallSyncBytes) {
-    sync_us_.Add(now_ms, MeanUs(last_->syncs, counters.syncs));
-    stalled_syncs_.Add(now_ms, Stalls(counters.syncs) - Stalls(last_->syncs));
+void VitalSigns::ObserveDisk(int64_t now_ms, const Counters& last, const Counters& counters) {
+  const uint64_t syncs = counters.syncs.count() - last.syncs.count();
+  if (syncs > 0 && (counters.synced_bytes - last.synced_bytes) / syncs <= kSmallSyncBytes) {
+    sync_us_.Add(now_ms, MeanUs(last.syncs, counters.syncs));
+    stalled_syncs_.Add(now_ms, Stalls(counters.syncs) - Stalls(last.syncs));
   }
-  if (counters.reads.count() > last_->reads.count()) {
-    read_us_.Add(now_ms, MeanUs(last_->reads, counters.reads));
+  if (counters.reads.count() > last.reads.count()) {
+    read_us_.Add(now_ms, MeanUs(last.reads, counters.reads));
   }
 }
 
-void VitalSigns::ObserveNetwork(int64_t now_ms, const Counters& counters) {
-  if (counters.tcp_segments < last_->tcp_segments || counters.tcp_resent < last_->tcp_resent) {
+void VitalSigns::ObserveNetwork(int64_t now_ms, const Counters& last, const Counters& counters) {
+  if (counters.tcp_segments < last.tcp_segments || counters.tcp_resent < last.tcp_resent) {
     tcp_segments_ = tcp_resent_ = diagnosis::CounterWindow(10'000);  // they could not be read
   }
   tcp_segments_.Add(now_ms, counters.tcp_segments);

@@ -60,9 +60,9 @@ class VitalSigns {
     int64_t heard_at_ms = 0;
   };
 
-  void ObserveShards(int64_t now_ms, const Counters& counters);
-  void ObserveDisk(int64_t now_ms, const Counters& counters);
-  void ObserveNetwork(int64_t now_ms, const Counters& counters);
+  void ObserveShards(int64_t now_ms, const Counters& last, const Counters& counters);
+  void ObserveDisk(int64_t now_ms, const Counters& last, const Counters& counters);
+  void ObserveNetwork(int64_t now_ms, const Counters& last, const Counters& counters);
 
   mutable std::mutex mutex_;  // guards the rest
   std::optional<Counters> last_;

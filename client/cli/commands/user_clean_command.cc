@@ -43,7 +43,7 @@ Status AskEveryNode(const Context& context, const std::string& principal, bool d
     sum.all_coordinators = part->all_coordinators;
   }
   if (sum.coordinators == sum.all_coordinators && (failure.ok() || sum.coordinators > 0)) return {};
-  TRY(failure);
+  if (!failure.ok()) return failure;
   return Error{
       ErrorCode::kUnavailable,
       "some coordinators have no leader just now: see `jangada status`, and run this again"};
