@@ -58,9 +58,10 @@ std::vector<VitalSigns::Echo> VitalSigns::Observe(int64_t now_ms, Counters count
   const std::lock_guard lock(mutex_);
   if (last_ && now_ms - last_at_ms_ < kLeastStepMs) return {};
   if (last_) {
-    ObserveShards(now_ms, *last_, counters);
-    ObserveDisk(now_ms, *last_, counters);
-    ObserveNetwork(now_ms, *last_, counters);
+    const Counters& last = *last_;
+    ObserveShards(now_ms, last, counters);
+    ObserveDisk(now_ms, last, counters);
+    ObserveNetwork(now_ms, last, counters);
   }
   last_ = std::move(counters);
   last_at_ms_ = now_ms;
