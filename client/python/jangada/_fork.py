@@ -12,6 +12,8 @@ import weakref
 from collections.abc import Callable
 from typing import Protocol
 
+import grpc
+
 from ._errors import JangadaError
 
 FINISH_SECONDS = 0.5  # for single calls to get their answers, since not all of them can be repeated
@@ -72,6 +74,7 @@ class Process:
         self.streams = Gate()
         self._forking = threading.RLock()
         self._was_idle = True
+        self._keeper: grpc.Channel | None = None
         self._lock = threading.RLock()  # guards the two sets
         self._connections: weakref.WeakSet[Connected] = weakref.WeakSet()
         self._clients: weakref.WeakSet[Inherited] = weakref.WeakSet()
@@ -93,6 +96,9 @@ class Process:
     def pause(self) -> None:
         self._forking.acquire()
         self._was_idle = False
+        if self._keeper is None and self.may_connect and self._connections:
+            # With its last channel gRPC shuts down in the background, under a lock that a child would inherit.
+            self._keeper = grpc.insecure_channel("127.0.0.1:1")  # it makes no call, so it never connects
         self.calls.set_shut(True)
         self.calls.empties_within(FINISH_SECONDS)
         self.streams.set_shut(True)
@@ -110,6 +116,7 @@ class Process:
 
     def become_child(self) -> None:
         global current
+        keep(self._keeper)
         current = Process(self.may_connect and self._was_idle)
         for client in list(self._clients):
             current.add_client(client)
