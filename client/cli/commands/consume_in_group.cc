@@ -276,6 +276,9 @@ class GroupPrinter {
   Status FollowIncrementally(const Membership& membership) {
     if (std::exchange(losses_, membership.losses) != membership.losses) share_.reset();
     if (membership.phase == Phase::kRevoking) TRY(CommitMeanwhile());
+    // A later version may withdraw the revoke, and has only the offsets with which the partitions
+    // first came. So they stay in the share until they are released.
+    if (membership.phase != Phase::kReading && !member_.Release(version_)) return {};
     Share& share = share_ ? *share_ : share_.emplace(context_, options_, beginning_, 0);
     std::set<TopicPartition> kept;
     for (const GroupOffset& held : membership.partitions) {
@@ -286,7 +289,6 @@ class GroupPrinter {
     share.KeepOnly(kept);
     awaits_more_ = membership.awaits_more;
     waits_since_us_ = NowUs();
-    if (membership.phase != Phase::kReading) member_.Release(version_);
     return {};
   }
 

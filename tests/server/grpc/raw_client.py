@@ -30,6 +30,15 @@ _FACTORY = message_factory.MessageFactory(_POOL)
 METHODS = _read_methods()  # of the client port: {"Log/Fetch": descriptor}
 
 
+def decode_request(name: str, wire: bytes) -> Any:
+    return _FACTORY.GetPrototype(METHODS[name].input_type).FromString(wire)
+
+
+def encode_response(name: str, **response: Any) -> bytes:
+    message = json_format.ParseDict(response, _FACTORY.GetPrototype(METHODS[name].output_type)())
+    return bytes(message.SerializeToString())
+
+
 class Stream:
     def __init__(self, channel: Any, name: str, metadata: dict[str, str]) -> None:
         self.method = METHODS[name]
