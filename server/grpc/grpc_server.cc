@@ -76,6 +76,12 @@ size_t BufferBytes(const GrpcServerOptions& options) {
                     kFewestMessages * options.max_message_bytes, enough);
 }
 
+/// An address's throttled streams may fill a quarter of its server's buffers.
+size_t ParkingPlacesOfAddress(const GrpcServerOptions& options) {
+  constexpr size_t kFewest = 4;
+  return std::max(kFewest, BufferBytes(options) / 4 / grpc_api::ParkingPlaces::kBytesOfPlace);
+}
+
 void SetLimits(const GrpcServerOptions& options, grpc::ServerBuilder& builder) {
   // A ping that nobody answers is one more thing that the system waits for: it comes after the
   // system has given up whoever vanished.
@@ -116,7 +122,7 @@ class AllServices final : public grpc::CallbackGenericService {
 
 struct GrpcServer::Impl {
   Impl(Broker& broker, const GrpcServerOptions& options)
-      : shared(broker, options),
+      : shared(broker, options, ParkingPlacesOfAddress(options)),
         front({.name = "grpc",
                .answer = options.answer_to_others,
                .pending = descriptors::Current().pending_grpc,

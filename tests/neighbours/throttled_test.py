@@ -1,5 +1,6 @@
 """A client that pauses for its quota holds nothing that its neighbours need."""
 
+import concurrent.futures
 import contextlib
 import pathlib
 import re
@@ -7,6 +8,8 @@ import struct
 import subprocess
 import unittest
 from typing import Any
+
+import grpc
 
 from tests.fixture.bare_call import field
 from tests.fixture.closed_cluster import ClosedCluster
@@ -91,6 +94,29 @@ class ThrottledTest(unittest.TestCase):
 
         wait_until(has_settled, PATIENCE, "the windows to be full", pause_seconds=0.1)
         self.assertLess((self.resident_bytes() - before) / producers, 2.5 * MB)
+
+    def test_streams_that_send_on_during_their_pauses_are_bounded_by_address_and_lose_nothing(self) -> None:
+        streams, most_parked, each = 40, 21, 12
+        self.cluster.run("quota", "set", "--for-client", "bulk", "--produce", "1KB")
+        request = field(2, field(1, b"bulk") + b"\x10\x00" + field(3, field(2, bytes(200_000))))
+
+        def send_all(client: RawClient) -> tuple[int, str]:
+            acks = 0
+            try:
+                for _ in self.stream(client, "ProduceStream", [request] * each):
+                    acks += 1
+            except grpc.RpcError as error:
+                return acks, error.code().name
+            return acks, "OK"
+
+        pool = concurrent.futures.ThreadPoolExecutor(streams)
+        calls = [pool.submit(send_all, self.client()) for _ in range(streams)]
+        wait_until(lambda: sum(call.done() for call in calls) >= streams - most_parked, PATIENCE, "the refusals")
+        self.cluster.run("quota", "delete", "--for-client", "bulk")
+        ends = [call.result(PATIENCE) for call in calls]
+        self.assertLessEqual({status for acks, status in ends if acks < each}, {"RESOURCE_EXHAUSTED"})
+        written = self.cluster.run("consume", "bulk", "--format", "%o\\n").split()
+        self.assertEqual(len(written), sum(acks for acks, _ in ends))
 
 
 if __name__ == "__main__":

@@ -17,17 +17,19 @@
 #include "server/grpc/forwarding/forwarding_broker.h"
 #include "server/grpc/grpc_server.h"
 #include "server/grpc/intake/address_shares.h"
+#include "server/grpc/log/parking_places.h"
 
 namespace jangada::server::grpc_api {
 
 struct ServiceContext {
-  ServiceContext(Broker& its_broker, const GrpcServerOptions& its_options)
+  ServiceContext(Broker& its_broker, const GrpcServerOptions& its_options, size_t parking_places)
       : broker(its_broker),
         options(its_options),
         gate(its_broker, options),
         forwarding(its_broker, its_options.max_message_bytes, its_options.tls),
         produce_bytes(its_options.max_produce_bytes_in_flight),
-        consume_bytes(its_options.max_consume_bytes_in_flight) {}
+        consume_bytes(its_options.max_consume_bytes_in_flight),
+        parking(parking_places) {}
 
   /// Runs `task` on the workers if it is costly, and else at once.
   void RunByCost(bool is_costly, CallerKey caller, Callback<> task) const {
@@ -40,6 +42,7 @@ struct ServiceContext {
   ForwardingBroker forwarding;
   MemoryBudget produce_bytes;
   AnswerBudget consume_bytes;
+  ParkingPlaces parking;
   AddressShares calls{options.max_calls};
   AddressShares request_bytes{options.max_request_bytes_in_flight};
   /// Requests of streams that wait for room.

@@ -15,6 +15,7 @@
 #include "server/grpc/intake/expand.h"
 #include "server/grpc/intake/intake.h"
 #include "server/grpc/intake/wire_message.h"
+#include "server/grpc/log/early_requests.h"
 #include "server/grpc/log/quota_pacer.h"
 
 namespace jangada::server::grpc_api {
@@ -23,6 +24,22 @@ namespace {
 /// A new stream of a client in debt waits so long at most before its first request is read: no ack
 /// has told the client yet that the node is alive.
 constexpr int64_t kMaxFirstPauseUs = 1'000'000;
+
+/// Counts the refusal, too.
+grpc::Status TooFarAhead(ServiceContext& shared, const std::string& client) {
+  static constexpr troubles::Trouble kIgnoresPauses = {
+      .kind = "requests_refused",
+      .severity = troubles::Severity::kNotice,
+      .what = "ended throttled produce streams",
+      .impact = "too many of one address send on while they pause for their quota",
+      .next = "have that client send nothing during throttle_time_ms, or raise its quota"};
+  troubles::Note(kIgnoresPauses, "the last from " + client);
+  const Error error{ErrorCode::kThrottled,
+                    "More than " + std::to_string(shared.parking.of_address()) +
+                        " streams of this address send on while they pause for their quota. Open a "
+                        "new stream, and send nothing during an ack's throttle_time_ms."};
+  return StatusOf(error, nullptr, shared.broker);
+}
 
 class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                                 public std::enable_shared_from_this<ProduceStreamCall> {
@@ -87,7 +104,8 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void Pause(int64_t pause_us);
   void Taken();
   void OnPauseOver();
-  void ReadOn();
+  void GoOn(bool has_just_read = false);
+  void EndThrottled();
   void WriteOn();
   void DropAcks();
   void FinishIfOver();
@@ -99,7 +117,9 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   const QuotaPacer pacer_{shared_, admission_, scope_, quotas::Direction::kProduce};
   std::shared_ptr<ProduceStreamCall> self_;
   uint64_t stopping_id_ = 0;
-  // These belong to the read, then to Take, never to both.
+  CancellationToken no_more_pauses_;
+  grpc::ByteBuffer arriving_;  // belongs to the read
+  // These belong to the request that is being taken.
   grpc::ByteBuffer arrived_;
   v1::ProduceStreamRequest read_;
   size_t read_weight_ = 0;
@@ -108,12 +128,14 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 
   // Under mutex_.
   std::mutex mutex_;
+  EarlyRequests early_{shared_.parking, admission_.ok() ? admission_.caller().host : ""};
   std::map<TopicPartition, OpenQueue> queues_;
   std::deque<Ack> acks_;  // the front is being written if writing_
   size_t requests_ = 0;   // read, ack not written
   size_t bytes_ = 0;      // of those
-  bool reading_ = true;   // a read is under way, or its request is being taken
-  QuotaPause pause_;      // before the next read
+  bool reading_ = false;
+  bool taking_ = true;    // a request is being taken, or the call begins
+  QuotaPause pause_;      // before the next request is taken
   bool pausing_ = false;  // its timer runs
   bool writing_ = false;
   bool half_closed_ = false;  // no further request comes
@@ -124,21 +146,18 @@ class ProduceStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 };
 
 void ProduceStreamCall::OnReadDone(bool ok) {
-  if (!ok) {
-    {
-      const std::lock_guard lock(mutex_);
-      reading_ = false;
-      half_closed_ = true;
-    }
-    return FinishIfOver();
+  {
+    const std::lock_guard lock(mutex_);
+    reading_ = false;
+    half_closed_ = !ok;
+    if (ok) early_.Push(arriving_);
   }
-  const TurnClock::GrpcTurn turn;
-  shared_.RunByCost(IsCostlyToRead(arrived_), scope_.turn,
-                    [self = shared_from_this()] { self->ReadRequest(); });
+  const auto self = shared_from_this();
+  GoOn(/*has_just_read=*/true);
+  if (!ok) FinishIfOver();
 }
 
 void ProduceStreamCall::ReadRequest() {
-  if (const std::lock_guard lock(mutex_); finished_) return;  // while it waited for the workers
   if (const grpc::Status known = admission_.Reauthenticate(); !known.ok()) return Refuse(known);
   const grpc::Status expanded = Expand(arrived_, shared_.options.max_message_bytes);
   if (!expanded.ok()) return Refuse(expanded);
@@ -150,8 +169,6 @@ void ProduceStreamCall::ReadRequest() {
   ticket.number = read_.number();
   {
     const std::lock_guard lock(mutex_);
-    if (finished_)
-      return;  // it came too late: the status that left says that it may not have been done
     ++requests_;
     bytes_ += ticket.bytes;
   }
@@ -265,6 +282,7 @@ void ProduceStreamCall::Pause(int64_t pause_us) {
   if (pause_us == 0) return;
   const std::lock_guard lock(mutex_);
   pause_ = pacer_.PauseFor(pause_us);
+  pause_.called_off = &no_more_pauses_;
 }
 
 void ProduceStreamCall::Taken() {
@@ -273,11 +291,13 @@ void ProduceStreamCall::Taken() {
   std::optional<QuotaPause> pause;
   {
     const std::lock_guard lock(mutex_);
-    reading_ = false;
+    taking_ = false;
     pausing_ = !finished_ && pacer_.LeftOf(pause_) > 0;
     if (pausing_) pause = pause_;
+    if (!pausing_) early_.Unpark();
   }
-  if (!pause) return ReadOn();
+  GoOn();
+  if (!pause) return FinishIfOver();
   pacer_.Await(*pause, [self = shared_from_this()] { self->OnPauseOver(); });
 }
 
@@ -285,20 +305,44 @@ void ProduceStreamCall::OnPauseOver() {
   {
     const std::lock_guard lock(mutex_);
     pausing_ = false;
+    if (early_.MustGiveWay()) EndThrottled();
   }
-  ReadOn();
+  GoOn();
   FinishIfOver();
 }
 
-/// Reads the next request, if there is room for it and somebody to answer to.
-void ProduceStreamCall::ReadOn() {
-  // Begun under the lock: never after the call was finished.
-  const std::lock_guard lock(mutex_);
-  const bool room =
-      bytes_ < shared_.options.max_stream_bytes_in_flight && requests_ < kMaxStreamRequestsInFlight;
-  if (reading_ || pausing_ || half_closed_ || stopped_ || gone_ || finished_ || !room) return;
-  reading_ = true;
-  StartRead(&arrived_);
+/// Takes or reads the next request, if there is room for it and somebody to answer to.
+void ProduceStreamCall::GoOn(bool has_just_read) {
+  {
+    // A read is begun under the lock: never after the call was finished.
+    const std::lock_guard lock(mutex_);
+    if (taking_ || stopped_ || gone_ || finished_) return;
+    if (pausing_ && !early_.ParkIfFull()) return EndThrottled();
+    const bool room = bytes_ < shared_.options.max_stream_bytes_in_flight &&
+                      requests_ < kMaxStreamRequestsInFlight;
+    if (pausing_ ? early_.is_parked() : !room) return;
+    if (pausing_ || early_.empty()) {
+      if (!half_closed_ && !std::exchange(reading_, true)) StartRead(&arriving_);
+      return;
+    }
+    taking_ = true;
+    early_.PopInto(arrived_);
+  }
+  const auto take = [self = shared_from_this()] {
+    const TurnClock::GrpcTurn turn;
+    self->shared_.RunByCost(IsCostlyToRead(self->arrived_), self->scope_.turn,
+                            [self] { self->ReadRequest(); });
+  };
+  // By a timer, or a row of early requests would be taken by recursion.
+  has_just_read ? take() : RunAfter(0, take);
+}
+
+/// REQUIRES: mutex_ held, in a pause or at its end, which finishes the call.
+void ProduceStreamCall::EndThrottled() {
+  refusal_ = TooFarAhead(shared_, admission_.caller().host);
+  stopped_ = true;
+  early_.Clear();
+  no_more_pauses_.Cancel();
 }
 
 void ProduceStreamCall::WriteOn() {
@@ -326,7 +370,7 @@ void ProduceStreamCall::OnWriteDone(bool ok) {
     if (gone_) DropAcks();
   }
   WriteOn();
-  ReadOn();
+  GoOn();
   FinishIfOver();
 }
 
@@ -353,8 +397,10 @@ void ProduceStreamCall::Refuse(const grpc::Status& status) {
   {
     const std::lock_guard lock(mutex_);
     refusal_ = status;
+    taking_ = false;
+    stopped_ = true;
   }
-  Stop();
+  FinishIfOver();
 }
 
 /// REQUIRES: mutex_ held, gone_, nothing being written.
@@ -368,12 +414,14 @@ void ProduceStreamCall::FinishIfOver() {
   grpc::Status status = grpc::Status::OK;
   {
     const std::lock_guard lock(mutex_);
-    if (finished_ || writing_ || pausing_ || requests_ > 0) return;
-    if (!half_closed_ && !stopped_ && !gone_) return;
+    if (finished_ || writing_ || pausing_ || taking_ || requests_ > 0) return;
+    const bool is_complete = half_closed_ && early_.empty() && refusal_.ok();
+    if (!is_complete && !stopped_ && !gone_) return;
     finished_ = true;
+    early_.Clear();
     if (gone_) {
       status = grpc::Status::CANCELLED;
-    } else if (!half_closed_) {
+    } else if (!is_complete) {
       status = refusal_.ok() ? StatusOf(Stopping(), nullptr, shared_.broker) : refusal_;
     }
   }

@@ -41,7 +41,8 @@ QuotaPause QuotaPacer::PauseFor(int64_t pause_us) const {
 
 int64_t QuotaPacer::LeftOf(const QuotaPause& pause) const {
   if (pause.until == TimePoint() || pause.revision != shared_->options.throttle->revision() ||
-      scope_->cancellation->cancelled() || shared_->stopping.cancelled()) {
+      scope_->cancellation->cancelled() || shared_->stopping.cancelled() ||
+      (pause.called_off != nullptr && pause.called_off->cancelled())) {
     return 0;
   }
   return std::max<int64_t>(MicrosUntil(pause.until), 0);

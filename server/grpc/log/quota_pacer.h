@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/callback.h"
+#include "base/cancellation_token.h"
 #include "server/grpc/call/call_scope.h"
 #include "server/grpc/call/service_context.h"
 #include "server/quotas/throttle.h"
@@ -20,7 +21,8 @@ int64_t QuotaNowUs();
 /// A time in which a call does nothing. A change of the quotas ends it.
 struct QuotaPause {
   TimePoint until = {};
-  uint64_t revision = 0;  // of the quotas
+  uint64_t revision = 0;                          // of the quotas
+  const CancellationToken* called_off = nullptr;  // may end it, too
 };
 
 class QuotaPacer {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include "server/grpc/log/parking_places.h"
 #include "tests/server/grpc/service_fixture.h"
 #include "tests/server/quotas/load_quotas.h"
 
@@ -114,6 +115,40 @@ TEST_F(GrpcQuotas, AStreamIsNotReadDuringThePauseThatItsAckNames) {
   EXPECT_EQ(answer.ack().throttle_time_ms(), 0);
   stream->WritesDone();
   EXPECT_TRUE(stream->Finish().ok());
+}
+
+TEST_F(GrpcQuotas, RequestsThatCameDuringAPauseAreAppendedInOrderAfterTheHalfClose) {
+  constexpr int kEarly = 3'000;
+  const auto context = As("greedy");
+  const auto stream = Node(1).log->ProduceStream(context.get());
+  v1::ProduceStreamRequest request;
+  *request.mutable_produce() = Large();
+  v1::ProduceStreamResponse answer;
+  ASSERT_TRUE(stream->Write(request) && stream->Read(&answer));
+  for (int number = 1; number <= kEarly; ++number) {
+    request.set_number(number);
+    *request.mutable_produce() = One("t", 0, "early");
+    ASSERT_TRUE(stream->Write(request));
+  }
+  stream->WritesDone();
+  throttles_[1].Load(nullptr);
+  for (int number = 1; number <= kEarly; ++number) {
+    ASSERT_TRUE(stream->Read(&answer));
+    ASSERT_EQ(answer.ack().base_offset(), answer.number());
+  }
+  EXPECT_TRUE(stream->Finish().ok());
+}
+
+TEST(ParkingPlacesTest, AHolderGivesWayOnceForEachStreamOfItsAddressThatWasRefused) {
+  grpc_api::ParkingPlaces places(2);
+  EXPECT_TRUE(places.TryTake("a") && places.TryTake("a") && places.TryTake("b"));
+  EXPECT_FALSE(places.IsWanted("a"));
+  EXPECT_FALSE(places.TryTake("a"));
+  EXPECT_FALSE(places.IsWanted("b"));
+  EXPECT_TRUE(places.IsWanted("a"));
+  EXPECT_FALSE(places.IsWanted("a"));
+  places.Return("a");
+  EXPECT_TRUE(places.TryTake("a"));
 }
 
 TEST_F(GrpcQuotas, AFetchIsCutToTheQuotaAndIsEmptyDeepInDebt) {
