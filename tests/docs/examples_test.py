@@ -163,9 +163,18 @@ class ExamplesTest(unittest.TestCase):
                 paid.extend(numbers)
 
             def await_work_of_all():
-                first = len(paid)
-                harness.wait_until(lambda: pay() or {one["worker"] for one in ledger() if one["id"] >= first} == set(commands),
-                                   120, "work of all three", 0.5)
+                first, idle = len(paid), set(commands)
+
+                def have_all_worked():
+                    pay()
+                    idle.difference_update(one["worker"] for one in ledger() if one["id"] >= first)
+                    return not idle
+                try:
+                    harness.wait_until(have_all_worked, 120, "work of all three", 0.5)
+                except TimeoutError:
+                    self.fail("\n".join([cluster.run("group", "describe", "booking", "--members"),
+                                         cluster.run("transaction", "list"),
+                                         *(f"{name} is idle: {workers[name].errors.read_text()}" for name in idle)]))
 
             def freezes_in_a_transaction():
                 """One with entries of the ledger; else the worker goes on."""
