@@ -10,6 +10,7 @@ set(JANGADA_PROTOS
   jangada/v1/group.proto
   jangada/v1/maintenance.proto
   jangada/v1/peer.proto
+  jangada/v1/queue.proto
   jangada/v1/quota.proto
   jangada/v1/recovery.proto
   jangada/v1/security.proto

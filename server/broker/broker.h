@@ -48,6 +48,7 @@ struct PartitionFetch {
 };
 
 class GroupBroker;
+class QueueBroker;
 class TransactionBroker;
 
 class Broker {
@@ -58,6 +59,8 @@ class Broker {
   virtual GroupBroker& groups() = 0;
   /// Transactions (transaction_broker.h).
   virtual TransactionBroker& transactions() = 0;
+  /// Queues (queue_broker.h).
+  virtual QueueBroker& queues() = 0;
 
   // ---- partitions (only the leader answers, but see FetchRequest::follower_may_serve) ----
   virtual void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) = 0;

@@ -95,6 +95,13 @@ LocalBroker::LocalBroker(const Context& context)
                      .metadata = context.metadata,
                      .transport = context.transport},
                     static_cast<int32_t>(context.config.transactions.partitions)),
+      queues_(
+          {.broker = *this,
+           .replicas = context.replicas,
+           .leaders = context.leaders,
+           .transport = context.transport,
+           .submit = std::bind_front(&LocalBroker::Submit, this),
+           .await_current_metadata = std::bind_front(&LocalBroker::AwaitCurrentMetadata, this)}),
       handovers_(context.replicas.controller_host().shard(), context.leaders) {}
 
 void LocalBroker::SetController(Controller* controller) { controller_ = controller; }

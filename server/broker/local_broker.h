@@ -12,6 +12,7 @@
 #include "server/broker/broker.h"
 #include "server/broker/handover_wait.h"
 #include "server/broker/local_groups.h"
+#include "server/broker/local_queues.h"
 #include "server/broker/local_transactions.h"
 #include "server/broker/replica_manager.h"
 #include "server/cluster/metadata_cache.h"
@@ -54,6 +55,7 @@ class LocalBroker final : public Broker {
 
   GroupBroker& groups() override { return groups_; }
   LocalTransactions& transactions() override { return transactions_; }
+  LocalQueues& queues() override { return queues_; }
   ClusterMetadataPtr metadata() const override { return metadata_.Get(); }
   NodeId self() const override { return self_; }
   void FindEpochEnd(TopicPartition where, int32_t epoch, Callback<Result<EpochEnd>> done) override;
@@ -117,6 +119,7 @@ class LocalBroker final : public Broker {
   std::atomic<Controller*> controller_{nullptr};
   LocalGroups groups_;
   LocalTransactions transactions_;
+  LocalQueues queues_;
   HandoverWait handovers_;
 
   mutable std::mutex nodes_mutex_;

@@ -6,6 +6,7 @@
 #include <type_traits>
 
 #include "base/post_window.h"
+#include "server/cluster/queue_set.h"
 #include "server/groups/coordinator.h"
 #include "server/groups/partition_of_group.h"
 
@@ -76,8 +77,18 @@ void LocalGroups::FindCoordinator(std::string group, Callback<FoundCoordinator> 
 
 template <class Answer, class Call>
 void LocalGroups::OnCoordinator(const std::string& group, Callback<Answer> done, Call call) {
-  const std::optional<GroupId> shard = OffsetsShardOf(*context_.metadata.Get(), group);
+  const ClusterMetadataPtr metadata = context_.metadata.Get();
+  const std::optional<GroupId> shard = OffsetsShardOf(*metadata, group);
   if (!shard) return done(Refuse<Answer>(GroupError::kNotCoordinator));
+  // These would create a consumer group under the name of a queue.
+  constexpr bool kJoins =
+      std::is_same_v<Answer, JoinedGroup> || std::is_same_v<Answer, ConsumerAnswer>;
+  constexpr bool kWrites =
+      std::is_same_v<Answer, OffsetErrors> || std::is_same_v<Answer, Result<OffsetErrors>>;
+  if ((kJoins || kWrites) && IsQueue(*metadata, group)) {
+    return done(
+        Refuse<Answer>(kJoins ? GroupError::kInconsistentProtocol : GroupError::kGroupNotFound));
+  }
   ShardReplicas& host = context_.replicas.HostOf(*shard);
   PostWindow::AwaitRoom();
   host.shard().Post(

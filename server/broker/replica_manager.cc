@@ -264,6 +264,8 @@ void ReplicaManager::StartPartition(const PartitionInfo& partition,
   PartitionOptions options = context_.base;
   options.where = where;
   options.transaction_calls = transaction_host_;
+  options.queue_host = queue_host_;
+  options.queue_memory = queue_memory_;
   options.max_transaction_timeout_ms = context_.config.transactions.max_timeout_ms;
   options.replica = std::move(replica);
   options.config = ConfigOf(*topic);

@@ -106,6 +106,7 @@ class ReplicaManager final : public LocalReplicas {
 
   /// Before the first replica starts; `host` outlives them all.
   void SetTransactionHost(transactions::CoordinatorHost* host) { transaction_host_ = host; }
+  void SetQueueHost(queues::QueueHost* host) { queue_host_ = host; }
 
   /// For coordinators that run, and for later ones. On the controller's executor.
   void UpdateGroupsConfig(const Config::Groups& config);
@@ -141,6 +142,10 @@ class ReplicaManager final : public LocalReplicas {
   // Owned by the controller's executor (before it runs: by the thread that starts the node).
   std::map<GroupId, storage::GroupState> loaded_;
   transactions::CoordinatorHost* transaction_host_ = nullptr;
+  queues::QueueHost* queue_host_ = nullptr;
+  const std::shared_ptr<queues::QueueMemory> queue_memory_ =
+      context_.base.queue_memory ? context_.base.queue_memory
+                                 : std::make_shared<queues::QueueMemory>();
   Config::Groups groups_config_ = context_.config.groups;
 };
 

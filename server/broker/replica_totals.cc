@@ -27,6 +27,8 @@ void ReplicaTotals::Add(const ReplicaTotals& other) {
   cache.Add(other.cache);
   for (const auto& [peer, lag] : other.peers) peers[peer].Add(lag);
   partitions.insert(partitions.end(), other.partitions.begin(), other.partitions.end());
+  queues.insert(queues.end(), other.queues.begin(), other.queues.end());
+  queues = SumByTopic(std::move(queues));
 }
 
 }  // namespace jangada::server

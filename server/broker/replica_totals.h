@@ -8,6 +8,7 @@
 #include <map>
 #include <vector>
 
+#include "server/cluster/queue_view.h"
 #include "server/replication/replica_stats.h"
 #include "storage/store_stats.h"
 
@@ -37,6 +38,7 @@ struct ReplicaTotals {
   storage::CacheStats cache;
   std::map<NodeId, PeerLag> peers;
   std::vector<PartitionGauges> partitions;  // only if asked for
+  std::vector<QueueBacklog> queues;         // one sum for each queue and topic
 
   void Count(const ReplicaVitals& vitals) {
     ++replicas;

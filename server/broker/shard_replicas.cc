@@ -205,6 +205,14 @@ std::vector<transactions::Coordinator*> ShardReplicas::TransactionCoordinators()
   return all;
 }
 
+std::vector<QueueBacklog> ShardReplicas::QueueBacklogs(const std::string& queue) const {
+  std::vector<QueueBacklog> backlogs;
+  for (const auto& [group, slot] : logs_) {
+    if (slot.partition != nullptr) slot.partition->queues().AddBacklogs(queue, backlogs);
+  }
+  return backlogs;
+}
+
 Participant* ShardReplicas::FindParticipant(GroupId group) {
   if (Partition* partition = FindPartition(group)) return &partition->participant();
   groups::Coordinator* coordinator = FindCoordinator(group);

@@ -103,6 +103,8 @@ class ShardReplicas final : public ReplicaObserver {
   /// The same of transactions.
   transactions::Coordinator* FindTransactions(GroupId group);
   std::vector<transactions::Coordinator*> TransactionCoordinators();
+  /// Of the partitions that are led here. `queue`: empty for all.
+  std::vector<QueueBacklog> QueueBacklogs(const std::string& queue) const;
   /// Of a partition or a shard of consumer groups.
   Participant* FindParticipant(GroupId group);
   void Step(GroupId group, raft::Message message);

@@ -47,6 +47,16 @@ class ClusterClock {
     return IsFar(ahead_ms) ? own_ms - ahead_ms : own_ms;
   }
 
+  /// For what must not happen early: this node's clock as long as that is within a second of most
+  /// nodes', and else theirs. nullopt: too few are known to say.
+  std::optional<int64_t> AgreedNowMs(const Executor& executor) const {
+    constexpr int64_t kCloseMs = 1'000;
+    const int64_t most = most_less_steady_ms_;
+    if (most == kUnknown) return std::nullopt;
+    const int64_t ahead_ms = most == kAlone ? 0 : OwnAhead(executor, most);
+    return executor.WallNowMs() - (ahead_ms > kCloseMs || ahead_ms < -kCloseMs ? ahead_ms : 0);
+  }
+
  private:
   static constexpr int64_t kUnknown = std::numeric_limits<int64_t>::min();
   static constexpr int64_t kAlone = kUnknown + 1;

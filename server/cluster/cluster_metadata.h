@@ -24,6 +24,7 @@ struct QuotaSet;
 namespace security {
 struct SecurityState;
 }
+struct QueueSet;
 
 struct Endpoint {
   std::string host;  // without the brackets of an IPv6 address
@@ -188,6 +189,8 @@ struct ClusterMetadata {
   std::shared_ptr<const security::SecurityState> security;
   /// nullptr while there is no quota.
   std::shared_ptr<const quotas::QuotaSet> quotas;
+  /// nullptr while there is no queue.
+  std::shared_ptr<const QueueSet> queues;
   /// Deleted topics that can still be undeleted, by id (server/controller/trash.h). Their replicas
   /// keep running, but they are not in `topics`, so clients do not see them.
   PersistentMap<Uuid, std::shared_ptr<const TopicInfo>> trash;

@@ -35,6 +35,7 @@ inline constexpr auto kFeatureLevels = std::to_array<FeatureLevel>({
     {.peer_protocol = 1, .store_format = 5},  // 9: compaction
     {.peer_protocol = 1, .store_format = 5},  // 10: groups that the server assigns; quotas
     {.peer_protocol = 1, .store_format = 5},  // 11: restores and recoveries fence producers
+    {.peer_protocol = 1, .store_format = 5},  // 12: queues
 });
 
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -83,6 +84,9 @@ inline constexpr uint32_t kTrueHeadersFeatureLevel = 11;
 inline constexpr uint32_t kOwnersFeatureLevel = 11;
 /// Nodes answer "node.echo". It is sent to each node whose program knows the level.
 inline constexpr uint32_t kEchoFeatureLevel = 11;
+/// Queues: the controller's records of them, their commands and checkpoints in partitions, and the
+/// calls "queue.*".
+inline constexpr uint32_t kQueueFeatureLevel = 12;
 /// The newest that this program knows.
 inline constexpr uint32_t kNewestFeatureLevel = kFeatureLevels.size();
 
@@ -126,6 +130,8 @@ inline constexpr auto kNewFields = std::to_array<NewField>({
     {.field = "jangada.v1.controller.Image.restored", .level = 11},
     {.field = "jangada.v1.controller.SetFeatureLevel.date_ms", .level = 11},
     {.field = "jangada.v1.controller.Image.headers_true_from_ms", .level = 11},
+    {.field = "jangada.v1.controller.Command.alter_queue", .level = 12},
+    {.field = "jangada.v1.controller.Image.queues", .level = 12},
 });
 
 /// The level of a field that is set to `value` (0 where it is no number).

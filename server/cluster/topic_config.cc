@@ -142,6 +142,7 @@ constexpr std::array kKeys = {
         },
         "A compacted topic keeps a tombstone for so long after every replica has removed the "
         "records that it deletes, in milliseconds."},
+    IgnoredFlag("errors.deadletterqueue.group.enable"),
     IgnoredNumber("file.delete.delay.ms", "60000"),
     IgnoredNumber("flush.messages", "9223372036854775807"),
     IgnoredNumber("flush.ms", "9223372036854775807"),
@@ -268,9 +269,10 @@ bool CameWithKafka4(std::string_view name, std::string_view value) {
 
 Status CheckClusterKnowsConfigs(const std::map<std::string, std::string>& overrides,
                                 uint32_t feature_level) {
-  if (feature_level >= kKafka4SettingsFeatureLevel) return {};
-  const auto is_new = [](const auto& one) {
-    return CameWithKafka4(one.first, Trimmed(one.second));
+  const auto is_new = [feature_level](const auto& one) {
+    if (one.first.starts_with("errors.deadletterqueue.")) return feature_level < kQueueFeatureLevel;
+    return feature_level < kKafka4SettingsFeatureLevel &&
+           CameWithKafka4(one.first, Trimmed(one.second));
   };
   const auto found = std::ranges::find_if(overrides, is_new);
   if (found == overrides.end()) return {};

@@ -34,6 +34,8 @@ jangada_library(jangada_controller
     lost_disk.cc
     membership_driver.cc
     placement.cc
+    queue_changes.cc
+    queue_records.cc
     quota_records.cc
     removal.cc
     reconciler.cc

@@ -7,6 +7,7 @@
 #include "server/cluster/topic_config.h"
 #include "server/controller/lost_disk.h"
 #include "server/controller/nodes.h"
+#include "server/controller/queue_changes.h"
 #include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
 #include "server/security/security_state.h"
@@ -441,6 +442,11 @@ Result<int64_t> Apply(const record::AlterQuotas& command, ClusterMetadata* metad
   TRY_ASSIGN(quotas::QuotaSet next, quotas::OrEmpty(metadata->quotas).With(command.changes));
   metadata->quotas =
       next.rates.empty() ? nullptr : std::make_shared<const quotas::QuotaSet>(std::move(next));
+  return 0;
+}
+
+Result<int64_t> Apply(const record::AlterQueue& command, ClusterMetadata* metadata) {
+  TRY(ApplyQueueChange(command.change, metadata));
   return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "server/controller/membership_driver.h"
 #include "server/controller/nodes.h"
 #include "server/controller/placement.h"
+#include "server/controller/queue_changes.h"
 #include "server/controller/removal.h"
 #include "server/controller/restored_cluster.h"
 #include "server/controller/upgrade.h"
@@ -228,6 +229,14 @@ Result<record::Body> ControllerLeader::Plan(const request::AlterAcls& request) c
 Result<record::Body> ControllerLeader::Plan(const request::AlterQuotas& request) const {
   TRY(CheckNotFinalizing(kQuotaFeatureLevel));
   return record::Body(record::AlterQuotas{request.changes});
+}
+
+Result<record::Body> ControllerLeader::Plan(const request::AlterQueue& request) const {
+  TRY(CheckNotFinalizing(kQueueFeatureLevel));
+  TRY(CheckQueueName(metadata(), request.change.name));
+  TRY(Configured(metadata(), request.change));
+  TRY(CheckQueueLimits(metadata(), request.change));
+  return record::Body(record::AlterQueue{request.change});
 }
 
 Result<record::Body> ControllerLeader::Plan(const request::RegisterNode& request) const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jangada/v1/controller_records.pb.h"
+#include "server/controller/queue_records.h"
 #include "server/controller/quota_records.h"
 #include "server/controller/records_envelope.h"
 #include "server/controller/security_records.h"
@@ -331,6 +332,7 @@ std::optional<Body> ReadBody(const pb::Command& in, bool* good) {
     case pb::Command::kAlterUser: return ReadAlterUser(in.alter_user(), good);
     case pb::Command::kAlterAcls: return ReadAlterAcls(in.alter_acls(), good);
     case pb::Command::kAlterQuotas: return ReadAlterQuotas(in.alter_quotas());
+    case pb::Command::kAlterQueue: return ReadAlterQueue(in.alter_queue(), good);
     case pb::Command::kStartCompaction: return Read(in.start_compaction(), good);
     case pb::Command::kRestoreCluster:
       return RestoreCluster{ReadUuid(in.restore_cluster().cluster_id(), good)};
@@ -441,6 +443,7 @@ Bytes EncodeMetadata(const ClusterMetadata& metadata) {
   ToProto(metadata.cluster_configs, out.mutable_cluster_configs());
   if (metadata.security) WriteSecurity(*metadata.security, out.mutable_security());
   if (metadata.quotas) WriteQuotas(*metadata.quotas, &out);
+  if (metadata.queues) WriteQueues(*metadata.queues, &out);
   // A record of an older kind was turned into something that older programs cannot read.
   DCHECK(LevelOf(out) <= metadata.feature_level);
   return Serialize(out);
@@ -482,6 +485,7 @@ Result<ClusterMetadata> DecodeMetadata(std::string_view bytes) {
   metadata.cluster_configs = FromProtoMap(in.cluster_configs());
   if (in.has_security()) metadata.security = ReadSecurity(in.security(), &good);
   metadata.quotas = ReadQuotas(in, &good);
+  metadata.queues = ReadQueues(in, &good);
   if (!good || !metadata.HasDistinctGroups()) return Corrupt(kWhat);
   return metadata;
 }

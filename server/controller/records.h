@@ -18,6 +18,7 @@
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
 #include "server/cluster/feature_level.h"
+#include "server/cluster/queue_set.h"
 #include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
@@ -196,11 +197,16 @@ struct RestoreCluster {
   friend bool operator==(const RestoreCluster&, const RestoreCluster&) = default;
 };
 
+struct AlterQueue {
+  QueueChange change;
+  friend bool operator==(const AlterQueue&, const AlterQueue&) = default;
+};
+
 using Body = std::variant<FoundCluster, RegisterNode, AdmitNode, RemoveNode, ForgetNode,
                           CreateTopic, DeleteTopic, AddPartitions, AlterTopicConfigs,
                           ChangeReplicas, SettleReplicas, AllotProducerIds, SetFeatureLevel,
                           TrashTopic, UndeleteTopic, PurgeTopics, AlterClusterConfigs, AlterUser,
-                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster>;
+                          AlterAcls, AlterQuotas, StartCompaction, RestoreCluster, AlterQueue>;
 
 /// One kCommand entry of group 0.
 struct Command {

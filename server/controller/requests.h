@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "server/cluster/cluster_metadata.h"
+#include "server/cluster/queue_set.h"
 #include "server/quotas/quota.h"
 #include "server/security/acl.h"
 #include "server/security/user.h"
@@ -179,13 +180,19 @@ struct StartCompaction : Repeatable<true> {
   static void Fields(auto& m, auto& v) { v(m.topic); }
 };
 
+struct AlterQueue : Repeatable<false> {
+  static constexpr uint32_t kLevel = kQueueFeatureLevel;
+  QueueChange change;
+  static void Fields(auto& m, auto& v) { v(m.change); }
+};
+
 /// Never reorder: the place is the tag on the wire. An older program that leads does not know the
 /// last ones.
 using Request = std::variant<CreateTopic, DeleteTopic, CreatePartitions, AlterTopicConfigs,
                              AllotProducerIds, MovePartition, AddNode, RemoveNode, RegisterNode,
                              SettleReplicas, CreateGroupsTopic, FinalizeUpgrade, EraseTopic,
                              UndeleteTopic, PurgeTopic, AlterClusterConfigs, AlterUser, AlterAcls,
-                             CreateTransactionsTopic, AlterQuotas, StartCompaction>;
+                             CreateTransactionsTopic, AlterQuotas, StartCompaction, AlterQueue>;
 
 struct Answer {
   std::optional<ErrorCode> error;  // nullopt: done

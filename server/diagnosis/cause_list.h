@@ -64,6 +64,7 @@ void FindClusterCauses(const Assessment& all, CauseList& causes);
 void FindTransactionCauses(const Assessment& all, CauseList& causes);
 void FindCompactionCauses(const Assessment& all, CauseList& causes);
 void FindGroupCauses(const Assessment& all, CauseList& causes);
+void FindQueueCauses(const Assessment& all, CauseList& causes);
 void FindQuotaCauses(const Assessment& all, CauseList& causes);
 
 }  // namespace jangada::diagnosis

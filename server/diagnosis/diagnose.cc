@@ -88,6 +88,7 @@ v1::GetStatusResponse Diagnose(const Evidence& evidence) {
     FindTransactionCauses(all, causes);
     FindCompactionCauses(all, causes);
     FindGroupCauses(all, causes);
+    FindQueueCauses(all, causes);
     FindQuotaCauses(all, causes);
   }
   v1::GetStatusResponse status = causes.ToResponse();

@@ -11,6 +11,6 @@ jangada_library(jangada_groups
           assigned_topics.cc coordinator_transactions.cc staged_offsets.cc
           change_journal.cc consumer_group.cc consumer_group_assignment.cc consumer_group_classic.cc
           consumer_group_views.cc coordinator_consumers.cc topic_catalog.cc topic_pattern.cc
-          consumer_group_patterns.cc coordinator_shares.cc
+          consumer_group_patterns.cc coordinator_shares.cc queue_roster.cc
   PUBLIC jangada_partition jangada_replication jangada_cluster jangada_base jangada_consumer_protocol jangada_quotas
   PRIVATE jangada_log)

@@ -17,11 +17,13 @@ jangada_library(jangada_grpc
     groups/group_arguments.cc groups/group_convert.cc groups/group_errors.cc groups/group_lag.cc
     groups/group_lag_watch.cc groups/group_member.cc groups/group_service.cc groups/group_stream.cc
     groups/incremental_member.cc
+    queues/held_deliveries.cc queues/queue_leaders.cc queues/queue_service.cc queues/queue_stream.cc queues/queue_worker.cc
+    queues/record_feed.cc
     transactions/transaction_convert.cc transactions/transaction_list.cc transactions/transaction_service.cc
     admin/admin_service.cc admin/cluster_config_service.cc admin/describe_partitions.cc admin/maintenance_service.cc
     admin/await_followers.cc admin/compact_topic.cc admin/quota_service.cc
     admin/listener_checks.cc admin/recovery_service.cc admin/status_service.cc admin/trash_service.cc
   PUBLIC jangada_base jangada_reports
   PRIVATE jangada_grpc_wire jangada_workers jangada_thread_executor jangada_grpc_tls jangada_security jangada_consumer_protocol jangada_net jangada_log_level jangada_cluster
-    jangada_diagnosis jangada_quotas jangada_proto jangada_record_batch jangada_visible_batches grpc++_reflection jangada_log
+    jangada_diagnosis jangada_queue_messages jangada_quotas jangada_proto jangada_record_batch jangada_visible_batches grpc++_reflection jangada_log
   PRECOMPILED jangada_grpc_headers)

@@ -27,6 +27,7 @@
 #include "server/grpc/groups/group_lag_watch.h"
 #include "server/grpc/intake/health.h"
 #include "server/grpc/intake/reflection_proxy.h"
+#include "server/grpc/queues/queue_service.h"
 #include "server/grpc/services.h"
 #include "server/net/grpc_port.h"
 
@@ -138,7 +139,7 @@ struct GrpcServer::Impl {
   grpc_api::Router router{shared};
   grpc_api::Health health{{"", v1::Log::service_full_name(), v1::Admin::service_full_name(),
                            v1::ConsumerGroup::service_full_name(),
-                           v1::Transactions::service_full_name()}};
+                           v1::Transactions::service_full_name(), v1::Queue::service_full_name()}};
   std::optional<grpc_api::ReflectionProxy> reflection;
   std::deque<AllServices> services;  // one for each server
   ConnectionAcceptor front;
@@ -172,6 +173,7 @@ GrpcServer::GrpcServer(Broker& broker, const GrpcServerOptions& options)
   AddAdminService(router);
   AddGroupService(router);
   AddTransactionService(router);
+  AddQueueService(router);
   if (options.security != nullptr) {
     AddAuthService(router);
     AddSecurityService(router);

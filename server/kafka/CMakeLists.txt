@@ -30,6 +30,9 @@ jangada_library(jangada_kafka_protocol
     handlers/55_describe_quorum.cc handlers/76_share_group_heartbeat.cc handlers/nearest_replica.cc
     handlers/68_consumer_group_heartbeat.cc handlers/69_consumer_group_describe.cc
     handlers/group_codes.cc handlers/transaction_codes.cc
+    share_sessions.cc access/share_guards.cc handlers/share_exchange.cc handlers/share_groups.cc
+    handlers/77_share_group_describe.cc handlers/78_share_fetch.cc handlers/79_share_acknowledge.cc
+    handlers/90_describe_share_group_offsets.cc handlers/91_alter_share_group_offsets.cc handlers/92_delete_share_group_offsets.cc
   PUBLIC jangada_base jangada_log jangada_quotas jangada_security jangada_workers
   PRIVATE jangada_record_batch jangada_cluster jangada_consumer_protocol)
 

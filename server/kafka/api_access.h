@@ -29,6 +29,25 @@ struct Needs {
   bool audited = false;  // its changes; those of users, ACLs and quotas are audited below the API
 };
 
+constexpr std::optional<Needs> NeedsOfShareGroups(int16_t key) {
+  using enum security::Operation;
+  switch (key) {
+    // Kafka asks only for Describe on the topics. Here a subscription leaves state in them.
+    case ShareGroupHeartbeatRequest::kKey: return Needs{.group = kRead, .topic = kRead};
+    case ShareGroupDescribeRequest::kKey:
+    case DescribeShareGroupOffsetsRequest::kKey:
+      return Needs{.group = kDescribe, .topic = kDescribe};
+    case ShareFetchRequest::kKey:
+    case ShareAcknowledgeRequest::kKey:
+      return Needs{.group = kRead, .topic = kRead, .checked = Checked::kByHandler};
+    case AlterShareGroupOffsetsRequest::kKey:
+      return Needs{.group = kRead, .topic = kRead, .audited = true};
+    case DeleteShareGroupOffsetsRequest::kKey:
+      return Needs{.group = kDelete, .topic = kRead, .audited = true};
+    default: return std::nullopt;
+  }
+}
+
 constexpr std::optional<Needs> NeedsOfTransactions(int16_t key) {
   using enum security::Operation;
   switch (key) {
@@ -42,7 +61,7 @@ constexpr std::optional<Needs> NeedsOfTransactions(int16_t key) {
     case DescribeTransactionsRequest::kKey:
       return Needs{.topic = kDescribe, .transactional_id = kDescribe};
     case ListTransactionsRequest::kKey: return Needs{.transactional_id = kDescribe};
-    default: return std::nullopt;
+    default: return NeedsOfShareGroups(key);
   }
 }
 
@@ -83,9 +102,13 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
     case DeleteAclsRequest::kKey: return Needs{.cluster = kAlter};
     // In requests about configs, the cluster stands for the nodes.
     case DescribeConfigsRequest::kKey:
-      return Needs{.cluster = kDescribeConfigs, .topic = kDescribeConfigs};
+      return Needs{
+          .cluster = kDescribeConfigs, .group = kDescribeConfigs, .topic = kDescribeConfigs};
     case AlterConfigsRequest::kKey:
-      return Needs{.cluster = kAlterConfigs, .topic = kAlterConfigs, .audited = true};
+      return Needs{.cluster = kAlterConfigs,
+                   .group = kAlterConfigs,
+                   .topic = kAlterConfigs,
+                   .audited = true};
     case AlterReplicaLogDirsRequest::kKey: return Needs{.cluster = kAlter};
     case ListConfigResourcesRequest::kKey:
       return Needs{.cluster = kDescribeConfigs, .topic = kDescribe};
@@ -95,7 +118,10 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
     case DeleteGroupsRequest::kKey: return Needs{.group = kDelete, .audited = true};
     case ElectLeadersRequest::kKey: return Needs{.cluster = kAlter, .audited = true};
     case IncrementalAlterConfigsRequest::kKey:
-      return Needs{.cluster = kAlterConfigs, .topic = kAlterConfigs, .audited = true};
+      return Needs{.cluster = kAlterConfigs,
+                   .group = kAlterConfigs,
+                   .topic = kAlterConfigs,
+                   .audited = true};
     case AlterPartitionReassignmentsRequest::kKey: return Needs{.cluster = kAlter, .audited = true};
     case ListPartitionReassignmentsRequest::kKey:
       return Needs{.cluster = kDescribe, .topic = kDescribe};
@@ -105,7 +131,6 @@ constexpr std::optional<Needs> NeedsOf(int16_t key) {
     case DescribeUserScramCredentialsRequest::kKey: return Needs{.cluster = kDescribe};
     case AlterUserScramCredentialsRequest::kKey: return Needs{.cluster = kAlter};
     case DescribeQuorumRequest::kKey: return Needs{.cluster = kDescribe};
-    case ShareGroupHeartbeatRequest::kKey: return Needs{.checked = Checked::kNever};
     case DescribeClusterRequest::kKey: return Needs{.checked = Checked::kNever};
     case DescribeTopicPartitionsRequest::kKey:
       return Needs{.topic = kDescribe, .checked = Checked::kByHandler};

@@ -194,8 +194,24 @@ std::vector<Api> UpperRows() {
                                                                  {.min = 0, .max = 1}),
       Row<DescribeTopicPartitionsRequest, HandleDescribeTopicPartitions>("DescribeTopicPartitions",
                                                                          {.min = 0, .max = 0}),
+  };
+}
+
+std::vector<Api> ShareGroupRows() {
+  return {
       Row<ShareGroupHeartbeatRequest, HandleShareGroupHeartbeat>("ShareGroupHeartbeat",
                                                                  {.min = 1, .max = 1}),
+      Row<ShareGroupDescribeRequest, HandleShareGroupDescribe>("ShareGroupDescribe",
+                                                               {.min = 1, .max = 1}),
+      Row<ShareFetchRequest, HandleShareFetch>("ShareFetch", {.min = 1, .max = 2}, Ordering::kPoll),
+      Row<ShareAcknowledgeRequest, HandleShareAcknowledge>("ShareAcknowledge", {.min = 1, .max = 2},
+                                                           Ordering::kRead),
+      Row<DescribeShareGroupOffsetsRequest, HandleDescribeShareGroupOffsets>(
+          "DescribeShareGroupOffsets", {.min = 0, .max = 1}),
+      Row<AlterShareGroupOffsetsRequest, HandleAlterShareGroupOffsets>("AlterShareGroupOffsets",
+                                                                       {.min = 0, .max = 0}),
+      Row<DeleteShareGroupOffsetsRequest, HandleDeleteShareGroupOffsets>("DeleteShareGroupOffsets",
+                                                                         {.min = 0, .max = 0}),
   };
 }
 
@@ -205,6 +221,7 @@ const std::vector<Api>& Apis() {
   static const std::vector<Api> table = [] {
     std::vector<Api> rows = LowerRows();
     for (const Api& row : UpperRows()) rows.push_back(row);
+    for (const Api& row : ShareGroupRows()) rows.push_back(row);
     return rows;
   }();
   return table;

@@ -17,6 +17,7 @@
 #include "server/kafka/referrals.h"
 #include "server/kafka/request_meter.h"
 #include "server/kafka/sequence_gaps.h"
+#include "server/kafka/share_sessions.h"
 #include "server/kafka/topic_ids.h"
 
 namespace jangada::server::quotas {
@@ -72,6 +73,7 @@ struct HandlerContext {
   TopicIds topic_ids;
   SequenceGaps sequence_gaps;
   Referrals referrals;
+  ShareSessions share_sessions;
   LogRateLimiter refusals;  // of transactions
 };
 

@@ -37,6 +37,9 @@ size_t CheapFrameBytes(const Broker& broker) {
     case AddOffsetsToTxnRequest::kKey:
     case EndTxnRequest::kKey:
     case TxnOffsetCommitRequest::kKey:
+    case ShareGroupHeartbeatRequest::kKey:
+    case ShareFetchRequest::kKey:
+    case ShareAcknowledgeRequest::kKey:
     case ConsumerGroupHeartbeatRequest::kKey: return kCheapBytes;
     default: return 0;
   }

@@ -7,6 +7,7 @@
 #include "server/monitoring/compaction_families.h"
 #include "server/monitoring/fetch_families.h"
 #include "server/monitoring/group_families.h"
+#include "server/monitoring/queue_families.h"
 #include "server/monitoring/quota_families.h"
 #include "server/monitoring/shard_families.h"
 #include "server/monitoring/transaction_families.h"
@@ -466,6 +467,7 @@ std::vector<Family> FamiliesOf(const NodeStats& stats) {
   AddGroups(stats, out);
   AddGroupFamilies(stats.replicas, out);
   AddTransactionFamilies(stats.replicas, stats.per_partition, out);
+  AddQueueFamilies(stats.replicas.queues, stats.names_groups, out);
   AddCompactionFamilies(stats.replicas, stats.per_partition, out);
   AddKafka(stats.kafka, out);
   Gauge(out, "jangada_kafka_oldest_produce_seconds",

@@ -242,7 +242,9 @@ void Node::Impl::BuildServices(std::vector<storage::GroupState> loaded) {
       .store = *store,
       .network = *transport,
       .shards = {},
-      .base = {.workers = &workers},
+      .base = {.workers = &workers,
+               .queue_memory = std::make_shared<queues::QueueMemory>(
+                   allowance.Scale(queues::QueueMemory::kMaxRuns))},
       .coordinator_bytes = allowance.Scale(groups::kMaxShardBytes),
       .on_status_round = [this] { watch->Look(); },
       // Before that a node knows no topics and nodes, or old ones,

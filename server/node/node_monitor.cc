@@ -273,6 +273,7 @@ void NodeMonitor::AskShards(const std::shared_ptr<Gathering>& gathering) {
     hosts[i]->shard().Post([this, gathering, i, &host = *hosts[i],
                             per_partition = gathering->stats.per_partition] {
       ReplicaTotals stats = host.stats(per_partition);
+      stats.queues = SumByTopic(host.QueueBacklogs({}));
       ClusterSample controller;
       RepairSample repairs;
       if (i == 0) {  // group 0's shard

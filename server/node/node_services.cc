@@ -371,7 +371,9 @@ void NodeServices::OnMetadata(ClusterMetadataPtr metadata) {
       if (!closed_) controller_services_->replica().TakeCheckpoint({});
     });
   }
+  const ClusterMetadataPtr before = metadata_.Get();
   metadata_.Set(metadata);
+  broker_->queues().OnMetadata(*before, *metadata);
   controller_services_->NoteCurrency();
   FollowMetadata(*metadata);
   // Not while history is replayed: values that were unset long ago would be in force again.

@@ -1,5 +1,6 @@
 #include "server/partition/partition.h"
 
+#include <functional>
 #include <utility>
 
 #include "server/partition/compactor.h"
@@ -27,7 +28,7 @@ class Partition::Machine final : public StateMachine {
     }
     const int64_t old_log_start = state_.log_start_offset();
     const int64_t old_stable_offset = state_.last_stable_offset();
-    state_.Apply(entry);
+    command ? state_.Apply(entry, *command) : state_.Apply(entry);
     if (command) partition_.OnCommand(*command);
     partition_.OnApplied(entry, old_log_start, old_stable_offset);
   }
@@ -42,7 +43,9 @@ class Partition::Machine final : public StateMachine {
   }
   Status RestoreState(std::string_view state, int64_t next_offset,
                       int64_t log_start_offset) override {
-    return state_.Restore(state, next_offset, log_start_offset);
+    TRY(state_.Restore(state, next_offset, log_start_offset));
+    partition_.queues_.CountRuns();
+    return {};
   }
   void OnLeaderReady(raft::Term) override { partition_.OnLeaderReady(); }
   void OnLeadershipLost() override { partition_.OnLeadershipLost(); }
@@ -62,10 +65,10 @@ Partition::Partition(const PartitionOptions& options, const ReplicaContext& cont
       appender_(core_),
       fetcher_(core_),
       offset_finder_(core_),
-      trimmer_(core_, [this](FetchRequest request,
-                             Fetcher::Done done) { Read(std::move(request), std::move(done)); }),
+      trimmer_(core_, std::bind_front(&Partition::Read, this)),
       producer_expiry_(core_),
       lost_batches_(core_),
+      queues_(core_, offset_finder_, std::bind_front(&Partition::Read, this)),
       replica_(options.replica, context,
                std::make_unique<Machine>(*this, state_, core_.options(), observer), observer) {}
 
@@ -73,6 +76,9 @@ Partition::~Partition() = default;
 
 void Partition::OnCommand(const PartitionCommand& command) {
   if (const auto* give_up = std::get_if<GiveUpCommand>(&command)) lost_batches_.OnGivenUp(*give_up);
+  if (const auto* open = std::get_if<queues::OpenQueue>(&command)) queues_.OnReplaced(open->id);
+  if (const auto* close = std::get_if<queues::CloseQueue>(&command)) queues_.OnReplaced(close->id);
+  queues_.CountRuns();
 }
 
 void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
@@ -80,6 +86,7 @@ void Partition::OnApplied(const raft::Entry& entry, int64_t old_log_start,
   if (state_.log_start_offset() != old_log_start) replica_.OnLogStartMoved();
   appender_.OnEntryApplied();
   fetcher_.OnEntryApplied(entry, old_stable_offset);
+  queues_.OnLogChanged();
   if (entry.type != raft::EntryType::kRecords) return;
   appender_.OnBatchApplied(entry);
   trimmer_.OnBatchApplied();
@@ -92,6 +99,7 @@ void Partition::OnLeaderReady() {
   UpdateCompactor();
   fetcher_.OnLeaderReady();
   appender_.OnLeaderReady();
+  queues_.Follow();
 }
 
 void Partition::OnLeadershipLost() {
@@ -99,6 +107,7 @@ void Partition::OnLeadershipLost() {
   producer_expiry_.OnLeadershipLost();
   compactor_.reset();
   appender_.OnLeadershipLost();
+  queues_.OnLeadershipLost();
   fetcher_.OnLeadershipLost();
 }
 
@@ -141,6 +150,7 @@ void Partition::UpdateConfig(const TopicConfig& config) {
 void Partition::UpdateTopic(const std::string& name, bool in_trash) {
   core_.UpdateTopic(name, in_trash);
   if (in_trash) fetcher_.WakeAll();
+  queues_.Follow();
 }
 
 // ---- requests ----

@@ -9,8 +9,8 @@
 // (surely not done), kUnavailable (about to lead, surely not done), kShuttingDown.
 //
 // Parts with their own state do the work: Appender, Fetcher, OffsetFinder, Trimmer, ProducerExpiry,
-// Compactor and LostBatches. They share a PartitionCore. The partition hands them its calls and the
-// events of its state machine.
+// Compactor, LostBatches and PartitionQueues. They share a PartitionCore. The partition hands them
+// its calls and the events of its state machine.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +30,7 @@
 #include "server/partition/partition_options.h"
 #include "server/partition/partition_state.h"
 #include "server/partition/producer_expiry.h"
+#include "server/partition/queues/partition_queues.h"
 #include "server/partition/requests.h"
 #include "server/partition/trimmer.h"
 #include "server/replication/replica.h"
@@ -95,6 +96,8 @@ class Partition final : public ReplicatedLog {
   /// has a copy. REQUIRES: the cluster has kRepairFeatureLevel.
   void GiveUpLost(int64_t base_offset, int64_t end_offset, Callback<Status> done);
 
+  queues::PartitionQueues& queues() { return queues_; }
+
   /// For the markers that coordinators send, and for operators.
   Participant& participant() { return appender_.participant(); }
   Result<std::vector<ProducerDescription>> DescribeProducers() const;
@@ -128,6 +131,7 @@ class Partition final : public ReplicatedLog {
   ProducerExpiry producer_expiry_;
   std::unique_ptr<Compactor> compactor_;  // while it leads a compacted topic
   LostBatches lost_batches_;
+  queues::PartitionQueues queues_;
 
   Replica replica_;  // last: it calls the machine, which uses all of the above
 };

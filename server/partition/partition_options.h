@@ -11,6 +11,7 @@
 #include "server/cluster/partition_view.h"
 #include "server/cluster/topic_config.h"
 #include "server/partition/duplicate_checker.h"
+#include "server/partition/queues/queue_host.h"
 #include "server/partition/transaction_calls.h"
 #include "server/replication/replica_options.h"
 
@@ -34,6 +35,8 @@ struct PartitionOptions {
   Workers* workers = nullptr;               // the node's; null: the shard does all the work
   int64_t compaction_check_us = 5'000'000;  // how often a leader looks what is dirty
   int64_t min_dirty_bytes = 1 << 20;        // less is compacted only when it is old
+  queues::QueueHost* queue_host = nullptr;  // null: the partition serves no queue
+  std::shared_ptr<queues::QueueMemory> queue_memory = {};  // the node's; set with the host
   /// The cluster's.
   std::function<uint32_t()> feature_level = [] { return kNewestFeatureLevel; };
   /// A batch that was appended before this date may have a wrong max timestamp in its header.

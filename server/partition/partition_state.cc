@@ -16,6 +16,7 @@ constexpr uint8_t kStateVersion = 1;
 constexpr uint8_t kStateWithTransactionsVersion = 2;
 constexpr uint8_t kCompactedStateVersion = 3;
 constexpr uint8_t kStateWithDeletedRecordsEndVersion = 4;
+constexpr uint8_t kStateWithQueuesVersion = 5;
 constexpr uint8_t kCommandVersion = 1;
 // Never renumber: on disk.
 constexpr uint8_t kTrim = 1;
@@ -24,6 +25,9 @@ constexpr uint8_t kGiveUp = 3;
 constexpr uint8_t kBeginTransaction = 4;
 constexpr uint8_t kCompact = 5;
 constexpr uint8_t kTrimBehindRecords = 6;
+constexpr uint8_t kOpenQueue = 7;
+constexpr uint8_t kCloseQueue = 8;
+constexpr uint8_t kSettleQueue = 9;
 
 std::optional<PartitionCommand> DecodeGiveUp(ByteReader& in) {
   GiveUpCommand command;
@@ -85,6 +89,15 @@ Bytes EncodeCommand(const PartitionCommand& command) {
   } else if (const auto* compact = std::get_if<CompactCommand>(&command)) {
     AppendBig<uint8_t>(&out, kCompact);
     out += EncodeFields(*compact);
+  } else if (const auto* open = std::get_if<queues::OpenQueue>(&command)) {
+    AppendBig<uint8_t>(&out, kOpenQueue);
+    out += EncodeFields(*open);
+  } else if (const auto* close = std::get_if<queues::CloseQueue>(&command)) {
+    AppendBig<uint8_t>(&out, kCloseQueue);
+    out += EncodeFields(*close);
+  } else if (const auto* settle = std::get_if<queues::SettleQueue>(&command)) {
+    AppendBig<uint8_t>(&out, kSettleQueue);
+    out += EncodeFields(*settle);
   } else {
     const auto& expire = std::get<ExpireProducersCommand>(command);
     AppendBig<uint8_t>(&out, kExpireProducers);
@@ -110,6 +123,9 @@ std::optional<PartitionCommand> DecodeCommand(std::string_view payload) {
   if (kind == kGiveUp) return DecodeGiveUp(in);
   if (kind == kBeginTransaction) return DecodeFields<BeginTransaction>(in.Take(in.remaining()));
   if (kind == kCompact) return DecodeFields<CompactCommand>(in.Take(in.remaining()));
+  if (kind == kOpenQueue) return DecodeFields<queues::OpenQueue>(in.Take(in.remaining()));
+  if (kind == kCloseQueue) return DecodeFields<queues::CloseQueue>(in.Take(in.remaining()));
+  if (kind == kSettleQueue) return DecodeFields<queues::SettleQueue>(in.Take(in.remaining()));
   if (kind != kExpireProducers) return std::nullopt;
   ExpireProducersCommand expire;
   const uint64_t count = in.UnsignedVarint();
@@ -136,7 +152,7 @@ void PartitionState::Apply(const raft::Entry& entry) {
   if (entry.type == raft::EntryType::kRecords) {
     ApplyRecords(entry);
   } else if (entry.type == raft::EntryType::kCommand) {
-    if (const auto command = DecodeCommand(entry.payload.view())) ApplyCommand(*command);
+    if (const auto command = DecodeCommand(entry.payload.view())) Apply(entry, *command);
   }
 }
 
@@ -186,8 +202,16 @@ void PartitionState::ApplyMarker(const raft::Entry& entry) {
   transactions_.EndBelow(marker->stable_offset);
 }
 
-void PartitionState::ApplyCommand(const PartitionCommand& command) {
-  if (const auto* trim = std::get_if<TrimCommand>(&command)) {
+void PartitionState::Apply(const raft::Entry& entry, const PartitionCommand& command) {
+  if (const auto* settle = std::get_if<queues::SettleQueue>(&command)) {
+    queues_.Apply(*settle, {log_start_offset_, high_watermark_});
+    queues_.command_bytes().Add(high_watermark_, entry.size());
+  } else if (const auto* open = std::get_if<queues::OpenQueue>(&command)) {
+    queues_.Apply(queues::OpenQueue{open->id, open->name,
+                                    std::clamp(open->start, log_start_offset_, high_watermark_)});
+  } else if (const auto* close = std::get_if<queues::CloseQueue>(&command)) {
+    queues_.Apply(*close);
+  } else if (const auto* trim = std::get_if<TrimCommand>(&command)) {
     Trim(*trim);
   } else if (const auto* expire = std::get_if<ExpireProducersCommand>(&command)) {
     for (const auto& idle : expire->idle) {
@@ -207,6 +231,7 @@ void PartitionState::Trim(const TrimCommand& trim) {
     const int64_t records_end = std::min(trim.records_end.value_or(offset), offset);
     if (records_end > log_start_offset_) deleted_records_end_offset_ = records_end;
     log_start_offset_ = offset;
+    queues_.Trim(offset, records_end);
   }
   // The run of offsets (or batch) that log_start_offset_ may lie inside of stays.
   while (epochs_.size() > 1 && epochs_[1].first_offset <= log_start_offset_) {
@@ -252,6 +277,10 @@ std::optional<TimePeak> PartitionState::first_dirty_peak() const {
 
 Bytes PartitionState::Encode() const {
   std::string out;
+  if (!queues_.is_unused()) {
+    AppendBig<uint8_t>(&out, kStateWithQueuesVersion);
+    AppendSized(&out, queues_.Encode());
+  }
   if (deleted_records_end_offset_ < log_start_offset_) {
     AppendBig<uint8_t>(&out, kStateWithDeletedRecordsEndVersion);
     AppendVarint(&out, deleted_records_end_offset_);
@@ -295,10 +324,18 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
   records_end_offset_ = next_offset;
   last_abort_offset_ = -1;
   compaction_ = {};
+  queues_ = {};
   if (state.empty()) return Status();
 
   ByteReader in(state);
   auto version = in.Big<uint8_t>();
+  if (version == kStateWithQueuesVersion) {
+    std::optional<queues::QueueStates> queues =
+        queues::QueueStates::Decode(in.Sized(), next_offset);
+    version = in.Big<uint8_t>();
+    if (!in.ok() || !queues) return Damaged();
+    queues_ = *std::move(queues);
+  }
   if (version == kStateWithDeletedRecordsEndVersion) {
     deleted_records_end_offset_ = std::min(in.Varint(), log_start_offset);
     version = in.Big<uint8_t>();
@@ -314,6 +351,12 @@ Status PartitionState::Restore(std::string_view state, int64_t next_offset,
       return Damaged();
     }
   }
+  return RestoreLog(version, in);
+}
+
+/// The first two forms, which the later ones end with.
+Status PartitionState::RestoreLog(uint8_t version, ByteReader& in) {
+  const int64_t next_offset = high_watermark_;
   if (version != kStateVersion && version != kStateWithTransactionsVersion) {
     return Error{ErrorCode::kUnsupportedVersion,
                  "a partition's checkpoint has format version " + std::to_string(version) +

@@ -1,7 +1,7 @@
 // PartitionState: what a partition's log results in: where it starts and ends, which term wrote
-// what, its idempotent producers and open transactions. A pure function of committed entries: equal
-// logs give equal states, whether applied live, replayed after a restart or taken from a
-// checkpoint. No clock; time comes in with entries only. Owned by a shard.
+// what, its idempotent producers, open transactions and queues. A pure function of committed
+// entries: equal logs give equal states, whether applied live, replayed after a restart or taken
+// from a checkpoint. No clock; time comes in with entries only. Owned by a shard.
 #pragma once
 
 #include <algorithm>
@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/coding.h"
 #include "base/compact_queue.h"
 #include "base/result.h"
 #include "raft/types.h"
 #include "server/partition/compaction_state.h"
 #include "server/partition/open_transactions.h"
 #include "server/partition/producers.h"
+#include "server/partition/queues/queue_states.h"
 
 namespace jangada::server {
 
@@ -48,9 +50,10 @@ struct GiveUpCommand {
   friend bool operator==(const GiveUpCommand&, const GiveUpCommand&) = default;
 };
 /// BeginTransaction: from kTransactionsFeatureLevel on.
-using PartitionCommand = std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand,
-                                      BeginTransaction, CompactCommand>;
-static_assert(std::variant_size_v<PartitionCommand> == 5,
+using PartitionCommand =
+    std::variant<TrimCommand, ExpireProducersCommand, GiveUpCommand, BeginTransaction,
+                 CompactCommand, queues::OpenQueue, queues::CloseQueue, queues::SettleQueue>;
+static_assert(std::variant_size_v<PartitionCommand> == 8,
               "programs without a new kind of command stop at it: propose it only where "
               "ClusterImage::feature_level is high enough (server/cluster/feature_level.h)");
 
@@ -90,6 +93,8 @@ class PartitionState {
   static std::optional<ProducerBatch> ProducerOf(const raft::Entry& entry);
 
   void Apply(const raft::Entry& entry);
+  /// The same for a command that is decoded already.
+  void Apply(const raft::Entry& entry, const PartitionCommand& command);
 
   /// Offset after the last committed record.
   int64_t high_watermark() const { return high_watermark_; }
@@ -110,6 +115,7 @@ class PartitionState {
   const Producers& producers() const { return producers_; }
   const OpenTransactions& transactions() const { return transactions_; }
   const CompactionState& compaction() const { return compaction_; }
+  const queues::QueueStates& queues() const { return queues_; }
   /// The term that wrote `offset`; 0 when it was trimmed or is not there.
   raft::Term EpochOf(int64_t offset) const;
   const std::vector<EpochStart>& epochs() const { return epochs_; }
@@ -138,8 +144,8 @@ class PartitionState {
  private:
   void ApplyRecords(const raft::Entry& entry);
   void ApplyMarker(const raft::Entry& entry);
-  void ApplyCommand(const PartitionCommand& command);
   void Trim(const TrimCommand& trim);
+  Status RestoreLog(uint8_t version, ByteReader& in);
 
   // 1. 0 <= log_start_offset_ <= high_watermark_; neither goes back.
   int64_t high_watermark_ = 0;
@@ -159,6 +165,7 @@ class PartitionState {
   CompactionState compaction_;
   // 6. At most log_start_offset_. While they are equal, checkpoints leave it out.
   int64_t deleted_records_end_offset_ = 0;
+  queues::QueueStates queues_;
 };
 
 }  // namespace jangada::server

@@ -15,6 +15,21 @@ constexpr uint64_t kRetentionPhases = 64;  // the partitions of a node look at d
 constexpr int64_t kMostJudgedBytes = 256 << 20;
 constexpr size_t kJudgedAtOnce = 1 << 20;
 
+/// The rows as if no queue had written to the log: acknowledgements must not make retention.bytes
+/// delete records earlier. Where their bytes are not known exactly, more is kept.
+std::vector<storage::SparseRow> WithoutQueueCommands(std::vector<storage::SparseRow> rows,
+                                                     const queues::CommandBytes& commands) {
+  if (commands.empty()) return rows;
+  const int64_t end = rows.empty() ? 0 : rows.back().bytes_before;
+  for (storage::SparseRow& row : rows) {
+    row.bytes_before = std::min(end, row.bytes_before + commands.From(row.base_offset));
+  }
+  for (size_t i = 1; i < rows.size(); ++i) {
+    rows[i].bytes_before = std::max(rows[i].bytes_before, rows[i - 1].bytes_before);
+  }
+  return rows;
+}
+
 }  // namespace
 
 Trimmer::~Trimmer() { core_.executor().Cancel(retention_timer_); }
@@ -125,7 +140,8 @@ void Trimmer::OnRetentionRows(const std::vector<storage::SparseRow>& rows, int64
   const RetentionRange range{.log_start_offset = state_.log_start_offset(),
                              .high_watermark = high_watermark};
   oversized_to_ =
-      RetentionOffset(rows, {.retention_bytes = core_.config().retention_bytes}, range, now_ms);
+      RetentionOffset(WithoutQueueCommands(rows, state_.queues().command_bytes()),
+                      {.retention_bytes = core_.config().retention_bytes}, range, now_ms);
   const int64_t offset =
       std::max(oversized_to_,
                RetentionOffset(rows, {.retention_ms = by_time ? core_.config().retention_ms : -1},

@@ -12,6 +12,7 @@
 #include "jangada/v1/status.grpc.pb.h"
 #include "server/broker/broker.h"
 #include "server/broker/limits.h"
+#include "server/broker/queue_broker.h"
 #include "server/broker/transaction_broker.h"
 #include "server/diagnosis/diagnose.h"
 #include "server/grpc/admin/listener_checks.h"
@@ -25,6 +26,7 @@
 #include "server/net/grpc_tls.h"
 #include "server/reports/compaction_report.h"
 #include "server/reports/node_reporter.h"
+#include "server/reports/queue_report.h"
 #include "server/reports/quota_report.h"
 #include "server/reports/transaction_report.h"
 
@@ -172,15 +174,21 @@ class StatusService {
     struct Led {
       std::vector<TransactionDescription> transactions;
       std::vector<PartitionView> compacted;
+      std::vector<QueueBacklog> queues;
     };
     const auto add = [report, now_ms = broker_.DateMs()](Led all) {
       AddLongTransactions(std::move(all.transactions), *report);
       AddTroubledCleanings(all.compacted, now_ms, *report);
+      AddTroubledQueues(all.queues, *report);
     };
     const auto led = std::make_shared<Led>();
     const auto latch = std::make_shared<Latch>(
-        2,
+        3,
         [led, answer = IfInTime<Led>(add, std::move(done))]() mutable { answer(std::move(*led)); });
+    broker_.queues().SurveyHere({}, [led, latch](QueueSurvey survey) {
+      led->queues = std::move(survey.backlogs);
+      latch->Done();
+    });
     DescribeCompactedPartitions(broker_, [led, latch](std::vector<PartitionView> views) {
       led->compacted = std::move(views);
       latch->Done();

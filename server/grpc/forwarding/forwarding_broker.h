@@ -91,6 +91,7 @@ class ForwardingBroker {
 
  private:
   friend class ProduceQueue;
+  friend class QueueLeaders;
 
   /// The other node to ask; nullptr: this one answers.
   std::shared_ptr<Peer> Remote(std::optional<NodeId> node, const CallScope& scope);

@@ -45,9 +45,11 @@ void EachPair(const auto& asked, const auto& answers, const auto& visit) {
 void AuditConfigs(const Gate& gate, const auto& request, const AlterConfigsResponse& response) {
   if (request.validate_only) return;
   EachPair(request.resources, response.resources, [&](const auto& asked, const auto& answer) {
-    const bool is_topic = asked.type == ResourceType::kTopic;
-    gate.Audit(is_topic ? Resource::Topic(asked.name) : Resource::Cluster(),
-               WithConfigs("", asked.configs, answer.error_code == Code::kNone), OutcomeOf(answer));
+    Resource resource = Resource::Cluster();
+    if (asked.type == ResourceType::kTopic) resource = Resource::Topic(asked.name);
+    if (asked.type == ResourceType::kGroup) resource = Resource::Group(asked.name);
+    gate.Audit(resource, WithConfigs("", asked.configs, answer.error_code == Code::kNone),
+               OutcomeOf(answer));
   });
 }
 
@@ -120,6 +122,26 @@ void AuditChanges(const Gate& gate, const CreatePartitionsRequest& request,
   EachPair(request.topics, response.results, [&](const auto& asked, const auto& answer) {
     gate.Audit(Resource::Topic(asked.name), Field("partitions", asked.count), OutcomeOf(answer));
   });
+}
+
+void AuditChanges(const Gate& gate, const AlterShareGroupOffsetsRequest& request,
+                  const AlterShareGroupOffsetsResponse& response) {
+  std::string offsets;
+  for (const auto& topic : request.topics) {
+    offsets += (offsets.empty() ? "topic=" : " topic=") + topic.name;
+    for (const auto& [index, start_offset] : topic.partitions) {
+      offsets += " " + std::to_string(index) + ":" + std::to_string(start_offset);
+    }
+  }
+  gate.Audit(Resource::Group(request.group_id), offsets, OutcomeOf(response));
+}
+
+void AuditChanges(const Gate& gate, const DeleteShareGroupOffsetsRequest& request,
+                  const DeleteShareGroupOffsetsResponse& response) {
+  std::string topics;
+  for (const auto& topic : request.topics)
+    topics += (topics.empty() ? "topic=" : " topic=") + topic.name;
+  gate.Audit(Resource::Group(request.group_id), topics, OutcomeOf(response));
 }
 
 void AuditChanges(const Gate& gate, const DeleteGroupsRequest& request,

@@ -20,6 +20,10 @@ void AuditChanges(const Gate&, const AlterPartitionReassignmentsRequest&,
 void AuditChanges(const Gate&, const OffsetCommitRequest&, const OffsetCommitResponse&);
 void AuditChanges(const Gate&, const TxnOffsetCommitRequest&, const TxnOffsetCommitResponse&);
 void AuditChanges(const Gate&, const OffsetDeleteRequest&, const OffsetDeleteResponse&);
+void AuditChanges(const Gate&, const AlterShareGroupOffsetsRequest&,
+                  const AlterShareGroupOffsetsResponse&);
+void AuditChanges(const Gate&, const DeleteShareGroupOffsetsRequest&,
+                  const DeleteShareGroupOffsetsResponse&);
 void AuditChanges(const Gate&, const WriteTxnMarkersRequest&, const WriteTxnMarkersResponse&);
 
 }  // namespace jangada::server::kafka

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/kafka/handlers/share_exchange.h"
 #include "server/kafka/protocol/messages/17_sasl_handshake.h"
 #include "server/kafka/protocol/messages/18_api_versions.h"
 #include "server/kafka/protocol/messages/36_sasl_authenticate.h"
@@ -156,6 +157,8 @@ void Connection::HandToWorkers(Callback<> serve) {
                                     });
                                   });
 }
+
+void Connection::OnClosed() { CloseShareSessions(shared_, number_); }
 
 void Connection::Mute(int64_t for_us) {
   if (for_us <= MutedUs()) return;

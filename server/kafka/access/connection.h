@@ -78,6 +78,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Differs between the connections of sockets; 0 without a `post`.
   uint64_t number() const { return number_; }
 
+  /// The socket is closed: the share sessions that it carried end.
+  void OnClosed();
+
   /// The client is over a quota: no further request is read for so long, or until quotas change.
   /// REQUIRES: the node has a Throttle.
   void Mute(int64_t for_us);

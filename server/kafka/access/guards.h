@@ -36,6 +36,13 @@ bool Guard(Call<DeleteGroupsRequest>& call, Gate& gate);
 bool Guard(Call<ListGroupsRequest>& call, Gate& gate);
 bool Guard(Call<OffsetDeleteRequest>& call, Gate& gate);
 
+// share_guards.cc
+bool Guard(Call<ShareGroupHeartbeatRequest>& call, Gate& gate);
+bool Guard(Call<ShareGroupDescribeRequest>& call, Gate& gate);
+bool Guard(Call<DescribeShareGroupOffsetsRequest>& call, Gate& gate);
+bool Guard(Call<AlterShareGroupOffsetsRequest>& call, Gate& gate);
+bool Guard(Call<DeleteShareGroupOffsetsRequest>& call, Gate& gate);
+
 // transaction_guards.cc
 bool Guard(Call<AddPartitionsToTxnRequest>& call, Gate& gate);
 bool Guard(Call<AddOffsetsToTxnRequest>& call, Gate& gate);

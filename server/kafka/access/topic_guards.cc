@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "server/cluster/queue_config.h"
 #include "server/kafka/access/denied.h"
 #include "server/kafka/access/guards.h"
 
@@ -51,9 +52,30 @@ std::optional<DeleteTopicsResponse::Topic> RefuseDeletion(const DeleteTopicsRequ
   return refusal;
 }
 
+/// Whoever names a topic for dead letters must be allowed to write to it.
+Code CheckGroupConfigs(const auto& asked, Gate& gate) {
+  if (!gate.AllowsGroup(asked.name)) return Code::kGroupAuthorizationFailed;
+  if constexpr (requires { asked.configs; }) {
+    for (const auto& config : asked.configs) {
+      const std::string target =
+          config.name == kDeadLetterTopicKey ? config.value.value_or("") : "";
+      if (!target.empty() &&
+          !gate.May(security::Operation::kWrite, security::Resource::Topic(target))) {
+        return kTopicDenied;
+      }
+    }
+  }
+  return Code::kNone;
+}
+
 template <class Request, class Response, class Answer>
 bool GuardConfigs(Call<Request>& call, Gate& gate, std::vector<Answer> Response::* answers) {
   const auto refusal_of = [&gate](const auto& asked) -> std::optional<Answer> {
+    if (asked.type == ResourceType::kGroup) {
+      const Code code = CheckGroupConfigs(asked, gate);
+      if (code == Code::kNone) return std::nullopt;
+      return Answer{code, kDeniedMessage, asked.type, asked.name};
+    }
     const bool is_topic = asked.type == ResourceType::kTopic;
     if (is_topic ? gate.AllowsTopic(asked.name) : gate.AllowsCluster()) return std::nullopt;
     return Answer{is_topic ? kTopicDenied : Code::kClusterAuthorizationFailed, kDeniedMessage,

@@ -8,6 +8,7 @@
 #include "server/groups/consumer_protocol.h"
 #include "server/kafka/handlers/group_codes.h"
 #include "server/kafka/handlers/handlers.h"
+#include "server/kafka/handlers/share_groups.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -35,8 +36,12 @@ class Filter {
 }  // namespace
 
 void HandleListGroups(Call<ListGroupsRequest> call) {
-  GroupBroker& groups = call.broker().groups();
-  const auto answer = [](Call<ListGroupsRequest>& asked, GroupList list) {
+  struct Lists {
+    GroupList groups;
+    QueueSurvey queues;
+  };
+  const auto answer = [](Call<ListGroupsRequest>& asked, Lists lists) {
+    GroupList& list = lists.groups;
     ListGroupsResponse response{.error_code = CodeOf(list.error), .groups = {}};
     const Filter states(asked.request.states_filter);
     const Filter types(asked.request.types_filter);
@@ -49,9 +54,24 @@ void HandleListGroups(Call<ListGroupsRequest> call) {
            .group_state = NameOf(group.state),
            .group_type = type});
     }
+    for (const auto& [queue, members] : lists.queues.member_counts) {
+      const char* state = ShareGroupState(static_cast<size_t>(members));
+      if (!states.Passes(state) || !types.Passes("share")) continue;
+      response.groups.push_back({.group_id = queue,
+                                 .protocol_type = "share",
+                                 .group_state = state,
+                                 .group_type = "share"});
+    }
     asked.Answer(response);
   };
-  groups.List(ContinueWith<GroupList>(std::move(call), answer));
+  Broker& broker = call.broker();
+  broker.queues().SurveyHere({}, [&broker, done = ContinueWith<Lists>(std::move(call), answer)](
+                                     QueueSurvey queues) mutable {
+    broker.groups().List(
+        [queues = std::move(queues), done = std::move(done)](GroupList list) mutable {
+          done({std::move(list), std::move(queues)});
+        });
+  });
 }
 
 }  // namespace jangada::server::kafka

@@ -1,8 +1,8 @@
 // ApiVersions, key 18, v0 to v5: the table of apis.cc. (What another version gets: dispatcher.cc.)
 // From v3 on a client names its software, in a form that Kafka insists on, and is told the
-// features `transaction.version`, `group.version` and `metadata.version`, once the cluster has
-// them. In v5 a client that expects another node or cluster at this address is told to bootstrap
-// again. A probe of `jangada status` is also told who answers.
+// features `transaction.version`, `group.version`, `metadata.version` and `share.version`, once the
+// cluster has them. In v5 a client that expects another node or cluster at this address is told to
+// bootstrap again. A probe of `jangada status` is also told who answers.
 #include <algorithm>
 
 #include "server/kafka/access/connection.h"
@@ -20,6 +20,8 @@ constexpr int16_t kTransactionVersion = 2;
 constexpr const char* kMetadataFeature = "metadata.version";
 constexpr int16_t kMetadataVersion = 25;
 constexpr const char* kGroupFeature = "group.version";
+constexpr const char* kShareFeature = "share.version";
+constexpr int16_t kShareVersion = 2;  // with dead letters
 
 bool IsLetterOrDigit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -44,6 +46,9 @@ void AddFeatures(uint32_t feature_level, ApiVersionsResponse* response) {
   response->finalized_features.push_back({kGroupFeature, 1, 1});
   response->supported_features.push_back({kMetadataFeature, kMetadataVersion, kMetadataVersion});
   response->finalized_features.push_back({kMetadataFeature, kMetadataVersion, kMetadataVersion});
+  if (feature_level < kQueueFeatureLevel) return;
+  response->supported_features.push_back({kShareFeature, kShareVersion, kShareVersion});
+  response->finalized_features.push_back({kShareFeature, kShareVersion, kShareVersion});
 }
 
 /// KIP-1242.

@@ -1,11 +1,12 @@
-// DescribeConfigs, key 32, v0 to v4, on any node. A topic's settings, each with where its value
-// comes from; of a node only what tells clients about its APIs.
+// DescribeConfigs, key 32, v0 to v4, on any node. A topic's or a share group's settings, each with
+// where its value comes from; of a node only what tells clients about its APIs.
 #include <algorithm>
 #include <array>
 #include <map>
 #include <string_view>
 #include <utility>
 
+#include "server/cluster/queue_set.h"
 #include "server/cluster/topic_config.h"
 #include "server/kafka/handlers/cluster_view.h"
 #include "server/kafka/handlers/config_resources.h"
@@ -43,15 +44,16 @@ int8_t TypeOf(const std::string& name, const std::string& value) {
   return fits && std::ranges::count(kInts, name) > 0 ? kInt : kLong;
 }
 
-Config Describe(TopicConfigRow row, const DescribeConfigsRequest& request) {
+Config Describe(TopicConfigRow row, const DescribeConfigsRequest& request,
+                ConfigSource source = ConfigSource::kTopic) {
   Config config{.name = row.name,
                 .value = row.value,
                 .is_default = row.is_default,
-                .source = row.is_default ? ConfigSource::kDefault : ConfigSource::kTopic,
+                .source = row.is_default ? ConfigSource::kDefault : source,
                 .type = TypeOf(row.name, row.value)};
   if (request.include_documentation) config.documentation = std::move(row.documentation);
   if (request.include_synonyms) {
-    if (!row.is_default) config.synonyms.push_back({row.name, row.value, ConfigSource::kTopic});
+    if (!row.is_default) config.synonyms.push_back({row.name, row.value, source});
     config.synonyms.push_back({row.name, row.default_value, ConfigSource::kDefault});
   }
   return config;
@@ -92,6 +94,14 @@ DescribeConfigsResponse::Result Describe(const Call<DescribeConfigsRequest>& cal
   }
   if (asked.type == ResourceType::kBroker) {
     DescribeNode(call, asked, &result);
+    return result;
+  }
+  if (asked.type == ResourceType::kGroup) {
+    const auto queue = FindQueue(*call.broker().metadata(), asked.name);
+    for (TopicConfigRow& row : DescribeQueueConfig(queue ? queue->configs : QueueInfo().configs)) {
+      if (!IsWanted(asked, row.name)) continue;
+      result.configs.push_back(Describe(std::move(row), call.request, ConfigSource::kGroup));
+    }
     return result;
   }
   const auto topic = call.broker().metadata()->FindTopic(asked.name);

@@ -3,6 +3,8 @@
 // Kafka.)
 #include <memory>
 
+#include "server/cluster/queue_set.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/config_resources.h"
 #include "server/kafka/handlers/handlers.h"
 
@@ -20,11 +22,16 @@ void HandleAlterConfigs(Call<AlterConfigsRequest> call) {
     if (topic != nullptr) {
       for (const auto& [name, value] : topic->configs) resource.changes[name] = std::nullopt;
     }
+    const auto queue = FindQueue(*call.broker().metadata(), asked.name);
+    if (asked.type == ResourceType::kGroup && queue != nullptr) {
+      for (const auto& [name, value] : queue->configs) resource.changes[name] = std::nullopt;
+    }
     for (const AlterConfigsRequest::Config& config : asked.configs) {
       resource.changes[config.name] = config.value;
     }
   }
-  auto changer = std::make_shared<ConfigChanger>(call.broker(), call.request.validate_only);
+  auto changer = std::make_shared<ConfigChanger>(call.broker(), call.request.validate_only,
+                                                 call.connection().owner());
   auto shared = std::make_shared<Call<AlterConfigsRequest>>(std::move(call));
   changer->Start(std::move(resources),
                  [shared](const AlterConfigsResponse& response) { shared->Answer(response); });

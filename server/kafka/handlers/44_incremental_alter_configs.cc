@@ -5,6 +5,7 @@
 #include <set>
 
 #include "server/cluster/topic_config.h"
+#include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/config_resources.h"
 #include "server/kafka/handlers/handlers.h"
 
@@ -91,7 +92,8 @@ ConfigChanger::Resource Read(const Broker& broker,
 void HandleIncrementalAlterConfigs(Call<IncrementalAlterConfigsRequest> call) {
   std::vector<ConfigChanger::Resource> resources;
   for (const auto& asked : call.request.resources) resources.push_back(Read(call.broker(), asked));
-  auto changer = std::make_shared<ConfigChanger>(call.broker(), call.request.validate_only);
+  auto changer = std::make_shared<ConfigChanger>(call.broker(), call.request.validate_only,
+                                                 call.connection().owner());
   auto shared = std::make_shared<Call<IncrementalAlterConfigsRequest>>(std::move(call));
   changer->Start(std::move(resources),
                  [shared](const AlterConfigsResponse& response) { shared->Answer(response); });

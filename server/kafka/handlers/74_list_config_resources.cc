@@ -1,9 +1,10 @@
-// ListConfigResources, key 74, v0 and v1: the topics and the nodes. Groups and clients' metrics
-// have no settings here, so their lists are empty; v0 asks only for the latter.
+// ListConfigResources, key 74, v0 and v1: the topics, the nodes, and the queues that have settings.
+// Clients' metrics have none here, so their list is empty; v0 asks only for that.
 #include <algorithm>
 #include <array>
 #include <string>
 
+#include "server/cluster/queue_set.h"
 #include "server/kafka/handlers/handlers.h"
 
 namespace jangada::server::kafka {
@@ -28,6 +29,11 @@ void HandleListConfigResources(Call<ListConfigResourcesRequest> call) {
   if (is_asked(Response::kTopic)) {
     for (const auto& [name, topic] : metadata->topics) {
       response.resources.push_back({name, Response::kTopic});
+    }
+  }
+  if (is_asked(Response::kGroup) && metadata->queues != nullptr) {
+    for (const auto& [name, queue] : metadata->queues->by_name) {
+      if (!queue->configs.empty()) response.resources.push_back({name, Response::kGroup});
     }
   }
   for (const int8_t type : {Response::kBroker, Response::kBrokerLogger}) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/latch.h"
+#include "server/broker/queue_broker.h"
 #include "server/cluster/topic_config.h"
 #include "server/kafka/handlers/cluster_view.h"
 
@@ -37,6 +38,22 @@ ConfigRefusal CheckBrokerChanges(const Broker& broker, const std::string& name,
   return {};
 }
 
+QueueChange ChangeOfGroup(const std::string& name, ConfigChanges changes, std::string owner = {}) {
+  return {.kind = QueueChange::Kind::kConfigure,
+          .name = name,
+          .owner = std::move(owner),
+          .configs = std::move(changes)};
+}
+
+ConfigRefusal CheckGroupChanges(const ClusterMetadata& metadata, const std::string& name,
+                                const ConfigChanges& changes) {
+  const Status valid = CheckQueueName(metadata, name);
+  if (!valid.ok()) return {Code::kInvalidRequest, valid.error().message};
+  const Result<QueueInfo> queue = Configured(metadata, ChangeOfGroup(name, changes));
+  if (!queue.ok()) return {Code::kInvalidConfig, queue.error().message};
+  return {};
+}
+
 }  // namespace
 
 bool IsIgnoredBrokerConfig(const std::string& name) {
@@ -56,8 +73,9 @@ ConfigRefusal CheckMinInSync(int32_t replication_factor, const std::string& valu
 ConfigRefusal CheckChanges(const Broker& broker, ResourceType type, const std::string& name,
                            const ConfigChanges& changes) {
   if (type == ResourceType::kBroker) return CheckBrokerChanges(broker, name, changes);
+  if (type == ResourceType::kGroup) return CheckGroupChanges(*broker.metadata(), name, changes);
   if (type != ResourceType::kTopic) {
-    return {Code::kInvalidRequest, "only topics and nodes have configs here"};
+    return {Code::kInvalidRequest, "only topics, share groups and nodes have configs here"};
   }
   const auto topic = broker.metadata()->FindTopic(name);
   if (topic == nullptr) {
@@ -99,20 +117,25 @@ void ConfigChanger::Start(std::vector<Resource> resources, Callback<AlterConfigs
       answer->error_code = refusal.code;
       answer->error_message = std::move(refusal.message);
     }
-    const bool is_change = refusal.code == Code::kNone && resource.type == ResourceType::kTopic &&
+    const bool is_change = refusal.code == Code::kNone && resource.type != ResourceType::kBroker &&
                            !validate_only_ && !resource.changes.empty();
     if (!is_change) {
       left->Done();
       continue;
     }
-    broker_.AlterTopicConfigs(resource.name, std::move(resource.changes),
-                              [changer = shared_from_this(), left, answer](const Status& altered) {
-                                if (!altered.ok()) {
-                                  answer->error_code = AdminCodeOf(altered.error().code);
-                                  answer->error_message = altered.error().message;
-                                }
-                                left->Done();
-                              });
+    const auto on_altered = [changer = shared_from_this(), left, answer](const Status& altered) {
+      if (!altered.ok()) {
+        answer->error_code = AdminCodeOf(altered.error().code);
+        answer->error_message = altered.error().message;
+      }
+      left->Done();
+    };
+    if (resource.type == ResourceType::kGroup) {
+      broker_.queues().Change(ChangeOfGroup(resource.name, std::move(resource.changes), owner_),
+                              on_altered);
+    } else {
+      broker_.AlterTopicConfigs(resource.name, std::move(resource.changes), on_altered);
+    }
   }
   left->Done();
 }

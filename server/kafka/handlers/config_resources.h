@@ -1,6 +1,7 @@
 // ConfigResources: what the three requests about configs share: which resources there are, and how
-// their settings are described and changed. A topic has the settings of topic_config.h. A node has
-// none that can be changed here: its own come from its configuration file. Any thread.
+// their settings are described and changed. A topic has the settings of topic_config.h, and a group
+// those of queue_config.h. A node has none that can be changed here: its own come from its
+// configuration file. Any thread.
 #pragma once
 
 #include <map>
@@ -37,8 +38,8 @@ ConfigRefusal CheckMinInSync(int32_t replication_factor, const std::string& valu
 /// Changes resources, all of them side by side, and collects what became of each.
 class ConfigChanger : public std::enable_shared_from_this<ConfigChanger> {
  public:
-  ConfigChanger(Broker& broker, bool validate_only)
-      : broker_(broker), validate_only_(validate_only) {}
+  ConfigChanger(Broker& broker, bool validate_only, std::string owner)
+      : broker_(broker), validate_only_(validate_only), owner_(std::move(owner)) {}
 
   struct Resource {
     ResourceType type = ResourceType::kUnknown;
@@ -51,6 +52,7 @@ class ConfigChanger : public std::enable_shared_from_this<ConfigChanger> {
  private:
   Broker& broker_;
   const bool validate_only_;
+  const std::string owner_;  // of a queue that gets its first settings
   AlterConfigsResponse response_;
 };
 

@@ -7,7 +7,7 @@
 #include "server/kafka/access/connection.h"
 #include "server/kafka/handlers/aborted_list.h"
 #include "server/kafka/handlers/cluster_view.h"
-#include "storage/record_batch/record_batch.h"
+#include "server/kafka/handlers/served_batch.h"
 
 namespace jangada::server::kafka {
 namespace {
@@ -18,15 +18,6 @@ constexpr int16_t kFirstWithIds = 13;
 constexpr size_t kWaitReadBytes = 1 << 20;
 /// A client that gets no records for want of room is asked to wait so long (KIP-219).
 constexpr int32_t kNoRoomPauseMs = 100;
-
-/// A batch as a consumer must see it: a head with its place in the log, and the rest as it lies in
-/// the cache.
-void AddBatch(const FetchedBatch& batch, Records* records) {
-  records->parts.emplace_back(
-      storage::ServedHead(batch.bytes.view(), batch.base_offset, batch.leader_epoch));
-  records->parts.push_back(
-      batch.bytes.Slice(storage::kServedHeadSize, batch.bytes.size() - storage::kServedHeadSize));
-}
 
 }  // namespace
 
@@ -260,7 +251,7 @@ void FetchWork::Finish() {
       // Reads ran side by side, and each may have brought one batch too many.
       if (bytes > 0 && bytes + batch.bytes.size() > max_bytes_) break;
       bytes += batch.bytes.size();
-      AddBatch(batch, &*answer.records);
+      AddServedBatch(batch, &*answer.records);
       ++served;
     }
     if (read_committed_) {

@@ -57,6 +57,12 @@
 #include "server/kafka/protocol/messages/74_list_config_resources.h"
 #include "server/kafka/protocol/messages/75_describe_topic_partitions.h"
 #include "server/kafka/protocol/messages/76_share_group_heartbeat.h"
+#include "server/kafka/protocol/messages/77_share_group_describe.h"
+#include "server/kafka/protocol/messages/78_share_fetch.h"
+#include "server/kafka/protocol/messages/79_share_acknowledge.h"
+#include "server/kafka/protocol/messages/90_describe_share_group_offsets.h"
+#include "server/kafka/protocol/messages/91_alter_share_group_offsets.h"
+#include "server/kafka/protocol/messages/92_delete_share_group_offsets.h"
 
 namespace jangada::server::kafka {
 
@@ -114,5 +120,11 @@ void HandleConsumerGroupDescribe(Call<ConsumerGroupDescribeRequest> call);
 void HandleListConfigResources(Call<ListConfigResourcesRequest> call);
 void HandleDescribeTopicPartitions(Call<DescribeTopicPartitionsRequest> call);
 void HandleShareGroupHeartbeat(Call<ShareGroupHeartbeatRequest> call);
+void HandleShareGroupDescribe(Call<ShareGroupDescribeRequest> call);
+void HandleShareFetch(Call<ShareFetchRequest> call);
+void HandleShareAcknowledge(Call<ShareAcknowledgeRequest> call);
+void HandleDescribeShareGroupOffsets(Call<DescribeShareGroupOffsetsRequest> call);
+void HandleAlterShareGroupOffsets(Call<AlterShareGroupOffsetsRequest> call);
+void HandleDeleteShareGroupOffsets(Call<DeleteShareGroupOffsetsRequest> call);
 
 }  // namespace jangada::server::kafka

@@ -118,6 +118,7 @@ void Session::Close(const std::string& why) {
   if (std::exchange(closed_, true)) return;
   log::Debug("closed kafka connection address={} reason=\"{}\"", address_, why);
   gone_->Cancel();
+  connection_->OnClosed();
   SendCloseNotify();
   error_code ignored;
   socket_.close(ignored);

@@ -95,6 +95,10 @@ enum class Code : int16_t {
   kMismatchedEndpointType = 114,
   kUnsupportedEndpointType = 115,
   kTransactionAbortable = 120,
+  kInvalidRecordState = 121,
+  kShareSessionNotFound = 122,
+  kInvalidShareSessionEpoch = 123,
+  kShareSessionLimitReached = 133,
   kRebootstrapRequired = 129,
   kInvalidRegularExpression = 128,
 };

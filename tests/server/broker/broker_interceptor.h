@@ -86,6 +86,7 @@ class BrokerInterceptor final : public Broker {
     return real_.groups();
   }
   TransactionBroker& transactions() override { return real_.transactions(); }
+  QueueBroker& queues() override { return real_.queues(); }
   void Produce(ProduceRequest request, Callback<Result<ProduceResult>> done) override;
   void Fetch(FetchRequest request, Callback<Result<FetchResult>> done) override;
   void ListOffset(TopicPartition where, int64_t timestamp_ms,

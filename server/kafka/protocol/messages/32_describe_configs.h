@@ -8,7 +8,13 @@
 namespace jangada::server::kafka {
 
 /// What a setting belongs to, in all requests about configs.
-enum class ResourceType : int8_t { kUnknown = 0, kTopic = 2, kBroker = 4, kBrokerLogger = 8 };
+enum class ResourceType : int8_t {
+  kUnknown = 0,
+  kTopic = 2,
+  kBroker = 4,
+  kBrokerLogger = 8,
+  kGroup = 32
+};
 
 /// Where a value comes from.
 enum class ConfigSource : int8_t {
@@ -18,6 +24,7 @@ enum class ConfigSource : int8_t {
   kDynamicDefaultBroker = 3,
   kStaticBroker = 4,
   kDefault = 5,
+  kGroup = 8,
 };
 
 struct DescribeConfigsResponse {

@@ -1,0 +1,216 @@
+#include "server/partition/queues/acquirer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace jangada::server::queues {
+namespace {
+
+constexpr size_t kFreshReadBytes = 256 << 10;
+constexpr size_t kRetryReadBytes = 32 << 10;
+constexpr int kMostReadsOfCall = 64;
+constexpr int kStepsOfTurn = 2'000;
+constexpr int32_t kMostRecordsUnpackedOnShard = 20'000;
+/// The last attempts are made singly, so that a record that kills its worker takes no other along.
+constexpr int kSingleAttempts = 2;
+
+}  // namespace
+
+Acquirer::~Acquirer() {
+  for (Call& call : std::exchange(calls_, {})) call.done(QueueMoved());
+}
+
+void Acquirer::Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done) {
+  calls_.push_back({std::move(request), std::move(done)});
+  Pump();
+}
+
+void Acquirer::DropBatches() {
+  fresh_.Clear();
+  retried_.Clear();
+}
+
+// ---- what goes next ----
+
+bool Acquirer::IsFull() const {
+  const size_t runs = std::max(core_.table.runs(), core_.applied().unfinished.size());
+  if (runs < kModestRuns) return false;
+  return runs >= kMaxRuns || core_.memory().runs >= core_.memory().max_runs ||
+         core_.partition.state().queues().unfinished_runs() >= kMaxRunsOfPartition;
+}
+
+int64_t Acquirer::LockRoom() const {
+  return journal_.is_refused() ? 0 : core_.config.max_locks - core_.table.records(Phase::kLocked);
+}
+
+/// A long run falls apart as its records fail with different delays. So at the limit the pieces go
+/// first, and the run itself waits while they are delayed.
+std::optional<Acquirer::Candidate> Acquirer::Choose() const {
+  const DeliveryTable& table = core_.table;
+  const OffsetRange visible{0, core_.end_offset()};
+  const bool is_crowded = table.runs() >= kMaxRuns;
+  if (const auto* ready = is_crowded ? table.Last(Phase::kReady) : table.First(Phase::kReady)) {
+    const size_t waiting_runs = table.runs(Phase::kDelayed) + table.runs(Phase::kCondemned);
+    const bool would_crowd = waiting_runs >= kMaxRuns + kMaxRuns / 4 && ready->offsets.size() > 1;
+    const OffsetRange offsets = ready->offsets.Within(visible);
+    if (would_crowd || offsets.empty()) return std::nullopt;
+    return Candidate{offsets, ready->value.deliveries};
+  }
+  if (table.next() >= visible.end || IsFull()) return std::nullopt;
+  return Candidate{.offsets = {table.next(), visible.end}, .is_new = true};
+}
+
+bool Acquirer::IsSuspect(const Candidate& candidate) const {
+  return candidate.deliveries >=
+         std::max<int64_t>(1, core_.config.delivery_limit - kSingleAttempts);
+}
+
+// ---- serving the calls ----
+
+void Acquirer::Pump() {
+  if (std::exchange(is_pumping_, true)) return;
+  for (int steps = 0; !waits_ && !calls_.empty(); ++steps) {
+    if (steps == kStepsOfTurn) {
+      waits_ = true;
+      core_.executor().Post(core_.IfAlive([this] { Resume(); }));
+    } else if (!Step(calls_.front())) {
+      Answer();
+    }
+  }
+  is_pumping_ = false;
+  const QueueMemory& memory = core_.memory();
+  if (is_idle() && memory.kept_bytes > memory.max_runs * QueueMemory::kKeptBytesOfRun) {
+    DropBatches();
+  }
+  core_.on_change();
+}
+
+void Acquirer::Resume() {
+  waits_ = false;
+  Pump();
+}
+
+void Acquirer::Answer() {
+  Call call = std::move(calls_.front());
+  calls_.pop_front();
+  if (call.request.abandoned != nullptr && call.request.abandoned->cancelled()) {
+    std::vector<OffsetRange> not_held;
+    for (const AcquiredRange& range : call.parcel.ranges()) {
+      core_.table.Settle(call.request.seat.member, {range.offsets, Verdict::kReturn}, core_.Now(),
+                         &not_held);
+    }
+    call.parcel = {};
+  }
+  if (!call.failure.ok() && call.parcel.records() == 0) return call.done(call.failure.error());
+  AcquiredRecords acquired = std::move(call.parcel).Pack();
+  acquired.lock_ms = core_.config.lock_ms;
+  acquired.is_suspect = call.is_suspect;
+  acquired.has_more = HasWork();
+  call.done(std::move(acquired));
+}
+
+bool Acquirer::Step(Call& call) {
+  const int64_t taken = call.parcel.records();
+  if (!call.failure.ok() || call.is_suspect || taken >= call.request.max_records) return false;
+  std::optional<Candidate> candidate = LockRoom() > 0 ? Choose() : std::nullopt;
+  if (!candidate || (taken > 0 && IsSuspect(*candidate))) return false;
+  std::optional<BatchWindow::Stretch> stretch = fresh_.Find(candidate->offsets.first);
+  if (!stretch) stretch = retried_.Find(candidate->offsets.first);
+  if (!stretch) {
+    if (++call.reads > kMostReadsOfCall) return false;
+    Read(*candidate);
+    return true;
+  }
+  candidate->offsets = candidate->offsets.Within(stretch->offsets);
+  if (stretch->batch != nullptr) return TakeFrom(stretch->batch, *candidate, call);
+  core_.table.Skip(candidate->offsets);
+  return true;
+}
+
+/// REQUIRES: the candidate lies within the batch.
+bool Acquirer::TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call) {
+  const OffsetRange all = candidate.offsets;
+  int64_t wanted = call.request.max_records - call.parcel.records();
+  if (!call.request.is_exact && all.size() - wanted <= call.request.max_records)
+    wanted = all.size();
+  wanted = IsSuspect(candidate) ? 1 : std::min({wanted, all.size(), LockRoom()});
+  OffsetRange offsets{all.first, all.first + wanted};
+  const bool heeds_dates = candidate.is_new && core_.config.heeds_deliver_at;
+  if (const std::optional<UnpackedBatch>& unpacked = batch->unpacked) {
+    offsets = unpacked->Filled(offsets);
+    if (offsets.empty()) {
+      core_.table.Skip(unpacked->Hole(all));
+      return true;
+    }
+    const auto delayed = heeds_dates
+                             ? unpacked->FirstDelayed(offsets, core_.AgreedDateMs().value_or(0))
+                             : std::nullopt;
+    if (delayed && delayed->offset == offsets.first) {
+      core_.table.Delay({delayed->offset, delayed->offset + 1}, delayed->due_ms);
+      return true;
+    }
+    if (delayed) offsets.end = delayed->offset;
+  } else if (heeds_dates || batch->has_holes() || Parcel::IsWorthSlicing(*batch, wanted)) {
+    Unpack(batch);
+    return true;
+  }
+  if (call.parcel.records() > 0 &&
+      call.parcel.BytesWith(*batch, offsets) > call.request.max_bytes) {
+    return false;
+  }
+  core_.table.Lock(offsets, candidate.deliveries, call.request.seat.member,
+                   core_.executor().NowUs());
+  call.parcel.Add(batch, {offsets, candidate.deliveries + 1});
+  call.is_suspect = IsSuspect(candidate);
+  return true;
+}
+
+// ---- what a call waits for ----
+
+void Acquirer::Read(const Candidate& candidate) {
+  waits_ = true;
+  const int64_t offset = candidate.offsets.first;
+  const bool read_committed = core_.config.read_committed;
+  const auto on_read = [this, offset, read_committed,
+                        &window = candidate.is_new ? fresh_ : retried_](Result<FetchResult> read) {
+    const bool is_outdated = offset < core_.partition.state().log_start_offset() ||
+                             read_committed != core_.config.read_committed;
+    if (is_outdated) return Resume();
+    if (read.ok()) {
+      window.Fill(*std::move(read), offset);
+      damage_.clear();
+      if (window.Find(offset)) return Resume();
+      read = Error{ErrorCode::kUnavailable, "the partition's log is being rewritten; try again"};
+    }
+    if (read.error().code == ErrorCode::kDataCorrupt) damage_ = read.error().message;
+    calls_.front().failure = read.error();
+    Resume();
+  };
+  core_.read({.offset = offset,
+              .max_bytes = candidate.is_new ? kFreshReadBytes : kRetryReadBytes,
+              .read_committed = read_committed},
+             core_.IfAlive(on_read));
+}
+
+void Acquirer::Unpack(const std::shared_ptr<KeptBatch>& batch) {
+  waits_ = true;
+  const bool is_cheap = !batch->is_compressed && batch->records <= kMostRecordsUnpackedOnShard;
+  const auto on_unpacked = [this, batch](Result<UnpackedBatch> unpacked) {
+    if (!unpacked.ok()) {
+      damage_ = unpacked.error().message;
+      calls_.front().failure = Error{ErrorCode::kDataCorrupt, damage_};
+      return Resume();
+    }
+    for (BatchWindow* window : {&fresh_, &retried_}) {
+      const auto held = window->Find(batch->offsets.end - 1);
+      if (held && held->batch == batch) window->Count(unpacked->memory_bytes());
+    }
+    batch->unpacked = *std::move(unpacked);
+    Resume();
+  };
+  RunAside(
+      is_cheap ? nullptr : core_.partition.options().workers, core_.turn, core_.executor(),
+      [stored = batch->stored] { return UnpackedBatch::Of(stored); }, core_.IfAlive(on_unpacked));
+}
+
+}  // namespace jangada::server::queues

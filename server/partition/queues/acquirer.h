@@ -1,0 +1,76 @@
+// Acquirer: hands a queue's records to the workers that ask, one worker after the other. Records
+// that wait for another attempt go before new ones. It never waits for records, only for the disk
+// and for the unpacking of a batch. On the partition's shard.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+#include "server/partition/queues/batch_window.h"
+#include "server/partition/queues/parcel.h"
+#include "server/partition/queues/settle_journal.h"
+
+namespace jangada::server::queues {
+
+class Acquirer {
+ public:
+  /// Unfinished runs of one queue, and of all queues of a partition. Beyond them no new records are
+  /// taken, except by a queue that has less than kModestRuns.
+  static constexpr size_t kMaxRuns = 100'000;
+  static constexpr size_t kMaxRunsOfPartition = 200'000;
+  static constexpr size_t kModestRuns = 500;
+
+  Acquirer(QueueCore& core, const SettleJournal& journal) : core_(core), journal_(journal) {}
+  ~Acquirer();
+  Acquirer(const Acquirer&) = delete;
+  Acquirer& operator=(const Acquirer&) = delete;
+
+  void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
+  /// Whether a worker that asked now would get records, or pass some that are none.
+  bool HasWork() const { return LockRoom() > 0 && Choose().has_value(); }
+  bool is_idle() const { return calls_.empty(); }
+  bool IsFull() const;
+  /// Why the last read failed for good; empty: it did not.
+  const std::string& damage() const { return damage_; }
+  bool keeps_batches() const { return !fresh_.empty() || !retried_.empty(); }
+  void DropBatches();
+
+ private:
+  struct Call {
+    AcquireRecords request;
+    Callback<Result<AcquiredRecords>> done;
+    Parcel parcel = {};
+    Status failure = {};
+    int reads = 0;
+    bool is_suspect = false;
+  };
+  struct Candidate {
+    OffsetRange offsets;
+    int32_t deliveries = 0;
+    bool is_new = false;
+  };
+
+  void Pump();
+  void Resume();
+  void Answer();
+  int64_t LockRoom() const;
+  std::optional<Candidate> Choose() const;
+  bool IsSuspect(const Candidate& candidate) const;
+  /// False: the call has all that it gets.
+  bool Step(Call& call);
+  bool TakeFrom(const std::shared_ptr<KeptBatch>& batch, Candidate candidate, Call& call);
+  void Read(const Candidate& candidate);
+  void Unpack(const std::shared_ptr<KeptBatch>& batch);
+
+  QueueCore& core_;
+  const SettleJournal& journal_;
+  std::deque<Call> calls_;
+  BatchWindow fresh_{core_.memory()};
+  BatchWindow retried_{core_.memory()};
+  bool is_pumping_ = false;
+  bool waits_ = false;  // for a read, for the workers, or for the next turn
+  std::string damage_;
+};
+
+}  // namespace jangada::server::queues

@@ -1,0 +1,68 @@
+#include "server/partition/queues/backlog_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/record_batch/record_batch.h"
+
+namespace jangada::server::queues {
+
+/// Markers behind the last record are not counted.
+int64_t BacklogWatch::Waiting() const {
+  const PartitionState& state = core_.partition.state();
+  const bool ends_with_markers =
+      core_.config.read_committed && state.records_end_offset() < core_.end_offset();
+  const int64_t end = ends_with_markers ? state.records_end_offset() : core_.end_offset();
+  return core_.table.records(Phase::kReady) + std::max<int64_t>(0, end - core_.table.next());
+}
+
+void BacklogWatch::Look() {
+  if (!std::exchange(has_waiting_, Waiting() > 0)) OnProgress();
+  const int64_t lost = core_.applied().lost_total;
+  if (std::exchange(lost_, lost) < lost) lost_us_ = core_.executor().NowUs();
+}
+
+void BacklogWatch::DateOldest() {
+  const int64_t offset = core_.table.OldestDue();
+  if (offset >= core_.end_offset()) {
+    oldest_offset_ = oldest_ms_ = -1;
+    return;
+  }
+  if (std::exchange(oldest_offset_, offset) == offset) return;
+  const auto on_read = [this, offset](const Result<FetchResult>& read) {
+    if (offset != oldest_offset_ || !read.ok() || read->batches.empty()) return;
+    const auto header = storage::ReadBatchHeader(read->batches.front().bytes.view());
+    oldest_ms_ = header.ok() ? header->max_timestamp_ms : -1;
+  };
+  core_.read({.offset = offset, .max_bytes = 1}, core_.IfAlive(on_read));
+}
+
+QueueBacklog BacklogWatch::Backlog() const {
+  constexpr int64_t kWorkersRememberedUs = 60'000'000;
+  const DeliveryTable& table = core_.table;
+  const QueueState& applied = core_.applied();
+  const Moment now = core_.Now();
+  QueueBacklog backlog{.queue = applied.name,
+                       .topic = core_.partition.where().topic,
+                       .partition = core_.partition.where().partition,
+                       .start_offset = table.start_offset(),
+                       .end_offset = core_.end_offset(),
+                       .waiting = Waiting(),
+                       .in_flight = table.records(Phase::kLocked),
+                       .delayed = table.records(Phase::kDelayed),
+                       .dying = table.records(Phase::kCondemned),
+                       .dead = applied.dead.index().offsets,
+                       .accepted_total = applied.accepted_total,
+                       .dead_total = applied.dead_total,
+                       .lost_total = applied.lost_total,
+                       .lost_ago_ms = lost_us_ ? (now.us - *lost_us_) / 1000 : -1};
+  backlog.has_workers =
+      backlog.in_flight > 0 || (asked_us_ && now.us - *asked_us_ < kWorkersRememberedUs);
+  if (backlog.waiting + backlog.in_flight > 0 && oldest_ms_ >= 0) {
+    backlog.oldest_age_ms = std::max<int64_t>(0, now.date_ms - oldest_ms_);
+  }
+  if (backlog.waiting > 0 && has_waiting_) backlog.stalled_ms = (now.us - progress_us_) / 1000;
+  return backlog;
+}
+
+}  // namespace jangada::server::queues

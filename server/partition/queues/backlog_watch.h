@@ -1,0 +1,40 @@
+// BacklogWatch: what an operator is told of a queue's history under this leader: the age of its
+// oldest record, when it last made progress, and when it last lost records. On the partition's
+// shard.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "server/partition/queues/queue_core.h"
+
+namespace jangada::server::queues {
+
+class BacklogWatch {
+ public:
+  explicit BacklogWatch(const QueueCore& core)
+      : core_(core), progress_us_(core.executor().NowUs()), lost_(core.applied().lost_total) {}
+
+  void OnAsked() { asked_us_ = core_.executor().NowUs(); }
+  void OnProgress() { progress_us_ = core_.executor().NowUs(); }
+  /// After each turn in which the queue changed.
+  void Look();
+  /// Reads the date of the oldest record, if that is another than at the last call.
+  void DateOldest();
+  /// All but the hindrance.
+  QueueBacklog Backlog() const;
+
+ private:
+  int64_t Waiting() const;
+
+  const QueueCore& core_;
+  int64_t progress_us_;
+  int64_t lost_;
+  std::optional<int64_t> lost_us_;
+  std::optional<int64_t> asked_us_;
+  bool has_waiting_ = false;
+  int64_t oldest_offset_ = -1;
+  int64_t oldest_ms_ = -1;  // -1: there is none, or it has no date
+};
+
+}  // namespace jangada::server::queues

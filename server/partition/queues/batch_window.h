@@ -1,0 +1,55 @@
+// BatchWindow: the batches of one read of the log, kept while a queue hands their records out. It
+// also knows which offsets of that stretch hold nothing that the queue may see: markers, aborted
+// records, and what compaction removed. On the partition's shard.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "server/partition/queues/queue_host.h"
+#include "server/partition/queues/unpacked_batch.h"
+
+namespace jangada::server::queues {
+
+struct KeptBatch {
+  FetchedBatch stored;
+  OffsetRange offsets;
+  int32_t records = 0;
+  bool is_compressed = false;
+  std::optional<UnpackedBatch> unpacked = {};
+
+  bool has_holes() const { return records != offsets.size(); }
+};
+
+class BatchWindow {
+ public:
+  struct Stretch {
+    OffsetRange offsets;
+    std::shared_ptr<KeptBatch> batch;  // null: the offsets hold nothing
+  };
+
+  /// `memory` outlives the window.
+  explicit BatchWindow(QueueMemory& memory) : memory_(memory) {}
+  ~BatchWindow() { Clear(); }
+  BatchWindow(const BatchWindow&) = delete;
+  BatchWindow& operator=(const BatchWindow&) = delete;
+
+  /// Replaces what it holds by the answer to a read from `offset` on.
+  void Fill(FetchResult fetched, int64_t offset);
+  void Clear();
+  /// From `offset` on; nullopt: the offset lies outside the window.
+  std::optional<Stretch> Find(int64_t offset) const;
+  /// One of its batches was unpacked.
+  void Count(size_t bytes);
+  bool empty() const { return covered_.empty(); }
+
+ private:
+  QueueMemory& memory_;
+  OffsetRange covered_;
+  std::vector<std::shared_ptr<KeptBatch>> batches_;  // ascending
+  size_t bytes_ = 0;
+};
+
+}  // namespace jangada::server::queues

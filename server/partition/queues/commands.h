@@ -1,0 +1,89 @@
+// The decisions about queues that a partition's leader replicates, from kQueueFeatureLevel on. They
+// never change silently: docs/storage-format.md. Plain values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "server/cluster/queue_view.h"
+
+namespace jangada::server::queues {
+
+/// Why a record is condemned to a dead letter. Never renumber.
+enum class Doom : uint8_t { kNone = 0, kRejected = 1, kExhausted = 2 };
+
+/// A record that is not finished. Whether a worker holds it is known only to the leader.
+struct Unfinished {
+  int32_t deliveries = 0;  // that have failed
+  int64_t due_ms = 0;      // since 1970; 0: now
+  Doom doom = Doom::kNone;
+  static void Fields(auto& m, auto& v) { v(m.deliveries), v(m.due_ms), v(m.doom); }
+  friend bool operator==(const Unfinished&, const Unfinished&) = default;
+};
+
+struct Change {
+  /// Never renumber.
+  enum class Kind : uint8_t {
+    kAccept = 0,
+    kSkip = 1,  // they hold no record that the queue may see
+    kBury = 2,  // finished as dead
+    kPut = 3,   // `unfinished` from now on, also if they were dead
+  };
+  Kind kind = Kind::kAccept;
+  OffsetRange offsets;
+  Unfinished unfinished = {};
+  static void Fields(auto& m, auto& v) {
+    v(m.kind), v(m.offsets);
+    if (m.kind == Kind::kPut) v(m.unfinished);
+  }
+  friend bool operator==(const Change&, const Change&) = default;
+};
+
+/// One batch of dead letters. It is fixed before it is sent, so that a new leader sends the same,
+/// and the target drops the repetition.
+struct Dispatch {
+  GroupId target;
+  int64_t producer_id = 0;
+  int32_t sequence = 0;
+  int64_t date_ms = 0;
+  bool copies_records = false;
+  std::vector<int64_t> offsets;  // ascending; all are condemned
+  static void Fields(auto& m, auto& v) {
+    v(m.target), v(m.producer_id), v(m.sequence), v(m.date_ms), v(m.copies_records), v(m.offsets);
+  }
+  friend bool operator==(const Dispatch&, const Dispatch&) = default;
+};
+
+/// Begins a queue at `start`, or resets it to there. `id`: see QueueBinding.
+struct OpenQueue {
+  uint64_t id = 0;
+  std::string name;
+  int64_t start = 0;
+  static void Fields(auto& m, auto& v) { v(m.id), v(m.name), v(m.start); }
+  friend bool operator==(const OpenQueue&, const OpenQueue&) = default;
+};
+
+struct CloseQueue {
+  uint64_t id = 0;
+  static void Fields(auto& m, auto& v) { v(m.id); }
+  friend bool operator==(const CloseQueue&, const CloseQueue&) = default;
+};
+
+/// All that a queue's members have settled in one turn. Its fields take effect in their order.
+struct SettleQueue {
+  uint64_t id = 0;
+  int64_t next = 0;  // offsets below it that were not seen before are unfinished now
+  std::vector<Change> changes = {};
+  bool ends_dispatch = false;
+  std::optional<Dispatch> dispatch = {};
+  bool forgets_gone = false;  // a redrive has named the dead records that are gone
+  static void Fields(auto& m, auto& v) {
+    v(m.id), v(m.next), v(m.changes), v(m.ends_dispatch), v(m.dispatch), v(m.forgets_gone);
+  }
+  friend bool operator==(const SettleQueue&, const SettleQueue&) = default;
+};
+
+}  // namespace jangada::server::queues

@@ -1,0 +1,98 @@
+#include "server/partition/queues/dead_letters.h"
+
+#include <utility>
+
+#include "storage/record_batch/records.h"
+
+namespace jangada::server::queues {
+namespace {
+
+/// The names of the headers, their numbers and the cause, and the head of a batch.
+constexpr size_t kLetterOverheadBytes = 512;
+
+std::string CauseOf(const DeadRecord& dead) {
+  std::string cause = dead.fate.doom == Doom::kRejected
+                          ? "A worker rejected the record."
+                          : "The record has reached the limit of deliveries.";
+  if (dead.copy == DeadRecord::Copy::kTooLarge) cause += " It is too large to be copied here.";
+  if (dead.copy == DeadRecord::Copy::kGone) cause += " It was deleted before it could be copied.";
+  return cause;
+}
+
+size_t ContentBytes(const Record& record) {
+  constexpr size_t kLengthsBytes = 10;
+  size_t bytes = (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+  for (const RecordHeader& header : record.headers) {
+    bytes += kLengthsBytes + header.key.size() + (header.value ? header.value->size() : 0);
+  }
+  return bytes;
+}
+
+void CopyInto(DeadRecord& dead, const storage::RecordView& view, size_t most_bytes) {
+  dead.copy = DeadRecord::Copy::kTooLarge;
+  const size_t least = view.key.value_or("").size() + view.value.value_or("").size() +
+                       view.headers.size() + static_cast<size_t>(view.header_count);
+  if (least > most_bytes) return;
+  Record record{.headers = storage::DecodeHeaders(view)};
+  if (view.key) record.key.emplace(*view.key);
+  if (view.value) record.value.emplace(*view.value);
+  if (ContentBytes(record) > most_bytes) return;
+  dead.copy = DeadRecord::Copy::kWhole;
+  dead.record = std::move(record);
+}
+
+}  // namespace
+
+size_t LetterBytes(const LetterHead& head, const DeadRecord& dead) {
+  return kLetterOverheadBytes + head.queue.size() + head.source.topic.size() +
+         ContentBytes(dead.record);
+}
+
+Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
+                                                std::vector<DeadRecord> wanted,
+                                                size_t most_record_bytes, size_t most_bytes) {
+  TRY_ASSIGN(const storage::BatchHeader header, storage::ReadBatchHeader(batch.bytes.view()));
+  std::string buffer;
+  TRY_ASSIGN(const std::string_view plain,
+             storage::UnpackStored(batch.bytes.view(), header, &buffer));
+  storage::RecordWalker walker(plain, header);
+  std::optional<storage::RecordView> view;
+  std::vector<DeadRecord> copied;
+  size_t bytes = 0;
+  for (DeadRecord& dead : wanted) {
+    const int64_t delta = dead.offset - batch.base_offset;
+    if (!copied.empty() && (delta > header.last_offset_delta || bytes > most_bytes)) break;
+    while (header.record_count > 0 && !walker.rest().empty() &&
+           (!view || view->offset_delta < delta)) {
+      TRY_ASSIGN(view, walker.Next());
+    }
+    dead.copy = DeadRecord::Copy::kGone;
+    if (view && view->offset_delta == delta) CopyInto(dead, *view, most_record_bytes);
+    bytes += ContentBytes(dead.record);
+    copied.push_back(std::move(dead));
+  }
+  return copied;
+}
+
+Result<Bytes> BuildLetters(const LetterHead& head, const Dispatch& dispatch,
+                           std::span<const DeadRecord> records) {
+  storage::BatchBuilder builder;
+  builder.SetProducer(dispatch.producer_id, 0, dispatch.sequence);
+  for (const DeadRecord& dead : records) {
+    Record letter = dead.record;
+    letter.timestamp_ms = dispatch.date_ms;
+    const auto add = [&letter](const char* name, std::string value) {
+      letter.headers.push_back({std::string("__dlq.errors.") + name, std::move(value)});
+    };
+    add("topic", head.source.topic);
+    add("partition", std::to_string(head.source.partition));
+    add("offset", std::to_string(dead.offset));
+    add("group", head.queue);
+    add("delivery.count", std::to_string(dead.fate.deliveries));
+    add("message", CauseOf(dead));
+    builder.Add(letter);
+  }
+  return builder.Build();
+}
+
+}  // namespace jangada::server::queues

@@ -1,0 +1,43 @@
+// Dead letters (KIP-1191): what a queue writes of its dead records. Plain functions; any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "jangada/record.h"
+#include "server/partition/queues/commands.h"
+#include "server/partition/requests.h"
+
+namespace jangada::server::queues {
+
+struct DeadRecord {
+  enum class Copy : uint8_t { kNotWanted, kWhole, kTooLarge, kGone };
+  int64_t offset = 0;
+  Unfinished fate;
+  Copy copy = Copy::kNotWanted;
+  Record record = {};  // with kWhole
+};
+
+struct LetterHead {
+  std::string queue;
+  TopicPartition source;
+};
+
+/// At least what the letter takes in a batch.
+size_t LetterBytes(const LetterHead& head, const DeadRecord& dead);
+
+/// Gives the first of `wanted` their records from `batch`, until `most_bytes` are copied, and
+/// answers them. A record of more than `most_record_bytes` is kTooLarge. It costs as much as the
+/// batch expands to.
+Result<std::vector<DeadRecord>> CopyDeadRecords(const FetchedBatch& batch,
+                                                std::vector<DeadRecord> wanted,
+                                                size_t most_record_bytes, size_t most_bytes);
+
+/// REQUIRES: there is a record.
+Result<Bytes> BuildLetters(const LetterHead& head, const Dispatch& dispatch,
+                           std::span<const DeadRecord> records);
+
+}  // namespace jangada::server::queues

@@ -1,0 +1,74 @@
+// QueueCore: what all parts of a QueueLeader share. On the partition's shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "server/cluster/queue_set.h"
+#include "server/partition/partition_core.h"
+#include "server/partition/queues/delivery_table.h"
+#include "server/partition/records_end.h"
+
+namespace jangada::server::queues {
+
+class QueueCore {
+ public:
+  /// REQUIRES: the queue `its_id` is open in the partition as long as this lives. `its_on_change`
+  /// is told when the table has changed.
+  QueueCore(const PartitionCore& its_partition, ReadLog its_read, uint64_t its_id,
+            const QueueInfo& queue, std::function<void()> its_on_change)
+      : partition(its_partition),
+        read(std::move(its_read)),
+        on_change(std::move(its_on_change)),
+        id(its_id),
+        turn(CallerKeyOf(queue.owner)),
+        config(queue.config),
+        table(applied(), partition.state().log_start_offset(), config) {}
+
+  const QueueState& applied() const { return partition.state().queues().all().at(id); }
+  Executor& executor() const { return partition.executor(); }
+  QueueHost& host() const { return *partition.options().queue_host; }
+  QueueMemory& memory() const { return *partition.options().queue_memory; }
+  /// The queue sees no record from here on.
+  int64_t end_offset() const {
+    const PartitionState& state = partition.state();
+    return config.read_committed ? state.last_stable_offset() : state.high_watermark();
+  }
+  /// By which records fall due; nullopt while too few nodes have told theirs.
+  std::optional<int64_t> AgreedDateMs() const {
+    const ClusterClock* clock = partition.context().date;
+    return clock == nullptr ? executor().WallNowMs() : clock->AgreedNowMs(executor());
+  }
+  Moment Now() const {
+    return {executor().NowUs(), AgreedDateMs().value_or(partition.context().DateMs())};
+  }
+
+  /// A completion that is dropped if this leader of the queue is gone.
+  template <class F>
+  auto IfAlive(F function) const {
+    return [alive = std::weak_ptr(life_), function = std::move(function)](auto&&... args) mutable {
+      if (!alive.expired()) function(std::forward<decltype(args)>(args)...);
+    };
+  }
+
+  const PartitionCore& partition;
+  const ReadLog read;
+  const std::function<void()> on_change;
+  const uint64_t id;
+  const CallerKey turn;  // at the workers
+  QueueConfig config;
+  DeliveryTable table;
+
+ private:
+  const std::shared_ptr<bool> life_ = std::make_shared<bool>(true);
+};
+
+/// The answer to a call that still waited when its leader of the queue went.
+inline Error QueueMoved() {
+  return {ErrorCode::kNotLeader,
+          "the queue was reset, or its partition has a new leader; its records are offered again"};
+}
+
+}  // namespace jangada::server::queues

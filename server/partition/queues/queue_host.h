@@ -1,0 +1,44 @@
+// What the queues of a partition use of their node.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/callback.h"
+#include "base/result.h"
+#include "server/cluster/cluster_metadata.h"
+
+namespace jangada::server::queues {
+
+/// What all queues on a node hold together. Any thread.
+struct QueueMemory {
+  /// On a node with ample memory. A run takes about 80 bytes in a replica, and 200 more in a
+  /// leader.
+  static constexpr size_t kMaxRuns = 2'000'000;
+  /// Leaders keep the batches that they hand out piece by piece, up to this much for each run.
+  static constexpr size_t kKeptBytesOfRun = 128;
+
+  explicit QueueMemory(size_t its_max_runs = kMaxRuns) : max_runs(its_max_runs) {}
+
+  const size_t max_runs;
+  std::atomic<size_t> runs = 0;
+  std::atomic<size_t> kept_bytes = 0;
+};
+
+/// Each call is made on the shard of the group `from`, and is one attempt. `done` runs on that
+/// shard, in a later turn.
+class QueueHost {
+ public:
+  virtual ~QueueHost() = default;
+
+  virtual ClusterMetadataPtr metadata() const = 0;
+  /// Afterwards metadata() holds all that the cluster had decided before the call.
+  virtual void AwaitCurrentMetadata(GroupId from, Callback<Status> done) = 0;
+  virtual void AllotProducerId(GroupId from, Callback<Result<int64_t>> done) = 0;
+  /// Appends a batch at the leader of `target`. The errors are those of Partition::Append.
+  virtual void SendLetters(GroupId from, GroupId target, Bytes batch, Callback<Status> done) = 0;
+};
+
+}  // namespace jangada::server::queues

@@ -1,0 +1,59 @@
+// QueueLeader: serves one queue in one partition, while this replica leads. Its parts share a
+// QueueCore: the Acquirer hands records out, the SettleJournal logs what became of them, and the
+// Courier writes dead letters. It has one timer, and none while the queue is idle. On the
+// partition's shard; a `done` must not destroy it.
+#pragma once
+
+#include <cstdint>
+
+#include "server/partition/queues/acquirer.h"
+#include "server/partition/queues/backlog_watch.h"
+#include "server/partition/queues/courier.h"
+#include "server/partition/queues/watchers.h"
+
+namespace jangada::server::queues {
+
+class QueueLeader {
+ public:
+  QueueLeader(const PartitionCore& partition, ReadLog read, uint64_t id, const QueueInfo& queue);
+  ~QueueLeader();
+  QueueLeader(const QueueLeader&) = delete;
+  QueueLeader& operator=(const QueueLeader&) = delete;
+
+  uint64_t id() const { return core_.id; }
+  void UpdateConfig(const QueueConfig& config);
+  /// The log has more records, or has lost its first.
+  void OnLogChanged();
+
+  void Acquire(AcquireRecords request, Callback<Result<AcquiredRecords>> done);
+  void Watch(WatchQueue request, Watchers::Done done);
+  void Acknowledge(const AcknowledgeRecords& request, Callback<Result<Acknowledged>> done);
+  void Redrive(Callback<Result<QueueOutcome>> done);
+  QueueBacklog Backlog();
+
+ private:
+  void LookSoon();
+  void Look();
+  void CatchUpWithTime();
+  void WakeWatchers(int64_t now_us);
+  void Tidy(int64_t now_us);
+  void ArmTimer(int64_t now_us);
+
+  QueueCore core_;
+  SettleJournal journal_{core_};
+  Acquirer acquirer_{core_, journal_};
+  Courier courier_{core_, journal_};
+  BacklogWatch backlog_{core_};
+  Watchers watchers_;
+
+  bool looks_soon_ = false;
+  bool is_redriving_ = false;
+  Executor::TimerId timer_ = 0;
+  int64_t timer_at_us_ = 0;
+  size_t next_wakes_ = 1;
+  int64_t wake_more_at_us_ = 0;  // 0: no woken worker is awaited
+  int64_t tidy_at_us_ = 0;       // 0: nothing has happened since the last time
+  bool was_asked_ = false;       // since the last tidying
+};
+
+}  // namespace jangada::server::queues

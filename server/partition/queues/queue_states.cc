@@ -1,0 +1,211 @@
+#include "server/partition/queues/queue_states.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/cluster/fields.h"
+
+namespace jangada::server::queues {
+namespace {
+
+constexpr size_t kMaxGoneRanges = 100;
+constexpr size_t kMaxMarks = 128;
+constexpr int64_t kBytesBetweenMarks = 16 << 10;
+
+void NoteGone(QueueState& queue, OffsetRange offsets) {
+  if (offsets.empty()) return;
+  queue.gone += offsets.size();
+  std::vector<OffsetRange>& named = queue.gone_offsets;
+  if (!named.empty() && named.back().end == offsets.first) {
+    named.back().end = offsets.end;
+    return;
+  }
+  if (named.size() == kMaxGoneRanges) named.erase(named.begin());
+  named.push_back(offsets);
+}
+
+void ApplyChange(QueueState& queue, const Change& change, int64_t log_start_offset) {
+  const OffsetRange offsets = change.offsets.Within({0, queue.next});
+  const OffsetRange in_log = offsets.Within({log_start_offset, queue.next});
+  if (offsets.empty()) return;
+  queue.unfinished.Erase(offsets);
+  switch (change.kind) {
+    case Change::Kind::kAccept: queue.accepted_total += offsets.size(); return;
+    case Change::Kind::kSkip: return;
+    case Change::Kind::kBury:
+      queue.dead_total += offsets.size();
+      queue.dead.Put(in_log, {});
+      return NoteGone(queue, offsets.Within({0, log_start_offset}));
+    case Change::Kind::kPut:
+      queue.dead.Erase(offsets);
+      return queue.unfinished.Put(change.unfinished.doom == Doom::kNone ? in_log : offsets,
+                                  change.unfinished);
+  }
+}
+
+/// A run as a checkpoint holds it: small numbers, counted from the end of the run before it.
+template <class Value>
+struct StoredRun {
+  int64_t gap = 0;
+  int64_t size = 0;
+  Value value = {};
+  static void Fields(auto& m, auto& v) {
+    v(m.gap), v(m.size);
+    if constexpr (!std::is_same_v<Value, std::monostate>) v(m.value);
+  }
+};
+
+template <class Value>
+void VisitRuns(const RangeMap<Value>& map, int64_t, fields::Writer& out) {
+  out(map.size());
+  int64_t end = 0;
+  for (const auto& [first, run] : map.runs()) {
+    out(StoredRun<Value>{first - end, run.offsets.size(), run.value});
+    end = run.offsets.end;
+  }
+}
+
+template <class Value>
+void VisitRuns(RangeMap<Value>& map, int64_t next, fields::Reader& in) {
+  std::vector<StoredRun<Value>> stored;
+  in(stored);
+  int64_t end = 0;
+  for (const StoredRun<Value>& run : stored) {
+    if (next < 0 || run.gap < 0 || run.gap > next - end || run.size <= 0 ||
+        run.size > next - end - run.gap) {
+      return in.Fail();
+    }
+    map.Put({end + run.gap, end + run.gap + run.size}, run.value);
+    end += run.gap + run.size;
+  }
+}
+
+void VisitQueue(auto& queue, auto& v) {
+  v(queue.name), v(queue.next);
+  VisitRuns(queue.unfinished, queue.next, v);
+  VisitRuns(queue.dead, queue.next, v);
+  v(queue.dispatch), v(queue.gone), v(queue.gone_offsets);
+  v(queue.accepted_total), v(queue.dead_total), v(queue.lost_total);
+}
+
+}  // namespace
+
+// ---- the bytes of commands ----
+
+void CommandBytes::Add(int64_t high_watermark, size_t bytes) {
+  total_ += static_cast<int64_t>(bytes);
+  const int64_t marked = marks_.empty() ? trimmed_ : marks_.rbegin()->second;
+  const int64_t step = (total_ - trimmed_) / static_cast<int64_t>(kMaxMarks);
+  if (total_ - marked < std::max(step, kBytesBetweenMarks)) return;
+  marks_[high_watermark] = total_;
+  if (marks_.size() <= kMaxMarks) return;
+  // The mark goes whose neighbours are closest.
+  auto densest = std::next(marks_.begin());
+  const auto width = [](auto mark) { return std::next(mark)->second - std::prev(mark)->second; };
+  for (auto mark = densest; std::next(mark) != marks_.end(); ++mark) {
+    if (width(mark) < width(densest)) densest = mark;
+  }
+  marks_.erase(densest);
+}
+
+void CommandBytes::Trim(int64_t log_start_offset) {
+  while (!marks_.empty() && marks_.begin()->first < log_start_offset) {
+    trimmed_ = marks_.extract(marks_.begin()).mapped();
+  }
+}
+
+int64_t CommandBytes::From(int64_t offset) const {
+  const auto later = marks_.lower_bound(offset);
+  return total_ - (later == marks_.begin() ? trimmed_ : std::prev(later)->second);
+}
+
+// ---- applying commands ----
+
+void QueueStates::Apply(const OpenQueue& command) {
+  QueueState& queue = by_id_[command.id];
+  queue = {.name = command.name,
+           .next = command.start,
+           .accepted_total = queue.accepted_total,
+           .dead_total = queue.dead_total,
+           .lost_total = queue.lost_total};
+}
+
+void QueueStates::Apply(const SettleQueue& command, OffsetRange log) {
+  const auto found = by_id_.find(command.id);
+  if (found == by_id_.end()) return;  // an operator has given up the command that opened it
+  QueueState& queue = found->second;
+  if (const int64_t next = std::min(command.next, log.end); next > queue.next) {
+    queue.unfinished.Put({std::exchange(queue.next, next), next}, {});
+  }
+  for (const Change& change : command.changes) ApplyChange(queue, change, log.first);
+  if (command.ends_dispatch) queue.dispatch.reset();
+  if (command.dispatch) queue.dispatch = command.dispatch;
+  if (command.forgets_gone) {
+    queue.gone = 0;
+    queue.gone_offsets.clear();
+  }
+  while (!queue.dead.empty() && dead_runs() > kMaxDeadRuns) {
+    QueueState& largest = std::ranges::max_element(by_id_, {}, [](const auto& entry) {
+                            return entry.second.dead.size();
+                          })->second;
+    const OffsetRange oldest = largest.dead.runs().begin()->second.offsets;
+    largest.dead.Erase(oldest);
+    NoteGone(largest, oldest);
+  }
+}
+
+void QueueStates::Trim(int64_t log_start_offset, int64_t records_end) {
+  command_bytes_.Trim(log_start_offset);
+  const OffsetRange deleted{0, log_start_offset};
+  for (auto& [id, queue] : by_id_) {
+    for (const auto& run : queue.unfinished.Within(deleted)) {
+      if (run.value.doom != Doom::kNone) continue;  // its letter is still owed
+      queue.lost_total += run.offsets.size();
+      queue.unfinished.Erase(run.offsets);
+    }
+    for (const auto& run : queue.dead.Within(deleted)) NoteGone(queue, run.offsets);
+    queue.dead.Erase(deleted);
+    queue.lost_total += std::max<int64_t>(0, records_end - queue.next);
+    queue.next = std::max(queue.next, log_start_offset);
+  }
+}
+
+size_t QueueStates::unfinished_runs() const {
+  size_t runs = 0;
+  for (const auto& [id, queue] : by_id_) runs += queue.unfinished.size();
+  return runs;
+}
+
+size_t QueueStates::dead_runs() const {
+  size_t runs = 0;
+  for (const auto& [id, queue] : by_id_) runs += queue.dead.size();
+  return runs;
+}
+
+// ---- checkpoints ----
+
+std::string QueueStates::Encode() const {
+  fields::Writer out;
+  std::vector<uint64_t> ids;
+  ids.reserve(by_id_.size());
+  for (const auto& [id, queue] : by_id_) ids.push_back(id);
+  out(command_bytes_), out(ids);
+  for (const auto& [id, queue] : by_id_) VisitQueue(queue, out);
+  return std::move(out.out);
+}
+
+std::optional<QueueStates> QueueStates::Decode(std::string_view bytes, int64_t high_watermark) {
+  fields::Reader in(bytes);
+  QueueStates states;
+  std::vector<uint64_t> ids;
+  in(states.command_bytes_), in(ids);
+  for (const uint64_t id : ids) {
+    QueueState& queue = states.by_id_[id];
+    VisitQueue(queue, in);
+    if (queue.next < 0 || queue.next > high_watermark) return std::nullopt;
+  }
+  if (!in.AtEnd()) return std::nullopt;
+  return states;
+}
+
+}  // namespace jangada::server::queues

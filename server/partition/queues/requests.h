@@ -1,0 +1,109 @@
+// What workers and operators ask of one partition of a queue, and its answers, whatever protocol
+// brought them: plain values.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/cluster/queue_view.h"
+#include "server/partition/requests.h"
+
+namespace jangada::server {
+
+inline constexpr size_t kMaxQueueMemberBytes = 256;
+
+/// A member of a queue, at one partition.
+struct QueueSeat {
+  std::string queue;
+  std::string member;
+  TopicPartition where;
+};
+
+struct AcquireRecords {
+  QueueSeat seat;
+  int64_t max_records = 1;
+  /// False: a batch is not cut for the sake of `max_records`, if that at most doubles them.
+  bool is_exact = true;
+  size_t max_bytes = 1 << 20;  // the first batch comes however large it is
+  /// If it is given: records that are locked after it was set are returned at once.
+  std::shared_ptr<const CancellationToken> abandoned = {};
+};
+
+struct AcquiredRange {
+  OffsetRange offsets;     // each has a record
+  int32_t deliveries = 0;  // with this one
+};
+
+struct AcquiredRecords {
+  std::vector<FetchedBatch> batches = {};  // ascending; they may hold other records, too
+  std::vector<AcquiredRange> ranges = {};  // ascending
+  int64_t lock_ms = 0;
+  /// The one record has failed so often that it may be what kills its workers.
+  bool is_suspect = false;
+  bool has_more = false;
+};
+
+/// Waits until the partition may have records for a worker. Few waiters are woken for a record.
+struct WatchQueue {
+  QueueSeat seat;
+  int64_t max_wait_us = 0;
+  std::shared_ptr<const CancellationToken> abandoned = {};
+};
+
+/// Up to kRenew, these are the numbers of Kafka's protocol.
+enum class Verdict : uint8_t {
+  kGap = 0,  // there is no record at these offsets
+  kAccept = 1,
+  kRelease = 2,
+  kReject = 3,
+  kRenew = 4,
+  kReturn = 5,  // the worker has not seen the records, so the delivery does not count
+};
+
+struct Acknowledgement {
+  OffsetRange offsets;
+  Verdict verdict = Verdict::kAccept;
+  std::optional<int64_t> delay_ms = {};  // with kRelease, in the place of the queue's back-off
+};
+
+struct AcknowledgeRecords {
+  QueueSeat seat;
+  std::vector<Acknowledgement> acknowledgements = {};
+  bool releases_rest = false;  // the member goes: all else that it holds is released
+};
+
+struct Acknowledged {
+  /// Offsets that the member did not hold. The others are settled, on a majority of the replicas.
+  std::vector<OffsetRange> not_held = {};
+  int64_t lock_ms = 0;
+};
+
+/// What an operator asks of a partition's leader. Each waits until the queue is open there.
+struct QueueOrder {
+  /// Never renumber: these are on the wire.
+  enum class Kind : uint8_t {
+    kAwaitOpen = 0,
+    kFindStart = 1,  // answers where kReset would begin
+    kReset = 2,      // all from the start on is unfinished and undelivered, all before is finished
+    kRedrive = 3,    // dead records are unfinished and undelivered again
+  };
+  Kind kind = Kind::kAwaitOpen;
+  std::string queue;
+  TopicPartition where;
+  std::optional<int64_t> offset = {};      // the start, moved into the log if it lies outside
+  int64_t timestamp_ms = kEarliestOffset;  // else, as for ListOffset
+};
+
+struct QueueOutcome {
+  int64_t start_offset = -1;
+  int64_t redriven = 0;
+  int64_t still_dead = 0;  // there was no room for them
+  /// Dead records that cannot be redriven, since they were deleted or forgotten.
+  int64_t gone = 0;
+  std::vector<OffsetRange> gone_offsets = {};  // of the last of those
+};
+
+}  // namespace jangada::server

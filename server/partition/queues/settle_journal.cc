@@ -1,0 +1,63 @@
+#include "server/partition/queues/settle_journal.h"
+
+#include <memory>
+
+namespace jangada::server::queues {
+namespace {
+
+/// While so many commands wait for their majority, decisions gather for the next one.
+constexpr int kMostCommandsUnderWay = 2;
+constexpr int64_t kRefusalPauseUs = 10'000;
+constexpr int kRefusalsUntilTimeout = 500;
+
+}  // namespace
+
+SettleJournal::~SettleJournal() {
+  core_.executor().Cancel(retry_timer_);
+  for (Callback<Status>& done : std::exchange(waiting_, {})) done(QueueMoved());
+}
+
+void SettleJournal::Await(Callback<Status> done) {
+  if (!has_news()) return done({});
+  waiting_.push_back(std::move(done));
+  core_.on_change();
+}
+
+void SettleJournal::Write() {
+  if (!has_news() || is_refused() || under_way_ >= kMostCommandsUnderWay) return;
+  next_.id = core_.id;
+  next_.next = core_.table.next();
+  for (const Change& change : core_.table.TakeChanges()) next_.changes.push_back(change);
+  is_amended_ = true;
+  const auto waiting = std::make_shared<std::vector<Callback<Status>>>();
+  auto go_on = core_.IfAlive([this] {
+    --under_way_;
+    if (has_news()) core_.on_change();
+  });
+  const Status proposed = core_.partition.replica().TryAppend(
+      raft::EntryType::kCommand, EncodeCommand(next_), 0,
+      [waiting, go_on](const Result<Proposed>& committed) mutable {
+        go_on();
+        const Status outcome = committed.ok() ? Status() : Status(committed.error());
+        for (Callback<Status>& done : *waiting) done(outcome);
+      });
+  if (!proposed.ok()) return OnRefused();
+  waiting->swap(waiting_);
+  next_ = {};
+  is_amended_ = false;
+  refusals_ = 0;
+  ++under_way_;
+}
+
+void SettleJournal::OnRefused() {
+  retry_timer_ = core_.executor().After(kRefusalPauseUs, [this] {
+    retry_timer_ = 0;
+    core_.on_change();
+  });
+  if (++refusals_ % kRefusalsUntilTimeout != 0) return;
+  for (Callback<Status>& done : std::exchange(waiting_, {})) {
+    done(Error{ErrorCode::kTimeout, "the partition takes no acknowledgements at present"});
+  }
+}
+
+}  // namespace jangada::server::queues
